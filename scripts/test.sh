@@ -14,8 +14,6 @@ wanted ps procps
 wanted python3 python3
 wanted sudo sudo
 wanted /usr/sbin/sshd openssh-server
-# Node 26, which is in the file without Node, needs this library.
-/sbin/ldconfig -p | grep -q 'libatomic\.so\.1' || missing="$missing libatomic1"
 if [ -n "$missing" ]; then
   # Debian starts what it installs, and nobody has asked for an sshd on this machine.
   policy=/usr/sbin/policy-rc.d

@@ -48,6 +48,8 @@ jobs:
           XZ_OPT: '-9'
       - if: runner.os == 'Windows'
         run: cd release && 7z a -tzip -mx=9 fleet-windows-x64.zip fleet-windows-x64.exe
+      - name: It is below 40 MB
+        run: test "$(cat release/*.tar.xz release/*.zip 2> /dev/null | wc -c)" -lt 40000000
       - uses: actions/upload-artifact@v4
         with:
           name: ${{ matrix.platform }}

@@ -1,7 +1,8 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { createReadStream, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { copyFileSync, createReadStream, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { basename, join, resolve } from 'node:path';
 import { build } from 'esbuild';
 import { bytesAsset, type Program, programAsset } from '../../src/cli/single-file/program.ts';
 import { version } from '../../src/cli/version.ts';
@@ -30,32 +31,45 @@ export async function buildFile(platform: FleetPlatform, npmPackage: string, out
       bundle: true,
       format: 'cjs',
       platform: 'node',
-      target: 'node26',
+      target: 'node24',
       minifySyntax: true,
       logLevel: 'warning',
     });
     const { program, bytes } = await programIn(npmPackage);
     writeFileSync(inFolder(programAsset), JSON.stringify(program));
     writeFileSync(inFolder(bytesAsset), bytes);
-    mkdirSync(out, { recursive: true });
-    const output = resolve(out, fleetFileName(platform));
     const config = {
       main: inFolder('start.cjs'),
-      executable,
-      output,
+      output: inFolder('fleet.blob'),
       disableExperimentalSEAWarning: true,
       // NODE_OPTIONS of the user's shell is meant for other programs, and all flags are fleet's.
       execArgvExtension: 'none',
       assets: Object.fromEntries([programAsset, bytesAsset].map((name) => [name, inFolder(name)])),
     };
     writeFileSync(inFolder('config.json'), JSON.stringify(config));
-    execFileSync(builder, ['--build-sea', inFolder('config.json')], {
-      stdio: ['ignore', 'ignore', 'inherit'],
-    });
+    execFileSync(builder, ['--experimental-sea-config', inFolder('config.json')], { stdio: 'pipe' });
+    const unfinished = inFolder(fleetFileName(platform));
+    copyFileSync(executable, unfinished);
+    inject(inFolder('fleet.blob'), unfinished);
+    mkdirSync(out, { recursive: true });
+    const output = resolve(out, fleetFileName(platform));
+    copyFileSync(unfinished, output);
     return output;
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
+}
+
+/**
+ * Puts the prepared program into a copy of Node, under the names by which Node looks for it. In a process of its own, so that the
+ * harmless warnings of postject about sections of ELF files are not shown.
+ */
+function inject(blob: string, node: string): void {
+  const postject = createRequire(import.meta.url).resolve('postject/dist/cli.js');
+  const fuse = ['--sentinel-fuse', 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2'];
+  const args = [postject, node, 'NODE_SEA_BLOB', blob, ...fuse, '--macho-segment-name', 'NODE_SEA'];
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
+  if (status !== 0) throw new Error(`postject could not write ${basename(node)}:\n${stdout}${stderr}`);
 }
 
 /** @throws Error if this machine cannot build for the platform */

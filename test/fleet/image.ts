@@ -20,12 +20,13 @@ export function isNodeFamily(word: string): word is NodeFamily {
  * An image that is built here: that of `fleet try`, a family's, what all but Debian's stand on, one for a special purpose, or Debian as
  * it is.
  */
-type NodeImage = 'machine' | NodeFamily | 'families' | 'databases' | 'keepalived' | 'plain';
+type NodeImage = 'machine' | NodeFamily | 'families' | 'databases' | 'keepalived' | 'wine' | 'plain';
 
 /** The image that another one is built from; `undefined` for a plain Debian. */
 function baseOf(image: NodeImage): NodeImage | undefined {
   if (image === 'machine' || image === 'plain') return undefined;
   if (image === 'debian') return 'machine';
+  if (image === 'wine') return 'plain';
   return ['families', 'databases', 'keepalived'].includes(image) ? 'debian' : 'families';
 }
 

@@ -6,8 +6,8 @@ import { access, constants, mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { fleetTestDirectory, runCommand } from './docker.ts';
 
-/** Makes sure that a program is in PATH, installing the Debian package that has it (told on stderr, with the reason). */
-export async function provideProgram(program: string, debianPackage: string, why: string): Promise<void> {
+/** Makes sure that a program is in PATH, installing the Debian packages for it (told on stderr, with the reason). */
+export async function provideProgram(program: string, debianPackages: string, why: string): Promise<void> {
   for (const directory of (process.env.PATH ?? '').split(path.delimiter)) {
     const found = await access(path.join(directory, program), constants.X_OK).then(
       () => true,
@@ -16,7 +16,7 @@ export async function provideProgram(program: string, debianPackage: string, why
     if (found) return;
   }
   const script = path.join(fleetTestDirectory, 'install-packages.sh');
-  const { code } = await runCommand('sh', [script, why, debianPackage], { show: true });
+  const { code } = await runCommand('sh', [script, why, ...debianPackages.split(' ')], { show: true });
   if (code !== 0) throw new Error(`${why}: ${program} is missing, and could not be installed`);
 }
 

@@ -1,6 +1,5 @@
 import { spawn, spawnSync } from 'node:child_process';
 import {
-  cpSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -12,30 +11,20 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, dirname, join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { basename, join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import about from '../../../package.json' with { type: 'json' };
-import { schemas } from '../../../scripts/schemas.ts';
-import { buildFile } from '../../../scripts/single-file/build-file.ts';
-import { packedByNpm } from '../../../scripts/single-file/npm.ts';
 import { releasesIn } from '../../airgap/releases-folder.ts';
 import { startReleaseServer } from '../../fleet/release-server.ts';
 import { type Ended, emptyFolder, withOwnLock } from '../run-fleet.ts';
+import { builtFile } from './built-file.ts';
 
-const root = join(import.meta.dirname, '..', '..', '..');
 let place: string;
 let file: string;
 
 beforeAll(async () => {
   place = mkdtempSync(join(tmpdir(), 'fleet-single-file-'));
-  const source = join(place, 'package');
-  // As `npm run build` and `npm pack` make it, from the command that this run of the tests has built.
-  for (const path of ['package.json', ...about.files.filter((name) => !['dist', 'schemas'].includes(name))])
-    cpSync(join(root, path), join(source, path), { recursive: true });
-  cpSync(dirname(inject('fleetCommand')), join(source, 'dist'), { recursive: true });
-  mkdirSync(join(source, 'schemas'));
-  for (const [path, text] of schemas()) writeFileSync(join(source, path), text);
-  file = await packedByNpm(source, ['--ignore-scripts'], (packed) => buildFile('linux-x64', packed, place));
+  file = await builtFile('linux-x64', place);
   // Every program of this machine but Node.
   const programs = join(place, 'bin');
   mkdirSync(programs);

@@ -43,7 +43,7 @@ if [ -z "$base" ]; then
   fi
 fi
 
-say "building $tag from $base (packages from Debian); at most a minute, once"
+say "building $tag from $base (packages from Debian); a minute or two, once"
 log=$cache/image-build.log
 case $family in
 machine) context=$here/../../../try file=$here/../../../try/Dockerfile ;;
