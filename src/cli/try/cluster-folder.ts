@@ -17,11 +17,22 @@ export const clusterFiles = {
   knownHosts: 'known_hosts',
 } as const;
 
-/** The public half of the key in a folder, which is made if there is none. */
+/** ssh2 drops a leading zero byte of the public key, so that one of 256 keys cannot be read: then it makes another. */
+export function newKeyPair(): { readonly private: string; readonly public: string } {
+  for (;;) {
+    const pair = ssh2.utils.generateKeyPairSync('ed25519', { comment: 'fleet try' });
+    if (isKey(pair.private)) return pair;
+  }
+}
+
+const isKey = (text: string): boolean => !(ssh2.utils.parseKey(text) instanceof Error);
+
+/** The public half of the key in a folder, which is made if there is none that can be used. */
 export async function keyIn(folder: string): Promise<string> {
   const [path, publicPath] = [join(folder, clusterFiles.key), join(folder, clusterFiles.publicKey)];
-  if (existsSync(path) && existsSync(publicPath)) return (await readNamedFile(publicPath)).trim();
-  const pair = ssh2.utils.generateKeyPairSync('ed25519', { comment: 'fleet try' });
+  const known = existsSync(path) && existsSync(publicPath) ? (await readNamedFile(publicPath)).trim() : '';
+  if (isKey(known)) return known;
+  const pair = newKeyPair();
   await saveFile({ kind: 'save', path, content: new Secret(pair.private), mode: '0600' });
   await saveFile({ kind: 'save', path: publicPath, content: `${pair.public}\n`, mode: '0644' });
   return pair.public;

@@ -1,8 +1,13 @@
+import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
+import { join } from 'node:path';
+import ssh2 from 'ssh2';
 import { expect, it, onTestFinished } from 'vitest';
+import { keyIn, newKeyPair } from '../../../src/cli/try/cluster-folder.ts';
 import { inOrder, type Machine, planMachines, runArguments } from '../../../src/cli/try/containers.ts';
 import { inventoryOf, machinesIn, releaseIn, withMachines } from '../../../src/cli/try/inventory.ts';
 import { machineRights } from '../../../src/cli/try/machine-container.ts';
+import { emptyFolder } from '../run-fleet.ts';
 
 const release = { folder: '/home/me/.cache/fleet/k3s', version: 'v1.33.4+k3s1' };
 const server: Machine = {
@@ -65,4 +70,20 @@ it('the ports of a container are open to this machine alone', () => {
   const published = args.filter((_, index) => args[index - 1] === '--publish');
   expect(published).toEqual(['127.0.0.1:2201:22', '127.0.0.1:16443:6443']);
   expect(args.at(-1)).toBe('machine');
+});
+
+it('every new key can be read', () => {
+  const keys = Array.from({ length: 3000 }, () => ssh2.utils.parseKey(newKeyPair().private));
+  expect(keys.filter((key) => key instanceof Error)).toEqual([]);
+});
+
+it('a key is kept, unless it lacks a byte as one of an earlier release may', async () => {
+  const folder = emptyFolder();
+  const first = await keyIn(folder);
+  expect(await keyIn(folder)).toBe(first);
+  const short = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAH/2xWns0uHabtowaLGxzw5vRwoOEXxvQ/ksM1SRv2tI= fleet try';
+  writeFileSync(join(folder, 'id_ed25519.pub'), `${short}\n`);
+  const [, second = ''] = (await keyIn(folder)).split(' ');
+  const key = ssh2.utils.parseKey(readFileSync(join(folder, 'id_ed25519')));
+  expect(key instanceof Error ? key : key.getPublicSSH().toString('base64')).toBe(second);
 });
