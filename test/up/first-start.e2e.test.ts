@@ -7,7 +7,7 @@ import { clusterNodes, type Lab, on, startLab } from './lab.ts';
 let lab: Lab;
 
 beforeAll(async () => {
-  lab = await startLab({ servers: 3 });
+  lab = await startLab({ servers: 3, vars: { extra_service_envs: ['K3S_STANDIN_REPORT_SECONDS=7'] } });
 });
 
 afterAll(async () => {
@@ -29,6 +29,10 @@ test('after a first start with a wrong flag, the corrected flag is enough', asyn
     'server-2': { ready: true, voter: true },
     'server-3': { ready: true, voter: true },
   });
+  const awaitingReports = up.events.flatMap((event) =>
+    event.kind === 'wave-waiting' && event.what.includes('leader of etcd') ? [event.number] : [],
+  );
+  expect(awaitingReports.filter((wave) => wave !== 3)).toEqual([]);
 });
 
 test('a dead server is removed although k3s then calls healthy members unhealthy too', async () => {

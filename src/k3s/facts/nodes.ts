@@ -27,6 +27,11 @@ export interface K3sNode {
    * report that of healthy ones too, so the server itself must be asked: see `withOwnVote`.
    */
   readonly memberSilent?: true;
+  /**
+   * Whether `etcdVoter` is only false because the leader of etcd has not reported the new member yet. It does so every 15 s
+   * (`manageLearners` in pkg/etcd of k3s); the server itself can tell earlier.
+   */
+  readonly memberUnreported?: true;
   /** The running version, `v1.33.4+k3s1`. */
   readonly version: string;
   readonly unschedulable: boolean;
@@ -66,6 +71,9 @@ export const drainAnnotation = 'fleet.k3s/drained-for';
 
 /** The labels and taints that fleet has set and may remove: `{"labels":["disk"],"taints":["dedicated:NoSchedule"]}`. */
 export const marksAnnotation = 'fleet.k3s/marks';
+
+/** k3s writes the name of its etcd member there. */
+const memberAnnotation = 'etcd.k3s.cattle.io/node-name';
 
 /** The fields that are read from a Node of the API. */
 interface NodeObject {
@@ -197,6 +205,10 @@ function reduced({ metadata = {}, spec = {}, status = {} }: NodeObject): K3sNode
   const ready = condition('Ready');
   const isReady = ready?.status === 'True';
   const version = status.nodeInfo?.kubeletVersion ?? '';
+  const controlPlane = labels['node-role.kubernetes.io/control-plane'] === 'true';
+  const isSilent = voter === undefined && isSilentOnVoters(version, labels);
+  // A server without an API of its own passes questions on to the others, so that its answer tells nothing about its member.
+  const isUnreported = voter === undefined && !isSilent && controlPlane && memberAnnotation in annotations;
   return {
     name,
     ...(uid === '' ? {} : { object: { uid, version: resourceVersion } }),
@@ -207,15 +219,15 @@ function reduced({ metadata = {}, spec = {}, status = {} }: NodeObject): K3sNode
       at: Date.parse(ready?.lastHeartbeatTime ?? '') / 1000 || 0,
       bootId: status.nodeInfo?.bootID ?? '',
     },
-    etcdVoter:
-      voter === undefined && isSilentOnVoters(version, labels) ? isReady : voter && voter.status === 'True',
+    etcdVoter: isSilent ? isReady : isUnreported ? false : voter && voter.status === 'True',
     version,
     unschedulable: spec.unschedulable === true,
     cordonedByFleet: Boolean(annotations[cordonAnnotation]),
     drainedFor: annotations[drainAnnotation] || undefined,
-    controlPlane: labels['node-role.kubernetes.io/control-plane'] === 'true',
+    controlPlane,
     addresses: (status.addresses ?? []).flatMap(({ address }) => address ?? []),
     ...(voter?.status === 'False' && voter.reason === 'Unhealthy' ? { memberSilent: true } : {}),
+    ...(isUnreported ? { memberUnreported: true } : {}),
     marks: {
       labels,
       taints: (spec.taints ?? []).map(({ key = '', value = '', effect = '' }) => ({ key, value, effect })),

@@ -1,6 +1,6 @@
 import { FleetError } from '../../core/errors.ts';
 import { listed } from '../../core/words.ts';
-import { waitUntil } from '../../engine/action.ts';
+import { type Wait, waitUntil } from '../../engine/action.ts';
 import { someEntry } from '../../engine/entries.ts';
 import type { Fleet } from '../../engine/fleet.ts';
 import type { Play } from '../../engine/play.ts';
@@ -19,8 +19,8 @@ import { wantedRelease } from '../facts/release.ts';
 import type { Cluster } from '../inventory/cluster.ts';
 import { pausePoints, type RolloutPause } from '../inventory/rollout-pauses.ts';
 import { type NodeSettings, settingsOf } from '../inventory/settings.ts';
-import { k3sNode, nodeNameOf } from '../steps/node/node.ts';
-import { nodeWait } from '../steps/node/readiness.ts';
+import { type K3sNodeView, k3sNode, nodeNameOf } from '../steps/node/node.ts';
+import { nodeWait, reportWait } from '../steps/node/readiness.ts';
 import type {
   ClusterWave,
   DesiredCluster,
@@ -87,7 +87,13 @@ class ClusterWaveSource implements WaveSource {
       return { verdict: 'stop', failed: out, error: refusal(plan), mayPass: plan.mayPass === true };
     }
     const known = { desired, hosts, reboots: !hasStep(outlook.play, 'k3s_service') };
-    const waves = plan.waves.map((wave) => ({ ...this.#wave(wave), ...wordsOf(wave, known) }));
+    // No wave needs the reports of etcd's leader, which take up to 15 s each. They are awaited once, so that kubectl shows them afterwards.
+    const last = plan.waves.at(-1);
+    const voting = last?.gates.flatMap((gate) => (gate.kind === 'voter' ? gate.hosts : [])) ?? [];
+    const waves = plan.waves.map((wave) => ({
+      ...this.#wave(wave, wave === last ? [...seen.unreported, ...voting] : []),
+      ...wordsOf(wave, known),
+    }));
     return { ...plan, waves, failed: out };
   }
 
@@ -179,13 +185,14 @@ class ClusterWaveSource implements WaveSource {
     return new Map(versions.flat());
   }
 
-  #wave({ gates, pause, held, ...wave }: ClusterWave): RolloutWave {
+  /** @param reported servers whose etcd members must be reported after it */
+  #wave({ gates, pause, held, ...wave }: ClusterWave, reported: readonly string[]): RolloutWave {
     const length = pause && this.#settings?.pauseAfter[pause];
     const after = pause === 'servers' ? 'the servers' : `the canary ${listed(wave.hosts)}`;
     return {
       ...wave,
       awaits: [...gates.map(awaited), ...(length === undefined ? [] : [pauseText(length)])],
-      gates: () => this.#gates(gates),
+      gates: () => this.#gates(gates, reported),
       pause: length && { after, ...length },
       held:
         held &&
@@ -194,14 +201,18 @@ class ClusterWaveSource implements WaveSource {
   }
 
   /** Each fact of a host is waited for once, whichever gates name it. */
-  #gates(gates: readonly Gate[]): readonly WaveGate[] {
-    const all = gates.flatMap((gate) => this.#waits(gate));
+  #gates(gates: readonly Gate[], reported: readonly string[]): readonly WaveGate[] {
+    const all = [
+      ...gates.flatMap((gate) => this.#waits(gate)),
+      ...reported.flatMap((host) => this.#nodeGate(host, reportWait)),
+    ];
     return [...new Map(all.map((gate) => [`${gate.host} ${gate.wait.fact.key}`, gate])).values()];
   }
 
   #waits(gate: Gate): readonly WaveGate[] {
     if (gate.kind === 'api') return gate.servers.map((server) => this.#apiGate(server));
-    return gate.hosts.flatMap((host) => this.#nodeGate(host, gate.kind === 'voter'));
+    const wait = (node: K3sNodeView, name: string): Wait => nodeWait(node, name, gate.kind === 'voter');
+    return gate.hosts.flatMap((host) => this.#nodeGate(host, wait));
   }
 
   #apiGate(server: string): WaveGate {
@@ -215,12 +226,12 @@ class ClusterWaveSource implements WaveSource {
   }
 
   /** A node is asked itself: the API calls it Ready for 40 s after its k3s has ended. */
-  #nodeGate(name: string, mustVote: boolean): readonly WaveGate[] {
+  #nodeGate(name: string, wait: (node: K3sNodeView, nodeName: string) => Wait): readonly WaveGate[] {
     const host = this.cluster.nodes.find((node) => node.name === name);
     if (host === undefined) return [];
     const node = k3sNode(viewOf(host, this.fleet));
     const nodeName = nodeNameOf(node, this.#hostNames.get(name) ?? name);
-    return [{ host: name, askedOn: name, wait: nodeWait(node, nodeName, mustVote) }];
+    return [{ host: name, askedOn: name, wait: wait(node, nodeName) }];
   }
 
   #deadlineMs(name: string): number {

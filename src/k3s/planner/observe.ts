@@ -22,6 +22,8 @@ import type { ObservedCluster, ObservedHost, ObservedNode, PendingWork } from '.
 /** The cluster as it is, with the host names from `uname -n`. */
 export interface Observation extends ObservedCluster {
   readonly hostNames: ReadonlyMap<string, string>;
+  /** Servers whose API answers, and whose etcd member the leader has not reported yet. */
+  readonly unreported: readonly string[];
 }
 
 /** The hosts that the planner looks at: all servers, and the agents of the play. */
@@ -55,10 +57,11 @@ export async function observe(cluster: Cluster, fleet: Fleet, outlook: Outlook):
   );
   const answering = seen.flatMap(({ host, seen: one }) => (one === undefined ? [] : [{ host, ...one }]));
   const hostNames = new Map(answering.map(({ host, called }) => [host.name, called]));
-  const speaking = new Set(
+  // By the names of their nodes.
+  const speaking = new Map(
     told.map(({ name }) => {
       const host = cluster.servers.find((server) => server.name === name);
-      return host && nodeNameOf(viewOfNode(host, fleet).node, hostNames.get(name) ?? name);
+      return [host && nodeNameOf(viewOfNode(host, fleet).node, hostNames.get(name) ?? name), name];
     }),
   );
   return {
@@ -69,6 +72,7 @@ export async function observe(cluster: Cluster, fleet: Fleet, outlook: Outlook):
     // Only a ready server can list the nodes, because that needs etcd's quorum. After a wave /readyz itself is asked.
     readyApis: told.map(({ name }) => name),
     hostNames,
+    unreported: (nodes ?? []).flatMap((node) => (node.memberUnreported && speaking.get(node.name)) ?? []),
   };
 }
 

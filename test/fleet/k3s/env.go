@@ -14,6 +14,8 @@ var (
 	rootPrefix = os.Getenv("K3S_STANDIN_ROOT")
 	// promoteAfter is how long a learner stays one before it becomes a voter.
 	promoteAfter = knob("K3S_STANDIN_PROMOTE_SECONDS", 2.5)
+	// reportEvery is how often the leader of etcd tells on the Nodes whether their members vote.
+	reportEvery = knob("K3S_STANDIN_REPORT_SECONDS", 0.5)
 	// quorumGrace is how long a running server outlives a lost quorum.
 	quorumGrace = knob("K3S_STANDIN_QUORUM_GRACE_SECONDS", 60)
 	// nodeGrace is how long a silent kubelet's node stays Ready.

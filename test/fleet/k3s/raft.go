@@ -144,6 +144,13 @@ func (n *raftNode) recomputeMembers() {
 	}
 }
 
+func (n *raftNode) isLearner() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	self, _ := n.find(n.self.ID)
+	return self.Learner
+}
+
 func (n *raftNode) find(id string) (member, bool) {
 	for _, m := range n.members {
 		if m.ID == id {

@@ -415,6 +415,9 @@ func (s *server) run() {
 	}
 	for n := 0; ; n++ {
 		err := s.store.ready()
+		if err == nil && s.raft != nil && s.raft.isLearner() {
+			err = errors.New("this server has not yet been promoted from learner to voting member")
+		}
 		if err == nil {
 			break
 		}

@@ -405,7 +405,7 @@ func (s *server) onRemoved() {
 // manageLearners tells on every server's Node whether its member votes. As in k3s, the leader asks the members one after
 // the other, and all of them within one deadline: if one that is away uses it up, those after it count as unhealthy too.
 func (s *server) manageLearners() {
-	for range time.Tick(500 * time.Millisecond) {
+	for range time.Tick(reportEvery) {
 		s.raft.mu.Lock()
 		members, leads := append([]member(nil), s.raft.members...), s.raft.leaderID == s.raft.self.ID
 		s.raft.mu.Unlock()

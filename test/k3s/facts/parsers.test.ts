@@ -328,6 +328,17 @@ describe('the nodes', () => {
     expect(seen).toMatchObject({ nodes: [{ etcdVoter: votes }] });
   });
 
+  it.each<[string, object, object]>([
+    ['a server', controlPlane, { etcdVoter: false, memberUnreported: true }],
+    ['a server without an API', {}, { etcdVoter: undefined }],
+  ])('%s whose etcd member is not reported yet', (_what, labels, expected) => {
+    const metadata = { name: 's1', labels, annotations: { 'etcd.k3s.cattle.io/node-name': 's1-0a1b2c3d' } };
+    const status = { conditions: conditions('True'), nodeInfo: { kubeletVersion: 'v1.36.3+k3s1' } };
+    expect(read(k3sNodes, JSON.stringify({ items: [{ metadata, status }] }))).toMatchObject({
+      nodes: [expected],
+    });
+  });
+
   it('an empty cluster is not the same as an API that does not answer', () => {
     expect(read(k3sNodes, '')).toEqual({ nodes: [] });
     expect(

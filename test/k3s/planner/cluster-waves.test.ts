@@ -299,6 +299,29 @@ describe('what is to be done', () => {
     expect([await outcome(false), await outcome(true)]).toEqual([['restart s1'], ['start s2', 'restart s1']]);
   });
 
+  it('the next server joins before the leader of etcd has reported the last one; the last wave waits for that', async () => {
+    const unreported = member('s2', { etcdVoter: false, memberUnreported: true });
+    const absent = { state: 'absent', data: 'none' } as const;
+    const situation = {
+      servers: ['s1', 's2', 's3'],
+      agents: ['a1'],
+      hosts: { s1: {}, s2: {}, s3: absent, a1: absent },
+      nodes: [member('s1'), unreported],
+      previews: { s3: restarts, a1: restarts },
+    };
+    const decision = (await decided(situation)) as Rollout;
+    expect(wavesIn(decision)).toEqual(['join s3', 'join a1']);
+    const [first, last] = decision.waves.map((wave) =>
+      wave.gates().filter(({ wait }) => /leader/.test(wait.what)),
+    );
+    expect([first, last?.map(({ host }) => host)]).toEqual([[], ['s2']]);
+    const holds = (node: Partial<K3sNode>) => last?.[0]?.wait.holds({ nodes: [nodeOf(node)] });
+    expect([holds(unreported), holds(member('s2'))]).toEqual(['it does so every 15 s', true]);
+    // Only its own API shows that it votes.
+    const silent = await decided({ ...situation, hosts: { ...situation.hosts, s2: { silent: true } } });
+    expect(wavesIn(silent)[0]).toBe('start s2');
+  });
+
   it('a server whose first start failed begins the cluster again', async () => {
     const hosts = {
       s1: { state: 'activating', etcdUse: 'empty' },

@@ -385,6 +385,11 @@ describe('a cluster that is to be upgraded', () => {
     );
   });
 
+  it('is well if a server answers whose member the leader of etcd calls unhealthy', async () => {
+    const doubted = node('s1', { etcdVoter: false, memberSilent: true });
+    expect((await upgradable(told(doubted))).verdict).toBe('unchanged');
+  });
+
   it.each<[string, K3sNodes | undefined, RegExp]>([
     ['does not answer', undefined, /no server answers/],
     ['has a node that is away', told(node('s1'), agent('a1', { ready: false })), /a1 is NotReady/],

@@ -32,7 +32,7 @@ export function answeringServer(
  * Source: `Test` in pkg/etcd of k3s.
  */
 export function withOwnVote(node: K3sNode): K3sNode {
-  return node.memberSilent === true ? { ...node, etcdVoter: true } : node;
+  return node.memberSilent === true || node.memberUnreported === true ? { ...node, etcdVoter: true } : node;
 }
 
 /** As `answeringServer`, with the votes of all servers whose own API has answered. */

@@ -3,7 +3,7 @@ import { type Wait, waitUntil } from '../../../engine/action.ts';
 import { askEach, type Questions } from '../../../engine/fact.ts';
 import { type HostView, viewOf } from '../../../engine/step.ts';
 import { mayBeReady } from '../../facts/glances.ts';
-import { agentNode, type K3sNode, type K3sNodes, k3sNodes } from '../../facts/nodes.ts';
+import { agentNode, type K3sNode, type K3sNodes, k3sNodes, nodeNamed } from '../../facts/nodes.ts';
 import { type OwnProcess, whyNotReady } from '../../facts/ready.ts';
 import { lastLogLines, type StartState, startState } from '../../facts/start.ts';
 import { withProcess } from '../../facts/with-process.ts';
@@ -125,6 +125,20 @@ export function nodeWait(node: K3sNodeView, name: string, mustVote = false): Wai
     hopeless: (now, first) => whyItNeverStarts(now.process, first.process),
     deadlineMs: settings.nodeReadyTimeoutS * 1000,
     evidence: lastLogLines(role),
+  });
+}
+
+/** Waits until the Node of a server says whether its etcd member votes, so that others can see it too. */
+export function reportWait({ settings }: K3sNodeView, name: string): Wait {
+  return waitUntil({
+    what: `the leader of etcd to report the member of ${name}`,
+    fact: k3sNodes,
+    holds: (told) => {
+      if ('unavailable' in told) return `the API does not answer: ${brief(told.unavailable)}`;
+      const found = nodeNamed(told, name);
+      return (found?.etcdVoter !== undefined && found.memberUnreported !== true) || 'it does so every 15 s';
+    },
+    deadlineMs: settings.nodeReadyTimeoutS * 1000,
   });
 }
 

@@ -2,6 +2,7 @@ import { touchesOfPath } from '../../../ansible/facts/file.ts';
 import { sh } from '../../../core/shell.ts';
 import { type Action, waitUntil } from '../../../engine/action.ts';
 import { change, type Plan, type Refuse, refuse, unchanged } from '../../../engine/step.ts';
+import { etcdUse } from '../../facts/etcd-history.ts';
 import { isPastStart } from '../../facts/glances.ts';
 import type { InUse } from '../../facts/in-use.ts';
 import type { K3sNode } from '../../facts/nodes.ts';
@@ -71,7 +72,7 @@ export const k3sServiceStep = nodeStep<Seen>({
     const [first, ...rest] = actions;
     if (first === undefined) return unchanged(`${unit} runs`);
     return change(becauseOf(seen.service, unit, forgotten), [first, ...rest], {
-      ...(seen.data.datastore === 'none' && node.role === 'server' ? { touches: createdByServer(node) } : {}),
+      ...(node.role === 'server' ? { touches: alteredByServer(node, seen.data) } : {}),
       after: {
         service: {
           ...service,
@@ -99,9 +100,15 @@ function joinedAgain({ left: _left, ...data }: ServerData): ServerData {
   return { ...data, datastore: 'etcd' };
 }
 
-/** What a server creates when it starts for the first time. */
-function createdByServer({ settings: { k3sServerLocation: folder } }: K3sNodeView): readonly string[] {
+/** Any start of a server may be the first one of its etcd. The rest it creates when it starts for the first time. */
+function alteredByServer(
+  { settings: { k3sServerLocation: folder } }: K3sNodeView,
+  data: ServerData,
+): readonly string[] {
+  const ofEtcd = etcdUse(folder).key;
+  if (data.datastore !== 'none') return [ofEtcd];
   return [
+    ofEtcd,
     'k3s:server-data:*',
     'k3s:kubeconfig',
     ...touchesOfPath(kubeconfigPath),

@@ -2,7 +2,7 @@ import { askEach } from '../../../engine/fact.ts';
 import { refuse, unchanged } from '../../../engine/step.ts';
 import { type K3sNode, k3sNodes } from '../../facts/nodes.ts';
 import { parseVersion, whyNotUpgrade } from '../../rules/version.ts';
-import { answeringServer } from '../node/cluster-nodes.ts';
+import { answerWithVotes } from '../node/cluster-nodes.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askRelease } from '../node/questions.ts';
 
@@ -19,8 +19,8 @@ export const k3sUpgradableStep = nodeStep({
     wanted: askRelease(node),
     nodes: askEach(node.servers, k3sNodes),
   }),
-  plan(seen) {
-    const answer = answeringServer(seen.nodes);
+  plan(seen, _node, host) {
+    const answer = answerWithVotes(host, seen.nodes);
     if (answer === undefined) {
       return refuse(
         'no server answers, so the state of the cluster is unknown',
