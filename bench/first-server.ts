@@ -83,6 +83,8 @@ async function installed(
       process.stderr.write(`bench: the first server, ${way}, from ${folder}\n`);
       const nodes = await startNodes({ servers: 1, vars: { airgap_dir: folder } });
       try {
+        // Without its images a real k3s would ask registries for them.
+        await nodes.exec(nodes.node('server-1'), 'echo nameserver 127.0.0.1 > /etc/resolv.conf');
         const cpu = await cpuOfNodes(nodes);
         await untilQuiet(cpu);
         const before = cpu.cpuMs();

@@ -31,9 +31,13 @@ export async function waitUntilHolds(
   let told: string | undefined;
   let first: { readonly value: unknown } | undefined;
   let heardAt = startedAt;
+  let hopefulAsks = 0;
   for (;;) {
-    if (wait.glance !== undefined)
-      await untilWorthAsking(wait.glance, session, signal, { startedAt, deadline });
+    if (
+      wait.glance !== undefined &&
+      (await untilWorthAsking(wait.glance, session, signal, { startedAt, deadline }))
+    )
+      hopefulAsks += 1;
     const askedAt = Date.now();
     const known = await askAgain(wait.fact, session);
     const verdict =
@@ -54,6 +58,8 @@ export async function waitUntilHolds(
     told = verdict;
     const again = known !== undefined && 'value' in known ? wait.retry?.(known.value) : undefined;
     if (again !== undefined) await session.batch([{ script: again }], { deadlineMs: retryDeadlineMs });
+    // What a glance has just announced is mostly there a moment later.
+    if (hopefulAsks === 1 && wait.everyMs === undefined && !signal.aborted) continue;
     const everyMs = wait.everyMs ?? pauseAfter(Date.now() - askedAt, askedAt - startedAt, wait.glance);
     await pause(Math.min(everyMs, Math.max(0, deadline - Date.now())), signal);
   }
@@ -78,18 +84,18 @@ async function askAgain(fact: Fact<unknown>, session: HostSession): Promise<Know
   return (await session.ask([fact])).get(fact.key);
 }
 
-/** Returns when the condition may hold, and after some seconds in any case. */
+/** Returns `true` when the condition may hold, and `false` after some seconds without a sign of that. */
 async function untilWorthAsking(
   glance: Fact<boolean>,
   session: HostSession,
   signal: AbortSignal,
   { startedAt, deadline }: { readonly startedAt: number; readonly deadline: number },
-): Promise<void> {
+): Promise<boolean> {
   const end = Math.min(deadline, Date.now() + longestGlancesMs);
   for (;;) {
     const known = await askAgain(glance, session);
     const isTooEarly = known !== undefined && 'value' in known && known.value === false;
-    if (!isTooEarly || Date.now() >= end) return;
+    if (!isTooEarly || Date.now() >= end) return !isTooEarly;
     await pause(glancePause(Date.now() - startedAt), signal);
   }
 }

@@ -1,4 +1,4 @@
-import { connect as connectSocket, Socket } from 'node:net';
+import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import ssh2, { type Client } from 'ssh2';
 import { deferred } from '../core/deferred.ts';
@@ -13,6 +13,7 @@ import {
   socketFault,
 } from './connect-fault.ts';
 import { commandAborted, REFUSED_FOR_MS } from './faults.ts';
+import { GatheringSocket } from './gathering-socket.ts';
 import { type HostKeyContext, hostKeyRefusal, wantedHostKeys } from './host-key.ts';
 import { ProxyCommandStream } from './proxy-command.ts';
 import { AuthAttempts, type SharedKeys } from './ssh2-auth.ts';
@@ -95,11 +96,10 @@ export async function login(
 
 function openSocket(target: Target): Duplex {
   if (target.proxyCommand !== undefined) return new ProxyCommandStream(target.proxyCommand);
-  return connectSocket({
+  // ssh2 leaves Nagle's algorithm on: 40 ms a round trip (measured: connect 82 -> 39 ms).
+  return new GatheringSocket().setNoDelay().connect({
     host: target.hostName,
     port: target.port,
-    // ssh2 leaves Nagle's algorithm on: 40 ms a round trip (measured: connect 82 -> 39 ms).
-    noDelay: true,
     ...(target.addressFamily === 'any' ? {} : { family: target.addressFamily === 'inet' ? 4 : 6 }),
   });
 }

@@ -39,6 +39,18 @@ describe('a wait', () => {
     expect(host.asked).toEqual(['may-hold', 'may-hold', 'may-hold', 'state', 'may-hold', 'state']);
   });
 
+  it('pauses between its questions, except after the first one that the cheap question has announced', async () => {
+    const host = answering({ 'may-hold': [true], state: ['starting', 'starting', 'ready'] });
+    const stop = new AbortController();
+    const wait = waitUntil({ ...isReady, glance: mayHold });
+    // Only a pause lets this happen.
+    setImmediate(() => stop.abort());
+    await expect(waitUntilHolds(wait, host.session, stop.signal, () => {})).rejects.toMatchObject({
+      code: 'INTERRUPTED',
+    });
+    expect(host.asked).toEqual(['may-hold', 'state', 'may-hold', 'state']);
+  });
+
   it('asks after some seconds in any case, because the cheap question may never say so', async () => {
     const host = answering({ 'may-hold': [false], state: ['ready'] });
     await waited(host, { glance: mayHold });

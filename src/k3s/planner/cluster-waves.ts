@@ -189,10 +189,12 @@ class ClusterWaveSource implements WaveSource {
   #wave({ gates, pause, held, ...wave }: ClusterWave, reported: readonly string[]): RolloutWave {
     const length = pause && this.#settings?.pauseAfter[pause];
     const after = pause === 'servers' ? 'the servers' : `the canary ${listed(wave.hosts)}`;
+    // k3s starts its kubelet when /readyz is ok (`Kubelet` in pkg/executor/embed), and a new cluster has no other server to ask.
+    const asked = wave.kind === 'bootstrap' ? gates.filter(({ kind }) => kind !== 'api') : gates;
     return {
       ...wave,
       awaits: [...gates.map(awaited), ...(length === undefined ? [] : [pauseText(length)])],
-      gates: () => this.#gates(gates, reported),
+      gates: () => this.#gates(asked, reported),
       pause: length && { after, ...length },
       held:
         held &&

@@ -334,6 +334,16 @@ describe('what is to be done', () => {
     ]);
   });
 
+  it('asks /readyz after each server, but for the first, whose kubelet has started only after it', async () => {
+    const absent = { state: 'absent', data: 'none' } as const;
+    const previews = { s1: restarts, s2: restarts };
+    const decision = await decided({ servers: ['s1', 's2'], hosts: { s1: absent, s2: absent }, previews });
+    const asked = (decision as Rollout).waves.map(({ gates }) =>
+      gates().flatMap(({ host, wait }) => (wait.fact.key === 'k3s:readyz' ? [host] : [])),
+    );
+    expect(asked).toEqual([[], ['s1', 's2']]);
+  });
+
   it('a new release on disk does not count as running before a restart', async () => {
     const hosts = {
       ...running,

@@ -11,7 +11,9 @@ import type { Run } from '../../../engine/action.ts';
  * @see https://github.com/k3s-io/k3s/blob/main/cmd/k3s/main.go (`extract`)
  */
 export function beginToUnpack(binary: string, dataFolder: string): Run {
-  const command = sh`umask 022; HOME=/run/k3s/fleet-kubectl K3S_DATA_DIR=${dataFolder} exec ${binary} kubectl version --client`;
+  // Nearly all memory of the unpacking is in use until its end, so that Go's collection of garbage only costs time: a seventh of it.
+  const memory = sh`GOGC=off GOMEMLIMIT=256MiB`;
+  const command = sh`umask 022; ${memory} HOME=/run/k3s/fleet-kubectl K3S_DATA_DIR=${dataFolder} exec ${binary} kubectl version --client`;
   return {
     kind: 'run',
     what: 'begin to unpack it',
