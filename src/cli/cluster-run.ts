@@ -41,6 +41,7 @@ export async function clusterRun(
     /** Variables for the playbook; `-e` outranks them. */
     readonly vars?: Readonly<Record<string, unknown>>;
     readonly toleratesDown?: true;
+    readonly joinsTogether?: true;
   },
   known?: OpenedFleet,
 ): Promise<ClusterRun> {
@@ -57,6 +58,7 @@ export async function clusterRun(
     invocation,
     {
       command: what.command,
+      joinsTogether: what.joinsTogether === true,
       path: bundledPlaybook(what.playbook),
       isShipped: true,
       ...(what.toleratesDown === undefined ? {} : { toleratesDown: what.toleratesDown }),

@@ -35,6 +35,8 @@ export async function playbookRun(
     readonly leaders?: readonly string[];
     /** As with `--tolerate-down`. */
     readonly toleratesDown?: true;
+    /** New nodes start at the same time. */
+    readonly joinsTogether?: boolean;
   },
   opened?: OpenedFleet,
 ): Promise<PlaybookRun> {
@@ -89,6 +91,7 @@ export async function playbookRun(
           forceBootstrap,
           limit,
           atAnyTime: flags.has('now'),
+          joinsTogether: what.joinsTogether,
           clock: () => new Date(),
         })
       : undefined,

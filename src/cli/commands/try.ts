@@ -7,11 +7,11 @@ import { saveFile } from '../../engine/save.ts';
 import type { K3sArch } from '../../k3s/rules/version.ts';
 import { formatDuration } from '../../ui/duration.ts';
 import { count } from '../../ui/wording.ts';
+import { clusterRun } from '../cluster-run.ts';
 import { type Invocation, OwnFlags, type RunCommand } from '../command.ts';
 import { driveApply } from '../drive.ts';
 import { type ExitCode, exit } from '../exit-codes.ts';
 import { serverCountFault } from '../first-inventory.ts';
-import { siteRun } from '../saved-plan/one-cluster.ts';
 import { clusterFiles, forgetContext, forgetFolder, keyIn } from '../try/cluster-folder.ts';
 import {
   containedMachines,
@@ -100,7 +100,7 @@ async function bringUp(invocation: Invocation, cluster: string): Promise<ExitCod
   return build(invocation, cluster, relative(process.cwd(), path), inOrder(machines).at(-1)?.name ?? '');
 }
 
-/** Does what `fleet up` does, without its question: the machines are there for nothing else. */
+/** Does what `fleet up` does, without its question and with new nodes side by side: the machines are there for nothing else. */
 async function build(
   invocation: Invocation,
   cluster: string,
@@ -113,7 +113,10 @@ async function build(
     flags: new OwnFlags({}),
     settings: { ...invocation.settings, inventory: [inventory], yes: true },
   };
-  const code = await driveApply(up, await siteRun(up, 'up'));
+  const code = await driveApply(
+    up,
+    await clusterRun(up, { command: 'up', playbook: 'site', joinsTogether: true }),
+  );
   if (code === exit.ok) invocation.console.note(whatNext(cluster, inventory, last));
   return code;
 }

@@ -88,6 +88,11 @@ export interface Policy {
   readonly canary: readonly string[];
   /** Only these hosts may be changed (`--limit`); all when `undefined`. */
   readonly limit: readonly string[] | undefined;
+  /**
+   * New servers and agents start in one wave, and k3s lets each server wait for its turn in etcd (`pollJoin` in pkg/etcd). That is quicker, but a wrong setting
+   * then reaches all of them.
+   */
+  readonly joinsTogether?: boolean | undefined;
   /** Hosts that failed earlier in this run. They are not tried again, and agents among them count as away. */
   readonly failed?: readonly string[] | undefined;
   /** Hosts that this run has worked on already. None is worked on twice. */

@@ -45,6 +45,8 @@ export interface ClusterWish {
   readonly limit: readonly string[] | undefined;
   /** `--now`: maintenance windows do not apply. */
   readonly atAnyTime: boolean;
+  /** `fleet try`: new nodes start in one wave, and nothing waits for the reports of etcd's leader. */
+  readonly joinsTogether?: boolean | undefined;
   readonly clock: () => Date;
 }
 
@@ -88,7 +90,7 @@ class ClusterWaveSource implements WaveSource {
     }
     const known = { desired, hosts, reboots: !hasStep(outlook.play, 'k3s_service') };
     // No wave needs the reports of etcd's leader, which take up to 15 s each. They are awaited once, so that kubectl shows them afterwards.
-    const last = plan.waves.at(-1);
+    const last = this.wish.joinsTogether === true ? undefined : plan.waves.at(-1);
     const voting = last?.gates.flatMap((gate) => (gate.kind === 'voter' ? gate.hosts : [])) ?? [];
     const waves = plan.waves.map((wave) => ({
       ...this.#wave(wave, wave === last ? [...seen.unreported, ...voting] : []),
@@ -163,6 +165,7 @@ class ClusterWaveSource implements WaveSource {
       tolerateDown: this.wish.tolerateDown,
       forceBootstrap: this.wish.forceBootstrap,
       limit: this.wish.limit,
+      joinsTogether: this.wish.joinsTogether,
       failed,
       done,
       ...(changesNodes && !atAnyTime

@@ -35,7 +35,8 @@ export function planCluster(desired: DesiredCluster, observed: ObservedCluster, 
   if (isRefused(servers)) return servers;
   const agents = servers.isAllThatIsKnown ? [] : agentWaves(view, servers.apis, workedOnIn(servers.waves));
   if (isRefused(agents)) return agents;
-  const restarting = [...servers.waves, ...agents];
+  const restarting =
+    policy.joinsTogether === true ? withJoinsMerged(servers.waves, agents) : [...servers.waves, ...agents];
   const uncordoning = uncordonWave(view, workedOnIn(restarting));
   const waves = [
     ...uncordoning,
@@ -48,6 +49,22 @@ export function planCluster(desired: DesiredCluster, observed: ObservedCluster, 
     leftOut: leftOut(view),
     strangers: view.strangers.map(({ name }) => name),
   };
+}
+
+/** New agents need only a server that runs, so they may join beside the last servers. */
+function withJoinsMerged(
+  servers: readonly ClusterWave[],
+  agents: readonly ClusterWave[],
+): readonly ClusterWave[] {
+  const [last, [first, ...later]] = [servers.at(-1), agents];
+  if (last?.kind !== 'join' || first?.kind !== 'join') return [...servers, ...agents];
+  const both = {
+    ...last,
+    hosts: [...last.hosts, ...first.hosts],
+    because: first.because,
+    gates: [...last.gates, ...first.gates],
+  };
+  return [...servers.slice(0, -1), both, ...later];
 }
 
 function workedOnIn(waves: readonly ClusterWave[]): ReadonlySet<string> {

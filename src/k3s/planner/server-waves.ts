@@ -140,7 +140,7 @@ function migrate(view: ClusterView, course: Course, server: NodeView): RefusedCl
   return undefined;
 }
 
-/** One server at a time, because etcd accepts one learner at a time. */
+/** One server at a time, because etcd accepts one learner at a time. With `joinsTogether`, k3s sees to that. */
 function join(view: ClusterView, course: Course): RefusedCluster | undefined {
   const joiners = view.servers.filter(
     (one) =>
@@ -152,6 +152,8 @@ function join(view: ClusterView, course: Course): RefusedCluster | undefined {
   // Wiped servers come first: joining removes their dead members, which makes the quorum safer.
   const isReplaced = (one: NodeView): boolean => course.members.get(one.desired.nodeName) === false;
   const ordered = inTurn(view, joiners, (one) => (isReplaced(one) ? 0 : 1));
+  if (view.policy.joinsTogether === true && ordered.length > 1 && ordered.every(isNew))
+    return joinTogether(view, course, ordered);
   for (const one of ordered) {
     const hindrance = whyNotJoin(view, course, one);
     if (hindrance !== undefined) return hindrance;
@@ -167,6 +169,20 @@ function join(view: ClusterView, course: Course): RefusedCluster | undefined {
     );
   }
   return undefined;
+}
+
+function isNew({ seen, node }: NodeView): boolean {
+  return seen?.installedRole === undefined && node === undefined;
+}
+
+function joinTogether(
+  view: ClusterView,
+  course: Course,
+  servers: readonly NodeView[],
+): RefusedCluster | undefined {
+  const hindrance = servers.map((one) => whyNotJoin(view, course, one)).find((one) => one !== undefined);
+  if (hindrance === undefined) course.up('join', servers, `${listed(hostsOf(servers))} are new`, 'none');
+  return hindrance;
 }
 
 /** Restarts and upgrades: first the servers that are not well, then those that an earlier run began with. */

@@ -89,6 +89,13 @@ test('a machine that was killed is started again, at the same address', () => {
   expect(nodes()).toEqual(['agent-1', 'server-1']);
 });
 
+test('more servers and agents join side by side', () => {
+  const grown = tryOut('--servers', '3', '--agents', '2', ...source);
+  expect(grown).toMatchObject({ code: 0, err: expect.stringContaining('join: server-2, server-3, agent-2') });
+  expect(nodes()).toEqual(['agent-1', 'agent-2', 'server-1', 'server-2', 'server-3']);
+  expect(fleet(['status', '-i', inventory], { cwd: home })).toMatchObject({ code: 0 });
+});
+
 test('an inventory of the same name that try has not written is neither changed nor deleted', () => {
   const own = join(home, `${name}-own`, 'inventory.yml');
   mkdirSync(dirname(own));

@@ -183,6 +183,20 @@ describe('a cluster begins', () => {
       ['bootstrap s1', 'join s2', 'join s3', 'join a1 a2'],
     ],
     [
+      'with the first of three, then all others together if that is wished',
+      {
+        servers: { s1: blank, s2: blank, s3: blank },
+        agents: { a1: blank },
+        policy: { joinsTogether: true },
+      },
+      ['bootstrap s1', 'join s2 s3 a1'],
+    ],
+    [
+      'with servers that join together only if all are new',
+      { servers: { s1: well, s2: well, s3: blank, s4: wiped, s5: blank }, policy: { joinsTogether: true } },
+      ['join s4', 'join s3', 'join s5'],
+    ],
+    [
       'on an external database, with one server alone',
       { servers: { s1: blank, s2: blank }, datastore: 'external' },
       ['bootstrap s1', 'join s2'],
