@@ -140,7 +140,7 @@ function whatNext(cluster: string, inventory: string, last: string): string {
 async function takeDown({ console }: Invocation, cluster: string): Promise<ExitCode> {
   await findDocker();
   const machines = (await containedMachines()).filter((machine) => machine.cluster === cluster);
-  await removeCluster(cluster);
+  const { networkStays } = await removeCluster(cluster);
   const folder = machines[0]?.folder ?? resolve(cluster);
   await forgetContext(cluster, machines.flatMap(portsOf));
   const path = join(folder, clusterFiles.inventory);
@@ -150,6 +150,10 @@ async function takeDown({ console }: Invocation, cluster: string): Promise<ExitC
       ? `There is no cluster ${cluster}.`
       : `Removed ${cluster}: ${count(machines.length, 'machine')} with their data, ${folder}, and the context of kubectl.`,
   );
+  if (networkStays)
+    console.note(
+      `The network ${cluster} stays, because Docker says that it is in use; the next fleet try takes it again. To remove it, disconnect your containers from it, or restart Docker if there are none, then: docker network rm ${cluster}`,
+    );
   return exit.ok;
 }
 

@@ -23,6 +23,8 @@ const machineLabel = 'fleet-try.machine';
 const startsAtOnce = 8;
 /** Shorter than the time that `docker` gives a command, so that it is the one which is told. */
 const bootMs = 60_000;
+/** How long Docker may need to notice that removed containers have left their network. */
+const networkFreedMs = 10_000;
 
 /** A machine of a cluster, as its container is labelled. */
 export interface Machine {
@@ -253,8 +255,11 @@ export async function startMachines(cluster: string, machines: readonly Machine[
   await docker(['start', ...machines.map((machine) => containerName(cluster, machine))]);
 }
 
-/** Removes the containers, volumes and the network of a cluster, and nothing else. */
-export async function removeCluster(cluster: string): Promise<void> {
+/**
+ * Removes the containers, volumes and the network of a cluster, and nothing else.
+ * @returns whether the network stays, because Docker says that it is in use. Docker 20.10 may also say so of an empty one, until it restarts
+ */
+export async function removeCluster(cluster: string): Promise<{ readonly networkStays: boolean }> {
   const filter = ['--filter', `label=${clusterLabel}=${cluster}`];
   const containers = await docker(['ps', '--all', '--quiet', ...filter]);
   if (containers !== '') await docker(['rm', '--force', '--volumes', ...containers.split('\n')]);
@@ -263,5 +268,11 @@ export async function removeCluster(cluster: string): Promise<void> {
     docker(['network', 'ls', '--quiet', ...filter]),
   ]);
   if (volumes !== '') await docker(['volume', 'rm', ...volumes.split('\n')]);
-  if (networks !== '') await docker(['network', 'rm', ...networks.split('\n')]);
+  try {
+    if (networks !== '') await docker(['network', 'rm', ...networks.split('\n')], undefined, networkFreedMs);
+    return { networkStays: false };
+  } catch (error) {
+    if (!/has active endpoints/.test(String(error))) throw error;
+    return { networkStays: true };
+  }
 }

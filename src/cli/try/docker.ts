@@ -9,9 +9,17 @@ import { retryDocker } from './retry-docker.ts';
 const longestMs = 120_000;
 const largestAnswer = 64 * 1024 * 1024;
 
-/** What the program `docker` prints. Temporary errors are tried again. @throws FleetError NO_DOCKER, DOCKER_FAILED */
-export async function docker(args: readonly string[], timeoutMs = longestMs): Promise<string> {
-  return retryDocker(`run docker ${args[0]}`, async () => {
+/**
+ * What the program `docker` prints.
+ * @param retriesMs how long temporary errors are tried again
+ * @throws FleetError NO_DOCKER, DOCKER_FAILED
+ */
+export async function docker(
+  args: readonly string[],
+  timeoutMs = longestMs,
+  retriesMs?: number,
+): Promise<string> {
+  const ask = async (): Promise<string> => {
     try {
       const { stdout } = await promisify(execFile)('docker', [...args], {
         env: { ...process.env, LC_ALL: 'C' },
@@ -24,7 +32,8 @@ export async function docker(args: readonly string[], timeoutMs = longestMs): Pr
       const why = killed ? `it took longer than ${timeoutMs / 1000} s` : stderr.trim() || whyFailed(thrown);
       throw whyUnusable(code === 'ENOENT' ? undefined : stderr, thrown) ?? failed(args, why, thrown);
     }
-  });
+  };
+  return retryDocker(`run docker ${args[0]}`, ask, retriesMs);
 }
 
 function failed(args: readonly string[], why: string, cause: unknown): FleetError {

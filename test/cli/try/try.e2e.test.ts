@@ -119,3 +119,17 @@ test('down works from any folder, and removes all that try has made and nothing 
   expect(readFileSync(kubeconfig, 'utf8')).not.toContain(name);
   expect(readFileSync(join(home, 'mine.txt'), 'utf8')).toBe('stays');
 });
+
+test('down leaves a network that another container uses, and says so', () => {
+  const own = `${name}-own`;
+  expect(fleet(['try', 'down', '--name', own], { cwd: home })).toMatchObject({ code: 0 });
+  docker('network', 'create', '--label', `fleet-try=${own}`, own);
+  const image = source[source.indexOf('--image') + 1] ?? '';
+  const other = docker('run', '--detach', '--network', own, image, 'sleep', '600');
+  try {
+    const down = fleet(['try', 'down', '--name', own], { cwd: home });
+    expect(down).toMatchObject({ code: 0, err: expect.stringContaining(`The network ${own} stays`) });
+  } finally {
+    docker('rm', '--force', other);
+  }
+});
