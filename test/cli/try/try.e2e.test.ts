@@ -26,7 +26,7 @@ beforeAll(async () => {
   const version = testedReleases.first;
   const folder = await airgapFolder(await k3sArtifacts([version]), version);
   source = ['--image', await nodeImage(), '--from', folder, '--k3s-version', version];
-  guard(name, () => removeCluster(name));
+  guard(name, async () => void (await removeCluster(name)));
 });
 
 afterAll(async () => {
