@@ -107,6 +107,9 @@ test('it leaves a dead server, and stays on the last one without a quorum', asyn
   await Promise.all([first, second].map((node) => lab.nodes.start(node)));
   await on(lab, last[0] ?? first, 'systemctl start --no-block k3s.service');
   await untilAnswered();
+  // Two servers are enough for an answer, and the next test compares the starts of all three.
+  for (const node of lab.nodes.servers)
+    await until(async () => (await on(lab, node, 'systemctl is-active k3s.service')) === 'active');
 });
 
 test('an address that cannot be shared is found before anything is changed', async () => {
