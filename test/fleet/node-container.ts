@@ -21,17 +21,29 @@ import { exclusively } from './machine.ts';
 /** A container as Docker's client sees it. */
 type DockerContainer = Parameters<WaitStrategy['waitUntilReady']>[0];
 
-/** A way of starting nodes that was seen to work with this engine. */
-export type Freedom = keyof typeof machineRights;
+/** A way of starting nodes that was seen to work with this engine. Not `privileged`: Docker drops no capability from that. */
+export type Freedom = Exclude<keyof typeof machineRights, 'privileged'>;
+
+/** Capabilities that act on the kernel that the nodes share with this machine, and that neither systemd nor k3s needs. */
+const kernelWideCapabilities: readonly string[] = [
+  'SYS_TIME',
+  'WAKE_ALARM',
+  'BLOCK_SUSPEND',
+  'SYS_MODULE',
+  'SYS_RAWIO',
+  'SYS_PACCT',
+  'AUDIT_CONTROL',
+  'MAC_ADMIN',
+  'MAC_OVERRIDE',
+];
 
 /** The rights as Docker's API takes them, which calls `systempaths=unconfined` no paths. */
 function hostConfigOf(freedom: Freedom): object {
-  const { privileged, capAdd = [], capDrop = [], securityOpt = [] }: ContainerRights = machineRights[freedom];
-  if (privileged === true) return { Privileged: true };
+  const { capAdd = [], capDrop = [], securityOpt = [] }: ContainerRights = machineRights[freedom];
   const paths = 'systempaths=unconfined';
   return {
     CapAdd: capAdd,
-    CapDrop: capDrop,
+    CapDrop: [...capDrop, ...kernelWideCapabilities],
     SecurityOpt: securityOpt.filter((option) => option !== paths),
     ...(securityOpt.includes(paths) ? { MaskedPaths: [], ReadonlyPaths: [] } : {}),
   };
@@ -306,5 +318,5 @@ async function narrowest(image: string, memory: string, engine: string | undefin
 }
 
 function isFreedom(name: string): name is Freedom {
-  return Object.hasOwn(machineRights, name);
+  return name !== 'privileged' && Object.hasOwn(machineRights, name);
 }

@@ -49,6 +49,17 @@ describe('three fake nodes', () => {
     await fleet?.stop();
   });
 
+  test('lack the capabilities to set the clock and to load modules', async () => {
+    const { stdout } = await fleet.exec(server, 'sed -n "s/^CapBnd:.//p" /proc/1/status');
+    const has = (bit: bigint) => ((BigInt(`0x${stdout.trim()}`) >> bit) & 1n) === 1n;
+    // The numbers are those of linux/capability.h.
+    expect({ SYS_TIME: has(25n), SYS_MODULE: has(16n), SYS_ADMIN: has(21n) }).toEqual({
+      SYS_TIME: false,
+      SYS_MODULE: false,
+      SYS_ADMIN: true,
+    });
+  });
+
   test('answer to the system ssh client, which checks their host keys', async () => {
     for (const node of fleet.nodes) {
       const { stdout, stderr, code } = await fleet.ssh(node, 'hostname; id -un; sudo -n id -un');
