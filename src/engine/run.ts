@@ -59,6 +59,8 @@ export interface RunOptions {
   readonly confirmTask?: (name: string) => Promise<boolean>;
   /** Asks whether a paused rollout continues. Absent if nobody can be asked. */
   readonly confirmPause?: (question: string) => Promise<boolean>;
+  /** Runs each task alone, on facts queried for that task. Slow: the reference that every optimization must agree with. */
+  readonly oneByOne?: true;
 }
 
 /** One run over a fleet. Several calls share what was seen, as long as it is fresh. */
