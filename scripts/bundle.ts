@@ -93,3 +93,8 @@ export async function bundle(dist: string): Promise<{ readonly files: number; re
   const outputs = Object.values(metafile.outputs);
   return { files: outputs.length, bytes: outputs.reduce((sum, { bytes }) => sum + bytes, 0) };
 }
+
+/** Bundles a program that imports fleet's sources into one file, for machines without the project's packages. */
+export async function bundleProgram(entry: string, outfile: string): Promise<void> {
+  await build({ ...common, entryPoints: [entry], outfile, plugins: [nativeBinding] });
+}

@@ -207,7 +207,8 @@ async function down(): Promise<void> {
 async function prepare(): Promise<void> {
   const images = async (): Promise<void> => {
     // One after the other: most stand on another one, and the builds take turns anyway.
-    for (const image of [...nodeFamilies, 'databases', 'keepalived', 'wine'] as const) await nodeImage(image);
+    for (const image of [...nodeFamilies, 'databases', 'keepalived', 'ansible', 'wine'] as const)
+      await nodeImage(image);
   };
   // A folder of real releases may lack some.
   const releases = Object.values(testedReleases).filter((release) => release !== '');

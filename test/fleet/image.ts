@@ -20,14 +20,22 @@ export function isNodeFamily(word: string): word is NodeFamily {
  * An image that is built here: that of `fleet try`, a family's, what all but Debian's stand on, one for a special purpose, or Debian as
  * it is.
  */
-type NodeImage = 'machine' | NodeFamily | 'families' | 'databases' | 'keepalived' | 'wine' | 'plain';
+type NodeImage =
+  | 'machine'
+  | NodeFamily
+  | 'families'
+  | 'databases'
+  | 'keepalived'
+  | 'ansible'
+  | 'wine'
+  | 'plain';
 
 /** The image that another one is built from; `undefined` for a plain Debian. */
 function baseOf(image: NodeImage): NodeImage | undefined {
   if (image === 'machine' || image === 'plain') return undefined;
   if (image === 'debian') return 'machine';
   if (image === 'wine') return 'plain';
-  return ['families', 'databases', 'keepalived'].includes(image) ? 'debian' : 'families';
+  return ['families', 'databases', 'keepalived', 'ansible'].includes(image) ? 'debian' : 'families';
 }
 
 /** The passwords of the users of every image; `debian` needs none for sudo and doas, `ops` needs its own. */

@@ -64,6 +64,8 @@ export interface NodeSettings {
   readonly network?: { readonly name: string; readonly address: string };
   /** A folder of real releases: the node is to run their kubelet, and takes their images from there. */
   readonly releases?: string | undefined;
+  /** Read-only bind mounts: paths of this machine by their path on the node. */
+  readonly mounts?: Readonly<Record<string, string>> | undefined;
 }
 
 /** Where a node sees the folder of real releases. */
@@ -112,9 +114,14 @@ export class NodeContainer extends GenericContainer {
         HOST_KEY_TYPES: settings.hostKeyTypes.join(' '),
       })
       .withWaitStrategy(new Booted(settings.network?.address));
-    if (settings.releases !== undefined) {
-      this.withBindMounts([{ source: settings.releases, target: releasesOnNode, mode: 'ro' }]);
-    }
+    const releases = settings.releases === undefined ? {} : { [releasesOnNode]: settings.releases };
+    this.withBindMounts(
+      Object.entries({ ...releases, ...settings.mounts }).map(([target, source]) => ({
+        source,
+        target,
+        mode: 'ro',
+      })),
+    );
     if (settings.network) {
       this.withNetworkMode(settings.network.name);
       // Docker hands out addresses again when containers stop; a machine keeps its own.

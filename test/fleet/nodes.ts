@@ -53,6 +53,10 @@ export interface NodesWanted {
   readonly family?: NodeFamily | readonly NodeFamily[];
   /** Lets fleet install keepalived on the nodes (only Debian's): for `api_vip`. */
   readonly keepalived?: boolean;
+  /** Debian nodes with Python and tiny packages, on which Ansible can run. */
+  readonly ansible?: boolean;
+  /** Files and directories of this machine that every node can read, by their path on the node. */
+  readonly mounts?: Readonly<Record<string, string>>;
   /** The login user of the inventory, by default `debian`. */
   readonly user?: NodeUser;
   /** Variables of the group k3s_cluster, over the defaults. A null takes a default away. */
@@ -98,7 +102,7 @@ export async function startNodes(wanted: NodesWanted | readonly string[]): Promi
   const machines = [
     ...names.map((each) => ({
       ...each,
-      image: settings.keepalived === true ? ('keepalived' as const) : each.family,
+      image: (['keepalived', 'ansible'] as const).find((kind) => settings[kind] === true) ?? each.family,
     })),
     ...databases.map((name) => ({
       name,
@@ -154,6 +158,7 @@ export async function startNodes(wanted: NodesWanted | readonly string[]): Promi
             hostKeyTypes: settings.hostKeyTypes ?? ['ed25519', 'ecdsa'],
             network: { name: id, address },
             releases: realReleases(),
+            mounts: settings.mounts,
           }).start();
           return { name, role, family, address, port: 22, containerId: container.getId() };
         }),

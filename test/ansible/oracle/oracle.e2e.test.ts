@@ -1,0 +1,50 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { describeDifference, differencesFrom, type Reference } from './compare.ts';
+import { OracleNode } from './oracle-node.ts';
+
+const cases = path.join(import.meta.dirname, 'cases');
+
+let node: OracleNode;
+beforeAll(async () => {
+  node = await OracleNode.start();
+});
+afterAll(() => node.stop());
+
+async function expectAgreement(playbook: string, references: readonly Reference[]): Promise<void> {
+  const outcome = await node.run('fleet', playbook);
+  expect(outcome.result, outcome.errors.join('\n')).not.toBe('refused');
+  for (const reference of references) {
+    const differences = await differencesFrom(reference, node, playbook, outcome);
+    expect(differences.map(describeDifference), `compared with ${reference}:\n${playbook}`).toEqual([]);
+  }
+}
+
+describe('fleet agrees with Ansible', () => {
+  test.each(readdirSync(cases))('on %s', (name) =>
+    expectAgreement(readFileSync(path.join(cases, name), 'utf8'), ['ansible']),
+  );
+});
+
+test('a difference in a status, a result or a file is found', async () => {
+  const playbook = (line: string): string => `- hosts: all
+  gather_facts: false
+  tasks:
+    - {name: edit, lineinfile: {path: /srv/t/a, line: ${line}}, register: edit}
+    - {name: results, debug: {msg: "{{ [edit.changed] | to_json }}"}}
+`;
+  const differences = await differencesFrom(
+    'ansible',
+    node,
+    playbook('one'),
+    await node.run('fleet', playbook('four')),
+    false,
+  );
+  expect(differences.map(({ at }) => at)).toEqual([
+    'status edit',
+    'state /srv/t/a',
+    'state /srv/t/hard',
+    'message results.0.0',
+  ]);
+});

@@ -1,0 +1,13 @@
+# A Debian node on which Ansible can run: Python, the programs that its modules call, and two repositories of tiny packages.
+ARG BASE
+FROM ${BASE}
+
+RUN export DEBIAN_FRONTEND=noninteractive \
+ && apt-get update -q \
+ && apt-get install -y -q --no-install-recommends python3 python3-apt cron unzip \
+ && systemctl mask cron.service \
+ && rm -rf /etc/apt/sources.list /etc/apt/sources.list.d/* /var/lib/apt/lists/* /var/cache/apt/*.bin /var/cache/apt/archives/*.deb \
+ && echo force-unsafe-io > /etc/dpkg/dpkg.cfg.d/unsafe-io
+
+COPY ansible/repositories.sh /tmp/
+RUN sh /tmp/repositories.sh && rm /tmp/repositories.sh
