@@ -70,7 +70,7 @@ function writeScript(action: Write): ShellScript {
   return lines(
     sh`umask 077; set -e; temporary=${temporary}; ${removedAtEnd}`,
     sh`: > ${temporary}`,
-    sh`chown ${`${action.owner}:${action.group}`} ${temporary}`,
+    sh`chown ${action.inheritsGroup === true ? action.owner : `${action.owner}:${action.group}`} ${temporary}`,
     fillScript(action.content, temporary),
     sh`chmod ${action.mode} ${temporary}`,
     ...(action.validate === undefined
@@ -79,16 +79,30 @@ function writeScript(action: Write): ShellScript {
           sh`( ${action.validate(temporary)}
 )`,
         ]),
-    ...(action.backup === true
-      ? [
-          sh`if [ -e ${action.path} ]; then cp -p -- ${action.path} ${action.path}."$(date +%Y%m%d-%H%M%S)~"; fi`,
-        ]
-      : []),
+    ...(action.backup === true ? [backupScript(action.path)] : []),
     // In old releases BusyBox's sync takes no operand: then everything is flushed.
     sh`sync ${temporary} 2>/dev/null || sync`,
-    sh`mv -f -- ${temporary} ${action.path}`,
+    replaceScript(sh`${temporary}`, action.path, action.unsafeWrites),
     sh`trap - EXIT`,
   );
+}
+
+/** Renames a temporary file to `path`. With `unsafeWrites`, its content is copied if that fails. */
+export function replaceScript(temporary: ShellScript, path: string, unsafeWrites = false): ShellScript {
+  const rename = sh`mv -f -- ${temporary} ${path}`;
+  return unsafeWrites ? sh`${rename} || { cat ${temporary} > ${path}; rm -f -- ${temporary}; }` : rename;
+}
+
+/**
+ * Copies a file, if it exists, to a name of the form that Ansible gives backups, and prints `backup NAME`. The number is counted up
+ * because one shell may make several backups in a second.
+ */
+export function backupScript(path: string): ShellScript {
+  return sh`if [ -e ${path} ]; then
+  number=$$; stamp=$(date +%Y-%m-%d@%H:%M:%S~)
+  while [ -e ${path}."$number.$stamp" ]; do number=$((number + 1)); done
+  cp -p -- ${path} ${path}."$number.$stamp" && printf 'backup %s\\n' ${path}."$number.$stamp"
+fi`;
 }
 
 function fillScript(content: Write['content'], path: string): ShellScript {

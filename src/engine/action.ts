@@ -49,7 +49,11 @@ export interface Write {
   readonly mode: string;
   readonly owner: string;
   readonly group: string;
-  /** Keeps the old file beside it as `PATH.YYYYMMDD-HHMMSS~`. */
+  /** The file keeps the group that its directory gives it (setgid) instead of `group`. For a directory that does not exist yet. */
+  readonly inheritsGroup?: boolean;
+  /** Overwrites the file in place if it cannot be replaced, as a bind mount cannot. */
+  readonly unsafeWrites?: boolean;
+  /** Keeps the old file beside it as `PATH.NUMBER.YYYY-MM-DD@HH:MM:SS~`. */
   readonly backup?: boolean;
   /** Returns a script that checks the temporary file (`visudo -cf …`). If it fails, nothing is written. */
   readonly validate?: (temporaryPath: string) => ShellScript;

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
-import { readdir, readFile, stat } from 'node:fs/promises';
-import { isAbsolute, join, resolve } from 'node:path';
+import { createReadStream } from 'node:fs';
+import { readdir, readFile, readlink, realpath, stat } from 'node:fs/promises';
+import { isAbsolute, join, resolve, sep } from 'node:path';
 import { expandHome, permissionsOf } from '../../core/local-system.ts';
 import { beginOf } from '../../core/readable.ts';
 import type { ControlFact } from '../../engine/fact.ts';
@@ -22,10 +23,13 @@ export type ControlFile =
   | { readonly kind: 'directory'; readonly path: string; readonly entries: readonly ControlEntry[] };
 
 /** One entry of a folder or its subfolders. */
-interface ControlEntry {
+export interface ControlEntry {
   /** The path relative to the folder. */
   readonly name: string;
-  readonly type: 'file' | 'directory';
+  /** The type after following links. `link` is a link that leads nowhere, or to a directory above it. */
+  readonly type: 'file' | 'directory' | 'link';
+  /** Set for every link, as written in it. */
+  readonly linkTarget?: string;
   readonly file: Extract<ControlFile, { kind: 'file' }> | undefined;
 }
 
@@ -87,12 +91,43 @@ async function entriesBelow(root: string, relative: string): Promise<readonly Co
   const listed = await readdir(join(root, relative), { withFileTypes: true });
   for (const entry of listed.sort((a, b) => (a.name < b.name ? -1 : 1))) {
     const name = relative === '' ? entry.name : `${relative}/${entry.name}`;
-    const isDirectory = entry.isDirectory() || (await stat(join(root, name))).isDirectory();
-    if (isDirectory) {
-      all.push({ name, type: 'directory', file: undefined }, ...(await entriesBelow(root, name)));
+    const path = join(root, name);
+    const linkTarget = entry.isSymbolicLink() ? await readlink(path) : undefined;
+    const followed = linkTarget === undefined ? entry : await stat(path).catch(() => undefined);
+    if (followed === undefined || (linkTarget !== undefined && (await leadsBack(root, name)))) {
+      all.push({ name, type: 'link', linkTarget, file: undefined });
+    } else if (followed.isDirectory()) {
+      all.push({ name, type: 'directory', linkTarget, file: undefined }, ...(await entriesBelow(root, name)));
     } else {
-      all.push({ name, type: 'file', file: await readControlFile(join(root, name)) });
+      all.push({ name, type: 'file', linkTarget, file: await readControlFile(path) });
     }
   }
   return all;
+}
+
+/** Whether a link leads to one of the directories through which it was reached. */
+async function leadsBack(root: string, name: string): Promise<boolean> {
+  const target = await realpath(join(root, name));
+  const parts = name.split('/');
+  const passed = await Promise.all(parts.map((_, depth) => realpath(join(root, ...parts.slice(0, depth)))));
+  return passed.some((directory) => `${directory}${sep}`.startsWith(`${target}${sep}`));
+}
+
+/** The SHA-1 of the file that `controlFile` finds, if that is too large to be held in memory. */
+export function largeFileSha1(name: string, searchPath: readonly string[]): ControlFact<string | undefined> {
+  const candidates = candidatesFor(name, searchPath, 'files');
+  return {
+    key: `control-sha1:${candidates.join(':')}`,
+    async read() {
+      for (const path of candidates) {
+        const found = await stat(path).catch(() => undefined);
+        if (found === undefined) continue;
+        if (!found.isFile() || found.size <= LARGEST_HELD_BYTES) return undefined;
+        const hash = createHash('sha1');
+        for await (const chunk of createReadStream(path)) hash.update(chunk);
+        return hash.digest('hex');
+      }
+      return undefined;
+    },
+  };
 }

@@ -1,5 +1,5 @@
 import { sh } from '../../core/shell.ts';
-import type { Fact } from '../../engine/fact.ts';
+import { type Fact, ofMany } from '../../engine/fact.ts';
 import { sha256Of } from './file.ts';
 
 /** A whole file, in memory. */
@@ -13,13 +13,15 @@ const LARGEST_FETCHED_BYTES = 10 * 1024 * 1024;
 
 /** The bytes of a file of at most 10 MiB. Source: `base64`. */
 export function fetchedFile(path: string): Fact<FetchedFile> {
-  return {
+  return ofMany({
     key: `content:${path}#bytes`,
-    sh: sh`p=${path}
-if [ ! -e "$p" ]; then echo missing
+    ofMany: {
+      about: path,
+      each: sh`if [ ! -e "$p" ]; then echo missing
 elif [ ! -f "$p" ]; then echo not-a-file
 elif [ "$(stat -L -c %s "$p")" -gt ${LARGEST_FETCHED_BYTES} ]; then echo too-large
 else echo file; base64 <"$p"; fi`,
+    },
     parse: (answer) => {
       const end = answer.stdout.indexOf('\n');
       const kind = answer.stdout.slice(0, end);
@@ -28,5 +30,5 @@ else echo file; base64 <"$p"; fi`,
       const bytes = Buffer.from(answer.stdout.slice(end + 1), 'base64');
       return { kind: 'file', bytes, sha256: sha256Of(bytes) };
     },
-  };
+  });
 }

@@ -1,50 +1,67 @@
-import { type ShellScript, sh } from '../../core/shell.ts';
-import type { Fact } from '../../engine/fact.ts';
+import { posix } from 'node:path';
+import { lines, sh } from '../../core/shell.ts';
+import { type Fact, ofMany } from '../../engine/fact.ts';
+import { linesOf } from './answer-lines.ts';
 import { type FileStat, parseStat, STAT_FORMAT } from './file.ts';
 
-/** What to search for, as in Ansible's `find`. */
+/** How to search, as in Ansible's `find`. */
 export interface FindQuery {
-  readonly paths: readonly string[];
-  /** 1 searches only the folder itself; -1 has no limit. */
-  readonly depth: number;
-  readonly type: 'any' | 'directory' | 'file' | 'link';
+  /** 1 searches only the directory itself. Default: no limit. */
+  readonly depth?: number;
   /** An extended regular expression; a line of the file must begin with a match. */
   readonly contains?: string;
-  /** Follows links to folders, and reports the targets of links. */
+  /** Also searches behind links to directories. Links are still described as links. */
   readonly follow?: boolean;
+  readonly withClock?: boolean;
 }
 
 export interface FoundFile extends FileStat {
-  readonly path: string;
+  /** The path relative to the directory. */
+  readonly name: string;
 }
 
-/** Files below some folders, and the time on the host to compute their age. Missing folders are skipped. Source: `find`, `stat -c`. */
-export function foundFiles(
-  query: FindQuery,
-): Fact<{ readonly clockS: number; readonly files: readonly FoundFile[] }> {
-  const depth = query.depth < 0 ? [] : ['-maxdepth', String(query.depth)];
-  const type = { any: [], directory: ['-type', 'd'], file: ['-type', 'f'], link: ['-type', 'l'] }[query.type];
-  const filter = [
-    ...type,
-    ...(query.contains === undefined
+export interface FoundFiles {
+  /** The time on the host, to compute ages; 0 unless it was asked for. */
+  readonly clockS: number;
+  /** In the order of Python's `os.walk`. */
+  readonly files: readonly FoundFile[];
+  /** The names of the files that match `contains`. */
+  readonly containing: ReadonlySet<string>;
+}
+
+/** Everything below a directory; `undefined` if there is none. Source: `find`, `stat -c`, `grep`. */
+export function foundFiles(path: string, query: FindQuery): Fact<FoundFiles | undefined> {
+  const { depth, contains, follow = false, withClock = false } = query;
+  const find = sh`find ${follow ? ['-L'] : []} . -mindepth 1 ${depth === undefined ? [] : ['-maxdepth', depth]}`;
+  const search = lines(
+    withClock ? sh`date '+clock %s'` : sh`echo clock 0`,
+    sh`${find} -exec stat -c ${`entry ${STAT_FORMAT} %n`} {} +`,
+    ...(contains === undefined
       ? []
-      : ['-exec', 'grep', '-qaE', '-e', `^(${query.contains})`, '{}', ';']),
-  ];
-  const scripts: ShellScript[] = query.paths.map(
-    (path) =>
-      sh`if [ -d ${path} ]; then find ${query.follow === true ? '-L' : '-P'} ${path} -mindepth 1 ${depth} ${filter} -exec stat ${query.follow === true ? ['-L'] : []} -c ${`${STAT_FORMAT} %n`} {} + ; fi`,
+      : [sh`${find} -type f -exec grep -laE -e ${`^(${contains})`} {} + | sed 's/^/match /'`]),
   );
-  return {
-    key: `find:${query.paths.join(',')} ${query.depth} ${query.type} ${query.contains ?? ''}${query.follow === true ? ' follow' : ''}`,
-    sh: scripts.reduce((all, next) => sh`${all}\n${next}`, sh`date +%s`),
+  return ofMany({
+    key: `find:${path} ${JSON.stringify([depth, contains, follow, withClock])}`,
+    ofMany: { about: path, each: sh`if [ -d "$p" ]; then (cd "$p" && {\n${search}\n}); fi` },
     parse: (answer) => {
-      const [clock = '0', ...rows] = answer.stdout.split('\n').filter((line) => line !== '');
-      const files = rows.flatMap((row) => {
+      const [clock] = linesOf(answer.stdout, 'clock');
+      if (clock === undefined) return undefined;
+      const statWords = STAT_FORMAT.split(' ').length;
+      const files = linesOf(answer.stdout, 'entry').map((row) => {
         const words = row.split(' ');
-        const path = words.slice(12).join(' ');
-        return path === '' ? [] : [{ path, ...parseStat(words.slice(0, 12).join(' '), answer) }];
+        const name = posix.normalize(words.splice(statWords).join(' '));
+        return { name, ...parseStat(words.join(' '), answer) };
       });
-      return { clockS: Number(clock), files };
+      const containing = new Set(linesOf(answer.stdout, 'match').map((name) => posix.normalize(name)));
+      return { clockS: Number(clock), files: inWalkOrder(files), containing };
     },
-  };
+  });
+}
+
+/** Directory by directory from the top, and in each the files before the directories. */
+function inWalkOrder(files: readonly FoundFile[]): readonly FoundFile[] {
+  const positions = new Map(files.map(({ name }, index) => [name, index]));
+  const rank = ({ name, type }: FoundFile): number =>
+    (positions.get(posix.dirname(name)) ?? -1) * 2 + (type === 'directory' ? 1 : 0);
+  return files.toSorted((one, other) => rank(one) - rank(other));
 }

@@ -7,19 +7,32 @@ export interface Identity {
   readonly group: string;
   readonly uid: number;
   readonly home: string;
+  readonly gid?: number;
+  /** The numbers of all groups of the user. */
+  readonly gids?: readonly number[];
+  /** The permission bits that new files lack. */
+  readonly umask?: number;
 }
 
-/** root with `become`, else the login user. New files belong to this user. Source: `id`, `$HOME`. */
+/** root with `become`, else the login user. New files belong to this user. Source: `id`, `$HOME`, `umask`. */
 export const identity: Fact<Identity> = {
   key: 'identity:self',
-  sh: sh`LC_ALL=C id; printf '%s\\n' "$HOME"`,
+  sh: sh`LC_ALL=C id; printf '%s\\n' "$HOME"; umask`,
   parse: (answer) => {
-    const [ids = '', home = ''] = answer.stdout.split('\n');
+    const [ids = '', home = '', umask = ''] = answer.stdout.split('\n');
     // uid=1000(debian) gid=1000(debian) groups=1000(debian),27(sudo). A number without a name has no (…).
     const [, uid, user, gid, group] =
       /^uid=(\d+)(?:\((.*?)\))? gid=(\d+)(?:\((.*?)\))?(?: |$)/.exec(ids) ?? [];
     if (uid === undefined || gid === undefined)
       throw new Error(`id answered ${JSON.stringify(answer.stdout + answer.stderr)}`);
-    return { user: user ?? uid, group: group ?? gid, uid: Number(uid), home: home || '/' };
+    return {
+      user: user ?? uid,
+      group: group ?? gid,
+      uid: Number(uid),
+      home: home || '/',
+      gid: Number(gid),
+      gids: [...new Set([...ids.matchAll(/(?: gid=| groups=|,)(\d+)/g)].map(([, id]) => Number(id)))],
+      umask: umask === '' ? undefined : Number.parseInt(umask, 8),
+    };
   },
 };

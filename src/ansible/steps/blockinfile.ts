@@ -1,8 +1,9 @@
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { argumentsOf, choice, flag, text } from './arguments.ts';
-import { editArguments, editedPath, editFile, editQuestions, joinLines, splitLines } from './edited-file.ts';
+import { type Edit, editArguments, editedPath, editQuestions, planEdit } from './edited-file.ts';
 import { missingAttributes } from './file-attributes.ts';
-import { insertArguments, type Placement, placeIn, placement } from './insert-place.ts';
+import { withHostPaths } from './host-path.ts';
+import { insertArguments, type Placement, placement } from './insert-place.ts';
 
 const args = argumentsOf(
   ['path'],
@@ -23,8 +24,7 @@ const args = argumentsOf(
   missingAttributes,
 );
 
-/** Ansible's `blockinfile`. */
-export const blockinfileStep = defineStep({
+const stepOnAbsolutePaths = defineStep({
   name: 'blockinfile',
   summary: 'A text file has a block of lines between two marker lines, or does not.',
   args,
@@ -34,46 +34,86 @@ export const blockinfileStep = defineStep({
   look: (args) => editQuestions(args),
   plan(seen, args) {
     const { marker = '# {mark} ANSIBLE MANAGED BLOCK', block = '' } = args;
-    if (!marker.includes('{mark}'))
-      return refuse('the marker has no {mark}', 'Add it, because the two marker lines must differ.');
-    const markerLine = (mark: string) => marker.replaceAll('{mark}', mark).replace(/\n+$/, '');
+    const markerLine = (mark: string): string => `${marker.replaceAll('{mark}', () => mark)}\n`;
     const begin = markerLine(args.marker_begin ?? 'BEGIN');
     const end = markerLine(args.marker_end ?? 'END');
     const place = placement(args);
     if (typeof place === 'string') return refuse(place, 'Correct insertafter or insertbefore.');
-    const isPresent = args.state !== 'absent' && block !== '';
-    if (!isPresent && seen.file.followed === undefined) return unchanged(`${args.path} does not exist`);
-    const lines = isPresent ? [begin, ...splitLines(block).lines, end] : [];
-    const { append_newline, prepend_newline } = args;
-    return editFile(seen, args, args.create === true, (text) =>
-      withBlock(text, lines, begin, end, { ...place, append_newline, prepend_newline }),
-    );
+    const isPresent = args.state !== 'absent';
+    const create = args.create === true;
+    const isMissing = seen.file.followed === undefined;
+    if (!isPresent && isMissing && create)
+      return unchanged(`${args.path} does not exist`, { msg: `File ${args.path} not present` });
+    const wanted: Block = {
+      begin,
+      end,
+      text: isPresent && block !== '' ? `${begin}${ended(block)}${end}` : '',
+      prepend: isPresent && args.prepend_newline === true,
+      append: isPresent && args.append_newline === true,
+    };
+    const edit = (old: string): Edit => {
+      const text = withBlock(old, wanted, place);
+      const done = wanted.text === '' ? 'Block removed' : 'Block inserted';
+      return { text, msg: isMissing ? 'File created' : text === old ? '' : done };
+    };
+    return planEdit(seen, args, {
+      create,
+      createsEmpty: true,
+      edit,
+      result: (backupFile, diff) => ({
+        diff,
+        ...(backupFile === undefined ? {} : { backup_file: backupFile }),
+      }),
+    });
   },
 });
 
-interface BlockPlace extends Placement {
-  readonly append_newline?: boolean;
-  readonly prepend_newline?: boolean;
+/** Ansible's `blockinfile`. */
+export const blockinfileStep = withHostPaths(stepOnAbsolutePaths, ['path']);
+
+interface Block {
+  /** The marker lines, with their newlines. */
+  readonly begin: string;
+  readonly end: string;
+  /** With the markers; empty to remove the block. */
+  readonly text: string;
+  /** Whether an empty line separates it from the lines before and after it. */
+  readonly prepend: boolean;
+  readonly append: boolean;
 }
 
-/** A text with a block (its lines with the markers, or none to remove it): at its old place, or else at a new one. */
-function withBlock(
-  text: string,
-  block: readonly string[],
-  begin: string,
-  end: string,
-  place: BlockPlace,
-): string {
-  const { lines, ending } = splitLines(text);
-  const from = lines.lastIndexOf(begin);
-  const to = lines.lastIndexOf(end);
+function ended(text: string): string {
+  return text.endsWith('\n') ? text : `${text}\n`;
+}
+
+/** A text with a block: at its old place, or else at a new one. */
+function withBlock(text: string, block: Block, place: Placement): string {
+  const lines: readonly string[] = text.match(/[^\r\n]*(?:\r\n|\r|\n)|[^\r\n]+/g) ?? [];
+  const from = lines.lastIndexOf(block.begin);
+  const to = lines.lastIndexOf(block.end);
   const isThere = from >= 0 && to >= 0;
-  const at = isThere ? Math.min(from, to) : placeIn(lines, place);
-  const rest = isThere ? lines.toSpliced(at, Math.abs(to - from) + 1) : lines;
-  if (block.length === 0) return isThere ? joinLines(rest, ending) : text;
-  const isApart = (index: number) => rest[index] === undefined || rest[index] === '';
-  const before = place.prepend_newline === true && !isApart(at - 1) ? [''] : [];
-  const after = place.append_newline === true && !isApart(at) ? [''] : [];
-  const made = joinLines(rest.toSpliced(at, 0, ...before, ...block, ...after), ending);
-  return made === joinLines(lines, ending) ? text : made;
+  const at = isThere ? Math.min(from, to) : newPlace(text, lines, place);
+  const head = lines.slice(0, at);
+  const tail = lines.slice(isThere ? Math.max(from, to) + 1 : at);
+  const gap = (isWanted: boolean, neighbour = '\n'): string => (isWanted && neighbour !== '\n' ? '\n' : '');
+  return [
+    head.length === 0 ? '' : ended(head.join('')),
+    gap(block.prepend, head.at(-1)),
+    block.text,
+    gap(block.append, tail[0]),
+    ...tail,
+  ].join('');
+}
+
+/** The index of the line before which a new block goes. A pattern with `(?m)` is searched in the whole text, and its first match counts. */
+function newPlace(text: string, lines: readonly string[], { atStart, before, pattern }: Placement): number {
+  if (pattern === undefined) return atStart === true ? 0 : lines.length;
+  let index = -1;
+  if (pattern.multiline) {
+    const match = pattern.exec(text);
+    const offset = match === null ? undefined : match.index + (before === true ? 0 : match[0].length);
+    if (offset !== undefined) index = text.slice(0, offset).split('\n').length - 1;
+  } else index = lines.findLastIndex((line) => pattern.test(line));
+  if (index < 0) return lines.length;
+  return before === true ? index : index + 1;
 }

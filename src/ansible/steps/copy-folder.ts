@@ -1,13 +1,16 @@
 import { posix } from 'node:path';
 import { lines, sh } from '../../core/shell.ts';
-import type { Action } from '../../engine/action.ts';
-import { type Plan, unchanged } from '../../engine/step.ts';
-import type { ControlFile } from '../facts/control-file.ts';
-import { touchesOfPath } from '../facts/file.ts';
+import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import type { ControlEntry, ControlFile } from '../facts/control-file.ts';
+import { ancestorsOf, type FileStat, type FileState, touchesOfPath } from '../facts/file.ts';
 import { ChangeParts } from './change-parts.ts';
+import { hashOf } from './copied-file.ts';
 import type { CopyArgs, CopySeen } from './copy.ts';
-import { chown, resolveMode, sameOwner } from './file-attributes.ts';
-import { worldReadable } from './landed-file.ts';
+import { directoryScript } from './directory-script.ts';
+import { attributeChange, chown, defaultMode, planAttributeChange } from './file-attributes.ts';
+import { pathInfo, withResult } from './file-result.ts';
+import { pathIn } from './file-state.ts';
+import { type LandedPlan, landFile, landingOf } from './landed-file.ts';
 import { run } from './run-action.ts';
 
 /** Copies a folder of the control node to `root`. Only missing and different files are sent. */
@@ -17,68 +20,103 @@ export function planFolder(
   source: Extract<ControlFile, { kind: 'directory' }>,
   root: string,
 ): Plan<CopySeen> {
+  const { tree, me } = seen;
+  const entries = args.local_follow === false ? withoutFollowing(source.entries) : source.entries;
+  const attributes = { owner: args.owner, group: args.group, mode: args.directory_mode };
   const parts = new ChangeParts<CopySeen>();
-  const result = { dest: root, src: args.src };
-  const folders = ['.', ...source.entries.flatMap(({ type, name }) => (type === 'directory' ? [name] : []))];
-  const missing = folders
-    .filter((name) => seen.tree?.get(name)?.type !== 'directory')
-    .map((name) => posix.join(root, name));
-  if (missing.length > 0) {
-    const script = lines(
-      sh`set -e`,
-      sh`mkdir -p -- ${missing}`,
-      sh`chmod ${resolveMode(args.directory_mode ?? '0755', '0755', true)} ${missing}`,
-      ...chown(args, missing),
-    );
-    parts.add(
-      missing.length === 1
-        ? `the folder ${missing[0]} is missing`
-        : `${missing.length} folders are missing, ${missing[0]} first`,
-      run(`make ${missing.join(' ')}`, script),
-    );
-  }
-  for (const { file, name } of source.entries) {
-    if (file === undefined) continue;
-    const path = posix.join(root, name);
-    const now = seen.tree?.get(name);
-    if (now !== undefined && args.force === false) continue;
-    const attributes = {
-      mode: resolveMode(
-        args.mode === 'preserve' ? file.mode : (args.mode ?? now?.mode ?? '0644'),
-        now?.mode ?? '0644',
-        false,
-      ),
-      owner: args.owner ?? now?.owner ?? seen.me.user,
-      group: args.group ?? now?.group ?? seen.me.group,
-    };
-    if (now?.sha256 === file.sha256) {
-      const isRight =
-        now.mode === attributes.mode &&
-        sameOwner(args.owner, now.owner, undefined) &&
-        sameOwner(args.group, now.group, undefined);
-      if (isRight) continue;
-      const script = lines(sh`set -e`, ...chown(attributes, path), sh`chmod ${attributes.mode} ${path}`);
-      parts.add(`attributes of ${path} differ`, run(`set attributes of ${path}`, script));
-      continue;
-    }
-    if (now === undefined && file.bytes?.includes(0) === false && worldReadable(attributes.mode)) {
-      parts.diff.push({ subject: path, before: undefined, after: file.bytes.toString('utf8') });
-    }
-    const landing: Action =
-      file.bytes === undefined
-        ? {
-            kind: 'upload',
-            source: { from: 'file', path: file.path, sha256: file.sha256 },
-            path,
-            ...attributes,
-          }
-        : { kind: 'write', path, content: file.bytes, ...attributes, backup: args.backup };
-    parts.add(now === undefined ? `${path} does not exist` : `the content of ${path} differs`, landing);
+  const makeDirectory = (path: string): void =>
+    parts.add(`the folder ${path} is missing`, run(`make ${path}`, directoryScript(path, attributes, me)));
+  if (tree === undefined && entries.length > 0) makeDirectory(root);
+  for (const entry of entries) {
+    const path = pathIn(root, entry.name);
+    const now = tree?.get(entry.name);
+    if (entry.file !== undefined) parts.join(planFile(seen, args, root, entry.name, entry.file));
+    else if (entry.type === 'link') parts.join(planLink(seen, args, path, entry));
+    else if (now === undefined) makeDirectory(path);
+    else if (now.type === 'directory')
+      parts.join(planAttributeChange(path, attributeChange(path, now, attributes, me.umask), '', {}, {}));
+    else if (now.type !== 'link')
+      return refuse(`${path} is a ${now.type}, not a directory`, 'Remove it first, with state: absent.');
   }
   const more = parts.because.splice(3).length;
   if (more > 0) parts.because.push(`and ${more} more`);
-  return parts.plan(unchanged(`${root} has all files of ${args.src}`, result), {
+  // The tree does not show what is behind a link, so such files are written in every run.
+  const isBehindLink = entries.some(
+    ({ name, type }) => type === 'directory' && tree?.get(name)?.type === 'link',
+  );
+  const plan = parts.plan(unchanged(`${root} has all files of ${args.src}`), {
     touches: touchesOfPath(root, 'below'),
-    result: () => result,
+    imperative: isBehindLink ? true : undefined,
   });
+  // Ansible gives the result of the file if there is exactly one.
+  const [only, ...others] = entries.filter(({ file }) => file !== undefined);
+  const src = `${source.path}${args.src?.endsWith('/') && !source.path.endsWith('/') ? '/' : ''}`;
+  if (only?.file === undefined || others.length > 0)
+    return withResult(plan, undefined, () => ({ dest: pathIn(args.dest, ''), src }));
+  const dest = pathIn(root, only.name);
+  const checksum = hashOf('sha1', only.file.bytes);
+  const subject = { path: dest, now: withoutLink(tree?.get(only.name)) };
+  return withResult(plan, subject, ({ file }) => ({ dest, src, checksum, ...pathInfo(file) }));
+}
+
+function withoutLink(stat: FileStat | undefined): FileState {
+  return { self: stat, followed: stat };
+}
+
+/** Links as links, without the entries behind them. */
+function withoutFollowing(entries: readonly ControlEntry[]): readonly ControlEntry[] {
+  const links = new Set(entries.flatMap(({ name, linkTarget }) => (linkTarget === undefined ? [] : [name])));
+  return entries
+    .filter(({ name }) => !ancestorsOf(name).some((parent) => links.has(parent)))
+    .map((entry) => (links.has(entry.name) ? { ...entry, type: 'link', file: undefined } : entry));
+}
+
+function planFile(
+  { tree, me }: CopySeen,
+  args: CopyArgs,
+  root: string,
+  name: string,
+  { path, sha256, bytes, mode }: Extract<ControlFile, { kind: 'file' }>,
+): LandedPlan {
+  const now = tree?.get(name);
+  if (now !== undefined && args.force === false) return unchanged('force is false');
+  const parent = tree?.get(posix.dirname(name));
+  const site = {
+    me,
+    file: withoutLink(now),
+    content: { sha256: now?.sha256 },
+    parent: withoutLink(
+      parent?.type === 'directory'
+        ? parent
+        : { type: 'directory', mode: defaultMode(me, true), owner: me.user, group: me.group },
+    ),
+  };
+  const content = bytes ?? { upload: { from: 'file', path, sha256 } as const, sha256 };
+  const dest = pathIn(root, name);
+  const plan = landFile(site, {
+    ...landingOf(args),
+    path: dest,
+    content,
+    follow: false,
+    mode: args.mode === 'preserve' ? mode : args.mode,
+    newMode: defaultMode(me),
+  });
+  if (plan.verdict !== 'change' || parent?.type === 'directory' || args.group !== undefined) return plan;
+  const [first] = plan.actions;
+  return first.kind === 'write' ? { ...plan, actions: [{ ...first, inheritsGroup: true }] } : plan;
+}
+
+function planLink({ tree }: CopySeen, args: CopyArgs, path: string, entry: ControlEntry): Plan<CopySeen> {
+  const { name, linkTarget = '' } = entry;
+  const now = tree?.get(name);
+  if (now?.linkTarget === linkTarget) {
+    return planAttributeChange(path, attributeChange(path, now, args), '', {}, {});
+  }
+  const script = lines(
+    sh`set -e`,
+    ...(now?.type === 'directory' ? [sh`rmdir -- ${path}`] : []),
+    sh`ln -sfn -- ${linkTarget} ${path}`,
+    ...chown(args, path, ['-h']),
+  );
+  return change(`${path} is not a link to ${linkTarget}`, [run(`link ${path} to ${linkTarget}`, script)]);
 }

@@ -1,52 +1,161 @@
-import { lines, sh } from '../../core/shell.ts';
-import { change, type Plan, refuse } from '../../engine/step.ts';
-import { touchesOfPath } from '../facts/file.ts';
-import type { CopyArgs, CopyPlace, CopySeen } from './copy.ts';
-import { resolveMode } from './file-attributes.ts';
-import { landFile, landingOf } from './landed-file.ts';
+import { posix } from 'node:path';
+import { lines, type ShellScript, sh } from '../../core/shell.ts';
+import { ask, type Questions } from '../../engine/fact.ts';
+import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { checksumOf } from '../facts/checksum.ts';
+import {
+  ancestorsOf,
+  type Content,
+  digestOf,
+  type FileState,
+  fileAt,
+  noFile,
+  touchesOfPath,
+} from '../facts/file.ts';
+import { type Tree, treeOf } from '../facts/file-tree.ts';
+import { planCopiedFile } from './copied-file.ts';
+import type { CopyArgs, CopySeen } from './copy.ts';
+import { directoryScript } from './directory-script.ts';
+import { attributeChange, chown, defaultMode, resolveMode } from './file-attributes.ts';
+import { pathInfo, withResult } from './file-result.ts';
+import { pathIn } from './file-state.ts';
 import { run } from './run-action.ts';
-import { stagedScript } from './staged-file.ts';
+import { treeChange } from './tree-attributes.ts';
 
-/** Copies a file or folder from one place on the host to another (`remote_src`). */
-export function planCopyOnHost(
-  seen: CopySeen,
-  args: CopyArgs,
-  src: string,
-  { path, site }: CopyPlace,
-): Plan<CopySeen> {
+/** The `src` of a copy with `remote_src`. */
+export interface RemoteSource {
+  readonly remote: FileState | undefined;
+  readonly remoteDigest: Content | undefined;
+  readonly remoteSha1: string | undefined;
+  readonly remoteMd5: string | undefined;
+  readonly remoteTree: Tree | undefined;
+}
+
+export function remoteSourceQuestions(src: string, follow: boolean): Questions<RemoteSource> {
+  return {
+    remote: ask(fileAt(src)),
+    remoteDigest: ask(digestOf(src)),
+    remoteSha1: ask(checksumOf(src, 'sha1')),
+    remoteMd5: ask(checksumOf(src, 'md5')),
+    remoteTree: ask(treeOf(src, follow)),
+  };
+}
+
+/**
+ * Copies a file or directory from one place on the host to another (`remote_src`).
+ * @param root the directory that gets the content of a copied one
+ */
+export function planCopyOnHost(seen: CopySeen, args: CopyArgs, src: string, root: string): Plan<CopySeen> {
   const source = seen.remote?.followed;
   if (source === undefined)
     return refuse(`${src} does not exist on the host`, 'Create it first, or remove remote_src.');
-  const what = `copy ${src} to ${path}`;
-  if (source.type === 'directory') {
-    const from = src.endsWith('/') ? `${src}.` : src;
-    const script = lines(sh`set -e`, sh`mkdir -p -- ${path}`, sh`cp -R -p -- ${from} ${path}`);
-    return change('folders on the host are copied in every run', [run(what, script)], {
-      imperative: true,
-      touches: touchesOfPath(path, 'below'),
-    });
-  }
+  if (seen.remoteTree !== undefined) return planDirectory(seen, args, src, seen.remoteTree, root);
   const sha256 = seen.remoteDigest?.sha256;
-  if (sha256 === undefined) return refuse(`${src} cannot be read`, 'Check its permissions.');
-  const now = site.file.self;
-  const mode = args.mode === 'preserve' ? undefined : args.mode;
-  if (now?.type === 'file' && (site.content.sha256 === sha256 || args.force === false)) {
-    const content = { upload: { from: 'file', path: src }, sha256 } as const;
-    return landFile(site, { ...landingOf(args), mode, path, content });
+  if (sha256 === undefined) return refuse(`${src} is a ${source.type}, not a file`, 'Correct src.');
+  return planCopiedFile(seen, args, {
+    name: posix.basename(src),
+    path: src,
+    content: { upload: { from: 'host', path: src }, sha256 },
+    mode: source.mode,
+    sha1: seen.remoteSha1,
+    md5: seen.remoteMd5,
+  });
+}
+
+/** As in Ansible, owner and group apply to everything in `root`, but mode only to the directory itself. */
+function planDirectory(
+  seen: CopySeen,
+  args: CopyArgs,
+  src: string,
+  from: Tree,
+  root: string,
+): Plan<CopySeen> {
+  const { tree, me } = seen;
+  const { owner, group } = args;
+  const isContent = src.endsWith('/');
+  const hasSlash = args.dest.endsWith('/');
+  const makesDest = !hasSlash && seen.file.followed === undefined;
+  const dest = isContent
+    ? pathIn(root, '').slice(0, makesDest ? -1 : undefined)
+    : makesDest
+      ? args.dest
+      : root;
+  const now = isContent || hasSlash ? seen.file : (seen.inner ?? noFile);
+  const subject = { path: dest, now: { self: now.followed, followed: now.followed } };
+  if (args.force === false && tree !== undefined) {
+    const result = { msg: 'file already exists', src, dest, ...pathInfo(subject.now) };
+    return unchanged(`${root} exists and force is false`, result);
   }
-  const script = stagedScript(
-    {
-      path,
-      mode: resolveMode(mode ?? source.mode, source.mode, false),
-      owner: args.owner ?? now?.owner ?? seen.me.user,
-      group: args.group ?? now?.group ?? seen.me.group,
-      backup: args.backup === true && now !== undefined,
-    },
-    sh`cat ${src} >"$t"`,
+  if (tree === undefined && (now.self !== undefined || (!hasSlash && seen.file.followed?.type === 'file')))
+    return refuse(`${now.self === undefined ? args.dest : root} is not a directory`, 'Remove it first.');
+  const mode = args.mode === 'preserve' ? from.get('.')?.mode : args.mode;
+  const top = tree?.get('.');
+  const copies = copyScripts(src, from, root, tree, args.local_follow === true);
+  const own = top && attributeChange(`${root}/.`, top, { owner, group, mode }, me.umask);
+  const below = treeChange(root, tree, { owner, group }, me.umask);
+  const newMode = (isContent ? !hasSlash : !makesDest) ? from.get('.')?.mode : undefined;
+  const script = lines(
+    sh`set -e`,
+    ...(top === undefined && hasSlash
+      ? [directoryScript(args.dest, { owner, group, mode: args.directory_mode }, me)]
+      : []),
+    ...(top === undefined ? [sh`mkdir -p -- ${root}`] : []),
+    ...copies,
+    ...(top === undefined && newMode !== undefined ? [sh`chmod ${`0${newMode}`} ${root}`] : []),
+    ...(top === undefined || copies.length > 0 ? chown(args, `${root}/.`, ['-h', '-R']) : below.scripts),
+    ...(own?.scripts ?? chown(args, dest)),
+    ...(top === undefined && mode !== undefined
+      ? [sh`chmod ${`0${resolveMode(mode, newMode ?? defaultMode(me, true), true, me.umask)}`} ${dest}`]
+      : []),
   );
-  return change(
-    now === undefined ? `${path} does not exist` : `the content of ${path} differs from ${src}`,
-    [run(what, script)],
-    { touches: touchesOfPath(path), result: () => ({ dest: path, src, checksum_sha256: sha256 }) },
-  );
+  const because =
+    top === undefined
+      ? `${root} does not exist`
+      : copies.length > 0
+        ? `the content of ${root} differs from ${src}`
+        : below.names.length + (own?.scripts.length ?? 0) > 0
+          ? `attributes in ${root} differ`
+          : undefined;
+  const plan: Plan<CopySeen> =
+    because === undefined
+      ? unchanged(`${root} has all files of ${src}`)
+      : change(because, [run(`copy ${src} to ${root}`, script)], {
+          touches: touchesOfPath(root, 'below'),
+          // The first run gives the mode to dest, and only the next one to the copy in it. A copy inside of src changes src.
+          imperative: (makesDest && !isContent) || root.startsWith(pathIn(src, '')) ? true : undefined,
+        });
+  return withResult(plan, subject, ({ file }) => ({
+    dest,
+    src,
+    md5sum: null,
+    checksum: null,
+    ...pathInfo(file),
+  }));
+}
+
+/** Copies missing entries, and overwrites files that differ. Entries of another type stay as they are. */
+function copyScripts(
+  src: string,
+  from: Tree,
+  root: string,
+  to: Tree | undefined,
+  follow: boolean,
+): readonly ShellScript[] {
+  return [...from].flatMap(([name, entry]) => {
+    if (name === '.') return [];
+    const [source, target] = [pathIn(src, name), pathIn(root, name)];
+    const now = to?.get(name);
+    const chmod = sh`chmod ${`0${entry.mode}`} ${target}`;
+    if (now !== undefined) {
+      const differs = now.type === 'file' && entry.type === 'file' && now.sha256 !== entry.sha256;
+      return differs ? [sh`cat ${source} > ${target}`, chmod] : [];
+    }
+    const parents = ancestorsOf(name);
+    if (parents.some((parent) => (to?.get(parent)?.type ?? 'directory') !== 'directory')) return [];
+    const comesWithParent = parents.some((parent) => to?.has(parent) !== true);
+    // Without -p, cp keeps the permissions but neither the owner nor setuid, setgid and sticky bits.
+    const copy = sh`(umask 0; cp -R ${follow ? '-L' : '-P'} -- ${source} ${target})`;
+    const setsMode = !entry.mode.startsWith('0') || entry.type === 'directory';
+    return [...(comesWithParent ? [] : [copy]), ...(setsMode ? [chmod] : [])];
+  });
 }

@@ -1,11 +1,16 @@
-import { type Plan, refuse } from '../../engine/step.ts';
+import { lines, sh } from '../../core/shell.ts';
+import { change, type Notice, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { touchesOfPath } from '../facts/file.ts';
 import { TemplateError } from '../jinja/error.ts';
-import { type Given, path } from './arguments.ts';
-import { attributeArguments } from './file-attributes.ts';
+import type { Given } from './arguments.ts';
+import { attributeArguments, attributeChange, defaultMode } from './file-attributes.ts';
+import { attributePairs, type Result, resultDiff, withResult } from './file-result.ts';
+import { hostPath } from './host-path.ts';
 import { type LandingSite, landFile, landingArguments, landingOf, siteQuestions } from './landed-file.ts';
+import { run } from './run-action.ts';
 
 /** The file to edit. */
-export const editedPath = path('The file.', { aliases: ['dest', 'destfile', 'name'] });
+export const editedPath = hostPath('The file.', { aliases: ['dest', 'destfile', 'name'] });
 
 /** The other arguments of steps that edit a text file. */
 export const editArguments = {
@@ -21,6 +26,24 @@ export function editQuestions(args: EditArgs) {
   return siteQuestions(args.path);
 }
 
+/** The new text of a file, and what the result says about the edit. */
+export interface Edit {
+  readonly text: string;
+  readonly msg: string;
+  readonly result?: Result;
+}
+
+/** How the modules that edit files differ. */
+interface Editor {
+  /** A missing file is edited as an empty text. */
+  readonly create: boolean;
+  /** Creates a missing file even if the edit leaves it empty. */
+  readonly createsEmpty?: true;
+  readonly edit: (text: string) => Edit;
+  /** The keys of the result besides `msg`. */
+  readonly result: (backupFile: string | undefined, diff: readonly Result[]) => Result;
+}
+
 /**
  * Plans an edit of a text file. The edit gets the text and returns the new one. A missing file is refused, or with
  * `create` edited as an empty text.
@@ -33,10 +56,12 @@ export function editFile(
 ): Plan<LandingSite> {
   const { followed } = seen.file;
   if (followed === undefined && !create) {
-    return refuse(
-      `${args.path} does not exist`,
-      'Set create: true to create it, or add a copy or template step before this one.',
-    );
+    const fix = 'Set create: true to create it, or add a copy or template step before this one.';
+    return { ...refuse(`${args.path} does not exist`, fix), details: { rc: 257 } };
+  }
+  if (followed?.type === 'directory') {
+    const fix = 'Give the path of a file in it.';
+    return { ...refuse(`${args.path} is a directory, not a file`, fix), details: { rc: 256 } };
   }
   if (followed !== undefined && seen.content.text === undefined) {
     return refuse(
@@ -57,13 +82,77 @@ export function editFile(
     ...landingOf(args),
     path: args.path,
     content: after,
+    newMode: defaultMode(seen.me),
     follow: true,
     makeParents: create,
   });
   // Some edits change their own result again (`replace: a` by `aa`). They run every time and are not verified.
-  return plan.verdict === 'change' && edit(after) !== after
-    ? { ...plan, after: undefined, imperative: true }
-    : plan;
+  return plan.verdict === 'change' && edit(after) !== after ? { ...plan, imperative: true } : plan;
+}
+
+/** Plans an edit with the result of Ansible's module. */
+export function planEdit(seen: LandingSite, args: EditArgs, editor: Editor): Plan<LandingSite> {
+  const { path } = args;
+  const { self, followed } = seen.file;
+  const link = self?.type === 'link' ? self : undefined;
+  const contentArgs = link ? { ...args, owner: undefined, group: undefined, mode: undefined } : args;
+  const edited = editFile(seen, contentArgs, editor.create, (text) => editor.edit(text).text);
+  if (edited.verdict === 'refuse') return edited;
+  const edit = editor.edit(seen.content.text ?? '');
+  const staysMissing = followed === undefined && edit.text === '' && editor.createsEmpty !== true;
+  const content = staysMissing ? unchanged(`${path} does not exist, and there is nothing to add`) : edited;
+  const { me } = seen;
+  const before = self ?? {
+    ...({ type: 'file', mode: defaultMode(me), owner: me.user, group: me.group } as const),
+    ...{ uid: me.uid, gid: me.gid },
+  };
+  const mended = attributeChange(path, before, staysMissing ? {} : args, me.umask);
+  const plan = link ? withLinkAttributes(content, seen, args) : content;
+  const attributes = mended.scripts.length > 0 ? ['ownership, perms or SE linux context changed'] : [];
+  const msg = [edit.msg, ...attributes].filter((part) => part !== '').join(' and ');
+  const headers = (part: string): Result => ({
+    before_header: `${path} (${part})`,
+    after_header: `${path} (${part})`,
+  });
+  const pairs = attributes.length === 0 ? {} : attributePairs(before, mended.after);
+  // As in Ansible without --diff, the result has no text of the file.
+  const diff = [
+    { before: '', after: '', ...headers('content') },
+    { ...resultDiff({}, pairs), ...headers('file attributes') },
+  ];
+  return withResult(plan, undefined, ({ backupFile }) => ({
+    msg,
+    ...editor.result(backupFile, diff),
+    ...edit.result,
+  }));
+}
+
+/** Ansible edits the target of a link, but gives owner and group to the link itself, and the mode to neither. */
+function withLinkAttributes(plan: Plan<LandingSite>, seen: LandingSite, args: EditArgs): Plan<LandingSite> {
+  const { path } = args;
+  const { self } = seen.file;
+  if (plan.verdict === 'refuse' || self === undefined) return plan;
+  const warning = args.mode === undefined ? undefined : modeOfLink(path);
+  const { because, scripts, after } = attributeChange(path, self, args);
+  if (scripts.length === 0) return { ...plan, warning };
+  const action = run(`set ${because.join(', ')} of ${path}`, lines(sh`set -e`, ...scripts));
+  if (plan.verdict === 'unchanged') {
+    return change(`${path}: ${because.join(', ')}`, [action], {
+      after: { file: { ...seen.file, self: after } },
+      touches: touchesOfPath(path, 'attributes'),
+      warning,
+    });
+  }
+  const file = { ...(plan.after?.file ?? seen.file), self: after };
+  return { ...plan, actions: [...plan.actions, action], after: { ...plan.after, file }, warning };
+}
+
+function modeOfLink(path: string): Notice {
+  return {
+    code: 'ARGUMENT_IGNORED',
+    message: `mode is not set, because ${path} is a link`,
+    fix: 'Give the path of its target, or set the mode with a file task.',
+  };
 }
 
 /** The lines of a text, and how they end. */

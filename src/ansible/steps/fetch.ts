@@ -1,21 +1,24 @@
 import { posix, resolve } from 'node:path';
 import type { Static } from '@sinclair/typebox';
+import { expandHome } from '../../core/local-system.ts';
 import { ask, askControl } from '../../engine/fact.ts';
 import { change, defineStep, type HostView, refuse, unchanged } from '../../engine/step.ts';
+import { checksumOf } from '../facts/checksum.ts';
 import { controlFile } from '../facts/control-file.ts';
 import { digestOf, fileAt } from '../facts/file.ts';
-import { anything, argumentsOf, flag, path, text } from './arguments.ts';
+import { argumentsOf, flag, text } from './arguments.ts';
+import { hostPath, withHostPaths } from './host-path.ts';
+import { worldReadable } from './landed-file.ts';
 
 const args = argumentsOf(['src', 'dest'], {
-  src: path('The file, of any size.'),
+  src: hostPath('The file, of any size.'),
   dest: text('A folder on the control node. The file becomes DEST/HOST/SRC, or with flat: DEST itself.'),
   flat: flag('Creates no folders for host and path. With a trailing slash, dest is a folder.'),
   fail_on_missing: flag('Whether a missing file is a failure. Default true.'),
-  validate_checksum: anything('Ignored: the sha256 is always compared.'),
+  validate_checksum: flag('Whether the copy must be verified. fleet verifies it in any case.'),
 });
 
-/** Ansible's `fetch`. */
-export const fetchStep = defineStep({
+const stepOnAbsolutePaths = defineStep({
   name: 'fetch',
   summary: 'Copies a file from the host to the control node.',
   args,
@@ -23,6 +26,8 @@ export const fetchStep = defineStep({
   look: (args, host) => ({
     source: ask(fileAt(args.src)),
     digest: ask(digestOf(args.src)),
+    sha1: ask(checksumOf(args.src, 'sha1')),
+    md5: ask(checksumOf(args.src, 'md5')),
     target: askControl(controlFile(targetOf(args, host), [], undefined)),
   }),
   plan(seen, args, host) {
@@ -30,37 +35,53 @@ export const fetchStep = defineStep({
     const { sha256 } = seen.digest;
     const target = targetOf(args, host);
     const missing = `${args.src} does not exist on the host`;
-    if (source === undefined)
-      return args.fail_on_missing === false
-        ? unchanged(missing, { msg: missing })
+    const isOptional = args.fail_on_missing === false;
+    if (source === undefined) {
+      const msg = 'the remote file does not exist, not transferring, ignored';
+      return isOptional
+        ? unchanged(missing, { msg, file: args.src })
         : refuse(missing, 'Correct src, or set fail_on_missing: false.');
+    }
+    if (source.type === 'directory' && isOptional) {
+      const msg = 'remote file is a directory, fetch cannot work on directories, not transferring, ignored';
+      return unchanged(`${args.src} is a directory`, { msg });
+    }
     if (source.type !== 'file' || sha256 === undefined)
       return refuse(`${args.src} is not a regular file`, 'Pack a folder into an archive first.');
-    const result = { dest: target, checksum_sha256: sha256 };
-    if (seen.target.kind === 'directory')
+    const result = { dest: target, checksum: seen.sha1, md5sum: seen.md5 ?? null, checksum_sha256: sha256 };
+    // The place of the copy of `~/file` is not known before the host has expanded the path.
+    const local = seen.target.kind !== 'missing' && seen.target.path === target ? seen.target : undefined;
+    if (local?.kind === 'directory')
       return refuse(`${target} is a folder on the control node`, 'End dest with a slash.');
-    if (seen.target.kind === 'file' && seen.target.sha256 === sha256)
-      return unchanged(`${target} is up to date`, result);
+    if (local?.kind === 'file' && local.sha256 === sha256)
+      return unchanged(`${target} is up to date`, { ...result, file: args.src });
     return change(
-      seen.target.kind === 'missing' ? `${target} does not exist` : `${target} differs`,
+      local === undefined ? `${target} does not exist` : `${target} differs`,
       [
         {
           kind: 'collect',
           source: args.src,
           path: target,
-          mode: '0600',
+          mode: local?.mode ?? (worldReadable(source.mode) ? '0644' : '0600'),
           sizeBytes: source.sizeBytes ?? 0,
           sha256,
         },
       ],
       // The engine verifies the copy. A second look would fail for files that change all the time, such as logs.
-      { imperative: true, touches: [], result: () => result },
+      {
+        imperative: true,
+        touches: [],
+        result: () => ({ ...result, remote_checksum: seen.sha1, remote_md5sum: null }),
+      },
     );
   },
 });
 
+/** Ansible's `fetch`. */
+export const fetchStep = withHostPaths(stepOnAbsolutePaths, ['src']);
+
 function targetOf({ src, dest, flat }: Static<typeof args>, host: HostView): string {
-  const base = resolve(host.searchPath[0] ?? '.', dest);
+  const base = resolve(host.searchPath[0] ?? '.', expandHome(dest));
   if (flat !== true) return posix.join(base, host.name, src);
   return dest.endsWith('/') ? posix.join(base, posix.basename(src)) : base;
 }

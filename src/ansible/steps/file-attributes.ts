@@ -1,15 +1,20 @@
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import { type Change, change, type Unchanged, unchanged } from '../../engine/step.ts';
-import type { FileStat } from '../facts/file.ts';
-import { anything, mode, text } from './arguments.ts';
+import { type FileStat, octal } from '../facts/file.ts';
+import type { Identity } from '../facts/identity.ts';
+import { flag, mode, text } from './arguments.ts';
 import { run } from './run-action.ts';
+
+const USUAL_UMASK = 0o022;
 
 /** The arguments of every step that makes a file. */
 export const attributeArguments = {
   mode: mode('Permission bits.'),
   owner: text('Name or number of the owning user.'),
   group: text('Name or number of the owning group.'),
-  unsafe_writes: anything('Ignored: files are always replaced atomically.'),
+  unsafe_writes: flag(
+    'Overwrites a file in place if it cannot be replaced atomically, such as a bind mount. Only for files of at most 1 MiB.',
+  ),
 };
 
 /** What these steps lack of Ansible's modules. */
@@ -28,25 +33,30 @@ export interface AttributeChange {
   readonly because: readonly string[];
   readonly scripts: readonly ShellScript[];
   readonly after: FileStat;
+  /** True for a symbolic mode that changes its own result (`u=g,g=o`). */
+  readonly repeats: boolean;
 }
 
 /** Compares attributes. `scripts` is empty if none differ. Of a link, its own attributes are changed, not its target's. */
-export function attributeChange(path: string, now: FileStat, wanted: WantedAttributes): AttributeChange {
+export function attributeChange(
+  path: string,
+  now: FileStat,
+  wanted: WantedAttributes,
+  umask?: number,
+): AttributeChange {
   const because: string[] = [];
   const isLink = now.type === 'link';
+  const isDirectory = now.type === 'directory';
   const owner = sameOwner(wanted.owner, now.owner, now.uid) ? undefined : wanted.owner;
   const group = sameOwner(wanted.group, now.group, now.gid) ? undefined : wanted.group;
   if (owner !== undefined) because.push(`owner ${now.owner} → ${owner}`);
   if (group !== undefined) because.push(`group ${now.group} → ${group}`);
   const scripts = [...chown({ owner, group }, path, isLink ? ['-h'] : [])];
-  const mode =
-    wanted.mode === undefined || isLink
-      ? now.mode
-      : resolveMode(wanted.mode, now.mode, now.type === 'directory');
-  // chown clears setuid and setgid, so the mode is set again after it.
-  if (mode !== now.mode || (scripts.length > 0 && /^[246]/.test(mode))) {
-    scripts.push(sh`chmod ${chmodArgument(mode, now)} ${path}`);
-  }
+  const resolved = (from: string): string =>
+    wanted.mode === undefined || isLink ? from : resolveMode(wanted.mode, from, isDirectory, umask);
+  const left = scripts.length === 0 || isDirectory ? now.mode : modeAfterChown(now.mode);
+  const mode = resolved(left);
+  if (mode !== left) scripts.push(sh`chmod ${exactMode(mode, left, isDirectory)} ${path}`);
   if (mode !== now.mode) because.push(`mode ${now.mode} → ${mode}`);
   const after = {
     ...now,
@@ -57,21 +67,34 @@ export function attributeChange(path: string, now: FileStat, wanted: WantedAttri
     uid: owner === undefined ? now.uid : undefined,
     gid: group === undefined ? now.gid : undefined,
   };
-  return { because, scripts, after };
+  return { because, scripts, after, repeats: resolved(mode) !== mode };
+}
+
+/** chown(2) clears the setuid bit of a file, and its setgid bit if the group may execute it. */
+export function modeAfterChown(mode: string): string {
+  const bits = Number.parseInt(mode, 8);
+  return octal(bits & ~(bits & 0o010 ? 0o6000 : 0o4000));
+}
+
+/** The mode that the user's umask gives a new file or directory. */
+export function defaultMode({ umask = USUAL_UMASK }: Identity, isDirectory = false): string {
+  return octal((isDirectory ? 0o777 : 0o666) & ~umask);
 }
 
 /** The plan that corrects only attributes; unchanged for the reason `idle` if none differ. */
 export function planAttributeChange<Seen>(
   path: string,
-  { because, scripts }: AttributeChange,
+  { because, scripts, repeats }: AttributeChange,
   idle: string,
   result: Readonly<Record<string, unknown>>,
   more: Pick<Change<Seen>, 'after' | 'touches'>,
 ): Unchanged | Change<Seen> {
   if (scripts.length === 0) return unchanged(idle, result);
   const differences = because.join(', ');
-  return change(`${path}: ${differences}`, [run(`set ${differences} of ${path}`, lines(...scripts))], {
+  const script = scripts.length === 1 ? lines(...scripts) : lines(sh`set -e`, ...scripts);
+  return change(`${path}: ${differences}`, [run(`set ${differences} of ${path}`, script)], {
     ...more,
+    imperative: repeats ? true : undefined,
     result: () => result,
   });
 }
@@ -79,24 +102,17 @@ export function planAttributeChange<Seen>(
 /** Sets owner and group, as far as they are given. */
 export function chown(
   { owner, group }: WantedAttributes,
-  paths: string | readonly string[],
+  paths: string | readonly string[] | ShellScript,
   options: readonly string[] = [],
 ): readonly ShellScript[] {
   if (owner === undefined && group === undefined) return [];
   return [sh`chown ${[...options, `${owner ?? ''}${group === undefined ? '' : `:${group}`}`]} ${paths}`];
 }
 
-// Given four digits, GNU chmod keeps a directory's setuid and setgid bits.
-function chmodArgument(mode: string, now: FileStat): string {
-  return now.type === 'directory' && /^[246]/.test(now.mode) && !/^[246]/.test(mode)
-    ? `u-s,g-s,${symbolic(mode)}`
-    : mode;
-}
-
-function symbolic(mode: string): string {
-  const [special = 0, user = 0, group = 0, other = 0] = [...mode].map(Number);
-  const letters = (bits: number) => `${bits & 4 ? 'r' : ''}${bits & 2 ? 'w' : ''}${bits & 1 ? 'x' : ''}`;
-  return `u=${letters(user)},g=${letters(group)},o=${letters(other)},${special & 1 ? '+t' : '-t'}`;
+/** The argument with which chmod sets exactly this mode: given only four digits, GNU chmod keeps a directory's setuid and setgid bits. */
+export function exactMode(mode: string, now: string, isDirectory: boolean): string {
+  const lost = Number.parseInt(now, 8) & ~Number.parseInt(mode, 8);
+  return isDirectory && (lost & 0o6000) !== 0 ? `0${mode}` : mode;
 }
 
 /** Whether an owner or group is the wanted one, by name or by number. True if none is wanted. */
@@ -104,52 +120,52 @@ export function sameOwner(wanted: string | undefined, name: string, id: number |
   return wanted === undefined || wanted === name || (/^\d+$/.test(wanted) && Number(wanted) === id);
 }
 
-/** A mode as four octal digits. Symbolic text (`u=rwX,g+r,o-w`) is applied to the current mode, as chmod does. */
-export function resolveMode(wanted: string, now: string, isDirectory: boolean): string {
+/**
+ * A mode as four octal digits. Symbolic text (`u=rwX,g+r,o-w`) is applied to the current mode as Ansible does it: unlike in GNU
+ * chmod, `=` also clears the setgid bit of a directory.
+ */
+export function resolveMode(wanted: string, now: string, isDirectory: boolean, umask = USUAL_UMASK): string {
   if (/^[0-7]+$/.test(wanted)) return wanted.slice(-4).padStart(4, '0');
   let bits = Number.parseInt(now, 8);
   for (const clause of wanted.split(',')) {
-    const match = /^([ugoa]*)((?:[-+=][rwxXstugo]*)+)$/.exec(clause);
-    if (match === null) throw new RangeError(`mode ${wanted} is neither octal nor symbolic`);
-    const who = match[1] === '' || match[1]?.includes('a') ? 'ugo' : (match[1] ?? 'ugo');
-    for (const operation of match[2]?.matchAll(/([-+=])([rwxXstugo]*)/g) ?? []) {
-      bits = applyClause(bits, who, operation[1] ?? '=', operation[2] ?? '', isDirectory);
+    const [, who, operations] = /^([ugoa]*)((?:[-+=][rwxXstugo]*)+)$/.exec(clause) ?? [];
+    if (who === undefined || operations === undefined)
+      throw new RangeError(`mode ${wanted} is neither octal nor symbolic`);
+    const classes = [...(who === '' || who.includes('a') ? 'ugo' : who)] as Class[];
+    for (const [, operator, permissions = ''] of operations.matchAll(/([-+=])([rwxXstugo]*)/g)) {
+      for (const name of classes) {
+        const named = namedBits(name, permissions, bits, isDirectory, who === '' ? umask : 0);
+        if (operator === '=') bits &= ~((7 << SHIFT[name]) | SPECIAL[name].bit);
+        bits = operator === '-' ? bits & ~named : bits | named;
+      }
     }
   }
-  return bits.toString(8).padStart(4, '0');
+  return octal(bits);
 }
 
 const SHIFT = { u: 6, g: 3, o: 0 } as const;
 type Class = keyof typeof SHIFT;
 
-function applyClause(
-  bits: number,
-  who: string,
-  operator: string,
+const SPECIAL = {
+  u: { letter: 's', bit: 0o4000 },
+  g: { letter: 's', bit: 0o2000 },
+  o: { letter: 't', bit: 0o1000 },
+} as const;
+
+/** The bits that permission letters stand for in one class. */
+function namedBits(
+  name: Class,
   permissions: string,
+  now: number,
   isDirectory: boolean,
+  umask: number,
 ): number {
-  let result = bits;
-  for (const letter of who) {
-    const cls = letter as Class;
-    let wanted = 0;
-    let special = 0;
-    for (const permission of permissions) {
-      if (permission === 'r') wanted |= 4;
-      else if (permission === 'w') wanted |= 2;
-      else if (permission === 'x' || (permission === 'X' && (isDirectory || (bits & 0o111) !== 0)))
-        wanted |= 1;
-      else if (permission === 's') special |= cls === 'u' ? 0o4000 : cls === 'g' ? 0o2000 : 0;
-      else if (permission === 't') special |= 0o1000;
-      else if (permission in SHIFT) wanted |= (bits >> SHIFT[permission as Class]) & 7;
-    }
-    const shifted = wanted << SHIFT[cls];
-    if (operator === '+') result |= shifted | special;
-    else if (operator === '-') result &= ~(shifted | special);
-    else {
-      const clearedSpecial = isDirectory ? 0 : cls === 'u' ? 0o4000 : cls === 'g' ? 0o2000 : 0;
-      result = (result & ~((7 << SHIFT[cls]) | clearedSpecial)) | shifted | special;
-    }
-  }
-  return result;
+  const shift = SHIFT[name];
+  const bitsOf = (letter: string): number => {
+    if ('rwx'.includes(letter)) return ((4 >> 'rwx'.indexOf(letter)) << shift) & ~umask;
+    if (letter === 'X') return isDirectory || (now & 0o111) !== 0 ? 1 << shift : 0;
+    if (letter in SHIFT) return ((now >> SHIFT[letter as Class]) & 7) << shift;
+    return letter === SPECIAL[name].letter ? SPECIAL[name].bit : 0;
+  };
+  return [...permissions].reduce((bits, letter) => bits | bitsOf(letter), 0);
 }

@@ -1,88 +1,130 @@
 import { posix } from 'node:path';
-import { lines, sh } from '../../core/shell.ts';
-import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
-import { touchesOfPath } from '../facts/file.ts';
+import { lines, type ShellScript, sh } from '../../core/shell.ts';
+import { type Notice, type Plan, refuse } from '../../engine/step.ts';
+import { type FileStat, type FileState, noFile, touchesOfPath } from '../facts/file.ts';
 import type { FileArgs, FileSeen } from './file.ts';
-import { attributeChange, chown, planAttributeChange } from './file-attributes.ts';
-import { planAttributes } from './file-state.ts';
-import { run } from './run-action.ts';
+import { created, planFileChange } from './file-change.ts';
+import { followedPath, pathIn, stateOf } from './file-state.ts';
+
+const FORCE_IT = 'Remove it first, or set force: true to replace it.';
 
 export function planLink(seen: FileSeen, args: FileArgs): Plan<FileSeen> {
-  const { path, src } = args;
-  const { self, followed, linkTarget } = seen.file;
-  if (src === undefined) {
-    if (self?.type === 'link') return planAttributes(seen, { ...args, follow: args.follow ?? false });
-    return refuse('a link needs src', 'Add the target: src: /target.');
-  }
-  const result = { dest: path, src, state: 'link' };
-  if (self?.type === 'link' && linkTarget === src) {
-    const mended = attributeChange(path, self, args);
-    return planAttributeChange(path, mended, `${path} points to ${src}`, result, {
-      after: { file: { ...seen.file, self: mended.after } },
-      touches: touchesOfPath(path),
-    });
-  }
-  if (self !== undefined && self.type !== 'link' && args.force !== true) {
+  const { path, force = false, follow = true } = args;
+  const { self, linkTarget } = seen.file;
+  const src = args.src ?? linkTarget;
+  if (src === undefined) return refuse('a link needs src', 'Add the target: src: /target.');
+  const source = seen.source ?? seen.file;
+  if (!force && args.src !== undefined && source.followed === undefined) {
     return refuse(
-      `${path} is a ${self.type}, not a link`,
-      'Remove it first, or set force: true to replace it.',
+      `the target ${targetPath(src, path)} does not exist`,
+      'Create it first, correct src, or set force: true to make the link anyway.',
     );
   }
-  const temporary = posix.join(posix.dirname(path), `.${posix.basename(path)}.fleet-link`);
-  const isFolderLink = self?.type === 'link' && followed?.type === 'directory';
+  if (self !== undefined && self.type !== 'link' && !force) {
+    return refuse(`${path} is a ${self.type}, not a link`, FORCE_IT);
+  }
+  const setsAttributes = [args.mode, args.owner, args.group].some((value) => value !== undefined);
+  const warning = follow && setsAttributes && source.followed === undefined ? noTarget(path) : undefined;
+  const common = {
+    names: { dest: path, src: args.src ?? (follow && source.followed !== undefined ? src : null) },
+    pairs: { state: [stateOf(self), 'link'], src: [linkTarget ?? src, src] },
+  } as const;
+  if (linkTarget === src) {
+    return planFileChange(seen, args, { ...common, idle: `${path} points to ${src}`, more: { warning } });
+  }
+  const realPath = followedPath(targetPath(src, path), source);
   const script = lines(
-    sh`set -e`,
     ...(self?.type === 'directory' ? [sh`rmdir -- ${path}`] : []),
-    sh`rm -f -- ${temporary}`,
-    sh`ln -s -- ${src} ${temporary}`,
-    ...chown(args, temporary, ['-h']),
-    // `mv` would move the new link into the directory that the old one points to.
-    ...(isFolderLink ? [sh`rm -f -- ${path}`] : []),
-    sh`mv -f -- ${temporary} ${path}`,
+    linkScript(sh`ln -s -- ${src}`, path, seen.file),
   );
-  const because =
-    self === undefined
-      ? `${path} does not exist`
-      : self.type === 'link'
-        ? `${path} points to ${linkTarget}`
-        : `${path} is a ${self.type}`;
-  return change(because, [{ ...run(`link ${path} to ${src}`, script), danger: replaced(self) }], {
-    diff: [{ subject: path, before: linkTarget, after: src }],
-    touches: touchesOfPath(path),
-    result: () => result,
+  return planFileChange(seen, args, {
+    ...common,
+    work: {
+      because:
+        self === undefined
+          ? `${path} does not exist`
+          : self.type === 'link'
+            ? `${path} points to ${linkTarget}`
+            : `${path} is a ${self.type}`,
+      what: `link ${path} to ${src}`,
+      script,
+      danger: replaced(self),
+      leaves: { self: created('link', '0777', seen), followed: source.followed, linkTarget: src, realPath },
+    },
+    more: {
+      diff: [{ subject: path, before: linkTarget, after: src }],
+      touches: [...touchesOfPath(path), ...(setsAttributes ? touchesOfPath(realPath, 'attributes') : [])],
+      warning,
+    },
   });
 }
 
-export function planHardLink(seen: FileSeen, { path, src, force }: FileArgs): Plan<FileSeen> {
-  if (src === undefined) return refuse('a hard link needs src', 'Add the existing file: src: /file.');
-  const source = seen.source?.self;
-  if (source === undefined) return refuse(`${src} does not exist`, 'Create it first.');
-  const { self } = seen.file;
-  const result = { dest: path, src, state: 'hard' };
-  if (self?.inode !== undefined && self.inode === source.inode && self.device === source.device) {
-    return unchanged(`${path} is the same file as ${src}`, result);
+export function planHardLink(seen: FileSeen, args: FileArgs): Plan<FileSeen> {
+  const { path, src, force = false, follow = true } = args;
+  const { self, linkTarget } = seen.file;
+  const state = stateOf(self);
+  const common = { names: { dest: path, src: src ?? null }, pairs: { state: [state, 'hard'] } } as const;
+  if (src === undefined) {
+    return state === 'hard'
+      ? planFileChange(seen, args, common)
+      : refuse('a hard link needs src', 'Add the existing file: src: /file.');
+  }
+  const source = seen.source ?? noFile;
+  if (source.followed === undefined) return refuse(`${src} does not exist`, 'Create it first.');
+  // Ansible leaves a symbolic link to src as it is.
+  if (linkTarget === src || isSameFile(self, source.followed) || isSameFile(self, source.self)) {
+    return planFileChange(seen, args, { ...common, idle: `${path} is the same file as ${src}` });
   }
   const other = `${path} is another file`;
-  if (self !== undefined && force !== true)
-    return refuse(other, 'Remove it first, or set force: true to replace it.');
-  return change(
-    self === undefined ? `${path} does not exist` : other,
-    [
-      {
-        ...run(`hard link ${path} to ${src}`, sh`ln -f -- ${absoluteTarget(src, path)} ${path}`),
-        danger: replaced(self),
-      },
-    ],
-    { touches: touchesOfPath(path), result: () => result },
+  if (state === 'directory') return refuse(`${path} is a directory`, 'Remove it first, with state: absent.');
+  if (state !== 'absent' && state !== 'link' && !force) return refuse(other, FORCE_IT);
+  const follows = follow && self === undefined;
+  const from = follows ? followedPath(targetPath(src, path), source) : targetPath(src, path);
+  return planFileChange(seen, args, {
+    ...common,
+    pairs: { ...common.pairs, src: [linkTarget ?? src, src] },
+    work: {
+      because: self === undefined ? `${path} does not exist` : other,
+      what: `hard link ${path} to ${src}`,
+      script: linkScript(sh`ln -- ${from}`, path, seen.file),
+      danger: replaced(self),
+      leaves: follows ? { self: source.followed, followed: source.followed } : source,
+    },
+    more: { touches: [...touchesOfPath(path), ...touchesOfPath(from, 'attributes')] },
+  });
+}
+
+/** Runs `ln` for a path. What is there already is replaced by a rename. */
+function linkScript(ln: ShellScript, path: string, { self, followed }: FileState): ShellScript {
+  if (self === undefined || self.type === 'directory') return sh`${ln} ${path}`;
+  const temporary = pathIn(posix.dirname(path), `.${posix.basename(path)}.fleet-link`);
+  return lines(
+    sh`rm -f -- ${temporary}`,
+    sh`${ln} ${temporary}`,
+    // `mv` would move the new link into the directory that the old one points to.
+    ...(followed?.type === 'directory' ? [sh`rm -f -- ${path}`] : []),
+    sh`mv -f -- ${temporary} ${path}`,
   );
 }
 
+function isSameFile(one: FileStat | undefined, other: FileStat | undefined): boolean {
+  return one?.inode !== undefined && one.inode === other?.inode && one.device === other.device;
+}
+
+function noTarget(path: string): Notice {
+  return {
+    code: 'ARGUMENT_IGNORED',
+    message: `owner, group and mode are not set, because the target of ${path} does not exist`,
+    fix: 'Set follow: false to set the owner and group of the link itself.',
+  };
+}
+
 /** The content of a file is lost with it, but a link has none. */
-function replaced(self: FileSeen['file']['self']): 'removes' | 'none' {
+function replaced(self: FileStat | undefined): 'removes' | 'none' {
   return self === undefined || self.type === 'link' ? 'none' : 'removes';
 }
 
-/** The target of a link as an absolute path. */
-export function absoluteTarget(target: string, linkPath: string): string {
-  return posix.resolve(posix.dirname(linkPath), target);
+/** The path of a link's target. A relative target starts at the directory of the link. */
+export function targetPath(target: string, linkPath: string): string {
+  return /^[/~$]/.test(target) ? target : pathIn(posix.dirname(linkPath), target);
 }

@@ -1,21 +1,24 @@
+import { posix } from 'node:path';
 import type { Static } from '@sinclair/typebox';
 import { lines, sh } from '../../core/shell.ts';
-import { ask, type HostQuestion } from '../../engine/fact.ts';
+import { ask, type Questions } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type FileState, fileAt, noFile, touchesOfPath } from '../facts/file.ts';
-import { type Tree, treeOf } from '../facts/file-tree.ts';
+import { attributesBelow, type Tree } from '../facts/file-tree.ts';
 import { type Identity, identity } from '../facts/identity.ts';
-import { argumentsOf, choice, flag, path, text } from './arguments.ts';
-import { attributeArguments, attributeChange, missingAttributes, resolveMode } from './file-attributes.ts';
+import { argumentsOf, choice, flag, text } from './arguments.ts';
+import { attributeArguments, chown, defaultMode, missingAttributes, resolveMode } from './file-attributes.ts';
+import { created, planFileChange } from './file-change.ts';
 import { planDirectory } from './file-directory.ts';
-import { absoluteTarget, planHardLink, planLink } from './file-link.ts';
-import { planAttributes } from './file-state.ts';
-import { run } from './run-action.ts';
+import { planHardLink, planLink, targetPath } from './file-link.ts';
+import { resultDiff, withResult } from './file-result.ts';
+import { followedPath, pathIn, stateOf } from './file-state.ts';
+import { hostPath, withHostPaths } from './host-path.ts';
 
 const time = (which: string) =>
-  choice(['preserve', 'now'], `With state: touch, the new ${which} time. Default now.`);
+  choice(['preserve', 'now'], `The new ${which} time. Default now with state: touch, else preserve.`);
 
-const pathArgument = path('The file, directory or link.', { aliases: ['dest', 'name'] });
+const pathArgument = hostPath('The file, directory or link.', { aliases: ['dest', 'name'] });
 const force = flag('Lets a link replace a file or an empty directory, and lets its target be missing.');
 const directoryArguments = {
   ...attributeArguments,
@@ -30,7 +33,7 @@ const args = argumentsOf(
     path: pathArgument,
     state: choice(
       ['file', 'directory', 'absent', 'touch', 'link', 'hard'],
-      'What the path should be. `file` (the default) only changes attributes of an existing file. `directory` also creates missing parents. `absent` removes a directory with its content.',
+      'What the path should be. Default: what it is now. `file` only changes attributes of an existing file. `directory` also creates missing parents, with the same attributes. `absent` removes a directory with its content.',
     ),
     src: text('The target of a link. A symbolic link stores a relative path as it is written.'),
     ...directoryArguments,
@@ -45,13 +48,16 @@ export type FileArgs = Static<typeof args>;
 export interface FileSeen {
   readonly file: FileState;
   readonly me: Identity;
+  /** With `recurse`: the entries themselves, and with `follow` the targets of links. */
   readonly tree?: Tree;
-  /** `src` of a hard link. */
+  readonly followedTree?: Tree;
+  /** `src` of a link. */
   readonly source?: FileState;
+  /** What has the name of `src` in `path`: the place of a hard link if `path` is a directory. */
+  readonly inner?: FileState;
 }
 
-/** Ansible's `file`: directories, links, attributes, removal. */
-export const fileStep = defineStep<typeof args, FileSeen>({
+const stepOnAbsolutePaths = defineStep<typeof args, FileSeen>({
   name: 'file',
   summary: 'A path is a directory, a link, a file with certain attributes, or does not exist.',
   args,
@@ -66,35 +72,12 @@ export const fileStep = defineStep<typeof args, FileSeen>({
     state: link`,
     `- file: path=/var/tmp/leftover state=absent`,
   ],
-  look: ({ path, src, state, recurse }) => ({
-    file: ask(fileAt(path)),
-    me: ask(identity),
-    ...(recurse === true && state === 'directory' ? { tree: ask(treeOf(path)) as HostQuestion<Tree> } : {}),
-    ...(state === 'hard' && src !== undefined ? { source: ask(fileAt(absoluteTarget(src, path))) } : {}),
-  }),
-  plan(seen, args): Plan<FileSeen> {
-    if (args.recurse === true && args.state !== 'directory') {
-      return refuse('recurse works only for directories', 'Set state: directory or remove recurse.');
-    }
-    if (args.path === '/' && args.state === 'absent') {
-      return refuse('this would remove everything on the host', 'Correct path.');
-    }
-    switch (args.state ?? (args.src === undefined ? 'file' : 'link')) {
-      case 'absent':
-        return planAbsent(seen, args.path);
-      case 'directory':
-        return planDirectory(seen, args);
-      case 'touch':
-        return planTouch(seen, args);
-      case 'link':
-        return planLink(seen, args);
-      case 'hard':
-        return planHardLink(seen, args);
-      case 'file':
-        return planAttributes(seen, args);
-    }
-  },
+  look: questionsOf,
+  plan: planFile,
 });
+
+/** Ansible's `file`: directories, links, attributes, removal. */
+export const fileStep = withHostPaths(stepOnAbsolutePaths, ['path'], ['src']);
 
 const directoryArgs = argumentsOf(['path'], { path: pathArgument, ...directoryArguments }, missingAttributes);
 
@@ -118,60 +101,116 @@ const linkArgs = argumentsOf(['path', 'src'], {
   force,
 });
 
-/** `file` with `state: link`. */
+/** `file` with `state: link` and `follow: false`. The target may be missing. */
 export const linkStep = defineStep<typeof linkArgs, FileSeen>({
   name: 'link',
   summary: 'A path is a symbolic link with a certain target.',
   args: linkArgs,
   examples: [`- link: path=/usr/local/bin/kubectl src=k3s`],
   look: (args, host) => fileStep.look({ ...args, state: 'link' }, host),
-  plan: (seen, args, host) => fileStep.plan(seen, { ...args, state: 'link' }, host),
+  plan(seen, args, host) {
+    const replacesNothing = (seen.file.self?.type ?? 'link') === 'link';
+    const force = args.force === true || replacesNothing;
+    return fileStep.plan(seen, { ...args, state: 'link', follow: false, force }, host);
+  },
 });
 
+function questionsOf({ path, src, state, recurse, follow = true }: FileArgs): Questions<FileSeen> {
+  return {
+    file: ask(fileAt(path)),
+    me: ask(identity),
+    ...(recurse === true ? { tree: ask(attributesBelow(path, false)) } : {}),
+    ...(recurse === true && follow ? { followedTree: ask(attributesBelow(path, true)) } : {}),
+    ...(src ? { source: ask(fileAt(targetPath(src, path))) } : {}),
+    ...(src && state === 'hard' ? { inner: ask(fileAt(pathIn(path, posix.basename(src)))) } : {}),
+  };
+}
+
+function planFile(seen: FileSeen, args: FileArgs): Plan<FileSeen> {
+  const { path, src, recurse = false } = args;
+  const now = stateOf(seen.file.self);
+  const state = args.state ?? (now !== 'absent' ? now : recurse ? 'directory' : 'file');
+  if (recurse && state !== 'directory') {
+    return refuse('recurse works only for directories', 'Set state: directory or remove recurse.');
+  }
+  if (src && state !== 'link' && state !== 'hard') {
+    return refuse('src works only for links', 'Set state: link or state: hard, or remove src.');
+  }
+  switch (state) {
+    case 'absent':
+      return planAbsent(seen, path);
+    case 'directory':
+      return planDirectory(seen, args);
+    case 'touch':
+      return planTouch(seen, args);
+    case 'link':
+      return planLink(seen, args);
+    case 'hard':
+      return planHardLinkAtOrIn(seen, args);
+    case 'file':
+      return planAttributes(seen, args);
+  }
+}
+
+function planHardLinkAtOrIn(seen: FileSeen, args: FileArgs): Plan<FileSeen> {
+  const { inner } = seen;
+  if (inner === undefined || seen.file.followed?.type !== 'directory') return planHardLink(seen, args);
+  const path = pathIn(args.path, posix.basename(args.src ?? ''));
+  const plan = planHardLink({ ...seen, file: inner }, { ...args, path });
+  return plan.verdict === 'change' ? { ...plan, after: { inner: plan.after?.file } } : plan;
+}
+
+function planAttributes(seen: FileSeen, args: FileArgs): Plan<FileSeen> {
+  const { follow = true } = args;
+  const path = follow ? followedPath(args.path, seen.file) : args.path;
+  const state = stateOf(follow ? seen.file.followed : seen.file.self);
+  if (state === 'file' || state === 'hard') {
+    return planFileChange(seen, args, { names: { path }, pairs: { state: [state, 'file'] } });
+  }
+  const refusal =
+    state === 'absent'
+      ? refuse(
+          `${path} does not exist`,
+          'Create it with copy, template or state: touch. state: file only changes attributes.',
+        )
+      : refuse(`${path} is a ${state}, not a file`, `Set state: ${state}, or remove state.`);
+  return { ...refusal, details: { path, state } };
+}
+
 function planAbsent(seen: FileSeen, path: string): Plan<FileSeen> {
+  if (/^\/+$/.test(path)) return refuse('this would remove everything on the host', 'Correct path.');
   const { self } = seen.file;
   const result = { path, state: 'absent' };
   if (self === undefined) return unchanged(`${path} does not exist`, result);
   const isTree = self.type === 'directory';
-  return change(
+  const plan = change<FileSeen>(
     `${path} exists (${self.type})`,
     [{ kind: 'remove', path, recursive: isTree ? true : undefined }],
-    {
-      after: { file: noFile },
-      touches: touchesOfPath(path, isTree ? 'below' : 'alone'),
-      result: () => result,
-    },
+    { after: { file: noFile }, touches: touchesOfPath(path, isTree ? 'below' : 'alone') },
   );
+  const diff = resultDiff({ path }, { state: [stateOf(self), 'absent'] });
+  return withResult(plan, undefined, () => ({ ...result, diff }));
 }
 
 function planTouch(seen: FileSeen, args: FileArgs): Plan<FileSeen> {
   const { path } = args;
-  const now = seen.file.followed;
-  const keepsAccess = args.access_time === 'preserve';
-  const keepsChange = args.modification_time === 'preserve';
-  if (now === undefined) {
-    const attributes = {
-      mode: resolveMode(args.mode ?? '0644', '0644', false),
-      owner: args.owner ?? seen.me.user,
-      group: args.group ?? seen.me.group,
-    };
-    const made = { type: 'file', ...attributes } as const;
-    return change(`${path} does not exist`, [{ kind: 'write', path, content: '', ...attributes }], {
-      after: { file: { self: made, followed: made } },
-      touches: touchesOfPath(path),
-      result: () => ({ dest: path, state: 'file', mode: made.mode }),
-    });
+  const { self, followed, linkTarget } = seen.file;
+  const common = { names: { dest: path }, pairs: { state: [stateOf(self), 'touch'] } } as const;
+  if (followed !== undefined) return planFileChange(seen, args, common);
+  if (self !== undefined) {
+    return refuse(`${path} is a broken link to ${linkTarget}`, 'Remove the link, or touch its target.');
   }
-  if (keepsAccess && keepsChange) return planAttributes(seen, args);
-  const { scripts, after } = attributeChange(seen.file.realPath ?? path, now, args);
-  const which = keepsAccess ? ['-m'] : keepsChange ? ['-a'] : [];
-  return change(
-    'touch sets the times in every run',
-    [run(`touch ${path}`, lines(sh`set -e`, sh`touch ${which} -- ${path}`, ...scripts))],
-    {
-      imperative: true,
-      touches: touchesOfPath(path),
-      result: () => ({ dest: path, state: 'file', mode: after.mode }),
-    },
+  const made = created('file', defaultMode(seen.me), seen);
+  const script = lines(
+    sh`: >> ${path}`,
+    ...chown(args, path).map((command) => sh`${command} || { rm -f -- ${path}; exit 1; }`),
+    ...(args.mode === undefined
+      ? []
+      : [sh`chmod ${resolveMode(args.mode, made.mode, false, seen.me.umask)} ${path}`]),
   );
+  const work = { because: `${path} does not exist`, what: `create ${path}`, script, danger: 'none' } as const;
+  return planFileChange(seen, args, {
+    ...common,
+    work: { ...work, leaves: { self: made, followed: made }, setsAttributes: true },
+  });
 }

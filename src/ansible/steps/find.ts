@@ -2,9 +2,10 @@ import { posix } from 'node:path';
 import { globMatcher } from '../../core/glob.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
-import { foundFiles } from '../facts/found-files.ts';
+import { type FoundFile, type FoundFiles, foundFiles } from '../facts/found-files.ts';
 import { pythonPattern } from '../jinja/regex.ts';
 import { argumentsOf, choice, flag, list, text, whole } from './arguments.ts';
+import { withHostPaths } from './host-path.ts';
 import { fileResult } from './stat.ts';
 
 const args = argumentsOf(
@@ -17,7 +18,7 @@ const args = argumentsOf(
     file_type: choice(['any', 'directory', 'file', 'link'], 'The type of files to find. Default file.'),
     recurse: flag('Also searches subfolders.'),
     depth: whole('With recurse: how many levels to search.', { minimum: 1 }),
-    follow: flag('Follows links.'),
+    follow: flag('Also searches behind links to folders.'),
     hidden: flag('Also finds names that begin with a dot.'),
     contains: text('Only files with a line that begins with this regular expression (for grep -E).'),
     age: text('Only files of at least this age: 2w, 3d, 12h, 30m or 10s. With a minus: at most.'),
@@ -28,31 +29,28 @@ const args = argumentsOf(
   'Not supported: `get_checksum` and `read_whole_file`; use `stat` on the files found, and `command: grep`.',
 );
 
-/** Ansible's `find`. */
-export const findStep = defineStep({
+const stepOnAbsolutePaths = defineStep<typeof args, Readonly<Record<string, FoundFiles | undefined>>>({
   name: 'find',
   summary: 'Lists files on the host. Changes nothing.',
   args,
   examples: [`- find: paths=/var/log patterns='*.gz' age=4w recurse=true\n  register: old`],
   readsOnly: true,
-  look: (args) => ({
-    found: ask(
-      foundFiles({
-        paths: args.paths,
-        depth: args.recurse === true ? (args.depth ?? -1) : 1,
-        type: args.file_type ?? 'file',
-        follow: args.follow,
-        contains: args.contains === undefined ? undefined : extendedPattern(args.contains),
-      }),
-    ),
-  }),
+  look(args) {
+    const query = {
+      depth: args.recurse === true ? args.depth : 1,
+      follow: args.follow === true,
+      contains: args.contains === undefined ? undefined : extendedPattern(args.contains),
+      withClock: args.age !== undefined,
+    };
+    return Object.fromEntries(args.paths.map((path, index) => [index, ask(foundFiles(path, query))]));
+  },
   plan(seen, args) {
     if (args.contains !== undefined && /\(\?(?!:)|[*+?}]\?|\\[A-Zbz]/.test(args.contains))
       return refuse(
         `grep -E does not understand contains ${args.contains}`,
         'Remove look-around, lazy quantifiers and \\b, or use a command with grep -P.',
       );
-    const patterns = (args.patterns ?? ['*']).map((one) => namePattern(one, args.use_regex === true));
+    const patterns = (args.patterns ?? []).map((one) => namePattern(one, args.use_regex === true));
     const excludes = (args.excludes ?? []).map((one) => namePattern(one, args.use_regex === true));
     const wrong = [...patterns, ...excludes].find((one) => typeof one === 'string');
     if (wrong !== undefined) return refuse(String(wrong), 'Correct the pattern.');
@@ -69,22 +67,49 @@ export const findStep = defineStep({
     const stamp = { atime: 'accessedAtS', ctime: 'changedAtS', mtime: 'modifiedAtS' }[
       args.age_stamp ?? 'mtime'
     ] as 'modifiedAtS';
-    const files = seen.found.files
-      .filter((file) => args.hidden === true || !hidden(file.path, args.paths))
-      .filter(
-        (file) =>
-          matches(patterns, posix.basename(file.path)) && !matches(excludes, posix.basename(file.path)),
+    const type = args.file_type ?? 'file';
+    const isWanted = (file: FoundFile, { clockS, containing }: FoundFiles): boolean => {
+      const name = posix.basename(file.name);
+      return (
+        (type === 'any' || type === file.type) &&
+        // Ansible searches hidden directories too.
+        (args.hidden === true || !name.startsWith('.')) &&
+        (patterns.length === 0 || matches(patterns, name)) &&
+        !matches(excludes, name) &&
+        beyond(age, clockS - (file[stamp] ?? 0)) &&
+        (file.type !== 'file' || beyond(size, file.sizeBytes ?? 0)) &&
+        (type !== 'file' || args.contains === undefined || containing.has(file.name))
+      );
+    };
+    const searches = args.paths.map((path, index) => ({ path, found: seen[index] }));
+    const files = searches
+      .flatMap(({ path, found }) =>
+        (found?.files.filter((file) => isWanted(file, found)) ?? []).map((file) => ({
+          path: posix.join(path, file.name),
+          pw_name: '',
+          gr_name: '',
+          ...fileResult(file),
+        })),
       )
-      .filter((file) => beyond(age, seen.found.clockS - (file[stamp] ?? 0)))
-      .filter((file) => beyond(size, file.sizeBytes ?? 0))
       .slice(0, args.limit);
-    return unchanged(`${files.length} of ${seen.found.files.length} match`, {
+    const examined = searches.reduce((sum, { found }) => sum + (found?.files.length ?? 0), 0);
+    const skipped = searches.flatMap(({ path, found }) => (found === undefined ? [path] : []));
+    const complete = files.length === args.limit ? 'Limit of matches reached' : 'All paths examined';
+    const plan = unchanged(`${files.length} of ${examined} match`, {
       matched: files.length,
-      examined: seen.found.files.length,
-      files: files.map((file) => ({ path: file.path, ...fileResult(file) })),
+      examined,
+      files,
+      msg: skipped.length === 0 ? complete : 'Not all paths examined, check warnings for details',
+      skipped_paths: Object.fromEntries(skipped.map((path) => [path, `'${path}' is not a directory`])),
     });
+    if (skipped.length === 0) return plan;
+    const message = `find skipped ${skipped.join(', ')}: not a directory`;
+    return { ...plan, warning: { code: 'PATH_SKIPPED', message, fix: 'Correct paths.' } };
   },
 });
+
+/** Ansible's `find`. */
+export const findStep = withHostPaths(stepOnAbsolutePaths, ['paths']);
 
 /** A test for names. A text is the error in the pattern. */
 function namePattern(written: string, isRegex: boolean): ((name: string) => boolean) | string {
@@ -113,12 +138,4 @@ function amount(written: string, units: Readonly<Record<string, number>>): numbe
 function beyond(limit: number | undefined, value: number): boolean {
   if (limit === undefined) return true;
   return limit >= 0 ? value >= limit : value <= -limit;
-}
-
-function hidden(path: string, roots: readonly string[]): boolean {
-  const root = roots.find((one) => path.startsWith(one)) ?? '';
-  return path
-    .slice(root.length)
-    .split('/')
-    .some((part) => part.startsWith('.'));
 }

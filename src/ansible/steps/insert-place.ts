@@ -19,22 +19,12 @@ export interface Placement {
 
 /** Reads the arguments. A text is the error in them. */
 export function placement(args: { insertafter?: string; insertbefore?: string }): Placement | string {
-  const source = args.insertbefore ?? args.insertafter ?? 'EOF';
-  if (source === 'BOF') return { atStart: true };
-  if (source === 'EOF') return {};
+  const { insertafter, insertbefore } = args;
+  if (insertafter !== undefined && insertbefore !== undefined)
+    return 'both insertafter and insertbefore are given';
+  if (insertbefore === 'BOF') return { atStart: true };
+  const source = insertbefore ?? (insertafter === 'EOF' ? undefined : insertafter);
+  if (source === undefined) return {};
   const pattern = pythonPattern(source);
-  return typeof pattern === 'string' ? pattern : { pattern, before: args.insertbefore !== undefined };
-}
-
-/** The index at which new lines are inserted. */
-export function placeIn(
-  lines: readonly string[],
-  { atStart, before, pattern }: Placement,
-  first = false,
-): number {
-  if (atStart === true) return 0;
-  const isMatch = (line: string) => pattern?.test(line) === true;
-  const index = first ? lines.findIndex(isMatch) : lines.findLastIndex(isMatch);
-  if (index < 0) return lines.length;
-  return before === true ? index : index + 1;
+  return typeof pattern === 'string' ? pattern : { pattern, before: insertbefore !== undefined };
 }

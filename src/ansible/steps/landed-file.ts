@@ -2,6 +2,7 @@ import { posix } from 'node:path';
 import { Secret } from '../../core/secret.ts';
 import { raw, type ShellScript, sh } from '../../core/shell.ts';
 import type { Action, UploadSource } from '../../engine/action.ts';
+import { backupScript } from '../../engine/action-script.ts';
 import { ask } from '../../engine/fact.ts';
 import {
   type Change,
@@ -24,13 +25,16 @@ import {
 } from '../facts/file.ts';
 import { type Identity, identity } from '../facts/identity.ts';
 import { flag, type Given, text } from './arguments.ts';
+import { directoryScript } from './directory-script.ts';
 import {
+  type attributeArguments,
   attributeChange,
   planAttributeChange,
-  resolveMode,
   type WantedAttributes,
 } from './file-attributes.ts';
+import { followedPath, withStat } from './file-state.ts';
 import { run } from './run-action.ts';
+import { stagedScript } from './staged-file.ts';
 
 /** What must be known about a path before a file can be put there. */
 export interface LandingSite {
@@ -40,23 +44,36 @@ export interface LandingSite {
   readonly me: Identity;
 }
 
+/** A source that is on the host already. */
+interface RemoteFile {
+  readonly from: 'host';
+  readonly path: string;
+}
+
 /** The file that a path should hold. */
 export interface WantedFile extends WantedAttributes {
   readonly path: string;
-  readonly content: string | Secret | Uint8Array | { readonly upload: UploadSource; readonly sha256: string };
+  readonly content:
+    | string
+    | Secret
+    | Uint8Array
+    | { readonly upload: UploadSource | RemoteFile; readonly sha256: string };
   /** The mode of a new file if `mode` is not given. Default 0644. */
   readonly newMode?: string;
-  /** Writes to the target of a link instead of replacing the link. */
+  /** `false`: new content gets the owner, group and mode of a new file, not those of the file that it replaces. */
+  readonly keepsAttributes?: boolean;
+  /** Writes to the target of a link instead of replacing the link. A missing target needs `makeParents`. */
   readonly follow?: boolean;
   readonly backup?: boolean;
+  readonly unsafeWrites?: boolean;
   /** `false`: an existing file stays as it is. */
   readonly overwrite?: boolean;
   /** A command as in Ansible, with `%s` for the temporary file. */
   readonly validate?: string;
   /** Never shows the text in the diff, whatever the mode is. */
   readonly confidential?: boolean;
-  /** Creates missing parent folders first, with mode 0755 and owned by the user of the step. */
-  readonly makeParents?: boolean;
+  /** Creates missing parent directories first, with these attributes or else those of any new directory. */
+  readonly makeParents?: boolean | WantedAttributes;
 }
 
 /** The arguments of `copy` and `template` that say how a file is written. */
@@ -67,10 +84,12 @@ export const landingArguments = {
   validate: text('A command that must accept the new file first; %s stands for its path.'),
 };
 
-/** The wishes in those arguments and in `attributeArguments`. */
-export function landingOf(args: WantedAttributes & Given<typeof landingArguments>): Partial<WantedFile> {
-  const { mode, owner, group, backup, force, follow, validate } = args;
-  return { mode, owner, group, backup, overwrite: force, follow, validate };
+export type LandingArgs = Given<typeof attributeArguments> & Given<typeof landingArguments>;
+
+/** The settings in those arguments and in `attributeArguments`. */
+export function landingOf(args: LandingArgs): Partial<WantedFile> {
+  const { mode, owner, group, backup, force, follow, validate, unsafe_writes: unsafeWrites } = args;
+  return { mode, owner, group, backup, overwrite: force, follow, validate, unsafeWrites };
 }
 
 export type LandedPlan = Unchanged | Refuse | Change<{ file: FileState; content: Content }>;
@@ -81,22 +100,25 @@ export type LandedPlan = Unchanged | Refuse | Change<{ file: FileState; content:
  */
 export function landFile(site: LandingSite, wanted: WantedFile): LandedPlan {
   const { file } = site;
+  const { makeParents = false, validate } = wanted;
   const followLink = wanted.follow === true && file.self?.type === 'link';
-  if (followLink && file.realPath === undefined) {
+  if (followLink && file.followed === undefined && makeParents === false) {
     return refuse(
       `${wanted.path} is a broken link to ${file.linkTarget}`,
       'Remove the link or set follow: false.',
     );
   }
-  const path = followLink ? (file.realPath ?? wanted.path) : wanted.path;
+  const path = followLink ? followedPath(wanted.path, file) : wanted.path;
   const now = followLink ? file.followed : file.self;
-  if (now?.type === 'directory') {
+  if (file.followed?.type === 'directory') {
     return refuse(`${path} is a directory`, `Give the path of a file in it, or remove the directory first.`);
   }
-  if (now === undefined && site.parent.followed?.type !== 'directory' && wanted.makeParents !== true) {
+  const folder = posix.dirname(path);
+  const makesFolder = file.self === undefined && site.parent.followed?.type !== 'directory';
+  if (makesFolder && makeParents === false) {
     return refuse(
-      `the folder ${posix.dirname(path)} does not exist`,
-      `Add a step before it: file: path=${posix.dirname(path)} state=directory.`,
+      `the folder ${folder} does not exist`,
+      `Add a step before it: file: path=${folder} state=directory.`,
     );
   }
   const sha256 = sha256OfWanted(wanted.content);
@@ -106,68 +128,105 @@ export function landFile(site: LandingSite, wanted: WantedFile): LandedPlan {
     return unchanged(`${path} exists and force is false`, facts);
   }
   if (old !== undefined && site.content.sha256 === sha256) {
-    const mended = attributeChange(path, old, wanted);
+    const mended = attributeChange(path, old, wanted, site.me.umask);
     return planAttributeChange(
       path,
       mended,
       `${path} is up to date`,
       { ...facts, mode: mended.after.mode },
       {
-        after: { file: replaced(file, mended.after, followLink), content: site.content },
+        after: { file: withStat(file, mended.after, followLink), content: site.content },
         touches: touchesOfPath(path, 'attributes'),
       },
     );
   }
-  const attributes = {
-    mode: resolveMode(wanted.mode ?? old?.mode ?? wanted.newMode ?? '0644', old?.mode ?? '0644', false),
-    owner: wanted.owner ?? old?.owner ?? site.me.user,
-    group: wanted.group ?? old?.group ?? site.me.group,
-  };
+  if (validate !== undefined && validate !== '' && !validate.includes('%s')) {
+    return refuse(`validate must contain %s: ${validate}`, 'Write %s where the command takes the file.');
+  }
+  const attributes = landedAttributes(site, wanted, old);
   const text = textOf(wanted.content);
   const seen = text ?? shownText(wanted.content);
   const diff = diffOf(path, now, site.content, seen, attributes.mode, wanted.confidential === true);
-  const landing = landingAction(wanted, path, attributes);
-  const folder = posix.dirname(path);
-  const makesFolder = wanted.makeParents === true && site.parent.followed === undefined;
+  const landing = landingAction(wanted, path, attributes, makesFolder && wanted.group === undefined);
+  const parents =
+    typeof makeParents === 'object'
+      ? directoryScript(folder, makeParents, site.me)
+      : sh`mkdir -p -- ${folder}`;
+  const first = makesFolder
+    ? run(`make ${folder}`, parents)
+    : wanted.backup === true && file.followed !== undefined
+      ? run(`back up ${wanted.path}`, backupScript(wanted.path))
+      : undefined;
+  const landed = { type: 'file', ...attributes } as const;
   return change(
     reasonFor(path, now, site.content, diff),
-    makesFolder ? [run(`make ${folder}`, sh`mkdir -p -- ${folder}`), landing] : [landing],
+    first === undefined ? [landing] : [first, landing],
     {
       diff: diff === undefined ? undefined : [diff],
       replaces: site.content.sha256,
       touches: [...touchesOfPath(path), ...(makesFolder ? ['file:*'] : [])],
+      ...(attributeChange(path, landed, wanted, site.me.umask).repeats ? { imperative: true } : {}),
       result: () => ({ ...facts, dest: path, ...attributes }),
       after: {
-        file: replaced(file, { type: 'file', ...attributes }, followLink),
+        file: followLink ? { ...file, followed: landed } : { self: landed, followed: landed },
         content: { sha256, text },
       },
     },
   );
 }
 
+/** The owner, group and mode of new content: those asked for, else those of the old file, else those of a new one. */
+export function landedAttributes(
+  { me, parent }: Pick<LandingSite, 'me' | 'parent'>,
+  wanted: WantedAttributes & Pick<WantedFile, 'newMode' | 'keepsAttributes'>,
+  old: FileStat | undefined,
+): Required<WantedAttributes> {
+  const setgid = /^[2367]/.test(parent.followed?.mode ?? '') ? parent.followed : undefined;
+  const fresh = { mode: wanted.newMode ?? '0644', owner: me.user, group: setgid?.group ?? me.group };
+  const base =
+    old === undefined || wanted.keepsAttributes === false
+      ? fresh
+      : mayChownTo(me, old, setgid)
+        ? old
+        : // As in Ansible, the file of another user is replaced by a private one.
+          { mode: '0600', owner: me.user, group: me.group };
+  const { owner = base.owner, group = base.group } = wanted;
+  const { after } = attributeChange('', { ...base, type: 'file' }, wanted, me.umask);
+  return { mode: after.mode, owner, group };
+}
+
+/** Only root can give a file to another user, or to a group that is not the user's own. */
+function mayChownTo(me: Identity, { uid = me.uid, gid }: FileStat, setgid: FileStat | undefined): boolean {
+  const isOwnGroup = gid === undefined || gid === setgid?.gid || (me.gids?.includes(gid) ?? true);
+  return me.uid === 0 || (uid === me.uid && isOwnGroup);
+}
+
 function landingAction(
-  { content, backup, validate, path: askedPath }: WantedFile,
+  { content, validate: command, unsafeWrites, path: askedPath }: WantedFile,
   path: string,
-  attributes: { mode: string; owner: string; group: string },
+  attributes: Required<WantedAttributes>,
+  inheritsGroup: boolean,
 ): Action {
-  if (typeof content === 'object' && 'upload' in content) {
+  const validate = command ? (temporary: string) => validateScript(command, sh`${temporary}`) : undefined;
+  const file = { path, ...attributes, ...(inheritsGroup ? { inheritsGroup } : {}), unsafeWrites };
+  if (typeof content !== 'object' || !('upload' in content))
+    return { kind: 'write', ...file, content, validate };
+  const source = content.upload;
+  if (source.from !== 'host') {
     const summedFor = [contentOf(askedPath), digestOf(askedPath)];
-    return { kind: 'upload', source: content.upload, path, ...attributes, summedFor };
+    return { kind: 'upload', source, path, ...attributes, validate, summedFor };
   }
-  return {
-    kind: 'write',
-    path,
-    content,
-    ...attributes,
-    backup,
-    validate: validate === undefined ? undefined : (temporary) => validateScript(validate, temporary),
-  };
+  const script = stagedScript(
+    { ...file, validate: command ? validateScript(command, sh`"$t"`) : undefined },
+    sh`cat ${source.path} >"$t"`,
+    sh`touch -r ${source.path} "$t"`,
+  );
+  return run(`copy ${source.path} to ${path}`, script);
 }
 
 /** `visudo -cf %s` with the temporary file's path for `%s`. The command comes from the playbook and is not quoted. */
-function validateScript(command: string, temporaryPath: string): ShellScript {
-  const [first = raw(''), ...parts] = command.split('%s').map((part) => raw(part));
-  return parts.reduce((script, part) => sh`${script}${temporaryPath}${part}`, first);
+function validateScript(command: string, temporaryPath: ShellScript): ShellScript {
+  return raw(command.replace(/%[%s]/g, (found) => (found === '%%' ? '%' : temporaryPath.text)));
 }
 
 function reasonFor(
@@ -209,7 +268,7 @@ export function isPrivateMode(mode: string | undefined): boolean {
 
 function sha256OfWanted(content: WantedFile['content']): string {
   if (content instanceof Secret) return sha256Of(content.reveal());
-  if (typeof content === 'object' && 'upload' in content) return content.sha256;
+  if (typeof content === 'object' && 'sha256' in content) return content.sha256;
   return sha256Of(content);
 }
 
@@ -224,10 +283,6 @@ function textOf(content: WantedFile['content']): string | undefined {
   if (!(content instanceof Uint8Array)) return undefined;
   const text = Buffer.from(content).toString('utf8');
   return text.includes('\0') || !Buffer.from(text, 'utf8').equals(Buffer.from(content)) ? undefined : text;
-}
-
-function replaced(before: FileState, after: FileStat, throughLink: boolean): FileState {
-  return throughLink ? { ...before, followed: after } : { self: after, followed: after };
 }
 
 /** The questions about a place for a file. `hidden`: the text of an existing file stays on the host. */

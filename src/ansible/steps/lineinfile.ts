@@ -2,9 +2,10 @@ import type { Static } from '@sinclair/typebox';
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { expandReplacement, pythonPattern } from '../jinja/regex.ts';
 import { argumentsOf, choice, flag, text } from './arguments.ts';
-import { editArguments, editedPath, editFile, editQuestions, joinLines, splitLines } from './edited-file.ts';
+import { type Edit, editArguments, editedPath, editQuestions, planEdit } from './edited-file.ts';
 import { missingAttributes } from './file-attributes.ts';
-import { insertArguments, type Placement, placeIn, placement } from './insert-place.ts';
+import { withHostPaths } from './host-path.ts';
+import { insertArguments, type Placement, placement } from './insert-place.ts';
 
 const args = argumentsOf(
   ['path'],
@@ -27,8 +28,7 @@ const args = argumentsOf(
 
 type LineArgs = Static<typeof args>;
 
-/** Ansible's `lineinfile`. */
-export const lineinfileStep = defineStep({
+const stepOnAbsolutePaths = defineStep({
   name: 'lineinfile',
   summary: 'A text file has a certain line, or does not.',
   args,
@@ -48,25 +48,28 @@ export const lineinfileStep = defineStep({
     }
     const matches = matcher(args);
     if (typeof matches === 'string') return refuse(matches, 'Correct regexp.');
+    const place =
+      args.insertafter === 'BOF' && args.insertbefore === undefined ? { atStart: true } : placement(args);
+    if (typeof place === 'string') return refuse(place, 'Correct insertafter or insertbefore.');
+    const result = (backup = '', diff: unknown) => ({ backup, diff });
     if (args.state === 'absent') {
       if (line === undefined && matches === undefined)
         return refuse('neither line nor regexp is given', 'Add the line to remove.');
-      if (seen.file.followed === undefined) return unchanged(`${path} does not exist`);
-      const goes = matches ?? ((one: string) => one === line);
-      return editFile(seen, args, false, (text) => {
-        const { lines, ending } = splitLines(text);
-        const kept = lines.filter((one) => !goes(one));
-        return kept.length === lines.length ? text : joinLines(kept, ending);
-      });
+      if (seen.file.followed === undefined)
+        return unchanged(`${path} does not exist`, { msg: 'file not present' });
+      const goes = matches ?? ((one: string) => bare(one) === line);
+      return planEdit(seen, args, { create: false, edit: (text) => withoutLines(text, goes), result });
     }
     if (line === undefined) return refuse('line is missing', 'Add the line.');
     if (args.backrefs === true && args.regexp === undefined)
       return refuse('backrefs needs regexp', 'Add regexp.');
-    const place = placement(args);
-    if (typeof place === 'string') return refuse(place, 'Correct insertafter or insertbefore.');
-    return editFile(seen, args, args.create === true, (text) => withLine(text, line, args, matches, place));
+    const edit = (text: string): Edit => withLine(text, line, args, matches, place);
+    return planEdit(seen, args, { create: args.create === true, edit, result });
   },
 });
+
+/** Ansible's `lineinfile`. */
+export const lineinfileStep = withHostPaths(stepOnAbsolutePaths, ['path']);
 
 type Matches = (line: string) => RegExpExecArray | boolean | null;
 
@@ -77,22 +80,49 @@ function matcher({ regexp, search_string }: LineArgs): Matches | string | undefi
   return typeof pattern === 'string' ? pattern : (line) => pattern.exec(line);
 }
 
+/** Patterns see each line with its ending, so `$` does not match before the `\r` of a CRLF file. */
+function linesWithEndings(text: string): readonly string[] {
+  return text.match(/[^\n]*\n|[^\n]+/g) ?? [];
+}
+
+function bare(line: string): string {
+  return line.replace(/[\r\n]+$/, '');
+}
+
+function withoutLines(text: string, goes: Matches): Edit {
+  const lines = linesWithEndings(text);
+  const kept = lines.filter((one) => !goes(one));
+  const found = lines.length - kept.length;
+  return { text: kept.join(''), msg: found === 0 ? '' : `${found} line(s) removed`, result: { found } };
+}
+
 /** A text with a line in it: it replaces the line that matches, or is inserted. */
 function withLine(
   text: string,
   line: string,
   { firstmatch = false, backrefs = false }: LineArgs,
   matches: Matches = () => false,
-  place: Placement = {},
-): string {
-  const { lines, ending } = splitLines(text);
-  const isMatch = (one: string) => Boolean(matches(one));
-  const matched = firstmatch ? lines.findIndex(isMatch) : lines.findLastIndex(isMatch);
-  const found = matched < 0 && !backrefs ? lines.indexOf(line) : matched;
+  { atStart, before, pattern }: Placement = {},
+): Edit {
+  const lines = linesWithEndings(text);
+  const indexOf = (test: (one: string) => unknown): number =>
+    firstmatch ? lines.findIndex(test) : lines.findLastIndex(test);
+  const isLine = (one: string | undefined): boolean => one !== undefined && bare(one) === line;
+  const anchor = indexOf((one) => !isLine(one) && pattern?.test(one));
+  const matched = indexOf(matches);
+  // With firstmatch, Ansible stops looking for the line itself at the anchor.
+  const searched = firstmatch && anchor >= 0 ? lines.slice(0, anchor) : lines;
+  const found = matched >= 0 ? matched : searched.findLastIndex(isLine);
   if (found >= 0) {
     const match = matches(lines[found] ?? '');
-    const wanted = backrefs && Array.isArray(match) ? expandReplacement(line, match) : line;
-    return lines[found] === wanted ? text : joinLines(lines.with(found, wanted), ending);
+    const expanded = backrefs && Array.isArray(match) ? expandReplacement(line, match) : line;
+    const wanted = expanded.endsWith('\n') ? expanded : `${expanded}\n`;
+    return { text: lines.with(found, wanted).join(''), msg: lines[found] === wanted ? '' : 'line replaced' };
   }
-  return backrefs ? text : joinLines(lines.toSpliced(placeIn(lines, place, firstmatch), 0, line), ending);
+  if (backrefs) return { text, msg: '' };
+  const msg = 'line added';
+  if (atStart === true) return { text: `${line}\n${text}`, msg };
+  if (anchor < 0) return { text: `${text}${/[^\r\n]$/.test(text) ? '\n' : ''}${line}\n`, msg };
+  if (before !== true && isLine(lines[anchor + 1])) return { text, msg: '' };
+  return { text: lines.toSpliced(before === true ? anchor : anchor + 1, 0, `${line}\n`).join(''), msg };
 }

@@ -1,8 +1,9 @@
-import { defineStep, refuse } from '../../engine/step.ts';
+import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { expandReplacement, pythonPattern } from '../jinja/regex.ts';
 import { anything, argumentsOf, text } from './arguments.ts';
-import { editArguments, editedPath, editFile, editQuestions } from './edited-file.ts';
+import { type Edit, editArguments, editedPath, editQuestions, planEdit } from './edited-file.ts';
 import { missingAttributes } from './file-attributes.ts';
+import { withHostPaths } from './host-path.ts';
 
 const args = argumentsOf(
   ['path', 'regexp'],
@@ -12,14 +13,15 @@ const args = argumentsOf(
     ...editArguments,
     replace: text('The new text; \\1 and \\g<name> stand for groups. Without it the matches are removed.'),
     after: text('Replaces only after the first match of this regular expression.'),
-    before: text('Replaces only before the first match of this regular expression.'),
+    before: text(
+      'Replaces only before the last match of this regular expression, or with after before the next one.',
+    ),
     encoding: anything('Ignored: files are in UTF-8.'),
   },
   missingAttributes,
 );
 
-/** Ansible's `replace`. */
-export const replaceStep = defineStep({
+const stepOnAbsolutePaths = defineStep({
   name: 'replace',
   summary: 'All matches of a pattern in a text file are replaced.',
   args,
@@ -27,41 +29,45 @@ export const replaceStep = defineStep({
   look: (args) => editQuestions(args),
   plan(seen, args) {
     const pattern = pythonPattern(args.regexp, 'gm');
-    const after = args.after === undefined ? undefined : pythonPattern(args.after, 's');
-    const before = args.before === undefined ? undefined : pythonPattern(args.before, 's');
+    const { after = '', before = '' } = args;
+    const bounds = `${after}(?P<subsection>.*${after !== '' && before !== '' ? '?' : ''})${before}`;
+    const section = pythonPattern(bounds, 's');
     if (typeof pattern === 'string') return refuse(pattern, 'Correct regexp.');
-    if (typeof after === 'string') return refuse(after, 'Correct after.');
-    if (typeof before === 'string') return refuse(before, 'Correct before.');
-    return editFile(seen, args, false, (text) => {
-      const section = sectionOf(text, after, before);
-      if (section === undefined) return text;
-      const [start, end] = section;
-      const middle = text
-        .slice(start, end)
-        .replace(pattern, (...match: unknown[]) => expandReplacement(args.replace ?? '', asMatch(match)));
-      return `${text.slice(0, start)}${middle}${text.slice(end)}`;
+    if (typeof section === 'string') return refuse(section, 'Correct after or before.');
+    const withIndices = new RegExp(section, `${section.flags}d${after === '' ? 'y' : ''}`);
+    const rangeIn = (text: string): readonly [number, number] | undefined =>
+      new RegExp(withIndices).exec(text)?.indices?.groups?.subsection;
+    if (seen.content.text !== undefined && rangeIn(seen.content.text) === undefined) {
+      const msg = `Pattern for before/after params did not match the given file: ${bounds}`;
+      return unchanged(`after or before does not match in ${args.path}`, { msg, rc: 0 });
+    }
+    return planEdit(seen, args, {
+      create: false,
+      edit: (text) => replaced(text, rangeIn(text), pattern, args.replace ?? ''),
+      result: (backupFile) => ({ rc: 0, ...(backupFile === undefined ? {} : { backup_file: backupFile }) }),
     });
   },
 });
 
-/** Start and end of the part between `after` and `before`; `undefined` if one of them does not match. */
-function sectionOf(
-  text: string,
-  after: RegExp | undefined,
-  before: RegExp | undefined,
-): readonly [start: number, end: number] | undefined {
-  const first = after?.exec(text);
-  if (first === null) return undefined;
-  const start = first === undefined ? 0 : first.index + first[0].length;
-  const last = before?.exec(text.slice(start));
-  if (last === null) return undefined;
-  return [start, last === undefined ? text.length : start + last.index];
-}
+/** Ansible's `replace`. */
+export const replaceStep = withHostPaths(stepOnAbsolutePaths, ['path']);
 
-// The arguments of the callback are: match, groups …, offset, text, and the named groups if the pattern has any.
-function asMatch(given: readonly unknown[]): RegExpExecArray {
-  const last = given.at(-1);
-  const named = typeof last === 'object' && last !== null ? (last as Record<string, string>) : undefined;
-  const groups = given.slice(0, named === undefined ? -2 : -3) as string[];
-  return Object.assign(groups, { index: 0, input: '', groups: named }) as unknown as RegExpExecArray;
+function replaced(
+  text: string,
+  range: readonly [start: number, end: number] | undefined,
+  pattern: RegExp,
+  replacement: string,
+): Edit {
+  if (range === undefined) return { text, msg: '' };
+  const [start, end] = range;
+  const section = text.slice(start, end);
+  const matches = [...section.matchAll(pattern)];
+  let made = text.slice(0, start);
+  let done = 0;
+  for (const match of matches) {
+    made += `${section.slice(done, match.index)}${expandReplacement(replacement, match)}`;
+    done = match.index + match[0].length;
+  }
+  made += text.slice(start + done);
+  return { text: made, msg: made === text ? '' : `${matches.length} replacements made` };
 }

@@ -1,14 +1,14 @@
 import { ask } from '../../engine/fact.ts';
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { fetchedFile } from '../facts/fetched-file.ts';
-import { argumentsOf, path } from './arguments.ts';
+import { argumentsOf } from './arguments.ts';
+import { hostPath, withHostPaths } from './host-path.ts';
 
 const args = argumentsOf(['src'], {
-  src: path('A file of at most 10 MiB.', { aliases: ['path'] }),
+  src: hostPath('A file of at most 10 MiB.', { aliases: ['path'] }),
 });
 
-/** Ansible's `slurp`. */
-export const slurpStep = defineStep({
+const stepOnAbsolutePaths = defineStep({
   name: 'slurp',
   summary: 'Reads a file of the host into a variable, in base64. Changes nothing.',
   args,
@@ -18,7 +18,8 @@ export const slurpStep = defineStep({
   readsOnly: true,
   look: (args) => ({ source: ask(fetchedFile(args.src)) }),
   plan({ source }, args) {
-    if (source.kind === 'missing') return refuse(`${args.src} does not exist on the host`, 'Correct src.');
+    if (source.kind === 'missing')
+      return refuse(`file not found: ${args.src} does not exist on the host`, 'Correct src.');
     if (source.kind === 'not-a-file') return refuse(`${args.src} is not a regular file`, 'Correct src.');
     if (source.kind === 'too-large')
       return refuse(
@@ -32,3 +33,6 @@ export const slurpStep = defineStep({
     });
   },
 });
+
+/** Ansible's `slurp`. */
+export const slurpStep = withHostPaths(stepOnAbsolutePaths, ['src']);

@@ -1,29 +1,28 @@
 import { posix } from 'node:path';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
+import type { Write } from '../../engine/action.ts';
+import { backupScript, replaceScript } from '../../engine/action-script.ts';
 
 /** A file that the host itself fills, by a copy or a download. */
-interface StagedFile {
-  readonly path: string;
-  readonly mode: string;
-  readonly owner: string;
-  readonly group: string;
-  /** Keeps the old file beside the new one, with the time in its name. */
-  readonly backup: boolean;
+interface StagedFile extends Omit<Write, 'kind' | 'content' | 'validate'> {
+  /** Checks `"$t"`. If it fails, nothing is replaced. */
+  readonly validate?: ShellScript;
 }
 
 /** Replaces a file atomically. `fill` writes the new content to `"$t"`, which nobody else can read yet. */
 export function stagedScript(file: StagedFile, ...fill: readonly ShellScript[]): ShellScript {
-  const { path, mode, owner, group, backup } = file;
+  const { path, mode, owner, group, validate } = file;
   return lines(
     sh`set -e`,
     sh`t=${posix.join(posix.dirname(path), `.${posix.basename(path)}.fleet-new`)}`,
     sh`trap 'rm -f -- "$t"' EXIT`,
     sh`umask 077`,
     ...fill,
-    sh`chown ${`${owner}:${group}`} "$t"`,
+    sh`chown ${file.inheritsGroup === true ? owner : `${owner}:${group}`} "$t"`,
     sh`chmod ${mode} "$t"`,
+    ...(validate === undefined ? [] : [sh`( ${validate}\n)`]),
     sh`sync "$t" 2>/dev/null || sync`,
-    ...(backup ? [sh`cp -p -- ${path} ${path}."$(date +%Y%m%d-%H%M%S)~"`] : []),
-    sh`mv -f -- "$t" ${path}`,
+    ...(file.backup === true ? [backupScript(path)] : []),
+    replaceScript(sh`"$t"`, path, file.unsafeWrites),
   );
 }

@@ -1,11 +1,14 @@
 import { ask } from '../../engine/fact.ts';
-import { defineStep, unchanged } from '../../engine/step.ts';
+import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { checksumOf } from '../facts/checksum.ts';
 import { type FileStat, fileAt } from '../facts/file.ts';
-import { anything, argumentsOf, choice, flag, path } from './arguments.ts';
+import { fileDetails } from '../facts/file-details.ts';
+import { argumentsOf, choice, flag } from './arguments.ts';
+import { followedPath } from './file-state.ts';
+import { hostPath, withHostPaths } from './host-path.ts';
 
 const args = argumentsOf(['path'], {
-  path: path('The file, directory or link.', { aliases: ['dest', 'name'] }),
+  path: hostPath('The file, directory or link.', { aliases: ['dest', 'name'] }),
   follow: flag('If path is a link, describes its target.'),
   get_checksum: flag('Whether the result has the checksum of a regular file. Default true.'),
   checksum_algorithm: choice(
@@ -13,12 +16,16 @@ const args = argumentsOf(['path'], {
     'Type of the checksum. Default sha1.',
     { aliases: ['checksum', 'checksum_algo'] },
   ),
-  get_mime: anything('Ignored.', { aliases: ['mime', 'mime_type', 'mime-type'] }),
-  get_attributes: anything('Ignored.', { aliases: ['attr', 'attributes'] }),
+  get_mime: flag(
+    'Whether the result has mimetype and charset, which are `unknown` on a host without `file`. Default true.',
+    { aliases: ['mime', 'mime_type', 'mime-type'] },
+  ),
+  get_attributes: flag('Whether the result has the attributes that `lsattr` shows. Default true.', {
+    aliases: ['attr', 'attributes'],
+  }),
 });
 
-/** Ansible's `stat`. */
-export const statStep = defineStep({
+const stepOnAbsolutePaths = defineStep({
   name: 'stat',
   summary: 'Reads the type and attributes of a file. Changes nothing.',
   args,
@@ -29,58 +36,71 @@ export const statStep = defineStep({
   readsOnly: true,
   look: (args) => ({
     file: ask(fileAt(args.path)),
+    details: ask(
+      fileDetails(args.path, {
+        follow: args.follow === true,
+        mime: args.get_mime !== false,
+        attributes: args.get_attributes !== false,
+      }),
+    ),
     ...(args.get_checksum === false
       ? {}
       : { checksum: ask(checksumOf(args.path, args.checksum_algorithm ?? 'sha1')) }),
   }),
-  plan(seen, args) {
-    const stat = args.follow === true ? seen.file.followed : seen.file.self;
-    if (stat === undefined) return unchanged(`${args.path} does not exist`, { stat: { exists: false } });
-    const bits = Number.parseInt(stat.mode, 8);
-    return unchanged(`${args.path} is a ${stat.type}`, {
+  plan({ file, details, checksum }, args) {
+    const { path } = args;
+    const stat = args.follow === true ? file.followed : file.self;
+    if (stat === undefined) {
+      return details.obstacle === undefined
+        ? unchanged(`${path} does not exist`, { stat: { exists: false } })
+        : refuse(`cannot read ${path}: ${details.obstacle}`, 'Correct path, or use become.');
+    }
+    return unchanged(`${path} is a ${stat.type}`, {
       stat: {
         exists: true,
-        path: args.path,
+        path,
         ...fileResult(stat),
-        isblk: stat.type === 'block',
-        ischr: stat.type === 'character',
-        isfifo: stat.type === 'fifo',
-        issock: stat.type === 'socket',
-        nlink: stat.links,
-        inode: stat.inode,
-        dev: stat.device,
-        executable: (bits & 0o111) !== 0,
-        readable: (bits & 0o444) !== 0,
-        writeable: (bits & 0o222) !== 0,
-        ...Object.fromEntries(
-          (['usr', 'grp', 'oth'] as const).flatMap((who, index) =>
-            (['r', 'w', 'x'] as const).map((what, place) => [
-              `${what}${who}`,
-              (bits & (1 << ((2 - index) * 3 + (2 - place)))) !== 0,
-            ]),
-          ),
-        ),
-        ...(stat.type === 'link' ? { lnk_target: seen.file.linkTarget, lnk_source: seen.file.realPath } : {}),
-        ...(stat.type === 'file' && seen.checksum !== undefined ? { checksum: seen.checksum } : {}),
+        ...details.values,
+        ...(stat.type === 'link'
+          ? { lnk_target: file.linkTarget, lnk_source: followedPath(path, file) }
+          : {}),
+        ...(stat.type === 'file' && checksum !== undefined ? { checksum } : {}),
       },
     });
   },
 });
 
+/** Ansible's `stat`. */
+export const statStep = withHostPaths(stepOnAbsolutePaths, ['path']);
+
+const PERMISSIONS = ['rusr', 'wusr', 'xusr', 'rgrp', 'wgrp', 'xgrp', 'roth', 'woth', 'xoth'];
+
 /** What `register` keeps of a file, under Ansible's names. */
-export function fileResult(file: FileStat) {
+export function fileResult(file: FileStat): Readonly<Record<string, unknown>> {
+  const bits = Number.parseInt(file.mode, 8);
   return {
     mode: file.mode,
     isreg: file.type === 'file',
     isdir: file.type === 'directory',
     islnk: file.type === 'link',
+    isblk: file.type === 'block',
+    ischr: file.type === 'character',
+    isfifo: file.type === 'fifo',
+    issock: file.type === 'socket',
+    isuid: (bits & 0o4000) !== 0,
+    isgid: (bits & 0o2000) !== 0,
     uid: file.uid,
     gid: file.gid,
-    pw_name: file.owner,
-    gr_name: file.group,
+    // A number without a name has no name in the result.
+    ...(file.owner === String(file.uid) ? {} : { pw_name: file.owner }),
+    ...(file.group === String(file.gid) ? {} : { gr_name: file.group }),
     size: file.sizeBytes,
+    nlink: file.links,
+    inode: file.inode,
+    dev: file.device,
     mtime: file.modifiedAtS,
     atime: file.accessedAtS,
     ctime: file.changedAtS,
+    ...Object.fromEntries(PERMISSIONS.map((name, index) => [name, (bits & (0o400 >> index)) !== 0])),
   };
 }

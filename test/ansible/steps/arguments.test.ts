@@ -89,11 +89,11 @@ describe('all errors are reported at once', () => {
   test.each<[string, unknown, string[]]>([
     ['file', { pth: '/a' }, ['UNKNOWN_ARGUMENT file: has no argument pth']],
     [
-      'file',
-      { path: 'etc/a', state: 'there' },
+      'hosts_entry',
+      { address: '::1', names: 'a', path: 'etc/a', state: 'there' },
       [
-        'INVALID_ARGUMENT file: path is "etc/a", but must be an absolute path',
-        'INVALID_ARGUMENT file: state is "there", but must be one of file, directory, absent, touch, link, hard',
+        'INVALID_ARGUMENT hosts_entry: path is "etc/a", but must be an absolute path',
+        'INVALID_ARGUMENT hosts_entry: state is "there", but must be one of present, absent',
       ],
     ],
     [

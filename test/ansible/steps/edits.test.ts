@@ -67,7 +67,7 @@ describe('lineinfile', () => {
     ],
     ['absent by line', 'a\nb\na\n', { line: 'a', state: 'absent' }, 'b\n'],
     ['absent by pattern', 'a1\nb\na2\n', { regexp: '^a', state: 'absent' }, 'b\n'],
-    ['keeps CRLF', 'a\r\nb\r\n', { regexp: '^b', line: 'c' }, 'a\r\nc\r\n'],
+    ['only other lines keep CRLF', 'a\r\nb\r\n', { regexp: '^b', line: 'c' }, 'a\r\nc\n'],
     ['Python groups by name', 'x=1\n', { regexp: '^(?P<k>x)=1$', line: '\\g<k>=2', backrefs: true }, 'x=2\n'],
     ['backrefs adds nothing', 'z\n', { regexp: '^(x)=', line: '\\1=2', backrefs: true }, 'z\n'],
     ['(?i) ignores case', 'ABC\n', { regexp: '(?i)^abc', line: 'abc' }, 'abc\n'],

@@ -295,9 +295,9 @@ describe('fetch and slurp', () => {
   const seen = { source: found({ sizeBytes: 20_000_000 }), digest: { sha256: 'abc' } };
   test.each([
     ['does not exist here', { kind: 'missing', searched: [] }, 'change'],
-    ['exists here', { kind: 'file', sha256: 'abc' }, 'unchanged'],
-    ['differs', { kind: 'file', sha256: 'def' }, 'change'],
-    ['would replace a folder', { kind: 'directory' }, 'refuse'],
+    ['exists here', { kind: 'file', path: '/x', sha256: 'abc' }, 'unchanged'],
+    ['differs', { kind: 'file', path: '/x', sha256: 'def' }, 'change'],
+    ['would replace a folder', { kind: 'directory', path: '/x' }, 'refuse'],
   ])('a file that %s', (_what, target, verdict) => {
     expect(decide('fetch', { ...seen, target }, { src: '/a', dest: '/x', flat: true }).verdict).toBe(verdict);
   });
@@ -327,14 +327,14 @@ describe('fetch and slurp', () => {
 });
 
 describe('find', () => {
-  const file = (path: string, ageS: number, sizeBytes: number) => ({
+  const file = (name: string, ageS: number, sizeBytes: number) => ({
     ...stat({ sizeBytes, modifiedAtS: 1_000_000 - ageS, accessedAtS: 0, changedAtS: 0 }),
-    path,
+    name,
   });
   const seen = {
-    found: {
+    0: {
       clockS: 1_000_000,
-      files: [file('/l/a.log', 90_000, 10), file('/l/b.gz', 10, 2000), file('/l/.c.log', 10, 10)],
+      files: [file('a.log', 90_000, 10), file('b.gz', 10, 2000), file('.c.log', 10, 10)],
     },
   };
   test.each([
@@ -358,17 +358,17 @@ describe('file that is touched', () => {
   const touch = { path: '/f', state: 'touch' };
   const both = { ...touch, access_time: 'preserve', modification_time: 'preserve' };
   test('sets the times that are not preserved', () => {
-    expect(does(decide('file', seen, touch))).toContain('touch  -- /f');
-    expect(does(decide('file', seen, { ...touch, access_time: 'preserve' }))).toContain('touch -m -- /f');
+    expect(does(decide('file', seen, touch))).toContain('touch -c -a -m -- /f');
+    expect(does(decide('file', seen, { ...touch, access_time: 'preserve' }))).toContain('touch -c -m -- /f');
     expect(does(decide('file', seen, { ...touch, modification_time: 'preserve' }))).toContain(
-      'touch -a -- /f',
+      'touch -c -a -- /f',
     );
   });
 
   test('with both preserved: is created once, and else gets only attributes', () => {
     expect(decide('file', seen, both).verdict).toBe('unchanged');
     expect(does(decide('file', seen, { ...both, mode: '0600' }))).toContain('chmod 0600');
-    expect(does(decide('file', { ...seen, file: nothing }, both))).toBe('/f: ');
+    expect(does(decide('file', { ...seen, file: nothing }, both))).toContain(': >> /f');
   });
 });
 

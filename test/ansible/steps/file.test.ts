@@ -14,7 +14,7 @@ import { Secret } from '../../../src/core/secret.ts';
 import type { Plan } from '../../../src/engine/step.ts';
 import { hostView } from './here.ts';
 
-const me: Identity = { user: 'root', group: 'root', uid: 0, home: '/root' };
+const me: Identity = { user: 'root', group: 'root', uid: 0, gid: 0, home: '/root' };
 const stat = (type: FileStat['type'], mode = '0644', owner = 'root'): FileStat => ({
   type,
   mode,
@@ -22,6 +22,7 @@ const stat = (type: FileStat['type'], mode = '0644', owner = 'root'): FileStat =
   group: 'root',
   uid: owner === 'root' ? 0 : 1000,
   gid: 0,
+  sizeBytes: 4,
 });
 const present = (one: FileStat): FileState => ({ self: one, followed: one });
 const directory = present(stat('directory', '0755'));
@@ -65,7 +66,7 @@ describe('file', () => {
       { state: 'directory', owner: 'k3s' },
       'change',
       /does not exist/,
-      /chown k3s \/p\nchmod 0755 \/p/,
+      /mkdir .*\nchown k3s "\$d"/,
     ],
     [
       'a file instead of a directory',
@@ -98,9 +99,9 @@ describe('file', () => {
       /chown k3s:k3s \/p/,
     ],
     [
-      'setuid survives a chown',
+      'setuid is set again after a chown',
       present(stat('file', '4755')),
-      { owner: 'k3s' },
+      { owner: 'k3s', mode: '4755' },
       'change',
       /owner/,
       /chown k3s \/p\nchmod 4755 \/p/,
@@ -144,16 +145,16 @@ describe('file', () => {
       'change',
       /is a file/,
     ],
-    ['src without state means a link', noFile, { src: 'k3s' }, 'change', /does not exist/, /ln -s/],
+    ['src without state', noFile, { src: 'k3s' }, 'refuse', /only for links/],
     [
       'touch of a missing file',
       noFile,
       { state: 'touch', mode: '0600' },
       'change',
       /does not exist/,
-      /write \/p/,
+      /: >> \/p\nchmod 0600 \/p/,
     ],
-    ['recurse on a file', noFile, { recurse: true }, 'refuse', /only for directories/],
+    ['recurse on a file', present(stat('file')), { recurse: true }, 'refuse', /only for directories/],
   ];
   test.each(rows)('%s', (_what, file, args, verdict, because, script) => {
     const plan = fileStep.plan({ file, me }, { path: '/p', ...args } as never, hostView());
@@ -257,7 +258,7 @@ describe('copy', () => {
 
   test('follow writes to the target of a link', () => {
     const made = plan(seen(link('/real', stat('file')), 'old\n'), { follow: true });
-    expect(made).toMatchObject({ actions: [{ kind: 'write', path: '/real' }] });
+    expect(scripts(made as Plan<never>)).toMatch(/^write \/real/);
     expect(plan(seen(link('/real', stat('file')), 'old\n'), {})).toMatchObject({
       actions: [{ kind: 'write', path: '/etc/a' }],
     });

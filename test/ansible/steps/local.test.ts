@@ -86,7 +86,9 @@ describe.runIf(isRoot).each(available)('in %s', (shell) => {
     writeFileSync(at('files/blob'), 'text');
     await lands('copy', { src: 'blob', dest: at('dest'), backup: true }, hostView({}, [folder]));
     expect(text('dest/blob')).toBe('text');
-    expect(readdirSync(at('dest')).filter((name) => /^blob\.\d{8}-\d{6}~$/.test(name))).toHaveLength(1);
+    expect(readdirSync(at('dest')).filter((name) => /^blob\.\d+\.[-\d]+@[:\d]+~$/.test(name))).toHaveLength(
+      1,
+    );
   });
 
   test('copy of a folder', async () => {
@@ -114,7 +116,7 @@ describe.runIf(isRoot).each(available)('in %s', (shell) => {
   test('copy on the host', async () => {
     writeFileSync(at('from'), 'x', { mode: 0o600 });
     await lands('copy', { src: at('from'), dest: at('to'), remote_src: true });
-    expect([text('to'), mode('to')]).toEqual(['x', '600']);
+    expect([text('to'), mode('to')]).toEqual(['x', '644']);
   });
 
   test('a file that its validator refuses is not written', async () => {
@@ -150,7 +152,7 @@ describe.runIf(isRoot).each(available)('in %s', (shell) => {
 
   test('directories', async () => {
     await lands('file', { path: at('a/b/c'), state: 'directory', mode: 'u=rwx,g=rx,o=' });
-    expect([mode('a/b/c'), mode('a')]).toEqual(['750', '755']);
+    expect([mode('a/b/c'), mode('a')]).toEqual(['750', '750']);
     await lands('file', { path: at('a/b/c'), state: 'directory', mode: '2775', group: 'nogroup' });
     expect(mode('a/b/c')).toBe('2775');
     await lands('file', { path: at('a/b/c'), state: 'directory', mode: '0755' });

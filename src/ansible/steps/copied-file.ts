@@ -1,0 +1,161 @@
+import { createHash, getFips } from 'node:crypto';
+import { reveal } from '../../core/secret.ts';
+import { ask, type Questions } from '../../engine/fact.ts';
+import { type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { type Content, contentOf, digestOf, type FileState, fileAt, noContent } from '../facts/file.ts';
+import { defaultMode } from './file-attributes.ts';
+import { attributePairs, pathInfo, type Result, resultDiff, withResult } from './file-result.ts';
+import { followedPath, pathIn, stateOf } from './file-state.ts';
+import {
+  type LandingArgs,
+  type LandingSite,
+  landFile,
+  landingOf,
+  siteQuestions,
+  type WantedFile,
+} from './landed-file.ts';
+
+/** What must be known about the `dest` of `copy` or `template`. */
+export interface CopySite extends LandingSite {
+  /** What is at `dest/NAME`, which is the target if dest is a directory. */
+  readonly inner?: FileState;
+  readonly innerContent?: Content;
+}
+
+interface CopiedArgs extends LandingArgs {
+  readonly dest: string;
+  readonly directory_mode?: string;
+  readonly checksum?: string;
+}
+
+/** The source of a copy. */
+interface CopiedFile {
+  /** The name of the copy if dest is a directory. */
+  readonly name?: string;
+  readonly path?: string;
+  readonly content: WantedFile['content'];
+  /** For `mode: preserve`. */
+  readonly mode: string;
+  /** For content that is not in memory. */
+  readonly sha1?: string;
+  readonly md5?: string;
+}
+
+/**
+ * The questions about `dest`.
+ * @param name that of the source file
+ * @param hidden the text of an existing file stays on the host
+ */
+export function copyQuestions(dest: string, name: string | undefined, hidden: boolean): Questions<CopySite> {
+  if (name === undefined) return siteQuestions(dest.replace(/(.)\/+$/, '$1'), hidden);
+  const inner = pathIn(dest, name);
+  if (dest.endsWith('/')) return siteQuestions(inner, hidden);
+  return {
+    ...siteQuestions(dest, hidden),
+    inner: ask(fileAt(inner)),
+    innerContent: ask((hidden ? digestOf : contentOf)(inner)),
+  };
+}
+
+/** Plans one file as Ansible's `copy` writes it, with that module's result. */
+export function planCopiedFile(seen: CopySite, args: CopiedArgs, source: CopiedFile): Plan<CopySite> {
+  const { dest } = args;
+  const { name } = source;
+  if (name === undefined) return planAt(seen, dest, args, source);
+  if (dest.endsWith('/')) return planAt(seen, pathIn(dest, name), args, source);
+  if (seen.inner === undefined || seen.file.followed?.type !== 'directory')
+    return planAt(seen, dest, args, source);
+  // For `force`, a link to a directory counts as an existing file.
+  const isLink = seen.file.self?.type === 'link' && args.follow !== true;
+  if (isLink && args.force === false && !isOnHost(source)) return planAt(seen, dest, args, source);
+  const site = { me: seen.me, file: seen.inner, content: seen.innerContent ?? noContent, parent: seen.file };
+  const plan = planAt(site, pathIn(dest, name), args, source);
+  if (plan.verdict !== 'change') return plan;
+  return { ...plan, after: { inner: plan.after?.file, innerContent: plan.after?.content } };
+}
+
+function planAt(site: LandingSite, asked: string, args: CopiedArgs, source: CopiedFile): Plan<LandingSite> {
+  const { content, path: src } = source;
+  const isRemote = isOnHost(source);
+  // Ansible replaces a broken link even with `follow`.
+  const follow = args.follow === true && site.file.followed !== undefined;
+  const dest = follow ? followedPath(asked, site.file) : asked;
+  const described = ({ self, followed }: FileState): FileState => ({
+    self: follow ? followed : self,
+    followed,
+  });
+  const now = described(site.file);
+  const kept = isRemote || args.follow === true ? now.followed : now.self;
+  if (args.force === false && kept !== undefined && kept.type !== 'directory') {
+    const result = isRemote ? { msg: 'file already exists', dest, ...pathInfo(now) } : { dest: args.dest };
+    return unchanged(`${dest} exists and force is false`, { ...result, src });
+  }
+  const replacesRemotely = isRemote && now.self !== undefined;
+  const { owner, group, directory_mode } = args;
+  const plan = landFile(site, {
+    ...landingOf(args),
+    path: asked,
+    content,
+    follow,
+    mode: args.mode === 'preserve' ? source.mode : args.mode,
+    newMode: replacesRemotely ? source.mode : defaultMode(site.me),
+    keepsAttributes: !isRemote,
+    makeParents: args.dest.endsWith('/') && { owner, group, mode: directory_mode },
+  });
+  const after = plan.verdict === 'change' ? plan.after : undefined;
+  const writes = after !== undefined && after.content !== site.content;
+  const bytes = bytesOf(content);
+  const checksum = source.sha1 ?? hashOf('sha1', bytes);
+  if (args.checksum && args.checksum !== checksum && (writes || isRemote)) {
+    const because = `the source has the SHA-1 ${checksum}, expected ${args.checksum}`;
+    const details = { checksum, expected_checksum: args.checksum };
+    return { ...refuse(because, 'Correct checksum or the source.'), details };
+  }
+  const left = after?.file && described(after.file);
+  const expected = writes && left ? withNumbers(left, site, bytes?.length) : left;
+  return withResult<LandingSite>(plan, { path: dest, now, expected }, ({ file, backupFile }): Result => {
+    const common = { dest, checksum, ...pathInfo(file) };
+    if (!writes && !isRemote) {
+      const pairs = { state: [stateOf(now.self), 'file'], ...attributePairs(now.self, file.self) } as const;
+      return { ...common, diff: resultDiff({ path: dest }, pairs) };
+    }
+    return {
+      ...common,
+      src: src ?? dest,
+      md5sum: source.md5 ?? hashOf('md5', bytes) ?? null,
+      ...(isRemote ? {} : { diff: [] }),
+      ...(backupFile === undefined ? {} : { backup_file: backupFile }),
+    };
+  });
+}
+
+function isOnHost({ content }: CopiedFile): boolean {
+  return typeof content === 'object' && 'upload' in content && content.upload.from === 'host';
+}
+
+/** Adds the size of a new file and the numbers of its owner and group, as far as known, which saves a `stat` on the host. */
+function withNumbers(file: FileState, { me, parent, file: old }: LandingSite, sizeBytes?: number): FileState {
+  const { self } = file;
+  // A missing parent may inherit a setgid bit, and with it another group.
+  if (self === undefined || parent.followed === undefined) return file;
+  const known = [
+    { owner: me.user, group: me.group, uid: me.uid, gid: me.gid },
+    parent.followed,
+    old.followed,
+  ];
+  const uid = known.find((stat) => stat?.owner === self.owner)?.uid;
+  const gid = known.find((stat) => stat?.group === self.group)?.gid;
+  const stat = { ...self, uid, gid, sizeBytes };
+  return { self: stat, followed: stat };
+}
+
+function bytesOf(content: WantedFile['content']): Uint8Array | undefined {
+  if (content instanceof Uint8Array) return content;
+  return typeof content === 'object' && 'sha256' in content ? undefined : Buffer.from(reveal(content));
+}
+
+export function hashOf(algorithm: 'sha1' | 'md5', bytes: Uint8Array | undefined): string | undefined {
+  // Node in FIPS mode has no MD5.
+  if (bytes === undefined || (algorithm === 'md5' && getFips() === 1)) return undefined;
+  return createHash(algorithm).update(bytes).digest('hex');
+}

@@ -1,0 +1,86 @@
+import { lines, type ShellScript, sh } from '../../core/shell.ts';
+import type { Run } from '../../engine/action.ts';
+import { type Change, change, type Plan, unchanged } from '../../engine/step.ts';
+import { type FileStat, type FileState, touchesOfPath } from '../facts/file.ts';
+import type { FileArgs, FileSeen } from './file.ts';
+import { attributeChange } from './file-attributes.ts';
+import { attributePairs, pathInfo, type Result, resultDiff, withResult } from './file-result.ts';
+import { followedPath, withStat } from './file-state.ts';
+import { run } from './run-action.ts';
+
+/** What one state of the `file` step does besides setting attributes and times. */
+export interface FileChange {
+  /** The keys that name the file in the result. */
+  readonly names: { readonly path: string } | { readonly dest: string; readonly src?: string | null };
+  /** What changes in the `diff` of the result, besides attributes. */
+  readonly pairs: Readonly<Record<string, readonly [before: unknown, after: unknown]>>;
+  /** The reason if nothing changes. */
+  readonly idle?: string;
+  /** Runs before the attributes are set. */
+  readonly work?: {
+    readonly because: string;
+    readonly what: string;
+    readonly script: ShellScript;
+    readonly danger?: Run['danger'];
+    /** What is at the path then. Default: the same as before. */
+    readonly leaves?: FileState;
+    /** The script sets the attributes too. */
+    readonly setsAttributes?: true;
+  };
+  readonly more?: Pick<Change<FileSeen>, 'diff' | 'touches' | 'imperative' | 'warning'>;
+}
+
+/** Plans the work of a state, then the attributes and times of the path or, with `follow`, of a link's target. */
+export function planFileChange(seen: FileSeen, args: FileArgs, wanted: FileChange): Plan<FileSeen> {
+  const { path, follow = true } = args;
+  const { names, work, more } = wanted;
+  const file = work?.leaves ?? seen.file;
+  const target = follow ? file.followed : file.self;
+  const targetPath = follow ? followedPath(path, file) : path;
+  const mended = target && attributeChange(targetPath, target, args, seen.me.umask);
+  const own = work?.setsAttributes === true ? undefined : mended;
+  const times = file.followed === undefined ? undefined : timeOptions(args);
+  const scripts = [
+    ...(work === undefined ? [] : [work.script]),
+    ...(own?.scripts ?? []),
+    ...(times === undefined ? [] : [sh`touch -c ${times} -- ${path}`]),
+  ];
+  const differences = own?.because.join(', ') ?? '';
+  const because = work?.because ?? (differences && `${path}: ${differences}`);
+  const what = work?.what ?? (differences === '' ? `touch ${path}` : `set ${differences} of ${path}`);
+  const after = mended === undefined ? file : withStat(file, mended.after, follow);
+  const action = { ...run(what, lines(sh`set -e`, ...scripts)), danger: work?.danger };
+  const plan: Plan<FileSeen> =
+    scripts.length === 0
+      ? { ...unchanged(wanted.idle ?? `${path} is up to date`), warning: more?.warning }
+      : change<FileSeen>(because || 'the times are set in every run', [action], {
+          after: { file: after },
+          touches: touchesOfPath(targetPath, work === undefined ? 'attributes' : 'alone'),
+          ...more,
+          imperative: times !== undefined || mended?.repeats === true ? true : more?.imperative,
+        });
+  const named = 'path' in names ? names.path : names.dest;
+  const described = (state: FileState): FileState =>
+    named === path ? state : { self: state.followed, followed: state.followed };
+  const subject = { path: named, now: described(file), expected: work ? undefined : described(after) };
+  return withResult(plan, subject, (outcome): Result => {
+    const stat = follow ? outcome.file.followed : outcome.file.self;
+    const diff = resultDiff({ path: named }, { ...wanted.pairs, ...attributePairs(target, stat) });
+    return { ...names, ...pathInfo(outcome.file), diff };
+  });
+}
+
+/** The options of `touch`; `undefined` if both times are preserved. */
+function timeOptions({ state, access_time, modification_time }: FileArgs): readonly string[] | undefined {
+  const usual = state === 'touch' ? 'now' : 'preserve';
+  const options = [
+    ...((access_time ?? usual) === 'now' ? ['-a'] : []),
+    ...((modification_time ?? usual) === 'now' ? ['-m'] : []),
+  ];
+  return options.length === 0 ? undefined : options;
+}
+
+/** A file, directory or link as the user of the step creates it. */
+export function created(type: FileStat['type'], mode: string, { me }: FileSeen): FileStat {
+  return { type, mode, owner: me.user, group: me.group, uid: me.uid, gid: me.gid };
+}

@@ -1,0 +1,75 @@
+import type { TSchema, TUnsafe } from '@sinclair/typebox';
+import { Type } from '@sinclair/typebox';
+import { lines, sh } from '../../core/shell.ts';
+import { ask, type Fact, type Questions } from '../../engine/fact.ts';
+import type { Step } from '../../engine/step.ts';
+import { expandedPath, expansionScript, hasExpansions } from '../facts/expanded-path.ts';
+
+/** A path on the host. The step must list the argument in `withHostPaths`. */
+export function hostPath(
+  description: string,
+  more: { readonly aliases?: readonly string[] } = {},
+): TUnsafe<string> {
+  return Type.Unsafe<string>({
+    type: 'string',
+    minLength: 1,
+    description: `${description} A path on the host; \`~\`, \`~user\` and \`$HOME\` are expanded.`,
+    ...more,
+  });
+}
+
+type Arguments = Readonly<Record<string, unknown>>;
+
+/**
+ * Lets a step take paths with `~`, `~user` and environment variables, and relative paths. Only the host can expand them, so
+ * `look` gets them as written, and each fact about one (`ofMany.about`) expands it first. `plan` gets absolute paths.
+ * @param names arguments that hold a path or a list of paths, or a function that chooses them
+ * @param linkTargets arguments that are expanded too, but stay relative
+ */
+export function withHostPaths<Args extends TSchema, Seen>(
+  step: Step<Args, Seen>,
+  names: readonly string[] | ((args: Arguments) => readonly string[]),
+  linkTargets: readonly string[] = [],
+): Step<Args, Seen> {
+  const unresolved = (args: Arguments) =>
+    [...(typeof names === 'function' ? names(args) : names), ...linkTargets].flatMap((name) => {
+      const isTarget = linkTargets.includes(name);
+      return [args[name]]
+        .flat()
+        .filter((path) => typeof path === 'string')
+        .filter((path) => (isTarget ? hasExpansions(path) : !isResolved(path)))
+        .map((path) => ({ name, path, fact: expandedPath(path, isTarget) }));
+    });
+  return {
+    ...step,
+    look(args, host) {
+      const questions = step.look(args, host);
+      const paths = unresolved(args as Arguments);
+      if (paths.length === 0) return questions;
+      const asked = Object.entries(questions as Questions<Arguments>).map(([name, question]) => [
+        name,
+        question?.of === 'host' ? { ...question, fact: expanding(question.fact) } : question,
+      ]);
+      return Object.fromEntries([...asked, ...paths.map(({ fact }) => [fact.key, ask(fact)])]);
+    },
+    plan(seen, args, host) {
+      const expanded: Record<string, unknown> = { ...(args as Arguments) };
+      for (const { name, path, fact } of unresolved(args as Arguments)) {
+        const resolve = (one: unknown): unknown => (one === path ? (seen as Arguments)[fact.key] : one);
+        const value = expanded[name];
+        expanded[name] = Array.isArray(value) ? value.map(resolve) : resolve(value);
+      }
+      return step.plan(seen, expanded as typeof args, host);
+    },
+  };
+}
+
+function isResolved(path: string): boolean {
+  return path.startsWith('/') && !hasExpansions(path);
+}
+
+function expanding({ ofMany, ...fact }: Fact<unknown>): Fact<unknown> {
+  if (ofMany === undefined || isResolved(ofMany.about)) return { ...fact, ofMany };
+  const { about, before = sh``, each } = ofMany;
+  return { ...fact, sh: lines(expansionScript(about), sh`set -- "$p"`, before, each) };
+}

@@ -1,0 +1,59 @@
+import { type ShellScript, sh } from '../../core/shell.ts';
+import type { Tree } from '../facts/file-tree.ts';
+import {
+  attributeChange,
+  chown,
+  exactMode,
+  modeAfterChown,
+  type WantedAttributes,
+} from './file-attributes.ts';
+
+/** The entries of a tree whose attributes differ, and the scripts that correct them. */
+export interface TreeChange {
+  readonly names: readonly string[];
+  readonly scripts: readonly ShellScript[];
+  readonly repeats: boolean;
+}
+
+/**
+ * Compares the attributes of everything below `root`. Entries that are right are not touched, because chown clears setuid bits.
+ * @param follow the tree describes the targets of links, and these are changed
+ */
+export function treeChange(
+  root: string,
+  tree: Tree | undefined,
+  wanted: WantedAttributes,
+  umask: number | undefined,
+  follow = false,
+): TreeChange {
+  const { owner, group } = wanted;
+  const find = sh`find ${follow ? ['-L'] : []} ${`${root}/.`} -mindepth 1`;
+  const names: string[] = [];
+  const chmods = new Map<string, ShellScript>();
+  let chowns = false;
+  let repeats = false;
+  for (const [name, entry] of tree ?? []) {
+    const { after, ...difference } = attributeChange(name, entry, wanted, umask);
+    if (name === '.' || difference.scripts.length === 0) continue;
+    names.push(name);
+    repeats ||= difference.repeats;
+    const isChowned = after.owner !== entry.owner || after.group !== entry.group;
+    chowns ||= isChowned;
+    const isDirectory = entry.type === 'directory';
+    const from = isChowned && !isDirectory ? modeAfterChown(entry.mode) : entry.mode;
+    if (from === after.mode) continue;
+    const type = isDirectory ? ['-type', 'd'] : ['!', '-type', 'd', '!', '-type', 'l'];
+    const chmod = sh`${find} ${type} -perm ${from} -exec chmod ${exactMode(after.mode, from, isDirectory)} {} +`;
+    chmods.set(chmod.text, chmod);
+  }
+  const right = [
+    ...(owner === undefined ? [] : ['-user', owner]),
+    ...(group === undefined ? [] : ['-group', group]),
+  ];
+  const owners = chown(wanted, sh`{} +`, follow ? [] : ['-h']).map(
+    (command) => sh`${find} ! '(' ${right} ')' -exec ${command}`,
+  );
+  const scripts = [...(chowns ? owners : []), ...chmods.values()];
+  // find fails for a loop of links. The check after the actions finds real failures.
+  return { names, scripts: follow ? scripts.map((script) => sh`${script} || true`) : scripts, repeats };
+}
