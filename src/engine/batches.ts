@@ -36,6 +36,6 @@ export function batchSize(size: number | string, total: number): number {
 
 /** Whether so many failed hosts of a batch end the run. */
 export function endsTheRun(play: Play, failures: number, size: number): boolean {
-  if (play.anyErrorsFatal || failures === size) return true;
+  if (failures === size) return true;
   return play.maxFailPercentage !== undefined && (failures * 100) / size > play.maxFailPercentage;
 }

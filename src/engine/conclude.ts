@@ -8,7 +8,7 @@ import type { Variables } from './fleet.ts';
 import type { PendingChange } from './gather.ts';
 import { asHostError, isOutOfReach } from './host-error.ts';
 import type { Outcome } from './perform.ts';
-import type { Task } from './play.ts';
+import type { DynamicInclude, Task } from './play.ts';
 import { firstUnmet, type NamedTask, type ReadyTask } from './prepare.ts';
 import type { Registered } from './register.ts';
 import { type Ending, hiddenText, type TaskReport } from './report.ts';
@@ -18,7 +18,7 @@ import type { RunContext, TaskResult } from './run-context.ts';
 export class TaskFailed extends Error {
   constructor(
     readonly error: FleetError,
-    readonly task: Pick<Task, 'name' | 'anyErrorsFatal'>,
+    readonly task: Task | DynamicInclude,
     readonly result: TaskResult,
     /** How many items of its loop failed; one for a task without a loop. */
     readonly times = 1,
@@ -44,6 +44,10 @@ export interface HostWay {
   /** Called for every task that changed something, or would: handlers wait for it. */
   readonly onChanged: (task: Task, scope: Variables) => void;
 }
+
+/** Errors that say nothing about the step: it did not run, or not to its end. */
+const neverJudged =
+  /^(?:INTERRUPTED|INTERNAL|LOCKED|LOCK_FAILED|COMMAND_TIMED_OUT|COMMAND_ABORTED|BECOME_\w+|SHELL_\w+)$/;
 
 /** Ends tasks: judges a result by `until`, `changed_when` and `failed_when`, and reports it. */
 export class Conclusions {
@@ -87,7 +91,7 @@ export class Conclusions {
 
   /** `check_mode: true`: shows the change without making it. One that only running it would tell is skipped, as in Ansible. */
   onlyShown(ready: ReadyTask, change: AnyChange): TaskResult {
-    if (change.imperative === true) {
+    if (change.imperative === true && change.after === undefined) {
       this.report.finished(ready, 'skipped', 'check_mode holds, and only doing it would tell');
       return { changed: false, skipped: true, msg: 'Command would have run if not in check mode' };
     }
@@ -99,15 +103,26 @@ export class Conclusions {
 
   /** The change was made, or it failed. */
   applied({ ready, change }: PendingChange, outcome: Outcome): TaskResult | typeof again {
-    const { task } = ready;
-    const result = { changed: change.changesNothing !== true, ...change.result?.(outcome?.answers ?? []) };
     const error = outcome?.error;
-    if (error !== undefined && wantsAnother(ready, { ...result, failed: true })) return again;
-    // With failed_when, only that says what the exit status of a command means.
-    const isJudged = task.failedWhen !== undefined && error?.code === 'COMMAND_FAILED';
-    if (error === undefined || isJudged) return this.settled(ready, result, change.because, { change });
-    const attempts = task.until === undefined ? {} : { attempts: attemptsOf(ready) };
-    return this.failed(ready, error, { ...result, ...attempts }, { change });
+    // A command that fails has run, and Ansible counts it as a change.
+    const changed = change.changesNothing !== true && (error === undefined || change.imperative === true);
+    const result = { changed, ...change.result?.(outcome?.answers ?? []) };
+    if (error === undefined) return this.settled(ready, result, change.because, { change });
+    return this.stepFailed(ready, error, result, { change });
+  }
+
+  /** The step refused, or its change failed. As in Ansible, `failed_when` and `until` have the last word. */
+  stepFailed(
+    ready: ReadyTask,
+    error: FleetError,
+    result: TaskResult,
+    ending: Ending = {},
+  ): TaskResult | typeof again {
+    const failure = { msg: error.message, changed: false, ...result, failed: true };
+    if (!isOutOfReach(error, this.host) && !neverJudged.test(error.code))
+      return this.#conclude(ready, failure, error.message, ending, error);
+    if (error.code !== 'INTERRUPTED' && wantsAnother(ready, failure)) return again;
+    return this.failed(ready, error, failure, ending);
   }
 
   /** There is a result: the task's own conditions say whether it is a change, a failure or a reason to try again. */
@@ -117,18 +132,38 @@ export class Conclusions {
     because: string,
     ending: Ending = {},
   ): TaskResult | typeof again {
+    return this.#conclude(ready, result, because, ending, undefined);
+  }
+
+  #conclude(
+    ready: ReadyTask,
+    result: TaskResult,
+    because: string,
+    ending: Ending,
+    error: FleetError | undefined,
+  ): TaskResult | typeof again {
     const { task, scope, attempt } = ready;
+    const counted = untilOf(task) === undefined ? result : { ...result, attempts: attempt };
     let judgement: TaskResult;
     let fault: FleetError | undefined;
     try {
-      judgement = judged(ready, task.until === undefined ? result : { ...result, attempts: attempt });
+      judgement = judged(ready, counted);
       if (wantsAnother(ready, judgement)) return again;
+      const cause = task.failedWhen === undefined ? error : undefined;
       if (isRefusedByUntil(ready, judgement)) {
-        fault = untilInVain(ready);
+        fault = cause ?? untilInVain(ready);
         judgement = { ...judgement, failed: true, attempts: attemptsOf(ready) };
-      } else if (judgement.failed === true) fault = failedByCondition(judgement);
+      } else if (judgement.failed === true) fault = cause ?? failedByCondition(judgement);
     } catch (thrown) {
-      return this.failed(ready, asHostError(thrown, this.host), result, ending);
+      // The result of a failure may lack the fields that the conditions read.
+      if (error !== undefined && wantsAnother(ready, counted)) return again;
+      const isExplained = error !== undefined && task.failedWhen === undefined;
+      return this.failed(
+        ready,
+        isExplained ? error : asHostError(thrown, this.host),
+        { ...counted, failed: true },
+        ending,
+      );
     }
     if (fault !== undefined) return this.failed(ready, fault, judgement, ending);
     const { changed, msg, stdout } = judgement;
@@ -182,9 +217,14 @@ function judged(ready: ReadyTask, result: TaskResult): TaskResult {
   return judgement;
 }
 
+/** As in Ansible, `retries: 0` turns `until` off. */
+function untilOf({ until }: Task): Task['until'] {
+  return until !== undefined && until.retries > 0 ? until : undefined;
+}
+
 /** Whether `until` asks for another attempt. */
 function wantsAnother(ready: ReadyTask, result: TaskResult): boolean {
-  const { until } = ready.task;
+  const until = untilOf(ready.task);
   if (until === undefined || ready.attempt > until.retries) return false;
   try {
     return isRefusedByUntil(ready, result);
@@ -197,8 +237,8 @@ function wantsAnother(ready: ReadyTask, result: TaskResult): boolean {
 
 /** Whether a result does not fulfil `until`. Without conditions `until` asks for success. */
 function isRefusedByUntil({ task, scope }: ReadyTask, result: TaskResult): boolean {
-  if (task.until === undefined) return false;
-  const { conditions } = task.until;
+  const conditions = untilOf(task)?.conditions;
+  if (conditions === undefined) return false;
   if (conditions.length === 0) return result.failed === true;
   return firstUnmet(conditions, withResult(task, scope, result)) !== undefined;
 }

@@ -1,11 +1,11 @@
-import type { Block, Entry, Play } from './play.ts';
+import type { Block, Entry, Play, Task } from './play.ts';
 
 /** An entry with variables laid under its own: what an include passes to everything in its file. */
-export function withVars(entry: Entry, vars: Readonly<Record<string, unknown>>): Entry {
+export function withVars(entry: Entry, vars: Task['vars'], loopVars?: Task['vars']): Entry {
   if (entry.kind === 'task')
-    return { ...entry, vars: { ...vars, ...entry.vars }, origin: entry.origin ?? entry };
-  if (entry.kind === 'include') return { ...entry, vars: { ...vars, ...entry.vars } };
-  const inner = (entries: readonly Entry[]): Entry[] => entries.map((item) => withVars(item, vars));
+    return { ...entry, vars: { ...vars, ...entry.vars }, loopVars, origin: entry.origin ?? entry };
+  if (entry.kind === 'include') return { ...entry, vars: { ...vars, ...entry.vars }, loopVars };
+  const inner = (entries: readonly Entry[]): Entry[] => entries.map((item) => withVars(item, vars, loopVars));
   return { ...entry, tasks: inner(entry.tasks), rescue: inner(entry.rescue), always: inner(entry.always) };
 }
 

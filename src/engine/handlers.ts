@@ -1,4 +1,5 @@
 import type { Variables } from './fleet.ts';
+import type { Position } from './meeting.ts';
 import type { Task } from './play.ts';
 import { templatedName } from './prepare.ts';
 
@@ -20,8 +21,10 @@ export class Handlers {
   }
 
   notify(task: Task, scope: Variables): void {
-    for (const written of task.notify) {
-      const name = written.includes('{{') ? String(scope.template(written, task.where)) : written;
+    const names = task.notify.flatMap((written) =>
+      written.includes('{') ? (scope.template(written, task.where) ?? []) : written,
+    );
+    for (const name of names.map(String)) {
       for (const handler of this.#all)
         if (handler.listen.includes(name) || this.#nameOf(handler) === name) this.#notified.add(handler);
     }
@@ -32,13 +35,16 @@ export class Handlers {
   }
 
   /** Runs the notified handlers in the order in which they are written, then those that they notified themselves. */
-  async run(runTask: (handler: Task) => Promise<void>, flush: () => Promise<void>): Promise<void> {
+  async run(
+    runTask: (handler: Task, position: Position) => Promise<void>,
+    flush: () => Promise<void>,
+  ): Promise<void> {
     await flush();
     // The number of passes is limited because two handlers may notify each other.
     for (let passes = 0; this.#notified.size > 0 && passes <= this.#all.length; passes += 1) {
-      for (const handler of this.#all) {
+      for (const [index, handler] of this.#all.entries()) {
         if (!this.#notified.delete(handler)) continue;
-        await runTask(handler);
+        await runTask(handler, [passes, index]);
         if (handler.notify.length > 0) await flush();
       }
       await flush();

@@ -1,35 +1,48 @@
-import { asData } from './as-data.ts';
 import { endsTheRun } from './batches.ts';
 import { TaskFailed } from './conclude.ts';
 import { withVars } from './entries.ts';
+import { failureVariables } from './failed-task.ts';
 import type { Host, Variables } from './fleet.ts';
 import { isDeferrable } from './gather.ts';
 import { Handlers } from './handlers.ts';
 import { asHostError, isOutOfReach } from './host-error.ts';
 import { HostTasks } from './host-tasks.ts';
-import { passesOf } from './loop.ts';
-import { isMeeting } from './meeting.ts';
+import { includedPasses } from './loop.ts';
+import { actsElsewhere, isMeeting, mayBeFatal, meets, type Position } from './meeting.ts';
 import type { Block, DynamicInclude, Entry, Play, RoleRun, RoleVariables, Task } from './play.ts';
 import { firstUnmet, templatedName } from './prepare.ts';
 import type { BatchShared, HostState, RunContext } from './run-context.ts';
-import { becoming, playScope, playVariables, settledTask, taskScope } from './scope.ts';
+import { playScope, playVariables, taskScope } from './scope.ts';
 import { SharedTasks } from './shared-tasks.ts';
-import { readsAny, readsOthers } from './task-reads.ts';
+import { provisionalTask } from './task-keywords.ts';
+import { readsAny, readsFiles, readsOthers, readsUnknown } from './task-reads.ts';
 import { interrupted } from './wait.ts';
 
 /** Ends the play for a host without a failure (`meta: end_host`, `end_play`). */
 class HostDone extends Error {}
 
+/** Another host failed under `any_errors_fatal`. As in Ansible, this one goes to the same `rescue` and `always`. */
+class FailedElsewhere extends Error {}
+
+/** The moments of a task or block at which hosts can wait, as the last index of a `Position`. */
+const moment = { before: -2, during: -1, after: Number.MAX_SAFE_INTEGER } as const;
+
 /** One host's way through a play: blocks, includes, handlers and `meta`. */
 export class HostRun {
-  readonly #variables: Readonly<Record<string, unknown>>;
-  /** The play's variables on this host, and the facts that they were made with. */
-  #latest: { readonly facts: HostState['facts']; readonly scope: Variables } | undefined;
+  /** The play's variables on this host, with the facts and the number of failed hosts that they were made with. */
+  #latest:
+    | {
+        readonly facts: HostState['facts'];
+        readonly failures: number;
+        readonly variables: Play['vars'];
+        readonly scope: Variables;
+      }
+    | undefined;
   /** From roles that were included with `public`. */
   #published: RoleVariables = { vars: {}, defaults: {} };
   /** After `meta: end_host`. */
   #isDone = false;
-  /** In an `always`. */
+  /** In an `always`, or in forced handlers. */
   #isCleaning = false;
   /** In the `rescue` of a preview, which must do nothing. */
   #isIdle = false;
@@ -48,7 +61,6 @@ export class HostRun {
     private readonly batch: readonly Host[],
     private readonly shared: BatchShared,
   ) {
-    this.#variables = playVariables(context, play, batch);
     this.#state = context.stateOf(host.name);
     this.#handlers = new Handlers(play.handlers, (handler) => this.#scopeOf(handler));
     this.#tasks = new HostTasks(context, play, host, {
@@ -61,8 +73,24 @@ export class HostRun {
 
   #scopeOf(task: Task | DynamicInclude): Variables {
     const { facts } = this.#state;
-    if (this.#latest?.facts !== facts)
-      this.#latest = { facts, scope: playScope(this.context, this.play, this.host, this.#variables) };
+    const { failures } = this.shared;
+    // A task may have changed the files of `vars_files`.
+    if (
+      this.#latest?.facts !== facts ||
+      this.#latest.failures !== failures ||
+      this.play.varsFiles !== undefined
+    ) {
+      const variables =
+        this.#latest?.failures === failures
+          ? this.#latest.variables
+          : playVariables(this.context, this.play, this.batch);
+      this.#latest = {
+        facts,
+        failures,
+        variables,
+        scope: playScope(this.context, this.play, this.host, variables),
+      };
+    }
     const { vars, defaults } = this.#published;
     const base = this.#latest.scope.with(this.#isIdle ? { ...vars, ansible_check_mode: true } : vars);
     return taskScope(this.context, base, { ...this.play.defaults, ...defaults }, this.host, task);
@@ -70,127 +98,175 @@ export class HostRun {
 
   /** Runs the tasks, then the handlers that they notified. A failure is reported and kept in the host's state. */
   async run(): Promise<void> {
+    const end = [this.play.tasks.length];
+    this.shared.meeting.join(this.host.name);
     try {
-      await this.#entries(this.play.tasks);
-      await this.#runHandlers();
+      await this.#entries(this.play.tasks, []);
+      await this.#runHandlers(end);
     } catch (thrown) {
       if (thrown instanceof HostDone) return;
-      const error = thrown instanceof TaskFailed ? thrown.error : asHostError(thrown, this.host.name);
-      this.#state.failed = error;
-      this.shared.failures += 1;
-      const isFatal = thrown instanceof TaskFailed && thrown.task.anyErrorsFatal === true;
-      // The other hosts then stop before their next task, not at the end of the play.
-      if (isFatal || endsTheRun(this.play, this.shared.failures, this.batch.length)) this.shared.fatal = true;
-      this.context.emit({ kind: 'host-failed', host: this.host.name, error: error.toFault() });
+      if (!(thrown instanceof FailedElsewhere)) this.#fail(thrown);
       if (this.play.forceHandlers === true) {
         this.#tasks.drop();
-        // One of them may fail too. That is reported when it happens.
-        await this.#runHandlers().catch(() => {});
+        this.#isCleaning = true;
+        // One of them may fail too.
+        await this.#runHandlers(end).catch((later) => {
+          if (later instanceof TaskFailed && this.#state.failed === undefined) this.#fail(later);
+        });
       }
     } finally {
       this.shared.meeting.leave(this.host.name);
     }
   }
 
-  #runHandlers(): Promise<void> {
+  #fail(thrown: unknown): void {
+    const error = thrown instanceof TaskFailed ? thrown.error : asHostError(thrown, this.host.name);
+    this.#state.failed = error;
+    this.shared.failures += 1;
+    // The other hosts then stop before their next task, not at the end of the play.
+    if (this.#isFatal(thrown) || endsTheRun(this.play, this.shared.failures, this.batch.length))
+      this.shared.fatal = true;
+    this.context.emit({ kind: 'host-failed', host: this.host.name, error: error.toFault() });
+  }
+
+  #isFatal(thrown: unknown): boolean {
+    return (
+      (thrown instanceof TaskFailed ? thrown.task.anyErrorsFatal : undefined) ?? this.play.anyErrorsFatal
+    );
+  }
+
+  #runHandlers(at: Position): Promise<void> {
     return this.#handlers.run(
-      (handler) => this.#task(handler),
+      (handler, position) => this.#task(handler, [...at, ...position]),
       () => this.#tasks.flush(),
     );
   }
 
-  async #entries(entries: readonly Entry[]): Promise<void> {
-    for (const entry of entries) {
-      if (entry.kind === 'task') await this.#task(entry);
-      else if (entry.kind === 'block') await this.#block(entry);
-      else await this.#include(entry);
+  async #entries(entries: readonly Entry[], at: Position): Promise<void> {
+    for (const [index, entry] of entries.entries()) {
+      const position = [...at, index];
+      if (entry.kind === 'task') await this.#task(entry, position);
+      else if (entry.kind === 'block') await this.#block(entry, position);
+      else await this.#include(entry, position);
     }
   }
 
-  async #block(block: Block): Promise<void> {
-    const guarded = block.rescue.length > 0 || block.always.length > 0;
-    if (guarded) await this.#tasks.flush();
+  async #block(block: Block, at: Position): Promise<void> {
+    if (block.rescue.length === 0 && block.always.length === 0) return this.#entries(block.tasks, at);
+    await this.#tasks.flush();
     const guards = this.#guards;
     try {
       if (block.rescue.length > 0) this.#guards += 1;
-      await this.#entries(block.tasks);
-      if (guarded) await this.#tasks.flush();
+      await this.#section(block.tasks, [...at, 0]);
       this.#guards = guards;
     } catch (thrown) {
-      this.#guards = guards;
-      if (!(thrown instanceof TaskFailed)) throw thrown;
       this.#remember(thrown);
-      // As in Ansible, a host that cannot be reached is not rescued.
-      const isFinal = thrown.error.code === 'INTERRUPTED' || isOutOfReach(thrown.error, this.host.name);
-      if (block.rescue.length === 0 || isFinal) throw thrown;
+      this.#guards = guards;
+      if (block.rescue.length === 0 || !this.#isRescuable(thrown)) throw thrown;
       this.#tasks.drop();
-      this.#state.counts.failed -= thrown.times;
-      this.#state.counts.ignored += thrown.times;
-      await this.#rescue(block.rescue, thrown);
+      if (thrown instanceof TaskFailed) {
+        this.#state.counts.failed -= thrown.times;
+        this.#state.counts.ignored += thrown.times;
+      }
+      await this.#rescue(block.rescue, [...at, 1], thrown);
     } finally {
       // As in Ansible, no `always` runs after `meta: end_play`, `end_batch` or `end_host`.
       const hasEnded = this.#isDone || this.shared.ended !== false;
       if (block.always.length > 0 && !this.context.signal.aborted && !hasEnded) {
         this.#tasks.drop();
-        await this.#always(block.always);
+        await this.#always(block.always, [...at, 2]);
       }
     }
   }
 
+  /** As in Ansible, a host that cannot be reached is not rescued. */
+  #isRescuable(thrown: unknown): boolean {
+    if (!(thrown instanceof TaskFailed)) return thrown instanceof FailedElsewhere;
+    return thrown.error.code !== 'INTERRUPTED' && !isOutOfReach(thrown.error, this.host.name);
+  }
+
+  /** Runs the tasks, the `rescue` or the `always` of a block to their end. */
+  async #section(entries: readonly Entry[], at: Position): Promise<void> {
+    if (mayBeFatal(entries)) return this.#inLockstep(at, () => this.#entries(entries, at));
+    await this.#entries(entries, at);
+    await this.#tasks.flush();
+  }
+
+  /** Waits until all hosts have done the same. @throws FailedElsewhere if one of them failed with `any_errors_fatal` */
+  async #inLockstep(at: Position, act: () => Promise<void>): Promise<void> {
+    const { meeting } = this.shared;
+    const end = [...at, moment.after];
+    try {
+      await act();
+      await this.#tasks.flush();
+    } catch (thrown) {
+      if (thrown instanceof FailedElsewhere || (thrown instanceof TaskFailed && this.#isFatal(thrown)))
+        meeting.fail(end);
+      throw thrown;
+    }
+    // A rollout must not roll back healthy nodes, and check mode shows every host to its end.
+    if (this.play.strategy === 'rolling' || this.context.mode === 'plan') return;
+    await meeting.gather(end);
+    if (meeting.hasFailed(end) && !this.context.signal.aborted) throw new FailedElsewhere();
+  }
+
   /** Runs even if another host's failure stops the play. */
-  async #always(entries: readonly Entry[]): Promise<void> {
+  async #always(entries: readonly Entry[], at: Position): Promise<void> {
     const wasCleaning = this.#isCleaning;
     this.#isCleaning = true;
     try {
-      await this.#entries(entries);
-      await this.#tasks.flush();
+      await this.#section(entries, at);
     } finally {
       this.#isCleaning = wasCleaning;
     }
   }
 
-  /** Sets the variables in which a `rescue` or `always` finds the failure. */
-  #remember({ task, result, error }: TaskFailed): void {
-    this.#state.variables.ansible_failed_task = { name: task.name };
-    this.#state.variables.ansible_failed_result = asData({ ...result, error: error.toFault() });
+  /** As in Ansible, the variables about a failure are set only if a `rescue` follows. */
+  #remember(thrown: unknown): void {
+    if (thrown instanceof TaskFailed && this.#guards > 0)
+      Object.assign(this.#state.variables, failureVariables(thrown, this.#scopeOf(thrown.task)));
   }
 
-  async #rescue(entries: readonly Entry[], failed: TaskFailed): Promise<void> {
+  async #rescue(entries: readonly Entry[], at: Position, failed: unknown): Promise<void> {
     const wasIdle = this.#isIdle;
     // In a preview nothing was done, so there is nothing to put back.
     this.#isIdle = this.context.onIntent !== undefined;
     try {
-      await this.#entries(entries);
-      await this.#tasks.flush();
+      await this.#section(entries, at);
     } catch (thrown) {
-      if (!(thrown instanceof TaskFailed)) throw thrown;
       this.#remember(thrown);
       // If the rescue cannot reach the host, the failure before it explains more.
-      throw isOutOfReach(thrown.error, this.host.name) ? failed : thrown;
+      const isLost = thrown instanceof TaskFailed && isOutOfReach(thrown.error, this.host.name);
+      throw isLost && failed instanceof TaskFailed ? failed : thrown;
     } finally {
       this.#isIdle = wasIdle;
     }
   }
 
-  async #include(include: DynamicInclude): Promise<void> {
+  async #include(include: DynamicInclude, at: Position): Promise<void> {
     if (include.role !== undefined && this.#endedRoles.has(include.role)) return;
     await this.#tasks.flush();
-    const { loop } = include;
+    const before = this.#scopeOf(include);
+    if (this.#canMeet() && (this.#isControlNode(before) || readsOthers(include, before)))
+      await this.#meet(at);
     const scope = this.#scopeOf(include);
-    if (this.context.mode === 'plan' && readsAny(include, this.#state.awaited, scope)) {
+    if (this.context.mode === 'plan' && readsAny(include, this.#awaitedBy(include, scope), scope)) {
       this.context.onIntent?.({ step: 'include', changes: true });
       this.#tasks.report.included(include, 'would-change', 'it depends on what an earlier task will answer');
       return;
     }
-    for (const pass of this.#reading(include, () => passesOf(include, scope))) {
-      if (this.#reading(include, () => firstUnmet(include.when, pass)) !== undefined) continue;
+    for (const { index, variables } of this.#reading(include, () => includedPasses(include, scope))) {
+      const pass = scope.with(variables);
       // `meta: end_role` ends a role only for the current item of the loop.
       this.#endedRoles.clear();
-      const item = loop === undefined ? {} : { [loop.variable]: asData(pass.get(loop.variable)) };
       const entries = this.#reading(include, () => include.load(pass));
       this.#publish(this.#reading(include, () => include.published?.(pass)));
       this.#handlers.add(this.#reading(include, () => include.loadHandlers?.(pass) ?? []));
-      await this.#entries(entries.map((entry) => withVars(entry, { ...include.vars, ...item })));
+      const loopVars = { ...include.loopVars, ...variables };
+      await this.#entries(
+        entries.map((entry) => withVars(entry, include.vars, loopVars)),
+        [...at, index],
+      );
     }
   }
 
@@ -211,36 +287,59 @@ export class HostRun {
     }
   }
 
-  async #task(written: Task): Promise<void> {
+  async #task(written: Task, at: Position): Promise<void> {
     const { confirmTask, mode } = this.context;
-    if (this.context.signal.aborted) throw interrupted(templatedName(written, this.#scopeOf(written)));
+    let scope = this.#scopeOf(written);
+    if (this.context.signal.aborted) throw interrupted(templatedName(written, scope));
     this.#mustGoOn();
-    if (isMeeting(this.play, written) && this.#state.failed === undefined) await this.#meet();
+    if (this.#isControlNode(scope) && (this.play.varsFiles !== undefined || readsFiles(written, scope))) {
+      await (this.#canMeet() ? this.#meet(at) : this.#tasks.flush());
+      scope = this.#scopeOf(written);
+    } else if (this.#canMeet() && isMeeting(this.play, written, scope)) {
+      await this.#meet(at);
+      scope = this.#scopeOf(written);
+    }
     if (written.role !== undefined && this.#endedRoles.has(written.role)) return;
     if (confirmTask !== undefined && written.meta === undefined) {
       await this.#tasks.flush();
-      const name = templatedName(written, this.#scopeOf(written));
+      scope = this.#scopeOf(written);
+      const name = templatedName(written, scope);
       if (!(await this.#together.isWanted(written, () => confirmTask(name)))) return;
     }
-    let scope = this.#scopeOf(written);
-    if (readsAny(written, this.#awaitedBy(written), scope)) {
+    const awaited = this.#awaitedBy(written, scope);
+    if (
+      readsAny(written, awaited, scope) ||
+      (mode === 'apply' && awaited.size > 0 && readsUnknown(written, scope))
+    ) {
       if (mode === 'plan') return this.#tasks.inDoubt(written, scope);
       await this.#tasks.flush();
       scope = this.#scopeOf(written);
     }
-    const task = becoming(settledTask(written, scope), scope, this.host);
-    if (task.meta !== undefined) return this.#meta(task, scope);
+    const task = provisionalTask(written, scope, this.host);
+    if (task.meta !== undefined) return this.#meta(task, scope, at);
     if (!isDeferrable(task)) await this.#tasks.flush();
-    if (task.runOnce) await this.#together.runOnce(written, task, scope, () => this.#mustGoOn());
-    else await this.#together.run(written, task, scope);
-    // A failure of another host in this task may end the play for all. Plays with any_errors_fatal wait before each task anyway.
-    if (task.anyErrorsFatal === true && !this.play.anyErrorsFatal) await this.#meet();
+    const run = (): Promise<void> =>
+      task.runOnce
+        ? this.#together.runOnce(written, task, scope, [...at, moment.during], () => this.#mustGoOn())
+        : this.#together.run(written, task, scope);
+    const isShared = task.anyErrorsFatal === true || (actsElsewhere(written) && this.#canMeet());
+    await (isShared ? this.#inLockstep(at, run) : run());
   }
 
-  /** Waits for the other hosts. @throws HostDone if the play has ended meanwhile */
-  async #meet(): Promise<void> {
+  /** The pending changes of such a host may alter the files that templates read. */
+  #isControlNode(scope: Variables): boolean {
+    return this.context.mode === 'apply' && scope.raw('ansible_connection') === 'local';
+  }
+
+  /** Waiting for a host that `--forks` holds back would never end. A host that failed has only its forced handlers left. */
+  #canMeet(): boolean {
+    return this.#state.failed === undefined && (meets(this.play) || this.shared.meeting.isComplete);
+  }
+
+  /** Waits for the other hosts before a task. @throws HostDone if the play has ended meanwhile */
+  async #meet(at: Position): Promise<void> {
     await this.#tasks.flush();
-    await this.shared.meeting.gather();
+    await this.shared.meeting.gather([...at, moment.before]);
     this.#mustGoOn();
   }
 
@@ -256,25 +355,25 @@ export class HostRun {
   }
 
   /** The names of results that are not there yet: this host's and, for a task that reads `hostvars`, all hosts'. */
-  #awaitedBy(task: Task): ReadonlySet<string> {
-    if (this.context.mode === 'apply' || !readsOthers(task)) return this.#state.awaited;
+  #awaitedBy(task: Task | DynamicInclude, scope: Variables): ReadonlySet<string> {
+    if (this.context.mode === 'apply' || !readsOthers(task, scope)) return this.#state.awaited;
     return new Set([...this.context.knownStates().values()].flatMap(({ awaited }) => [...awaited]));
   }
 
-  async #meta(task: Task, scope: Variables): Promise<void> {
+  async #meta(task: Task, scope: Variables, at: Position): Promise<void> {
     const unmet = firstUnmet(task.when, scope);
     if (task.meta === 'end_play' || task.meta === 'end_batch') {
       await this.#tasks.flush();
       if (unmet === undefined) this.shared.ended = task.meta === 'end_play' ? 'play' : 'batch';
       // The condition may hold on another host only.
-      await this.shared.meeting.gather();
+      await this.shared.meeting.gather([...at, moment.during]);
       if (this.shared.ended !== false) throw new HostDone();
       return;
     }
     if (unmet !== undefined) return;
     switch (task.meta) {
       case 'flush_handlers':
-        return this.#runHandlers();
+        return this.#runHandlers(at);
       case 'end_role':
         if (task.role !== undefined) this.#endedRoles.add(task.role);
         return;

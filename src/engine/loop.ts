@@ -6,8 +6,11 @@ import { TaskFailed } from './conclude.ts';
 import type { Variables } from './fleet.ts';
 import { isOutOfReach } from './host-error.ts';
 import type { DynamicInclude, Loop, Task } from './play.ts';
+import { firstUnmet } from './prepare.ts';
 import { textOf } from './report.ts';
 import type { TaskResult } from './run-context.ts';
+import { settledLoop } from './task-keywords.ts';
+import { conditionReads, readsAny } from './task-reads.ts';
 
 /** The items of a loop, templated. @throws FleetError LOOP_NOT_A_LIST, or what its `with_…` form says of the value */
 export function itemsOf(loop: Loop, scope: Variables): readonly unknown[] {
@@ -22,26 +25,57 @@ export function itemsOf(loop: Loop, scope: Variables): readonly unknown[] {
 }
 
 /** The scopes in which a task or include takes effect: one, or one for each item of its loop. */
-export function passesOf({ loop }: Task | DynamicInclude, scope: Variables): readonly Variables[] {
-  if (loop === undefined) return [scope];
-  const items = itemsOf(loop, scope);
-  return items.map((_, index) => loopScope(loop, scope, items, index));
+export function passesOf(entry: Task | DynamicInclude, scope: Variables): readonly Variables[] {
+  return variablesByItem(entry, scope).map((variables) => scope.with(variables));
 }
 
-/** The scope of one item, with the loop variable, its index and, if the loop asks for it, `ansible_loop`. */
+/** The items for which the conditions of an include hold. As in Ansible, all are tested before the first task runs. */
+export function includedPasses(
+  include: DynamicInclude,
+  scope: Variables,
+): readonly { readonly index: number; readonly variables: TaskResult }[] {
+  let items: readonly TaskResult[];
+  try {
+    items = variablesByItem(include, scope);
+  } catch (thrown) {
+    if (unmetWithoutItem(include, scope) !== undefined) return [];
+    throw thrown;
+  }
+  return items
+    .map((variables, index) => ({ index, variables }))
+    .filter(({ variables }) => firstUnmet(include.when, scope.with(variables)) === undefined);
+}
+
+/** The condition that guards a list which does not exist, as in `when: users is defined`. */
+function unmetWithoutItem({ when }: Task | DynamicInclude, scope: Variables): string | undefined {
+  try {
+    return firstUnmet(when, scope);
+  } catch {
+    // The error of the list explains more.
+    return undefined;
+  }
+}
+
+function variablesByItem(entry: Task | DynamicInclude, scope: Variables): readonly TaskResult[] {
+  if (entry.loop === undefined) return [{}];
+  const loop = settledLoop(entry.loop, scope);
+  const items = itemsOf(loop, scope);
+  return items.map((_, index) => itemVariables(loop, items, index));
+}
+
+/** The scope of one item. */
 export function loopScope(loop: Loop, scope: Variables, items: readonly unknown[], index: number): Variables {
-  return scope.with({
-    ...itemVariables(loop, asData(items[index]), index),
-    ...(loop.extended === true ? { ansible_loop: position(loop, items, index) } : {}),
-  });
+  return scope.with(itemVariables(loop, items, index));
 }
 
 /** The variables that say which item of a loop it is. A registered result has them too. */
-function itemVariables({ variable, indexVariable }: Loop, item: unknown, index: number): TaskResult {
+function itemVariables(loop: Loop, items: readonly unknown[], index: number): TaskResult {
+  const { variable, indexVariable } = loop;
   return {
-    [variable]: item,
+    [variable]: asData(items[index]),
     ansible_loop_var: variable,
     ...(indexVariable === undefined ? {} : { [indexVariable]: index, ansible_index_var: indexVariable }),
+    ...(loop.extended === true ? { ansible_loop: position(loop, items, index) } : {}),
   };
 }
 
@@ -61,10 +95,49 @@ function position({ omitsAllItems }: Loop, items: readonly unknown[], index: num
   };
 }
 
-/** Whether the condition of a task reads its loop variables, so that it is tested for each item. */
-export function conditionNeedsItem({ when }: Task, { variable, indexVariable }: Loop): boolean {
-  const names = [variable, indexVariable, 'ansible_loop'].filter((name) => name !== undefined);
-  return when.some(({ expression }) => names.some((name) => String(expression).includes(name)));
+/** The items of a task's loop or, if its conditions exclude all of them, the reason and what `register` keeps. */
+export function itemsToRun(
+  task: Task,
+  loop: Loop,
+  scope: Variables,
+): { readonly items: readonly unknown[] } | { readonly because: string; readonly skipped: TaskResult } {
+  let items: readonly unknown[];
+  try {
+    items = itemsOf(loop, scope);
+  } catch (thrown) {
+    const unmet = unmetWithoutItem(task, scope);
+    if (unmet === undefined) throw thrown;
+    return { because: `this does not hold: ${unmet}`, skipped: skippedBy(unmet) };
+  }
+  if (items.length === 0) return { because: emptyLoop.skipped_reason, skipped: emptyLoop };
+  const names = [loop.variable, loop.indexVariable ?? [], 'ansible_loop'].flat();
+  const unmet = conditionReads(task, new Set(names), scope) ? undefined : firstUnmet(task.when, scope);
+  if (unmet === undefined) return { items };
+  const results = items.map((_, index) => ({ ...skippedBy(unmet), ...itemVariables(loop, items, index) }));
+  return { because: `this does not hold: ${unmet}`, skipped: loopResult(results) };
+}
+
+/** Whether each item of a loop needs the result of the one before it. */
+export function needsItemResults(task: Task, scope: Variables): boolean {
+  const { loop, register } = task;
+  if (loop === undefined) return false;
+  return (
+    loop.breakWhen !== undefined || (register !== undefined && readsAny(task, new Set([register]), scope))
+  );
+}
+
+/** The variables after an item: as in Ansible, `register` holds its result until the next one ends. */
+export function withItemResult(
+  { register }: Task,
+  scope: Variables,
+  result: TaskResult | undefined,
+): Variables {
+  return register === undefined || result === undefined ? scope : scope.with({ [register]: asData(result) });
+}
+
+/** Whether `break_when` ends the loop. @param scope of the item, with its result */
+export function breaks({ breakWhen }: Loop, scope: Variables): boolean {
+  return breakWhen !== undefined && firstUnmet(breakWhen, scope) === undefined;
 }
 
 /** An item as events show it. */
@@ -93,17 +166,23 @@ export class LoopPass {
     /** The variables before the first item. */
     readonly scope: Variables,
     private readonly host: string,
+    private readonly items: readonly unknown[] = itemsOf(loop, scope),
   ) {}
 
-  ended({ index, value }: LoopItem, result: TaskResult): void {
-    this.#results[index] = { ...result, ...itemVariables(this.loop, value, index) };
+  /** The result of an item, once it is there. */
+  resultOf(index: number): TaskResult | undefined {
+    return this.#results[index];
+  }
+
+  ended({ index }: LoopItem, result: TaskResult): void {
+    this.#results[index] = { ...result, ...itemVariables(this.loop, this.items, index) };
   }
 
   /** As in Ansible, the other items still run, and the loop fails at its end. @throws what ends the host at once */
   failed(item: LoopItem, thrown: unknown): void {
     const isOfTheItem =
       thrown instanceof TaskFailed &&
-      thrown.task === this.task &&
+      writtenOf(thrown.task) === writtenOf(this.task) &&
       thrown.error.code !== 'INTERRUPTED' &&
       !isOutOfReach(thrown.error, this.host);
     if (!isOfTheItem) throw thrown;
@@ -125,6 +204,10 @@ export class LoopPass {
   }
 }
 
+function writtenOf(task: Task | DynamicInclude): Task | DynamicInclude {
+  return task.kind === 'task' ? (task.unsettled ?? task) : task;
+}
+
 /** What `register` keeps of a loop without items. */
 export const emptyLoop = {
   changed: false,
@@ -134,7 +217,14 @@ export const emptyLoop = {
 };
 
 /** What `register` keeps of a task whose condition does not hold. */
-export const notMet = { changed: false, skipped: true, skip_reason: 'Conditional result was False' };
+export function skippedBy(condition: string): TaskResult {
+  return {
+    changed: false,
+    skipped: true,
+    skip_reason: 'Conditional result was False',
+    false_condition: condition === 'false' ? false : condition,
+  };
+}
 
 /** What `register` keeps of a loop. */
 function loopResult(items: readonly TaskResult[]): TaskResult {
@@ -143,19 +233,28 @@ function loopResult(items: readonly TaskResult[]): TaskResult {
   const failed = results.some((result) => result.failed === true);
   return {
     changed: results.some((result) => result.changed === true),
-    failed,
-    ...(isSkipped ? { skipped: true } : {}),
+    ...(failed ? { failed } : {}),
+    skipped: isSkipped,
     msg: isSkipped ? 'All items skipped' : failed ? 'One or more items failed' : 'All items completed',
     results,
   };
 }
+
+/** Whether the condition of a task reads its loop variables, so that it is tested for each item. */
+export function conditionNeedsItem({ when }: Task, { variable, indexVariable }: Loop): boolean {
+  const names = [variable, indexVariable, 'ansible_loop'].filter((name) => name !== undefined);
+  return when.some(({ expression }) => names.some((name) => String(expression).includes(name)));
+}
+
+/** What `register` keeps of a task whose condition does not hold. */
+export const notMet = { changed: false, skipped: true, skip_reason: 'Conditional result was False' };
 
 /** What `register` keeps of a loop whose condition does not hold. */
 export function skippedLoop(loop: Loop, scope: Variables): TaskResult {
   try {
     const items = itemsOf(loop, scope);
     if (items.length > 0)
-      return loopResult(items.map((item, index) => ({ ...notMet, ...itemVariables(loop, item, index) })));
+      return loopResult(items.map((_, index) => ({ ...notMet, ...itemVariables(loop, items, index) })));
   } catch {
     // The condition may be what protects a list that does not exist.
   }

@@ -22,6 +22,13 @@ interface Written {
   readonly params?: Readonly<Record<string, unknown>>;
   /** What `meta: end_role` ends. */
   readonly role?: RoleRun;
+  /** The loop variables of the includes around it: stronger than registered results and facts. */
+  readonly loopVars?: Readonly<Record<string, unknown>>;
+  readonly args?: unknown;
+  /** For `ansible_failed_task`: its name without the role's, empty if it has none, and its step as written. */
+  readonly declared?: { readonly name: string; readonly action: string };
+  /** A failure on one host ends the run for all. */
+  readonly anyErrorsFatal?: boolean;
 }
 
 /** A task as the playbook has it. */
@@ -55,13 +62,15 @@ export interface Task extends Written {
   /** For `meta:` tasks. Their `step` does nothing. */
   readonly meta?: MetaAction;
   readonly diff?: boolean;
-  /** A failure on one host ends the run for all. */
-  readonly anyErrorsFatal?: boolean;
   /** How many hosts run it at the same time. */
   readonly throttle?: number;
   readonly templated?: TemplatedSettings;
   /** The task in the included file, which all hosts share: `run_once` and `throttle` count by it. */
   readonly origin?: Task;
+  /** The task as written, if the templates of its keywords are filled in here. */
+  readonly unsettled?: Task;
+  /** The text of the template files that it renders, as far as they are known before the run. */
+  readonly templateSources?: readonly string[];
 }
 
 /** One use of a role in a play. A role that is listed twice has two. */
@@ -88,7 +97,7 @@ export type MetaAction =
 
 /**
  * Settings that are written as templates (`ignore_errors: "{{ ansible_check_mode }}"`). They replace the constants of the same
- * name in the task. Until then `noLog` is true there, and all others are off.
+ * name in the task, unless they give `omit`. Until then `noLog` is true there, and all others are as inherited.
  */
 export interface TemplatedSettings {
   readonly become?: string;
@@ -131,9 +140,13 @@ export interface Loop {
   /** For the `with_…` forms: makes the items from `over`. @throws FleetError for a value of the wrong form */
   readonly expand?: (templated: unknown) => readonly unknown[];
   /** Sets `ansible_loop`. */
-  readonly extended?: true;
+  readonly extended?: boolean;
   /** Leaves `allitems` out of `ansible_loop`. */
-  readonly omitsAllItems?: true;
+  readonly omitsAllItems?: boolean;
+  /** The loop ends after an item for which all of these hold. */
+  readonly breakWhen?: readonly Condition[];
+  /** The keys of `loop_control` that are written as templates. */
+  readonly templated?: Readonly<Record<string, string>>;
 }
 
 export interface Until {

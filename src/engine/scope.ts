@@ -1,6 +1,6 @@
 import { kept, oncePer } from '../core/once-per.ts';
 import type { Fleet, Host, Variables } from './fleet.ts';
-import type { Play, Task, TemplatedSettings } from './play.ts';
+import type { Play, Task } from './play.ts';
 import type { RunContext } from './run-context.ts';
 
 /**
@@ -12,13 +12,13 @@ export function taskScope(
   base: Variables,
   defaults: Play['defaults'],
   host: Host,
-  task: Pick<Task, 'vars' | 'defaults' | 'params'>,
+  task: Pick<Task, 'vars' | 'defaults' | 'params' | 'loopVars'>,
 ): Variables {
   const { included, variables } = context.stateOf(host.name);
   // The defaults of the task's own role are stronger than those of others.
   return withDefaults(base, { ...defaults, ...task.defaults })
     .with(task.vars)
-    .with({ ...included, ...variables, ...task.params, ...context.extraVars });
+    .with({ ...included, ...variables, ...task.loopVars, ...task.params, ...context.extraVars });
 }
 
 const hostvarsByFleet = oncePer((_context: RunContext) => new Map<Fleet, unknown>());
@@ -79,64 +79,4 @@ export function playScope(
   return play.varsFiles === undefined
     ? scope
     : scope.with(play.varsFiles(scope, Object.keys(facts).length > 0));
-}
-
-/** Applies variables such as `vars: {ansible_become_user: …}`, which are stronger than the inventory's. */
-export function becoming(task: Task, scope: Variables, host: Host): Task {
-  const said = (name: string): unknown =>
-    scope.has(name) && scope.raw(name) !== host.vars.raw(name) ? scope.get(name) : undefined;
-  const [enabled, user, method] = ['ansible_become', 'ansible_become_user', 'ansible_become_method'].map(
-    said,
-  );
-  if (enabled === undefined && user === undefined && method === undefined) return task;
-  const variables = {
-    ...(enabled === undefined ? {} : { ansible_become: scope.test(String(enabled), task.where) }),
-    ...(user === undefined ? {} : { ansible_become_user: String(user) }),
-    ...(method === undefined ? {} : { ansible_become_method: String(method) }),
-  };
-  return { ...task, become: { enabled: false, ...task.become, variables } };
-}
-
-/** Fills in the settings of a task that are written as templates. */
-export function settledTask(task: Task, scope: Variables): Task {
-  const { templated } = task;
-  if (templated === undefined) return task;
-  const flag = <Constant extends boolean | undefined>(
-    name: keyof TemplatedSettings & keyof Task,
-    constant: Constant,
-  ): boolean | Constant => {
-    const written = templated[name];
-    return typeof written === 'string' ? scope.test(written, task.where) : constant;
-  };
-  const number = (name: keyof TemplatedSettings): number | undefined => {
-    const written = templated[name];
-    return typeof written === 'string' ? Number(scope.template(written, task.where)) : undefined;
-  };
-  const milliseconds = (name: keyof TemplatedSettings): number | undefined => {
-    const seconds = number(name);
-    return seconds === undefined ? undefined : seconds * 1000;
-  };
-  const environment = (templated.environment ?? []).map((written) =>
-    typeof written === 'string' ? (scope.template(written, task.where) as object) : written,
-  );
-  return {
-    ...task,
-    ignoreErrors: flag('ignoreErrors', task.ignoreErrors),
-    ignoreUnreachable: flag('ignoreUnreachable', task.ignoreUnreachable),
-    runOnce: flag('runOnce', task.runOnce),
-    noLog: flag('noLog', task.noLog),
-    delegateFacts: flag('delegateFacts', task.delegateFacts),
-    checkMode: flag('checkMode', task.checkMode),
-    diff: flag('diff', task.diff),
-    anyErrorsFatal: flag('anyErrorsFatal', task.anyErrorsFatal),
-    become: templated.become === undefined ? task.become : { ...task.become, enabled: flag('become', false) },
-    environment: Object.assign({}, ...environment, task.environment),
-    deadlineMs: milliseconds('deadlineSeconds') ?? task.deadlineMs,
-    throttle: number('throttle') ?? task.throttle,
-    until: task.until && {
-      ...task.until,
-      retries: number('retries') ?? task.until.retries,
-      delayMs: milliseconds('delaySeconds') ?? task.until.delayMs,
-    },
-  };
 }

@@ -3,6 +3,7 @@ import { kept } from '../core/once-per.ts';
 import { TaskFailed } from './conclude.ts';
 import type { Variables } from './fleet.ts';
 import { type HostTasks, pending } from './host-tasks.ts';
+import type { Position } from './meeting.ts';
 import type { Task } from './play.ts';
 import type { BatchShared } from './run-context.ts';
 
@@ -37,9 +38,15 @@ export class SharedTasks {
   }
 
   /** One host runs the task, and the others take over its result, or its failure. */
-  async runOnce(written: Task, task: Task, scope: Variables, mustGoOn: () => void): Promise<void> {
+  async runOnce(
+    written: Task,
+    task: Task,
+    scope: Variables,
+    position: Position,
+    mustGoOn: () => void,
+  ): Promise<void> {
     const { answers, visit } = visitOf(written, this.shared.once, this.#runs);
-    await this.shared.meeting.turn(this.host, () => answers[visit] !== undefined);
+    await this.shared.meeting.turn(this.host, position, () => answers[visit] !== undefined);
     mustGoOn();
     const begun = answers[visit];
     if (begun !== undefined) {

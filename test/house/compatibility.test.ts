@@ -32,6 +32,7 @@ const stepTests = [
 const withoutCase: ReadonlySet<string> = new Set([
   'reset_connection',
   'with_cartesian',
+  'with_flattened',
   'with_random_choice',
 ]);
 
@@ -49,26 +50,26 @@ function isUsedIn(text: string, name: string): boolean {
   return new RegExp(`(?<![\\w-])${name}(?:['"]?\\s*[:=]|['"\`])|meta: ${name}\\b`).test(text);
 }
 
-/** What the page says of each case in which fleet does otherwise than Ansible 2.14. */
+/** What the page says of each case in which fleet does otherwise than Ansible. */
 const differences: Readonly<Record<string, string>> = {
   'precedence: -e against the variable of a loop': 'a loop variable outranks `-e`',
   'includes: a file that is missing, though its condition does not hold': 'a missing include matters only if',
   'vars_prompt: without a default where nobody can be asked': '`vars_prompt` without a default',
+  'vars_files: one that is missing': 'a missing include matters only if',
+  'vars_files: a list of which none is there': 'a missing include matters only if',
+  'roles: names of the roles around a task, and of the play': '`role_uuid`',
+  'failures: run_once that fails and is rescued': 'a failed `run_once` counts for one host',
+  'any_errors_fatal: the play after a rescue': 'with `any_errors_fatal`',
+  'loops: with_flattened': '`with_flattened`',
   'plays: add_host': '`add_host`, `group_by`',
   'plays: group_by': '`add_host`, `group_by`',
-  'until: retries without until': '`retries` needs `until`',
   'register: of a command when it began, and Ansible’s words for a failure': '`start`, `end` and `delta`',
   'check mode: of commands': 'check mode skips commands',
   'blocks: rescue of an include whose file is missing': 'or a missing include | it counts as rescued',
-  'handlers: flushed inside of a block, failing there, and rescued': 'after a failed `flush_handlers`',
-  'failures: any_errors_fatal and always': 'an `always` lets the play continue',
   'failures: run_once that fails': 'a failed `run_once` counts for one host',
   'failures: meta clear_host_errors': '`meta: clear_host_errors`',
   'unreachable: any_errors_fatal': 'with `any_errors_fatal` no host begins',
   'unreachable: tasks that need no connection run': 'an unreachable host fails at the first task',
-  'handlers: force_handlers when any_errors_fatal ends the play': '`force_handlers` does nothing',
-  'handlers: two of one name': 'of two handlers with one name',
-  'handlers: run_once in one that several hosts were notified of': '`run_once` in a handler',
 };
 
 describe('docs/compatibility.md', () => {

@@ -6,9 +6,9 @@ import { checkNotified, handlersOf } from './handlers.ts';
 import { playKeywords } from './keywords.ts';
 import type { Located } from './located.ts';
 import { hostsOf, patternOf } from './play-hosts.ts';
-import { maxFailPercentageOf, playFlag, serialOf, strategyOf } from './play-settings.ts';
+import { maxFailPercentageOf, nameOf, playFlag, serialOf, strategyOf } from './play-settings.ts';
 import { compileRoles, roleNamesOf } from './roles.ts';
-import { inherit, readWords, templateNow, textOf, varsOf, type Words } from './settings.ts';
+import { inherit, readWords, templateNow, varsOf, type Words } from './settings.ts';
 import { allEntries } from './start-at.ts';
 import { isSelected } from './tags.ts';
 import { compileEntries, gatheringTask, implicitFlush } from './tasks.ts';
@@ -16,7 +16,7 @@ import { VarsFiles } from './vars-files.ts';
 import { type PromptQuestion, promptedVars } from './vars-prompt.ts';
 
 /** The value of `ansible_version`: many playbooks check it first. */
-const likeAnsible = { string: '2.14.18', full: '2.14.18', major: 2, minor: 14, revision: 18 };
+const likeAnsible = { string: '2.18.19', full: '2.18.19', major: 2, minor: 18, revision: 19 };
 
 /** What the command line says about the plays of a playbook. */
 export interface PlayOptions {
@@ -78,7 +78,7 @@ export function compilePlay(outer: Context, node: Located, given: Given): Compil
   const pattern = patternOf(at, words);
   const hosts = pattern === undefined ? [] : hostsOf(at, pattern, words, given);
   files.check(hosts.map((host) => host.vars.with(vars)));
-  const name = textOf(words, 'name') ?? pattern ?? '';
+  const name = nameOf(at, words) ?? pattern ?? '';
   const said = inherit(at, words);
   // Variables of roles override the play's, so tasks do not inherit the play's.
   const context: Context = {

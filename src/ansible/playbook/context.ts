@@ -26,6 +26,8 @@ export interface Settings<Template = string> {
   readonly throttle?: number | Template;
   readonly deadlineSeconds?: number | Template;
   readonly notify?: readonly string[];
+  /** The inherited constants that templates replace. They count if a template gives `omit`. */
+  readonly ifOmitted?: Settings<never>;
 }
 
 /** What a task inherits from its play, blocks, roles and includes. */

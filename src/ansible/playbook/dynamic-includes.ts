@@ -61,6 +61,9 @@ export function compileDynamic(
   const include: DynamicInclude = {
     kind: 'include',
     name: context.role === undefined ? ownName : `${context.role.name} : ${ownName}`,
+    declared: { name: textOf(words, 'name') ?? '', action: found.action ?? found.name },
+    args: found.args,
+    anyErrorsFatal: inherited.settings.anyErrorsFatal === true || undefined,
     where: found.where,
     when: inherited.when,
     tags: [...new Set([...above.tags, ...ownTags])],

@@ -45,6 +45,7 @@ export function finishTask(
   const task: Task = {
     kind: 'task',
     name: context.role === undefined ? bareName : `${context.role.name} : ${bareName}`,
+    declared: { name: ownName ?? '', action: found.action ?? found.name },
     step,
     args: found.args,
     where: found.where,
@@ -65,7 +66,7 @@ export function finishTask(
     delegateFacts: constants.delegateFacts,
     become: becomeOf(constants, templates),
     environment: isPlain ? Object.assign({}, ...inherited.environment) : {},
-    noLog: constants.noLog ?? templates.noLog !== undefined,
+    noLog: templates.noLog !== undefined || constants.noLog === true,
     checkMode: constants.checkMode,
     deadlineMs: constants.deadlineSeconds ? constants.deadlineSeconds * 1000 : undefined,
     searchPath: searchPathOf(context, subfolderOf(step)),
@@ -113,7 +114,10 @@ function separated(settings: Settings): {
     typeof value === 'string' && !texts.includes(name as keyof Settings);
   const entries = Object.entries(settings);
   return {
-    constants: Object.fromEntries(entries.filter((entry) => !isTemplate(entry))),
+    constants: {
+      ...settings.ifOmitted,
+      ...Object.fromEntries(entries.filter((entry) => !isTemplate(entry))),
+    },
     templates: Object.fromEntries(entries.filter(isTemplate)),
   };
 }
@@ -128,7 +132,8 @@ function becomeOf(
   templates: TemplatedSettings,
 ): TaskBecome | undefined {
   const isTemplated = templates.become !== undefined;
-  if (become === undefined && !isTemplated && becomeUser === undefined) return undefined;
+  if (become === undefined && !isTemplated && becomeUser === undefined)
+    return becomeMethod === undefined ? undefined : { enabled: false, method: becomeMethod };
   // `become_user` without `become` counts as `become: true`, because running as another user could do harm.
   return { enabled: become ?? !isTemplated, method: becomeMethod, user: becomeUser };
 }

@@ -3,17 +3,18 @@ import type { Task } from '../../engine/play.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
 import { type Context, report } from './context.ts';
 
-/** The handlers of a play, those of its roles first. Of two with one name, the last is notified. */
+/** The handlers of a play, those of its roles first. Of two with one name, Ansible notifies the first one of the last file. */
 export function handlersOf(context: Context): readonly Task[] {
   const drafts = context.play.handlers;
-  const last = new Map(drafts.map((draft, index) => [draft.bareName, index]));
-  return drafts.flatMap(({ task, bareName }, index) => {
-    const isLast = last.get(bareName) === index;
-    if (isLast) {
+  const notified = new Map<string, Task>();
+  for (const { task, bareName } of drafts)
+    if (notified.get(bareName)?.where?.file !== task.where?.file) notified.set(bareName, task);
+  return drafts.flatMap(({ task, bareName }) => {
+    if (notified.get(bareName) === task) {
       const listen = task.name === bareName ? task.listen : [...new Set([bareName, ...task.listen])];
       return [{ ...task, listen }];
     }
-    // Only the later one is notified by the plain name; the other names stay.
+    // Only the other one is notified by the plain name; the other names stay.
     if (task.name === bareName && task.listen.length === 0) return [];
     return [task.name === bareName ? { ...task, name: `${bareName} (overridden)` } : task];
   });

@@ -253,16 +253,20 @@ export const taskKeywords: Keywords = {
         ),
         label: Type.Optional(Type.Unknown({ description: 'The text shown for an item.' })),
         pause: Type.Optional(
-          Type.Union([Type.Number({ minimum: 0 }), Type.String({ pattern: '^\\s*\\d+(?:\\.\\d+)?\\s*$' })], {
-            description: 'Seconds between items.',
-          }),
+          Type.Union(
+            [Type.Number({ minimum: 0 }), Type.String({ pattern: '^\\s*\\d+(?:\\.\\d+)?\\s*$' }), template],
+            {
+              description: 'Seconds between items.',
+            },
+          ),
         ),
+        break_when: Type.Optional(condition),
         extended: Type.Optional(truth),
         extended_allitems: Type.Optional(truth),
       },
       { additionalProperties: false },
     ),
-    'a mapping with loop_var, index_var, label, pause or extended',
+    'a mapping with loop_var, index_var, label, pause, break_when or extended',
     'How the loop names and shows its items.',
   ),
   until: conditions('Runs again until it holds.'),

@@ -8,20 +8,29 @@ import { shown } from './shown.ts';
 
 /** The strategy of a play. Other plugins of Ansible are read as `free` or `linear`. */
 export function strategyOf(context: Context, words: Words): NonNullable<Play['strategy']> {
-  const strategy = textOf(words, 'strategy') ?? 'linear';
-  if (
-    !hasTemplate(strategy) &&
-    !/^(?:ansible\.builtin\.)?(?:linear|free|rolling|host_pinned|mitogen_\w+)$/.test(strategy)
-  ) {
+  const node = words.get('strategy')?.node;
+  const strategy = String((node && templateNow(context, node.value, node.place)) ?? 'linear');
+  if (!/^(?:ansible\.builtin\.)?(?:linear|free|rolling|host_pinned|mitogen_\w+)$/.test(strategy)) {
     report(context, {
       code: 'PLAYBOOK_VALUE',
       message: `no strategy is called '${strategy}'`,
       fix: meant(strategy, ['linear', 'free', 'rolling'], "Write 'linear', 'free' or 'rolling'."),
-      where: words.get('strategy')?.node.place ?? { file: context.file },
+      where: node?.place ?? { file: context.file },
     });
   }
   if (strategy === 'rolling') return 'rolling';
   return /free|host_pinned/.test(strategy) ? 'free' : 'linear';
+}
+
+/** The name of a play, as written if its template needs a host. */
+export function nameOf(context: Context, words: Words): string | undefined {
+  const name = textOf(words, 'name');
+  if (!hasTemplate(name)) return name;
+  try {
+    return String(context.scope.template(name));
+  } catch {
+    return name;
+  }
 }
 
 /** A boolean of the play itself, its template filled in. */

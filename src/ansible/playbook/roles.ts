@@ -30,7 +30,7 @@ export interface RoleRequest {
   readonly isDynamic: boolean;
   /** Whether it runs only once with the same parameters: under `roles:` and as a dependency. */
   readonly once: boolean;
-  /** The `vars` beside its name. The variables of the role itself override them. */
+  /** The `vars` beside its name. They override the variables of the role itself, and stay inside of it. */
   readonly vars: Readonly<Record<string, unknown>>;
   /** Parameters written beside its name, as in old playbooks. */
   readonly params?: Readonly<Record<string, unknown>>;
@@ -174,7 +174,7 @@ function withRoleVariables(context: Context, role: RoleScope, request: RoleReque
   const vars = variablesOfRole(context, role, 'vars', request.from.vars);
   if (request.isPublic) {
     Object.assign(context.play.roleDefaults, defaults);
-    Object.assign(context.play.roleVars, request.vars, vars);
+    Object.assign(context.play.roleVars, vars);
   }
   const { inherited, role: parent } = context;
   const isInside = !request.once && parent !== undefined;
@@ -183,8 +183,8 @@ function withRoleVariables(context: Context, role: RoleScope, request: RoleReque
     defaults: { ...inherited.defaults, ...defaults },
     roleVars: {
       ...inherited.roleVars,
-      ...request.vars,
       ...vars,
+      ...request.vars,
       role_name: role.name,
       role_path: portablePath(role.path),
       ansible_role_name: role.name,

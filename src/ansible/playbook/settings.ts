@@ -86,9 +86,11 @@ export function namesOf(words: Words, key: string): readonly string[] {
 /** The conditions of `when`, `until` and others, without a pair of braces around the whole. */
 export function conditionsOf(context: Context, words: Words, key: string): readonly Condition[] | undefined {
   const entry = words.get(key);
-  if (entry === undefined) return undefined;
-  const nodes = entry.node.items ?? [entry.node];
-  return nodes.flatMap((node): Condition[] => {
+  return entry && conditionsIn(context, key, entry.node);
+}
+
+export function conditionsIn(context: Context, key: string, written: Located): readonly Condition[] {
+  return (written.items ?? [written]).flatMap((node): Condition[] => {
     const expression = conditionText(context, key, node);
     return expression === undefined ? [] : [{ expression, where: node.place }];
   });
@@ -181,6 +183,8 @@ export function inherit(context: Context, words: Words): Inherited {
   };
 }
 
+const isLocal = /^(?:ansible[.]builtin[.])?local$/;
+
 const readers = { flag: flagOf, number: numberOf, text: textOf, names: namesOf };
 
 function settingsOf(words: Words, above: Settings): Settings {
@@ -191,8 +195,17 @@ function settingsOf(words: Words, above: Settings): Settings {
     if (value !== undefined) own[setting] ??= value;
   }
   // The step runs on the control node, with this host's variables.
-  if (textOf(words, 'connection') === 'local') own.delegateTo ??= 'localhost';
-  return { ...above, ...(own as Settings) };
+  const connection = textOf(words, 'connection') ?? '';
+  const expression = soleExpression(connection);
+  if (isLocal.test(connection)) own.delegateTo ??= 'localhost';
+  else if (expression !== undefined)
+    own.delegateTo ??= `{{ 'localhost' if (${expression}) is match('${isLocal.source}') else omit }}`;
+  const replaced = Object.entries(above).filter(
+    ([name, value]) => typeof own[name as keyof Settings] === 'string' && typeof value !== 'string',
+  );
+  const ifOmitted =
+    replaced.length === 0 ? {} : { ifOmitted: { ...above.ifOmitted, ...Object.fromEntries(replaced) } };
+  return { ...above, ...(own as Settings), ...ifOmitted };
 }
 
 function environmentOf(node: Located | undefined): Inherited['environment'] {

@@ -10,7 +10,9 @@ import type { Block, DynamicInclude, Entry, Play, Task } from '../../engine/play
 export function startingAt<P extends Play>(plays: readonly P[], wanted: string): readonly P[] {
   for (const [index, play] of plays.entries()) {
     const { entries, found } = fromTask(play.tasks, wanted);
-    if (found) return [{ ...play, tasks: entries }, ...plays.slice(index + 1)];
+    if (!found) continue;
+    const skipped = play.tasks.slice(0, play.tasks.length - entries.length);
+    return [{ ...play, tasks: [...skipped.filter(isGathering), ...entries] }, ...plays.slice(index + 1)];
   }
   const names = plays.flatMap((play) => allEntries(play.tasks).map((entry) => entry.name));
   throw usageError({
@@ -18,6 +20,11 @@ export function startingAt<P extends Play>(plays: readonly P[], wanted: string):
     message: `no task is called '${wanted}'`,
     fix: meant(wanted, names, '--list-steps shows all names.'),
   });
+}
+
+/** The task of `gather_facts`, which has no place in the playbook and runs whatever task is the first. */
+function isGathering(entry: Entry): boolean {
+  return entry.kind === 'task' && entry.step.name === 'setup' && entry.where === undefined;
 }
 
 /** The entries from the first match on. A block that has the match keeps its later entries. */

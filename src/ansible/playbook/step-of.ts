@@ -28,6 +28,8 @@ export type Directive = (typeof directives)[number];
 export interface FoundStep {
   /** The name as written, without the collection. */
   readonly name: string;
+  /** With its collection, if the playbook names one. */
+  readonly action?: string;
   readonly directive?: Directive;
   readonly step?: AnyStep;
   readonly args: unknown;
@@ -198,6 +200,7 @@ function resolved(
     entryOf(argument, key) ?? (extra === undefined ? undefined : entryOf(extra, key));
   return {
     name: shortStepName(name),
+    action: name,
     directive,
     step,
     args,

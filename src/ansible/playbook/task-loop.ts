@@ -5,9 +5,9 @@ import { hasTemplate } from '../jinja/template-text.ts';
 import { attempt, type Context, report, searchPathOf } from './context.ts';
 import { subfolderOf } from './finish-task.ts';
 import { loopForms } from './keywords.ts';
-import type { Located } from './located.ts';
+import { entryOf, type Located } from './located.ts';
 import { expansionOf } from './loops.ts';
-import { textIn, type Words } from './settings.ts';
+import { conditionsIn, textIn, type Words } from './settings.ts';
 import { type FoundStep, isLoopForm } from './step-of.ts';
 import { checkTemplates } from './syntax.ts';
 
@@ -33,17 +33,24 @@ export function loopOf(
   if (over === undefined) return undefined;
   checkTemplates(context, over.node.value, over.node.place);
   const control = words.get('loop_control')?.node;
-  const read = (key: string): string | undefined =>
-    control === undefined ? undefined : textIn(control, key);
+  const written = (key: string): string | undefined => control && textIn(control, key);
+  const read = (key: string): string | undefined => (hasTemplate(written(key)) ? undefined : written(key));
+  const templated = ['loop_var', 'index_var', 'pause', 'extended', 'extended_allitems'].flatMap((key) =>
+    hasTemplate(written(key)) ? [[key, written(key)]] : [],
+  );
+  const breakWhen = control && entryOf(control, 'break_when')?.node;
+  if (control !== undefined) checkTemplates(context, control.value, control.place);
   const isExtended = truthOf(read('extended') ?? false) === true;
   const hasAll = truthOf(read('extended_allitems') ?? true) !== false;
   const loop: Loop = {
     over: over.node.value,
     variable: read('loop_var') ?? 'item',
     indexVariable: read('index_var'),
-    label: read('label'),
+    label: written('label'),
+    ...(templated.length > 0 ? { templated: Object.fromEntries(templated) } : {}),
+    ...(breakWhen === undefined ? {} : { breakWhen: conditionsIn(context, 'break_when', breakWhen) }),
     ...(isExtended ? { extended: true } : {}),
-    ...(isExtended && !hasAll ? { omitsAllItems: true } : {}),
+    ...(!hasAll ? { omitsAllItems: true } : {}),
     pauseMs: Number(read('pause') ?? 0) * 1000,
   };
   if (form === undefined) return loop;

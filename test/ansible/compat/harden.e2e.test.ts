@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startNodesWithPython } from '../../../bench/nodes-with-python.ts';
 import { type FakeFleet, type FakeNode, startNodes } from '../../fleet/nodes.ts';
+import { playsAlong } from '../ask-ansible.ts';
 import { type EndState, endState, endStateDifferences } from './end-state.ts';
 import { fetchPackages, type PlayOutcome, playWithAnsible, playWithFleet } from './harden.ts';
-import { playsAlong } from './playbooks/by-ansible.ts';
 
 let nodes: FakeFleet;
 

@@ -1,17 +1,10 @@
-import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { playByAnsible, playsAlong } from './playbooks/by-ansible.ts';
+import { playsAlong } from '../ask-ansible.ts';
 import { PLAYBOOK_CASES } from './playbooks/cases.ts';
-import type { Outcome } from './playbooks/outcome.ts';
+import { currentAnswers, recordedAnswers } from './playbooks/recorded.ts';
 
-const answers = JSON.parse(
-  readFileSync(new URL('./playbooks/answers.json', import.meta.url), 'utf8'),
-) as Readonly<Record<string, Outcome>>;
-
-describe.skipIf(!playsAlong)('the kept answers about playbooks', () => {
-  test('are those of the Ansible that is installed here', () => {
-    const outcomes = playByAnsible(Object.values(PLAYBOOK_CASES));
-    const now = Object.keys(PLAYBOOK_CASES).map((name, index) => [name, outcomes[index]]);
-    expect(Object.fromEntries(now)).toEqual(answers);
+describe.skipIf(!playsAlong)('the recorded answers about playbooks', () => {
+  test('are those of ansible-core 2.18 and 2.19', { timeout: 1_800_000 }, async () => {
+    expect(await currentAnswers(Object.keys(PLAYBOOK_CASES))).toEqual(recordedAnswers());
   });
 });

@@ -1,14 +1,11 @@
-import { readFileSync } from 'node:fs';
+import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { isIsolated, privateRun } from '../../engine/run-here.ts';
 import { playByFleet } from './playbooks/by-fleet.ts';
 import { PLAYBOOK_CASES } from './playbooks/cases.ts';
-import type { Outcome } from './playbooks/outcome.ts';
+import { recordedAnswers } from './playbooks/recorded.ts';
 
-/** Outcomes with ansible-core 2.14.18, written by playbooks/answers.ts. */
-const answers = JSON.parse(
-  readFileSync(new URL('./playbooks/answers.json', import.meta.url), 'utf8'),
-) as Readonly<Record<string, Outcome>>;
+const answers = recordedAnswers();
 const cases = Object.entries(PLAYBOOK_CASES);
 
 // The hosts are this machine with their own /run, for which root is needed.
@@ -24,7 +21,10 @@ describe.skipIf(!isIsolated)('a playbook does what it does in Ansible', () => {
 
   test.each(cases.filter(([, { differs }]) => differs === undefined))('%s', async (name, one) => {
     const { outcome, events } = await playByFleet(one, namespace);
-    expect(outcome).toEqual(answers[name]);
+    expect(outcome).toEqual(
+      answers[name]?.find((answer) => isDeepStrictEqual(answer, JSON.parse(JSON.stringify(outcome)))) ??
+        answers[name]?.[0],
+    );
     if (one.secret !== undefined) expect(JSON.stringify(events)).not.toContain(one.secret);
   });
 
@@ -32,7 +32,7 @@ describe.skipIf(!isIsolated)('a playbook does what it does in Ansible', () => {
     'otherwise on purpose: %s',
     async (name, one) => {
       const { outcome } = await playByFleet(one, namespace);
-      expect(outcome).not.toEqual(answers[name]);
+      expect(answers[name]).not.toContainEqual(outcome);
       expect(outcome).toMatchSnapshot();
     },
   );

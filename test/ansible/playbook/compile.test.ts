@@ -472,7 +472,7 @@ describe('loops', () => {
 });
 
 describe('handlers', () => {
-  test('are notified by name, and the last handler with this name runs', async () => {
+  test('are notified by name, and the first handler with this name in a file runs', async () => {
     const [play] = await compiled(`
 - hosts: all
   tasks: [{command: x, notify: [restart, web stuff]}]
@@ -481,7 +481,8 @@ describe('handlers', () => {
     - {name: restart, command: second, listen: web stuff}
 `);
     expect(play?.handlers).toMatchObject([
-      { name: 'restart', args: { cmd: 'second' }, listen: ['web stuff'] },
+      { name: 'restart', args: { cmd: 'first' }, listen: [] },
+      { name: 'restart (overridden)', args: { cmd: 'second' }, listen: ['web stuff'] },
     ]);
   });
 

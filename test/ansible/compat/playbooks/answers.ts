@@ -1,24 +1,16 @@
 /**
- * Runs the playbooks with the Ansible of this machine and writes the outcomes to answers.json. Arguments are names of playbooks;
- * without any, all are run: npx tsx test/ansible/compat/playbooks/answers.ts
+ * Runs the playbooks with ansible-core 2.18 and 2.19 and writes the outcomes to answers.json. Arguments are the beginnings of
+ * names; without any, all playbooks are run: npx tsx test/ansible/compat/playbooks/answers.ts
  */
-import { readFileSync, writeFileSync } from 'node:fs';
-import { hasAnsible, playByAnsible } from './by-ansible.ts';
+import { writeFileSync } from 'node:fs';
 import { PLAYBOOK_CASES } from './cases.ts';
+import { answersFile, currentAnswers, recordedAnswers } from './recorded.ts';
 
-const path = new URL('./answers.json', import.meta.url);
 const wanted = process.argv.slice(2);
-
-if (hasAnsible) {
-  const before = JSON.parse(readFileSync(path, 'utf8')) as Record<string, unknown>;
-  const asked = Object.entries(PLAYBOOK_CASES).filter(
-    ([name]) => wanted.length === 0 || wanted.includes(name),
-  );
-  const outcomes = playByAnsible(asked.map(([, one]) => one));
-  const now = new Map(asked.map(([name], index) => [name, outcomes[index]]));
-  const answers = Object.keys(PLAYBOOK_CASES).map((name) => [name, now.get(name) ?? before[name]]);
-  writeFileSync(path, `${JSON.stringify(Object.fromEntries(answers), null, 1)}\n`);
-} else {
-  process.stdout.write('there is no Ansible for /usr/bin/python3 (Debian: apt-get install ansible-core)\n');
-  process.exitCode = 1;
-}
+const names = Object.keys(PLAYBOOK_CASES);
+const now = await currentAnswers(
+  names.filter((name) => wanted.length === 0 || wanted.some((start) => name.startsWith(start))),
+);
+const before = recordedAnswers();
+const answers = names.map((name) => [name, now[name] ?? before[name]]);
+writeFileSync(answersFile, `${JSON.stringify(Object.fromEntries(answers), null, 1)}\n`);

@@ -1,14 +1,11 @@
-import { spawnSync } from 'node:child_process';
 import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { askAnsible } from '../../ask-ansible.ts';
+import type { AnsibleVersion } from '../../oracle/outcome.ts';
 import { outOf, writeCase } from './case-folder.ts';
 import { type Ended, type Outcome, shownValue, tasksByHost } from './outcome.ts';
 import { type PlaybookCase, pathOf } from './playbook-case.ts';
-
-/** Debian's Ansible needs Debian's Python, which may not be the first in PATH. */
-const PYTHON = '/usr/bin/python3';
 
 interface TaskTold {
   readonly kind: 'task';
@@ -33,25 +30,20 @@ interface Answer {
   readonly events: readonly (TaskTold | StatsTold | { readonly kind: 'play' })[];
 }
 
-/** Whether Ansible is installed on this machine. */
-export const hasAnsible = spawnSync(PYTHON, ['-c', 'import ansible']).status === 0;
-
-/** Whether it runs next to fleet: `npm run test:ansible` asks for that, because its runs take minutes. */
-export const playsAlong = process.env.FLEET_TEST_ANSIBLE === '1' && hasAnsible;
-
-/** Runs playbooks with the Ansible of this machine. */
-export function playByAnsible(cases: readonly PlaybookCase[]): readonly Outcome[] {
+/** Runs playbooks with one version of Ansible. */
+export async function playByAnsible(
+  cases: readonly PlaybookCase[],
+  version: AnsibleVersion,
+): Promise<readonly Outcome[]> {
   const folder = realpathSync(mkdtempSync(join(tmpdir(), 'ansible-plays-')));
   try {
     const folders = cases.map((one, index) => writeCase(join(folder, String(index)), one));
-    const run = spawnSync(PYTHON, [fileURLToPath(new URL('./ansible-runs.py', import.meta.url))], {
-      input: JSON.stringify(cases.map((one, index) => ({ folder: folders[index], args: argumentsOf(one) }))),
-      encoding: 'utf8',
-      maxBuffer: 256 * 1024 * 1024,
-    });
-    if (run.status !== 0) throw new Error(`Ansible was not asked: ${run.stderr}`);
-    const answers = JSON.parse(run.stdout) as readonly Answer[];
-    return answers.map((answer, index) => outcomeOf(answer, folders[index] ?? ''));
+    const asked = cases.map((one, index) => ({ folder: folders[index], args: argumentsOf(one) }));
+    const output = await askAnsible(version, new URL('./ansible-runs.py', import.meta.url), asked);
+    const answers = JSON.parse(output) as readonly Answer[];
+    return answers.map((answer, index) =>
+      outcomeOf(answer, folders[index] ?? '', cases[index]?.gathers === true),
+    );
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
@@ -70,7 +62,7 @@ function argumentsOf(one: PlaybookCase): readonly string[] {
   ];
 }
 
-function outcomeOf({ code, events }: Answer, folder: string): Outcome {
+function outcomeOf({ code, events }: Answer, folder: string, gathers: boolean): Outcome {
   const bare = (text: string): string => text.replaceAll(folder, 'FOLDER');
   const stats = events.find((event) => event.kind === 'stats');
   const hosts = Object.entries(stats?.hosts ?? {}).sort();
@@ -86,6 +78,8 @@ function outcomeOf({ code, events }: Answer, folder: string): Outcome {
       tasks.flatMap((task, index): Ended[] => {
         if (/^(?:(?:include|import)_(?:tasks|role)|meta)$/.test(task.action) && task.status !== 'failed')
           return [];
+        // With --start-at-task, Ansible sometimes gathers facts in spite of `gather_facts: false`.
+        if (task.action === 'gather_facts' && !gathers) return [];
         // The result of a loop has nothing that is not in the results of its items.
         const hadItems = tasks.some(
           (other, at) =>

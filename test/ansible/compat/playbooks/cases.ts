@@ -1,8 +1,15 @@
 import { FAILURES } from './failures.ts';
+import { KEYWORDS } from './keywords.ts';
 import type { PlaybookCases } from './playbook-case.ts';
 import { PRECEDENCE } from './precedence.ts';
 import { STRUCTURE } from './structure.ts';
 import { TASKS } from './tasks.ts';
 
 /** All playbooks that are run with both Ansible and fleet. */
-export const PLAYBOOK_CASES: PlaybookCases = { ...PRECEDENCE, ...STRUCTURE, ...TASKS, ...FAILURES };
+export const PLAYBOOK_CASES: PlaybookCases = {
+  ...PRECEDENCE,
+  ...STRUCTURE,
+  ...TASKS,
+  ...FAILURES,
+  ...KEYWORDS,
+};

@@ -141,7 +141,7 @@ export const FAILURES: PlaybookCases = {
 `,
   },
   'blocks: rescue of an include whose file is missing': {
-    differs: 'the failure is rescued; in Ansible 2.14 the rescue runs, but the host counts as failed',
+    differs: 'the failure is rescued; in Ansible the rescue runs, but the host counts as failed',
     playbook: `- hosts: a
   tasks:
     - block:
@@ -229,7 +229,6 @@ export const FAILURES: PlaybookCases = {
     playbook: fatal('rescue:\n        - {name: rescue, debug: {msg: rescued}}'),
   },
   'failures: any_errors_fatal and always': {
-    differs: 'always runs on all hosts, and then the play ends; in Ansible 2.14 the play continues',
     playbook: fatal('always:\n        - {name: always, debug: {msg: always}}'),
   },
   'failures: any_errors_fatal does not count what is ignored': {
@@ -262,6 +261,7 @@ export const FAILURES: PlaybookCases = {
 `,
   },
   'failures: run_once that fails and is rescued': {
+    differs: 'all hosts are rescued; Ansible drops the others without a word',
     playbook: `- hosts: all
   tasks:
     - block:
@@ -390,7 +390,6 @@ export const FAILURES: PlaybookCases = {
     playbook: notified('force_handlers: true'),
   },
   'handlers: force_handlers when any_errors_fatal ends the play': {
-    differs: 'the failed host runs its handlers, because force_handlers is set',
     playbook: notified('force_handlers: true', 'any_errors_fatal: true'),
   },
   'handlers: any_errors_fatal without force_handlers': {
@@ -479,7 +478,6 @@ export const FAILURES: PlaybookCases = {
 `,
   },
   'handlers: flushed inside of a block, failing there, and rescued': {
-    differs: 'the failure is rescued; in Ansible 2.14 the rescue runs, but the host counts as failed',
     playbook: `- hosts: a
   tasks:
     - block:
@@ -520,7 +518,6 @@ export const FAILURES: PlaybookCases = {
 `,
   },
   'handlers: two of one name': {
-    differs: 'the later one runs, as in the documentation of Ansible',
     playbook: notifying('h', '{name: h, debug: {msg: first}}', '{name: h, debug: {msg: second}}'),
   },
   'handlers: that include a file': {
@@ -561,7 +558,6 @@ export const FAILURES: PlaybookCases = {
 `,
   },
   'handlers: run_once in one that several hosts were notified of': {
-    differs: 'it runs once',
     playbook: `- hosts: all
   tasks:
     - {name: one, command: "true", notify: h, changed_when: inventory_hostname != 'a'}

@@ -265,6 +265,7 @@ export const STRUCTURE: PlaybookCases = {
 `,
   },
   'vars_files: one that is missing': {
+    differs: 'an error before the run, as in 2.19; 2.18 skips the file',
     playbook: `- hosts: a
   vars_files: [nowhere.yml]
   tasks:
@@ -272,6 +273,7 @@ export const STRUCTURE: PlaybookCases = {
 `,
   },
   'vars_files: a list of which none is there': {
+    differs: 'an error before the run, as in 2.19; 2.18 skips the file',
     playbook: `- hosts: a
   vars_files: [[nowhere.yml, neither.yml]]
   tasks:
@@ -558,6 +560,7 @@ export const STRUCTURE: PlaybookCases = {
 `,
   },
   'roles: names of the roles around a task, and of the play': {
+    differs: 'the lists of roles do not grow with include_role',
     files: {
       'roles/one/tasks/main.yml':
         '- {name: tell one, debug: {msg: "{{ ansible_role_name }} {{ role_name }} {{ role_path | basename }} {{ ansible_parent_role_names is defined }} {{ ansible_play_role_names }} {{ role_names }} {{ ansible_role_names | sort }} {{ ansible_dependent_role_names }}"}}\n- import_role: {name: two}\n- include_role: {name: three}\n',

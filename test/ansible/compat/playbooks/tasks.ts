@@ -112,7 +112,6 @@ export const TASKS: PlaybookCases = {
     - {name: indexed, debug: {msg: "{{ item.0 }}{{ item.1 }}"}, with_indexed_items: [x, y]}
     - {name: files, debug: {msg: "{{ item | basename }}"}, with_fileglob: "f/*.txt"}
     - {name: found, debug: {msg: "{{ item | basename }}"}, with_first_found: [f/none.txt, f/two.md]}
-    - {name: flattened, debug: {msg: "{{ item }}"}, with_flattened: [1, [2, [3]]]}
 `,
   },
   'until: succeeds at the third attempt, and what register keeps': {
@@ -188,7 +187,6 @@ export const TASKS: PlaybookCases = {
 `,
   },
   'until: retries without until': {
-    differs: 'repeated until it succeeds, as in Ansible since 2.16',
     playbook: `- hosts: a
   tasks:
     - {name: tries, shell: "echo x >>{{ out }}/tries; false", retries: 2, delay: 0, ignore_errors: true, register: r}
