@@ -103,8 +103,15 @@ const stepOnAbsolutePaths = defineStep<typeof args, Readonly<Record<string, Foun
       skipped_paths: Object.fromEntries(skipped.map((path) => [path, `'${path}' is not a directory`])),
     });
     if (skipped.length === 0) return plan;
-    const message = `find skipped ${skipped.join(', ')}: not a directory`;
-    return { ...plan, warning: { code: 'PATH_SKIPPED', message, fix: 'Correct paths.' } };
+    const paths = skipped.join(', ');
+    return {
+      ...plan,
+      warning: {
+        code: 'PATH_SKIPPED',
+        message: `find skipped ${paths}: not a directory`,
+        fix: 'Correct paths.',
+      },
+    };
   },
 });
 
