@@ -59,7 +59,7 @@ export function fileDetails(path: string, query: DetailsQuery): Fact<FileDetails
     sh`fi 2>/dev/null; true`,
   );
   return ofMany({
-    key: `details:${path} ${JSON.stringify([follow, mime, attributes])}`,
+    key: `content:${path}#details ${JSON.stringify([follow, mime, attributes])}`,
     ofMany: { about: path, each },
     parse: ({ stdout }) => ({ obstacle: linesOf(stdout, 'obstacle')[0], values: valuesOf(stdout, query) }),
   });

@@ -90,16 +90,19 @@ function planDirectory(
     return refuse(`${now.self === undefined ? args.dest : root} is not a directory`, 'Remove it first.');
   const mode = args.mode === 'preserve' ? from.get('.')?.mode : args.mode;
   const top = tree?.get('.');
-  const copies = copyScripts(src, from, root, tree, args.local_follow === true);
+  const isWhole = isContent ? !hasSlash : !makesDest;
+  const copies = copyScripts(src, from, root, tree, args.local_follow === true, isWhole);
   const own = top && attributeChange(`${root}/.`, top, { owner, group, mode }, me.umask);
   const below = treeChange(root, tree, { owner, group }, me.umask);
-  const newMode = (isContent ? !hasSlash : !makesDest) ? from.get('.')?.mode : undefined;
+  const newMode = isWhole ? from.get('.')?.mode : undefined;
   const script = lines(
     sh`set -e`,
     ...(top === undefined && hasSlash
       ? [directoryScript(args.dest, { owner, group, mode: args.directory_mode }, me)]
       : []),
     ...(top === undefined ? [sh`mkdir -p -- ${root}`] : []),
+    // BusyBox's cp can keep the times only together with the owner.
+    sh`times=; if cp --version >/dev/null 2>&1; then times=--preserve=timestamps; fi`,
     ...copies,
     ...(top === undefined && newMode !== undefined ? [sh`chmod ${`0${newMode}`} ${root}`] : []),
     ...(top === undefined || copies.length > 0 ? chown(args, `${root}/.`, ['-h', '-R']) : below.scripts),
@@ -133,13 +136,17 @@ function planDirectory(
   }));
 }
 
-/** Copies missing entries, and overwrites files that differ. Entries of another type stay as they are. */
+/**
+ * Copies missing entries, and overwrites files that differ. Entries of another type stay as they are.
+ * @param isWhole a missing root counts as a copied directory: as in Ansible, only files in those keep their times
+ */
 function copyScripts(
   src: string,
   from: Tree,
   root: string,
   to: Tree | undefined,
   follow: boolean,
+  isWhole: boolean,
 ): readonly ShellScript[] {
   return [...from].flatMap(([name, entry]) => {
     if (name === '.') return [];
@@ -154,7 +161,8 @@ function copyScripts(
     if (parents.some((parent) => (to?.get(parent)?.type ?? 'directory') !== 'directory')) return [];
     const comesWithParent = parents.some((parent) => to?.has(parent) !== true);
     // Without -p, cp keeps the permissions but neither the owner nor setuid, setgid and sticky bits.
-    const copy = sh`(umask 0; cp -R ${follow ? '-L' : '-P'} -- ${source} ${target})`;
+    const times = entry.type === 'directory' || (to === undefined && isWhole) ? sh`$times` : sh``;
+    const copy = sh`(umask 0; cp -R ${times} ${follow ? '-L' : '-P'} -- ${source} ${target})`;
     const setsMode = !entry.mode.startsWith('0') || entry.type === 'directory';
     return [...(comesWithParent ? [] : [copy]), ...(setsMode ? [chmod] : [])];
   });

@@ -1,11 +1,16 @@
 import { posix } from 'node:path';
 import { Secret } from '../../core/secret.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
-import { ask, type HostQuestion } from '../../engine/fact.ts';
-import { type Refuse, refuse } from '../../engine/step.ts';
+import type { Run } from '../../engine/action.ts';
+import { ask, type Fact, type HostQuestion, ofMany } from '../../engine/fact.ts';
+import { type Notice, type Refuse, refuse } from '../../engine/step.ts';
 import type { ChecksumAlgorithm } from '../facts/checksum.ts';
 import { publishedSum } from '../facts/download.ts';
-import { stagedScript } from './staged-file.ts';
+import { sha256Of } from '../facts/file.ts';
+import type { Identity } from '../facts/identity.ts';
+import { ignoredArgument } from './ignored-argument.ts';
+import { runToEnd } from './run-action.ts';
+import { type StagedFile, stagedScript } from './staged-file.ts';
 
 /** A checksum that a download must have. */
 export interface WantedSum {
@@ -14,13 +19,15 @@ export interface WantedSum {
 }
 
 /** A file that a host downloads itself. */
-interface Download {
-  readonly url: string;
+interface Download extends Request, Omit<StagedFile, 'path'> {
   readonly target: string;
-  readonly mode: string;
-  readonly owner: string;
-  readonly group: string;
   readonly sum?: WantedSum;
+}
+
+/** How a host asks a web server for a file. */
+export interface Request {
+  readonly url: string;
+  readonly agent?: string;
   readonly headers?: readonly string[];
   /** `user:password`. */
   readonly user?: string;
@@ -28,7 +35,6 @@ interface Download {
   readonly insecure: boolean;
   /** Whether the proxies of the environment are used. Default true. */
   readonly proxied?: boolean;
-  readonly backup?: boolean;
 }
 
 /** For curl, wget and other programs. */
@@ -39,20 +45,16 @@ export const withoutProxies = sh`unset http_proxy https_proxy all_proxy HTTP_PRO
  * wget could take them only as arguments, which every user of the host can see, so it is not used for them.
  */
 export function downloadScript(download: Download): ShellScript {
-  const { sum, headers = [], user, connectTimeoutS = 10, insecure } = download;
-  const config = [
-    ...headers.map((header) => `header = ${curlWord(header)}`),
-    ...(user === undefined ? [] : [`user = ${curlWord(user)}`]),
-  ].join('\n');
-  const byWget = sh`wget -T ${Math.max(30, connectTimeoutS)} ${insecure ? ['--no-check-certificate'] : []}`;
+  const { sum, connectTimeoutS = 10, insecure, agent } = download;
+  const byWget = sh`wget -T ${Math.max(30, connectTimeoutS)} ${insecure ? ['--no-check-certificate'] : []} ${agent === undefined ? [] : ['-U', agent]}`;
   return stagedScript(
-    { ...download, path: download.target, backup: download.backup === true },
+    { ...download, path: download.target },
     ...(download.proxied === false ? [withoutProxies] : []),
     sh`u=${download.url}`,
     sh`if command -v curl >/dev/null 2>&1; then`,
-    sh`  printf '%s\\n' ${config} | curl -fsSL --retry 2 --connect-timeout ${connectTimeoutS} ${insecure ? ['-k'] : []} -K - -o "$t" -- "$u"`,
+    sh`  ${curlScript(download)} -fsS --retry 2 -o "$t" -- "$u"`,
     sh`elif command -v wget >/dev/null 2>&1; then`,
-    config === ''
+    curlConfig(download) === ''
       ? // GNU wget says nothing at all with -q, and too much without.
         sh`  ${byWget} -q -t 3 -O "$t" -- "$u" || { c=$?; ${byWget} -t 1 -O /dev/null -- "$u" 2>&1 | tail -n 2 >&2; exit "$c"; }`
       : sh`  echo 'headers and passwords need curl on the host: wget would show them to every user' >&2; exit 1`,
@@ -64,6 +66,43 @@ export function downloadScript(download: Download): ShellScript {
           sh`if [ "$h" != ${sum.hex} ]; then echo "the download has the ${sum.algorithm} sum $h" instead of ${sum.hex} >&2; exit 1; fi`,
         ]),
   );
+}
+
+function curlConfig({ headers = [], user }: Request): string {
+  return [
+    ...headers.map((header) => `header = ${curlWord(header)}`),
+    ...(user === undefined ? [] : [`user = ${curlWord(user)}`]),
+  ].join('\n');
+}
+
+/** curl with the options of a request, but without the address. */
+function curlScript(request: Request): ShellScript {
+  const { connectTimeoutS = 10, insecure, agent } = request;
+  const options = [...(insecure ? ['-k'] : []), ...(agent === undefined ? [] : ['-A', agent])];
+  return sh`printf '%s\\n' ${curlConfig(request)} | curl -L --connect-timeout ${connectTimeoutS} ${options} -K -`;
+}
+
+/**
+ * Whether a web server says that its file is no newer than one on the host (304 for If-Modified-Since). Also true if the host
+ * cannot ask, for lack of curl. Source: curl on the host.
+ */
+export function isNotModified(request: Request, path: string): Fact<boolean> {
+  const since = sh`"If-Modified-Since: $(LC_ALL=C date -u -r "$p" '+%a, %d %b %Y %H:%M:%S GMT')"`;
+  const each = sh`if [ -f "$p" ] && command -v curl >/dev/null 2>&1; then (
+${request.proxied === false ? withoutProxies : sh``}
+${curlScript(request)} -s -H ${since} --max-time 20 --max-filesize 1 -o /dev/null -w '%{http_code}' -- ${request.url}; true
+); else printf 304; fi`;
+  return ofMany({
+    // The request may hold secrets.
+    key: `download:since ${path} ${sha256Of(request.url)}`,
+    ofMany: { about: path, each },
+    parse: ({ stdout }) => stdout.trim() === '304',
+  });
+}
+
+/** A download or the like. Only root can start the jobs that survive a lost connection. */
+export function longRun(me: Identity, what: string, script: ShellScript): Run {
+  return { ...runToEnd(what, script), survives: me.uid === 0 ? true : undefined };
 }
 
 /** A value in the syntax of curl's configuration. */
@@ -131,4 +170,14 @@ export function wantedSum(
         'Check both addresses, or give the checksum itself.',
       )
     : { algorithm: sum.algorithm, hex };
+}
+
+/** Ansible sends a user name only after a 401, unless `force_basic_auth` is true. */
+export function basicAuthWarning(args: {
+  readonly force_basic_auth?: boolean;
+  readonly url_username?: string;
+}): Notice | undefined {
+  return args.force_basic_auth === false && args.url_username !== undefined
+    ? ignoredArgument('force_basic_auth', 'the user name and password are sent with the first request')
+    : undefined;
 }

@@ -1,11 +1,12 @@
 import { lines, sh } from '../../core/shell.ts';
-import { change, type Notice, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { touchesOfPath } from '../facts/file.ts';
 import { TemplateError } from '../jinja/error.ts';
 import type { Given } from './arguments.ts';
 import { attributeArguments, attributeChange, defaultMode } from './file-attributes.ts';
 import { attributePairs, type Result, resultDiff, withResult } from './file-result.ts';
 import { hostPath } from './host-path.ts';
+import { ignoredArgument } from './ignored-argument.ts';
 import { type LandingSite, landFile, landingArguments, landingOf, siteQuestions } from './landed-file.ts';
 import { run } from './run-action.ts';
 
@@ -132,7 +133,10 @@ function withLinkAttributes(plan: Plan<LandingSite>, seen: LandingSite, args: Ed
   const { path } = args;
   const { self } = seen.file;
   if (plan.verdict === 'refuse' || self === undefined) return plan;
-  const warning = args.mode === undefined ? undefined : modeOfLink(path);
+  const warning =
+    args.mode === undefined
+      ? undefined
+      : ignoredArgument('mode', `${path} is a link; give the path of its target`);
   const { because, scripts, after } = attributeChange(path, self, args);
   if (scripts.length === 0) return { ...plan, warning };
   const action = run(`set ${because.join(', ')} of ${path}`, lines(sh`set -e`, ...scripts));
@@ -145,14 +149,6 @@ function withLinkAttributes(plan: Plan<LandingSite>, seen: LandingSite, args: Ed
   }
   const file = { ...(plan.after?.file ?? seen.file), self: after };
   return { ...plan, actions: [...plan.actions, action], after: { ...plan.after, file }, warning };
-}
-
-function modeOfLink(path: string): Notice {
-  return {
-    code: 'ARGUMENT_IGNORED',
-    message: `mode is not set, because ${path} is a link`,
-    fix: 'Give the path of its target, or set the mode with a file task.',
-  };
 }
 
 /** The lines of a text, and how they end. */

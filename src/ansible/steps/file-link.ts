@@ -1,10 +1,11 @@
 import { posix } from 'node:path';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
-import { type Notice, type Plan, refuse } from '../../engine/step.ts';
+import { type Plan, refuse } from '../../engine/step.ts';
 import { type FileStat, type FileState, noFile, touchesOfPath } from '../facts/file.ts';
 import type { FileArgs, FileSeen } from './file.ts';
 import { created, planFileChange } from './file-change.ts';
 import { followedPath, pathIn, stateOf } from './file-state.ts';
+import { ignoredArgument } from './ignored-argument.ts';
 
 const FORCE_IT = 'Remove it first, or set force: true to replace it.';
 
@@ -24,7 +25,13 @@ export function planLink(seen: FileSeen, args: FileArgs): Plan<FileSeen> {
     return refuse(`${path} is a ${self.type}, not a link`, FORCE_IT);
   }
   const setsAttributes = [args.mode, args.owner, args.group].some((value) => value !== undefined);
-  const warning = follow && setsAttributes && source.followed === undefined ? noTarget(path) : undefined;
+  const warning =
+    follow && setsAttributes && source.followed === undefined
+      ? ignoredArgument(
+          'owner, group or mode',
+          `the target of ${path} does not exist, and follow is not false`,
+        )
+      : undefined;
   const common = {
     names: { dest: path, src: args.src ?? (follow && source.followed !== undefined ? src : null) },
     pairs: { state: [stateOf(self), 'link'], src: [linkTarget ?? src, src] },
@@ -109,14 +116,6 @@ function linkScript(ln: ShellScript, path: string, { self, followed }: FileState
 
 function isSameFile(one: FileStat | undefined, other: FileStat | undefined): boolean {
   return one?.inode !== undefined && one.inode === other?.inode && one.device === other.device;
-}
-
-function noTarget(path: string): Notice {
-  return {
-    code: 'ARGUMENT_IGNORED',
-    message: `owner, group and mode are not set, because the target of ${path} does not exist`,
-    fix: 'Set follow: false to set the owner and group of the link itself.',
-  };
 }
 
 /** The content of a file is lost with it, but a link has none. */

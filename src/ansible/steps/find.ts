@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { Type } from '@sinclair/typebox';
 import { globMatcher } from '../../core/glob.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
@@ -20,7 +21,12 @@ const args = argumentsOf(
     depth: whole('With recurse: how many levels to search.', { minimum: 1 }),
     follow: flag('Also searches behind links to folders.'),
     hidden: flag('Also finds names that begin with a dot.'),
-    contains: text('Only files with a line that begins with this regular expression (for grep -E).'),
+    contains: Type.Unsafe<string>({
+      type: 'string',
+      pattern: String.raw`^(?![\s\S]*(\(\?(?!:)|[*+?}]\?|\\[A-Zbz]))`,
+      description:
+        'Only files with a line that begins with this regular expression. It is for `grep -E`: no look-around, lazy quantifiers, inline flags or `\\b`.',
+    }),
     age: text('Only files of at least this age: 2w, 3d, 12h, 30m or 10s. With a minus: at most.'),
     age_stamp: choice(['atime', 'ctime', 'mtime'], 'The time that age is computed from. Default mtime.'),
     size: text('Only files of at least this size: 10m or 1g. With a minus: at most.'),
@@ -45,11 +51,6 @@ const stepOnAbsolutePaths = defineStep<typeof args, Readonly<Record<string, Foun
     return Object.fromEntries(args.paths.map((path, index) => [index, ask(foundFiles(path, query))]));
   },
   plan(seen, args) {
-    if (args.contains !== undefined && /\(\?(?!:)|[*+?}]\?|\\[A-Zbz]/.test(args.contains))
-      return refuse(
-        `grep -E does not understand contains ${args.contains}`,
-        'Remove look-around, lazy quantifiers and \\b, or use a command with grep -P.',
-      );
     const patterns = (args.patterns ?? []).map((one) => namePattern(one, args.use_regex === true));
     const excludes = (args.excludes ?? []).map((one) => namePattern(one, args.use_regex === true));
     const wrong = [...patterns, ...excludes].find((one) => typeof one === 'string');

@@ -1,36 +1,48 @@
 import { posix } from 'node:path';
+import type { Static } from '@sinclair/typebox';
 import { reveal } from '../../core/secret.ts';
-import { ask } from '../../engine/fact.ts';
-import { change, defineStep, refuse } from '../../engine/step.ts';
+import { lines, sh } from '../../core/shell.ts';
+import { ask, type Questions } from '../../engine/fact.ts';
+import { change, defineStep, type Notice, type Plan, refuse } from '../../engine/step.ts';
+import { linesOf } from '../facts/answer-lines.ts';
 import { checksumOf } from '../facts/checksum.ts';
-import { fileAt, touchesOfPath } from '../facts/file.ts';
-import { identity } from '../facts/identity.ts';
-import { anything, argumentsOf, dictionary, flag, path, secretText, text, whole } from './arguments.ts';
+import { type FileState, fileAt, noFile, touchesOfPath } from '../facts/file.ts';
+import { type Identity, identity } from '../facts/identity.ts';
+import { argumentsOf, dictionary, flag, secretText, text, whole } from './arguments.ts';
 import {
+  basicAuthWarning,
   checksumArgument,
   downloadScript,
   headerLines,
+  isNotModified,
+  longRun,
   nameInAddress,
   publishedQuestion,
+  type Request,
   wantedSum,
 } from './download.ts';
 import {
   attributeArguments,
   attributeChange,
+  defaultMode,
   missingAttributes,
   planAttributeChange,
-  resolveMode,
 } from './file-attributes.ts';
-import { landingArguments } from './landed-file.ts';
-import { runToEnd } from './run-action.ts';
+import { pathInfo, type Result, withResult } from './file-result.ts';
+import { pathIn } from './file-state.ts';
+import { hostPath, withHostPaths } from './host-path.ts';
+import { ignoredArgument } from './ignored-argument.ts';
+import { landedAttributes, landingArguments } from './landed-file.ts';
 
 const args = argumentsOf(
   ['url', 'dest'],
   {
     url: text('The address: https://, http:// or ftp://.'),
-    dest: path('The path of the file. With a trailing slash: its folder; the name is that in the URL.'),
+    dest: hostPath('The path of the file, or an existing folder; the name is then that in the URL.'),
     checksum: text('ALGORITHM:HEX, or ALGORITHM:URL of a list of checksums. Without it, use only https.'),
-    force: flag('Without a checksum: downloads the file in every run, even if there is one. Default false.'),
+    force: flag(
+      'Without a checksum: downloads the file in every run. Default false: only if the server has a newer one.',
+    ),
     backup: landingArguments.backup,
     ...attributeArguments,
     headers: dictionary('Headers of the request.'),
@@ -38,17 +50,30 @@ const args = argumentsOf(
     url_password: secretText('Password for the server.', { aliases: ['password'] }),
     timeout: whole('Time limit for connecting, in seconds. Default 10.', { minimum: 1 }),
     validate_certs: flag('Whether the certificate of the server must be valid. Default true.'),
-    http_agent: anything('Ignored.'),
-    force_basic_auth: anything('Ignored: a given user name is always sent.'),
-    decompress: anything('Ignored: the file is stored as the server sends it.'),
-    tmp_dest: anything('Ignored: the temporary file is beside dest.'),
+    http_agent: text('The User-Agent header.'),
+    force_basic_auth: flag('A given user name is always sent with the first request; false gives a warning.'),
+    decompress: flag('The file is stored as the server sends it; true gives a warning.'),
+    tmp_dest: text('Ignored, with a warning: the temporary file is beside dest.'),
     use_proxy: flag('Whether the proxies in the environment of the host are used. Default true.'),
   },
   `Needs curl or wget on the host, and curl if there are headers or a password. Not supported: \`client_cert\`, \`use_netrc\`, \`ciphers\` and \`unredirected_headers\`; use \`command: curl …\`. ${missingAttributes}`,
 );
 
-/** Ansible's `get_url`. The host downloads the file itself. */
-export const getUrlStep = defineStep({
+type UrlArgs = Static<typeof args>;
+
+interface Seen {
+  readonly me: Identity;
+  readonly parent?: FileState;
+  readonly file: FileState;
+  readonly checksum?: string;
+  /** The same for the file of the URL's name in dest, which is the target if dest is a directory. */
+  readonly inner?: FileState;
+  readonly innerChecksum?: string;
+  readonly published?: string;
+  readonly isNotModified?: boolean;
+}
+
+const stepOnAbsolutePaths = defineStep<typeof args, Seen>({
   name: 'get_url',
   summary: 'A file on the host is downloaded from a URL, and has the given checksum.',
   args,
@@ -58,66 +83,127 @@ export const getUrlStep = defineStep({
     dest: /usr/local/src/
     checksum: sha256:9318379b847e333460d33d291d4c088156299a26cd93d570a7f5d0c36e50b5bb`,
   ],
-  look(args) {
-    const target = targetOf(args);
-    const sum = checksumArgument(args.checksum);
-    return {
-      file: ask(fileAt(target)),
-      me: ask(identity),
-      ...(typeof sum === 'object' ? { checksum: ask(checksumOf(target, sum.algorithm)) } : {}),
-      ...publishedQuestion(args.checksum, args.url),
-    };
-  },
+  look: questionsOf,
   plan(seen, args) {
-    const target = targetOf(args);
-    const sum = wantedSum(args.checksum, args.url, seen.published);
-    if (sum !== undefined && 'verdict' in sum) return sum;
-    const now = seen.file.followed;
-    const isRight = sum === undefined ? args.force !== true : seen.checksum === sum.hex;
-    const result = { dest: target, url: args.url, checksum_dest: sum?.hex };
-    if (now?.type === 'file' && isRight) {
-      return planAttributeChange(
-        target,
-        attributeChange(seen.file.realPath ?? target, now, args),
-        sum === undefined ? `${target} exists` : `${target} has the checksum`,
-        result,
-        { touches: touchesOfPath(target) },
-      );
-    }
-    if (now?.type === 'directory')
-      return refuse(`${target} is a directory`, 'End dest with a slash to download into it.');
-    const { url_username: user, url_password: password = '' } = args;
-    const script = downloadScript({
-      url: args.url,
-      target,
-      mode: resolveMode(args.mode ?? now?.mode ?? '0644', now?.mode ?? '0644', false),
-      owner: args.owner ?? now?.owner ?? seen.me.user,
-      group: args.group ?? now?.group ?? seen.me.group,
-      sum,
-      headers: headerLines(args.headers),
-      user: user === undefined ? undefined : `${user}:${reveal(password)}`,
-      connectTimeoutS: args.timeout,
-      insecure: args.validate_certs === false,
-      proxied: args.use_proxy,
-      backup: args.backup === true && now !== undefined,
-    });
-    return change(
-      now === undefined
-        ? `${target} does not exist`
-        : sum === undefined
-          ? 'force is set'
-          : `${target} has another checksum`,
-      [runToEnd(`download ${args.url} to ${target}`, script)],
-      {
-        imperative: sum === undefined && args.force === true ? true : undefined,
-        touches: touchesOfPath(target),
-        result: () => result,
-      },
-    );
+    const plan = planDownload(seen, args);
+    return plan.verdict === 'refuse' ? plan : { ...plan, warning: warningOf(args) };
   },
 });
 
-function targetOf({ url, dest }: { url: string; dest: string }): string {
-  if (!dest.endsWith('/')) return dest;
-  return posix.join(dest, (URL.canParse(url) && nameInAddress(url)) || 'index.html');
+/** Ansible's `get_url`. The host downloads the file itself. */
+export const getUrlStep = withHostPaths(stepOnAbsolutePaths, ['dest']);
+
+function questionsOf(args: UrlArgs): Questions<Seen> {
+  const { dest, url } = args;
+  const sum = checksumArgument(args.checksum);
+  const asksServer = sum === undefined && args.force !== true && /^https?:/i.test(url);
+  return {
+    me: ask(identity),
+    parent: ask(fileAt(posix.dirname(dest))),
+    file: ask(fileAt(dest)),
+    inner: ask(fileAt(innerPath(args))),
+    ...(typeof sum === 'object'
+      ? {
+          checksum: ask(checksumOf(dest, sum.algorithm)),
+          innerChecksum: ask(checksumOf(innerPath(args), sum.algorithm)),
+        }
+      : {}),
+    ...(asksServer ? { isNotModified: ask(isNotModified(requestOf(args), dest)) } : {}),
+    ...publishedQuestion(args.checksum, url),
+  };
+}
+
+function planDownload(seen: Seen, args: UrlArgs): Plan<Seen> {
+  const { me } = seen;
+  const { url } = args;
+  const sum = wantedSum(args.checksum, url, seen.published);
+  if (sum !== undefined && 'verdict' in sum) return sum;
+  const isInto = seen.file.followed?.type === 'directory';
+  const dest = isInto ? innerPath(args) : args.dest;
+  const file = (isInto ? seen.inner : seen.file) ?? noFile;
+  const parent = (isInto ? seen.file : seen.parent) ?? noFile;
+  const now = file.followed;
+  if (now?.type === 'directory') return refuse(`${dest} is a directory`, 'Give the path of a file.');
+  if (dest.endsWith('/')) return refuse(`${dest} does not exist`, 'Create the directory first.');
+  const mended = file.self && attributeChange(dest, file.self, args, me.umask);
+  const subject = { path: dest, now: file };
+  const common = { dest, url, elapsed: 0, checksum_src: null, checksum_dest: null };
+  const isRight =
+    sum === undefined
+      ? args.force !== true && !isInto && seen.isNotModified !== false
+      : (isInto ? seen.innerChecksum : seen.checksum) === sum.hex;
+  if (now?.type === 'file' && mended !== undefined && isRight) {
+    const idle = sum === undefined ? `${dest} exists` : `${dest} has the checksum`;
+    const plan = planAttributeChange<Seen>(dest, mended, idle, {}, { touches: touchesOfPath(dest) });
+    const exists = `file already exists${plan.verdict === 'change' ? ' but file attributes changed' : ''}`;
+    const response =
+      sum === undefined ? { msg: 'HTTP Error 304: Not Modified', status_code: 304 } : { msg: exists };
+    return withResult(plan, subject, (outcome) => ({ ...common, ...response, ...pathInfo(outcome.file) }));
+  }
+  const script = downloadScript({
+    ...requestOf(args),
+    ...landedAttributes({ me, parent }, { ...args, newMode: defaultMode(me) }, now),
+    target: dest,
+    sum,
+    backup: args.backup,
+    unsafeWrites: args.unsafe_writes,
+    unless: {
+      test: sh`new=$(sha1sum < "$t"); old=; [ ! -f ${dest} ] || old=$(sha1sum < ${dest}); [ "$new" = "$old" ]`,
+      instead: mended?.scripts ?? [],
+    },
+  });
+  const sums = sh`echo "new $new"; echo "old $old"; echo "md5 $(md5sum < ${dest} 2>/dev/null)"`;
+  const because =
+    now === undefined
+      ? `${dest} does not exist`
+      : sum !== undefined
+        ? `${dest} has another checksum`
+        : args.force === true
+          ? 'force is set'
+          : `the server may have a newer file than ${dest}`;
+  const plan = change<Seen>(because, [longRun(me, `download ${url} to ${dest}`, lines(script, sums))], {
+    // Without a checksum, only the download shows whether the file changes.
+    imperative: sum === undefined ? true : undefined,
+    touches: touchesOfPath(dest),
+  });
+  return withResult(plan, subject, ({ file, stdout, backupFile }): Result => {
+    const [fresh, old, md5] = ['new', 'old', 'md5'].map(
+      (word) => linesOf(stdout, word)[0]?.split(' ')[0] || null,
+    );
+    return {
+      ...common,
+      ...pathInfo(file),
+      changed: fresh === null || fresh !== old || (mended?.scripts.length ?? 0) > 0,
+      checksum_src: fresh,
+      checksum_dest: old,
+      md5sum: md5,
+      status_code: 200,
+      msg: `OK (${file.followed?.sizeBytes ?? 'unknown'} bytes)`,
+      ...(backupFile === undefined ? {} : { backup_file: backupFile }),
+    };
+  });
+}
+
+function requestOf(args: UrlArgs): Request {
+  const { url_username: user, url_password: password = '' } = args;
+  return {
+    url: args.url,
+    agent: args.http_agent,
+    headers: headerLines(args.headers),
+    user: user === undefined ? undefined : `${user}:${reveal(password)}`,
+    connectTimeoutS: args.timeout,
+    insecure: args.validate_certs === false,
+    proxied: args.use_proxy,
+  };
+}
+
+function warningOf(args: UrlArgs): Notice | undefined {
+  if (args.tmp_dest !== undefined) return ignoredArgument('tmp_dest', 'the temporary file is beside dest');
+  if (args.decompress === true)
+    return ignoredArgument('decompress', 'the file is stored as the server sends it');
+  return basicAuthWarning(args);
+}
+
+function innerPath({ url, dest }: UrlArgs): string {
+  return pathIn(dest, (URL.canParse(url) && nameInAddress(url)) || 'index.html');
 }

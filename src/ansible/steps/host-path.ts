@@ -4,6 +4,7 @@ import { lines, sh } from '../../core/shell.ts';
 import { ask, type Fact, type Questions } from '../../engine/fact.ts';
 import type { Step } from '../../engine/step.ts';
 import { expandedPath, expansionScript, hasExpansions } from '../facts/expanded-path.ts';
+import { ancestorsOf } from '../facts/file.ts';
 
 /** A path on the host. The step must list the argument in `withHostPaths`. */
 export function hostPath(
@@ -54,14 +55,30 @@ export function withHostPaths<Args extends TSchema, Seen>(
     },
     plan(seen, args, host) {
       const expanded: Record<string, unknown> = { ...(args as Arguments) };
-      for (const { name, path, fact } of unresolved(args as Arguments)) {
+      const paths = unresolved(args as Arguments);
+      for (const { name, path, fact } of paths) {
         const resolve = (one: unknown): unknown => (one === path ? (seen as Arguments)[fact.key] : one);
         const value = expanded[name];
         expanded[name] = Array.isArray(value) ? value.map(resolve) : resolve(value);
       }
-      return step.plan(seen, expanded as typeof args, host);
+      const plan = step.plan(seen, expanded as typeof args, host);
+      if (plan.verdict !== 'change' || typeof plan.touches !== 'object') return plan;
+      const { touches } = plan;
+      const more = paths.flatMap(({ path, fact }) =>
+        asWritten(touches, path, String((seen as Arguments)[fact.key])),
+      );
+      return { ...plan, touches: [...touches, ...more] };
     },
   };
+}
+
+/** Keys of facts about an expanded path and its parents, spelled as later tasks ask for them. */
+function asWritten(keys: readonly string[], written: string, expanded: string): readonly string[] {
+  const parents = ancestorsOf(expanded);
+  return [written, ...ancestorsOf(written)].flatMap((path, index) => {
+    const real = `:${[expanded, ...parents][index]}`;
+    return keys.filter((key) => key.endsWith(real)).map((key) => key.replace(real, () => `:${path}`));
+  });
 }
 
 function isResolved(path: string): boolean {

@@ -4,9 +4,11 @@ import type { ControlFile } from '../facts/control-file.ts';
 
 /** The text of a local file that ansible-vault encrypted; `undefined` for any other file. */
 export function openedVault(bytes: Buffer | undefined, host: HostView): Secret | undefined {
-  return bytes?.subarray(0, 15).toString('latin1') === '$ANSIBLE_VAULT;'
-    ? host.decrypt?.(bytes.toString('utf8'))
-    : undefined;
+  return bytes !== undefined && isVault(bytes) ? host.decrypt?.(bytes.toString('utf8')) : undefined;
+}
+
+export function isVault(bytes: Buffer | undefined): boolean {
+  return bytes?.subarray(0, 15).toString('latin1') === '$ANSIBLE_VAULT;';
 }
 
 /** The refusal for a local file that is in none of the searched folders. */

@@ -1,9 +1,10 @@
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { expandReplacement, pythonPattern } from '../jinja/regex.ts';
-import { anything, argumentsOf, text } from './arguments.ts';
+import { argumentsOf, text } from './arguments.ts';
 import { type Edit, editArguments, editedPath, editQuestions, planEdit } from './edited-file.ts';
 import { missingAttributes } from './file-attributes.ts';
 import { withHostPaths } from './host-path.ts';
+import { ignoredArgument } from './ignored-argument.ts';
 
 const args = argumentsOf(
   ['path', 'regexp'],
@@ -16,7 +17,7 @@ const args = argumentsOf(
     before: text(
       'Replaces only before the last match of this regular expression, or with after before the next one.',
     ),
-    encoding: anything('Ignored: files are in UTF-8.'),
+    encoding: text('Only UTF-8 is supported; any other encoding gives a warning.'),
   },
   missingAttributes,
 );
@@ -41,11 +42,13 @@ const stepOnAbsolutePaths = defineStep({
       const msg = `Pattern for before/after params did not match the given file: ${bounds}`;
       return unchanged(`after or before does not match in ${args.path}`, { msg, rc: 0 });
     }
-    return planEdit(seen, args, {
+    const plan = planEdit(seen, args, {
       create: false,
       edit: (text) => replaced(text, rangeIn(text), pattern, args.replace ?? ''),
       result: (backupFile) => ({ rc: 0, ...(backupFile === undefined ? {} : { backup_file: backupFile }) }),
     });
+    if (plan.verdict === 'refuse' || /^utf[-_]?8$/i.test(args.encoding ?? 'utf8')) return plan;
+    return { ...plan, warning: ignoredArgument('encoding', 'files are read and written as UTF-8') };
   },
 });
 

@@ -4,25 +4,29 @@ import type { Write } from '../../engine/action.ts';
 import { backupScript, replaceScript } from '../../engine/action-script.ts';
 
 /** A file that the host itself fills, by a copy or a download. */
-interface StagedFile extends Omit<Write, 'kind' | 'content' | 'validate'> {
+export interface StagedFile extends Omit<Write, 'kind' | 'content' | 'validate'> {
   /** Checks `"$t"`. If it fails, nothing is replaced. */
   readonly validate?: ShellScript;
+  /** If `test` holds once `"$t"` is filled, the file is not replaced, and `instead` runs. */
+  readonly unless?: { readonly test: ShellScript; readonly instead: readonly ShellScript[] };
 }
 
 /** Replaces a file atomically. `fill` writes the new content to `"$t"`, which nobody else can read yet. */
 export function stagedScript(file: StagedFile, ...fill: readonly ShellScript[]): ShellScript {
-  const { path, mode, owner, group, validate } = file;
+  const { path, mode, owner, group, validate, unless } = file;
   return lines(
     sh`set -e`,
     sh`t=${posix.join(posix.dirname(path), `.${posix.basename(path)}.fleet-new`)}`,
     sh`trap 'rm -f -- "$t"' EXIT`,
     sh`umask 077`,
     ...fill,
+    ...(unless === undefined ? [] : [sh`if ${unless.test}; then :`, ...unless.instead, sh`else`]),
     sh`chown ${file.inheritsGroup === true ? owner : `${owner}:${group}`} "$t"`,
     sh`chmod ${mode} "$t"`,
     ...(validate === undefined ? [] : [sh`( ${validate}\n)`]),
     sh`sync "$t" 2>/dev/null || sync`,
     ...(file.backup === true ? [backupScript(path)] : []),
     replaceScript(sh`"$t"`, path, file.unsafeWrites),
+    ...(unless === undefined ? [] : [sh`fi`]),
   );
 }

@@ -1,24 +1,23 @@
 import { basename, posix } from 'node:path';
 import type { Static } from '@sinclair/typebox';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
+import type { Action } from '../../engine/action.ts';
 import { ask, askControl } from '../../engine/fact.ts';
-import { defineStep, type Notice, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { change, defineStep, type Notice, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { linesOf } from '../facts/answer-lines.ts';
 import { type ControlFile, controlFile } from '../facts/control-file.ts';
-import {
-  type Content,
-  contentOf,
-  digestOf,
-  type FileState,
-  fileAt,
-  sha256Of,
-  touchesOfPath,
-} from '../facts/file.ts';
-import { anything, argumentsOf, flag, list, path, text } from './arguments.ts';
-import { ChangeParts } from './change-parts.ts';
-import { downloadScript, publishedQuestion, wantedSum } from './download.ts';
-import { attributeArguments, chown, missingAttributes } from './file-attributes.ts';
-import { missingSource } from './local-source.ts';
-import { run, runToEnd } from './run-action.ts';
+import { type Content, digestOf, type FileState, fileAt, sha256Of, touchesOfPath } from '../facts/file.ts';
+import { type Identity, identity } from '../facts/identity.ts';
+import { type UnpackedArchive, unpackedArchive } from '../facts/unpacked-archive.ts';
+import { argumentsOf, flag, list, text } from './arguments.ts';
+import { downloadScript, longRun, publishedQuestion, type WantedSum, wantedSum } from './download.ts';
+import { attributeArguments, missingAttributes } from './file-attributes.ts';
+import { pathInfo, withResult } from './file-result.ts';
+import { pathIn } from './file-state.ts';
+import { hostPath, withHostPaths } from './host-path.ts';
+import { isVault, missingSource } from './local-source.ts';
+import { run } from './run-action.ts';
+import { unpackScript } from './unpack-script.ts';
 
 const args = argumentsOf(
   ['src', 'dest'],
@@ -26,26 +25,26 @@ const args = argumentsOf(
     src: text(
       'An archive: tar (also compressed by gzip, bzip2, xz or zstd) or zip. It is a file on the control node, or with remote_src a file on the host or a URL.',
     ),
-    dest: path('The folder to unpack into. It must exist.'),
+    dest: hostPath('The folder to unpack into. It must exist.'),
     checksum: text(
       'Only for a URL: ALGORITHM:HEX, or ALGORITHM:URL of a list of checksums, checked before unpacking. Without it fleet prints a warning. Ansible does not have this argument.',
     ),
     remote_src: flag('src is a file on the host or a URL.', { aliases: ['copy_remote'] }),
     copy: flag('The opposite of remote_src, for older playbooks.'),
-    creates: path('Does nothing if this path exists.'),
+    creates: hostPath('Does nothing if this path exists.'),
     extra_opts: list('More arguments for tar or unzip.'),
     exclude: list('Names in the archive that are not unpacked.'),
     include: list('Names in the archive; only these are unpacked.'),
     keep_newer: flag('Keeps files that are newer than those in the archive.'),
-    list_files: anything('Ignored.'),
+    list_files: flag('The result has the names of the unpacked files in `files`.'),
     validate_certs: flag('Whether the certificate of the server must be valid. Default true.'),
-    decrypt: anything('Ignored.'),
+    decrypt: flag('An archive that ansible-vault encrypted is not supported, and is refused.'),
     ...attributeArguments,
   },
-  `A URL needs curl or wget on the host. fleet notes the checksum or URL of the archive there, and unpacks it again only if that changes. ${missingAttributes}`,
+  `A URL needs curl or wget on the host. fleet records on the host the checksum or URL of the archive and the state of its members, and compares the archive again only if one of them changes. ${missingAttributes}`,
 );
 
-type UnpackArgs = Static<typeof args>;
+export type UnpackArgs = Static<typeof args>;
 
 interface Seen {
   readonly dest: FileState;
@@ -54,19 +53,13 @@ interface Seen {
   readonly remote?: Content;
   /** The checksum in the published list; `undefined` if the list could not be read. */
   readonly published?: string;
-  /** fleet's note about the archive that was unpacked last. */
-  readonly note: Content;
+  readonly unpacked: UnpackedArchive;
+  readonly me: Identity;
 }
 
-const NOTES = '/var/lib/fleet/unarchived';
-
-/**
- * Ansible's `unarchive`. A note on the host holds the sha256 (or the address) of the archive that was unpacked. A new archive is
- * unpacked, but files that were changed by hand are not restored.
- */
-export const unarchiveStep = defineStep<typeof args, Seen>({
+const stepOnAbsolutePaths = defineStep<typeof args, Seen>({
   name: 'unarchive',
-  summary: 'An archive is unpacked into a folder, and again when the archive changes.',
+  summary: 'An archive is unpacked into a folder, and again when the archive or an unpacked file changes.',
   args,
   examples: [
     `- unarchive: src=helm-v3.16.2-linux-amd64.tar.gz dest=/opt/helm`,
@@ -80,7 +73,8 @@ export const unarchiveStep = defineStep<typeof args, Seen>({
     const { src, creates } = args;
     return {
       dest: ask(fileAt(args.dest)),
-      note: ask(contentOf(noteOf(args))),
+      unpacked: ask(unpackedArchive(args.dest, recordName(args), args.list_files === true)),
+      me: ask(identity),
       ...(creates === undefined ? {} : { creates: ask(fileAt(creates)) }),
       ...(isAddress(src)
         ? publishedQuestion(args.checksum, src)
@@ -99,13 +93,19 @@ export const unarchiveStep = defineStep<typeof args, Seen>({
         `checksum is only for URLs, and ${src} is a file`,
         'Remove checksum, or check the file with stat and assert.',
       );
-    if (args.creates !== undefined && seen.creates?.self !== undefined)
-      return unchanged(`${args.creates} exists`);
+    if (args.include?.length && args.exclude?.length)
+      return refuse('both include and exclude are given', 'Remove one of them.');
+    if (seen.creates?.followed !== undefined) {
+      const msg = `skipped, since ${args.creates} exists`;
+      return unchanged(`${args.creates} exists`, { skipped: true, msg });
+    }
     if (seen.dest.followed?.type !== 'directory')
       return refuse(`${dest} is not a folder`, `Create it first: file: path=${dest} state=directory.`);
     const { source } = seen;
     if (source?.kind === 'missing') return missingSource(src, source);
     if (source?.kind === 'directory') return refuse(`${source.path} is a folder`, 'Use copy for folders.');
+    if (source !== undefined && isVault(source.bytes))
+      return refuse(`${source.path} is encrypted by ansible-vault`, 'Decrypt the archive first.');
     const version = isAddress(src)
       ? sum === undefined
         ? src
@@ -113,39 +113,73 @@ export const unarchiveStep = defineStep<typeof args, Seen>({
       : (source?.sha256 ?? seen.remote?.sha256);
     if (version === undefined)
       return refuse(`${src} does not exist on the host`, 'Copy it there first, or remove remote_src.');
-    const note = `${version}\n`;
-    const result = { dest, src };
+    const { unpacked } = seen;
     const name = basename(src);
-    if (seen.note.text === note) return unchanged(`${name} is already unpacked into ${dest}`, result);
-    const staged = { path: `${noteOf(args)}.archive`, mode: '0600', owner: 'root', group: 'root' };
-    const isStaged = source !== undefined || isAddress(src);
-    const parts = new ChangeParts<Seen>();
-    parts.add(
-      seen.note.sha256 === undefined
-        ? `${name} is not unpacked yet`
-        : `${name} differs from the archive that was unpacked`,
-      run(`make ${NOTES}`, sh`mkdir -p -m 0755 ${NOTES}`),
-    );
-    if (source !== undefined) {
-      const { path, sha256 } = source;
-      parts.actions.push({ kind: 'upload', source: { from: 'file', path, sha256 }, ...staged });
-    } else if (isAddress(src)) {
-      const insecure = args.validate_certs === false;
-      const script = downloadScript({ ...staged, url: src, target: staged.path, sum, insecure });
-      parts.actions.push(runToEnd(`download ${src}`, script));
-    }
-    const archive = isStaged ? staged.path : src;
-    parts.actions.push(runToEnd(`unpack ${name} into ${dest}`, unpackScript(args, archive)));
-    if (isStaged) parts.actions.push({ kind: 'remove', path: archive, danger: 'none' });
-    parts.actions.push(run('note what was unpacked', sh`printf %s ${note} >${noteOf(args)}`));
-    return parts.plan(unchanged(''), {
-      after: { note: { sha256: sha256Of(note), text: note } },
-      touches: touchesOfPath(dest, 'below'),
-      result: () => result,
-      warning: isAddress(src) && sum === undefined ? unverified(src) : undefined,
-    });
+    const { extra_opts, include, exclude, keep_newer, owner, group, mode } = args;
+    const options = sha256Of(JSON.stringify([extra_opts, include, exclude, keep_newer, owner, group, mode]));
+    const isSame = unpacked.version === version && unpacked.options === options;
+    const plan: Plan<Seen> =
+      isSame && unpacked.isIntact
+        ? unchanged(`${name} is already unpacked into ${dest}`)
+        : change(
+            unpacked.version === undefined
+              ? `${name} is not unpacked yet`
+              : isSame
+                ? `files of ${name} are missing or changed in ${dest}`
+                : `${name} or its options differ from what was unpacked`,
+            unpackActions(seen, args, { version, options, sum }),
+            {
+              after: { unpacked: { ...unpacked, version, options, isIntact: true } },
+              touches: touchesOfPath(dest, 'below'),
+              // Other users may be unable to write the record.
+              imperative: seen.me.uid === 0 ? undefined : true,
+              warning: isAddress(src) && sum === undefined ? unverified(src) : undefined,
+            },
+          );
+    const acts = plan.verdict === 'change';
+    return withResult(plan, { path: dest, now: seen.dest }, ({ file, stdout }) => ({
+      dest,
+      src,
+      ...pathInfo(file),
+      handler: acts ? linesOf(stdout, 'handler')[0] : unpacked.handler,
+      ...(args.list_files === true ? { files: acts ? linesOf(stdout, 'member') : unpacked.members } : {}),
+      // Without a record, only the host can tell that all files were in place.
+      ...(stdout === '' ? {} : { changed: linesOf(stdout, 'changed').length > 0 }),
+    }));
   },
 });
+
+/** Ansible's `unarchive`. */
+export const unarchiveStep = withHostPaths(stepOnAbsolutePaths, (given) => [
+  ...['dest', 'creates'],
+  ...(isOnHost(given) && !isAddress(String(given.src)) ? ['src'] : []),
+]);
+
+function unpackActions(
+  { source, unpacked: { record }, me }: Seen,
+  args: UnpackArgs,
+  { sum, ...recorded }: { readonly version: string; readonly options: string; readonly sum?: WantedSum },
+): readonly [Action, ...Action[]] {
+  const { src, dest } = args;
+  const what = `unpack ${basename(src)} into ${dest}`;
+  const unpack = (archive: string): ShellScript => unpackScript(args, archive, { record, ...recorded });
+  if (source?.kind !== 'file' && !isAddress(src)) return [longRun(me, what, unpack(src))];
+  // dest is the only directory that another user than root is sure to be able to write.
+  const path = me.uid === 0 ? `${record}.archive` : pathIn(dest, `.fleet-${posix.basename(record)}.archive`);
+  const staged = { path, mode: '0600', owner: me.user, group: me.group };
+  const insecure = args.validate_certs === false;
+  const directory = posix.dirname(path);
+  return [
+    run(`make ${directory}`, sh`mkdir -p -m 0755 ${directory}`),
+    source?.kind === 'file'
+      ? { kind: 'upload', source: { from: 'file', path: source.path, sha256: source.sha256 }, ...staged }
+      : longRun(me, `download ${src}`, downloadScript({ ...staged, url: src, target: path, sum, insecure })),
+    {
+      ...longRun(me, what, lines(sh`staged=${path}; trap 'rm -f -- "$staged"' EXIT`, unpack(path))),
+      danger: 'none',
+    },
+  ];
+}
 
 function unverified(address: string): Notice {
   return {
@@ -159,29 +193,11 @@ function isAddress(src: string): boolean {
   return /^(https?|ftp):\/\//.test(src);
 }
 
-function isOnHost(args: UnpackArgs): boolean {
-  return args.remote_src ?? args.copy === false;
+function isOnHost(args: { readonly remote_src?: unknown; readonly copy?: unknown }): boolean {
+  return (args.remote_src ?? args.copy === false) === true;
 }
 
-function noteOf(args: UnpackArgs): string {
+function recordName(args: UnpackArgs): string {
   const place = posix.normalize(args.dest).replace(/\/$/, '');
-  return `${NOTES}/${sha256Of(`${place} ${posix.basename(args.src)}`).slice(0, 32)}`;
-}
-
-function unpackScript(args: UnpackArgs, archive: string): ShellScript {
-  const { src, dest, extra_opts: extra = [], include = [], exclude = [] } = args;
-  const unpack = /\.zip$|\.jar$/i.test(src)
-    ? sh`unzip -q -o ${extra} ${archive} ${include} ${exclude.length > 0 ? ['-x', ...exclude] : []} -d ${dest}`
-    : lines(
-        // BusyBox's tar does not detect the compression.
-        sh`case ${src} in *.gz|*.tgz) z=-z ;; *.bz2|*.tbz*) z=-j ;; *.xz|*.txz) z=-J ;; *.zst|*.tzst) z=--zstd ;; *) z= ;; esac`,
-        sh`tar -x $z -f ${archive} -C ${dest} ${args.keep_newer === true ? ['--keep-newer-files'] : []} ${exclude.map((name) => `--exclude=${name}`)} ${extra} ${include}`,
-      );
-  const chmod = sh`find ${dest} -mindepth 1 ! -type l -exec chmod ${args.mode ?? ''} {} +`;
-  return lines(
-    sh`set -e`,
-    unpack,
-    ...chown(args, dest, ['-h', '-R']),
-    ...(args.mode === undefined ? [] : [chmod]),
-  );
+  return sha256Of(`${place} ${posix.basename(args.src)}`).slice(0, 32);
 }

@@ -16,7 +16,7 @@ import {
   whole,
 } from './arguments.ts';
 import { guardArguments, guardedAway, guardQuestions } from './command-outcome.ts';
-import { curlWord, headerLines, revealedText, withoutProxies } from './download.ts';
+import { basicAuthWarning, curlWord, headerLines, revealedText, withoutProxies } from './download.ts';
 import { run } from './run-action.ts';
 
 const args = argumentsOf(
@@ -28,7 +28,7 @@ const args = argumentsOf(
     body_format: choice(['raw', 'json', 'form-urlencoded'], 'Default raw, or json for a map or list.'),
     headers: dictionary('Headers of the request.'),
     status_code: list('Status codes that mean success. Default 200.'),
-    return_content: flag('Ignored: the result always has the content.'),
+    return_content: flag('Whether the result has the content. In fleet it has it in any case.'),
     timeout: whole('Time limit for the request, in seconds. Default 30.', { minimum: 1 }),
     url_username: text('User name for the server.', { aliases: ['user'] }),
     url_password: secretText('Password for the server.', { aliases: ['password'] }),
@@ -37,16 +37,16 @@ const args = argumentsOf(
     client_cert: path('A client certificate. Its key is in the same file or in client_key.'),
     client_key: path('The key of client_cert.'),
     unix_socket: path('A Unix socket to connect to, instead of the address of the server.'),
-    force: anything('Ignored: there is no cache.'),
-    decompress: anything('Ignored: no compressed answer is requested.'),
+    force: flag('Sends `Cache-Control: no-cache`.'),
+    decompress: flag('Whether a compressed response is decompressed. Default true.'),
     follow_redirects: choice(
       ['all', 'safe', 'none', 'urllib2', 'yes', 'no'],
       'Which requests follow redirects. Default safe: GET and HEAD.',
     ),
     ...guardArguments,
-    force_basic_auth: anything('Ignored: a given user name is always sent.'),
+    force_basic_auth: flag('A given user name is always sent with the first request; false gives a warning.'),
     use_proxy: flag('Whether the proxies in the environment of the host are used. Default true.'),
-    http_agent: anything('Ignored.'),
+    http_agent: text('The User-Agent header.'),
   },
   'Needs curl on the host. Not supported: `dest`, `src`, `body_format: form-multipart`, `use_netrc`, `ciphers` and `unredirected_headers`; use `get_url` or `command: curl …`.',
 );
@@ -56,7 +56,7 @@ type UriArgs = Static<typeof args>;
 /** Ansible's `uri`. The host sends the request, with curl. */
 export const uriStep = defineStep({
   name: 'uri',
-  summary: 'Sends a request from the host to a web server. GET and HEAD count as no change.',
+  summary: 'Sends a request from the host to a web server. As in Ansible, no request counts as a change.',
   args,
   examples: [
     `- uri: url=https://127.0.0.1:6443/ping validate_certs=false\n  register: api\n  until: api.status == 200\n  retries: 30`,
@@ -75,7 +75,7 @@ export const uriStep = defineStep({
       ...(args.use_proxy === false ? [withoutProxies] : []),
       sh`command -v curl >/dev/null 2>&1 || { echo 'the host has no curl' >&2; exit 127; }`,
       // Headers and bodies can hold tokens, and every user can read arguments. So curl reads everything from its stdin.
-      sh`o=$(printf '%s\\n' ${curlConfig(args, method)} | curl -sS -i --max-time ${timeout} -K - -w '\\n%{http_code}') || { c=$?; printf '%s' "$o"; exit "$c"; }`,
+      sh`o=$(printf '%s\\n' ${curlConfig(args, method)} | curl -sS -i --max-time ${timeout} -K - -w '\\n%{time_total}\\n%{http_code}') || { c=$?; printf '%s' "$o"; exit "$c"; }`,
       sh`printf '%s' "$o"`,
       sh`case $(printf '%s' "$o" | tail -n 1) in ${codePattern(codes)}) ;; *) printf 'the server answered %s, expected %s\\n' "$(printf '%s' "$o" | tail -n 1)" ${codes.join(', ')} >&2; exit 22 ;; esac`,
     );
@@ -86,11 +86,14 @@ export const uriStep = defineStep({
         imperative: true,
         changesNothing: reads ? true : undefined,
         touches: reads ? [] : 'everything',
-        result: ([answer]) => ({
-          ...responseOf(answer?.stdout ?? ''),
-          url: args.url,
-          ...(reads ? { changed: false } : {}),
-        }),
+        warning: basicAuthWarning(args),
+        result([answer]) {
+          const response = responseOf(answer?.stdout ?? '', args.url);
+          if (answer === undefined || answer.code === 0) return { ...response, changed: false };
+          const reason = response.status === -1 ? `Request failed: ${answer.stderr.trim()}` : response.msg;
+          const msg = `Status code was ${response.status} and not [${codes.join(', ')}]: ${reason}`;
+          return { ...response, changed: false, failed: true, msg };
+        },
       },
     );
   },
@@ -103,13 +106,16 @@ function curlConfig(args: UriArgs, method: string): string {
   const reads = method === 'GET' || method === 'HEAD';
   const follows = ['all', 'yes'].includes(follow) || (['safe', 'urllib2'].includes(follow) && reads);
   const headers = [...headerLines(args.headers)];
+  if (args.force === true) headers.push('Cache-Control: no-cache');
   if (body.type !== undefined && !headers.some((header) => /^content-type:/i.test(header)))
     headers.push(`Content-Type: ${body.type}`);
   const settings: readonly (readonly [string, string | undefined])[] = [
     ['url', args.url],
     ['request', method === 'HEAD' ? undefined : method],
     ...headers.map((header) => ['header', header] as const),
-    ['data-binary', body.text],
+    // data-binary would read a body that begins with @ from a file.
+    ['data-raw', body.text],
+    ['user-agent', args.http_agent],
     ['user', user === undefined ? undefined : `${user}:${reveal(password)}`],
     ['cacert', args.ca_path],
     ['cert', args.client_cert],
@@ -119,6 +125,9 @@ function curlConfig(args: UriArgs, method: string): string {
   return [
     ...(method === 'HEAD' ? ['head'] : []),
     ...(follows ? ['location'] : []),
+    ...(args.decompress !== false && headers.some((one) => /^accept-encoding:/i.test(one))
+      ? ['compressed']
+      : []),
     ...(args.validate_certs === false ? ['insecure'] : []),
     ...settings.flatMap(([name, value]) => (value === undefined ? [] : [`${name} = ${curlWord(value)}`])),
   ].join('\n');
@@ -134,24 +143,35 @@ function bodyOf({ body, body_format }: UriArgs): { readonly text?: string; reado
     return { text: revealedText(body), type: body_format === 'json' ? 'application/json' : undefined };
   if (body_format === 'form-urlencoded') {
     const form = new URLSearchParams(
-      Object.entries(body).map(([key, value]): [string, string] => [key, revealedText(value)]),
+      (Array.isArray(body) ? (body as [string, unknown][]) : Object.entries(body)).flatMap(([key, values]) =>
+        [values]
+          .flat()
+          .flatMap((value): [string, string][] => (value === null ? [] : [[key, revealedText(value)]])),
+      ),
     );
     return { text: form.toString(), type: 'application/x-www-form-urlencoded' };
   }
   return { text: reveal(jsonOf(body)), type: 'application/json' };
 }
 
-/** The result of a request, from curl's output: headers, body, and the status on the last line. */
-export function responseOf(stdout: string): Readonly<Record<string, unknown>> {
-  const end = stdout.lastIndexOf('\n');
-  const status = Number(stdout.slice(end + 1)) || -1;
-  let rest = stdout.slice(0, Math.max(0, end));
+/** The result of a request, from curl's output: headers, body, a line with the seconds that it took, and one with the status. */
+export function responseOf(stdout: string, asked: string): Readonly<Record<string, unknown>> {
+  const trailer = /\n(\d*)[.,\d]*\n(\d+)$/.exec(stdout);
+  const status = Number(trailer?.[2]) || -1;
+  let rest = stdout.slice(0, trailer?.index ?? 0);
+  let url = asked;
+  let reason = '';
+  const cookies: Record<string, string> = {};
   let headers: Record<string, string> = {};
   // Redirects and `100 Continue` add headers of their own. The last ones count.
   while (/^HTTP\/[\d.]+ \d{3}/.test(rest)) {
     const split = /\r?\n\r?\n/.exec(rest);
     const head = split === null ? rest : rest.slice(0, split.index);
     rest = split === null ? '' : rest.slice(split.index + split[0].length);
+    url = headers.location ?? url;
+    reason = /^\S+ \d+ ([^\r\n]*)/.exec(head)?.[1] ?? '';
+    for (const [, name = '', value = ''] of head.matchAll(/^set-cookie: *([^=\r\n]+)=([^;\r\n]*)/gim))
+      cookies[name] = value;
     headers = Object.fromEntries(
       head
         .split(/\r?\n/)
@@ -161,6 +181,8 @@ export function responseOf(stdout: string): Readonly<Record<string, unknown>> {
           line.slice(line.indexOf(':') + 1).trim(),
         ]),
     );
+    if (headers.location !== undefined && URL.canParse(headers.location, url))
+      headers.location = new URL(headers.location, url).href;
   }
   let json: unknown;
   try {
@@ -172,7 +194,16 @@ export function responseOf(stdout: string): Readonly<Record<string, unknown>> {
     ...headers,
     status,
     content: rest,
+    ...(status >= 300 ? { body: rest } : {}),
     ...(json === undefined ? {} : { json }),
-    msg: `answered ${status}`,
+    url,
+    redirected: url !== asked,
+    elapsed: Number(trailer?.[1] ?? 0),
+    cookies,
+    cookies_string: Object.entries(cookies)
+      .map(([name, value]) => `${name}=${value}`)
+      .join('; '),
+    msg:
+      status < 300 ? `OK (${headers.content_length ?? 'unknown'} bytes)` : `HTTP Error ${status}: ${reason}`,
   };
 }

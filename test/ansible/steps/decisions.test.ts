@@ -441,13 +441,17 @@ describe('secrets', () => {
 test('responses', () => {
   expect(
     responseOf(
-      'HTTP/1.1 302 Found\r\nLocation: /b\r\n\r\nHTTP/2 200 \r\ncontent-type: application/json\r\nX-A-B: c\r\n\r\n{"a":1}\n200',
+      'HTTP/1.1 302 Found\r\nLocation: /b\r\n\r\nHTTP/2 200 \r\ncontent-type: application/json\r\nX-A-B: c\r\n\r\n{"a":1}\n1.5\n200',
+      'http://x/a',
     ),
   ).toMatchObject({
     status: 200,
     json: { a: 1 },
     content: '{"a":1}',
     x_a_b: 'c',
+    url: 'http://x/b',
+    redirected: true,
+    elapsed: 1,
   });
-  expect(responseOf('')).toMatchObject({ status: -1 });
+  expect(responseOf('', 'http://x/a')).toMatchObject({ status: -1 });
 });

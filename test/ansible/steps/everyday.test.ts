@@ -232,16 +232,21 @@ describe('host name, time zone, rules of nftables', () => {
 });
 
 describe('unarchive', () => {
-  const base = { dest: folder, note: { sha256: undefined } };
+  const base = { dest: folder, me, unpacked: { record: '/var/lib/fleet/unarchived/1' } };
   const local = { kind: 'file', path: '/play/a.tgz', sha256: 'abc', sizeBytes: 1, mode: '0644' };
+  /** What the host answers after a plan was carried out. */
+  const done = (plan: ReturnType<typeof decide>) => ({
+    ...base,
+    ...(plan.verdict === 'change' ? (plan.after as object) : {}),
+  });
   test('from the control node: sent and unpacked, once', () => {
     const args = { src: 'a.tgz', dest: '/opt' };
     const plan = decide('unarchive', { ...base, source: local }, args);
-    expect(does(plan)).toMatch(/upload .*\.archive\n[\s\S]*tar -x \$z[\s\S]*remove .*\.archive\n[\s\S]*abc/);
-    expect(decide('unarchive', { ...base, note: { text: 'abc\n' }, source: local }, args).verdict).toBe(
-      'unchanged',
-    );
-    expect(decide('unarchive', { ...base, note: { text: 'old\n' }, source: local }, args).verdict).toBe(
+    expect(does(plan)).toMatch(/upload .*\.archive\n[\s\S]*rm -f[\s\S]*tar -x[\s\S]*abc/);
+    const seen = { ...done(plan), source: local };
+    expect(decide('unarchive', seen, args).verdict).toBe('unchanged');
+    expect(decide('unarchive', seen, { ...args, owner: 'k3s' }).verdict).toBe('change');
+    expect(decide('unarchive', { ...seen, source: { ...local, sha256: 'new' } }, args).verdict).toBe(
       'change',
     );
   });
@@ -256,8 +261,7 @@ describe('unarchive', () => {
     expect(does(remote)).not.toContain('upload');
     const address = { src: 'https://example.org/a.tgz', dest: '/opt', remote_src: true };
     expect(does(decide('unarchive', base, address))).toMatch(/curl[\s\S]*tar -x/);
-    const note = { text: 'https://example.org/a.tgz\n' };
-    expect(decide('unarchive', { ...base, note }, address).verdict).toBe('unchanged');
+    expect(decide('unarchive', done(decide('unarchive', base, address)), address).verdict).toBe('unchanged');
     expect(decide('unarchive', base, { ...address, remote_src: false }).verdict).toBe('refuse');
     expect(
       decide('unarchive', { ...base, creates: found() }, { ...address, creates: '/opt/a' }).verdict,
@@ -275,8 +279,8 @@ describe('unarchive', () => {
     const checked = decide('unarchive', base, sum);
     expect(warningOf(checked)).toBeUndefined();
     expect(does(checked)).toMatch(/curl[\s\S]*sha256sum[\s\S]*abc1[\s\S]*tar -x/);
-    expect(decide('unarchive', { ...base, note: { text: 'sha256:abc1\n' } }, sum).verdict).toBe('unchanged');
-    expect(decide('unarchive', { ...base, note: { text: 'sha256:abc0\n' } }, sum).verdict).toBe('change');
+    expect(decide('unarchive', done(checked), sum).verdict).toBe('unchanged');
+    expect(decide('unarchive', done(checked), { ...sum, checksum: 'sha256:abc0' }).verdict).toBe('change');
 
     const listed = { ...address, checksum: 'sha256:https://example.org/sums' };
     expect(does(decide('unarchive', { ...base, published: 'abc2' }, listed))).toContain('abc2');

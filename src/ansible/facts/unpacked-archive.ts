@@ -1,0 +1,55 @@
+import { type ShellScript, sh } from '../../core/shell.ts';
+import { type Fact, ofMany } from '../../engine/fact.ts';
+import { linesOf } from './answer-lines.ts';
+
+/**
+ * What fleet recorded when it last unpacked an archive into a directory. The record has these lines: the checksum or URL of the
+ * archive, a hash of the step's options, Ansible's name for the type of archive, a hash of `membersListing`, and the members.
+ */
+export interface UnpackedArchive {
+  /** The path of the record. */
+  readonly record: string;
+  readonly version?: string;
+  readonly options?: string;
+  readonly handler?: string;
+  /** Whether all members still have the type, attributes, size and time that they had then. */
+  readonly isIntact: boolean;
+  /** Empty unless they were asked for. */
+  readonly members: readonly string[];
+}
+
+/** Reads names in the working directory, one a line, and describes them. Sizes and times of directories and links are left out. */
+export const membersListing: ShellScript = sh`sed 's|^|./|' | tr '\\n' '\\0' | LC_ALL=C xargs -0 stat -c '%f %u %g %s %Y %N' 2>/dev/null | sed -E 's/^([4a]... [0-9]+ [0-9]+) [0-9]+ [0-9]+/\\1/'`;
+
+/**
+ * Source: the record, `stat`.
+ * @param name the name of the record
+ */
+export function unpackedArchive(dest: string, name: string, withMembers: boolean): Fact<UnpackedArchive> {
+  const each = sh`if [ -O / ] || [ -w /var/lib ]; then record=/var/lib/fleet; else record=$HOME/.cache/fleet; fi
+record=$record/unarchived/${name}
+echo "record $record"
+if [ -f "$record" ] && [ -d "$p" ]; then
+  {
+    read -r version; read -r options; read -r handler; read -r listed
+    printf '%s\\n' "version $version" "options $options" "handler $handler"
+    if [ "$listed" = "$(cd "$p" && ${membersListing} | sha256sum)" ]; then echo intact yes; fi
+  } < "$record"
+  ${withMembers ? sh`sed '1,4d; s/^/member /' "$record"` : sh``}
+fi`;
+  return ofMany({
+    key: `tree:${dest}#unpacked ${name}${withMembers ? ' members' : ''}`,
+    ofMany: { about: dest, each },
+    parse: ({ stdout }) => {
+      const [record = '', version, options, handler, intact] = [
+        'record',
+        'version',
+        'options',
+        'handler',
+        'intact',
+      ].map((word) => linesOf(stdout, word)[0]);
+      const members = linesOf(stdout, 'member');
+      return { record, version, options, handler, isIntact: intact !== undefined, members };
+    },
+  });
+}
