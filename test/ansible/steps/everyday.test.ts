@@ -237,7 +237,7 @@ describe('unarchive', () => {
   /** What the host answers after a plan was carried out. */
   const done = (plan: ReturnType<typeof decide>) => ({
     ...base,
-    ...(plan.verdict === 'change' ? (plan.after as object) : {}),
+    ...(plan as { after?: object }).after,
   });
   test('from the control node: sent and unpacked, once', () => {
     const args = { src: 'a.tgz', dest: '/opt' };
