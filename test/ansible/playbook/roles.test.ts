@@ -18,7 +18,7 @@ test('a role brings tasks, handlers, variables and defaults', async () => {
       '- hosts: all\n  vars: {kind: play}\n  roles:\n    - {role: web, when: w, tags: [t], vars: {fixed: entry}, param: 1}\n',
     ...web,
   });
-  expect(play).toMatchObject({ defaults: { port: 80, name: 'web' }, vars: { kind: 'role', fixed: 'entry' } });
+  expect(play).toMatchObject({ defaults: { port: 80, name: 'web' }, vars: { kind: 'role', fixed: 'role' } });
   expect(namesIn(play?.tasks ?? [])).toEqual(['web : install', 'web : more']);
   expect(play?.tasks[0]).toMatchObject({
     when: [{ expression: 'w' }],
@@ -57,7 +57,7 @@ test('import_role is replaced by its tasks, include_role is read during the run,
   expect(imported).toMatchObject({ name: 'web : other' });
   const loaded = (include as DynamicInclude).load(fakeVariables({}));
   expect(namesIn(loaded)).toEqual(['web : install', 'web : more']);
-  expect(loaded[0]).toMatchObject({ vars: { v: 1, fixed: 'entry' }, defaults: { port: 80 }, when: [] });
+  expect(loaded[0]).toMatchObject({ vars: { v: 1, fixed: 'role' }, defaults: { port: 80 }, when: [] });
   expect(play?.handlers.map((handler) => handler.name)).toEqual(['web : restart']);
   expect(namesIn((templated as DynamicInclude).load(fakeVariables({ r: 'web' })))).toEqual(['web : other']);
   expect(
