@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
+import { ancestorsOf } from '../facts/file.ts';
 import type { Identity } from '../facts/identity.ts';
 import { chown, defaultMode, exactMode, resolveMode, type WantedAttributes } from './file-attributes.ts';
 
@@ -15,6 +16,13 @@ export function directoryScript(path: string, wanted: WantedAttributes, me: Iden
     ...(wanted.mode === undefined ? [] : [chmodNew(wanted.mode, me)]),
     sh`done`,
   );
+}
+
+/** The keys of the facts about parents that may have been created. The outermost one (/etc, /var) exists on every host. */
+export function touchesOfParents(path: string): readonly string[] {
+  return ancestorsOf(path)
+    .slice(0, -1)
+    .map((parent) => `file:${parent}`);
 }
 
 /** A new directory inherits the setgid bit of its parent, which a symbolic mode may keep. */

@@ -1,7 +1,7 @@
 import { lines } from '../../core/shell.ts';
 import { type Plan, refuse } from '../../engine/step.ts';
-import { ancestorsOf, touchesOfPath } from '../facts/file.ts';
-import { directoryScript } from './directory-script.ts';
+import { touchesOfPath } from '../facts/file.ts';
+import { directoryScript, touchesOfParents } from './directory-script.ts';
 import type { FileArgs, FileSeen } from './file.ts';
 import { defaultMode } from './file-attributes.ts';
 import { created, planFileChange } from './file-change.ts';
@@ -16,8 +16,6 @@ export function planDirectory(seen: FileSeen, args: FileArgs): Plan<FileSeen> {
   const now = follow ? file.followed : file.self;
   const common = { names: { path }, pairs: { state: [stateOf(now), 'directory'] } } as const;
   if (now === undefined) {
-    // The outermost folder (/etc, /var) exists on every host.
-    const parents = ancestorsOf(args.path).slice(0, -1);
     return planFileChange(seen, args, {
       ...common,
       work: {
@@ -27,7 +25,7 @@ export function planDirectory(seen: FileSeen, args: FileArgs): Plan<FileSeen> {
         leaves: withStat(file, created('directory', defaultMode(me, true), seen), true),
         setsAttributes: true,
       },
-      more: { touches: [...touchesOfPath(path), ...parents.map((parent) => `file:${parent}`)] },
+      more: { touches: [...touchesOfPath(path), ...touchesOfParents(args.path)] },
     });
   }
   if (now.type !== 'directory') {

@@ -86,6 +86,9 @@ export function planHardLink(seen: FileSeen, args: FileArgs): Plan<FileSeen> {
   if (state === 'directory') return refuse(`${path} is a directory`, 'Remove it first, with state: absent.');
   if (state !== 'absent' && state !== 'link' && !force) return refuse(other, FORCE_IT);
   const follows = follow && self === undefined;
+  // Ansible looks for such a target in its working directory, and fails.
+  if (follows && source.linkTarget?.startsWith('/') === false)
+    return refuse(`${src} is a relative symbolic link`, 'Set src to its target, or set follow: false.');
   const from = follows ? followedPath(targetPath(src, path), source) : targetPath(src, path);
   return planFileChange(seen, args, {
     ...common,

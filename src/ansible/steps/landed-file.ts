@@ -25,7 +25,7 @@ import {
 } from '../facts/file.ts';
 import { type Identity, identity } from '../facts/identity.ts';
 import { flag, type Given, text } from './arguments.ts';
-import { directoryScript } from './directory-script.ts';
+import { directoryScript, touchesOfParents } from './directory-script.ts';
 import {
   type attributeArguments,
   attributeChange,
@@ -164,7 +164,10 @@ export function landFile(site: LandingSite, wanted: WantedFile): LandedPlan {
     {
       diff: diff === undefined ? undefined : [diff],
       replaces: site.content.sha256,
-      touches: [...touchesOfPath(path), ...(makesFolder ? ['file:*'] : [])],
+      touches: [
+        ...touchesOfPath(path),
+        ...(makesFolder ? [`file:${folder}`, ...touchesOfParents(folder)] : []),
+      ],
       ...(attributeChange(path, landed, wanted, site.me.umask).repeats ? { imperative: true } : {}),
       result: () => ({ ...facts, dest: path, ...attributes }),
       after: {

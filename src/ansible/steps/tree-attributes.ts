@@ -50,9 +50,11 @@ export function treeChange(
     ...(owner === undefined ? [] : ['-user', owner]),
     ...(group === undefined ? [] : ['-group', group]),
   ];
-  const owners = chown(wanted, sh`{} +`, follow ? [] : ['-h']).map(
-    (command) => sh`${find} ! '(' ${right} ')' -exec ${command}`,
-  );
+  // Given a link, BusyBox's chown gives its target the link's own group.
+  const commands = follow
+    ? chown(wanted, sh`"$(readlink -f -- "$f")"`).map((one) => sh`sh -c ${`for f; do ${one}; done`} sh {} +`)
+    : chown(wanted, sh`{} +`, ['-h']);
+  const owners = commands.map((command) => sh`${find} ! '(' ${right} ')' -exec ${command}`);
   const scripts = [...(chowns ? owners : []), ...chmods.values()];
   // find fails for a loop of links. The check after the actions finds real failures.
   return { names, scripts: follow ? scripts.map((script) => sh`${script} || true`) : scripts, repeats };
