@@ -19,13 +19,15 @@ export function expansionScript(path: string, keepsRelative = false): ShellScrip
     .slice(home.length)
     .split(VARIABLE)
     .map((part, index) =>
-      index % 2 === 0 ? sh`p=$p${part}` : sh`p=$p$(printenv ${part.replace(/\W/g, '')} || printf %s ${part})`,
+      index % 2 === 0
+        ? sh`p="$p"${part}`
+        : sh`p="$p"$(printenv ${part.replace(/\W/g, '')} || printf %s ${part})`,
     );
   return lines(
     // The shell expands only an unquoted tilde. HOME lets through no character that is special to it.
     sh`p=${raw(home)}`,
     ...parts,
-    ...(keepsRelative ? [] : [sh`case $p in /*) ;; *) p=$PWD/$p ;; esac`]),
+    ...(keepsRelative ? [] : [sh`case $p in /* | '') ;; *) p=$PWD/$p ;; esac`]),
   );
 }
 

@@ -7,7 +7,6 @@ import { linesOf } from './answer-lines.ts';
  * archive, a hash of the step's options, Ansible's name for the type of archive, a hash of `membersListing`, and the members.
  */
 export interface UnpackedArchive {
-  /** The path of the record. */
   readonly record: string;
   readonly version?: string;
   readonly options?: string;
@@ -23,13 +22,11 @@ export const membersListing: ShellScript = sh`sed 's|^|./|' | tr '\\n' '\\0' | L
 
 /**
  * Source: the record, `stat`.
- * @param name the name of the record
+ * @param record the path of the record
  */
-export function unpackedArchive(dest: string, name: string, withMembers: boolean): Fact<UnpackedArchive> {
-  const each = sh`if [ -O / ] || [ -w /var/lib ]; then record=/var/lib/fleet; else record=$HOME/.cache/fleet; fi
-record=$record/unarchived/${name}
-echo "record $record"
-if [ -f "$record" ] && [ -d "$p" ]; then
+export function unpackedArchive(dest: string, record: string, withMembers: boolean): Fact<UnpackedArchive> {
+  const each = sh`record=${record}
+if [ -r "$record" ] && [ -d "$p" ]; then
   {
     read -r version; read -r options; read -r handler; read -r listed
     printf '%s\\n' "version $version" "options $options" "handler $handler"
@@ -38,16 +35,12 @@ if [ -f "$record" ] && [ -d "$p" ]; then
   ${withMembers ? sh`sed '1,4d; s/^/member /' "$record"` : sh``}
 fi`;
   return ofMany({
-    key: `tree:${dest}#unpacked ${name}${withMembers ? ' members' : ''}`,
+    key: `tree:${dest}#unpacked ${record}${withMembers ? ' members' : ''}`,
     ofMany: { about: dest, each },
     parse: ({ stdout }) => {
-      const [record = '', version, options, handler, intact] = [
-        'record',
-        'version',
-        'options',
-        'handler',
-        'intact',
-      ].map((word) => linesOf(stdout, word)[0]);
+      const [version, options, handler, intact] = ['version', 'options', 'handler', 'intact'].map(
+        (word) => linesOf(stdout, word)[0],
+      );
       const members = linesOf(stdout, 'member');
       return { record, version, options, handler, isIntact: intact !== undefined, members };
     },

@@ -51,7 +51,7 @@ export function planCopyOnHost(seen: CopySeen, args: CopyArgs, src: string, root
     return refuse(`${src} does not exist on the host`, 'Create it first, or remove remote_src.');
   if (seen.remoteTree !== undefined) return planDirectory(seen, args, src, seen.remoteTree, root);
   const sha256 = seen.remoteDigest?.sha256;
-  if (sha256 === undefined) return refuse(`${src} is a ${source.type}, not a file`, 'Correct src.');
+  if (sha256 === undefined) return refuse(`${src} is not a readable file`, 'Correct src, or use become.');
   return planCopiedFile(seen, args, {
     name: posix.basename(src),
     path: src,

@@ -64,6 +64,8 @@ export function editFile(
     const fix = 'Give the path of a file in it.';
     return { ...refuse(`${args.path} is a directory, not a file`, fix), details: { rc: 256 } };
   }
+  if (followed?.type === 'file' && seen.content.sha256 === undefined)
+    return refuse(`${args.path} is not readable`, 'Use become, or change its mode.');
   if (followed !== undefined && seen.content.text === undefined) {
     return refuse(
       followed.type === 'file'

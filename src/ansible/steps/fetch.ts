@@ -47,7 +47,10 @@ const stepOnAbsolutePaths = defineStep({
       return unchanged(`${args.src} is a directory`, { msg });
     }
     if (source.type !== 'file' || sha256 === undefined)
-      return refuse(`${args.src} is not a regular file`, 'Pack a folder into an archive first.');
+      return refuse(
+        `${args.src} is not a readable file`,
+        'Use become, or pack a folder into an archive first.',
+      );
     const result = { dest: target, checksum: seen.sha1, md5sum: seen.md5 ?? null, checksum_sha256: sha256 };
     // The place of the copy of `~/file` is not known before the host has expanded the path.
     const local = seen.target.kind !== 'missing' && seen.target.path === target ? seen.target : undefined;

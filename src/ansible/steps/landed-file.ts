@@ -157,7 +157,9 @@ export function landFile(site: LandingSite, wanted: WantedFile): LandedPlan {
     : wanted.backup === true && file.followed !== undefined
       ? run(`back up ${wanted.path}`, backupScript(wanted.path))
       : undefined;
+  const isUnreadable = site.me.uid !== 0 && (Number.parseInt(attributes.mode, 8) & 0o400) === 0;
   const landed = { type: 'file', ...attributes } as const;
+  const isUnverifiable = isUnreadable || attributeChange(path, landed, wanted, site.me.umask).repeats;
   return change(
     reasonFor(path, now, site.content, diff),
     first === undefined ? [landing] : [first, landing],
@@ -168,7 +170,7 @@ export function landFile(site: LandingSite, wanted: WantedFile): LandedPlan {
         ...touchesOfPath(path),
         ...(makesFolder ? [`file:${folder}`, ...touchesOfParents(folder)] : []),
       ],
-      ...(attributeChange(path, landed, wanted, site.me.umask).repeats ? { imperative: true } : {}),
+      ...(isUnverifiable ? { imperative: true } : {}),
       result: () => ({ ...facts, dest: path, ...attributes }),
       after: {
         file: followLink ? { ...file, followed: landed } : { self: landed, followed: landed },

@@ -21,6 +21,8 @@ const stepOnAbsolutePaths = defineStep({
     if (source.kind === 'missing')
       return refuse(`file not found: ${args.src} does not exist on the host`, 'Correct src.');
     if (source.kind === 'not-a-file') return refuse(`${args.src} is not a regular file`, 'Correct src.');
+    if (source.kind === 'unreadable')
+      return refuse(`file is not readable: ${args.src}`, 'Use become, or change its mode.');
     if (source.kind === 'too-large')
       return refuse(
         `${args.src} is larger than 10 MiB, the limit for a variable`,

@@ -73,7 +73,7 @@ const stepOnAbsolutePaths = defineStep<typeof args, Seen>({
     const { src, creates } = args;
     return {
       dest: ask(fileAt(args.dest)),
-      unpacked: ask(unpackedArchive(args.dest, recordName(args), args.list_files === true)),
+      unpacked: ask(unpackedArchive(args.dest, recordPath(args), args.list_files === true)),
       me: ask(identity),
       ...(creates === undefined ? {} : { creates: ask(fileAt(creates)) }),
       ...(isAddress(src)
@@ -131,7 +131,7 @@ const stepOnAbsolutePaths = defineStep<typeof args, Seen>({
             {
               after: { unpacked: { ...unpacked, version, options, isIntact: true } },
               touches: touchesOfPath(dest, 'below'),
-              // Other users may be unable to write the record.
+              // Other users cannot write the record, so their archives are compared in every run.
               imperative: seen.me.uid === 0 ? undefined : true,
               warning: isAddress(src) && sum === undefined ? unverified(src) : undefined,
             },
@@ -162,7 +162,8 @@ function unpackActions(
 ): readonly [Action, ...Action[]] {
   const { src, dest } = args;
   const what = `unpack ${basename(src)} into ${dest}`;
-  const unpack = (archive: string): ShellScript => unpackScript(args, archive, { record, ...recorded });
+  const unpack = (archive: string): ShellScript =>
+    unpackScript(args, archive, me.uid === 0 ? { record, ...recorded } : undefined);
   if (source?.kind !== 'file' && !isAddress(src)) return [longRun(me, what, unpack(src))];
   // dest is the only directory that another user than root is sure to be able to write.
   const path = me.uid === 0 ? `${record}.archive` : pathIn(dest, `.fleet-${posix.basename(record)}.archive`);
@@ -197,7 +198,7 @@ function isOnHost(args: { readonly remote_src?: unknown; readonly copy?: unknown
   return (args.remote_src ?? args.copy === false) === true;
 }
 
-function recordName(args: UnpackArgs): string {
+function recordPath(args: UnpackArgs): string {
   const place = posix.normalize(args.dest).replace(/\/$/, '');
-  return sha256Of(`${place} ${posix.basename(args.src)}`).slice(0, 32);
+  return `/var/lib/fleet/unarchived/${sha256Of(`${place} ${posix.basename(args.src)}`).slice(0, 32)}`;
 }

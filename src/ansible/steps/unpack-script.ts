@@ -15,7 +15,11 @@ interface ArchiveRecord {
  * Unpacks an archive unless GNU tar finds its members in place, sets their attributes, and writes the record. Prints
  * `handler NAME`, `changed yes` if any member changed, and with `list_files` a line `member NAME` for each.
  */
-export function unpackScript(args: UnpackArgs, archive: string, record: ArchiveRecord): ShellScript {
+export function unpackScript(
+  args: UnpackArgs,
+  archive: string,
+  record: ArchiveRecord | undefined,
+): ShellScript {
   return lines(
     sh`set -e`,
     sh`cd ${args.dest}`,
@@ -40,11 +44,13 @@ esac`,
     sh`[ "$before" = "$(state)" ] || echo changed yes`,
     sh`echo "handler $handler"`,
     ...(args.list_files === true ? [sh`members | sed 's/^/member /'`] : []),
-    // A user without a home keeps no record: the archive is then compared in every run.
-    sh`if mkdir -p ${posix.dirname(record.record)} 2>/dev/null; then`,
-    sh`{ printf '%s\\n' ${[record.version, record.options]} "$handler"; members | ${membersListing} | sha256sum; members; } > ${record.record}`,
-    sh`fi`,
+    ...(record === undefined ? [] : [recordScript(record)]),
   );
+}
+
+function recordScript({ record, version, options }: ArchiveRecord): ShellScript {
+  return sh`mkdir -p ${posix.dirname(record)}
+{ printf '%s\\n' ${version} ${options} "$handler"; members | ${membersListing} | sha256sum; members; } > ${record}`;
 }
 
 function zipFunctions(args: UnpackArgs, archive: string): ShellScript {

@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { expandedPath } from '../../../src/ansible/facts/expanded-path.ts';
 import { stepNamed } from '../../../src/cli/step-library.ts';
 import { Secret } from '../../../src/core/secret.ts';
 import { raw, sh } from '../../../src/core/shell.ts';
@@ -182,6 +183,20 @@ describe.runIf(process.getuid?.() === 0).each(shells)('in %s', (shell) => {
     expect(inDirectory("readlink '$UNSET_NAME'")).toBe(at('a/file'));
     expect(await task('find', { paths: '~/a' })).toMatchObject({ files: [{ path: at('a/file') }] });
     expect(await task('stat', { path: '~root/' })).toMatchObject({ stat: { path: '/root/', isdir: true } });
+  });
+
+  test.each([
+    ['new', `${process.cwd()}/new`],
+    ['./a b', `${process.cwd()}/./a b`],
+    [`/$\{FLEET_WORD}x/$FLEET_WORD`, '/wordx/word'],
+    ['$FLEET_EMPTY', ''],
+    ['~no-such-user/a', `${process.cwd()}/~no-such-user/a`],
+    ["/$(id)/`id`/'/$FLEET_WORD", "/$(id)/`id`/'/word"],
+  ])('the path %s', (written, expected) => {
+    vi.stubEnv('FLEET_WORD', 'word');
+    vi.stubEnv('FLEET_EMPTY', '');
+    const fact = expandedPath(written);
+    expect(fact.parse(runIn(shell, fact.sh))).toBe(expected);
   });
 
   test('stat fails below a file, and describes a dangling link', async () => {

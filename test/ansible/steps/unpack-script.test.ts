@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { unpackedArchive } from '../../../src/ansible/facts/unpacked-archive.ts';
 import type { UnpackArgs } from '../../../src/ansible/steps/unarchive.ts';
 import { unpackScript } from '../../../src/ansible/steps/unpack-script.ts';
-import { raw, ShellScript, sh } from '../../../src/core/shell.ts';
+import { raw, type ShellScript, sh } from '../../../src/core/shell.ts';
 import { runIn } from './here.ts';
 
 const has = (program: string): boolean => spawnSync('sh', ['-c', `command -v ${program}`]).status === 0;
@@ -32,9 +32,8 @@ describe.runIf(process.getuid?.() === 0).each(cases)('in %s, %s', (shell, name) 
   }
 
   function isIntact(): boolean {
-    const fact = unpackedArchive(join(directory, 'out'), 'r', false);
-    const script = new ShellScript(fact.sh.text.replace('/var/lib/fleet', directory));
-    return fact.parse(runIn(shell, script)).isIntact;
+    const fact = unpackedArchive(join(directory, 'out'), join(directory, 'unarchived/r'), false);
+    return fact.parse(runIn(shell, fact.sh)).isIntact;
   }
 
   beforeEach(() => {
