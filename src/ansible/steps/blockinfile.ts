@@ -31,6 +31,7 @@ const stepOnAbsolutePaths = defineStep({
   examples: [
     `- blockinfile:\n    path: /etc/hosts\n    block: |\n      10.0.0.1 server1\n      10.0.0.2 agent1`,
   ],
+  alters: ['file', 'content'],
   look: (args) => editQuestions(args),
   plan(seen, args) {
     const { marker = '# {mark} ANSIBLE MANAGED BLOCK', block = '' } = args;

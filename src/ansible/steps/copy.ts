@@ -59,6 +59,7 @@ const stepOnAbsolutePaths = defineStep<typeof args, CopySeen>({
     mode: '0644'`,
     `- copy: src=sshd.conf dest=/etc/ssh/sshd_config.d/10-fleet.conf validate='sshd -t -f %s'`,
   ],
+  alters: ['file', 'content', 'inner', 'innerContent', 'tree'],
   look: questionsOf,
   plan: planCopy,
 });

@@ -23,6 +23,7 @@ const stepOnAbsolutePaths = defineStep({
   summary: 'Copies a file from the host to the control node.',
   args,
   examples: [`- fetch: src=/etc/rancher/k3s/k3s.yaml dest=kubeconfigs/`],
+  alters: [],
   look: (args, host) => ({
     source: ask(fileAt(args.src)),
     digest: ask(digestOf(args.src)),

@@ -57,6 +57,8 @@ export interface FileSeen {
   readonly inner?: FileState;
 }
 
+const ALTERED = ['file', 'inner', 'source', 'tree', 'followedTree'] as const;
+
 const stepOnAbsolutePaths = defineStep<typeof args, FileSeen>({
   name: 'file',
   summary: 'A path is a directory, a link, a file with certain attributes, or does not exist.',
@@ -72,6 +74,7 @@ const stepOnAbsolutePaths = defineStep<typeof args, FileSeen>({
     state: link`,
     `- file: path=/var/tmp/leftover state=absent`,
   ],
+  alters: ALTERED,
   look: questionsOf,
   plan: planFile,
 });
@@ -88,6 +91,7 @@ export const directoryStep = defineStep<typeof directoryArgs, FileSeen>({
   args: directoryArgs,
   freeForm: 'path',
   examples: [`- directory: path=/var/lib/rancher mode=0755`],
+  alters: ALTERED,
   look: (args, host) => fileStep.look({ ...args, state: 'directory' }, host),
   plan: (seen, args, host) => fileStep.plan(seen, { ...args, state: 'directory' }, host),
 });
@@ -107,6 +111,7 @@ export const linkStep = defineStep<typeof linkArgs, FileSeen>({
   summary: 'A path is a symbolic link with a certain target.',
   args: linkArgs,
   examples: [`- link: path=/usr/local/bin/kubectl src=k3s`],
+  alters: ALTERED,
   look: (args, host) => fileStep.look({ ...args, state: 'link' }, host),
   plan(seen, args, host) {
     const replacesNothing = (seen.file.self?.type ?? 'link') === 'link';

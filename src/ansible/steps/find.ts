@@ -40,6 +40,7 @@ const stepOnAbsolutePaths = defineStep<typeof args, Readonly<Record<string, Foun
   summary: 'Lists files on the host. Changes nothing.',
   args,
   examples: [`- find: paths=/var/log patterns='*.gz' age=4w recurse=true\n  register: old`],
+  alters: [],
   readsOnly: true,
   look(args) {
     const query = {

@@ -83,6 +83,7 @@ const stepOnAbsolutePaths = defineStep<typeof args, Seen>({
     dest: /usr/local/src/
     checksum: sha256:9318379b847e333460d33d291d4c088156299a26cd93d570a7f5d0c36e50b5bb`,
   ],
+  alters: ['file', 'checksum', 'inner', 'innerChecksum', 'isNotModified'],
   look: questionsOf,
   plan(seen, args) {
     const plan = planDownload(seen, args);

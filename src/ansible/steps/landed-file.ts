@@ -29,6 +29,7 @@ import { directoryScript, touchesOfParents } from './directory-script.ts';
 import {
   type attributeArguments,
   attributeChange,
+  defaultMode,
   planAttributeChange,
   type WantedAttributes,
 } from './file-attributes.ts';
@@ -92,7 +93,10 @@ export function landingOf(args: LandingArgs): Partial<WantedFile> {
   return { mode, owner, group, backup, overwrite: force, follow, validate, unsafeWrites };
 }
 
-export type LandedPlan = Unchanged | Refuse | Change<{ file: FileState; content: Content }>;
+export type LandedPlan =
+  | Unchanged
+  | Refuse
+  | Change<{ file: FileState; content: Content; parent?: FileState }>;
 
 /**
  * Plans that a path holds some content with some attributes. Different content is written whole, with its final owner
@@ -175,9 +179,16 @@ export function landFile(site: LandingSite, wanted: WantedFile): LandedPlan {
       after: {
         file: followLink ? { ...file, followed: landed } : { self: landed, followed: landed },
         content: { sha256, text },
+        ...(makesFolder ? { parent: newDirectory(site.me, makeParents) } : {}),
       },
     },
   );
+}
+
+function newDirectory(me: Identity, wanted: boolean | WantedAttributes): FileState {
+  const plain = { type: 'directory', mode: defaultMode(me, true), owner: me.user, group: me.group } as const;
+  const { after } = attributeChange('', plain, typeof wanted === 'object' ? wanted : {}, me.umask);
+  return { self: after, followed: after };
 }
 
 /** The owner, group and mode of new content: those asked for, else those of the old file, else those of a new one. */

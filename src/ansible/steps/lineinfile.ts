@@ -40,6 +40,7 @@ const stepOnAbsolutePaths = defineStep({
     validate: sshd -t -f %s`,
     `- lineinfile: path=/etc/hosts regexp='\\sold-name$' state=absent`,
   ],
+  alters: ['file', 'content'],
   look: (args) => editQuestions(args),
   plan(seen, args) {
     const { path, line } = args;

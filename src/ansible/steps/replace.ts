@@ -27,6 +27,7 @@ const stepOnAbsolutePaths = defineStep({
   summary: 'All matches of a pattern in a text file are replaced.',
   args,
   examples: [`- replace:\n    path: /etc/fstab\n    regexp: '^([^#].*\\sswap\\s.*)$'\n    replace: '# \\1'`],
+  alters: ['file', 'content'],
   look: (args) => editQuestions(args),
   plan(seen, args) {
     const pattern = pythonPattern(args.regexp, 'gm');

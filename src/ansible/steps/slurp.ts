@@ -15,6 +15,7 @@ const stepOnAbsolutePaths = defineStep({
   examples: [
     `- slurp: src=/etc/machine-id\n  register: id\n- debug: msg="{{ id.content | b64decode | trim }}"`,
   ],
+  alters: [],
   readsOnly: true,
   look: (args) => ({ source: ask(fetchedFile(args.src)) }),
   plan({ source }, args) {

@@ -33,6 +33,7 @@ const stepOnAbsolutePaths = defineStep({
   examples: [
     `- stat: path=/etc/rancher/k3s/config.yaml\n  register: config\n- debug: msg="{{ config.stat.exists }}"`,
   ],
+  alters: [],
   readsOnly: true,
   look: (args) => ({
     file: ask(fileAt(args.path)),

@@ -69,6 +69,7 @@ const stepOnAbsolutePaths = defineStep<typeof args, Seen>({
     dest: /opt/helm
     checksum: sha256:9318379b847e333460d33d291d4c088156299a26cd93d570a7f5d0c36e50b5bb`,
   ],
+  alters: ['dest', 'creates', 'unpacked'],
   look(args, host) {
     const { src, creates } = args;
     return {

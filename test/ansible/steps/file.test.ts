@@ -244,6 +244,15 @@ describe('copy', () => {
     expect(scripts(made as Plan<never>)).toBe('chmod 0644 /etc/a');
   });
 
+  test('later steps of a plan see the directory that dest names', () => {
+    const source = { kind: 'file', path: '/play/a', sha256: '', mode: '0644', bytes: Buffer.from('a') };
+    const state = { ...seen(noFile), parent: noFile, source };
+    const args = { src: 'a', content: undefined, dest: '/etc/new/', directory_mode: '0750' };
+    expect(plan(state, args)).toMatchObject({
+      after: { parent: { self: { type: 'directory', mode: '0750' } } },
+    });
+  });
+
   test('a missing folder is refused', () => {
     const made = plan({ ...seen(noFile), parent: noFile }, {});
     expect(made).toMatchObject({ verdict: 'refuse', because: 'the folder /etc does not exist' });

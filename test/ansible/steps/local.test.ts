@@ -315,6 +315,8 @@ describe('downloads', () => {
       response.end('ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad  file.txt\n');
     else if (request.headers['x-token'] === undefined && request.url === '/private')
       response.writeHead(403).end();
+    else if (request.url === '/old' && request.headers['if-modified-since'] !== undefined)
+      response.writeHead(304).end();
     else if (request.url === '/echo') {
       response.write(`${request.headers['x-token']} `);
       request.pipe(response);
@@ -425,6 +427,29 @@ describe('downloads', () => {
     } finally {
       vi.unstubAllEnvs();
     }
+  });
+
+  test('get_url without a checksum asks whether the server has a newer file', async () => {
+    writeFileSync(at('x'), 'mine');
+    expect((await perform('get_url', { url: `${base}/old`, dest: at('x') })).first.verdict).toBe('unchanged');
+    const newer = { url: `${base}/file.txt`, dest: at('x') };
+    expect((await perform('get_url', newer)).result).toMatchObject({
+      changed: true,
+      size: 3,
+      status_code: 200,
+    });
+    expect((await perform('get_url', newer)).result).toMatchObject({ changed: false });
+    expect(text('x')).toBe('abc');
+  });
+
+  test('get_url into a directory without a slash', async () => {
+    const { result } = await perform('get_url', { url: `${base}/file.txt`, dest: folder });
+    expect(result).toMatchObject({ changed: true, dest: at('file.txt') });
+  });
+
+  test('uri sends a body that begins with @ as it is, and reports no change', async () => {
+    const { result } = await perform('uri', { url: `${base}/echo`, method: 'POST', body: '@/etc/passwd' });
+    expect(result).toMatchObject({ content: 'undefined @/etc/passwd', changed: false, redirected: false });
   });
 
   test('uri', async () => {
