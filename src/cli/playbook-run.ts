@@ -1,4 +1,5 @@
 import { dirname, resolve } from 'node:path';
+import { CONNECTION_KEYWORDS } from '../ansible/inventory/implied-connection.ts';
 import { isBundledFolder } from '../ansible/playbook/bundled.ts';
 import { compilePlaybook } from '../ansible/playbook/compile.ts';
 import type { CompiledPlay } from '../ansible/playbook/compile-play.ts';
@@ -131,6 +132,11 @@ function requireTagged(plays: readonly CompiledPlay[], tags: readonly string[]):
 function commandLineVariables(settings: Settings): Readonly<Record<string, unknown>> {
   const sources = settings.inventory.length > 0 ? settings.inventory : [defaultInventory];
   return {
+    [CONNECTION_KEYWORDS]: {
+      ansible_connection: settings.connection,
+      ansible_user: settings.user,
+      ansible_private_key_file: settings.privateKey,
+    },
     ansible_diff_mode: settings.diff,
     ansible_verbosity: settings.verbose ? 1 : 0,
     ansible_inventory_sources: sources.map((source) => (source.includes(',') ? source : resolve(source))),

@@ -124,9 +124,9 @@ export function withSecretsRevealed(value: unknown): unknown {
 }
 
 /** JSON with the values of the Secrets in the data. Then it is a Secret itself, which shows the rest. */
-export function jsonOf(value: unknown): string | Secret {
+export function jsonOf(value: unknown, write: (data: unknown) => string = jsonText): string | Secret {
   const secrets = secretsIn(value);
-  const text = jsonText(withSecretsRevealed(value));
+  const text = write(withSecretsRevealed(value));
   if (secrets.length === 0) return text;
   return new Secret(text, { shown: jsonText(value), parts: secrets.flatMap(({ parts }) => parts) });
 }

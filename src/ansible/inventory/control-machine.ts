@@ -33,7 +33,15 @@ export function noting(machine: ControlMachine, asked: Set<string>): ControlMach
   };
 }
 
+let accesses = 0;
+
+/** Grows with every check of a file. A value during whose making it grew must not be cached: a task may change the file. */
+export function fileAccesses(): number {
+  return accesses;
+}
+
 export function stateOf(path: string): PathState {
+  accesses += 1;
   const own = statOf(() => lstatSync(path));
   const target = statOf(() => statSync(path));
   return {
@@ -78,6 +86,7 @@ function statOf(ask: () => Stats): Stats | undefined {
 
 /** As in Python, only the part of the path that exists is resolved. */
 export function realPath(path: string): string {
+  accesses += 1;
   try {
     return realpathSync(path);
   } catch {
@@ -88,6 +97,7 @@ export function realPath(path: string): string {
 
 /** Sorted paths that match a shell pattern. */
 export function matching(pattern: string): readonly string[] {
+  accesses += 1;
   const { root } = parse(pattern);
   let found: readonly string[] = [root];
   for (const part of portablePath(pattern.slice(root.length)).split('/')) {

@@ -1,20 +1,26 @@
 import { FleetError, type Place, usageError } from '../../core/errors.ts';
-import { Secret } from '../../core/secret.ts';
+import { reveal, Secret } from '../../core/secret.ts';
 import { WholeFloat, withFloats } from '../../core/whole-float.ts';
 import { withTextForLarge } from '../../core/whole-number.ts';
+import { asData } from '../../engine/as-data.ts';
 import type { Variables } from '../../engine/fleet.ts';
 import { placeOf, type WrittenValue } from '../../engine/written-value.ts';
 import type { ControlMachine } from '../jinja/control-machine.ts';
 import { TemplateError } from '../jinja/error.ts';
 import type { Lookup, TemplateScope } from '../jinja/scope.ts';
 import { quotable, withSecretPlaces } from '../jinja/secretly.ts';
-import { renderTemplate, testExpression } from '../jinja/template.ts';
-import { isTemplate } from '../jinja/template-text.ts';
+import { renderFile, renderTemplate, testExpression } from '../jinja/template.ts';
+import { TemplateFile } from '../jinja/template-file.ts';
+import { isRenderedEmpty, isTemplate } from '../jinja/template-text.ts';
 import { toPlainNumber } from '../jinja/value.ts';
+import { fileAccesses } from './control-machine.ts';
 import { deepFreeze } from './deep-freeze.ts';
+import { CONNECTION_DEFAULTS, CONNECTION_KEYWORDS, CONNECTION_NAMES } from './implied-connection.ts';
+import { plainText } from './lookups.ts';
 import { MAGIC_NAMES } from './magic-names.ts';
 import { ScopeMap } from './scope-map.ts';
 import { insideVariable, type TemplatePlace, templateFault } from './template-fault.ts';
+import { includedPath, templateFolders, templatePath, templateVariables } from './template-files.ts';
 import { templatedValue } from './templated-value.ts';
 import type { VarLayer } from './vars-files.ts';
 
@@ -77,15 +83,45 @@ export class HostVariables implements Variables {
   ) {
     this.#scope = {
       get: (name) => this.#forTemplates(name),
+      raw: (name) => this.#find(name)?.value,
+      templates: {
+        included: (names, from) => this.#included(names, from),
+        render: (name, variables) => this.#renderNamed(name, variables),
+      },
       lookups: world.lookups,
       control: world.control,
     };
   }
 
+  #templateFolders(): readonly string[] {
+    const homes = [this.raw('role_path'), this.raw('playbook_dir')];
+    return templateFolders(homes.filter((home) => typeof home === 'string'));
+  }
+
+  #included(names: readonly string[], from: TemplateFile | undefined): TemplateFile | undefined {
+    const path = includedPath(names, from ?? { searchPath: this.#templateFolders() }, this.world.control);
+    return path === undefined ? undefined : new TemplateFile(path, plainText(path), [], from?.whitespace);
+  }
+
+  #renderNamed(name: string, variables: Readonly<Record<string, unknown>>): string | Secret {
+    const folders = this.#templateFolders();
+    const path = templatePath(name, folders, this.world.control);
+    // The lookup `unvault` reads a file as it is, and decrypts it if need be.
+    const [text] = this.world.lookups.get('unvault')?.([path], new Map(), () => undefined) ?? [];
+    const file = new TemplateFile(path, String(reveal(text as string | Secret)), folders);
+    const scope = this.with(
+      asData({ ...templateVariables(name, path, null, this), ...variables }),
+    ) as HostVariables;
+    const rendered = renderFile(file, scope.#scope);
+    return text instanceof Secret ? new Secret(reveal(rendered)) : rendered;
+  }
+
   names(): readonly string[] {
     this.#names ??= [
       ...new Set([...this.layers, ...this.overlays, this.extra].flatMap((layer) => [...layer.keys()])),
-    ].sort();
+    ]
+      .filter((name) => name !== CONNECTION_KEYWORDS)
+      .sort();
     return this.#names;
   }
 
@@ -95,7 +131,8 @@ export class HostVariables implements Variables {
 
   raw(name: string): unknown {
     const written = this.#find(name);
-    return written === undefined ? this.#magic(name) : written.value;
+    if (written !== undefined) return written.value;
+    return name === 'ansible_connection' ? this.#implied(name) : this.#magic(name);
   }
 
   where(name: string): Place | undefined {
@@ -207,11 +244,17 @@ export class HostVariables implements Variables {
     return this.host !== undefined && FACT.test(name) && !this.has('ansible_facts');
   }
 
-  /** As in Ansible, a host always has an address in its own templates, but not in `hostvars`. */
+  /** As in Ansible, a host has the variables of its connection in its own templates, but not in `hostvars`. */
   #implied(name: string): unknown {
-    const other = { ansible_host: 'ansible_ssh_host', ansible_ssh_host: 'ansible_host' }[name];
-    if (other === undefined) return undefined;
-    return this.#find(other) === undefined ? this.host : this.#value(other);
+    const names = CONNECTION_NAMES.get(name);
+    if (names === undefined || this.host === undefined) return undefined;
+    const [main = name] = names;
+    const given = this.#find(CONNECTION_KEYWORDS)?.value as Readonly<Record<string, unknown>> | undefined;
+    // Outside of a play there is only the address.
+    if (given === undefined && main !== 'ansible_host') return undefined;
+    const set = names.find((other) => this.#find(other) !== undefined);
+    if (set !== undefined) return this.#value(set);
+    return main === 'ansible_host' ? this.host : (this.#template(given?.[main]) ?? CONNECTION_DEFAULTS[main]);
   }
 
   #magic(name: string): unknown {
@@ -229,6 +272,7 @@ export class HostVariables implements Variables {
   /** The value with numbers such as `1.0` as they were written. */
   #forTemplates(name: string): unknown {
     const value = this.#value(name);
+    if (value === null && isRenderedEmpty(this.#find(name)?.value)) return '';
     return typeof value === 'number' && this.#floats.has(name) ? new WholeFloat(value) : withFloats(value);
   }
 
@@ -249,17 +293,18 @@ export class HostVariables implements Variables {
     const loop = working.findIndex((one) => one.layers === this && one.name === name);
     if (loop >= 0) throw this.#loopError([...working.slice(loop).map((one) => one.name), name], written);
     working.push({ layers: this, name });
+    const accesses = fileAccesses();
     try {
       const templated = this.#template(this.#marked(name, asTyped(written)));
       if (templated instanceof WholeFloat) this.#floats.add(name);
       const value = deepFreeze(this.#marked(name, this.#asMeant(name, toPlainNumber(templated))));
-      this.#cache.set(name, { value });
+      if (accesses === fileAccesses()) this.#cache.set(name, { value });
       return value;
     } catch (error) {
       const fault = error instanceof TemplateError ? insideVariable(error, name, written) : error;
       // Not cached: a loop has another message for each of its variables, and limits depend on earlier work.
       const lasting = fault instanceof TemplateError ? fault.kind !== 'limit' : working.length === 1;
-      if (lasting) this.#cache.set(name, { error: fault });
+      if (lasting && accesses === fileAccesses()) this.#cache.set(name, { error: fault });
       throw fault;
     } finally {
       working.pop();

@@ -2,18 +2,19 @@ import { readFileSync, statSync } from 'node:fs';
 import { isAbsolute, join, resolve } from 'node:path';
 import { expandHome, portablePath } from '../../core/local-system.ts';
 import { Secret } from '../../core/secret.ts';
+import { truthOf } from '../../core/truth.ts';
 import { decodeWhole, NotText } from '../../core/user-text.ts';
 import type { ControlMachine } from '../jinja/control-machine.ts';
 import { TemplateError } from '../jinja/error.ts';
 import { toText } from '../jinja/python-text.ts';
 import type { Lookup } from '../jinja/scope.ts';
-import { dictGet, isDict, isTrue } from '../jinja/value.ts';
+import { dictEntries, dictGet, dictKeys, isDict, isTrue } from '../jinja/value.ts';
 import { matching, stateOf } from './control-machine.ts';
 import { isVaultText, type Vault } from './vault.ts';
 
 const LARGEST_FILE = 16 * 1024 * 1024;
 
-function placesOf(name: string, folders: readonly string[]): readonly string[] {
+export function placesOf(name: string, folders: readonly string[]): readonly string[] {
   const path = expandHome(name);
   return (isAbsolute(path) ? [path] : folders.map((folder) => resolve(folder, path))).map((place) =>
     portablePath(place),
@@ -45,13 +46,28 @@ export function firstFound(
   const names = terms.flat().flatMap(namesToTry);
   const path = names.flatMap((name) => placesOf(name, folders)).find(isFileOf(files));
   if (path !== undefined) return [path];
-  if (terms.some((term) => isDict(term) && dictGet(term, 'skip') === true)) return [];
+  if (terms.some((term) => isDict(term) && truthOf(dictGet(term, 'skip')) === true)) return [];
   throw new TemplateError('failed', `first_found finds none of ${names.slice(0, 6).join(', ')}`);
+}
+
+/** The terms of `first_found` with its named arguments, which count for every name. */
+function withOptions(
+  terms: readonly unknown[],
+  options: Readonly<Record<string, unknown>>,
+): readonly unknown[] {
+  if (terms.length === 0) return [options];
+  return terms.map((term) => ({
+    ...options,
+    ...(isDict(term) ? Object.fromEntries(dictEntries(term)) : { files: [term] }),
+  }));
 }
 
 /** The names in one term of `first_found`: a name, or `files` below `paths`. */
 function namesToTry(term: unknown): readonly string[] {
   if (!isDict(term)) return [toText(term)];
+  const unknown = dictKeys(term).find((key) => key !== 'files' && key !== 'paths' && key !== 'skip');
+  if (unknown !== undefined)
+    throw new TemplateError('failed', `first_found has no option '${toText(unknown)}'`);
   const listOf = (value: unknown): readonly string[] =>
     Array.isArray(value)
       ? value.map(toText)
@@ -109,11 +125,7 @@ export function lookupsOf(
     [
       'first_found',
       (terms, options, variable) =>
-        firstFound(
-          [...(options.size > 0 ? [Object.fromEntries(options)] : []), ...terms],
-          foldersFor(variable),
-          control,
-        ),
+        firstFound(withOptions(terms, Object.fromEntries(options)), foldersFor(variable), control),
     ],
   ]);
 }
@@ -128,18 +140,22 @@ function textOf(bytes: Buffer): string {
   }
 }
 
-function contentOf(path: string, vault: Vault): { readonly text: string; readonly encrypted: boolean } {
-  let text: string;
+/** The text of a file, not decrypted. @throws TemplateError */
+export function plainText(path: string): string {
   try {
     const found = statSync(path);
     if (!found.isFile()) throw new TemplateError('failed', `lookup('file'): ${path} is not a file`);
     if (found.size > LARGEST_FILE)
       throw new TemplateError('failed', `lookup('file'): ${path} is larger than 16 MiB`);
-    text = textOf(readFileSync(path));
+    return textOf(readFileSync(path));
   } catch (error) {
     if (error instanceof TemplateError) throw error;
     throw new TemplateError('failed', `lookup('file') cannot read ${path}`);
   }
+}
+
+function contentOf(path: string, vault: Vault): { readonly text: string; readonly encrypted: boolean } {
+  const text = plainText(path);
   if (!isVaultText(text)) return { text, encrypted: false };
   return { text: vault.decrypt(text, { file: path, line: 1 }).reveal(), encrypted: true };
 }

@@ -4,7 +4,8 @@ import { UnsafeText } from '../../engine/written-value.ts';
 import { TemplateError } from '../jinja/error.ts';
 import type { TemplateScope } from '../jinja/scope.ts';
 import { templatedSecret } from '../jinja/secretly.ts';
-import { renderTemplate, renderValue } from '../jinja/template.ts';
+import { renderFile, renderTemplate, renderValue } from '../jinja/template.ts';
+import { TemplateFile } from '../jinja/template-file.ts';
 import { isTemplate } from '../jinja/template-text.ts';
 import { LazyMap } from '../jinja/value.ts';
 import { setPlain } from '../jinja/written-floats.ts';
@@ -16,6 +17,7 @@ export function templatedValue(value: unknown, scope: TemplateScope, depth = 0):
   if (value === null || typeof value !== 'object') return value;
   if (value instanceof VaultText) return value.decrypt();
   if (value instanceof UnsafeText) return value.text;
+  if (value instanceof TemplateFile) return renderFile(value, scope);
   if (value instanceof LazyMap) return value;
   if (value instanceof Secret) return templatedSecret(value, (text) => renderTemplate(text, scope));
   if (depth > 100) throw new TemplateError('limit', 'the value is nested too deeply');

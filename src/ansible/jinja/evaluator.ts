@@ -7,7 +7,8 @@ import { RecursiveLoop } from './loop.ts';
 import { methodOf } from './methods.ts';
 import { holds, operate, signed, slice } from './operators.ts';
 import { toText } from './python-text.ts';
-import type { Arguments, Expression } from './syntax.ts';
+import { checkCall } from './signatures.ts';
+import type { Arguments, Block, Expression } from './syntax.ts';
 import { limitText } from './text-limit.ts';
 import {
   type Callable,
@@ -15,6 +16,7 @@ import {
   dictEntries,
   dictGet,
   dictHas,
+  Group,
   hashKey,
   isCallable,
   isDict,
@@ -49,6 +51,12 @@ export type Vocabulary = Readonly<Record<'filter' | 'test', ReadonlyMap<string, 
 export interface Surroundings {
   /** The value of a variable, `Undefined` if there is none. Secrets are revealed. */
   name(name: string, at: number): unknown;
+  /** The same without variables: only functions. */
+  global(name: string, at: number): unknown;
+  /** The first of these template files that exists, for `include` and `import`. */
+  included(names: readonly string[]): { readonly path: string; readonly block: Block } | undefined;
+  /** Results that stay text even if they look like a list or dict. */
+  readonly texts: Set<unknown>;
   /** Runs a check for existence. A secret that it touches does not make the result secret. */
   unnoticed<T>(ask: () => T): T;
   readonly vocabulary: Vocabulary;
@@ -56,6 +64,9 @@ export interface Surroundings {
   /** The files of the control machine, if the template may check them. */
   readonly control?: ControlMachine;
 }
+
+/** Ansible's STRING_TYPE_FILTERS. */
+const STRING_FILTERS = /^(?:string|to_json|to_nice_json|to_yaml|to_nice_yaml|tojson|ppretty)$/;
 
 /** Evaluates the expressions of one rendering. */
 export class Evaluator {
@@ -74,7 +85,12 @@ export class Evaluator {
     if (found === undefined) throw new TemplateError('failed', `there is no ${kind} "${name}"`, at);
     this.surroundings.budget.spend(1, at);
     if (found.seesUndefined !== true) [value, ...args].forEach(defined);
-    return locate(at, () => found.apply(value, args, named, this));
+    const result = locate(at, () => {
+      checkCall(kind, name, args, named);
+      return found.apply(value, args, named, this);
+    });
+    if (kind === 'filter' && STRING_FILTERS.test(name)) this.surroundings.texts.add(result);
+    return result;
   }
 
   /** The value of an expression, with the local names around it. */
@@ -85,7 +101,8 @@ export class Evaluator {
         return expression.value;
       case 'name': {
         const local = frame.find(expression.name);
-        return local === undefined ? this.surroundings.name(expression.name, expression.at) : local.value;
+        if (local !== undefined) return local.value;
+        return this.surroundings[frame.hasContext ? 'name' : 'global'](expression.name, expression.at);
       }
       case 'list':
         return expression.items.map((item) => this.value(item, frame));
@@ -191,6 +208,8 @@ export class Evaluator {
     if (value instanceof Undefined) return value;
     defined(index);
     if (isTime(value)) return this.attribute(value.fields(), index, at);
+    if (value instanceof Group && (index === 'grouper' || index === 'list'))
+      return value[index === 'list' ? 1 : 0];
     const holder = value instanceof Namespace ? value.values : value;
     if (isDict(holder)) {
       const found = dictGet(holder, index);

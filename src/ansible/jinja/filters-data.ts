@@ -70,7 +70,8 @@ export const DATA_FILTERS: Readonly<Record<string, Filter>> = {
   'default d': {
     seesUndefined: true,
     apply: (value, args, named) => {
-      const fallback = args.length > 0 ? args[0] : (named.get('default_value') ?? '');
+      const fallback =
+        args.length > 0 ? args[0] : named.has('default_value') ? named.get('default_value') : '';
       const wide = args.length > 1 ? args[1] : (named.get('boolean') ?? false);
       return value instanceof Undefined || (isTrue(wide) && !isTrue(value)) ? fallback : value;
     },
@@ -133,7 +134,16 @@ export const DATA_FILTERS: Readonly<Record<string, Filter>> = {
   }),
   rekey_on_member: onValue((value, args) => {
     const key = args.text(0, 'key');
-    return new Map(rowsOf(value).map((row) => [hashKey(dictGet(needDict(row), key)), row]));
+    const duplicates = args.text(1, 'duplicates', 'error');
+    if (duplicates !== 'error' && duplicates !== 'overwrite')
+      throw new TemplateError('failed', `duplicates is "error" or "overwrite", not "${duplicates}"`);
+    const rows = rowsOf(value);
+    const keyed = new Map(rows.map((row) => [hashKey(dictGet(needDict(row), key)), row]));
+    if (keyed.has(undefined))
+      throw new TemplateError('failed', `rekey_on_member needs '${key}' in every item`);
+    if (duplicates === 'error' && keyed.size < rows.length)
+      throw new TemplateError('failed', `'${key}' is not unique; duplicates='overwrite' keeps the last item`);
+    return keyed;
   }),
   extract: onValue((value, args, evaluator) => {
     const keys = [value, args.get(1, 'morekeys') ?? []].flat();

@@ -3,14 +3,15 @@ import { SourceText } from '../../core/source-text.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { readJson } from '../../core/whole-number.ts';
 import { type FilterArguments, onValue } from './arguments.ts';
+import { decodeBytes, encodeText } from './encodings.ts';
 import { TemplateError } from './error.ts';
 import type { Filter } from './evaluator.ts';
-import { dumpJson } from './json.ts';
+import { dumpJson, type JsonStyle } from './json.ts';
 import { text } from './methods.ts';
 import { passwordHash } from './password-hash.ts';
 import { toText } from './python-text.ts';
-import { dictEntries, isDict } from './value.ts';
-import { dumpYaml } from './yaml.ts';
+import { dictEntries, isDict, isTrue, iterate } from './value.ts';
+import { dumpYaml, type YamlStyle } from './yaml.ts';
 import { readYamlDocument } from './yaml-document.ts';
 import { splitDocuments } from './yaml-read.ts';
 
@@ -22,8 +23,10 @@ function hashText(value: unknown, algorithm: string): string {
   }
 }
 
-function uuidOf(value: string): string {
-  const namespace = Buffer.from('361E6D51FAEC444A9079341386DA8E2E', 'hex');
+function uuidOf(value: string, args: FilterArguments): string {
+  const given = args.text(0, 'namespace', '361E6D51-FAEC-444A-9079-341386DA8E2E');
+  const namespace = Buffer.from(given.replace(/^urn:uuid:|[-{}]/g, ''), 'hex');
+  if (namespace.length !== 16) throw new TemplateError('failed', `the namespace "${given}" is not a UUID`);
   const digest = createHash('sha1').update(namespace).update(value).digest().subarray(0, 16);
   digest[6] = ((digest[6] ?? 0) & 0x0f) | 0x50;
   digest[8] = ((digest[8] ?? 0) & 0x3f) | 0x80;
@@ -46,8 +49,10 @@ function urlEncode(value: unknown): string {
       /[!'()*]/g,
       (one) => `%${one.charCodeAt(0).toString(16).toUpperCase()}`,
     );
-  if (!isDict(value)) return encode(value).replaceAll('%2F', '/');
-  const pairs = dictEntries(value).map((pair) => pair.map(encode).join('=').replaceAll('%20', '+'));
+  if (!isDict(value) && !Array.isArray(value)) return encode(value).replaceAll('%2F', '/');
+  const pairs = (isDict(value) ? dictEntries(value) : value.map(iterate)).map((pair) =>
+    pair.map(encode).join('=').replaceAll('%20', '+'),
+  );
   return pairs.join('&');
 }
 
@@ -59,9 +64,32 @@ function fromYaml(value: unknown): unknown {
   return root?.value;
 }
 
-function separators(args: FilterArguments): readonly [string, string] | undefined {
+function jsonStyle(args: FilterArguments): JsonStyle {
+  if (!args.flag(99, 'vault_to_text', true) || args.flag(99, 'preprocess_unsafe', false))
+    throw new TemplateError(
+      'failed',
+      'JSON always has plain text in fleet: remove vault_to_text and preprocess_unsafe',
+    );
   const given = args.get(99, 'separators');
-  return Array.isArray(given) && given.length === 2 ? [toText(given[0]), toText(given[1])] : undefined;
+  return {
+    ensureAscii: args.flag(99, 'ensure_ascii', true),
+    separators: Array.isArray(given) && given.length === 2 ? [toText(given[0]), toText(given[1])] : undefined,
+  };
+}
+
+function toYaml(value: unknown, args: FilterArguments, indent: number, usual: YamlStyle['flow']): string {
+  const flow = args.get(99, 'default_flow_style');
+  const width = args.maybeNumber(99, 'width') ?? 80;
+  // libyaml replaces an indent or a width that is out of its range.
+  const step = indent >= 2 && indent <= 9 ? indent : 2;
+  const text = dumpYaml(value, {
+    indent: step,
+    width: width < 0 ? Infinity : width > step * 2 ? width : 80,
+    flow: flow === undefined ? usual : flow === null ? 'auto' : isTrue(flow) ? 'flow' : 'block',
+    sortKeys: args.flag(99, 'sort_keys', true),
+    hasStart: args.flag(99, 'explicit_start', false),
+  });
+  return args.flag(99, 'explicit_end', false) ? `${text}...\n` : text;
 }
 
 /** Filters of encodings, hashes and data formats. A key lists all names of a filter. */
@@ -82,12 +110,18 @@ export const ENCODING_FILTERS: Readonly<Record<string, Filter>> = {
     throw new TemplateError('failed', `urlsplit has no "${wanted}"`);
   }),
 
-  b64encode: onValue((value) => Buffer.from(toText(value)).toString('base64')),
-  b64decode: onValue((value) => Buffer.from(toText(value), 'base64').toString('utf8')),
+  b64encode: onValue((value, args) => {
+    const encoded = encodeText(toText(value), args.text(0, 'encoding', 'utf-8')).toString('base64');
+    return args.flag(1, 'urlsafe', false) ? encoded.replaceAll('+', '-').replaceAll('/', '_') : encoded;
+  }),
+  // Node reads both alphabets, so `urlsafe` makes no difference.
+  b64decode: onValue((value, args) =>
+    decodeBytes(Buffer.from(toText(value), 'base64'), args.text(0, 'encoding', 'utf-8')),
+  ),
   hash: onValue((value, args) => hashText(value, args.text(0, 'hashtype', 'sha1'))),
   md5: onValue((value) => hashText(value, 'md5')),
   'sha1 checksum': onValue((value) => hashText(value, 'sha1')),
-  to_uuid: onValue((value) => uuidOf(toText(value))),
+  to_uuid: onValue((value, args) => uuidOf(toText(value), args)),
   password_hash: onValue((value, args, { surroundings }) =>
     passwordHash(toText(value), args, surroundings.budget),
   ),
@@ -96,15 +130,14 @@ export const ENCODING_FILTERS: Readonly<Record<string, Filter>> = {
     dumpJson(value, {
       indent: args.maybeNumber(99, 'indent'),
       sortKeys: args.flag(99, 'sort_keys', false),
-      ensureAscii: args.flag(99, 'ensure_ascii', true),
-      separators: separators(args),
+      ...jsonStyle(args),
     }),
   ),
   to_nice_json: onValue((value, args) =>
     dumpJson(value, {
       indent: args.number(0, 'indent', 4),
       sortKeys: args.flag(1, 'sort_keys', true),
-      ensureAscii: args.flag(99, 'ensure_ascii', true),
+      ...jsonStyle(args),
     }),
   ),
   tojson: onValue((value, args) =>
@@ -114,6 +147,8 @@ export const ENCODING_FILTERS: Readonly<Record<string, Filter>> = {
     ),
   ),
   from_json: onValue((value) => {
+    // A variable or a lookup whose text looks like JSON has been converted already.
+    if (Array.isArray(value) || isDict(value)) return value;
     const json = text(value);
     try {
       return readJson(json);
@@ -121,20 +156,8 @@ export const ENCODING_FILTERS: Readonly<Record<string, Filter>> = {
       throw new TemplateError('failed', `not JSON: ${whyFailed(error)}`);
     }
   }),
-  to_yaml: onValue((value, args) =>
-    dumpYaml(value, {
-      indent: args.number(99, 'indent', 2),
-      flow: args.get(99, 'default_flow_style') === false ? 'block' : 'auto',
-      sortKeys: args.flag(99, 'sort_keys', true),
-    }),
-  ),
-  to_nice_yaml: onValue((value, args) =>
-    dumpYaml(value, {
-      indent: args.number(0, 'indent', 4),
-      flow: 'block',
-      sortKeys: args.flag(99, 'sort_keys', true),
-    }),
-  ),
+  to_yaml: onValue((value, args) => toYaml(value, args, args.number(99, 'indent', 2), 'auto')),
+  to_nice_yaml: onValue((value, args) => toYaml(value, args, args.number(0, 'indent', 4), 'block')),
   from_yaml: onValue(fromYaml),
   /** Every document of a YAML text. */
   from_yaml_all: onValue((value) =>

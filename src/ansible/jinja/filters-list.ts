@@ -8,6 +8,7 @@ import { repr, toText } from './python-text.ts';
 import { PythonRandom } from './random.ts';
 import { limitText } from './text-limit.ts';
 import {
+  Group,
   isDict,
   isNumber,
   isTrue,
@@ -155,8 +156,12 @@ export const LIST_FILTERS: Readonly<Record<string, Filter>> = {
   }),
   map: onValue((value, { positional, named }, evaluator) => {
     const [name, ...rest] = positional;
-    if (positional.length === 0 && named.has('attribute'))
+    if (positional.length === 0 && named.has('attribute')) {
+      const other = [...named.keys()].find((key) => key !== 'attribute' && key !== 'default');
+      if (other !== undefined)
+        throw new TemplateError('failed', `map(attribute=…) has no argument '${other}'`);
       return iterate(value).map(readerOf(named.get('attribute'), evaluator, named.get('default')));
+    }
     if (typeof name !== 'string')
       throw new TemplateError('failed', 'map needs the name of a filter, or attribute=');
     const short = name.replace(/^.*\./, '');
@@ -211,28 +216,34 @@ export const LIST_FILTERS: Readonly<Record<string, Filter>> = {
   groupby: onItems((items, args, evaluator) => {
     const keyOf = readerOf(args.get(0, 'attribute'), evaluator, args.get(1, 'default'));
     const groups: { key: unknown; items: unknown[] }[] = [];
-    for (const item of sorted(items, (one) => sortKey(keyOf(one)))) {
+    const folded = (key: unknown): unknown => sortKey(key, args.flag(2, 'case_sensitive', false));
+    for (const item of sorted(items, (one) => folded(keyOf(one)))) {
       const key = keyOf(item);
       const last = groups.at(-1);
-      if (last !== undefined && equals(sortKey(last.key), sortKey(key))) last.items.push(item);
+      if (last !== undefined && equals(folded(last.key), folded(key))) last.items.push(item);
       else groups.push({ key, items: [item] });
     }
-    return groups.map(({ key, items: members }) => tupleOf(key, members));
+    return groups.map(({ key, items: members }) => Group.from([key, members]));
   }),
   flatten: onItems((items, args) =>
     flatten(items, args.maybeNumber(0, 'levels'), args.flag(1, 'skip_nulls', true)),
   ),
-  zip: onValue((value, { positional }) => {
+  zip: onValue((value, { positional, named }) => {
     const lists = [value, ...positional].map(iterate);
+    if (isTrue(named.get('strict')) && new Set(lists.map((list) => list.length)).size > 1)
+      throw new TemplateError('failed', 'zip(strict=true) needs lists of one length');
     return zip(lists, Math.min(...lists.map((list) => list.length)), null);
   }),
   zip_longest: onValue((value, { positional, named }) => {
     const lists = [value, ...positional].map(iterate);
     return zip(lists, Math.max(...lists.map((list) => list.length)), named.get('fillvalue') ?? null);
   }),
-  product: onValue((value, { positional }) =>
-    combinations([value, ...positional].map(iterate)).map((row) => tupleOf(...row)),
-  ),
+  product: onValue((value, args) => {
+    const lists = [value, ...args.positional].map(iterate);
+    const length = args.number(99, 'repeat', 1);
+    if (length > 100) throw new TemplateError('limit', 'product repeats too often');
+    return combinations(Array.from({ length }, () => lists).flat()).map((row) => tupleOf(...row));
+  }),
   permutations: onItems((items, args) => arrange(items, args.number(0, 'r', items.length), true)),
   combinations: onItems((items, args) => arrange(items, args.number(0, 'r'), false)),
   subelements: onValue((value, args) => {

@@ -1,5 +1,5 @@
 import { type WholeNumber, wholeNumber } from '../../core/whole-number.ts';
-import { onValue } from './arguments.ts';
+import { type FilterArguments, onValue } from './arguments.ts';
 import { TemplateError } from './error.ts';
 import type { Filter } from './evaluator.ts';
 import { toText } from './python-text.ts';
@@ -8,13 +8,13 @@ import { isFloat, isNumber, makeFloat, needNumber, numberOf, plainNumber, typeNa
 /** Python reads no longer integers. */
 const MOST_DIGITS = 4300;
 
-function toInteger(value: unknown, fallback: number, base: number): WholeNumber {
+function toInteger(value: unknown, base: number): WholeNumber | undefined {
   const plain = plainNumber(value);
   if (typeof plain === 'bigint') return plain;
-  if (typeof plain === 'number') return wholePart(plain) ?? fallback;
-  if (typeof plain !== 'string') return fallback;
+  if (typeof plain === 'number') return wholePart(plain);
+  if (typeof plain !== 'string') return undefined;
   const text = plain.trim().replaceAll('_', '');
-  return integerIn(text, base) ?? wholePart(floatIn(text)) ?? fallback;
+  return integerIn(text, base) ?? wholePart(floatIn(text));
 }
 
 /** The integer of a text in a base, which may have the prefix of that base. */
@@ -48,6 +48,11 @@ function toFloat(value: unknown, fallback: unknown): unknown {
   return fallback;
 }
 
+function fallbackOf(args: FilterArguments, usual: unknown): unknown {
+  const given = args.get(0, 'default');
+  return given === undefined ? usual : given;
+}
+
 const UNITS = 'BKMGTPEZY';
 
 function humanReadable(size: number, bits: boolean, unit: string | undefined): string {
@@ -58,11 +63,13 @@ function humanReadable(size: number, bits: boolean, unit: string | undefined): s
   return `${(size / 1024 ** power).toFixed(2)} ${suffix}`;
 }
 
-function humanToBytes(value: string, defaultUnit: string | undefined): number {
+function humanToBytes(value: string, defaultUnit: string | undefined, isBits: boolean): number {
   const match = /^\s*([\d.]+)\s*([a-zA-Z]*)\s*$/.exec(value);
   const unit = (match?.[2] === '' ? undefined : match?.[2]) ?? defaultUnit ?? 'B';
   const power = UNITS.indexOf(unit.charAt(0).toUpperCase());
   if (match === null || power < 0) throw new TemplateError('failed', `"${value}" is not a size`);
+  if (unit.length === 2 && unit[1] !== (isBits ? 'b' : 'B'))
+    throw new TemplateError('failed', `"${value}" is not a size in ${isBits ? 'bits' : 'bytes'}; see isbits`);
   return Math.round(Number(match[1]) * 1024 ** power);
 }
 
@@ -72,6 +79,7 @@ function roundNumber(value: unknown, precision: number, method: string): unknown
   const scale = 10 ** precision;
   if (method === 'ceil') return makeFloat(Math.ceil(number * scale) / scale);
   if (method === 'floor') return makeFloat(Math.floor(number * scale) / scale);
+  if (method !== 'common') throw new TemplateError('failed', `round has no method "${method}"`);
   const scaled = number * scale;
   // Python rounds halves to even.
   const isHalf = Math.abs(scaled % 1) === 0.5;
@@ -81,8 +89,8 @@ function roundNumber(value: unknown, precision: number, method: string): unknown
 
 /** Filters of numbers and sizes. */
 export const NUMBER_FILTERS: Readonly<Record<string, Filter>> = {
-  int: onValue((value, args) => toInteger(value, args.number(0, 'default', 0), args.number(1, 'base', 10))),
-  float: onValue((value, args) => toFloat(value, args.get(0, 'default') ?? makeFloat(0))),
+  int: onValue((value, args) => toInteger(value, args.number(1, 'base', 10)) ?? fallbackOf(args, 0)),
+  float: onValue((value, args) => toFloat(value, fallbackOf(args, makeFloat(0)))),
   abs: onValue((value) => {
     if (!isNumber(value)) throw new TemplateError('failed', `abs needs a number, not ${typeName(value)}`);
     if (typeof value === 'bigint') return value < 0n ? -value : value;
@@ -118,5 +126,7 @@ export const NUMBER_FILTERS: Readonly<Record<string, Filter>> = {
       args.maybeText(1, 'unit'),
     ),
   ),
-  human_to_bytes: onValue((value, args) => humanToBytes(toText(value), args.maybeText(0, 'default_unit'))),
+  human_to_bytes: onValue((value, args) =>
+    humanToBytes(toText(value), args.maybeText(0, 'default_unit'), args.flag(1, 'isbits', false)),
+  ),
 };

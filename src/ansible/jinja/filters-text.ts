@@ -17,6 +17,7 @@ import {
 } from './regex.ts';
 import { limitText } from './text-limit.ts';
 import { iterate, plainNumber, tupleOf, typeName } from './value.ts';
+import { wordWrap } from './word-wrap.ts';
 
 /** A filter of text. As in Jinja, other values are converted to text first. */
 function onText(apply: (value: string, args: FilterArguments) => unknown): Filter {
@@ -33,7 +34,14 @@ function regexReplace(value: string, args: FilterArguments): string {
   const replacement = args.text(1, 'replacement', '');
   let result = '';
   let from = 0;
-  for (const match of matchAll(regex, value)) {
+  const matches = matchAll(regex, value).slice(0, args.number(4, 'count', 0) || undefined);
+  const mandatory = args.number(5, 'mandatory_count', 0);
+  if (mandatory !== 0 && mandatory !== matches.length)
+    throw new TemplateError(
+      'failed',
+      `regex_replace should match ${mandatory} times, but matches ${matches.length} times`,
+    );
+  for (const match of matches) {
     result = limitText(result + value.slice(from, match.index) + expandReplacement(replacement, match));
     from = match.index + match[0].length;
   }
@@ -52,20 +60,6 @@ function regexSearch(value: string, args: FilterArguments): unknown {
   return groups.length === 0 ? match[0] : groups;
 }
 
-function wordWrap(value: string, width: number, mark: string): string {
-  const wrapped = (row: string): string => {
-    const [first = '', ...words] = row.split(' ');
-    const lines = [first];
-    for (const word of words) {
-      const line = lines.at(-1) ?? '';
-      if (line !== '' && line.length + 1 + word.length > width) lines.push(word);
-      else lines.splice(-1, 1, line === '' ? word : `${line} ${word}`);
-    }
-    return lines.join(mark);
-  };
-  return value.split('\n').map(wrapped).join('\n');
-}
-
 const COMMENTS: Readonly<Record<string, readonly [string, string, string]>> = {
   plain: ['', '# ', ''],
   erlang: ['', '% ', ''],
@@ -75,18 +69,25 @@ const COMMENTS: Readonly<Record<string, readonly [string, string, string]>> = {
 };
 
 function comment(value: string, args: FilterArguments): string {
-  const style = COMMENTS[args.text(0, 'style', 'plain')] ?? ['', '# ', ''];
+  const name = args.text(0, 'style', 'plain');
+  const style = Object.hasOwn(COMMENTS, name) ? COMMENTS[name] : undefined;
+  if (style === undefined) throw new TemplateError('failed', `comment has no style "${name}"`);
   const decoration = args.text(99, 'decoration', style[1]);
   const prefix = args.text(99, 'prefix', decoration.trimEnd());
   const postfix = args.text(99, 'postfix', decoration.trimEnd());
   const beginning = args.text(99, 'beginning', style[0]);
   const end = args.text(99, 'end', style[2]);
-  const head = (beginning === '' ? '' : `${beginning}\n`) + (prefix === '' ? '' : `${prefix}\n`);
-  const body = (decoration + value.replaceAll('\n', `\n${decoration}`)).replaceAll(
-    `${decoration}\n`,
-    `${decoration.trimEnd()}\n`,
+  const newline = args.text(99, 'newline', '\n');
+  const times = (line: string, count: string): string =>
+    line.repeat(Math.min(1000, Math.max(0, Number(toText(args.get(99, count) ?? 1)))));
+  const head =
+    (beginning === '' ? '' : beginning + newline) +
+    (prefix === '' ? '' : times(prefix === newline ? prefix : prefix + newline, 'prefix_count'));
+  const body = (decoration + value.replaceAll(newline, newline + decoration)).replaceAll(
+    decoration + newline,
+    decoration.trimEnd() + newline,
   );
-  return `${head}${body}\n${postfix}${end === '' ? '' : `\n${end}`}`;
+  return head + body + times(newline + postfix, 'postfix_count') + (end === '' ? '' : newline + end);
 }
 
 /** Filters of text and paths. A key lists all names of a filter. */
@@ -136,7 +137,11 @@ export const TEXT_FILTERS: Readonly<Record<string, Filter>> = {
   }),
   wordcount: onText((value) => (value.match(/[\p{L}\p{N}_]+/gu) ?? []).length),
   wordwrap: onText((value, args) =>
-    wordWrap(value, args.number(0, 'width', 79), args.text(2, 'wrapstring', '\n')),
+    wordWrap(value, {
+      width: args.number(0, 'width', 79),
+      breaksWords: args.flag(1, 'break_long_words', true),
+      breaksAtHyphens: args.flag(3, 'break_on_hyphens', true),
+    }).join(args.maybeText(2, 'wrapstring') ?? '\n'),
   ),
   format: onValue((value, { positional, named }) =>
     formatPercent(toText(value), named.size > 0 ? new Map(named) : tupleOf(...positional)),
@@ -154,7 +159,12 @@ export const TEXT_FILTERS: Readonly<Record<string, Filter>> = {
       return match.length === 2 ? (match[1] ?? '') : tupleOf(...match.slice(1).map((group) => group ?? ''));
     });
   }),
-  regex_escape: onText(escapeRegex),
+  regex_escape: onText((value, args) => {
+    const type = args.text(0, 're_type', 'python');
+    if (type === 'python') return escapeRegex(value);
+    if (type === 'posix_basic') return value.replace(/[\].[^$*\\]/g, '\\$&');
+    throw new TemplateError('failed', `regex_escape has no re_type "${type}"`);
+  }),
 
   basename: onText((value) => value.slice(value.lastIndexOf('/') + 1)),
   dirname: onText((value) => {

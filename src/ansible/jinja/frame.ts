@@ -2,7 +2,16 @@
 export class Frame {
   readonly #values = new Map<string, unknown>();
 
-  constructor(readonly outer?: Frame) {}
+  constructor(
+    readonly outer?: Frame,
+    /** Whether variables are visible: not in a file that is imported or included without context. */
+    readonly hasContext: boolean = outer?.hasContext ?? true,
+  ) {}
+
+  /** The names that `import` gets from a file. */
+  exported(): Map<unknown, unknown> {
+    return new Map([...this.#values].filter(([name]) => !name.startsWith('_')));
+  }
 
   find(name: string): { readonly value: unknown } | undefined {
     for (let frame: Frame | undefined = this; frame !== undefined; frame = frame.outer) {

@@ -1,6 +1,9 @@
+import { FilterArguments } from './arguments.ts';
 import type { Budget } from './budget.ts';
+import { DateTime } from './date-time.ts';
 import { TemplateError } from './error.ts';
 import { toText } from './python-text.ts';
+import { formatDateTime } from './time.ts';
 import {
   type Callable,
   defined,
@@ -9,7 +12,6 @@ import {
   isNumber,
   Namespace,
   numberOf,
-  tupleOf,
   Undefined,
 } from './value.ts';
 
@@ -21,8 +23,39 @@ export const FUNCTIONS: Readonly<Record<string, (budget: Budget) => Callable>> =
   dict: () => entriesOf,
   namespace: () => (args, named) => new Namespace(entriesOf(args, named)),
   undef: () => (args, named) => new Undefined(toText(args[0] ?? named.get('hint') ?? 'undefined')),
-  cycler: () => (args) => tupleOf(...args),
+  cycler: () => cycler,
+  joiner: () => (args, named) => {
+    let calls = 0;
+    return () => (calls++ === 0 ? '' : (args[0] ?? named.get('sep') ?? ', '));
+  },
+  now: () => (args, named) => now(new FilterArguments(args, named)),
 };
+
+function cycler(items: readonly unknown[]): Namespace {
+  const values = new Map<unknown, unknown>();
+  let position = 0;
+  const moveTo = (next: number): unknown => {
+    const before = values.get('current');
+    position = next % items.length;
+    values.set('current', items[position]);
+    return before;
+  };
+  moveTo(0);
+  values.set('next', () => moveTo(position + 1));
+  values.set('reset', () => {
+    moveTo(0);
+    return null;
+  });
+  return new Namespace(values);
+}
+
+function now(args: FilterArguments): DateTime | string {
+  const at = new Date();
+  const offsetMs = args.flag(0, 'utc', false) ? 0 : -at.getTimezoneOffset() * 60_000;
+  const time = new DateTime((at.getTime() + offsetMs) * 1000);
+  const format = args.maybeText(1, 'fmt');
+  return format === undefined || format === '' ? time : formatDateTime(format, time);
+}
 
 /** The entries of `dict(…)`: of a dict or a list of pairs, then the named arguments. */
 function entriesOf([from]: readonly unknown[], named: ReadonlyMap<string, unknown>): Map<unknown, unknown> {

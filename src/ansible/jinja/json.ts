@@ -24,7 +24,7 @@ export function dumpJson(value: unknown, style: JsonStyle = {}, depth = 0): stri
     if (items.length === 0) return open + close;
     if (indent === undefined) return open + items.join(comma) + close;
     const inner = `\n${' '.repeat(indent * (depth + 1))}`;
-    return `${open}${inner}${items.join(`${comma.trimEnd()}${inner}`)}\n${' '.repeat(indent * depth)}${close}`;
+    return `${open}${inner}${items.join(`${comma}${inner}`)}\n${' '.repeat(indent * depth)}${close}`;
   };
   if (Array.isArray(value)) {
     return wrap(

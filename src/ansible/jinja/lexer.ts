@@ -28,27 +28,33 @@ const OPERATOR = /\/\/|\*\*|==|!=|<=|>=|[-+*/%~<>=()[\]{}.,:|;]/y;
 /** The start of a first line with options for white space. */
 const WHITESPACE_HEADER = '#jinja2:';
 
-interface Whitespace {
+export interface Whitespace {
   /** Whether the newline after a statement or comment is removed. */
   readonly trimBlocks: boolean;
   /** Whether blanks between the start of a line and a statement or comment are removed. */
   readonly lstripBlocks: boolean;
 }
 
+export const USUAL_WHITESPACE: Whitespace = { trimBlocks: true, lstripBlocks: false };
+
 /** Reads Ansible's `#jinja2: lstrip_blocks: True, trim_blocks: False`, and finds the start of the template after it. */
-function headerOf(source: string): { readonly whitespace: Whitespace; readonly end: number } {
-  const whitespace = { trimBlocks: true, lstripBlocks: false };
+function headerOf(
+  source: string,
+  given: Whitespace,
+): { readonly whitespace: Whitespace; readonly end: number } {
+  const whitespace = { ...given };
   if (!source.startsWith(WHITESPACE_HEADER)) return { whitespace, end: 0 };
   const newline = source.indexOf('\n');
   const end = newline < 0 ? source.length : newline + 1;
   for (const pair of source.slice(WHITESPACE_HEADER.length, end).split(',')) {
-    const [, name, value] = /^\s*(trim_blocks|lstrip_blocks)\s*:\s*(True|False)\s*$/.exec(pair) ?? [];
+    const [, name, value] =
+      /^\s*(trim_blocks|lstrip_blocks)\s*:\s*(True|False|['"]\w+['"])\s*$/.exec(pair) ?? [];
     if (name === undefined) {
       const expected = `"trim_blocks: True" and "lstrip_blocks: True" (or False)`;
       const message = `${WHITESPACE_HEADER} takes ${expected}, not ${JSON.stringify(pair.trim())}`;
       throw new TemplateError('syntax', message, 0);
     }
-    whitespace[name === 'trim_blocks' ? 'trimBlocks' : 'lstripBlocks'] = value === 'True';
+    whitespace[name === 'trim_blocks' ? 'trimBlocks' : 'lstripBlocks'] = value !== 'False';
   }
   return { whitespace, end };
 }
@@ -58,9 +64,9 @@ function headerOf(source: string): { readonly whitespace: Whitespace; readonly e
  * them, and the final newline kept.
  * @throws TemplateError (`syntax`) for an unclosed tag or string, or an unknown character
  */
-export function lexTemplate(source: string): readonly TemplatePiece[] {
+export function lexTemplate(source: string, file?: Whitespace): readonly TemplatePiece[] {
   const pieces: TemplatePiece[] = [];
-  const { whitespace, end: beginning } = headerOf(source);
+  const { whitespace, end: beginning } = headerOf(source, file ?? USUAL_WHITESPACE);
   const behindTag = (at: number): number => (whitespace.trimBlocks ? skipNewline(source, at) : at);
   let position = beginning;
   let stripNext = false;
@@ -101,7 +107,7 @@ export function lexTemplate(source: string): readonly TemplatePiece[] {
       position = raw.end;
       continue;
     }
-    const code = lexCode(source, inside, isPrint ? '}}' : '%}', isPrint);
+    const code = lexCode(source, inside, isPrint ? '}}' : '%}', isPrint && file === undefined);
     pieces.push({ kind: isPrint ? 'print' : 'statement', tokens: code.tokens, at: start });
     stripNext = code.strip;
     position = isPrint || code.keepNewline ? code.end : behindTag(code.end);
@@ -166,7 +172,7 @@ interface Code {
   readonly keepNewline: boolean;
 }
 
-function lexCode(source: string, start: number, close: string | undefined, isPrint: boolean): Code {
+function lexCode(source: string, start: number, close: string | undefined, keepsBackslashes: boolean): Code {
   const tokens: TemplateToken[] = [];
   const brackets: string[] = [];
   let position = start;
@@ -207,7 +213,11 @@ function lexCode(source: string, start: number, close: string | undefined, isPri
     const string = match(STRING);
     if (string !== null) {
       const body = string[1] ?? string[2] ?? '';
-      tokens.push({ kind: 'string', text: isPrint ? printedString(body) : unescapeString(body), at });
+      tokens.push({
+        kind: 'string',
+        text: keepsBackslashes ? printedString(body) : unescapeString(body),
+        at,
+      });
       position += string[0].length;
       continue;
     }
@@ -224,7 +234,7 @@ function lexCode(source: string, start: number, close: string | undefined, isPri
     position += operator.length;
   }
   if (close !== undefined) {
-    throw new TemplateError('syntax', `${isPrint ? '{{' : '{%'} is not closed by ${close}`, start);
+    throw new TemplateError('syntax', `${close === '}}' ? '{{' : '{%'} is not closed by ${close}`, start);
   }
   if (brackets.length > 0)
     throw new TemplateError('syntax', `a bracket is not closed by ${brackets.at(-1)}`, start);
@@ -245,7 +255,7 @@ function trackBrackets(brackets: string[], operator: string, at: number): void {
 }
 
 /**
- * Inside `{{ }}` a backslash escapes only quotes, because Ansible doubles the others (`escape_backslashes`), so that
+ * Inside `{{ }}` of a value, not of a file, a backslash escapes only quotes, because Ansible doubles the others (`escape_backslashes`), so that
  * `regex_replace('\.', '-')` needs no second backslash.
  */
 function printedString(body: string): string {

@@ -1,10 +1,12 @@
 import { equals } from './compare.ts';
 import { DateTime, TimeDelta } from './date-time.ts';
+import { encodeText } from './encodings.ts';
 import { TemplateError } from './error.ts';
 import { formatBraces } from './format.ts';
 import { toText } from './python-text.ts';
+import { checkCall } from './signatures.ts';
 import { limitLength, limitText } from './text-limit.ts';
-import { formatTime } from './time.ts';
+import { formatDateTime } from './time.ts';
 import {
   type Callable,
   type Dict,
@@ -15,6 +17,7 @@ import {
   dictKeys,
   isDict,
   isNumber,
+  isTrue,
   iterate,
   makeFloat,
   needNumber,
@@ -34,9 +37,15 @@ export function methodOf(value: unknown, name: string): Callable | undefined {
   const method = Object.hasOwn(methods, name) ? methods[name] : undefined;
   if (method === undefined) return undefined;
   return (args, named) => {
+    checkCall('method', name, args, named);
     if (name !== 'get') args.forEach(defined);
     return method(value as never, args, named);
   };
+}
+
+/** Whether any type has a method of this name. */
+export function isMethodName(name: string): boolean {
+  return [TEXT, LIST, DICT, DATE, SPAN, NUMBER].some((methods) => Object.hasOwn(methods, name));
 }
 
 function methodsOf(value: unknown): Methods<never> {
@@ -117,6 +126,17 @@ function anyAffix(
   return [affixes].flat().some((affix) => holds(part, text(affix)));
 }
 
+/** The place of something between the arguments `start` and `end`; -1 if it is not there. */
+function placeIn<Items extends string | readonly unknown[]>(
+  items: Items,
+  [, start, end]: readonly unknown[],
+  find: (part: Items) => number,
+): number {
+  const from = whole(start, 0);
+  const place = find(items.slice(from, whole(end, items.length)) as Items);
+  return place < 0 ? -1 : place + (from < 0 ? Math.max(0, items.length + from) : from);
+}
+
 /** Pads a text to a width. With `left` the padding is on the left. */
 export function fillTo(value: string, width: number, fill: string, side: 'left' | 'right' | 'both'): string {
   if (width > 100_000) throw new TemplateError('limit', 'the field is too wide');
@@ -147,8 +167,8 @@ const TEXT: Methods<string> = {
     splitText(value, separator ?? named.get('sep'), whole(most ?? named.get('maxsplit'), -1)),
   rsplit: (value, [separator, most], named) =>
     splitText(value, separator ?? named.get('sep'), whole(most ?? named.get('maxsplit'), -1), true),
-  splitlines: (value) => {
-    const rows = value.split(/\r\n|\r|\n/);
+  splitlines: (value, [keep], named) => {
+    const rows = value.split(isTrue(keep ?? named.get('keepends')) ? /(?<=\n|\r(?!\n))/ : /\r\n|\r|\n/);
     if (rows.at(-1) === '') rows.pop();
     return rows;
   },
@@ -163,14 +183,17 @@ const TEXT: Methods<string> = {
     value.startsWith(text(prefix)) ? value.slice(text(prefix).length) : value,
   removesuffix: (value, [suffix]) =>
     value.endsWith(text(suffix)) ? value.slice(0, value.length - text(suffix).length) : value,
-  find: (value, [mark]) => value.indexOf(text(mark)),
-  rfind: (value, [mark]) => value.lastIndexOf(text(mark)),
-  index: (value, [mark]) => {
-    const place = value.indexOf(text(mark));
-    if (place < 0) throw new TemplateError('failed', `"${text(mark)}" is not in the text`);
+  find: (value, args) => placeIn(value, args, (part) => part.indexOf(text(args[0]))),
+  rfind: (value, args) => placeIn(value, args, (part) => part.lastIndexOf(text(args[0]))),
+  index: (value, args) => {
+    const place = placeIn(value, args, (part) => part.indexOf(text(args[0])));
+    if (place < 0) throw new TemplateError('failed', `"${text(args[0])}" is not in the text`);
     return place;
   },
-  count: (value, [mark]) => (text(mark) === '' ? [...value].length + 1 : value.split(text(mark)).length - 1),
+  count: (value, [mark, start, end]) => {
+    const part = value.slice(whole(start, 0), whole(end, value.length));
+    return text(mark) === '' ? [...part].length + 1 : part.split(text(mark)).length - 1;
+  },
   format: (value, args, named) => limitText(formatBraces(value, args, named)),
   format_map: (value, [map]) => {
     const entries = isDict(map) ? dictEntries(map) : [];
@@ -197,23 +220,37 @@ const TEXT: Methods<string> = {
   islower: (value) => value === value.toLowerCase() && value !== value.toUpperCase(),
   istitle: (value) => value !== '' && value === titleText(value),
   isidentifier: (value) => /^[\p{L}_][\p{L}\p{N}_]*$/u.test(value),
-  encode: (value) => value,
-  expandtabs: (value) => value.replaceAll('\t', '        '),
+  encode: (value, [encoding], named) => {
+    const name = text(encoding ?? named.get('encoding'), 'utf-8');
+    if (encodeText(value, name).equals(Buffer.from(value))) return value;
+    throw new TemplateError('failed', `templates have no bytes in ${name}; use b64encode(encoding=…)`);
+  },
+  expandtabs: (value, [size], named) => {
+    const width = Math.min(whole(size ?? named.get('tabsize'), 8), 1000);
+    const expanded = (_all: string, before: string): string =>
+      before + (width > 0 ? ' '.repeat(width - (before.length % width)) : '');
+    return limitText(value.replace(/(?<![^\t\n\r])([^\t\n\r]*)\t/g, expanded));
+  },
 };
 
 const LIST: Methods<readonly unknown[]> = {
-  index: (value, [item]) => {
-    const place = value.findIndex((other) => equals(other, item));
+  index: (value, args) => {
+    const [item] = args;
+    const place = placeIn(value, args, (part) => part.findIndex((other) => equals(other, item)));
     if (place < 0) throw new TemplateError('failed', `${toText(item)} is not in the list`);
     return place;
   },
-  count: (value, [item]) => value.filter((other) => equals(other, item)).length,
+  count: (value, [item, ...more]) => {
+    if (more.length > 0) throw new TemplateError('failed', 'count of a list takes one argument');
+    return value.filter((other) => equals(other, item)).length;
+  },
   copy: (value) => [...value],
   // Templates build lists with `{% if list.append(x) %}`. As in Python, it returns None.
   append: (value, [item]) => changed(value, (list) => list.push(item)),
   extend: (value, [items]) => changed(value, (list) => list.push(...iterate(items))),
   insert: (value, [place, item]) => changed(value, (list) => list.splice(whole(place, 0), 0, item)),
-  pop: (value, [place]) => {
+  pop: (value, [place, ...more]) => {
+    if (more.length > 0) throw new TemplateError('failed', 'pop of a list takes one argument');
     if (value.length === 0) throw new TemplateError('failed', 'cannot pop from an empty list');
     let removed: unknown;
     changed(value, (list) => {
@@ -249,7 +286,11 @@ const DICT: Methods<Dict> = {
   copy: (value) => new Map(dictEntries(value)),
   update: (value, [more], named) => {
     const dict = ownDict(value);
-    for (const [key, item] of [...(isDict(more) ? dictEntries(more) : []), ...named]) dict.set(key, item);
+    for (const [key, item] of [
+      ...(isDict(more) ? dictEntries(more) : iterate(more ?? []).map(iterate)),
+      ...named,
+    ])
+      dict.set(key, item);
     return null;
   },
   setdefault: (value, [key, fallback]) => {
@@ -269,8 +310,17 @@ const NUMBER: Methods<number | WholeFloat> = { is_integer: (value) => Number.isI
 const SPAN: Methods<TimeDelta> = { total_seconds: (value) => makeFloat(value.microseconds / 1_000_000) };
 
 const DATE: Methods<DateTime> = {
-  strftime: (value, [format]) => formatTime(toText(format ?? ''), value),
-  isoformat: (value) => value.toString('T'),
+  strftime: (value, [format]) => formatDateTime(toText(format ?? ''), value),
+  isoformat: (value, [between, precision], named) => {
+    const usual = value.toString(text(between ?? named.get('sep'), 'T'));
+    const timespec = text(precision ?? named.get('timespec'), 'auto');
+    if (timespec === 'auto') return usual;
+    const length = new Map(
+      Object.entries({ hours: 13, minutes: 16, seconds: 19, milliseconds: 23, microseconds: 26 }),
+    ).get(timespec);
+    if (length === undefined) throw new TemplateError('failed', `isoformat has no timespec "${timespec}"`);
+    return (usual.length > 19 ? usual : `${usual}.000000`).slice(0, length);
+  },
   // Without a time zone, Python takes it for local time, as JavaScript does.
   timestamp: (value) => makeFloat(new Date(value.date.toISOString().replace('Z', '')).getTime() / 1000),
   weekday: ({ date }) => (date.getUTCDay() + 6) % 7,

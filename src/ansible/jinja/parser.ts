@@ -1,20 +1,21 @@
 import { TemplateError } from './error.ts';
 import { ExpressionParser } from './expression-parser.ts';
-import { lexExpression, lexTemplate, type TemplatePiece } from './lexer.ts';
-import type { Block, Expression, Statement, Target } from './syntax.ts';
+import { lexExpression, lexTemplate, type TemplatePiece, type Whitespace } from './lexer.ts';
+import type { Block, Expression, Imported, Statement, Target } from './syntax.ts';
 import { TagParser } from './tag-parser.ts';
 
 /** Deeper blocks are refused, so that hostile input cannot exhaust the stack. */
 const DEEPEST = 100;
 
-const FILE_TAGS = new Set(['include', 'import', 'from', 'extends']);
+const INHERITANCE_TAGS = new Set(['extends', 'block']);
 
 /**
  * Parses a template into statements, by the grammar of Jinja 3.
+ * @param file the settings of a template file; none for a value of a playbook or an inventory
  * @throws TemplateError (`syntax`, or `limit` for one that is nested too deeply).
  */
-export function parseTemplate(source: string): Block {
-  return new BlockReader(lexTemplate(source)).readUntil([]).body;
+export function parseTemplate(source: string, file?: Whitespace): Block {
+  return new BlockReader(lexTemplate(source, file)).readUntil([]).body;
 }
 
 /** Parses an expression without braces, as in `when` and `until`. @throws TemplateError (`syntax`). */
@@ -72,8 +73,10 @@ class BlockReader {
     if (tag === 'filter') return this.#filter(parser, at);
     if (tag === 'macro') return this.#macro(parser, at);
     if (tag === 'call') return this.#call(parser, at);
-    const why = FILE_TAGS.has(tag)
-      ? `{% ${tag} %} would read another file; use lookup('file', …) for that`
+    if (tag === 'include') return includeOf(parser, at);
+    if (tag === 'import' || tag === 'from') return importOf(parser, tag, at);
+    const why = INHERITANCE_TAGS.has(tag)
+      ? `{% ${tag} %} is not supported; use {% include %} or a macro`
       : `unknown tag {% ${tag} %}`;
     throw new TemplateError('syntax', why, at);
   }
@@ -159,4 +162,36 @@ class BlockReader {
     parser.expectEnd();
     return { kind: 'callBlock', parameters, call, body: this.#body('endcall', at), at };
   }
+}
+
+function includeOf(parser: TagParser, at: number): Statement {
+  const file = parser.expression();
+  const mayBeMissing = parser.accept('ignore');
+  if (mayBeMissing) parser.expect('missing');
+  return { kind: 'include', file, mayBeMissing, hasContext: contextOf(parser) ?? true, at };
+}
+
+function importOf(parser: TagParser, tag: 'import' | 'from', at: number): Statement {
+  const file = parser.expression();
+  const names: Imported[] = [];
+  if (tag === 'import') {
+    parser.expect('as');
+    names.push({ as: parser.takeName('a name') });
+  } else {
+    parser.expect('import');
+    do {
+      if (parser.is('with') || parser.is('without')) break;
+      const name = parser.takeName('a name');
+      names.push({ name, as: parser.accept('as') ? parser.takeName('a name') : name });
+    } while (parser.accept(','));
+  }
+  return { kind: 'import', file, names, hasContext: contextOf(parser) ?? false, at };
+}
+
+/** Reads the end of a tag: `with context`, `without context` or nothing. */
+function contextOf(parser: TagParser): boolean | undefined {
+  const hasContext = parser.accept('with') ? true : parser.accept('without') ? false : undefined;
+  if (hasContext !== undefined) parser.expect('context');
+  parser.expectEnd();
+  return hasContext;
 }

@@ -11,6 +11,11 @@ export function toText(value: unknown): string {
   return repr(value);
 }
 
+/** The text of `{{ value }}`. As in Ansible, None prints as nothing. */
+export function printedText(value: unknown): string {
+  return value === null ? '' : toText(value);
+}
+
 /** Python's `repr(value)`. @throws TemplateError for undefined or deeply nested values */
 export function repr(value: unknown, depth = 0): string {
   if (depth > 60) throw new TemplateError('limit', 'a value is nested too deeply to print');

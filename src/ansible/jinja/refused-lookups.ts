@@ -1,11 +1,15 @@
+import { LOOKUP_NAMES } from './signatures.ts';
+
 /** Lookups of Ansible that reach out of the inventory, with what to do instead. */
 const refused: Readonly<Record<string, string>> = {
   pipe: 'templates run no programs; use a dynamic inventory or -e',
   password: "keep the password in a vault, or use lookup('file', …)",
-  template: 'use the template step',
   url: 'templates make no network calls',
 };
 
+/** The error for a lookup that fleet does not have. */
 export function whyNoLookup(name: string): string | undefined {
-  return Object.hasOwn(refused, name) ? refused[name] : undefined;
+  if (Object.hasOwn(refused, name)) return `lookup('${name}') is not supported: ${refused[name]}`;
+  if (LOOKUP_NAMES.includes(name)) return undefined;
+  return `there is no lookup('${name}'); known are: ${LOOKUP_NAMES.join(', ')}`;
 }

@@ -21,7 +21,7 @@ export function compileRegex(pattern: string, flags = ''): RegExp {
   const [inline = '', letters = ''] = /^\(\?([aiLmsux]+)\)/.exec(pattern) ?? [];
   const all = [...new Set(flags + letters)].filter((flag) => 'gims'.includes(flag)).join('');
   try {
-    return new RegExp(translate(pattern.slice(inline.length), all.includes('m')), all);
+    return new RegExp(translate(pattern.slice(inline.length), all + letters), all);
   } catch (error) {
     const why = whyFailed(error);
     throw new TemplateError('failed', `cannot use the regular expression ${JSON.stringify(pattern)}: ${why}`);
@@ -37,10 +37,14 @@ export function pythonPattern(pattern: string, flags = ''): RegExp | string {
   }
 }
 
-function translate(source: string, multiline: boolean): string {
+function translate(source: string, flags: string): string {
+  const multiline = flags.includes('m');
   let inClass = false;
-  return source.replace(
-    /\\A|\\Z|\\[\s\S]|\(\?P<|\(\?P=(\w+)\)|\(\?#[^)]*\)|\[\^?\]?|\]|\$/g,
+  const compact = flags.includes('x')
+    ? source.replace(/(\\[\s\S]|\[\^?\]?(?:\\[\s\S]|[^\]\\])*\])|\s+|#.*/g, '$1')
+    : source;
+  return compact.replace(
+    /\\A|\\Z|\\[\s\S]|\(\?P<|\(\?P=(\w+)\)|\(\?#[^)]*\)|\[\^?\]?|\]|[$^.]/g,
     (token, name: string | undefined) => {
       if (token.startsWith('[')) {
         if (inClass) return token.startsWith('[^') ? '\\[^' : `\\[${token.slice(1)}`;
@@ -57,8 +61,11 @@ function translate(source: string, multiline: boolean): string {
       if (token === '(?P<') return '(?<';
       if (name !== undefined) return `\\k<${name}>`;
       if (token.startsWith('(?#')) return '';
+      // In Python only \n ends a line.
+      if (token === '.' && !flags.includes('s')) return '[^\\n]';
+      if (token === '^' && multiline) return '(?<![^\\n])';
       // In Python `$` also matches before a newline at the end of the text.
-      if (token === '$') return multiline ? '$' : '(?=\\n?(?![\\s\\S]))';
+      if (token === '$') return multiline ? '(?![^\\n])' : '(?=\\n?(?![\\s\\S]))';
       return token;
     },
   );
@@ -86,9 +93,9 @@ export function firstMatch(regex: RegExp, text: string, anchored = false): RegEx
   return matchAll(new RegExp(source, flags), text)[0] ?? null;
 }
 
-/** The text of a group by number or name; `undefined` if it did not match. @throws TemplateError for a missing number */
+/** The text of a group by number or name; `undefined` if it did not match. @throws TemplateError for a group that does not exist */
 export function groupOf(match: RegExpExecArray, group: string): string | undefined {
-  if (!/^\d+$/.test(group)) return match.groups?.[group];
+  if (match.groups !== undefined && group in match.groups) return match.groups[group];
   if (Number(group) < match.length) return match[Number(group)];
   throw new TemplateError('failed', `the regular expression has no group ${group}`);
 }
@@ -100,7 +107,7 @@ export function expandReplacement(replacement: string, match: RegExpExecArray): 
     (whole, name: string | undefined, number: string | undefined, other: string) => {
       const group = name ?? number;
       if (group !== undefined) return groupOf(match, group) ?? '';
-      return { n: '\n', t: '\t', r: '\r', '\\': '\\' }[other] ?? whole;
+      return { n: '\n', t: '\t', r: '\r', f: '\f', v: '\v', a: '\x07', b: '\b', '\\': '\\' }[other] ?? whole;
     },
   );
 }

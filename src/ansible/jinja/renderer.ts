@@ -3,10 +3,10 @@ import { locate, TemplateError } from './error.ts';
 import type { Evaluator } from './evaluator.ts';
 import { Frame } from './frame.ts';
 import { type LoopState, loopVariables, RecursiveLoop } from './loop.ts';
-import { toText } from './python-text.ts';
-import type { Block, Parameter, Statement, Target } from './syntax.ts';
+import { printedText, toText } from './python-text.ts';
+import { type Block, nodesIn, type Parameter, type Statement, type Target } from './syntax.ts';
 import { limitLength, limitText } from './text-limit.ts';
-import { type Callable, isTrue, iterate, Namespace, tupleOf, Undefined } from './value.ts';
+import { type Callable, defined, isTrue, iterate, Namespace, tupleOf, Undefined } from './value.ts';
 
 const DEEPEST_CALLS = 60;
 
@@ -39,7 +39,7 @@ export class Renderer {
   #text(block: Block, frame: Frame): string {
     const parts: unknown[] = [];
     this.#block(block, frame, parts);
-    return limitText(parts.map(toText).join(''));
+    return limitText(parts.map(printedText).join(''));
   }
 
   #print(value: unknown, out: unknown[]): void {
@@ -102,6 +102,20 @@ export class Renderer {
       case 'macro':
         frame.set(statement.name, this.#macro(statement.name, statement, frame));
         return;
+      case 'include':
+        this.#inFile(statement, frame, out);
+        return;
+      case 'import': {
+        const values = this.#inFile(statement, frame, []);
+        for (const { name, as } of statement.names) {
+          const missing = new Undefined(`the imported template has no '${name}'`, statement.at);
+          frame.set(
+            as,
+            name === undefined ? new Namespace(values) : values.has(name) ? values.get(name) : missing,
+          );
+        }
+        return;
+      }
       case 'callBlock': {
         const caller = this.#macro('caller', statement, frame);
         const { call } = statement;
@@ -112,6 +126,32 @@ export class Renderer {
         return;
       }
     }
+  }
+
+  /** Runs another template file. @returns its macros and the names that it sets */
+  #inFile(
+    statement: Extract<Statement, { file: unknown }>,
+    frame: Frame,
+    out: unknown[],
+  ): Map<unknown, unknown> {
+    const { at } = statement;
+    const names = [defined(this.#evaluator.value(statement.file, frame))].flat().map(toText);
+    const file = locate(at, () => this.#evaluator.surroundings.included(names));
+    if (file === undefined) {
+      if (statement.kind === 'include' && statement.mayBeMissing) return new Map();
+      throw new TemplateError(
+        'failed',
+        `there is no template ${names.join(' or ')} in the playbook or its role`,
+        at,
+      );
+    }
+    this.#calls += 1;
+    if (this.#calls > DEEPEST_CALLS)
+      throw new TemplateError('limit', `${file.path} includes itself too deeply`, at);
+    const inner = statement.hasContext ? new Frame(frame) : new Frame(undefined, false);
+    this.#block(file.block, inner, out);
+    this.#calls -= 1;
+    return inner.exported();
   }
 
   /** The text of a block after its filters. */
@@ -153,7 +193,7 @@ export class Renderer {
       const again: Callable = ([items]) => {
         const parts: unknown[] = [];
         this.#loop(statement, iterate(items), frame, parts, depth + 1);
-        return parts.map(toText).join('');
+        return parts.map(printedText).join('');
       };
       inner.set('loop', statement.recursive ? new RecursiveLoop(loop, again) : loop);
       this.#block(statement.body, inner, out);
@@ -179,6 +219,11 @@ export class Renderer {
       parameters.forEach((parameter, index) => inner.set(parameter.name, argumentFor(parameter, index)));
       inner.set('varargs', tupleOf(...args.slice(parameters.length)));
       const known = ['caller', ...parameters.map((parameter) => parameter.name)];
+      const unknown = [...named.keys()].find((key) => !known.includes(key));
+      if (unknown !== undefined && !reads(body, 'kwargs'))
+        throw new TemplateError('failed', `macro "${name}" has no parameter '${unknown}'`);
+      if (args.length > parameters.length && !reads(body, 'varargs'))
+        throw new TemplateError('failed', `macro "${name}" takes at most ${parameters.length} arguments`);
       inner.set('kwargs', new Map([...named].filter(([key]) => !known.includes(key))));
       if (named.has('caller')) inner.set('caller', named.get('caller'));
       const text = this.#text(body, inner);
@@ -206,4 +251,8 @@ export class Renderer {
       throw new TemplateError('failed', `cannot spread ${items.length} values over ${targets.length} names`);
     targets.forEach((inner, index) => this.#assign(inner, items[index], frame));
   }
+}
+
+function reads(body: Block, name: string): boolean {
+  return nodesIn(body).some((node) => node.kind === 'name' && node.name === name);
 }

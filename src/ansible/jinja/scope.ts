@@ -1,13 +1,18 @@
 import { Secret } from '../../core/secret.ts';
 import type { Budget } from './budget.ts';
 import type { ControlMachine } from './control-machine.ts';
+import { converted } from './converted.ts';
 import { TemplateError } from './error.ts';
 import type { NamedArguments, Surroundings, Vocabulary } from './evaluator.ts';
 import { FUNCTIONS } from './functions.ts';
 import { ITEM_LOOKUPS } from './item-lookups.ts';
+import { toPlain } from './plain.ts';
 import { toText } from './python-text.ts';
 import { whyNoLookup } from './refused-lookups.ts';
-import { type Callable, defined, isTrue, LazyMap, Undefined } from './value.ts';
+import { checkCall } from './signatures.ts';
+import type { Block } from './syntax.ts';
+import type { TemplateFile, TemplateFiles } from './template-file.ts';
+import { type Callable, defined, isDict, isTrue, LazyMap, Undefined } from './value.ts';
 
 /** The variables of a template. */
 export interface TemplateScope {
@@ -16,6 +21,9 @@ export interface TemplateScope {
    * A `TemplateError` of kind `undefined` that it throws makes the name undefined, so that `default()` applies.
    */
   get(name: string): unknown;
+  /** The value of a variable before templating. */
+  raw?(name: string): unknown;
+  readonly templates?: TemplateFiles;
   /** The lookups for files and environment variables. Templates have no other access to them. */
   readonly lookups?: ReadonlyMap<string, Lookup>;
   /** For tests and filters that check files of the control machine (`is file`, `fileglob`). */
@@ -39,12 +47,16 @@ export class ScopeSurroundings implements Surroundings {
   readonly control?: ControlMachine;
   /** The secrets that were used, by what stands for them in the template. */
   readonly revealed = new Map<unknown, Secret>();
+  readonly texts = new Set<unknown>();
   readonly #values = new Map<string, unknown>();
 
   constructor(
     readonly scope: TemplateScope,
     readonly budget: Budget,
     readonly vocabulary: Vocabulary,
+    private readonly parse: (file: TemplateFile) => Block,
+    /** The file that is rendered; none for a value. */
+    private readonly file?: TemplateFile,
   ) {
     this.control = scope.control;
   }
@@ -71,10 +83,23 @@ export class ScopeSurroundings implements Surroundings {
     if (name === 'omit') return OMIT;
     const value = undefinedIfMissing(() => this.scope.get(name), at);
     if (value !== undefined) return this.#reveal(value, 0);
+    return this.global(name, at);
+  }
+
+  included(names: readonly string[]): ReturnType<Surroundings['included']> {
+    const file = this.scope.templates?.included(names, this.file);
+    return file && { path: file.path, block: this.parse(file) };
+  }
+
+  global(name: string, at: number): unknown {
     if (name === 'lookup') return this.#lookup;
     if (name === 'query' || name === 'q') return this.#query;
     const made = Object.hasOwn(FUNCTIONS, name) ? FUNCTIONS[name] : undefined;
-    return made?.(this.budget) ?? new Undefined(`'${name}' is undefined`, at);
+    if (made === undefined) return new Undefined(`'${name}' is undefined`, at);
+    return ((args, named) => {
+      checkCall('function', name, args, named);
+      return made(this.budget)(args, named);
+    }) satisfies Callable;
   }
 
   /** Replaces Secrets by what they stand for. Dicts with some are wrapped, so that only a secret that is read counts as used. */
@@ -95,41 +120,66 @@ export class ScopeSurroundings implements Surroundings {
     );
   }
 
-  readonly #query: Callable = ([lookup, ...terms], named) => [...this.#answers(lookup, terms, named)];
+  readonly #query: Callable = ([lookup, ...terms], named) => [...(this.#answers(lookup, terms, named) ?? [])];
 
-  readonly #lookup: Callable = ([lookup, ...terms], named) => {
-    const options = new Map(named);
-    const wantList = options.delete('wantlist') && isTrue(named.get('wantlist'));
-    const answers = this.#answers(lookup, terms, options);
-    if (answers.length === 1 && !wantList) return answers[0];
-    const isText = answers.every((answer) => typeof answer === 'string');
-    return isText && !wantList ? answers.join(',') : [...answers];
+  readonly #lookup: Callable = (args, named) => {
+    if (isTrue(named.get('wantlist'))) return this.#query(args, named);
+    const answers = this.#answers(args[0], args.slice(1), named);
+    if (answers === undefined) return null;
+    if (answers.length === 1) return answers[0];
+    const isText = answers.length > 0 && answers.every((answer) => typeof answer === 'string');
+    return isText ? answers.join(',') : [...answers];
   };
 
-  #answers(name: unknown, terms: readonly unknown[], options: NamedArguments): readonly unknown[] {
+  /** `undefined` for a failure that `errors` says to ignore. */
+  #answers(
+    name: unknown,
+    terms: readonly unknown[],
+    options: NamedArguments,
+  ): readonly unknown[] | undefined {
     [name, ...terms].forEach(defined);
     const short = toText(name).replace(/^.*\./, '');
-    if (short === 'vars') return terms.map((term) => this.#variable(toText(term), options));
-    const { lookups = new Map<string, Lookup>() } = this.scope;
-    const onItems = ITEM_LOOKUPS.get(short);
-    const lookup = lookups.get(short);
     const refusal = whyNoLookup(short);
-    if (onItems === undefined && lookup === undefined && refusal === undefined) {
-      const known = [...ITEM_LOOKUPS.keys(), ...lookups.keys(), 'vars'].sort().join(', ');
-      throw new TemplateError('failed', `there is no lookup('${short}'); known are: ${known}`);
-    }
+    if (refusal !== undefined) throw new TemplateError('failed', refusal);
+    checkCall('lookup', short, terms, options);
     try {
-      if (refusal !== undefined)
-        throw new TemplateError('failed', `lookup('${short}') is not supported: ${refusal}`);
-      return onItems?.(terms) ?? lookup?.(terms.flat(), options, this.scope.get) ?? [];
+      return this.#run(short, terms, options).map((answer) =>
+        answer instanceof Secret || short === 'template' ? this.#reveal(answer, 0) : answer,
+      );
     } catch (error) {
       if (!(error instanceof TemplateError) || error.kind === 'barred') throw error;
       const how = options.get('errors');
-      if (how === 'ignore' || how === 'warn') return [null];
-      throw onItems === undefined
-        ? error
-        : new TemplateError(error.kind, `lookup('${short}') ${error.message}`);
+      if (error.kind !== 'undefined' && (how === 'ignore' || how === 'warn')) return undefined;
+      throw ITEM_LOOKUPS.has(short)
+        ? new TemplateError(error.kind, `lookup('${short}') ${error.message}`)
+        : error;
     }
+  }
+
+  #run(name: string, terms: readonly unknown[], options: NamedArguments): readonly unknown[] {
+    if (name === 'vars') return terms.map((term) => this.#variable(toText(term), options));
+    const own = new Map(
+      [...options].filter(([key]) => !['wantlist', 'errors', 'allow_unsafe'].includes(key)),
+    );
+    const onItems = ITEM_LOOKUPS.get(name);
+    if (own.size > 0 && onItems !== undefined && terms.length > 0)
+      throw new TemplateError('failed', 'takes a term or named arguments, not both');
+    if (onItems !== undefined) return onItems(own.size > 0 ? [own] : terms);
+    const { lookups, templates } = this.scope;
+    if (name === 'template' && templates !== undefined)
+      return terms.flat().map((term) => this.#rendered(templates, toText(term), own));
+    const lookup = lookups?.get(name);
+    if (lookup === undefined) throw new TemplateError('failed', `lookup('${name}') is not available here`);
+    return lookup(terms.flat(), own, this.scope.get);
+  }
+
+  #rendered(templates: TemplateFiles, name: string, options: NamedArguments): unknown {
+    const variables = defined(options.get('template_vars') ?? {});
+    if (!isDict(variables)) throw new TemplateError('failed', 'template_vars must be a dict');
+    const text = templates.render(name, toPlain(variables) as Readonly<Record<string, unknown>>);
+    if (isTrue(options.get('convert_data') ?? true)) return converted(text);
+    this.texts.add(text instanceof Secret ? text.reveal() : text);
+    return text;
   }
 
   /** `lookup('vars', name)`. */

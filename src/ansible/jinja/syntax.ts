@@ -49,7 +49,12 @@ export type Statement =
   | Node<'with', { bindings: readonly Readonly<{ target: Target; value: Expression }>[]; body: Block }>
   | Node<'filterBlock', { filters: readonly Expression[]; body: Block }>
   | Node<'macro', { name: string; parameters: readonly Parameter[]; body: Block }>
+  | Node<'include', { file: Expression; mayBeMissing: boolean; hasContext: boolean; at: number }>
+  | Node<'import', { file: Expression; names: readonly Imported[]; hasContext: boolean; at: number }>
   | Node<'callBlock', { parameters: readonly Parameter[]; call: Expression; body: Block; at: number }>;
+
+/** A name of an imported file, or without `name` the whole file. */
+export type Imported = Readonly<{ name?: string; as: string }>;
 
 type Branch = Readonly<{ condition: Expression; body: Block }>;
 
@@ -65,3 +70,15 @@ interface ForParts {
 }
 
 export type Block = readonly Statement[];
+
+/** All expressions and statements in a part of a syntax tree, outer ones first. */
+export function nodesIn(
+  part: unknown,
+  found: (Expression | Statement)[] = [],
+): readonly (Expression | Statement)[] {
+  if (typeof part !== 'object' || part === null) return found;
+  const { kind } = part as { readonly kind?: string };
+  if (kind !== undefined) found.push(part as Expression | Statement);
+  if (kind !== 'literal') for (const inner of Object.values(part)) nodesIn(inner, found);
+  return found;
+}

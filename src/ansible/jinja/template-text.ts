@@ -21,3 +21,10 @@ export function soleExpression(text: string): string | undefined {
   const inner = match?.[1];
   return inner === undefined || /\{\{|\}\}/.test(inner) ? undefined : inner.trim();
 }
+
+/** Whether a value is a template for which Ansible 2.18 gives '' in place of None: any but the name of one variable. */
+export function isRenderedEmpty(written: unknown): boolean {
+  return (
+    typeof written === 'string' && isTemplate(written) && !/^\{\{\s*(?![Nn]one\b)\w+\s*\}\}$/.test(written)
+  );
+}

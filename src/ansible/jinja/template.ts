@@ -1,6 +1,9 @@
+import { kept } from '../../core/once-per.ts';
 import { Secret, withSecretsAs } from '../../core/secret.ts';
+import { UnsafeText } from '../../engine/written-value.ts';
 import { Budget } from './budget.ts';
 import { PATH_FILTERS, PATH_TESTS } from './control-machine.ts';
+import { converted, literalOf } from './converted.ts';
 import { TemplateError } from './error.ts';
 import { Evaluator, type Operation, type Vocabulary } from './evaluator.ts';
 import { DATA_FILTERS } from './filters-data.ts';
@@ -10,19 +13,19 @@ import { LIST_FILTERS } from './filters-list.ts';
 import { MAC_FILTERS } from './filters-mac.ts';
 import { NUMBER_FILTERS } from './filters-number.ts';
 import { TEXT_FILTERS } from './filters-text.ts';
-import { NOT_LITERAL, parseLiteral } from './literal.ts';
 import { parseExpression, parseTemplate } from './parser.ts';
 import { toPlain } from './plain.ts';
-import { toText } from './python-text.ts';
+import { printedText, toText } from './python-text.ts';
 import { Renderer } from './renderer.ts';
 import { OMIT, ScopeSurroundings, type TemplateScope, unrevealed } from './scope.ts';
 import { secretly } from './secretly.ts';
 import type { Block, Expression } from './syntax.ts';
+import type { TemplateFile } from './template-file.ts';
 import { isTemplate } from './template-text.ts';
 import { VALUE_TESTS } from './tests.ts';
 import { limitText } from './text-limit.ts';
 import { TIME_FILTERS } from './time.ts';
-import { isTrue, toPlainNumber, WholeFloat } from './value.ts';
+import { dictGet, isDict, isTrue, LazyMap, toPlainNumber, WholeFloat } from './value.ts';
 
 /** Filters or tests by each of the names in their keys. */
 function byName(tables: readonly Readonly<Record<string, Operation>>[]): ReadonlyMap<string, Operation> {
@@ -53,6 +56,7 @@ const MOST_PARSED = 5000;
 const DEEPEST_NESTING = 60;
 
 const parsed = new Map<string, Block>();
+const parsedFiles = new Map<string, Map<string, Block>>();
 const conditions = new Map<string, Expression>();
 
 /** The outermost template that is being rendered. Its limits include the templates that it needs. */
@@ -79,15 +83,59 @@ export function renderTemplate(text: string, scope: TemplateScope): unknown {
 /** The same, but a number such as `1.0` stays one that prints so. */
 export function renderValue(text: string, scope: TemplateScope): unknown {
   if (!isTemplate(text)) return text;
-  // Jinja removes the last newline. Ansible then adds newlines until the result ends in as many as the template.
-  const newlines = newlinesAtEnd(text);
-  const block = remembered(parsed, newlines === 0 ? text : text.slice(0, -1), parseTemplate);
+  const block = blockOf(text);
   return withBudget((budget) => {
-    const surroundings = new ScopeSurroundings(scope, budget, VOCABULARY);
+    const surroundings = new ScopeSurroundings(scope, budget, VOCABULARY, fileBlock);
     const printed = print(block, surroundings);
-    const result = resultOf(block, printed, newlines);
+    const [first] = printed;
+    const staysText =
+      printed.length === 1 && (surroundings.texts.has(first?.value) || isRenderedText(block, scope));
+    const result = resultOf(block, printed, newlinesAtEnd(text), staysText);
     return result === OMIT ? undefined : result;
   });
+}
+
+/** Renders a template file. What was made from a Secret is a Secret. @throws TemplateError */
+export function renderFile(file: TemplateFile, scope: TemplateScope): string | Secret {
+  const block = fileBlock(file);
+  return withBudget((budget) =>
+    joined(
+      print(block, new ScopeSurroundings(scope, budget, VOCABULARY, fileBlock, file)),
+      newlinesAtEnd(file.text),
+    ),
+  );
+}
+
+/** The syntax tree of a value. @throws TemplateError */
+export function blockOf(text: string): Block {
+  return remembered(parsed, withoutLastNewline(text), parseTemplate);
+}
+
+/** The syntax tree of a file. @throws TemplateError */
+export function fileBlock({ text, whitespace }: TemplateFile): Block {
+  const cache = kept(parsedFiles, `${whitespace.trimBlocks} ${whitespace.lstripBlocks}`, () => new Map());
+  return remembered(cache, withoutLastNewline(text), (source) => parseTemplate(source, whitespace));
+}
+
+/** Jinja removes the last newline. Ansible then adds newlines until the result ends in as many as the template. */
+function withoutLastNewline(text: string): string {
+  return text.endsWith('\n') ? text.slice(0, -1) : text;
+}
+
+/** Whether a template only names a value that is the text result of another one, such as `{{ x | to_json }}`. */
+function isRenderedText([only]: Block, scope: TemplateScope): boolean {
+  const written = only?.kind === 'print' ? writtenValue(only.value, scope) : undefined;
+  return written instanceof UnsafeText || (typeof written === 'string' && isTemplate(written));
+}
+
+/** The value of `name`, `name.key` or `name['key']` before templating. */
+function writtenValue(expression: Expression, scope: TemplateScope): unknown {
+  if (expression.kind === 'name') return scope.raw?.(expression.name);
+  if (expression.kind !== 'attribute' && expression.kind !== 'index') return undefined;
+  const holder = writtenValue(expression.of, scope);
+  if (holder instanceof LazyMap || !isDict(holder)) return undefined;
+  if (expression.kind === 'attribute') return dictGet(holder, expression.name);
+  return expression.index.kind === 'literal' ? dictGet(holder, expression.index.value) : undefined;
 }
 
 /** What a template prints in one place. */
@@ -127,7 +175,7 @@ function print(block: Block, surroundings: ScopeSurroundings): readonly Printed[
 export function testExpression(text: string, scope: TemplateScope): boolean {
   const expression = remembered(conditions, text, parseExpression);
   return withBudget((budget) =>
-    isTrue(new Evaluator(new ScopeSurroundings(scope, budget, VOCABULARY)).value(expression)),
+    isTrue(new Evaluator(new ScopeSurroundings(scope, budget, VOCABULARY, fileBlock)).value(expression)),
   );
 }
 
@@ -161,42 +209,36 @@ function withBudget<T>(work: (budget: Budget) => T): T {
   }
 }
 
-/** Filters whose result stays text even if it looks like a list or dict (Ansible's STRING_TYPE_FILTERS). */
-const STRING_FILTERS = /^(?:string|to_json|to_nice_json|to_yaml|to_nice_yaml|tojson|ppretty)$/;
-
-function resultOf(block: Block, printed: readonly Printed[], newlines: number): unknown {
-  const [only] = block;
-  if (block.length === 1 && only?.kind === 'print' && newlines === 0) {
+function resultOf(block: Block, printed: readonly Printed[], newlines: number, staysText: boolean): unknown {
+  if (block.length === 1 && block[0]?.kind === 'print' && newlines === 0) {
     const [{ value, isSecret, source } = { value: null, isSecret: false }] = printed;
-    const staysText = only.value.kind === 'filter' && STRING_FILTERS.test(only.value.name);
     const text = typeof value === 'string' ? value : undefined;
     const result =
       text === undefined ? plainOrFloat(unrevealed(value) ?? null) : staysText ? text : literalOf(text);
     if (!isSecret) return result;
     return source?.plain === result ? source : secretly(result);
   }
-  const text = limitText(printed.map(({ value }) => textOf(value)).join(''));
+  const text = joined(printed, newlines);
+  return staysText ? text : converted(text);
+}
+
+function joined(printed: readonly Printed[], newlines: number): string | Secret {
+  const text = limitText(printed.map(({ value }) => printedText(value)).join(''));
   const end = '\n'.repeat(Math.max(0, newlines - newlinesAtEnd(text)));
-  const result = literalOf(text + end);
   const secrets = printed.map(secretIn);
-  if (secrets.every((secret) => secret === undefined)) return result;
-  if (typeof result !== 'string') return secretly(result);
-  const shown = printed.map(({ value }, index) => String(secrets[index] ?? textOf(value))).join('') + end;
-  return new Secret(result, { shown, parts: secrets.flatMap((secret) => secret?.parts ?? []) });
+  if (secrets.every((secret) => secret === undefined)) return text + end;
+  const shown =
+    printed.map(({ value }, index) => String(secrets[index] ?? printedText(value))).join('') + end;
+  return new Secret(text + end, { shown, parts: secrets.flatMap((secret) => secret?.parts ?? []) });
 }
 
 function plainOrFloat(value: unknown): unknown {
   return value instanceof WholeFloat ? value : toPlain(value);
 }
 
-/** As in Ansible, None prints as nothing. */
-function textOf(value: unknown): string {
-  return value === null ? '' : toText(value);
-}
-
 /** What must not be seen of a part; `undefined` if all of it may. */
 function secretIn({ value, isSecret, source }: Printed): Secret | undefined {
-  if (isSecret) return source ?? new Secret(textOf(value));
+  if (isSecret) return source ?? new Secret(printedText(value));
   const original = unrevealed(value);
   if (original === value) return undefined;
   const parts: string[] = [];
@@ -204,17 +246,11 @@ function secretIn({ value, isSecret, source }: Printed): Secret | undefined {
     parts.push(...secret.parts);
     return secret;
   });
-  return parts.length === 0 ? undefined : new Secret(textOf(value), { shown: toText(plain), parts });
+  return parts.length === 0 ? undefined : new Secret(printedText(value), { shown: toText(plain), parts });
 }
 
 function newlinesAtEnd(text: string): number {
   let count = 0;
   while (text.at(-1 - count) === '\n') count += 1;
   return count;
-}
-
-function literalOf(text: string): unknown {
-  if (!/^[[{]|^(?:True|False)$/.test(text)) return text;
-  const value = parseLiteral(text, { json: true });
-  return value === NOT_LITERAL ? text : toPlain(value);
 }

@@ -25,9 +25,12 @@ import {
 /** Without a kind, the test takes it as `match_type`. */
 function regexTest(kind?: 'search' | 'match'): Test {
   return onValue((value, args) => {
+    const type = kind ?? args.text(3, 'match_type', 'search');
+    if (!['search', 'match', 'fullmatch'].includes(type))
+      throw new TemplateError('failed', `regex has no match_type "${type}"`);
     const regex = compileRegex(args.text(0, 'pattern'), regexFlags(args, 1, 2));
-    const isAnchored = (kind ?? args.text(3, 'match_type', 'search')) !== 'search';
-    return firstMatch(regex, toText(value), isAnchored) !== null;
+    const whole = type === 'fullmatch' ? new RegExp(`(?:${regex.source})(?![\\s\\S])`, regex.flags) : regex;
+    return firstMatch(whole, toText(value), type !== 'search') !== null;
   });
 }
 
@@ -64,20 +67,57 @@ function compareSemantic(a: string, b: string): number {
   return compare(left, right);
 }
 
+/** Python's StrictVersion: `1.2`, `1.2.3`, `1.2b1`. */
+function compareStrict(a: string, b: string): number {
+  const wrong = [a, b].find((text) => !/^\d+\.\d+(?:\.\d+)?(?:[ab]\d+)?$/.test(text));
+  if (wrong !== undefined) throw new TemplateError('failed', `"${wrong}" is not a strict version`);
+  return comparePep440(a, b);
+}
+
+const PEP_440 =
+  /^v?(?:(\d+)!)?(\d+(?:\.\d+)*)(?:[-_.]?(a|b|c|rc|alpha|beta|pre|preview)[-_.]?(\d*))?(?:-(\d+)|[-_.]?(?:post|rev|r)[-_.]?(\d*))?(?:[-_.]?dev[-_.]?(\d*))?(?:\+([a-z\d._-]+))?$/;
+
+/** @see https://peps.python.org/pep-0440/#summary-of-permitted-suffixes-and-relative-ordering */
+function comparePep440(a: string, b: string): number {
+  const [left, right] = [a, b].map((text) => {
+    const match = PEP_440.exec(text.trim().toLowerCase());
+    if (match === null) throw new TemplateError('failed', `"${text}" is not a version of PEP 440`);
+    const [, epoch = 0, release = '', phase, pre = 0, bare, named, dev, local] = match;
+    const post = bare ?? named;
+    const isOnlyDev = post === undefined && dev !== undefined;
+    const rank = phase === undefined ? (isOnlyDev ? 0 : 4) : ({ a: 1, b: 2 }[phase.charAt(0)] ?? 3);
+    return [
+      Number(epoch),
+      release
+        .replace(/(?:\.0+)+$/, '')
+        .split('.')
+        .map(Number),
+      ...[rank, pre, post ?? -1, dev ?? Number.MAX_SAFE_INTEGER].map(Number),
+      local?.split(/[._-]/).map((id) => (/^\d+$/.test(id) ? [1, Number(id)] : [0, id])) ?? [],
+    ];
+  });
+  return compare(left, right);
+}
+
+const VERSION_ORDERS: Readonly<Record<string, (a: string, b: string) => number>> = {
+  loose: compareVersions,
+  strict: compareStrict,
+  semver: compareSemantic,
+  semantic: compareSemantic,
+  pep440: comparePep440,
+};
+
 const version: Test = onValue((value, args) => {
   const other = toText(args.get(0, 'version') ?? '');
   const asked = args.text(1, 'operator', 'eq');
-  const strict = args.flag(2, 'strict', false);
-  const kind = args.maybeText(3, 'version_type');
+  const kind = args.maybeText(3, 'version_type') ?? (args.flag(2, 'strict', false) ? 'strict' : 'loose');
+  const order = Object.hasOwn(VERSION_ORDERS, kind) ? VERSION_ORDERS[kind] : undefined;
+  if (order === undefined) throw new TemplateError('failed', `version has no version_type "${kind}"`);
   const name = { '=': '==', '<>': '!=' }[asked] ?? asked;
   const operator = OPERATORS.find(([, names]) => names.split(' ').includes(name))?.[0];
   if (operator === undefined) throw new TemplateError('failed', `version has no operator "${asked}"`);
   const text = toText(value);
   if (text === '' || other === '') throw new TemplateError('failed', 'a version to compare is empty');
-  if (strict && !/^\d+\.\d+(?:\.\d+)?(?:[ab]\d+)?$/.test(text)) {
-    throw new TemplateError('failed', `"${text}" is not a strict version`);
-  }
-  const order = kind === 'semver' || kind === 'semantic' ? compareSemantic : compareVersions;
   return holds(operator, order(text, other), 0);
 });
 
@@ -113,6 +153,15 @@ function isTruthy(expected: boolean): Test {
 /** A test of the text of a value. */
 function textTest(holds: (text: string) => boolean): Test {
   return onValue((value) => holds(toText(value)));
+}
+
+/** @param form its first group is the scheme */
+function uriTest(form: RegExp): Test {
+  return onValue((value, args) => {
+    const scheme = form.exec(toText(value))?.[1]?.toLowerCase();
+    const schemes = args.get(0, 'schemes') ?? null;
+    return scheme !== undefined && (schemes === null || contains(schemes, scheme));
+  });
 }
 
 /** Jinja's and Ansible's tests of values. A key lists all names of a test. */
@@ -171,8 +220,8 @@ export const VALUE_TESTS: Readonly<Record<string, Test>> = {
   'ipv4 ipv4_address': ipTest(4),
   'ipv6 ipv6_address': ipTest(6),
   vault_encrypted: textTest((text) => text.startsWith('$ANSIBLE_VAULT;')),
-  uri: textTest((text) => /^[a-z][a-z0-9+.-]*:\S+$/i.test(text)),
-  url: textTest((text) => /^(?:https?|ftps?|file|s3|git|ssh):\/\/\S+$/i.test(text)),
+  uri: uriTest(/^([a-z][a-z0-9+.-]*):\S+$/i),
+  url: uriTest(/^(?=file:|[^:]*:\/\/[^/\s])([a-z][a-z0-9+.-]*):\S+$/i),
   urn: textTest((text) => /^urn:[\w-]+:\S+$/i.test(text)),
 };
 

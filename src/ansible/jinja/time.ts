@@ -31,8 +31,14 @@ function simpleFormat(format: string): string {
   );
 }
 
+/** Python's `strftime` of a date without a time zone: `%z` and `%Z` are empty, and `%s` takes it for local time. */
+export function formatDateTime(format: string, time: DateTime): string {
+  const withoutZone = format.replace(/%[%zZ]/g, (code) => (code === '%%' ? code : ''));
+  return formatTime(withoutZone, time, -time.date.getTimezoneOffset());
+}
+
 /** strftime(3) in the C locale. */
-export function formatTime(format: string, time: DateTime, offsetMinutes = 0, zone = 'UTC'): string {
+function formatTime(format: string, time: DateTime, offsetMinutes = 0, zone = 'UTC'): string {
   const { date } = time;
   const { year, month, day, hour, minute, second, microsecond } = time.fields();
   const weekday = date.getUTCDay();

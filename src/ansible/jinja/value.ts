@@ -37,6 +37,9 @@ export function toPlainNumber(value: unknown): unknown {
 /** A Python tuple: a list that prints with parentheses. */
 export class Tuple extends Array<unknown> {}
 
+/** An item of `groupby`: a pair whose parts are also called `grouper` and `list`. */
+export class Group extends Tuple {}
+
 export function tupleOf(...items: readonly unknown[]): Tuple {
   return Tuple.from(items) as Tuple;
 }

@@ -7,6 +7,7 @@ import {
   visit,
   type YAMLError,
 } from 'yaml';
+import { parseLeniently } from './yaml-lenient.ts';
 
 /** Why a text is not one YAML document. The offset counts characters from 0. */
 export interface SyntaxFinding {
@@ -22,26 +23,37 @@ export interface YamlReading {
   readonly lines: LineCounter;
 }
 
-/** PyYAML takes `"text"#comment`, and so do people. */
-const isCommentAtValue = /^Comments must be separated/;
+/** What the standard forbids and libyaml takes, such as `"text"#comment`. */
+const isTolerated = /^Comments must be separated/;
+
+const OPTIONS = {
+  version: '1.1',
+  schema: 'failsafe',
+  uniqueKeys: false,
+  strict: true,
+  logLevel: 'silent',
+  stringKeys: false,
+  prettyErrors: false,
+} as const;
+
+function firstError(document: Document | undefined): YAMLError | undefined {
+  return document?.errors.find(({ message }) => !isTolerated.test(message));
+}
 
 /** Parses YAML text into nodes with offsets. Errors are collected, not thrown. */
 export function readYaml(text: string): YamlReading {
-  const lines = new LineCounter();
+  let lines = new LineCounter();
   const findings: SyntaxFinding[] = [];
   let documents: readonly Document.Parsed<ParsedNode>[] = [];
   try {
-    const parsed = parseAllDocuments(text, {
-      version: '1.1',
-      schema: 'failsafe',
-      uniqueKeys: false,
-      lineCounter: lines,
-      strict: true,
-      logLevel: 'silent',
-      stringKeys: false,
-      prettyErrors: false,
-    });
+    const parsed = parseAllDocuments(text, { ...OPTIONS, lineCounter: lines });
     documents = Array.isArray(parsed) ? parsed : [];
+    // The strict rules come first, because they report an unclosed quote or bracket near its place.
+    if (firstError(documents[0]) !== undefined) {
+      const counted = new LineCounter();
+      const lenient = parseLeniently(text, OPTIONS, counted);
+      if (firstError(lenient[0]) === undefined) [documents, lines] = [lenient, counted];
+    }
   } catch (error) {
     // The parser recurses, so very deep nesting exhausts the stack.
     const message = error instanceof RangeError ? 'it is nested too deeply' : String(error);
@@ -49,7 +61,7 @@ export function readYaml(text: string): YamlReading {
   }
   const [document, second] = documents;
   // Errors after the first are mostly caused by it.
-  const error = document?.errors.find(({ message }) => !isCommentAtValue.test(message));
+  const error = firstError(document);
   if (document !== undefined && error !== undefined) findings.push(syntaxFinding(document, error));
   if (second !== undefined) {
     const offset = second.range[0];

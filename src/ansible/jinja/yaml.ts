@@ -5,21 +5,30 @@ import { dictEntries, isDict, isNumber, typeName, Undefined } from './value.ts';
 import { resolvePlain } from './yaml-scalar.ts';
 
 export interface YamlStyle {
-  readonly indent?: number;
-  /** `block`: one item per line. `auto`, PyYAML's default: innermost lists and dicts as `[a, b]`. */
-  readonly flow: 'block' | 'auto';
-  readonly sortKeys?: boolean;
+  readonly indent: number;
+  /** Beyond this column lines are broken at blanks. */
+  readonly width: number;
+  /** `block`: one item per line. `flow`: all as `[a, b]`. `auto`, PyYAML's default: only the innermost lists and dicts so. */
+  readonly flow: 'block' | 'flow' | 'auto';
+  readonly sortKeys: boolean;
+  /** Whether it begins with `---`. */
+  readonly hasStart: boolean;
 }
 
-/** Beyond this column PyYAML breaks lines at blanks. */
-const WIDTH = 80;
-
 /** YAML as PyYAML's `dump` writes it: sorted keys, lists not indented below their key, long texts folded. */
-export function dumpYaml(value: unknown, style: YamlStyle): string {
-  const step = style.indent ?? 2;
-  if (isScalar(value)) return `${scalar(value, { column: 0, indent: step })}\n`;
-  if (isEmpty(value) || (style.flow === 'auto' && isFlat(value))) return `${flow(value, style)}\n`;
-  return block(value, style, 0, 0);
+export function dumpYaml(value: unknown, given: Partial<YamlStyle>): string {
+  const style: YamlStyle = { indent: 2, width: 80, flow: 'auto', sortKeys: true, hasStart: false, ...given };
+  const start = style.hasStart ? '--- ' : '';
+  const text = inline(value, style, start.length, style.indent);
+  if (text !== undefined) return `${start}${text}\n`;
+  return (style.hasStart ? '---\n' : '') + block(value, style, 0, 0);
+}
+
+/** The text of a value that begins in the line of its key; `undefined` for a block. */
+function inline(value: unknown, style: YamlStyle, column: number, indent: number): string | undefined {
+  const isInline =
+    isScalar(value) || isEmpty(value) || style.flow === 'flow' || (style.flow === 'auto' && isFlat(value));
+  return isInline ? flow(value, style, { column, indent, width: style.width }) : undefined;
 }
 
 function isScalar(value: unknown): boolean {
@@ -38,35 +47,48 @@ function isFlat(value: unknown): boolean {
 function entriesOf(value: unknown, style: YamlStyle): [string, unknown][] {
   if (!isDict(value)) return [];
   const entries = dictEntries(value).map(([key, item]): [string, unknown] => [scalar(key), item]);
-  return style.sortKeys === false ? entries : entries.sort(([a], [b]) => compareText(unquote(a), unquote(b)));
+  return style.sortKeys ? entries.sort(([a], [b]) => compareText(unquote(a), unquote(b))) : entries;
 }
 
 function unquote(text: string): string {
   return text.startsWith("'") ? text.slice(1, -1) : text;
 }
 
-function flow(value: unknown, style: YamlStyle): string {
-  if (Array.isArray(value)) return `[${value.map((item) => flow(item, style)).join(', ')}]`;
-  if (isDict(value)) {
-    return `{${entriesOf(value, style)
-      .map(([key, item]) => `${key}: ${flow(item, style)}`)
-      .join(', ')}}`;
+function flow(
+  value: unknown,
+  style: YamlStyle,
+  position: Required<Omit<Position, 'inFlow'>> & Position,
+): string {
+  if (isScalar(value)) return scalar(value, position);
+  const { column, indent, width } = position;
+  if (indent > 60 * style.indent) throw new TemplateError('limit', 'the value is nested too deeply for YAML');
+  const isList = Array.isArray(value);
+  const entries = isList
+    ? value.map((item): [string, unknown] => ['', item])
+    : entriesOf(value, style).map(([key, item]): [string, unknown] => [`${key}: `, item]);
+  const parts: string[] = [];
+  let at = column;
+  const write = (text: string): void => {
+    parts.push(text);
+    at = text.includes('\n') ? text.length - text.lastIndexOf('\n') - 1 : at + text.length;
+  };
+  write(isList ? '[' : '{');
+  for (const [index, [key, item]] of entries.entries()) {
+    if (index > 0) write(',');
+    write((at > width ? `\n${' '.repeat(indent)}` : index > 0 ? ' ' : '') + key);
+    write(flow(item, style, { column: at, indent: indent + style.indent, width, inFlow: true }));
   }
-  return scalar(value, { inFlow: true });
+  return parts.join('') + (isList ? ']' : '}');
 }
 
 function block(value: unknown, style: YamlStyle, column: number, depth: number): string {
   if (depth > 60) throw new TemplateError('limit', 'the value is nested too deeply for YAML');
-  const step = style.indent ?? 2;
+  const step = style.indent;
   const pad = ' '.repeat(column);
-  const inline = (item: unknown, at: number): string | undefined => {
-    if (isScalar(item)) return scalar(item, { column: at, indent: column + step });
-    return isEmpty(item) || (style.flow === 'auto' && isFlat(item)) ? flow(item, style) : undefined;
-  };
   if (Array.isArray(value)) {
     return value
       .map((item) => {
-        const text = inline(item, column + 2);
+        const text = inline(item, style, column + 2, column + step);
         if (text !== undefined) return `${pad}- ${text}\n`;
         return `${pad}-${' '.repeat(step - 1)}${block(item, style, column + step, depth + 1).slice(column + step)}`;
       })
@@ -74,7 +96,7 @@ function block(value: unknown, style: YamlStyle, column: number, depth: number):
   }
   return entriesOf(value, style)
     .map(([key, item]) => {
-      const text = inline(item, column + key.length + 2);
+      const text = inline(item, style, column + key.length + 2, column + step);
       if (text !== undefined) return `${pad}${key}: ${text}\n`;
       return `${pad}${key}:\n${block(item, style, Array.isArray(item) ? column : column + step, depth + 1)}`;
     })
@@ -85,6 +107,7 @@ function block(value: unknown, style: YamlStyle, column: number, depth: number):
 interface Position {
   readonly column?: number;
   readonly indent?: number;
+  readonly width?: number;
   readonly inFlow?: boolean;
 }
 
@@ -120,7 +143,7 @@ function needsQuotes(text: string, inFlow: boolean): boolean {
 }
 
 /** Breaks long lines at single blanks, and writes a line break in the text as an empty line. */
-function folded(text: string, { column = 0, indent }: Position): string {
+function folded(text: string, { column = 0, indent, width = Infinity }: Position): string {
   if (indent === undefined) return text.replaceAll('\n', '\n\n');
   const pad = `\n${' '.repeat(indent)}`;
   let at = column;
@@ -133,7 +156,7 @@ function folded(text: string, { column = 0, indent }: Position): string {
       }
       const isEdge =
         index === 0 || index === parts.length - 1 || parts[index - 1] === '' || parts[index + 1] === '';
-      if (part === ' ' && at > WIDTH && !isEdge) {
+      if (part === ' ' && at > width && !isEdge) {
         at = indent;
         return pad;
       }

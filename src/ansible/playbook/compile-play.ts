@@ -1,6 +1,7 @@
 import { portablePath } from '../../core/local-system.ts';
 import type { Fleet, Variables } from '../../engine/fleet.ts';
 import type { Play, Task } from '../../engine/play.ts';
+import { CONNECTION_KEYWORDS } from '../inventory/implied-connection.ts';
 import { type Context, newPlay, report, type Settings } from './context.ts';
 import { checkNotified, handlersOf } from './handlers.ts';
 import { playKeywords } from './keywords.ts';
@@ -8,10 +9,11 @@ import type { Located } from './located.ts';
 import { hostsOf, patternOf } from './play-hosts.ts';
 import { maxFailPercentageOf, nameOf, playFlag, serialOf, strategyOf } from './play-settings.ts';
 import { compileRoles, roleNamesOf } from './roles.ts';
-import { inherit, readWords, templateNow, varsOf, type Words } from './settings.ts';
+import { inherit, readWords, templateNow, textOf, varsOf, type Words } from './settings.ts';
 import { allEntries } from './start-at.ts';
 import { isSelected } from './tags.ts';
 import { compileEntries, gatheringTask, implicitFlush } from './tasks.ts';
+import { checkVariables } from './used-variables.ts';
 import { VarsFiles } from './vars-files.ts';
 import { type PromptQuestion, promptedVars } from './vars-prompt.ts';
 
@@ -66,6 +68,7 @@ export function compilePlay(outer: Context, node: Located, given: Given): Compil
     ansible_run_tags: given.tags?.length ? given.tags : ['all'],
     ansible_skip_tags: given.skipTags ?? [],
     ...given.commandLine,
+    [CONNECTION_KEYWORDS]: connectionKeywords(words, given),
     ...varsOf(outer, words),
     ...outer.inherited.vars,
     ...asked,
@@ -79,21 +82,24 @@ export function compilePlay(outer: Context, node: Located, given: Given): Compil
   const hosts = pattern === undefined ? [] : hostsOf(at, pattern, words, given);
   files.check(hosts.map((host) => host.vars.with(vars)));
   const name = nameOf(at, words) ?? pattern ?? '';
-  const said = inherit(at, words);
+  const play = newPlay(folder);
+  play.hasLocalHost = hosts.some((host) => host.vars.with(own).raw('ansible_connection') === 'local');
+  const said = inherit({ ...at, play }, words);
   // Variables of roles override the play's, so tasks do not inherit the play's.
   const context: Context = {
     ...outer,
-    play: newPlay(folder),
+    play,
     inherited: { ...said, vars: {} },
     scope,
   };
   const tasks = sectionsOf(context, words);
   const handlers = handlersOf(context);
   checkNotified(context, handlers);
+  checkVariables(context, hosts, { vars: { ...vars, ...files.guessed }, extraVars });
   const gathers =
     (playFlag(at, words, 'gather_facts') ?? true) &&
     isSelected(['always', ...said.tags], outer.compilation.selection);
-  const gathering = gathers ? gatheringTask(context) : undefined;
+  const gathering = gathers ? gatheringTask(context, textOf(words, 'fact_path')) : undefined;
   const remoteUser = words.get('remote_user')?.node;
   return {
     name,
@@ -121,6 +127,15 @@ export function compilePlay(outer: Context, node: Located, given: Given): Compil
         : String(templateNow(at, remoteUser.value, remoteUser.place) ?? '') || undefined,
     forceHandlers: playFlag(at, words, 'force_handlers'),
   };
+}
+
+/** What the play and the flags say about connections, for hosts whose variables say nothing. */
+function connectionKeywords(words: Words, { commandLine }: Given): Readonly<Record<string, unknown>> {
+  const own = { ansible_connection: textOf(words, 'connection'), ansible_user: textOf(words, 'remote_user') };
+  const flags = commandLine?.[CONNECTION_KEYWORDS] as object | undefined;
+  return Object.fromEntries(
+    [...Object.entries(flags ?? {}), ...Object.entries(own)].filter(([, value]) => value !== undefined),
+  );
 }
 
 function sectionsOf(context: Context, words: Words): Play['tasks'] {

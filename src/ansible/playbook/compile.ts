@@ -107,6 +107,7 @@ class Compiler {
       errors: [],
       warn: (warning) => this.#warnings.push(warning),
       budget: { left: mostTasks },
+      earlier: { writesControlNode: false, variables: new Set() },
     };
     this.#scope = (options.scope ?? options.fleet.vars).with(options.extraVars ?? {});
   }

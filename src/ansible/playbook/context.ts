@@ -95,10 +95,19 @@ export interface PlayState {
   readonly notified: { readonly name: string; readonly where: Place | undefined }[];
   /** Whether the run may add handlers that are not known yet. */
   handlersOpen: boolean;
+  /** Whether one of its hosts is the control node. */
+  hasLocalHost: boolean;
+  /** The variables that its templates name, by the variables around those templates. */
+  readonly used: Map<Inherited, { readonly context: Context; readonly names: Set<string> }>;
+  /** The variables of the files that `include_vars` names without a template. */
+  readonly includedVars: Record<string, unknown>;
 }
 
 /** The parts of a play's state that start empty, also for an include that is compiled on its own. */
-export function emptyPlay(): Omit<PlayState, 'folder' | 'notified' | 'handlersOpen'> {
+export function emptyPlay(): Omit<
+  PlayState,
+  'folder' | 'notified' | 'handlersOpen' | 'hasLocalHost' | 'used' | 'includedVars'
+> {
   return {
     handlers: [],
     roleDefaults: {},
@@ -111,7 +120,15 @@ export function emptyPlay(): Omit<PlayState, 'folder' | 'notified' | 'handlersOp
 }
 
 export function newPlay(folder: string): PlayState {
-  return { ...emptyPlay(), folder, notified: [], handlersOpen: false };
+  return {
+    ...emptyPlay(),
+    folder,
+    notified: [],
+    handlersOpen: false,
+    hasLocalHost: false,
+    used: new Map(),
+    includedVars: {},
+  };
 }
 
 /** What all plays of a compilation share. */
@@ -124,6 +141,8 @@ export interface Compilation {
   readonly warn: (warning: Fault) => void;
   /** Limits the number of tasks, so that nested includes cannot fill the memory. */
   readonly budget: { left: number };
+  /** What the tasks that were compiled so far may do. */
+  readonly earlier: { writesControlNode: boolean; readonly variables: Set<string> };
 }
 
 /** The surroundings of the part that is being compiled. */
@@ -158,6 +177,22 @@ export function refuse(context: Context, fault: Omit<Fault, 'blame'>): never[] {
   return report(context, fault) ?? [];
 }
 
+/** Warns that something in a playbook is accepted and ignored. */
+export function warnWithoutEffect(
+  context: Context,
+  what: string,
+  fix: string,
+  where: Place | undefined,
+): void {
+  context.compilation.warn({
+    code: 'PLAYBOOK_KEY_WITHOUT_EFFECT',
+    message: `${what} has no effect in fleet`,
+    fix,
+    where,
+    blame: 'usage',
+  });
+}
+
 /** Reports includes that are nested too deeply. */
 export function isTooDeep(context: Context, path: string, where: Place): boolean {
   if (context.chain.length < deepestInclude) return false;
@@ -183,6 +218,30 @@ export function attempt<Value>(
     context.compilation.errors.push(where === undefined ? error : error.within({ where }));
     return undefined;
   }
+}
+
+/** Like `attempt`, but a missing file is only a warning if an earlier task may create it. */
+export function attemptUnlessCreated<Value>(
+  context: Context,
+  where: Place | undefined,
+  act: () => Value,
+): Value | undefined {
+  return attempt(context, where, () => {
+    try {
+      return act();
+    } catch (error) {
+      const { earlier, warn } = context.compilation;
+      if (
+        !(error instanceof FleetError && error.code === 'PLAYBOOK_FILE_MISSING' && earlier.writesControlNode)
+      )
+        throw error;
+      warn({
+        ...error.within({ where }).toFault(),
+        fix: 'The run fails there unless an earlier task creates it.',
+      });
+      return undefined;
+    }
+  });
 }
 
 /** The folders to search for a step's local files, nearest first. */

@@ -7,6 +7,7 @@ import { hasTemplate } from '../jinja/template-text.ts';
 import {
   allVars,
   attempt,
+  attemptUnlessCreated,
   type Context,
   emptyPlay,
   type Inherited,
@@ -17,6 +18,7 @@ import {
   taskFolders,
 } from './context.ts';
 import { locate } from './files.ts';
+import { guessedValues } from './guessed-values.ts';
 import type { Inclusion } from './includes.ts';
 import { inheritedKeywords } from './keywords.ts';
 import { roleFilesIn } from './role-files.ts';
@@ -51,7 +53,7 @@ export function compileDynamic(
 
   const isChosen = isSelected(inherited.tags, context.compilation.selection);
   const isTemplated = hasTemplate(name) || (isRole && hasTemplate(args.handlers_from));
-  if (!hasTemplate(name) && isChosen) rehearse(inner, inclusion);
+  if (isChosen) rehearse(inner, inclusion, loop);
   if (isTemplated) context.play.handlersOpen = true;
   else if (isRole) roleHandlersOf(inner, name, roleFilesIn(args), found.where);
   if (!isChosen) return [];
@@ -95,7 +97,9 @@ function entriesOf(
       vars: {},
     });
   }
-  const path = attempt(context, where, () => locate(name, taskFolders(context), where));
+  const path = (context.rehearsal ? attemptUnlessCreated : attempt)(context, where, () =>
+    locate(name, taskFolders(context), where),
+  );
   if (path === undefined || isTooDeep(context, path, where)) return [];
   // These are read without the variables of a host, so a file that includes itself would never end.
   if ((context.rehearsal || context.handlers) && context.chain.includes(path)) return [];
@@ -109,33 +113,38 @@ interface Loaded {
   readonly published: RoleVariables;
 }
 
-/** Reads the file or role that a host's variables name, each once. */
+/** Reads the file or role that a host's variables name, and again if a task has changed it. */
 function loader(context: Context, inclusion: Inclusion): (scope: Variables) => Loaded {
   const { isRole, name, args, where } = inclusion;
-  const loaded = new Map<string, Loaded>();
+  const loaded = new Map<string, { readonly value: Loaded; readonly isCurrent: () => boolean }>();
   return (scope) => {
     const target = String(scope.template(name, where)).trim();
     const files = isRole ? roleFilesIn(args, (value) => scope.template(value)) : undefined;
-    const key = jsonText([target, files]);
+    const key = jsonText([target, files ?? locate(target, taskFolders(context), where)]);
     const known = loaded.get(key);
-    if (known !== undefined) return known;
-    const errors: FleetError[] = [];
-    const play = {
-      ...context.play,
-      ...emptyPlay(),
-      roleHandlers: new Set(context.play.roleHandlers),
-      notified: [],
-    };
-    const compilation = { ...context.compilation, errors, budget: { left: mostTasks } };
-    const entries = entriesOf({ ...context, scope, play, rehearsal: false, compilation }, inclusion, target);
-    FleetErrors.throwIfAny(errors);
-    const made = {
-      entries,
-      handlers: play.handlers.map(({ task }) => task),
-      published: { vars: play.roleVars, defaults: play.roleDefaults },
-    };
+    if (known?.isCurrent() === true) return known.value;
+    const made = context.compilation.files.watching(() => compiled(context, inclusion, target, scope));
     loaded.set(key, made);
-    return made;
+    return made.value;
+  };
+}
+
+function compiled(context: Context, inclusion: Inclusion, target: string, scope: Variables): Loaded {
+  const errors: FleetError[] = [];
+  const play = {
+    ...context.play,
+    ...emptyPlay(),
+    roleHandlers: new Set(context.play.roleHandlers),
+    notified: [],
+    used: new Map(),
+  };
+  const compilation = { ...context.compilation, errors, budget: { left: mostTasks } };
+  const entries = entriesOf({ ...context, scope, play, rehearsal: false, compilation }, inclusion, target);
+  FleetErrors.throwIfAny(errors);
+  return {
+    entries,
+    handlers: play.handlers.map(({ task }) => task),
+    published: { vars: play.roleVars, defaults: play.roleDefaults },
   };
 }
 
@@ -156,9 +165,22 @@ function appliedBy(context: Context, { args, found }: Inclusion): Inherited {
 }
 
 /** Compiles an include only to find its errors before the run. */
-function rehearse(context: Context, inclusion: Inclusion): void {
+function rehearse(context: Context, inclusion: Inclusion, loop: Loop | undefined): void {
   const play = { ...context.play, ...emptyPlay(), rolesDone: new Set(context.play.rolesDone) };
-  entriesOf({ ...context, rehearsal: true, play }, inclusion, inclusion.name);
+  const inner = { ...context, rehearsal: true, play };
+  if (!hasTemplate(inclusion.name)) {
+    entriesOf(inner, inclusion, inclusion.name);
+    return;
+  }
+  // A condition may exclude a name, so only the files and roles that exist count.
+  const names = guessedValues(context, inclusion.name, loop);
+  const errors: FleetError[] = [];
+  for (const name of new Set(names))
+    entriesOf({ ...inner, compilation: { ...context.compilation, errors } }, inclusion, name.trim());
+  context.compilation.errors.push(
+    ...errors.filter(({ code }) => !/_MISSING$|^PLAYBOOK_NOT_KNOWN_YET$/.test(code)),
+  );
+  if (names.length === 0) context.compilation.earlier.writesControlNode = true;
 }
 
 /** Handlers of an included file: the name of the include notifies them all. */

@@ -15,25 +15,54 @@ import { type Located, type ReadYamlOptions, readYaml } from './located.ts';
 /** For files of variables. A wrong path, such as one of an image, must not fill the memory. */
 const largestBytes = 64 * 1024 * 1024;
 
-/** The files that a playbook names, each read at most once. */
+/** File systems round the time of a change, so a second change within this time may leave it as it is. */
+const COARSEST_CLOCK_MS = 2000;
+
+interface Read {
+  readonly text: string;
+  readonly located: Located;
+  /** Changes with the file; `undefined` if that is not certain. */
+  readonly version: string | undefined;
+}
+
+/** The files that a playbook names. A file is parsed again only if a task has changed it. */
 export class PlaybookFiles {
-  readonly #read = new Map<string, Located>();
+  readonly #read = new Map<string, Read>();
+  #onRead: ((path: string, located: Located) => void) | undefined;
   readonly #encrypted = new Set<string>();
 
   constructor(private readonly options: ReadYamlOptions = {}) {}
 
   /** @throws FleetError */
   yaml(path: string, namedAt?: Place): Located {
-    const known = this.#read.get(path);
-    if (known !== undefined) return known;
-    let text = readText(path, namedAt);
-    if (isVaultText(text)) {
-      text = this.#open(text, path);
-      this.#encrypted.add(path);
+    let read = this.#read.get(path);
+    const version = versionOf(path);
+    if (read?.version === undefined || read.version !== version) {
+      const text = readText(path, namedAt);
+      read = { text, version, located: text === read?.text ? read.located : this.#parse(text, path) };
+      this.#read.set(path, read);
     }
-    const located = explaining(new SourceText(path, text), () => readYaml(text, path, this.options));
-    this.#read.set(path, located);
-    return located;
+    this.#onRead?.(path, read.located);
+    return read.located;
+  }
+
+  /** Runs `act`. `isCurrent` says later whether the files that it read are still the same. */
+  watching<Value>(act: () => Value): { readonly value: Value; readonly isCurrent: () => boolean } {
+    const used = new Map<string, Located>();
+    this.#onRead = (path, located) => used.set(path, located);
+    try {
+      const isCurrent = (): boolean =>
+        [...used].every(([path, located]) => isFile(path) && this.yaml(path) === located);
+      return { value: act(), isCurrent };
+    } finally {
+      this.#onRead = undefined;
+    }
+  }
+
+  #parse(written: string, path: string): Located {
+    if (isVaultText(written)) this.#encrypted.add(path);
+    const text = isVaultText(written) ? this.#open(written, path) : written;
+    return explaining(new SourceText(path, text), () => readYaml(text, path, this.options));
   }
 
   /** Whether a file that was read is encrypted as a whole, so that its values are secret. */
@@ -54,6 +83,12 @@ export class PlaybookFiles {
     const opened = this.options.decrypt(text, where);
     return tidyText(opened instanceof Secret ? opened.reveal() : String(opened));
   }
+}
+
+function versionOf(path: string): string | undefined {
+  if (!isFile(path)) return undefined;
+  const { dev, ino, size, ctimeMs } = statSync(path);
+  return Date.now() - ctimeMs < COARSEST_CLOCK_MS ? undefined : `${dev} ${ino} ${size} ${ctimeMs}`;
 }
 
 /** Names the cause of an error in a line with a character that only looks like syntax. */

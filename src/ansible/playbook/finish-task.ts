@@ -8,6 +8,7 @@ import type {
   Until,
 } from '../../engine/play.ts';
 import type { AnyStep } from '../../engine/step.ts';
+import { withRenderedNames } from '../steps/set-fact.ts';
 import {
   allVars,
   type Context,
@@ -47,7 +48,8 @@ export function finishTask(
     name: context.role === undefined ? bareName : `${context.role.name} : ${bareName}`,
     declared: { name: ownName ?? '', action: found.action ?? found.name },
     step,
-    args: found.args,
+    args: step.name === 'set_fact' ? withRenderedNames(found.args) : found.args,
+    templateSources: found.templateSources,
     where: found.where,
     tags: inherited.tags,
     when: inherited.when,
@@ -80,6 +82,12 @@ export function finishTask(
     // A handler runs even if the role that brought it has ended.
     role: context.handlers ? undefined : context.role,
   };
+  const { earlier } = context.compilation;
+  const isLocal = step.name === 'fetch' || task.delegateTo !== undefined || context.play.hasLocalHost;
+  if (isLocal && meta === undefined && (step.readsOnly !== true || step.name === 'fetch'))
+    earlier.writesControlNode = true;
+  if (task.register !== undefined) earlier.variables.add(task.register);
+  if (step.name === 'set_fact') for (const name of Object.keys(found.args ?? {})) earlier.variables.add(name);
   if (context.handlers) {
     const draft: HandlerDraft = { task, bareName };
     context.play.handlers.push(draft);

@@ -6,6 +6,7 @@ import { jsonText } from '../../core/whole-number.ts';
 import { askControl } from '../../engine/fact.ts';
 import { type AnyStep, defineStep, type HostView, unchanged } from '../../engine/step.ts';
 import { isFile, isFolder } from '../inventory/control-machine.ts';
+import { compileRegex } from '../jinja/regex.ts';
 import { secretly } from '../jinja/secretly.ts';
 import { argumentsOf, list, text, whole } from '../steps/arguments.ts';
 import { locate, PlaybookFiles } from './files.ts';
@@ -24,7 +25,7 @@ export function includeVarsStep(options: ReadYamlOptions = {}): AnyStep {
       name: text('Puts the variables into a mapping of this name.'),
       depth: whole('How deep folders are read; 0 is all the way.', { minimum: 0 }),
       extensions: list('File name extensions that count. Default: yaml, yml, json.'),
-      ignore_files: list('File names to leave out.'),
+      ignore_files: list('Regular expressions for the ends of file names to leave out.'),
     }),
     freeForm: 'file',
     examples: [
@@ -84,10 +85,11 @@ export function variablesOfFile(path: string, files: PlaybookFiles): Values {
 
 function filesUnder(folder: string, args: IncludeVarsArgs, level: number): readonly string[] {
   const extensions = args.extensions ?? ['yaml', 'yml', 'json'];
+  const ignored = (args.ignore_files ?? []).map((pattern) => compileRegex(`${pattern}$`));
   const names = readdirSync(folder).sort();
   const here = names
     .filter(
-      (name) => extensions.includes(extname(name).slice(1)) && args.ignore_files?.includes(name) !== true,
+      (name) => extensions.includes(extname(name).slice(1)) && !ignored.some((pattern) => pattern.test(name)),
     )
     .map((name) => join(folder, name))
     .filter(isFile);

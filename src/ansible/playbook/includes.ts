@@ -1,7 +1,17 @@
 import type { Place } from '../../core/errors.ts';
 import { meant } from '../../core/nearest.ts';
+import { truthOf } from '../../core/truth.ts';
 import type { Entry, Loop } from '../../engine/play.ts';
-import { attempt, type Context, type Inherited, isTooDeep, refuse, report, taskFolders } from './context.ts';
+import {
+  attempt,
+  type Context,
+  type Inherited,
+  isTooDeep,
+  refuse,
+  report,
+  taskFolders,
+  warnWithoutEffect,
+} from './context.ts';
 import { compileDynamic } from './dynamic-includes.ts';
 import { locate } from './files.ts';
 import { roleFilesIn } from './role-files.ts';
@@ -49,6 +59,15 @@ export function compileDirective(
   if (inclusion === undefined) return [];
   const { isRole, name, where, args } = inclusion;
   const vars = { ...inherited.vars, ...inclusion.inlineVars };
+  warnOfIgnored(context, inclusion);
+  if (loop !== undefined && context.handlers) {
+    return refuse(context, {
+      code: 'PLAYBOOK_LOOP',
+      message: `'${found.name}' cannot loop in a handler`,
+      fix: 'Put the loop on the tasks of the included file.',
+      where: found.where,
+    });
+  }
   if (found.directive?.startsWith('include') === true)
     return compileDynamic(context, inclusion, { ...inherited, vars }, loop, ownTags);
   if (loop !== undefined) {
@@ -72,6 +91,24 @@ export function compileDirective(
     once: false,
     vars: varsOf(context, words),
   });
+}
+
+function warnOfIgnored(context: Context, { args, found, words }: Inclusion): void {
+  const warn = (key: string, fix: string): void =>
+    warnWithoutEffect(
+      context,
+      `'${key}' of '${found.name}'`,
+      fix,
+      words.get(key)?.keyPlace ?? found.placeOf(key),
+    );
+  if (truthOf(args.allow_duplicates) === false)
+    warn('allow_duplicates', "The role runs each time; use 'when'.");
+  if (truthOf(args.rolespec_validate) === true)
+    warn('rolespec_validate', "Check the variables with 'assert'.");
+  if (found.directive?.startsWith('import') === true && args.apply !== undefined)
+    warn('apply', 'Write the keywords beside the import.');
+  for (const key of ['register', 'until', 'retries', 'changed_when', 'failed_when'])
+    if (words.has(key)) warn(key, 'Put it on a task of the included file.');
 }
 
 function inclusionOf(context: Context, words: Words, found: FoundStep): Inclusion | undefined {

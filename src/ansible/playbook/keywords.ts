@@ -155,7 +155,7 @@ export const playKeywords: Keywords = {
   gather_facts: flag('Whether ansible_facts are read first. Default: true.'),
   gather_subset: nothing('The facts to gather.', 'All facts take one round trip.'),
   gather_timeout: nothing('How long gathering may take.', 'The connection deadline applies.'),
-  fact_path: nothing('The folder of custom facts.', 'Use a command and register.'),
+  fact_path: word('a directory', 'The directory of `ansible_local` on the hosts.'),
   serial: keyword(names, 'a number, a percentage, or a list of them', 'The number of hosts in a batch.'),
   max_fail_percentage: keyword(
     Type.Union([

@@ -4,10 +4,19 @@ import { whyFailed } from '../../core/system-failure.ts';
 import { truthOf } from '../../core/truth.ts';
 import type { Condition } from '../../engine/play.ts';
 import { hasTemplate, soleExpression } from '../jinja/template-text.ts';
-import { allVars, type Context, type Inherited, refuse, report, type Settings } from './context.ts';
+import {
+  allVars,
+  type Context,
+  type Inherited,
+  refuse,
+  report,
+  type Settings,
+  warnWithoutEffect,
+} from './context.ts';
 import { keywordFault } from './keyword-check.ts';
-import { type Keywords, taskKeywords } from './keywords.ts';
+import { inheritedKeywords, type Keywords, taskKeywords } from './keywords.ts';
 import { entryOf, type Located, type LocatedEntry, typedValue } from './located.ts';
+import { findStep } from './step-library.ts';
 import { checkExpression, checkTemplates } from './syntax.ts';
 import { tagList } from './tags.ts';
 
@@ -41,15 +50,16 @@ export function readWords(
       continue;
     }
     if (keyword.ignored !== undefined) {
-      context.compilation.warn({
-        code: 'PLAYBOOK_KEY_WITHOUT_EFFECT',
-        message: `'${entry.key}' has no effect in fleet`,
-        fix: keyword.ignored,
-        where: entry.keyPlace,
-        blame: 'usage',
-      });
+      warnWithoutEffect(context, `'${entry.key}'`, keyword.ignored, entry.keyPlace);
       continue;
     }
+    const { value } = entry.node;
+    if (
+      entry.key === 'connection' &&
+      !hasTemplate(value) &&
+      !/(?:^|\.)(?:local|ssh|smart|paramiko(?:_ssh)?)$/.test(String(value))
+    )
+      warnWithoutEffect(context, `'connection: ${String(value)}'`, "Write 'ssh' or 'local'.", entry.keyPlace);
     words.set(entry.key, entry);
   }
   return words;
@@ -170,6 +180,9 @@ export function templateNow(context: Context, value: unknown, where: Place): unk
 /** The keywords of a play, block or task, merged with what it inherits. */
 export function inherit(context: Context, words: Words): Inherited {
   const above = context.inherited;
+  for (const [key, { node }] of words)
+    if (key === 'environment' || inheritedKeywords[key]?.kind !== undefined)
+      checkTemplates(context, node.value, node.place);
   return {
     settings: settingsOf(words, above.settings),
     tags: [...new Set([...above.tags, ...tagsOf(context, words)])],
@@ -179,7 +192,7 @@ export function inherit(context: Context, words: Words): Inherited {
     roleVars: above.roleVars,
     defaults: above.defaults,
     environment: [...above.environment, ...environmentOf(words.get('environment')?.node)],
-    moduleDefaults: mergeDefaults(above.moduleDefaults, words.get('module_defaults')?.node),
+    moduleDefaults: mergeDefaults(context, above.moduleDefaults, words.get('module_defaults')?.node),
   };
 }
 
@@ -219,15 +232,20 @@ function environmentOf(node: Located | undefined): Inherited['environment'] {
 }
 
 function mergeDefaults(
+  context: Context,
   above: Inherited['moduleDefaults'],
   node: Located | undefined,
 ): Inherited['moduleDefaults'] {
   if (node === undefined) return above;
   const merged = { ...above };
   for (const part of node.items ?? [node]) {
-    for (const { key, node: value } of part.entries ?? []) {
+    for (const { key, keyPlace, node: value } of part.entries ?? []) {
       const own = (value.entries === undefined ? {} : value.value) as Readonly<Record<string, unknown>>;
-      const name = key.replace(/^ansible\.(?:builtin|legacy)\./, '');
+      const name = findStep(context.compilation.steps, key)?.name;
+      if (name === undefined) {
+        warnWithoutEffect(context, `'module_defaults' for '${key}'`, 'Name the steps themselves.', keyPlace);
+        continue;
+      }
       merged[name] = { ...(Object.hasOwn(merged, name) ? merged[name] : {}), ...own };
     }
   }

@@ -30,6 +30,8 @@ export interface FoundStep {
   readonly name: string;
   /** With its collection, if the playbook names one. */
   readonly action?: string;
+  /** The text of the template files that it renders. */
+  readonly templateSources?: readonly string[];
   readonly directive?: Directive;
   readonly step?: AnyStep;
   readonly args: unknown;

@@ -1,45 +1,155 @@
 import type { Place } from '../../core/errors.ts';
 import { meant } from '../../core/nearest.ts';
+import { kept } from '../../core/once-per.ts';
 import { Secret } from '../../core/secret.ts';
+import { SourceText } from '../../core/source-text.ts';
+import { isFile, stateOf } from '../inventory/control-machine.ts';
+import { placesOf, plainText } from '../inventory/lookups.ts';
+import { includedPath } from '../inventory/template-files.ts';
+import { isVaultText } from '../inventory/vault.ts';
 import { TemplateError } from '../jinja/error.ts';
+import { type Inspection, inspect } from '../jinja/inspect.ts';
+import { parseExpression } from '../jinja/parser.ts';
+import { quotable } from '../jinja/secretly.ts';
+import { blockOf, fileBlock } from '../jinja/template.ts';
+import { TemplateFile } from '../jinja/template-file.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
-import { type UnknownName, unknownNames } from '../jinja/unknown-names.ts';
-import { type Context, report } from './context.ts';
+import { type Context, report, searchPathOf } from './context.ts';
 
-/** Reports a condition that is not valid Jinja or has an unknown filter or test. */
+/** Reports a condition that is not valid Jinja or that uses something which fleet does not have. */
 export function checkExpression(context: Context, expression: string, where: Place): void {
-  check(context, expression, where, () => unknownNames(expression, 'condition'));
+  checkValue(context, expression, where, () => inspect(parseExpression(expression)));
 }
 
-/** Reports templates in a value that are not valid Jinja or have unknown filters or tests. Nothing is evaluated. */
-export function checkTemplates(context: Context, value: unknown, where: Place): void {
-  if (typeof value === 'string') {
-    if (hasTemplate(value)) check(context, value, where, () => unknownNames(value, 'template'));
-    return;
-  }
-  if (typeof value !== 'object' || value === null || value instanceof Secret) return;
-  for (const item of Object.values(value)) checkTemplates(context, item, where);
+/**
+ * The same for the templates in a value, and for the template files that they name. Nothing is evaluated.
+ * @param variable the name of the variable that has the value
+ * @returns the text of those files
+ */
+export function checkTemplates(
+  context: Context,
+  value: unknown,
+  where: Place,
+  variable?: string,
+): readonly string[] {
+  if (typeof value === 'string')
+    return hasTemplate(value)
+      ? checkValue(context, value, where, () => inspect(blockOf(value)), variable)
+      : [];
+  if (typeof value !== 'object' || value === null || value instanceof Secret) return [];
+  const isData = Array.isArray(value) || [Object.prototype, null].includes(Object.getPrototypeOf(value));
+  return isData ? Object.values(value).flatMap((item) => checkTemplates(context, item, where, variable)) : [];
 }
 
-function check(context: Context, text: string, where: Place, read: () => readonly UnknownName[]): void {
-  const line = text.trim().replace(/\s+/g, ' ');
-  const shown = `in '${line.length > 80 ? `${line.slice(0, 77)}…` : line}'`;
+function checkValue(
+  context: Context,
+  text: string,
+  where: Place,
+  read: () => Inspection,
+  variable?: string,
+): readonly string[] {
+  const shown = (): string => {
+    if (variable !== undefined) return `, in the variable ${variable}`;
+    const line = (quotable('', text) ?? '').trim().replace(/\s+/g, ' ');
+    return `, in '${line.length > 80 ? `${line.slice(0, 77)}…` : line}'`;
+  };
+  // The message about invalid Jinja quotes it, and the value of a variable may be a password with braces.
+  const found = checked(context, read, shown, () => where, variable === undefined);
+  return found === undefined ? [] : checkNamedFiles(context, found, undefined, new Set());
+}
+
+/**
+ * Checks a template file and those that it includes. An encrypted file is not opened.
+ * @returns the text of all of them
+ */
+export function checkTemplateFile(
+  context: Context,
+  path: string,
+  seen = new Set<string>(),
+  includer?: { readonly file: TemplateFile | undefined; readonly locals: ReadonlySet<string> },
+): readonly string[] {
+  if (seen.has(path)) return [];
+  seen.add(path);
+  const file = readable(path, context);
+  if (file === undefined) return [];
+  const placeAt = (offset = 0): Place => new SourceText(path, file.text).place(offset);
+  const found = checked(
+    context,
+    () => inspect(fileBlock(file), includer?.locals),
+    () => '',
+    placeAt,
+    true,
+  );
+  return [
+    file.text,
+    ...(found === undefined ? [] : checkNamedFiles(context, found, includer?.file ?? file, seen)),
+  ];
+}
+
+function readable(path: string, context: Context): TemplateFile | undefined {
   try {
-    for (const { kind, name, known } of read()) {
+    const text = plainText(path);
+    return isVaultText(text) ? undefined : new TemplateFile(path, text, searchPathOf(context, 'templates'));
+  } catch (error) {
+    // The task reports it.
+    if (error instanceof TemplateError) return undefined;
+    throw error;
+  }
+}
+
+function checkNamedFiles(
+  context: Context,
+  found: Inspection,
+  file: TemplateFile | undefined,
+  seen: Set<string>,
+): readonly string[] {
+  if (found.included.length + found.lookedUp.length === 0) return [];
+  const searchPath = searchPathOf(context, 'templates');
+  const included = found.included.flatMap(
+    (name) => includedPath([name], file ?? { searchPath }, { stateOf }) ?? [],
+  );
+  const lookedUp = found.lookedUp.flatMap((name) => placesOf(name, searchPath).find(isFile) ?? []);
+  return [
+    ...included.flatMap((path) => checkTemplateFile(context, path, seen, { file, locals: found.locals })),
+    ...lookedUp.flatMap((path) => checkTemplateFile(context, path, seen)),
+  ];
+}
+
+/** Reports what is wrong with a template, and notes the variables that it names. */
+function checked(
+  context: Context,
+  read: () => Inspection,
+  shown: () => string,
+  placeAt: (offset: number | undefined) => Place,
+  mayQuote: boolean,
+): Inspection | undefined {
+  try {
+    const found = read();
+    for (const { message, unknown, at } of found.unsupported) {
+      const usual = 'docs/compatibility.md says what templates can use.';
       report(context, {
         code: 'PLAYBOOK_TEMPLATE',
-        message: `there is no ${kind} '${name}', ${shown}`,
-        fix: meant(name, known, `docs/compatibility.md lists the ${kind}s.`),
-        where,
+        message: message + shown(),
+        fix:
+          unknown === undefined
+            ? `Remove or correct the argument; ${usual}`
+            : meant(unknown.name, unknown.known, usual),
+        where: placeAt(at),
       });
     }
+    const { names } = kept(context.play.used, context.inherited, () => ({
+      context,
+      names: new Set<string>(),
+    }));
+    for (const name of found.variables) names.add(name);
+    return found;
   } catch (error) {
     if (!(error instanceof TemplateError)) throw error;
-    report(context, {
+    return report(context, {
       code: 'PLAYBOOK_TEMPLATE',
-      message: `${error.message}, ${shown}`,
+      message: (mayQuote ? error.message : 'a template is not valid Jinja') + shown(),
       fix: 'Correct the Jinja expression. Put literal text into quotes or {% raw %}.',
-      where,
+      where: placeAt(error.offset),
     });
   }
 }

@@ -3,8 +3,18 @@ import { meant } from '../../core/nearest.ts';
 import type { Block, Entry, MetaAction, Task } from '../../engine/play.ts';
 import type { AnyStep } from '../../engine/step.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
-import { checkArguments } from '../steps/read-arguments.ts';
-import { attempt, type Context, type Inherited, mostTasks, refuse, report, searchPathOf } from './context.ts';
+import type { ArgumentSchema } from '../steps/arguments.ts';
+import { canonicalName, checkArguments } from '../steps/read-arguments.ts';
+import {
+  attempt,
+  attemptUnlessCreated,
+  type Context,
+  type Inherited,
+  mostTasks,
+  refuse,
+  report,
+  searchPathOf,
+} from './context.ts';
 import { locate } from './files.ts';
 import { finishTask } from './finish-task.ts';
 import { compileDirective } from './includes.ts';
@@ -15,8 +25,9 @@ import { inherit, readWords, tagsOf, textOf, type Words } from './settings.ts';
 import { shown } from './shown.ts';
 import { findStep } from './step-library.ts';
 import { type FoundStep, stepOf } from './step-of.ts';
-import { checkTemplates } from './syntax.ts';
+import { checkExpression, checkTemplates } from './syntax.ts';
 import { loopOf } from './task-loop.ts';
+import { checkTemplateStep } from './template-step.ts';
 
 /** Compiles a list of tasks. Errors are reported, and tasks with errors left out. */
 export function compileEntries(context: Context, node: Located | undefined): readonly Entry[] {
@@ -112,26 +123,59 @@ function compileTask(context: Context, node: Located): readonly Entry[] {
   const found = stepOf(withDefaults(context, node), node);
   const words = readWords(context, node, taskKeywords, 'task', () => true);
   const inherited = inherit(context, words);
-  const loop = loopOf(context, node, words, found);
+  const loop = loopOf({ ...context, inherited }, node, words, found);
   if (found === undefined) return [];
   if (found.directive === 'meta') return compileMeta(context, node, words, inherited, found);
   if (found.directive !== undefined) {
+    checkArgTemplates({ ...context, inherited }, found);
     return compileDirective(context, words, inherited, found, loop, tagsOf(context, words));
   }
   const step = found.step;
   if (step === undefined) return [];
   for (const error of checkArguments(step, found.args))
     context.compilation.errors.push(error.within({ where: found.placeOf(error.argument) }));
-  checkArgTemplates(context, found);
+  const inner: Context = { ...context, inherited };
+  const sources = [
+    ...checkArgTemplates(inner, found),
+    ...(step.name === 'template' ? checkTemplateStep(inner, found, loop) : []),
+  ];
+  warnOfIgnored(context, step, found);
   if (step.name === 'include_vars') rehearseVars(context, found);
-  return finishTask(context, words, inherited, found, step, loop);
+  const templateSources = sources.length === 0 ? undefined : sources;
+  return finishTask(context, words, inherited, { ...found, templateSources }, step, loop);
 }
 
-function checkArgTemplates(context: Context, found: FoundStep): void {
-  const { args, placeOf, where } = found;
-  const named =
-    typeof args === 'object' && args !== null ? Object.entries(args) : [[undefined, args] as const];
-  for (const [name, value] of named) checkTemplates(context, value, placeOf(name) ?? where);
+function namedArguments({ args }: FoundStep): readonly (readonly [string | undefined, unknown])[] {
+  return typeof args === 'object' && args !== null ? Object.entries(args) : [[undefined, args]];
+}
+
+/** @returns the text of the template files that the arguments render */
+function checkArgTemplates(context: Context, found: FoundStep): readonly string[] {
+  const { step, placeOf, where } = found;
+  return namedArguments(found).flatMap(([name, value]) => {
+    const isExpression =
+      (step?.name === 'assert' && name === 'that') || (step?.name === 'debug' && name === 'var');
+    for (const one of isExpression ? [value].flat() : [])
+      if (typeof one === 'string' && !hasTemplate(one)) checkExpression(context, one, placeOf(name) ?? where);
+    return checkTemplates(context, value, placeOf(name) ?? where);
+  });
+}
+
+/** A step marks an argument without effect by a description that begins with "Ignored". */
+function warnOfIgnored(context: Context, step: AnyStep, found: FoundStep): void {
+  const { properties = {} } = step.args as { readonly properties?: Readonly<Record<string, ArgumentSchema>> };
+  for (const [key = ''] of namedArguments(found)) {
+    const name = canonicalName({ properties }, key);
+    const description = name === undefined ? undefined : properties[name]?.description;
+    if (description?.startsWith('Ignored') !== true) continue;
+    context.compilation.warn({
+      code: 'ARGUMENT_IGNORED',
+      message: `${step.name}: '${key}' has no effect in fleet`,
+      fix: `${description} Remove it to silence this warning.`,
+      where: found.placeOf(key),
+      blame: 'usage',
+    });
+  }
 }
 
 /** Adds the `module_defaults` of the task itself. */
@@ -213,17 +257,26 @@ export function implicitFlush(context: Context): Task {
 }
 
 /** The step `setup` for `gather_facts: true`, which only `--skip-tags` can leave out. */
-export function gatheringTask(context: Context): Task | undefined {
+export function gatheringTask(context: Context, factPath: string | undefined): Task | undefined {
   const step = findStep(context.compilation.steps, 'setup');
   const inherited = { tags: ['always', ...context.inherited.tags], when: [] };
-  return step && ownTask(context, inherited, { name: 'Gather facts', args: {} }, step);
+  return (
+    step &&
+    ownTask(
+      context,
+      inherited,
+      { name: 'Gather facts', args: factPath === undefined ? {} : { fact_path: factPath } },
+      step,
+    )
+  );
 }
 
 function rehearseVars(context: Context, found: FoundStep): void {
   const { file, dir } = found.args as { file?: unknown; dir?: unknown };
   if (typeof file !== 'string' || dir !== undefined || hasTemplate(file)) return;
-  attempt(context, found.placeOf('file'), () => {
+  attemptUnlessCreated(context, found.placeOf('file'), () => {
     const path = locate(file, searchPathOf(context, 'vars'), found.placeOf('file'));
-    context.compilation.files.yaml(path);
+    const { value, entries } = context.compilation.files.yaml(path);
+    if (entries !== undefined) Object.assign(context.play.includedVars, value);
   });
 }

@@ -3,7 +3,7 @@ import { FleetError } from '../../core/errors.ts';
 import type { Variables } from '../../engine/fleet.ts';
 import type { Play } from '../../engine/play.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
-import { allVars, attempt, type Context } from './context.ts';
+import { allVars, attemptUnlessCreated, type Context } from './context.ts';
 import { locate } from './files.ts';
 import { variablesOfFile } from './include-vars.ts';
 import type { Located } from './located.ts';
@@ -20,14 +20,14 @@ export class VarsFiles {
 
   private constructor(
     private readonly context: Context,
-    items: readonly Located[],
+    private readonly items: readonly Located[],
   ) {
     const first = items.findIndex((item) => (item.items ?? [item]).some(({ value }) => hasTemplate(value)));
     this.#late = first < 0 ? [] : items.slice(first);
     const known = first < 0 ? items : items.slice(0, first);
     const { scope, inherited } = context;
     this.fixed = merged(
-      known.map((item) => attempt(context, item.place, () => this.#read(item, scope)) ?? {}),
+      known.map((item) => attemptUnlessCreated(context, item.place, () => this.#read(item, scope)) ?? {}),
     );
     const guessing = scope.with(allVars(inherited)).with(this.fixed);
     this.guessed = merged(this.#late.map((item) => quietly(() => this.#read(item, guessing)) ?? {}));
@@ -46,18 +46,19 @@ export class VarsFiles {
         const id = JSON.stringify(names);
         if (names === undefined || checked.has(id)) continue;
         checked.add(id);
-        attempt(this.context, item.place, () => this.#first(item, names));
+        attemptUnlessCreated(this.context, item.place, () => this.#first(item, names));
       }
     }
   }
 
-  /** The variables that depend on the host. Variables of roles override them. */
+  /** The variables that depend on the host or, if a task may change the files, all. Variables of roles override them. */
   late(roleVars: Values): Pick<Play, 'varsFiles'> {
-    if (this.#late.length === 0) return {};
+    const items = this.context.compilation.earlier.writesControlNode ? this.items : this.#late;
+    if (items.length === 0) return {};
     return {
       varsFiles: (scope, hasFacts) => {
         let values: Values = {};
-        for (const item of this.#late) {
+        for (const item of items) {
           const inner = scope.with(values);
           const names = hasFacts ? this.#names(item, inner) : quietly(() => this.#names(item, inner));
           if (names !== undefined) values = { ...values, ...this.#first(item, names) };

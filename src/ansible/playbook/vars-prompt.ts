@@ -43,6 +43,15 @@ export function promptedVars(
       continue;
     }
     if (Object.hasOwn(extraVars, name)) continue;
+    const encrypt = entryOf(node, 'encrypt');
+    if (encrypt !== undefined) {
+      report(context, {
+        code: 'PLAYBOOK_PROMPT',
+        message: `'encrypt' is not supported, so '${name}' would hold the password itself`,
+        fix: `Remove it, and write "{{ ${name} | password_hash('sha512') }}" where the hash is needed.`,
+        where: encrypt.keyPlace,
+      });
+    }
     const written = entryOf(node, 'default')?.node;
     // As in Ansible, the answer is the text of a Python value.
     const byDefault =

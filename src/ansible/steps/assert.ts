@@ -5,7 +5,7 @@ const args = argumentsOf(['that'], {
   that: anything('A Jinja expression, or a list of them. All must be true.'),
   fail_msg: text('The error message if one is false.', { aliases: ['msg'] }),
   success_msg: text('The message if all are true.'),
-  quiet: flag('Ignored: the error is always one line.'),
+  quiet: flag('Keeps the output short, as it always is in fleet.'),
 });
 
 /** Ansible's `assert`. */

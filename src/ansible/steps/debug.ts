@@ -1,13 +1,13 @@
 import { Secret } from '../../core/secret.ts';
 import { withFloats } from '../../core/whole-float.ts';
 import { jsonText } from '../../core/whole-number.ts';
-import { defineStep, unchanged } from '../../engine/step.ts';
+import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { anything, argumentsOf, text, whole } from './arguments.ts';
 
 const args = argumentsOf([], {
   msg: anything('The message: text, or any other value.'),
   var: text('The variable or expression to show, without braces.'),
-  verbosity: whole('Values above 0 show nothing; in Ansible they need -v.', { minimum: 0 }),
+  verbosity: whole('With 1 the message needs -v; higher values show nothing.', { minimum: 0 }),
 });
 
 /** Ansible's `debug`. The engine shows `msg`, or the only other key of the result. */
@@ -23,8 +23,11 @@ export const debugStep = defineStep({
   readsOnly: true,
   look: () => ({}),
   plan(_seen, args, host) {
-    if ((args.verbosity ?? 0) > 0)
-      return unchanged('not shown, because verbosity is above 0', {
+    if (args.msg !== undefined && args.var !== undefined)
+      return refuse('msg and var are both given', 'Keep one of them.');
+    if ((args.verbosity ?? 0) > Number(host.vars.raw('ansible_verbosity') ?? 0))
+      return unchanged('not shown, because of its verbosity', {
+        skipped: true,
         skipped_reason: 'Verbosity threshold not met.',
       });
     if (args.var !== undefined) {
@@ -45,7 +48,7 @@ export const debugStep = defineStep({
 function valueOfExpression(expression: string, template: (text: string) => unknown): unknown {
   try {
     const value = template(`{{ ${expression} }}`);
-    return value === undefined || value === '' ? 'VARIABLE IS NOT DEFINED!' : value;
+    return value === undefined ? 'VARIABLE IS NOT DEFINED!' : value;
   } catch {
     return 'VARIABLE IS NOT DEFINED!';
   }

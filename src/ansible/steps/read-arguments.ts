@@ -5,9 +5,11 @@ import { ownSchemas, undecided } from '../../core/own-schemas.ts';
 import { jsonOf, Secret, withSecretsAs } from '../../core/secret.ts';
 import { isSecretName } from '../../core/secret-places.ts';
 import { truthOf } from '../../core/truth.ts';
+import { withFloats } from '../../core/whole-float.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import type { AnyStep } from '../../engine/step.ts';
 import { type FreeForm, parseFreeForm } from '../jinja/free-form.ts';
+import { dumpJson } from '../jinja/json.ts';
 import { toText } from '../jinja/python-text.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
 import { WholeFloat } from '../jinja/value.ts';
@@ -152,7 +154,7 @@ function readAll(step: AnyStep, written: unknown, where: Place | undefined, unte
   return read;
 }
 
-function canonicalName({ properties }: ObjectSchema, key: string): string | undefined {
+export function canonicalName({ properties }: ObjectSchema, key: string): string | undefined {
   if (Object.hasOwn(properties, key)) return key;
   return Object.keys(properties).find((name) => properties[name]?.aliases?.includes(key));
 }
@@ -200,9 +202,16 @@ function readValue(schema: ArgumentSchema, value: unknown): unknown {
   }
   if (schema.type === 'boolean') return truthOf(value) ?? value;
   if (schema.type === 'string') {
+    // YAML reads the choices `yes` and `on` as booleans.
+    const choice =
+      typeof value === 'boolean'
+        ? (schema.enum as readonly unknown[] | undefined)?.find((one) => truthOf(one) === value)
+        : undefined;
+    if (choice !== undefined) return choice;
     if (['number', 'bigint', 'boolean'].includes(typeof value)) return String(value);
     // Ansible writes a map in `content` as JSON.
-    if (schema.reading === 'secret' && typeof value === 'object') return jsonOf(value);
+    if (schema.reading === 'secret' && typeof value === 'object')
+      return jsonOf(value, (data) => dumpJson(withFloats(data)));
     return value;
   }
   if (schema.type === 'integer' || schema.type === 'number') {

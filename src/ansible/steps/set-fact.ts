@@ -1,11 +1,32 @@
 import { Type } from '@sinclair/typebox';
+import { truthOf } from '../../core/truth.ts';
+import { keepingFloats } from '../../core/whole-float.ts';
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
+import { UnsafeText } from '../../engine/written-value.ts';
+import { isRenderedEmpty, isTemplate } from '../jinja/template-text.ts';
 import { flag, optional } from './arguments.ts';
 
 const args = Type.Object(
   { cacheable: optional(flag('Also adds the variables to ansible_facts. They are not kept after the run.')) },
   { additionalProperties: true, description: 'Names and values of the variables to set on this host.' },
 );
+
+/** Lists the facts for which None becomes ''. No variable can have this name. */
+const RENDERED = 'rendered facts';
+
+/** The arguments of a task as written, with a note of those whose template gives '' in place of None. */
+export function withRenderedNames(written: unknown): unknown {
+  if (typeof written !== 'object' || written === null) return written;
+  const names = Object.entries(written).flatMap(([name, value]) => (isRenderedEmpty(value) ? name : []));
+  return names.length === 0 ? written : keepingFloats(written, { ...written, [RENDERED]: names });
+}
+
+/** As in Ansible 2.18, four words become booleans. Text that looks like a list or dict is still text when it is read. */
+function asFact(value: unknown): unknown {
+  if (typeof value !== 'string') return value;
+  if (/^(?:true|false|yes|no)$/i.test(value)) return truthOf(value);
+  return /^[[{]/.test(value) ? new UnsafeText(value) : value;
+}
 
 /** Ansible's `set_fact`. The engine adds `ansible_facts` of the result to the variables of the host. */
 export const setFactStep = defineStep({
@@ -15,8 +36,17 @@ export const setFactStep = defineStep({
   examples: [`- set_fact:\n    k3s_node_ip: "{{ ansible_default_ipv4.address }}"`],
   readsOnly: true,
   look: () => ({}),
-  plan(_seen, args) {
-    const { cacheable, ...facts } = args as Record<string, unknown>;
+  plan(_seen, args, host) {
+    const { cacheable, [RENDERED]: rendered = [], ...given } = args as Record<string, unknown>;
+    const facts = keepingFloats(
+      args,
+      Object.fromEntries(
+        Object.entries(given).map(([name, value]) => [
+          isTemplate(name) ? String(host.vars.template(name)) : name,
+          value === null && (rendered as readonly unknown[]).includes(name) ? '' : asFact(value),
+        ]),
+      ),
+    );
     const wrong = Object.keys(facts).find((name) => !/^[A-Za-z_]\w*$/.test(name));
     if (wrong !== undefined)
       return refuse(

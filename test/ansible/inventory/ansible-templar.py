@@ -2,17 +2,21 @@
 import json
 import sys
 
-from ansible.errors import AnsibleError
+from ansible import template as templating
 from ansible.parsing.dataloader import DataLoader
-from ansible.template import Templar
+from ansible.plugins.loader import init_plugin_loader
+
+init_plugin_loader()
+# From 2.19 on, only text that is marked so counts as a template.
+trusted = getattr(templating, "trust_as_template", lambda text: text)
 
 asked = json.load(sys.stdin)
 answers = []
-templar = Templar(loader=DataLoader(), variables=asked["vars"])
+templar = templating.Templar(loader=DataLoader(), variables=asked["vars"])
 for template in asked["templates"]:
     try:
-        value = templar.template(template)
+        value = templar.template(trusted(template))
         answers.append({"value": json.loads(json.dumps(value, default=str))})
-    except (AnsibleError, Exception) as error:  # noqa: B902 a broken template may raise anything
+    except Exception as error:  # noqa: B902 a broken template may raise anything
         answers.append({"error": str(error)[:200]})
 json.dump(answers, sys.stdout)

@@ -83,7 +83,7 @@ describe('a lookup', () => {
     ["lookup('vars', 'none')", /none/],
     ["lookup('pipe', 'id')", /templates run no programs/],
     ["lookup('password', '/tmp/x')", /vault/],
-    ["lookup('template', 'x.j2')", /template step/],
+    ["lookup('template', 'x.j2')", /finds no file x.j2/],
     ["lookup('url', 'http://x')", /no network calls/],
     ["lookup('nothing_of_that_name', 'x')", /nothing_of_that_name/],
   ])('%s is refused', (expression, message) => {

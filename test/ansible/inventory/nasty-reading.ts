@@ -1,13 +1,12 @@
-import { spawnSync } from 'node:child_process';
 import { chmodSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { withLimitFiles } from '../../../src/ansible/inventory/limit-file.ts';
 import { loadFleet } from '../../../src/ansible/inventory/load-fleet.ts';
 import { inventoryList } from '../../../src/ansible/inventory/render.ts';
 import { asFleetErrors, FleetError } from '../../../src/core/errors.ts';
 import { jsonText, readJson } from '../../../src/core/whole-number.ts';
+import { askAnsible } from '../ask-ansible.ts';
 import type { NastyInventory } from './nasty-inventories.ts';
 import type { WrittenText } from './random-values.ts';
 
@@ -28,37 +27,29 @@ export interface Reading {
   readonly said: readonly string[];
 }
 
-/** Debian's Ansible belongs to Debian's Python, which need not be the first in PATH. */
-const PYTHON = '/usr/bin/python3';
-
 function sourcesOf(inventory: NastyInventory): readonly string[] {
   return inventory.sources ?? Object.keys(inventory.files).slice(0, 1);
 }
 
-function askPython<Answer>(program: string, asked: unknown): Answer | undefined {
-  const run = spawnSync(PYTHON, [fileURLToPath(new URL(program, import.meta.url))], {
-    input: JSON.stringify(asked),
-    encoding: 'utf8',
-    maxBuffer: 64 * 1024 * 1024,
-  });
-  return run.status === 0 ? (readJson(run.stdout) as Answer) : undefined;
+async function askPython<Answer>(program: string, asked: unknown): Promise<Answer> {
+  return readJson(await askAnsible('2.18', new URL(program, import.meta.url), asked)) as Answer;
 }
 
 /** What Ansible makes of single values, as JSON; `null` for one that it refuses. */
 export function valuesByAnsible(
   texts: readonly WrittenText[],
-): readonly (readonly [string] | null)[] | undefined {
+): Promise<readonly (readonly [string] | null)[]> {
   return askPython('./ansible-values.py', texts);
 }
 
-/** What the Ansible of this machine makes of inventories; `undefined` where there is none. */
-export function readByAnsible(inventories: readonly NastyInventory[]): readonly Reading[] | undefined {
+/** What ansible-core 2.18 makes of inventories. */
+export async function readByAnsible(inventories: readonly NastyInventory[]): Promise<readonly Reading[]> {
   const cases = inventories.map((inventory) => ({ ...inventory, sources: sourcesOf(inventory) }));
-  const answers = askPython<readonly (Reading & { readonly failed: boolean })[]>(
+  const answers = await askPython<readonly (Reading & { readonly failed: boolean })[]>(
     './ansible-inventory.py',
     cases,
   );
-  return answers?.map(({ list, patterns, said, failed }) => ({ list: failed ? null : list, patterns, said }));
+  return answers.map(({ list, patterns, said, failed }) => ({ list: failed ? null : list, patterns, said }));
 }
 
 /** What fleet makes of an inventory. */

@@ -1,12 +1,13 @@
 /**
- * Searches for inventories and values that fleet reads otherwise than the Ansible of this machine. Not part of the tests:
+ * Searches for inventories and values that fleet reads otherwise than ansible-core 2.18. Not part of the tests:
  *   npx tsx test/ansible/inventory/search-differences.ts [inventories] [values] [seed]
  * With `record` as the only argument it writes recorded-answers.jsonl, with which the tests compare.
  */
-import { spawnSync } from 'node:child_process';
+
 import { writeFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { jsonText } from '../../../src/core/whole-number.ts';
+import { ansibleVersions } from '../oracle/outcome.ts';
 import { readByAnsible, readByFleet, valuesByAnsible } from './nasty-reading.ts';
 import { Dice, inventoryOf } from './random-inventory.ts';
 import { randomText, sameValue, valueByFleet, type WrittenText } from './random-values.ts';
@@ -28,12 +29,10 @@ const texts = [
     Array.from({ length: values }, () => randomText(dice)).map((one) => [one.join(' '), one]),
   ).values(),
 ];
-const lists = readByAnsible(files.map((one) => ({ files: one })))?.map(({ list }) => list);
-const answers = valuesByAnsible(texts);
-if (lists === undefined || answers === undefined) {
-  say('there is no Ansible for /usr/bin/python3 (Debian: apt-get install ansible-core)');
-} else if (isRecording) {
-  const version = spawnSync('ansible', ['--version'], { encoding: 'utf8' }).stdout.split('\n')[0];
+const lists = (await readByAnsible(files.map((one) => ({ files: one })))).map(({ list }) => list);
+const answers = await valuesByAnsible(texts);
+if (isRecording) {
+  const version = `ansible-core ${ansibleVersions['2.18']}`;
   const rows = [
     [version],
     ...lists.map((list) => ['inventory', list]),

@@ -1,10 +1,10 @@
-import { spawnSync } from 'node:child_process';
 import { describe, expect, test } from 'vitest';
+import { playsAlong } from '../ask-ansible.ts';
 import type { NastyInventory } from './nasty-inventories.ts';
 import { type Reading, readByAnsible, readByFleet } from './nasty-reading.ts';
 
 interface VarsCase extends NastyInventory {
-  /** The variables of each host as ansible-core 2.14.18 has them; hosts without any are left out. */
+  /** The variables of each host as ansible-core 2.18 has them; hosts without any are left out. */
   readonly hostvars: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
 }
 
@@ -173,10 +173,13 @@ describe('group_vars and host_vars are read as by Ansible', () => {
     expect(hostvarsOf(await readByFleet(one))).toEqual(one.hostvars);
   });
 
-  const hasAnsible = spawnSync('/usr/bin/python3', ['-c', 'import ansible']).status === 0;
-  test.skipIf(!hasAnsible)('the expected variables are those of the Ansible that is installed here', () => {
-    const answers = readByAnsible(Object.values(CASES)) ?? [];
-    for (const [index, [name, { hostvars }]] of Object.entries(CASES).entries())
-      expect({ name, hostvars: hostvarsOf(answers[index] as Reading) }).toEqual({ name, hostvars });
-  });
+  test.skipIf(!playsAlong)(
+    'the expected variables are those of ansible-core 2.18',
+    { timeout: 600_000 },
+    async () => {
+      const answers = await readByAnsible(Object.values(CASES));
+      for (const [index, [name, { hostvars }]] of Object.entries(CASES).entries())
+        expect({ name, hostvars: hostvarsOf(answers[index] as Reading) }).toEqual({ name, hostvars });
+    },
+  );
 });

@@ -1,47 +1,42 @@
 /**
- * Asks a real Ansible for the answers in template-cases.json and filter-cases.json and says where they differ. Not part of the tests:
- *   npx tsx test/ansible/jinja/template-cases-from-ansible.ts
+ * Lists the cases in the JSON files here whose answer is neither that of ansible-core 2.18 nor that of 2.19. Cases that need a
+ * collection or passlib are left out. Not part of the tests: npx tsx test/ansible/jinja/template-cases-from-ansible.ts
  */
-import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
 import { isDeepStrictEqual } from 'node:util';
+import { askAnsible } from '../ask-ansible.ts';
 
-interface Case {
-  readonly template: string;
+interface Answer {
   readonly value?: unknown;
-  /** Ansible's answer, where ours keeps a number that Ansible 2.14 makes text. */
-  readonly ansible?: unknown;
-  readonly error?: true;
+  readonly error?: unknown;
 }
 
-const path = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
-function check(file: string): boolean {
-  const { vars, cases } = JSON.parse(readFileSync(path(file), 'utf8')) as {
+async function check(file: string): Promise<boolean> {
+  const { vars, cases } = JSON.parse(readFileSync(new URL(file, import.meta.url), 'utf8')) as {
     readonly vars: unknown;
-    readonly cases: readonly Case[];
+    readonly cases: readonly (Answer & { readonly template: string })[];
   };
-  // Debian's Ansible belongs to Debian's Python, which need not be the first in PATH.
-  const run = spawnSync('/usr/bin/python3', [path('../inventory/ansible-templar.py')], {
-    input: JSON.stringify({ vars, templates: cases.map(({ template }) => template) }),
-    encoding: 'utf8',
-    maxBuffer: 64 * 1024 * 1024,
-  });
-  if (run.status !== 0) {
+  const program = new URL('../inventory/ansible-templar.py', import.meta.url);
+  const asked = { vars, templates: cases.map(({ template }) => template) };
+  const older = JSON.parse(await askAnsible('2.18', program, asked)) as readonly Answer[];
+  const newer = JSON.parse(await askAnsible('2.19', program, asked)) as readonly Answer[];
+  let [compared, different] = [0, 0];
+  for (const [index, { template, value, error }] of cases.entries()) {
+    const answers = [older[index], newer[index]];
+    if (/No (?:filter|test) named|Could not load|passlib/.test(String(older[index]?.error)) && error !== true)
+      continue;
+    compared += 1;
+    const isSame = (answer?: Answer): boolean =>
+      answer?.error === undefined && isDeepStrictEqual(answer?.value, value);
+    if (error === true ? older[index]?.error !== undefined : answers.some(isSame)) continue;
+    different += 1;
     process.stdout.write(
-      'skipped: there is no Ansible for /usr/bin/python3 (Debian: apt-get install ansible python3-netaddr python3-jmespath)\n',
+      `${template}\n  recorded ${JSON.stringify(value)}, now ${JSON.stringify(answers)}\n`,
     );
-    return true;
   }
-  const answers = JSON.parse(run.stdout) as readonly { readonly value?: unknown; readonly error?: string }[];
-  const different = cases.filter((one, index) => {
-    const answer = answers[index];
-    if (one.error === true) return answer?.error === undefined;
-    return !isDeepStrictEqual(answer?.value, one.ansible ?? one.value);
-  });
-  for (const { template } of different) process.stdout.write(`differs: ${template}\n`);
-  process.stdout.write(`${file}: ${cases.length - different.length} of ${cases.length} as Ansible answers\n`);
-  return different.length === 0;
+  process.stdout.write(`${file}: ${different} of ${compared} differ\n`);
+  return different === 0;
 }
 
-process.exitCode = ['./template-cases.json', './filter-cases.json'].every(check) ? 0 : 1;
+for (const file of ['./template-cases.json', './filter-cases.json', './argument-cases.json'])
+  if (!(await check(file))) process.exitCode = 1;

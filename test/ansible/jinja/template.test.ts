@@ -56,7 +56,16 @@ describe('what Ansible itself makes of filters and tests of addresses, dates, fi
   });
 });
 
-describe('fleet keeps a type that Ansible 2.14 loses:', () => {
+describe('every argument is used or refused, as in Ansible', () => {
+  const { vars: values, cases: all } = casesOf('./argument-cases.json');
+  test.each(all)('$template', ({ template, value, error }) => {
+    const render = (): unknown => renderTemplate(template, scopeOf(values));
+    if (error === true) expect(errorOf(render)).toBeInstanceOf(TemplateError);
+    else expect(JSON.parse(JSON.stringify(render()))).toEqual(value);
+  });
+});
+
+describe('as in Ansible 2.19, an expression keeps its type:', () => {
   test.each([
     ['{{ 5 + 1 }}', 6],
     ['{{ none }}', null],

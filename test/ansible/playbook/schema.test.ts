@@ -60,7 +60,7 @@ const cases: readonly (readonly [string, boolean])[] = [
   ['[{hosts: all, order: upwards}]', false],
   ['[{hosts: all, tasks: [{copy: {desst: x}}]}]', false],
   ['[{hosts: all, tasks: [{copy: {content: x}}]}]', false],
-  ['[{hosts: all, tasks: [{copy: {dest: x}}]}]', false],
+  ['[{hosts: all, tasks: [{copy: {dest: [x]}}]}]', false],
   ['[{hosts: all, tasks: [{copy: {dest: /x, mode: rw}}]}]', false],
   ['[{hosts: all, tasks: [{ansible.builtin.copy: {dest: /x, backup: 5}}]}]', false],
   ['[{hosts: all, tasks: [{lineinfile: {line: y}}]}]', false],

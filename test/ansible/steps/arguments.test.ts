@@ -59,7 +59,7 @@ describe('values are read as Ansible reads them', () => {
     ],
     ['command', 'creates=/x uptime', { cmd: 'uptime', creates: '/x' }],
     ['shell', 'a=1; echo "$a" | cat', { cmd: 'a=1; echo "$a" | cat' }],
-    ['copy', { dest: '/a', content: { b: [1] } }, { dest: '/a', content: '{"b":[1]}' }],
+    ['copy', { dest: '/a', content: { b: [1] } }, { dest: '/a', content: '{"b": [1]}' }],
     ['copy', { dest: '/a', content: 7 }, { dest: '/a', content: '7' }],
     ['debug', 'msg="hello world"', { msg: 'hello world' }],
     ['ping', undefined, {}],
@@ -71,7 +71,7 @@ describe('values are read as Ansible reads them', () => {
     const content = { user: 'a', password: new Secret('hunter2hunter2') };
     const read = readArguments<{ content: unknown }>(step('copy'), { dest: '/a', content }).content;
     expect(read).toBeInstanceOf(Secret);
-    expect((read as Secret).reveal()).toBe('{"user":"a","password":"hunter2hunter2"}');
+    expect((read as Secret).reveal()).toBe('{"user": "a", "password": "hunter2hunter2"}');
   });
 
   test('secrets stay secret where they can, and are text where they must', () => {

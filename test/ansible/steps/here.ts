@@ -1,6 +1,8 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { renderFile } from '../../../src/ansible/jinja/template.ts';
+import { TemplateFile } from '../../../src/ansible/jinja/template-file.ts';
 import { readArguments } from '../../../src/ansible/steps/read-arguments.ts';
 import { reveal, Secret } from '../../../src/core/secret.ts';
 import type { ShellScript } from '../../../src/core/shell.ts';
@@ -82,6 +84,7 @@ function plainVariables(values: Readonly<Record<string, unknown>> = {}): Variabl
     with: (more) => plainVariables({ ...values, ...more }),
     template: (value) => {
       if (Array.isArray(value)) return value.map((item) => variables.template(item));
+      if (value instanceof TemplateFile) return renderFile(value, variables);
       if (typeof value !== 'string') return value;
       return value.replace(/\{\{ *(\w+) *\}\}/g, (_all, name: string) => String(values[name]));
     },

@@ -135,11 +135,11 @@ describe.runIf(isRoot).each(available)('in %s', (shell) => {
     mkdirSync(at('templates'));
     writeFileSync(at('templates/a.conf.j2'), 'port = {{ port }}\n');
     await lands('template', { src: 'a.conf.j2', dest: `${folder}/` }, hostView({ port: 6443 }, [folder]));
-    expect(text('a.conf')).toBe('port = 6443\n');
+    expect(text('a.conf.j2')).toBe('port = 6443\n');
     // As git and editors on Windows save it.
     writeFileSync(at('templates/b.conf.j2'), '\ufeffport = {{ port }}\r\nyes\r\n');
     await lands('template', { src: 'b.conf.j2', dest: `${folder}/` }, hostView({ port: 6443 }, [folder]));
-    expect(text('b.conf')).toBe('port = 6443\nyes\n');
+    expect(text('b.conf.j2')).toBe('port = 6443\nyes\n');
     writeFileSync(at('templates/c.conf.j2'), Buffer.from('für', 'latin1'));
     const plan = await planHere(
       named('template'),

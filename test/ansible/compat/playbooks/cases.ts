@@ -4,6 +4,7 @@ import type { PlaybookCases } from './playbook-case.ts';
 import { PRECEDENCE } from './precedence.ts';
 import { STRUCTURE } from './structure.ts';
 import { TASKS } from './tasks.ts';
+import { TEMPLATES } from './templates.ts';
 
 /** All playbooks that are run with both Ansible and fleet. */
 export const PLAYBOOK_CASES: PlaybookCases = {
@@ -12,4 +13,5 @@ export const PLAYBOOK_CASES: PlaybookCases = {
   ...TASKS,
   ...FAILURES,
   ...KEYWORDS,
+  ...TEMPLATES,
 };

@@ -1,0 +1,78 @@
+import { statSync } from 'node:fs';
+import { hostname, userInfo } from 'node:os';
+import { dirname, join } from 'node:path';
+import type { Variables } from '../../engine/fleet.ts';
+import type { ControlMachine } from '../jinja/control-machine.ts';
+import { DateTime } from '../jinja/date-time.ts';
+import { TemplateError } from '../jinja/error.ts';
+import type { TemplateFile } from '../jinja/template-file.ts';
+import { placesOf } from './lookups.ts';
+
+/** The directories of templates below these, nearest first. */
+export function templateFolders(homes: readonly string[]): readonly string[] {
+  return [...new Set(homes.flatMap((home) => [join(home, 'templates'), home]))];
+}
+
+/** The path of `lookup('template', name)`. @throws TemplateError if there is none */
+export function templatePath(
+  name: string,
+  folders: readonly string[],
+  control: Pick<ControlMachine, 'stateOf'>,
+): string {
+  const path = placesOf(name, folders).find((place) => control.stateOf(place).kind === 'file');
+  if (path === undefined) throw new TemplateError('failed', `lookup('template') finds no file ${name}`);
+  return path;
+}
+
+/** The path of the first file that `include` or `import` can have. As in Jinja, no name leads out of the directories. */
+export function includedPath(
+  names: readonly string[],
+  from: Pick<TemplateFile, 'searchPath'> & { readonly path?: string },
+  control: Pick<ControlMachine, 'stateOf'>,
+): string | undefined {
+  const folders = [
+    ...from.searchPath,
+    ...(from.path === undefined ? [] : templateFolders([dirname(from.path)])),
+  ];
+  return names
+    .filter((name) => !name.split(/[/\\]/).includes('..'))
+    .flatMap((name) => folders.map((folder) => join(folder, name)))
+    .find((path) => control.stateOf(path).kind === 'file');
+}
+
+/**
+ * The variables that Ansible gives to a template file.
+ * @param name the file as the playbook names it
+ */
+export function templateVariables(
+  name: string,
+  path: string,
+  destination: string | null,
+  scope: Variables,
+): Readonly<Record<string, unknown>> {
+  const { mtime, uid } = statSync(path);
+  return {
+    ...(scope.has('ansible_managed') ? {} : { ansible_managed: 'Ansible managed' }),
+    template_path: name,
+    template_fullpath: path,
+    template_destpath: destination,
+    template_host: hostname(),
+    template_uid: ownerName(uid),
+    template_mtime: localTime(mtime),
+    template_run_date: localTime(new Date()),
+  };
+}
+
+function localTime(at: Date): DateTime {
+  return new DateTime((at.getTime() - at.getTimezoneOffset() * 60_000) * 1000);
+}
+
+/** Node knows only the name of the current user. Ansible gives the number too if it finds no name. */
+function ownerName(uid: number): string | number {
+  if (uid === 0) return 'root';
+  try {
+    return uid === process.getuid?.() ? userInfo().username : uid;
+  } catch {
+    return uid;
+  }
+}

@@ -1,0 +1,167 @@
+import { whyNoEncoding } from './encodings.ts';
+import { FUNCTIONS } from './functions.ts';
+import { isMethodName } from './methods.ts';
+import { whyNoLookup } from './refused-lookups.ts';
+import { argumentError, type CallableKind, LOOKUP_NAMES } from './signatures.ts';
+import { type Arguments, type Block, type Expression, nodesIn, type Statement } from './syntax.ts';
+import { templateVocabulary } from './template.ts';
+
+/** Something in a template that fleet does not have. */
+export interface Unsupported {
+  readonly message: string;
+  /** For a name that does not exist. */
+  readonly unknown?: {
+    readonly kind: CallableKind;
+    readonly name: string;
+    readonly known: readonly string[];
+  };
+  /** The offset in the template. */
+  readonly at: number;
+}
+
+/** What can be known of a template without running it. */
+export interface Inspection {
+  readonly unsupported: readonly Unsupported[];
+  /** The variables that it names. */
+  readonly variables: ReadonlySet<string>;
+  /** The names that it gives a value: files that it includes see them. */
+  readonly locals: ReadonlySet<string>;
+  /** The names in `include` and `import`, and in `lookup('template')`, that are constants. */
+  readonly included: readonly string[];
+  readonly lookedUp: readonly string[];
+}
+
+const vocabulary = templateVocabulary();
+const NAMES = { filter: vocabulary.filters, test: vocabulary.tests };
+const LOOKUP_FUNCTIONS = ['lookup', 'query', 'q'];
+/** Of `loop` and `cycler()`. */
+const OTHER_METHODS = ['cycle', 'changed', 'next', 'reset'];
+/** Filters that apply a filter or test, and the position of its name. */
+const APPLYING: ReadonlyMap<string, readonly ['filter' | 'test', number]> = new Map([
+  ['map', ['filter', 0]],
+  ['select', ['test', 0]],
+  ['reject', ['test', 0]],
+  ['selectattr', ['test', 1]],
+  ['rejectattr', ['test', 1]],
+]);
+
+/** @param outer the local names of the files that include it */
+export function inspect(tree: Block | Expression, outer: ReadonlySet<string> = new Set()): Inspection {
+  const nodes = nodesIn(tree);
+  const locals = new Set([...outer, 'loop', 'caller', 'varargs', 'kwargs', ...nodes.flatMap(namesSetBy)]);
+  const modules = new Set([
+    ...outer,
+    ...nodes.flatMap((node) => (node.kind === 'import' ? namesSetBy(node) : [])),
+  ]);
+  return {
+    unsupported: nodes.flatMap((node) => {
+      if (node.kind === 'call') return ofCall(node, locals, modules);
+      return node.kind === 'filter' || node.kind === 'test'
+        ? ofOperation(node.kind, node.name, node.args, node.at)
+        : [];
+    }),
+    variables: new Set(
+      nodes.flatMap((node) => (node.kind === 'name' && !locals.has(node.name) ? node.name : [])),
+    ),
+    locals,
+    included: nodes.flatMap((node) => ('file' in node ? (constantText(node.file) ?? []) : [])),
+    lookedUp: nodes.flatMap((node) =>
+      lookupOf(node) === 'template' && node.kind === 'call'
+        ? (constantText(node.args.positional[1]?.value) ?? [])
+        : [],
+    ),
+  };
+}
+
+function namesSetBy(node: Expression | Statement): readonly string[] {
+  if (node.kind === 'import') return node.names.map(({ as }) => as);
+  const targets =
+    'target' in node ? node.target : 'bindings' in node ? node.bindings.map(({ target }) => target) : [];
+  return [
+    ...nodesIn(targets).flatMap((target) => (target.kind === 'name' ? target.name : [])),
+    ...('parameters' in node ? node.parameters.map(({ name }) => name) : []),
+    ...(node.kind === 'macro' ? [node.name] : []),
+  ];
+}
+
+function constantText(expression: Expression | undefined): string | undefined {
+  return expression?.kind === 'literal' && typeof expression.value === 'string'
+    ? expression.value
+    : undefined;
+}
+
+/** Without the name of a collection. */
+function short(name: string): string {
+  return name.replace(/^.*\./, '');
+}
+
+/** The name of the lookup that a node calls, if it is a constant. */
+function lookupOf(node: Expression | Statement): string | undefined {
+  if (node.kind !== 'call' || node.callee.kind !== 'name' || !LOOKUP_FUNCTIONS.includes(node.callee.name))
+    return undefined;
+  const name = constantText(node.args.positional[0]?.value);
+  return name === undefined ? undefined : short(name);
+}
+
+function unknown(
+  kind: CallableKind,
+  name: string,
+  known: readonly string[],
+  at: number,
+): readonly Unsupported[] {
+  return [{ message: `there is no ${kind} '${name}'`, unknown: { kind, name, known }, at }];
+}
+
+function ofArguments(
+  kind: CallableKind,
+  name: string,
+  { positional, named }: Arguments,
+  at: number,
+): readonly Unsupported[] {
+  const names = named.flatMap((one) => one.name ?? []);
+  const given =
+    named.find((one) => one.name === 'encoding')?.value ??
+    (/^b64/.test(name) ? positional[0]?.value : undefined);
+  const encoding = constantText(given);
+  const message =
+    argumentError(kind, name, positional.filter(({ spread }) => !spread).length, names) ??
+    (encoding !== undefined && /^b64/.test(name) ? whyNoEncoding(encoding) : undefined);
+  return message === undefined ? [] : [{ message, at }];
+}
+
+function ofOperation(
+  kind: 'filter' | 'test',
+  name: string,
+  args: Arguments,
+  at: number,
+): readonly Unsupported[] {
+  if (!NAMES[kind].includes(name)) return unknown(kind, name, NAMES[kind], at);
+  const [innerKind, place = 0] = (kind === 'filter' && APPLYING.get(name)) || [];
+  const inner = constantText(args.positional[place]?.value);
+  if (innerKind === undefined || inner === undefined) return ofArguments(kind, name, args, at);
+  return ofOperation(innerKind, short(inner), { ...args, positional: args.positional.slice(place + 1) }, at);
+}
+
+function ofCall(
+  call: Extract<Expression, { kind: 'call' }>,
+  locals: ReadonlySet<string>,
+  modules: ReadonlySet<string>,
+): readonly Unsupported[] {
+  const { callee, args, at } = call;
+  if (callee.kind === 'attribute') {
+    const isOfModule = callee.of.kind === 'name' && modules.has(callee.of.name);
+    if (isOfModule || OTHER_METHODS.includes(callee.name) || locals.has(callee.name)) return [];
+    return isMethodName(callee.name)
+      ? ofArguments('method', callee.name, args, at)
+      : unknown('method', callee.name, [], at);
+  }
+  if (callee.kind !== 'name' || locals.has(callee.name)) return [];
+  if (Object.hasOwn(FUNCTIONS, callee.name)) return ofArguments('function', callee.name, args, at);
+  if (!LOOKUP_FUNCTIONS.includes(callee.name))
+    return unknown('function', callee.name, [...Object.keys(FUNCTIONS), ...LOOKUP_FUNCTIONS], at);
+  const name = lookupOf(call);
+  if (name === undefined) return [];
+  const message = whyNoLookup(name);
+  if (message === undefined) return ofArguments('lookup', name, args, at);
+  return [{ message, unknown: { kind: 'lookup', name, known: LOOKUP_NAMES }, at }];
+}

@@ -1,0 +1,25 @@
+import { FleetError } from '../../core/errors.ts';
+import type { Variables } from '../../engine/fleet.ts';
+import { itemsOf } from '../../engine/loop.ts';
+import type { Loop } from '../../engine/play.ts';
+import { allVars, type Context } from './context.ts';
+
+/** The values of a template for all items of a loop. None if they depend on the inventory, on facts or on results. */
+export function guessedValues(
+  { scope, inherited }: Context,
+  written: string,
+  loop: Loop | undefined,
+): readonly string[] {
+  const defaults = Object.entries(inherited.defaults).filter(([name]) => !scope.has(name));
+  const known = scope.with({ ...Object.fromEntries(defaults), ...allVars(inherited), ...inherited.params });
+  try {
+    const passes: readonly Variables[] =
+      loop === undefined
+        ? [known]
+        : itemsOf(loop, known).map((item) => known.with({ [loop.variable]: item }));
+    return passes.map((pass) => String(pass.template(written)));
+  } catch (error) {
+    if (error instanceof FleetError) return [];
+    throw error;
+  }
+}
