@@ -1,120 +1,164 @@
-import { raw, type ShellScript, sh } from '../../core/shell.ts';
-import { ask, type Fact, type HostQuestion } from '../../engine/fact.ts';
-import { type Change, change, type Unchanged, unchanged } from '../../engine/step.ts';
+import { lines, raw, type ShellScript, sh } from '../../core/shell.ts';
+import { type Change, change, type Refuse, refuse, type Unchanged, unchanged } from '../../engine/step.ts';
 import type { Answer } from '../../ssh/connection.ts';
-import { type FileState, fileAt } from '../facts/file.ts';
-import { flag, type Given, path, text } from './arguments.ts';
+import { expansionScript, hasExpansions } from '../facts/expanded-path.ts';
+import { flag, text } from './arguments.ts';
+import { exists, type GuardArgs, type GuardSeen, guardArguments, matchingGuard } from './command-guards.ts';
 import { run } from './run-action.ts';
 
-/** The arguments that say whether a command needs to run. */
-export const guardArguments = {
-  creates: path('Does not run if this path exists. It may be a pattern.'),
-  removes: path('Runs only if this path exists. It may be a pattern.'),
-};
+export { guardArguments, guardQuestions } from './command-guards.ts';
 
 /** The arguments that `command` and `shell` share. */
 export const commandArguments = {
-  chdir: path('The folder to run in.'),
+  chdir: text('The directory to run in. `~` and variables are expanded.'),
   ...guardArguments,
   stdin: text('Text for the standard input.'),
   stdin_add_newline: flag('Ends that text with a newline. Default true.'),
-  strip_empty_ends: flag('Removes empty lines at the start and end of the output. Default true.'),
+  strip_empty_ends: flag('Removes line breaks at the end of the output. Default true.'),
 };
 
-type GuardArgs = Given<typeof guardArguments>;
-
-/** The files at the guarded paths; for a pattern, whether anything matches. */
-export interface GuardSeen {
-  readonly creates?: FileState | boolean;
-  readonly removes?: FileState | boolean;
-}
-
-/** The questions for `creates` and `removes`. The host expands patterns. */
-export function guardQuestions(args: GuardArgs): {
-  readonly creates?: HostQuestion<FileState | boolean>;
-  readonly removes?: HostQuestion<FileState | boolean>;
-} {
-  return {
-    ...(args.creates === undefined ? {} : { creates: ask(standingAt(args.creates)) }),
-    ...(args.removes === undefined ? {} : { removes: ask(standingAt(args.removes)) }),
-  };
-}
+type Result = Readonly<Record<string, unknown>>;
+type Command = string | readonly string[];
 
 /** The plan if `creates` or `removes` make a command unnecessary; `undefined` if it must run. */
-export function guardedAway(seen: GuardSeen, args: GuardArgs, command: string): Unchanged | undefined {
-  const skipped = (why: string) =>
-    unchanged(why, commandResult({ code: 0, stdout: `skipped, since ${why}`, stderr: '' }, command));
-  if (args.creates !== undefined && isThere(seen.creates)) return skipped(`${args.creates} exists`);
-  if (args.removes !== undefined && !isThere(seen.removes)) return skipped(`${args.removes} does not exist`);
-  return undefined;
+export function guardedAway(
+  seen: GuardSeen,
+  args: GuardArgs,
+  command: Command,
+): Unchanged | Refuse | undefined {
+  const guard = matchingGuard(seen, args);
+  if (guard === undefined) return undefined;
+  if (seen.chdir !== undefined && !exists(seen.chdir))
+    return refuse(
+      `the directory ${args.chdir} of chdir does not exist`,
+      'Create it first, or correct chdir.',
+    );
+  const reason = `${guard.path} ${guard.state}`;
+  return unchanged(reason, {
+    ...notStarted,
+    ...outputResult({ code: 0, stdout: `skipped, since ${reason}`, stderr: '' }),
+    cmd: command,
+    msg: `Did not run command since '${guard.path}' ${guard.state}`,
+  });
 }
 
-function isThere(seen: FileState | boolean | undefined): boolean {
-  return typeof seen === 'object' ? seen.self !== undefined : seen === true;
-}
-
-function standingAt(pattern: string): Fact<FileState | boolean> {
-  if (!/[*?[]/.test(pattern)) return fileAt(pattern);
-  return {
-    key: `find:${pattern}`,
-    // The shell expands only wildcards that are not quoted.
-    sh: sh`for f in ${globbed(pattern)}; do if [ -e "$f" ] || [ -L "$f" ]; then echo yes; break; fi; done`,
-    parse: (answer: Answer) => answer.stdout.startsWith('yes'),
-  };
-}
-
-function globbed(pattern: string): ShellScript {
-  return pattern
-    .split(/([*?]|\[[^\]/]+\])/)
-    .filter((part) => part !== '')
-    .map((part) => (/^([*?]|\[[\w^!-]+\])$/.test(part) ? raw(part) : sh`${part}`))
-    .reduce((all, next) => sh`${all}${next}`);
-}
+const notStarted: Result = { start: null, end: null, delta: null };
 
 /** Runs a script in every run. What it changes is not known. */
 export function runAlways<Seen>(
   what: string,
   script: ShellScript,
-  command: string | readonly string[],
+  command: Command,
   stripEnds = true,
 ): Change<Seen> {
   return change('commands run every time', [run(`run ${what}`, script)], {
     imperative: true,
     touches: 'everything',
-    result: ([answer]) => commandResult(answer, command, stripEnds),
+    result: ([answer], times?: Times) => ({ cmd: command, ...commandResult(answer, stripEnds, times) }),
   });
 }
 
-/** What `register` keeps of a command, under Ansible's names. */
-function commandResult(
-  answer: Answer | undefined,
-  command: string | readonly string[],
-  stripEnds = true,
-): Readonly<Record<string, unknown>> {
-  const strip = (stream: string) => (stripEnds ? stream.replace(/^(\r?\n)+|(\r?\n)+$/g, '') : stream);
-  const stdout = strip(answer?.stdout ?? '');
-  const stderr = strip(answer?.stderr ?? '');
+export interface Times {
+  readonly start: Date;
+  readonly end: Date;
+}
+
+/** What the scripts print if they cannot start the command. The number is the errno, which Ansible reports as `rc`. */
+const startError = /^cannot (change to the directory|run) .*(?: of chdir|\(errno \d+\))\n$/;
+
+function commandResult(answer: Answer | undefined, stripEnds: boolean, times: Times | undefined): Result {
+  const { code, stdout, stderr } = answer ?? { code: 0, stdout: '', stderr: '' };
+  const [, failedTo] = (code !== 0 && startError.exec(stderr)) || [];
+  if (failedTo !== undefined) {
+    const rc = failedTo === 'run' ? code : null;
+    return {
+      ...notStarted,
+      ...outputResult({ code, stdout: '', stderr: '' }),
+      changed: false,
+      rc,
+      msg: stderr.trim(),
+    };
+  }
+  const strip = (stream: string): string => (stripEnds ? stream.replace(/(?<![\r\n])[\r\n]+$/, '') : stream);
   return {
-    cmd: command,
-    rc: answer?.code ?? 0,
-    stdout,
-    stdout_lines: linesOf(stdout),
-    stderr,
-    stderr_lines: linesOf(stderr),
+    ...outputResult({ code, stdout: strip(stdout), stderr: strip(stderr) }),
+    ...(times === undefined ? notStarted : timesResult(times)),
+    msg: code === 0 ? '' : 'non-zero return code',
   };
 }
 
-function linesOf(stream: string): readonly string[] {
-  return stream === '' ? [] : stream.split(/\r?\n/);
+/** The exit status and the output of a program under Ansible's names. */
+export function outputResult({ code, stdout, stderr }: Answer): Result {
+  return { rc: code, stdout, stdout_lines: linesOf(stdout), stderr, stderr_lines: linesOf(stderr) };
 }
 
-/** A script with its folder and its standard input. The input never appears on a command line. */
+/** As Python's `splitlines`. */
+function linesOf(stream: string): readonly string[] {
+  const all = stream.split(/\r\n|[\n\r\v\f\x1c-\x1e\x85\u2028\u2029]/);
+  return all.at(-1) === '' ? all.slice(0, -1) : all;
+}
+
+/** As Python prints them: `2024-01-31 12:00:00.123000` and `0:00:01.500000`. In UTC. */
+function timesResult({ start, end }: Times): Result {
+  const format = (date: Date): string => date.toISOString().replace('T', ' ').replace('Z', '000');
+  const delta = new Date(Math.max(0, end.getTime() - start.getTime()));
+  return { start: format(start), end: format(end), delta: format(delta).replace(/^\S+ 0?/, '') };
+}
+
+/** Replaces the shell by a program. With `expands`, `~` and variables in the words are expanded first. */
+export function execScript(words: readonly string[], expands: boolean): ShellScript {
+  const setWords =
+    expands && words.some(hasExpansions)
+      ? [
+          sh`set --`,
+          ...words.map((word) =>
+            hasExpansions(word)
+              ? lines(expansionScript(word, true), sh`set -- "$@" "$p"`)
+              : sh`set -- "$@" ${word}`,
+          ),
+        ]
+      : [sh`set -- ${words}`];
+  // The shell's own statuses, 126 and 127, could also be those of the program.
+  return lines(
+    ...setWords,
+    raw(`fleet_errno=2
+fleet_try() { if [ -f "$1" ] && [ -x "$1" ]; then fleet_errno=0; elif [ -e "$1" ] && [ "$fleet_errno" = 2 ]; then fleet_errno=13; fi; }
+case $1 in
+  */*) fleet_try "$1" ;;
+  *) IFS=:; for fleet_directory in $PATH; do fleet_try "\${fleet_directory:-.}/$1"; [ "$fleet_errno" != 0 ] || break; done ;;
+esac
+case $fleet_errno in
+  0) exec "$@" ;;
+  2) printf 'cannot run %s: No such file or directory (errno 2)\\n' "$1" >&2 ;;
+  *) printf 'cannot run %s: Permission denied (errno 13)\\n' "$1" >&2 ;;
+esac
+exit "$fleet_errno"`),
+  );
+}
+
+/** A script of the user, run by `executable`. */
+export function shellScript(script: string, executable = '/bin/sh'): ShellScript {
+  if (executable === '/bin/sh' || executable === '') return raw(script);
+  // The script may hold a secret, and every user can read the arguments of `-c`. So the shell reads a file.
+  return sh`t=$(mktemp) || exit 1\ntrap 'rm -f "$t"' EXIT\nprintf %s ${script} >"$t"\n${executable} "$t"`;
+}
+
+/** A script with its directory and its standard input. The input never appears on a command line. */
 export function surrounded(
   script: ShellScript,
-  around: { chdir?: string; stdin?: string; stdin_add_newline?: boolean },
+  {
+    chdir,
+    stdin,
+    stdin_add_newline,
+  }: { readonly chdir?: string; readonly stdin?: string; readonly stdin_add_newline?: boolean },
 ): ShellScript {
-  const inFolder = around.chdir === undefined ? script : sh`cd -- ${around.chdir} || exit 1\n${script}`;
-  if (around.stdin === undefined) return inFolder;
-  const input = `${around.stdin}${around.stdin_add_newline === false ? '' : '\n'}`;
-  return sh`printf %s ${input} | (\n${inFolder}\n)`;
+  const inDirectory = chdir ? lines(chdirScript(chdir), script) : script;
+  if (!stdin) return inDirectory;
+  return sh`printf %s ${`${stdin}${stdin_add_newline === false ? '' : '\n'}`} | (\n${inDirectory}\n)`;
+}
+
+function chdirScript(chdir: string): ShellScript {
+  const directory = hasExpansions(chdir) ? sh`"$(${expansionScript(chdir)}\nprintf %s "$p")"` : sh`${chdir}`;
+  const message = `cannot change to the directory ${chdir} of chdir`;
+  return sh`CDPATH= cd -P -- ${directory} 2>/dev/null || { printf '%s\\n' ${message} >&2; exit 1; }`;
 }

@@ -1,12 +1,11 @@
 import { reveal } from '../../core/secret.ts';
-import { raw } from '../../core/shell.ts';
 import { defineStep } from '../../engine/step.ts';
-import { anything, argumentsOf, secretText } from './arguments.ts';
-import { runAlways } from './command-outcome.ts';
+import { argumentsOf, secretText, text } from './arguments.ts';
+import { runAlways, shellScript } from './command-outcome.ts';
 
 const args = argumentsOf(['cmd'], {
   cmd: secretText('The shell script.', { aliases: ['_raw_params'] }),
-  executable: anything('Ignored: sh runs the script.'),
+  executable: text('Another shell than /bin/sh, for instance /bin/bash.'),
 });
 
 /** Ansible's `raw`. No step of fleet needs Python on the host, so it differs from `shell` only in its arguments. */
@@ -17,5 +16,6 @@ export const rawStep = defineStep({
   freeForm: 'cmd',
   examples: [`- raw: uptime`],
   look: () => ({}),
-  plan: (_seen, { cmd }) => runAlways(String(cmd), raw(reveal(cmd)), String(cmd), false),
+  plan: (_seen, { cmd, executable }) =>
+    runAlways(String(cmd), shellScript(reveal(cmd), executable), String(cmd), false),
 });

@@ -1,18 +1,12 @@
 import { lines, raw, sh } from '../../core/shell.ts';
 import { runnableText } from '../../core/user-text.ts';
-import { splitWords } from '../../core/words.ts';
+import { splitLine, splitWords } from '../../core/words.ts';
 import { askControl } from '../../engine/fact.ts';
-import { defineStep, refuse } from '../../engine/step.ts';
+import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { controlFile } from '../facts/control-file.ts';
 import { argumentsOf, text } from './arguments.ts';
-import {
-  commandArguments,
-  guardArguments,
-  guardedAway,
-  guardQuestions,
-  runAlways,
-  surrounded,
-} from './command-outcome.ts';
+import { guardArguments, guardQuestions, matchingGuard } from './command-guards.ts';
+import { commandArguments, runAlways, surrounded } from './command-outcome.ts';
 import { missingSource } from './local-source.ts';
 
 const args = argumentsOf(['cmd'], {
@@ -30,13 +24,19 @@ export const scriptStep = defineStep({
   freeForm: 'cmd',
   examples: [`- script: grow-disk.sh /dev/vda creates=/etc/disk-grown`],
   look: (args, host) => ({
-    ...guardQuestions(args),
+    ...guardQuestions({ creates: args.creates, removes: args.removes }),
     source: askControl(controlFile(splitWords(args.cmd, 'python')?.[0] ?? '', host.searchPath, 'files')),
   }),
   plan(seen, args) {
-    const away = guardedAway(seen, args, args.cmd);
-    if (away !== undefined) return away;
-    const [name = '', ...words] = splitWords(args.cmd, 'python') ?? [];
+    const guard = matchingGuard(seen, args);
+    if (guard !== undefined) {
+      const reason = `${guard.path} ${guard.state}`;
+      return unchanged(reason, { skipped: true, msg: `${reason}, matching ${guard.argument} option` });
+    }
+    const [first, second] = splitLine(args.cmd, 'python')?.words ?? [];
+    const name = first?.text ?? '';
+    // As in Ansible, the shell of the host reads the arguments: they may have variables, patterns and redirections.
+    const words = raw(second === undefined ? '' : args.cmd.slice(second.at));
     const { source } = seen;
     if (source.kind === 'missing') return missingSource(name, source);
     if (source.kind === 'directory' || source.bytes === undefined) {

@@ -1,9 +1,9 @@
 import { reveal } from '../../core/secret.ts';
-import { raw, sh } from '../../core/shell.ts';
 import { type Danger, dangerOfScript } from '../../engine/danger.ts';
 import { type Change, defineStep } from '../../engine/step.ts';
 import { argumentsOf, secretText, text } from './arguments.ts';
-import { commandArguments, guardedAway, guardQuestions, runAlways, surrounded } from './command-outcome.ts';
+import { guardQuestions } from './command-guards.ts';
+import { commandArguments, guardedAway, runAlways, shellScript, surrounded } from './command-outcome.ts';
 
 const args = argumentsOf(['cmd'], {
   cmd: secretText('The shell script.', { aliases: ['_raw_params'] }),
@@ -25,16 +25,9 @@ export const shellStep = defineStep({
   look: (args) => guardQuestions(args),
   plan(seen, args) {
     const shown = String(args.cmd);
-    const script = reveal(args.cmd);
-    const { executable = '/bin/sh' } = args;
-    const body =
-      executable === '/bin/sh'
-        ? raw(script)
-        : // The script may hold a secret, and every user can read the arguments of `-c`. So the shell reads a file.
-          sh`t=$(mktemp) || exit 1\ntrap 'rm -f "$t"' EXIT\nprintf %s ${script} >"$t"\n${executable} "$t"`;
     const always = runAlways<typeof seen>(
       firstLine(shown),
-      surrounded(body, args),
+      surrounded(shellScript(reveal(args.cmd), args.executable), args),
       shown,
       args.strip_empty_ends,
     );

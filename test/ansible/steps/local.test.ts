@@ -266,12 +266,13 @@ describe.runIf(isRoot).each(available)('in %s', (shell) => {
     };
     expect(await run('command', `printf '%s|' "a b" '$HOME' * `)).toMatchObject({
       rc: 0,
-      stdout: 'a b|$HOME|*|',
+      stdout: `a b|${process.env.HOME}|*|`,
     });
     expect(await run('command', { argv: ['cat', '-'], stdin: 'in', chdir: folder })).toMatchObject({
       stdout: 'in',
       stdout_lines: ['in'],
     });
+    await expect(run('command', 'no-such-program')).rejects.toThrow('exited 2: cannot run no-such-program');
     expect(await run('command', { cmd: 'pwd', chdir: folder })).toMatchObject({ stdout: folder });
     writeFileSync(at('marker'), '');
     expect(await run('command', { cmd: 'false', creates: at('marker') })).toMatchObject({

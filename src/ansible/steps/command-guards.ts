@@ -1,0 +1,83 @@
+import { posix } from 'node:path';
+import { lines, sh } from '../../core/shell.ts';
+import { ask, type Fact, type HostQuestion } from '../../engine/fact.ts';
+import { expansionScript, hasExpansions } from '../facts/expanded-path.ts';
+import { type FileState, fileAt } from '../facts/file.ts';
+import { type Given, text } from './arguments.ts';
+
+const pathForms = 'It may be a pattern, be relative to chdir, and have `~` or variables.';
+
+/** The arguments that say whether a command needs to run. */
+export const guardArguments = {
+  creates: text(`Does not run if this path exists. ${pathForms}`),
+  removes: text(`Runs only if this path exists. ${pathForms}`),
+};
+
+export type GuardArgs = Given<typeof guardArguments> & { readonly chdir?: string };
+
+/** A path that only the host can resolve. */
+interface PathMatch {
+  /** With `~` and variables expanded. */
+  readonly path: string;
+  readonly exists: boolean;
+}
+
+type GuardName = keyof GuardArgs;
+
+export type GuardSeen = { readonly [Name in GuardName]?: FileState | PathMatch };
+
+/** The queries for `creates` and `removes`, and for the directory that they are checked in. */
+export function guardQuestions({ creates, removes, chdir }: GuardArgs): {
+  readonly [Name in GuardName]?: HostQuestion<FileState | PathMatch>;
+} {
+  return {
+    ...(creates ? { creates: ask(pathFact(creates, chdir)) } : {}),
+    ...(removes ? { removes: ask(pathFact(removes, chdir)) } : {}),
+    ...(chdir && (creates || removes) ? { chdir: ask(pathFact(chdir, undefined)) } : {}),
+  };
+}
+
+/** The guard that makes a command unnecessary. */
+export interface GuardMatch {
+  readonly argument: 'creates' | 'removes';
+  readonly path: string;
+  readonly state: 'exists' | 'does not exist';
+}
+
+/** `undefined` if the command must run. */
+export function matchingGuard(seen: GuardSeen, args: GuardArgs): GuardMatch | undefined {
+  const pathOf = (name: GuardName): string => {
+    const observed = seen[name];
+    return observed !== undefined && 'exists' in observed ? observed.path : (args[name] ?? '');
+  };
+  if (args.creates && exists(seen.creates))
+    return { argument: 'creates', path: pathOf('creates'), state: 'exists' };
+  if (args.removes && !exists(seen.removes))
+    return { argument: 'removes', path: pathOf('removes'), state: 'does not exist' };
+  return undefined;
+}
+
+export function exists(observed: FileState | PathMatch | undefined): boolean {
+  return observed !== undefined && ('exists' in observed ? observed.exists : observed.self !== undefined);
+}
+
+/** A plain path shares its fact with the steps for files, so that check mode knows what they will create. */
+function pathFact(pattern: string, chdir: string | undefined): Fact<FileState | PathMatch> {
+  const path = pattern.startsWith('/') || chdir === undefined ? pattern : `${chdir}/${pattern}`;
+  if (posix.isAbsolute(path) && !/[*?[]|\/$/.test(path) && !hasExpansions(path) && !hasExpansions(pattern))
+    return fileAt(path);
+  return {
+    key: `find:${pattern}${chdir === undefined ? '' : ` in ${chdir}`}`,
+    sh: lines(
+      ...(chdir === undefined ? [] : [expansionScript(chdir), sh`cd -- "$p" 2>/dev/null`]),
+      expansionScript(pattern, true),
+      // Without separators the unquoted variable is only expanded as a pattern.
+      sh`IFS=; found=no; for f in $p; do if [ -e "$f" ] || [ -L "$f" ]; then found=yes; break; fi; done`,
+      sh`printf '%s %s' "$found" "$p"`,
+    ),
+    parse: ({ stdout }) => ({
+      path: stdout.slice(stdout.indexOf(' ') + 1),
+      exists: stdout.startsWith('yes'),
+    }),
+  };
+}
