@@ -7,17 +7,27 @@ import { inEnglish } from './english.ts';
 /** The current state of a service. */
 export type ServiceState = ReturnType<typeof parseService>;
 
-const PROPERTIES = [
-  'LoadState',
-  'ActiveState',
-  'SubState',
-  'UnitFileState',
-  'NeedDaemonReload',
-  'ActiveEnterTimestamp',
-  'ExecMainStartTimestamp',
-  'FragmentPath',
-  'DropInPaths',
-].join(',');
+const PROPERTIES: readonly string[] = [
+  ...['LoadState', 'ActiveState', 'SubState', 'UnitFileState', 'NeedDaemonReload'],
+  ...['ActiveEnterTimestamp', 'ExecMainStartTimestamp', 'FragmentPath', 'DropInPaths'],
+];
+
+/** For the `status` of a registered result. None of them changes while a unit keeps its state, unlike its counters. */
+const STATUS_PROPERTIES: readonly string[] = [
+  ...[
+    'Id',
+    'Description',
+    'Type',
+    'Restart',
+    'User',
+    'Group',
+    'WorkingDirectory',
+    'ExecStart',
+    'UnitFilePreset',
+  ],
+  ...['MainPID', 'ExecMainPID', 'ExecMainStatus', 'ExecMainCode', 'Result', 'NRestarts', 'StatusText'],
+  ...['CanStart', 'CanStop', 'CanReload', 'ConditionResult', 'InactiveEnterTimestamp', 'ActiveExitTimestamp'],
+];
 
 /**
  * `has_unit NAME`: whether a unit can exist, judged by files only. Most units that steps ask about do not exist, and
@@ -25,7 +35,11 @@ const PROPERTIES = [
  * @see https://www.freedesktop.org/software/systemd/man/latest/systemd.unit.html#Unit%20File%20Load%20Path
  */
 export const hasUnit: ShellScript = raw(`has_unit() {
-  case $1 in *@*) return 0 ;; *.*) unit=$1 ;; *) unit=$1.service ;; esac
+  case $1 in
+    *@*|*.mount|*.swap|*.device|*.scope|*.slice) return 0 ;;
+    *.service|*.socket|*.timer|*.path|*.target|*.automount) unit=$1 ;;
+    *) unit=$1.service ;;
+  esac
   for folder in /etc /run /usr/local/lib /usr/lib /lib; do
     for at in "$folder/systemd/system/$unit" "$folder/systemd/system.control/$unit"; do
       if [ -e "$at" ] || [ -L "$at" ]; then return 0; fi
@@ -39,6 +53,20 @@ export const hasUnit: ShellScript = raw(`has_unit() {
 
 /** State of one service or unit (`chrony`, `fstrim.timer`). Source: `systemctl show`, or `rc-service` and `rc-update`. */
 export function service(name: string): Fact<ServiceState> {
+  return serviceFact(name, sh`systemctl show --no-pager -p ${PROPERTIES.join(',')} -- "$n"`);
+}
+
+/**
+ * The same with more properties, and with the enablement as it is on the disk: `systemctl show` reports it as of the last reload.
+ * Source: also `systemctl is-enabled`.
+ */
+export function serviceInDetail(name: string): Fact<ServiceState> {
+  const show = sh`systemctl show --no-pager -p ${[...PROPERTIES, ...STATUS_PROPERTIES].join(',')} -- "$n"
+    printf Enablement=; systemctl is-enabled -- "$n" 2>/dev/null || echo`;
+  return { ...serviceFact(name, show), key: `service:${name} in detail` };
+}
+
+function serviceFact(name: string, show: ShellScript): Fact<ServiceState> {
   return {
     key: `service:${name}`,
     sh: sh`${inEnglish}
@@ -46,8 +74,8 @@ n=${name}
 if [ -d /run/systemd/system ]; then
   echo systemd
   ${hasUnit}
-  if has_unit "$n"; then systemctl show --no-pager -p ${PROPERTIES} -- "$n"
-  else printf '%s\\n' LoadState=not-found ActiveState=inactive SubState=dead; fi
+  if has_unit "$n"; then ${show}
+  else printf '%s\\n' LoadState=not-found ActiveState=inactive SubState=dead FragmentPath= UnitFileState=; fi
 elif command -v rc-service >/dev/null 2>&1; then
   echo openrc
   if [ -e "/etc/init.d/$n" ]; then
@@ -73,7 +101,7 @@ export function parseService(answer: Answer) {
   }
   const read = (key: string) => values.get(key) ?? '';
   const load = read('LoadState');
-  const enablement = read('UnitFileState');
+  const enablement = values.get('Enablement') ?? read('UnitFileState');
   const dropIns = read('DropInPaths').split(' ');
   return {
     /** `none`: systemd does not run and OpenRC is not installed, as in most containers. */
@@ -85,7 +113,7 @@ export function parseService(answer: Answer) {
     sub: read('SubState'),
     /** `enabled`, `disabled`, `static`, `masked`, `generated`, `alias`, `indirect`, `linked` …; empty if there is none. */
     enablement,
-    masked: load === 'masked' || enablement.startsWith('masked'),
+    masked: enablement.startsWith('masked') || (load === 'masked' && !values.has('Enablement')),
     /** The unit file changed after systemd loaded it. */
     needsDaemonReload: read('NeedDaemonReload') === 'yes',
     /** When it last became active, as systemd prints it; empty if never. */
@@ -94,6 +122,8 @@ export function parseService(answer: Answer) {
     mainStartedAt: read('ExecMainStartTimestamp'),
     /** The unit file and its drop-ins, in the order in which systemd reads them. */
     unitFiles: [read('FragmentPath'), ...dropIns].filter((path) => path !== ''),
+    /** All that `systemctl show` was asked for, by the names of systemd. */
+    properties: Object.fromEntries([...values].filter(([name]) => name !== 'Enablement')),
   } as const;
 }
 

@@ -1,6 +1,7 @@
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
-import { type Plan, refuse, unchanged } from '../../engine/step.ts';
-import type { ServiceState } from '../facts/service.ts';
+import type { Run } from '../../engine/action.ts';
+import { type Plan, type Refuse, refuse, unchanged } from '../../engine/step.ts';
+import { parseService, type ServiceState, serviceInDetail } from '../facts/service.ts';
 import { choice, flag } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
 import { run } from './run-action.ts';
@@ -20,120 +21,164 @@ export interface WantedService {
   readonly state?: 'started' | 'stopped' | 'restarted' | 'reloaded';
   readonly enabled?: boolean;
   readonly masked?: boolean;
-  readonly daemonReload?: boolean;
-  /** Does not wait until the service has started or stopped. */
-  readonly noBlock?: boolean;
+  /** Commands of systemctl that run first, in every run. */
+  readonly reloads?: readonly Reload[];
+  /** For systemctl: `--no-block`, `--force`. */
+  readonly flags?: readonly string[];
   readonly runlevel?: string;
 }
 
+export type Reload = 'daemon-reload' | 'daemon-reexec';
+
+type Seen = { service: ServiceState };
+
 /** Plans the state of a service. `restarted` and `reloaded` act in every run. */
-export function planService(
-  seen: { readonly service: ServiceState },
-  wanted: WantedService,
-): Plan<{ service: ServiceState }> {
-  const { service } = seen;
-  const { name, state, enabled, masked } = wanted;
-  if (service.manager === 'none') {
-    return refuse('the host runs neither systemd nor OpenRC', 'Skip services on this host.');
-  }
-  const isNeeded = (state !== undefined && state !== 'stopped') || enabled === true;
-  const reloadsFirst = wanted.daemonReload === true && service.needsDaemonReload;
-  if (!service.exists && !reloadsFirst && masked !== true) {
-    return isNeeded
-      ? refuse(`there is no service ${name} on the host`, 'Check its name, or install its package first.')
-      : unchanged(`there is no service ${name}`, resultOf(wanted, service));
-  }
-  const isSystemd = service.manager === 'systemd';
-  const parts = new ChangeParts<{ service: ServiceState }>();
+export function planService({ service }: Readonly<Seen>, wanted: WantedService): Plan<Seen> {
+  const { name, state, enabled, masked, reloads = [], flags = [] } = wanted;
+  const refusal = refusalOf(service, wanted);
+  if (refusal !== undefined) return refusal;
+  const parts = new ChangeParts<Seen>();
+  for (const verb of reloads) parts.add(`${verb} is requested`, reloadAction(verb));
+  // A reload makes units appear and disappear.
+  if (reloads.length > 0) parts.actions.push(run(`look up ${name}`, lookUpScript(wanted)));
+  const preparations = parts.actions.length;
+
   let after = service;
-  const act = (because: string, what: string, script: ShellScript, next: Partial<ServiceState> = {}) => {
+  const act = (
+    because: string,
+    verb: string,
+    script: ShellScript,
+    next: Partial<ServiceState> = {},
+  ): void => {
     const danger = next.active === 'inactive' ? 'interrupts' : undefined;
-    parts.add(because, { ...run(what, script), danger });
+    parts.add(because, { ...run(`${verb} ${name}`, script), danger });
     after = { ...after, ...next };
   };
-
-  if (reloadsFirst && isSystemd) act(unitFileChanged, ...daemonReload, { needsDaemonReload: false });
-  if (isSystemd && masked !== undefined && masked !== service.masked) {
-    const verb = masked ? 'mask' : 'unmask';
-    act(
-      service.masked ? 'it is masked' : 'it is not masked',
-      `${verb} ${name}`,
-      sh`systemctl ${verb} -- ${name}`,
-      { masked, enablement: masked ? 'masked' : 'disabled' },
-    );
-  } else if (service.masked && masked !== false && isNeeded) {
-    return refuse(`${name} is masked`, 'Unmask it: systemd: name=… masked=false.');
-  }
-  const canBeEnabled = !['static', 'generated', 'transient', 'alias', 'indirect'].includes(
-    service.enablement,
-  );
-  if (enabled !== undefined && enabled !== isEnabled(service) && canBeEnabled) {
+  const systemctl = (verb: string): ShellScript => sh`systemctl ${[...flags, verb]} -- ${name}`;
+  const isUnmasking = masked === false && service.masked;
+  if (isUnmasking) act('it is masked', 'unmask', systemctl('unmask'), { masked, enablement: 'disabled' });
+  if (masked === true && !service.masked)
+    act('it is not masked', 'mask', systemctl('mask'), { masked, enablement: 'masked' });
+  // A mask hides whether the unit is enabled.
+  const setsEnablement = enabled !== undefined && (isUnmasking || enabled !== isEnabled(after));
+  if (setsEnablement) {
     const verb = enabled ? 'enable' : 'disable';
-    act(
-      enabled ? 'it does not start at boot' : 'it starts at boot',
-      `${verb} ${name}`,
-      isSystemd
-        ? sh`systemctl ${verb} -- ${name}`
-        : sh`rc-update ${enabled ? 'add' : 'del'} ${name} ${wanted.runlevel ?? 'default'}`,
-      { enablement: enabled ? 'enabled' : 'disabled' },
-    );
+    const script =
+      service.manager === 'systemd'
+        ? systemctl(verb)
+        : sh`rc-update ${enabled ? 'add' : 'del'} ${name} ${wanted.runlevel ?? 'default'}`;
+    act(enabled ? 'it does not start at boot' : 'it starts at boot', verb, script, {
+      enablement: `${verb}d`,
+    });
   }
-  const running = ['active', 'reloading', 'activating'].includes(service.active);
-  const control = (verb: 'start' | 'stop' | 'restart' | 'reload') => controlScript(service, verb, wanted);
-  const isState = `it is ${service.active}`;
-  if (state === 'started' && !running)
-    act(isState, `start ${name}`, control('start'), wanted.noBlock === true ? {} : { active: 'active' });
-  if (state === 'stopped' && running) act(isState, `stop ${name}`, control('stop'), { active: 'inactive' });
-  if (state === 'restarted')
-    act(running ? 'a restart is requested' : isState, `restart ${name}`, control('restart'));
-  if (state === 'reloaded')
-    act(running ? 'a reload is requested' : isState, `reload ${name}`, control(running ? 'reload' : 'start'));
-  const imperative = state === 'restarted' || state === 'reloaded' ? true : undefined;
+  const verb = controlVerb(service, state);
+  if (verb !== undefined) {
+    const because =
+      verb === 'restart' || verb === 'reload' ? `a ${verb} is requested` : `it is ${service.active}`;
+    const script =
+      service.manager === 'systemd' ? withJournal(systemctl(verb), name) : sh`rc-service ${name} ${verb}`;
+    act(because, verb, script, { active: verb === 'stop' ? 'inactive' : 'active' });
+  }
+
+  const changes = parts.actions.length > preparations;
+  const isRepeated = state === 'restarted' || state === 'reloaded';
+  // As in Ansible, it is enough that the command succeeds: a oneshot service is inactive again after its start.
+  const isUnverifiable =
+    verb === 'start' || (setsEnablement && !['enabled', 'disabled'].includes(service.enablement));
   return parts.plan(unchanged(`${name} is ${describe(service)}`, resultOf(wanted, service)), {
     subject: name,
-    imperative,
-    after: imperative ? undefined : { service: after },
-    touches: ['service:*', 'port:*'],
-    result: () => resultOf(wanted, after),
+    imperative:
+      isRepeated || isUnverifiable || reloads.length > 0 || flags.includes('--no-block') || undefined,
+    changesNothing: !changes || undefined,
+    after: { service: after },
+    touches: changes ? ['service:*', 'port:*'] : undefined,
+    result: (answers) => {
+      const lookedUp = answers[preparations - 1];
+      const before = lookedUp?.code === 0 ? parseService(lookedUp) : service;
+      return {
+        ...resultOf(wanted, before),
+        changed: changes && (answers.length === 0 || answers.at(-1)?.code === 0),
+      };
+    },
   });
 }
 
-export const unitFileChanged = 'its unit file changed after systemd read it';
-export const daemonReload = ['reload the unit files', sh`systemctl daemon-reload`] as const;
+export function reloadAction(verb: Reload): Run {
+  return run(verb === 'daemon-reload' ? 'reload the unit files' : 'restart systemd', sh`systemctl ${verb}`);
+}
 
-/** Whether the service starts at boot. */
-function isEnabled(service: ServiceState): boolean {
-  return ['enabled', 'enabled-runtime', 'linked', 'alias', 'generated'].includes(service.enablement);
+function refusalOf(service: ServiceState, wanted: WantedService): Refuse | undefined {
+  const { name, state, enabled, masked, reloads = [] } = wanted;
+  if (service.manager === 'none')
+    return refuse('the host runs neither systemd nor OpenRC', 'Skip services on this host.');
+  if (/[*?[]/.test(name))
+    return refuse(`${name} is a pattern, not the name of a service`, 'Name one service, or use a loop.');
+  if (reloads.length > 0) return undefined;
+  if (!service.exists && needsUnit(wanted))
+    return refuse(missingText(name), 'Check its name, or install its package first.');
+  const starts = (controlVerb(service, state) ?? 'stop') !== 'stop';
+  if (service.masked && masked !== false && (starts || enabled === true))
+    return refuse(`${name} is masked`, 'Unmask it: systemd: name=… masked=false.');
+  return undefined;
+}
+
+/** A unit can be masked before it is installed. */
+function needsUnit({ state, enabled }: WantedService): boolean {
+  return state !== undefined || enabled !== undefined;
+}
+
+function missingText(name: string): string {
+  return `there is no service ${name} on the host`;
+}
+
+function lookUpScript(wanted: WantedService): ShellScript {
+  const query = serviceInDetail(wanted.name).sh;
+  if (!needsUnit(wanted)) return query;
+  return sh`unit=$(\n${query}\n)
+printf '%s\\n' "$unit"
+case $unit in *LoadState=not-found*) printf '%s\\n' ${missingText(wanted.name)} >&2; exit 1 ;; esac`;
+}
+
+function controlVerb(
+  { active }: ServiceState,
+  state: WantedService['state'],
+): 'start' | 'stop' | 'restart' | 'reload' | undefined {
+  const isRunning = ['active', 'reloading', 'activating'].includes(active);
+  if (state === 'stopped') return isRunning || active === 'deactivating' ? 'stop' : undefined;
+  if (state === 'restarted') return 'restart';
+  if (state === undefined) return undefined;
+  if (!isRunning) return 'start';
+  return state === 'reloaded' ? 'reload' : undefined;
+}
+
+/** As Ansible judges the answer of `systemctl is-enabled`. */
+function isEnabled({ enablement }: ServiceState): boolean {
+  return ['enabled', 'static', 'generated', 'transient'].includes(enablement);
 }
 
 function describe(service: ServiceState): string {
   return [service.active, service.enablement].filter((word) => word !== '').join(' and ');
 }
 
-function controlScript(service: ServiceState, verb: string, { name, noBlock }: WantedService): ShellScript {
-  if (service.manager === 'openrc') return sh`rc-service ${name} ${verb}`;
-  // If it fails, the error shows the last lines of the journal.
+/** If the command fails, the error shows the last lines of the unit's journal. */
+function withJournal(command: ShellScript, name: string): ShellScript {
   return lines(
-    sh`systemctl ${noBlock === true ? ['--no-block'] : []} ${verb} -- ${name} && exit 0`,
+    sh`${command} && exit 0`,
     sh`c=$?`,
     sh`journalctl -q --no-pager -n 20 -o cat -u ${name} >&2 2>/dev/null`,
     sh`exit "$c"`,
   );
 }
 
-function resultOf(wanted: WantedService, service: ServiceState): Readonly<Record<string, unknown>> {
+/** @param before as in Ansible, `status` describes the unit before the step changed it */
+function resultOf(
+  { name, state, enabled }: WantedService,
+  before: ServiceState,
+): Readonly<Record<string, unknown>> {
   return {
-    name: wanted.name,
-    state: wanted.state ?? (service.active === 'active' ? 'started' : 'stopped'),
-    enabled: isEnabled(service),
-    status: {
-      ActiveState: service.active,
-      SubState: service.sub,
-      UnitFileState: service.enablement,
-      LoadState: service.masked ? 'masked' : service.exists ? 'loaded' : 'not-found',
-      ActiveEnterTimestamp: service.activeSince,
-      ExecMainStartTimestamp: service.mainStartedAt,
-      FragmentPath: service.unitFiles[0] ?? '',
-    },
+    name,
+    state: state === 'stopped' || (state === undefined && before.active !== 'active') ? 'stopped' : 'started',
+    enabled: enabled ?? isEnabled(before),
+    status: { ActiveState: before.active, SubState: before.sub, ...before.properties },
   };
 }

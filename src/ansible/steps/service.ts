@@ -1,14 +1,15 @@
 import { ask } from '../../engine/fact.ts';
 import { defineStep, refuse } from '../../engine/step.ts';
-import { service } from '../facts/service.ts';
+import { serviceInDetail } from '../facts/service.ts';
 import { anything, argumentsOf, text } from './arguments.ts';
+import { ignoredArgument } from './ignored-argument.ts';
 import { planService, serviceArguments } from './service-change.ts';
 
 const args = argumentsOf(['name'], {
   name: text('The service, by its name in systemd or OpenRC.'),
   ...serviceArguments,
   runlevel: text('OpenRC: the runlevel in which the service is enabled. Default: default.'),
-  use: anything('Ignored: fleet detects the init system.'),
+  use: anything('Ignored: fleet detects whether the host runs systemd or OpenRC.'),
   pattern: anything('Ignored: the init system reports the state.'),
   sleep: anything('Ignored: the init system restarts services itself.'),
   arguments: anything('Ignored by systemd and OpenRC.', { aliases: ['args'] }),
@@ -21,9 +22,13 @@ export const serviceStep = defineStep({
   summary: 'A service is started or stopped, and enabled or disabled at boot.',
   args,
   examples: [`- service: name=chrony state=started enabled=true`],
-  look: (args) => ({ service: ask(service(args.name)) }),
-  plan: (seen, args) =>
-    args.state === undefined && args.enabled === undefined
-      ? refuse('neither state nor enabled is given', 'Add state: started or enabled: true.')
-      : planService(seen, args),
+  look: (args) => ({ service: ask(serviceInDetail(args.name)) }),
+  plan(seen, args) {
+    if (args.state === undefined && args.enabled === undefined)
+      return refuse('neither state nor enabled is given', 'Add state: started or enabled: true.');
+    const plan = planService(seen, args);
+    if (plan.verdict === 'refuse' || args.runlevel === undefined || seen.service.manager !== 'systemd')
+      return plan;
+    return { ...plan, warning: ignoredArgument('runlevel', 'the host runs systemd') };
+  },
 });

@@ -1,10 +1,8 @@
-import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
-import { change, defineStep, type Plan, refuse } from '../../engine/step.ts';
-import { type ServiceState, service } from '../facts/service.ts';
+import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { type ServiceState, serviceInDetail } from '../facts/service.ts';
 import { argumentsOf, choice, flag, text } from './arguments.ts';
-import { run } from './run-action.ts';
-import { planService, serviceArguments } from './service-change.ts';
+import { planService, type Reload, reloadAction, serviceArguments } from './service-change.ts';
 
 const args = argumentsOf(
   [],
@@ -12,13 +10,14 @@ const args = argumentsOf(
     name: text('The unit. `.service` may be omitted.', { aliases: ['service', 'unit'] }),
     ...serviceArguments,
     masked: flag('Whether the unit is masked, so that nothing can start it.'),
-    daemon_reload: flag(
-      'Reloads the unit files first if those of this unit changed; without a name, in every run.',
-      { aliases: ['daemon-reload'] },
-    ),
-    daemon_reexec: flag('Restarts systemd itself, in every run.', { aliases: ['daemon-reexec'] }),
+    daemon_reload: flag('Reloads the unit files first, in every run. This alone counts as no change.', {
+      aliases: ['daemon-reload'],
+    }),
+    daemon_reexec: flag('Restarts systemd itself first, in every run. This alone counts as no change.', {
+      aliases: ['daemon-reexec'],
+    }),
     no_block: flag('Does not wait until the service has started or stopped.'),
-    force: flag('Ignored: existing links are not replaced.'),
+    force: flag('Replaces links that are in the way when the unit is enabled or masked.'),
     scope: choice(['system'], 'Only system units are supported.'),
   },
   'Not supported: `scope: user` and `scope: global`; use `command: systemctl --user …`.',
@@ -38,25 +37,36 @@ export const systemdStep = defineStep<typeof args, { service?: ServiceState }>({
     daemon_reload: true`,
     `- systemd: daemon_reload=true`,
   ],
-  look: (args) => (args.name === undefined ? {} : { service: ask(service(args.name)) }),
-  plan(seen, args): Plan<{ service?: ServiceState }> {
-    const { name } = args;
-    if (name === undefined || seen.service === undefined) {
-      if (args.daemon_reload !== true && args.daemon_reexec !== true) {
-        return refuse('neither name nor daemon_reload is given', 'Add the unit: name: chrony.');
-      }
-      const verb = args.daemon_reexec === true ? 'daemon-reexec' : 'daemon-reload';
-      return change(`${verb} is requested`, [run(`systemctl ${verb}`, sh`systemctl ${verb}`)], {
-        imperative: true,
-        touches: ['service:*'],
-      });
+  look: (args) => (args.name === undefined ? {} : { service: ask(serviceInDetail(args.name)) }),
+  plan({ service }, args): Plan<{ service?: ServiceState }> {
+    const { name, state, enabled, masked } = args;
+    const reloads: readonly Reload[] = [
+      ...(args.daemon_reload === true ? (['daemon-reload'] as const) : []),
+      ...(args.daemon_reexec === true ? (['daemon-reexec'] as const) : []),
+    ];
+    if (name === undefined || service === undefined) {
+      if ((state ?? enabled ?? masked) !== undefined)
+        return refuse('state, enabled and masked need a name', 'Add the unit: name: chrony.');
+      return planReloads(reloads);
     }
-    if (seen.service.manager !== 'systemd')
+    if (service.manager !== 'systemd')
       return refuse('the host does not run systemd', 'Use the step service, which supports OpenRC too.');
-    const { state, enabled, masked, daemon_reload: daemonReload, no_block: noBlock } = args;
-    return planService(
-      { service: seen.service },
-      { name, state, enabled, masked, daemonReload, noBlock },
-    ) as Plan<{ service?: ServiceState }>;
+    const flags = [
+      ...(args.no_block === true ? ['--no-block'] : []),
+      ...(args.force === true ? ['--force'] : []),
+    ];
+    return planService({ service }, { name, state, enabled, masked, reloads, flags });
   },
 });
+
+function planReloads<Seen>(reloads: readonly Reload[]): Plan<Seen> {
+  const result = { name: null, status: {} };
+  const [first, ...rest] = reloads.map(reloadAction);
+  if (first === undefined) return unchanged('neither a unit nor a reload is given', result);
+  return change(`${reloads.join(' and ')} is requested`, [first, ...rest], {
+    imperative: true,
+    changesNothing: true,
+    after: {},
+    result: () => result,
+  });
+}

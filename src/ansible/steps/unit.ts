@@ -2,13 +2,13 @@ import { posix } from 'node:path';
 import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
-import { service } from '../facts/service.ts';
+import { serviceInDetail } from '../facts/service.ts';
 import { argumentsOf, choice, path, secretText, text } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
 import { attributeArguments } from './file-attributes.ts';
 import { isPrivateMode, landFile, landingOf, siteQuestions } from './landed-file.ts';
 import { run } from './run-action.ts';
-import { daemonReload, planService, serviceArguments, unitFileChanged } from './service-change.ts';
+import { planService, reloadAction, serviceArguments } from './service-change.ts';
 
 const args = argumentsOf(['name'], {
   name: text('The unit file or a drop-in: k3s.service, fstrim.timer, k3s.service.d/10-limits.conf.'),
@@ -41,7 +41,7 @@ export const unitStep = defineStep({
   ],
   look: (args) => ({
     ...siteQuestions(fileOf(args), isPrivateMode(args.mode)),
-    service: ask(service(unitOf(args.name))),
+    service: ask(serviceInDetail(unitOf(args.name))),
   }),
   plan(seen, args) {
     if (seen.service.manager !== 'systemd')
@@ -49,7 +49,7 @@ export const unitStep = defineStep({
     const file = fileOf(args);
     const unit = unitOf(args.name);
     const touches = ['service:*', `file:${posix.dirname(file)}`];
-    const reload = run(...daemonReload);
+    const reload = reloadAction('daemon-reload');
     const parts = new ChangeParts<typeof seen>();
     if (args.state === 'absent') {
       if (seen.file.self === undefined) return unchanged(`${file} does not exist`);
@@ -68,11 +68,15 @@ export const unitStep = defineStep({
     });
     parts.join(landing);
     if (landing.verdict === 'change') parts.actions.push(reload);
-    else if (seen.service.needsDaemonReload) parts.add(unitFileChanged, reload);
+    else if (seen.service.needsDaemonReload) parts.add('its unit file changed after systemd read it', reload);
     const state = args.state === 'started' || args.state === 'stopped' ? args.state : undefined;
     if (state !== undefined || args.enabled !== undefined) {
       const known = { ...seen.service, exists: true, needsDaemonReload: false };
-      parts.join(planService({ service: known }, { name: unit, state, enabled: args.enabled }));
+      // A unit without an [Install] section can be neither enabled nor disabled.
+      const isFixed = ['static', 'generated', 'transient', 'alias', 'indirect'].includes(known.enablement);
+      parts.join(
+        planService({ service: known }, { name: unit, state, enabled: isFixed ? undefined : args.enabled }),
+      );
     }
     return parts.plan(unchanged(`${file} is up to date, and systemd has read it`), {
       after: landing.verdict === 'change' ? landing.after : undefined,
