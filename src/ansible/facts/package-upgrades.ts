@@ -14,9 +14,12 @@ export interface Upgrade {
  * and zypper may download their lists first if these have expired. If the manager fails, its last words follow as `failed …`; if it had to
  * leave out repositories, as `skipped …`. Versions: "Other programs" in docs/architecture.md.
  * @param names only these packages, where the manager can choose. Default: all
- * @param aptVerb the upgrade of apt-get that is tried: `upgrade` removes no package
+ * @param aptWords the upgrade of apt-get that is tried: `upgrade` removes no package
  */
-export function upgradesOf(names: readonly string[] = [], aptVerb = 'full-upgrade'): ShellScript {
+export function upgradesOf(
+  names: readonly string[] = [],
+  aptWords: readonly string[] = ['full-upgrade'],
+): ShellScript {
   return sh`set -- ${names}
 # The engine waits for two minutes.
 ask() { out=$(timeout 100 "$@" 2>&1); code=$?; [ "$code" != 124 ] || out="$out
@@ -28,7 +31,7 @@ failed() { say | sed 's/<[^>]*>//g' | grep -v '^[[:space:]]*$' | tail -n 5 | sed
 case $m in
   apt-get)
     if [ $# = 0 ]; then
-      ask apt-get -s -q -o Debug::NoLocking=true ${aptVerb}
+      ask apt-get -s -q -o Debug::NoLocking=true ${aptWords}
       say | sed -n 's/^Inst \\([^ ]*\\) [^(]*(\\([^ ]*\\) .*/upgrade \\1 \\2/p'
     else
       ask apt-cache policy "$@"

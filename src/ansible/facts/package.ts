@@ -21,8 +21,12 @@ export interface PackageState {
   readonly installed: ReadonlyMap<string, string>;
   /** The newer version that an upgrade would install, by name. Empty unless it was asked for. */
   readonly upgrades: ReadonlyMap<string, string>;
-  /** The age of the package lists in seconds; `undefined` if the host has none. */
+  /** The age of the package lists in seconds, rounded down to minutes; `undefined` if the host has none. */
   readonly listsAgeS: number | undefined;
+  /** When the package lists were downloaded, in seconds since 1970. */
+  readonly listsUpdatedAt?: number;
+  /** apt: the packages that match the names, also as patterns, and are installed or have left configuration files. */
+  readonly debs?: readonly { readonly name: string; readonly isInstalled: boolean }[];
   /** Another process that uses the packages now. */
   readonly lock?: PackageLock;
   /** Repositories with errors, which are missing in `upgrades`. */
@@ -70,7 +74,7 @@ case $m in
     elif [ -e /var/lib/apt/periodic/update-success-stamp ]; then s=/var/lib/apt/periodic/update-success-stamp; fi ;;
   pacman) set -- "$s"/*.db; [ -e "$1" ] || s=/nonexistent ;;
 esac
-if [ -e "$s" ]; then echo "$(date +%s) $(stat -c %Y "$s")"; else echo -; fi
+if [ -e "$s" ]; then t=$(stat -c %Y "$s"); echo "$((t + ($(date +%s) - t) / 60 * 60)) $t"; else echo -; fi
 ${asked.length === 0 ? sh`true` : installedOf(asked)}
 echo =
 ${newer}
@@ -130,9 +134,12 @@ export function parsePackages(answer: Answer, asked: readonly string[]): Package
   throwIfFailed(answer.stdout, first);
   const end = rest.indexOf('=');
   const installed = new Map<string, string>();
+  const debs = new Map<string, boolean>();
   for (const line of rest.slice(0, end)) {
     // installed	mawk	1.3.4.20200120-3.1	amd64	awk
     const [status, name = '', version = '', architecture, provides = ''] = line.split('\t');
+    if (manager === 'apt' && architecture !== undefined && status !== 'not-installed')
+      debs.set(name, status === 'installed');
     if (status !== 'installed') continue;
     const provided = provides.split(',').map((entry) => entry.trim().split(' ')[0] ?? '');
     for (const wanted of asked) {
@@ -153,6 +160,8 @@ export function parsePackages(answer: Answer, asked: readonly string[]): Package
   const skipped = skippedRepositories(about);
   return {
     ...{ manager, installed, upgrades, listsAgeS, lock: parsePackageLock(about) },
+    listsUpdatedAt: listsAgeS === undefined ? undefined : changed,
+    debs: manager === 'apt' ? [...debs].map(([name, isInstalled]) => ({ name, isInstalled })) : undefined,
     skipped: skipped.length > 0 ? skipped : undefined,
   };
 }

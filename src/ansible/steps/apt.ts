@@ -1,14 +1,19 @@
 import { posix } from 'node:path';
 import type { Static } from '@sinclair/typebox';
 import { sh } from '../../core/shell.ts';
+import { commaParts } from '../../core/words.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, type Fact } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { inEnglish } from '../facts/english.ts';
 import { type DebFile, debFile } from '../facts/package.ts';
 import { parseUpgrades, throwIfFailed, upgradesOf } from '../facts/package-upgrades.ts';
+import { type MarksSeen, marksQuestion, withManualMarks } from './apt-marks.ts';
 import { anything, argumentsOf, choice, flag, list, path, text, whole } from './arguments.ts';
-import { aptGet, type PackageOptions, refreshLists, transactionMinutes } from './package-scripts.ts';
+import { ignoredArgument } from './ignored-argument.ts';
+import { transactionResult } from './package-change.ts';
+import { needsRefresh, withRefresh } from './package-refresh.ts';
+import { aptGet, type PackageOptions, transactionMinutes } from './package-scripts.ts';
 import {
   autoremoveArgument,
   isEverything,
@@ -17,17 +22,17 @@ import {
   packageStates,
   packagesQuestion,
   planPackageStep,
-  refreshLimit,
 } from './package-step.ts';
+import { planUnpredictable } from './package-unpredictable.ts';
 import { waitForPackages } from './package-wait.ts';
 import { run, runToEnd } from './run-action.ts';
-import { allUpToDate, upgradeChange } from './upgrade-all.ts';
+import { allUpToDate, upgradeAction, upgradeChange } from './upgrade-all.ts';
 
 const args = argumentsOf(
   [],
   {
     name: list(
-      "Packages. `name=version` for a version, `name=1.2*` for a pattern, '*' with state: latest for all packages.",
+      "Packages. `name=version` or `name>=version` for a version, `name=1.2*` for a pattern, '*' with state: latest for all packages.",
       { aliases: ['package', 'pkg'] },
     ),
     state: choice(
@@ -35,10 +40,10 @@ const args = argumentsOf(
       'Installed (`present`, the default, and `fixed`), the latest version, or removed.',
     ),
     deb: path('A package file on the host to install, instead of name.'),
-    update_cache: flag('Downloads the package lists if they are older than cache_valid_time.', {
+    update_cache: flag('Downloads the package lists first.', {
       aliases: ['update-cache'],
     }),
-    cache_valid_time: whole('When package lists are old, in seconds. Default 3600 (Ansible: 0).', {
+    cache_valid_time: whole('Downloads the package lists only if they are older than this, in seconds.', {
       minimum: 0,
     }),
     upgrade: choice(
@@ -47,7 +52,7 @@ const args = argumentsOf(
     ),
     purge: flag('Also removes configuration files.'),
     autoremove: autoremoveArgument,
-    autoclean: flag('Ignored: see clean.'),
+    autoclean: flag('Without a name: deletes downloaded package files that no repository has any more.'),
     default_release: text('The release to prefer, for instance bookworm-backports.', {
       aliases: ['default-release'],
     }),
@@ -63,25 +68,25 @@ const args = argumentsOf(
     allow_change_held_packages: flag('Also changes packages that are on hold.'),
     fail_on_autoremove: flag('Fails if packages would be removed.'),
     force: flag('Allows unsigned, older and held packages, and removing essential ones.'),
-    clean: flag('Without a name: deletes downloaded package files.'),
+    clean: flag('Deletes downloaded package files first.'),
     update_cache_retries: anything('Ignored: use retries and until.'),
     update_cache_retry_max_delay: anything('Ignored: use retries and until.'),
-    force_apt_get: flag('Ignored: apt-get is always used.'),
+    force_apt_get: flag('fleet always uses apt-get, never aptitude.'),
     lock_timeout: lockTimeoutArgument,
     only_upgrade: flag('Upgrades installed packages and installs no new ones.'),
-    dpkg_options: text('Ignored: changed configuration files are always kept (confdef, confold).'),
+    dpkg_options: text('Options of dpkg, separated by commas. Default force-confdef,force-confold.'),
   },
   'Not supported: `policy_rc_d` (create /usr/sbin/policy-rc.d before this step and remove it after it) and `state: build-dep` (use `command`).',
 );
 
 type AptArgs = Static<typeof args>;
 
-interface Seen extends PackageSeen {
+interface Seen extends PackageSeen, MarksSeen {
   readonly deb?: DebFile;
   /** The packages that an upgrade would change, as `apt-get -s` prints them. */
   readonly pending?: readonly string[];
-  /** The number of downloaded package files. */
-  readonly archives?: number;
+  /** The packages that `autoremove` would remove. */
+  readonly unneeded?: readonly string[];
 }
 
 /** Ansible's `apt`. */
@@ -101,34 +106,94 @@ export const aptStep = defineStep<typeof args, Seen>({
   look: (args) => ({
     packages: packagesQuestion({ name: args.name, state: args.state }, 'apt'),
     ...(args.deb === undefined ? {} : { deb: ask(debFile(args.deb)) }),
-    ...(upgradesAll(args) ? { pending: ask(pendingUpgrades(upgradeVerb(args))) } : {}),
-    ...(args.clean === true ? { archives: ask(keptArchives) } : {}),
+    ...(upgradesAll(args) ? { pending: ask(pendingUpgrades(upgradeWords(args))) } : marksQuestion(args)),
+    ...(args.autoremove === true && (args.name ?? []).length === 0
+      ? { unneeded: ask(unneededPackages) }
+      : {}),
   }),
   plan(seen, args): Plan<Seen> {
-    const options = optionsOf(args);
-    if (args.deb !== undefined) return planDeb(seen, args.deb, options);
-    if (upgradesAll(args)) return planUpgrade(seen, args, options);
-    if ((args.name ?? []).length === 0 && args.update_cache !== true && args.only_upgrade !== true) {
-      if (args.autoremove === true) {
-        return change(
-          'apt decides which packages are not needed',
-          [runToEnd('remove packages that are not needed', aptGet(options, 'autoremove'))],
-          { imperative: true, touches: 'everything' },
-        );
-      }
-      if (seen.archives === 0) return unchanged('there are no downloaded package files');
-      if (seen.archives !== undefined) {
-        return change(
-          `there are ${seen.archives} downloaded package files`,
-          [run('delete downloaded package files', sh`apt-get clean`)],
-          { after: { archives: 0 }, touches: [keptArchives.key] },
-        );
-      }
-      return refuse('there is nothing to do', 'Add name, deb, upgrade or update_cache.');
-    }
-    return planPackageStep(seen, args, options, args.only_upgrade);
+    const { name = [], upgrade = 'no', deb } = args;
+    const targets = [name.length > 0, upgrade !== 'no', deb !== undefined].filter(
+      (isGiven) => isGiven,
+    ).length;
+    if (targets > 1) return refuse('name, deb and upgrade exclude each other', 'Use a task for each.');
+    if (isEverything({ name, state: args.state }) && name.length > 1)
+      return refuse(
+        "name has '*' and other packages",
+        'Use one task to upgrade all packages, and one to install.',
+      );
+    if (targets === 0 && args.clean === true)
+      return change('clean is requested', [clean], {
+        imperative: true,
+        after: {},
+        result: transactionResult,
+      });
+    const plan = targets === 0 ? planMaintenance(seen, args) : planTarget(seen, args);
+    if (args.clean !== true || plan.verdict === 'refuse') return plan;
+    if (plan.verdict === 'change')
+      return {
+        ...plan,
+        actions: [clean, ...plan.actions],
+        result: (answers) => ({ ...plan.result?.(answers.slice(1)) }),
+      };
+    return change(plan.because, [clean], {
+      imperative: true,
+      changesNothing: true,
+      after: {},
+      result: () => ({ ...plan.result }),
+    });
   },
 });
+
+const clean = run('delete downloaded package files', sh`apt-get clean`);
+
+function planTarget(seen: Seen, args: AptArgs): Plan<Seen> {
+  const options = optionsOf(args);
+  if (args.deb === undefined && !upgradesAll(args))
+    return withManualMarks(planPackageStep(seen, args, options, args.only_upgrade), seen);
+  if (args.deb !== undefined && !['present', 'installed'].includes(args.state ?? 'present'))
+    return refuse(`deb needs state: present, not ${args.state}`, 'Use name for other states.');
+  const plan = args.deb === undefined ? planUpgrade(seen, args, options) : planDeb(seen, args.deb, options);
+  return withRefresh(plan, seen.packages, args, options);
+}
+
+/** A task without packages. As in Ansible it does one thing: `update_cache`, else `autoclean`, else `autoremove`. */
+function planMaintenance(seen: Seen, args: AptArgs): Plan<Seen> {
+  const options = optionsOf(args);
+  const cleans = args.autoclean === true || args.autoremove === true;
+  if (!cleans) return planPackageStep(seen, args, options);
+  if (args.update_cache === true || (args.cache_valid_time ?? 0) > 0) {
+    const plan = planPackageStep<Seen>(seen, args, options);
+    const warning = ignoredArgument(
+      args.autoclean === true ? 'autoclean' : 'autoremove',
+      'as in Ansible, a task without packages only updates the cache',
+    );
+    return plan.verdict === 'refuse' ? plan : { ...plan, warning };
+  }
+  if (args.autoclean === true) {
+    return change(
+      'apt decides which package files are obsolete',
+      [run('delete obsolete package files', aptGet(options, 'autoclean'))],
+      {
+        imperative: true,
+        result: (answers) => ({
+          ...transactionResult(answers),
+          changed: answers[0]?.stdout.includes('Del ') === true,
+        }),
+      },
+    );
+  }
+  const { unneeded = [] } = seen;
+  if (unneeded.length === 0) return unchanged('all packages are needed', noTransaction);
+  const script = aptGet(options, ...(args.purge === true ? ['--purge'] : []), 'autoremove');
+  const removal = runToEnd(`remove ${unneeded.join(' ')}`, script, transactionMinutes(options));
+  return planUnpredictable(seen.packages, options, `${unneeded.length} packages are not needed`, removal);
+}
+
+/** The result of a transaction that is not needed. Playbooks look for apt's summary in it. */
+const noTransaction = transactionResult([
+  { code: 0, stdout: '0 upgraded, 0 newly installed, 0 to remove\n', stderr: '' },
+]);
 
 function optionsOf(args: AptArgs): PackageOptions {
   const force = args.force === true;
@@ -142,31 +207,36 @@ function optionsOf(args: AptArgs): PackageOptions {
       ...(args.allow_change_held_packages === true || force ? ['--allow-change-held-packages'] : []),
       ...(force ? ['--allow-remove-essential'] : []),
       ...(args.fail_on_autoremove === true ? ['--no-remove'] : []),
+      ...(args.state === 'fixed' ? ['--fix-broken'] : []),
     ],
+    dpkgOptions: args.dpkg_options === undefined ? undefined : commaParts(args.dpkg_options),
     defaultRelease: args.default_release,
     lockTimeoutS: args.lock_timeout,
   };
 }
 
-/** Source: /var/cache/apt/archives. */
-const keptArchives: Fact<number> = {
-  key: 'package:apt archives',
-  sh: sh`set -- /var/cache/apt/archives/*.deb; if [ -e "$1" ]; then echo "$#"; else echo 0; fi`,
-  parse: ({ stdout }) => Number(stdout),
+/** Source: apt-get -s autoremove. */
+const unneededPackages: Fact<readonly string[]> = {
+  key: 'package:unneeded',
+  sh: sh`${inEnglish}\napt-get -s -q -o Debug::NoLocking=true autoremove`,
+  parse: ({ stdout }) => [...stdout.matchAll(/^Remv (\S+)/gm)].map(([, name = '']) => name),
 };
 
 function upgradesAll({ name, state, upgrade = 'no' }: AptArgs): boolean {
   return upgrade !== 'no' || isEverything({ name, state });
 }
 
-function upgradeVerb({ upgrade }: AptArgs): string {
-  return upgrade === 'dist' || upgrade === 'full' ? 'dist-upgrade' : 'upgrade';
+function upgradeWords({ upgrade, default_release }: AptArgs): readonly string[] {
+  return [
+    ...(upgrade === 'dist' || upgrade === 'full' ? ['dist-upgrade'] : ['upgrade', '--with-new-pkgs']),
+    ...(default_release === undefined ? [] : ['-t', default_release]),
+  ];
 }
 
-function pendingUpgrades(verb: string): Fact<readonly string[]> {
+function pendingUpgrades(words: readonly string[]): Fact<readonly string[]> {
   return {
-    key: `package:pending ${verb}`,
-    sh: sh`${inEnglish}\nm=apt-get\n${upgradesOf([], verb)}`,
+    key: `package:pending ${words.join(' ')}`,
+    sh: sh`${inEnglish}\nm=apt-get\n${upgradesOf([], words)}`,
     parse: ({ stdout }) => {
       throwIfFailed(stdout, 'apt-get');
       return parseUpgrades(stdout).map(({ name, version }) => `${name} ${version}`);
@@ -175,24 +245,36 @@ function pendingUpgrades(verb: string): Fact<readonly string[]> {
 }
 
 function planUpgrade(seen: Seen, args: AptArgs, options: PackageOptions): Plan<Seen> {
-  const { pending = [], packages } = seen;
-  const { listsAgeS = Number.POSITIVE_INFINITY } = packages;
-  const isStale = listsAgeS > (refreshLimit(args) ?? Number.POSITIVE_INFINITY);
-  if (pending.length === 0 && !isStale) return allUpToDate;
-  const script = aptGet({ lockTimeoutS: options.lockTimeoutS }, upgradeVerb(args));
-  const before = [
-    ...waitForPackages(packages.lock, options),
-    ...(isStale ? [refreshLists('apt', options)] : []),
-  ];
-  return upgradeChange(pending, script, ...before);
+  const { pending = [], unneeded = [], packages } = seen;
+  const words = [...upgradeWords(args), ...(args.autoremove === true ? ['--auto-remove'] : [])];
+  const script = aptGet({ ...options, defaultRelease: undefined }, ...words);
+  if (needsRefresh(packages, args))
+    return planUnpredictable(
+      packages,
+      options,
+      'the new package lists may have newer versions',
+      upgradeAction(script),
+    );
+  if (pending.length > 0) return upgradeChange(pending, script, ...waitForPackages(packages.lock, options));
+  if (unneeded.length === 0) return { ...allUpToDate, result: noTransaction };
+  return planUnpredictable(
+    packages,
+    options,
+    `${unneeded.length} packages are not needed`,
+    upgradeAction(script),
+  );
 }
 
 function planDeb({ deb, packages }: Seen, file: string, options: PackageOptions): Plan<Seen> {
   if (deb === undefined)
     return refuse(`${file} is not a Debian package`, 'Send one to the host with copy or get_url.');
   const { name, version, installedVersion } = deb;
-  if (installedVersion === version) return unchanged(`${name} ${version} is installed`);
-  const script = aptGet({ ...options, allowDowngrade: true }, 'install', file);
+  if (installedVersion === version)
+    return unchanged(
+      `${name} ${version} is installed`,
+      transactionResult([{ code: 0, stdout: '', stderr: '' }]),
+    );
+  const script = aptGet(options, 'install', file);
   const install = runToEnd(`install ${posix.basename(file)}`, script, transactionMinutes(options));
   const [first = install, ...rest]: readonly Action[] = [...waitForPackages(packages.lock, options), install];
   return change(
@@ -200,6 +282,7 @@ function planDeb({ deb, packages }: Seen, file: string, options: PackageOptions)
     [first, ...rest],
     {
       touches: 'everything',
+      result: transactionResult,
       diff: [{ subject: `package ${name}`, before: installedVersion, after: version }],
     },
   );

@@ -15,7 +15,7 @@ function packageArguments<Properties extends TProperties>(more: Properties, miss
   const shared = {
     name: list("Packages. '*' with state: latest for all packages.", { aliases: ['pkg', 'package'] }),
     state: stateArgument,
-    update_cache: flag('Downloads the package lists first if they are older than an hour.', {
+    update_cache: flag('Downloads the package lists first.', {
       aliases: ['update-cache', 'refresh'],
     }),
     extra_args: list('More arguments for the package manager.'),

@@ -1,3 +1,4 @@
+import { globMatcher } from '../../core/glob.ts';
 import type { Action, Run } from '../../engine/action.ts';
 import {
   type Change,
@@ -8,7 +9,9 @@ import {
   unchanged,
   unchangedBut,
 } from '../../engine/step.ts';
+import type { Answer } from '../../ssh/connection.ts';
 import { type PackageManager, type PackageState, packageEffects } from '../facts/package.ts';
+import { outputResult } from './command-outcome.ts';
 import {
   installScript,
   type PackageOptions,
@@ -25,6 +28,8 @@ export interface WantedPackages extends PackageOptions {
   readonly state: 'present' | 'latest' | 'absent';
   /** Downloads the package lists first if they are older than this. `undefined`: never. */
   readonly refreshOlderThanS?: number;
+  /** The caller downloads the package lists before the actions. */
+  readonly areListsFresh?: boolean;
 }
 
 /** A package as a playbook names it: `nginx`, `nginx=1.22*`, `libc6:amd64`. */
@@ -59,9 +64,10 @@ export function planPackages(seen: { readonly packages: PackageState }, wanted: 
   const oldLists = `the package lists are ${listsAgeS === undefined ? 'missing' : `${ageText(listsAgeS)} old`}`;
   // Images of systems come without package lists, and apt and pacman then know no package.
   const isStale =
-    listsAgeS === undefined
+    wanted.areListsFresh !== true &&
+    (listsAgeS === undefined
       ? manager === 'apt' || manager === 'pacman'
-      : listsAgeS > (wanted.refreshOlderThanS ?? Infinity);
+      : listsAgeS > (wanted.refreshOlderThanS ?? Infinity));
   const refresh = refreshLists(manager, wanted);
   if (asked.length === 0) {
     return isStale && wanted.refreshOlderThanS !== undefined
@@ -91,12 +97,7 @@ export function planPackages(seen: { readonly packages: PackageState }, wanted: 
     ...outdated.map(({ name }) => `${name} ${installed.get(name)} can be upgraded to ${upgrades.get(name)}`),
     ...(concerned.length === 0 ? [oldLists] : []),
   ];
-  const specs = (concerned.length === 0 ? asked : concerned).map((one) => specOf(one, manager));
-  const install = runToEnd(
-    `install ${specs.join(' ')}`,
-    installScript(manager, specs, latest, wanted),
-    transactionMinutes(wanted),
-  );
+  const install = installAction(manager, concerned.length === 0 ? asked : concerned, wanted);
   return packageChange(seen, wanted, reasons.join('; '), isStale ? [refresh, install] : [install], {
     diff: concerned.map(({ name, version }) => ({
       subject: `package ${name}`,
@@ -106,6 +107,39 @@ export function planPackages(seen: { readonly packages: PackageState }, wanted: 
   });
 }
 
+export function installAction(
+  manager: PackageManager,
+  packages: readonly PackageName[],
+  wanted: WantedPackages,
+): Run {
+  const specs = packages.map((one) => specOf(one, manager));
+  const script = installScript(manager, specs, wanted.state === 'latest', wanted);
+  return runToEnd(`install ${specs.join(' ')}`, script, transactionMinutes(wanted));
+}
+
+/** What `register` keeps of the last action, which runs the package manager. */
+export function transactionResult(
+  answers: readonly (Answer | undefined)[],
+): Readonly<Record<string, unknown>> {
+  const answer = answers.findLast((one) => one !== undefined);
+  if (answer === undefined) return {};
+  const { rc, ...output } = outputResult(answer);
+  return answer.code === 0 ? { ...output, msg: answer.stdout } : { ...output, rc, changed: false };
+}
+
+/** The packages that a name stands for and that can be removed. For apt a name may be a pattern, and is never a virtual package. */
+function removable(
+  { installed, debs }: PackageState,
+  { name, version }: PackageName,
+  purges: boolean,
+): readonly string[] {
+  const has = installed.get(name);
+  if (has !== undefined && version !== undefined && !matchesVersion(has, version)) return [];
+  if (debs === undefined || name.includes(':')) return has === undefined ? [] : [name];
+  const matches = globMatcher(name);
+  return debs.filter((deb) => matches(deb.name) && (deb.isInstalled || purges)).map((deb) => deb.name);
+}
+
 function planAbsent(
   seen: { readonly packages: PackageState },
   manager: PackageManager,
@@ -113,14 +147,13 @@ function planAbsent(
   wanted: WantedPackages,
 ): PackagePlan {
   const { installed } = seen.packages;
-  const present = asked.filter((one) => installed.has(one.name));
-  if (present.length === 0) return unchanged(`${areNames(asked)} not installed`);
-  const names = present.map((one) => one.name);
+  const names = [...new Set(asked.flatMap((one) => removable(seen.packages, one, wanted.purge === true)))];
+  if (names.length === 0) return unchanged(`${areNames(asked)} not installed`);
   const script = removeScript(manager, names, wanted);
   return packageChange(
     seen,
     wanted,
-    `${areNames(present)} installed`,
+    `${areNames(names.map((name) => ({ name })))} installed`,
     [runToEnd(`remove ${names.join(' ')}`, script, transactionMinutes(wanted))],
     {
       diff: names.map((name) => ({
@@ -140,7 +173,7 @@ function packageChange(
   more: Pick<Change<{ packages: PackageState }>, 'diff' | 'result'>,
 ): PackagePlan {
   const [first = runs[0], ...rest]: readonly Action[] = [...waitForPackages(lock, options), ...runs];
-  return change(because, [first, ...rest], { touches: packageEffects, ...more });
+  return change(because, [first, ...rest], { touches: packageEffects, result: transactionResult, ...more });
 }
 
 /** The warning that there may be upgrades in repositories that the package manager left out. */

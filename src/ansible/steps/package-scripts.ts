@@ -18,6 +18,8 @@ export interface PackageOptions {
   readonly enableRepo?: readonly string[];
   readonly disableRepo?: readonly string[];
   readonly extraArgs?: readonly string[];
+  /** apt: options of dpkg without their dashes. Default: those that keep changed configuration files. */
+  readonly dpkgOptions?: readonly string[];
   /** How long to wait for another process that uses the packages. Default: `usualLockTimeoutS`. */
   readonly lockTimeoutS?: number;
 }
@@ -64,8 +66,9 @@ done`;
 /** Runs apt-get without questions. Configuration files that the administrator changed are kept. */
 export function aptGet(options: PackageOptions, ...words: readonly string[]): ShellScript {
   const settings = [
-    'Dpkg::Options::=--force-confdef',
-    'Dpkg::Options::=--force-confold',
+    ...(options.dpkgOptions ?? ['force-confdef', 'force-confold']).map(
+      (option) => `Dpkg::Options::=--${option}`,
+    ),
     `DPkg::Lock::Timeout=${options.lockTimeoutS ?? usualLockTimeoutS}`,
     ...(options.installRecommends === undefined
       ? []
@@ -115,6 +118,7 @@ export function transactionMinutes(
   return minutes + Math.ceil(lockTimeoutS / 60);
 }
 
+/** With apt it prints `updated` or `unchanged`, and the time. */
 export function refreshLists(manager: PackageManager, options: PackageOptions): Run {
   return runToEnd(
     'download the package lists',
@@ -128,9 +132,11 @@ function refreshScript(manager: PackageManager, options: PackageOptions): ShellS
     case 'apt':
       return lines(
         sh`lists=$(mktemp) && trap 'rm -f "$lists"' EXIT || exit`,
+        sh`mtimes() { stat -c %y /var/lib/apt/lists /var/lib/apt/periodic/update-success-stamp 2>/dev/null; }; before=$(mtimes)`,
         sh`${aptGet({ lockTimeoutS: options.lockTimeoutS }, 'update')} >"$lists" || exit`,
         // Without a network apt-get keeps the old lists and reports success.
         sh`if grep -q '^Err' "$lists" && ! grep -qE '^(Hit|Get)' "$lists"; then cat "$lists" >&2; exit 1; fi`,
+        sh`if [ "$before" = "$(mtimes)" ]; then echo "unchanged $(date +%s)"; else echo "updated $(date +%s)"; fi`,
         // Debian creates this file only with update-notifier, and the lists themselves keep an old time if they are unchanged.
         sh`mkdir -p /var/lib/apt/periodic && touch /var/lib/apt/periodic/update-success-stamp`,
       );
@@ -160,8 +166,17 @@ export function installScript(
 ): ShellScript {
   const { installRecommends, allowDowngrade, noGpgCheck, extraArgs = [] } = options;
   switch (manager) {
-    case 'apt':
-      return aptGet(options, 'install', ...packages);
+    case 'apt': {
+      const flags = options.autoremove === true ? ['--auto-remove'] : [];
+      if (latest || !packages.some((spec) => spec.includes('>=')))
+        return aptGet(options, ...flags, 'install', ...packages.map((spec) => spec.replace(/\s*>=.*/, '')));
+      return aptGet(
+        options,
+        ...flags,
+        'satisfy',
+        ...packages.map((spec) => spec.replace(/\s*(>?=)\s*(.*)/, ' ($1 $2)')),
+      );
+    }
     case 'dnf':
     case 'yum': {
       const flags = [
@@ -192,7 +207,7 @@ export function installScript(
       );
     case 'pacman': {
       const names = packages.map((name) => name.replace(/=.*$/, ''));
-      const words = ['-S', '--noconfirm', ...(latest ? [] : ['--needed']), ...extraArgs, ...names];
+      const words = ['-S', '--noconfirm', '--needed', ...extraArgs, ...names];
       return patiently(sh`pacman ${words}`, options);
     }
     case 'apk':
@@ -226,7 +241,10 @@ export function removeScript(
     case 'zypper':
       return zypper(['remove', ...(autoremove ? ['--clean-deps'] : []), ...packages], options);
     case 'pacman':
-      return patiently(sh`pacman ${autoremove ? '-Rs' : '-R'} --noconfirm ${packages}`, options);
+      return patiently(
+        sh`pacman ${autoremove ? '-Rs' : '-R'} --noconfirm ${[...(options.extraArgs ?? []), ...packages]}`,
+        options,
+      );
     case 'apk':
       return patiently(sh`apk del -q ${packages}`, options);
   }

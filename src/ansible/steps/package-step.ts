@@ -1,11 +1,20 @@
+import type { Run } from '../../engine/action.ts';
 import { ask, type HostQuestion } from '../../engine/fact.ts';
 import { type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type PackageManager, type PackageState, packages } from '../facts/package.ts';
 import { type SystemUpgrades, systemUpgrades } from '../facts/system-upgrades.ts';
 import { choice, flag, whole } from './arguments.ts';
-import { packageName, planPackages } from './package-change.ts';
+import {
+  installAction,
+  packageName,
+  planPackages,
+  unknownManager,
+  type WantedPackages,
+} from './package-change.ts';
+import { type CacheArgs, needsRefresh, withRefresh } from './package-refresh.ts';
 import { type PackageOptions, usualLockTimeoutS } from './package-scripts.ts';
-import { planUpgradeAll } from './upgrade-all.ts';
+import { planUnpredictable } from './package-unpredictable.ts';
+import { planUpgradeAll, upgradeAction, upgradeAllScripts } from './upgrade-all.ts';
 
 /** The `state` of all package steps. */
 export const packageStates = ['present', 'installed', 'latest', 'absent', 'removed'] as const;
@@ -26,13 +35,10 @@ export const lockTimeoutArgument = whole(
 );
 
 /** The arguments that all package steps share. */
-export interface PackageArgs {
+export interface PackageArgs extends CacheArgs {
   readonly name?: readonly string[];
   readonly state?: string;
   readonly upgrade?: boolean;
-  readonly update_cache?: boolean;
-  /** In seconds. */
-  readonly cache_valid_time?: number;
 }
 
 export interface PackageSeen {
@@ -68,26 +74,54 @@ export function planPackageStep<Seen extends PackageSeen>(
   options: PackageOptions = {},
   onlyInstalled = false,
 ): Plan<Seen> {
-  if (seen.upgrades !== undefined) return planUpgradeAll(seen.upgrades);
-  const names = (args.name ?? []).filter(
-    (one) => !onlyInstalled || seen.packages.installed.has(packageName(one).name),
-  );
-  if (onlyInstalled && names.length === 0) return unchanged('none of the packages is installed');
-  if (names.length === 0 && args.update_cache !== true)
+  const { manager } = seen.packages;
+  if (manager === undefined) return unknownManager;
+  if (
+    args.name === undefined &&
+    seen.upgrades === undefined &&
+    (args.update_cache ?? args.cache_valid_time) === undefined
+  )
     return refuse('there is nothing to do', 'Add name or update_cache.');
-  const { state } = args;
-  return planPackages(seen, {
-    ...options,
-    names,
-    state: state === 'latest' ? state : state === 'absent' || state === 'removed' ? 'absent' : 'present',
-    refreshOlderThanS: refreshLimit(args),
-  }) as Plan<Seen>;
+  const refreshes = needsRefresh(seen.packages, args);
+  const unpredictable = (transaction: Run): Plan<Seen> =>
+    planUnpredictable(seen.packages, options, 'the new package lists may have newer versions', transaction);
+  const plan = (): Plan<Seen> => {
+    if (seen.upgrades !== undefined)
+      return refreshes
+        ? unpredictable(upgradeAction(upgradeAllScripts[manager]))
+        : planUpgradeAll(seen.upgrades);
+    const wanted = wantedPackages(seen.packages, args, options, onlyInstalled);
+    if (wanted.names.length === 0)
+      return unchanged(onlyInstalled ? 'none of the packages is installed' : 'no package is named');
+    const named = wanted.names.map(packageName);
+    if (manager === 'apt' && wanted.state !== 'absent' && named.some(({ name }) => /[*?[]|>=/.test(name)))
+      return planUnpredictable(
+        seen.packages,
+        options,
+        'apt decides which packages and versions match',
+        installAction(manager, named, wanted),
+      );
+    if (refreshes && wanted.state === 'latest') return unpredictable(installAction(manager, named, wanted));
+    return planPackages(seen, { ...wanted, areListsFresh: refreshes }) as Plan<Seen>;
+  };
+  return withRefresh(
+    plan(),
+    seen.packages,
+    args,
+    options,
+    (args.name ?? []).length === 0 && seen.upgrades === undefined,
+  );
 }
 
-/** The age in seconds above which the package lists are downloaded; `undefined`: never. */
-export function refreshLimit({
-  update_cache,
-  cache_valid_time,
-}: Omit<PackageArgs, 'upgrade'>): number | undefined {
-  return update_cache === true ? (cache_valid_time ?? 3600) : undefined;
+function wantedPackages(
+  { installed }: PackageState,
+  { name = [], state }: PackageArgs,
+  options: PackageOptions,
+  onlyInstalled: boolean,
+): WantedPackages {
+  return {
+    ...options,
+    names: name.filter((one) => !onlyInstalled || installed.has(packageName(one).name)),
+    state: state === 'latest' ? state : state === 'absent' || state === 'removed' ? 'absent' : 'present',
+  };
 }

@@ -1,5 +1,6 @@
 import { defineStep } from '../../engine/step.ts';
 import { packageManagers } from '../facts/package.ts';
+import { marksQuestion, withManualMarks } from './apt-marks.ts';
 import { argumentsOf, choice, flag, list, whole } from './arguments.ts';
 import { packageQuestions, planPackageStep, stateArgument } from './package-step.ts';
 
@@ -10,8 +11,8 @@ const args = argumentsOf(['name'], {
   ),
   state: stateArgument,
   use: choice(['auto', ...packageManagers], 'The package manager. Default: that of the host.'),
-  update_cache: flag('Downloads the package lists before an installation if they are old.'),
-  cache_valid_time: whole('With update_cache: when package lists are old, in seconds. Default 3600.', {
+  update_cache: flag('Downloads the package lists first.'),
+  cache_valid_time: whole('Downloads the package lists only if they are older than this, in seconds.', {
     minimum: 0,
   }),
 });
@@ -26,6 +27,9 @@ export const packageStep = defineStep({
     `- package: name=curl,open-iscsi state=present`,
     `- package:\n    name: [nfs-common]\n    update_cache: true`,
   ],
-  look: (args) => packageQuestions(args, args.use === 'auto' ? undefined : args.use),
-  plan: (seen, args) => planPackageStep(seen, args),
+  look: (args) => ({
+    ...packageQuestions(args, args.use === 'auto' ? undefined : args.use),
+    ...marksQuestion(args),
+  }),
+  plan: (seen, args) => withManualMarks(planPackageStep(seen, args), seen),
 });

@@ -19,7 +19,7 @@ const args = argumentsOf(
       { aliases: ['pkg'] },
     ),
     state: stateArgument,
-    update_cache: flag('Downloads the package lists first if they are older than an hour.', {
+    update_cache: flag('Downloads the package lists first.', {
       aliases: ['expire-cache'],
     }),
     update_only: flag('Upgrades installed packages and installs no new ones.'),
@@ -44,8 +44,8 @@ const args = argumentsOf(
     autoremove: autoremoveArgument,
     allow_downgrade: downgradeArgument,
     lock_timeout: lockTimeoutArgument,
-    use_backend: anything('Ignored: use the step dnf or yum.'),
-    install_repoquery: anything('Ignored.'),
+    use_backend: anything('Ignored: the name of the step, dnf or yum, chooses the program.'),
+    install_repoquery: anything('Ignored, as in Ansible.'),
   },
   'Not supported: `security`, `bugfix`, `download_only`, `installroot` and `list`; use `command`.',
 );

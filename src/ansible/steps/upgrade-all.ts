@@ -1,9 +1,9 @@
 import { type ShellScript, sh } from '../../core/shell.ts';
-import type { Action } from '../../engine/action.ts';
+import type { Action, Run } from '../../engine/action.ts';
 import { type Change, change, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
 import type { PackageManager } from '../facts/package.ts';
 import type { SystemUpgrades } from '../facts/system-upgrades.ts';
-import { repositoriesSkipped, unknownManager } from './package-change.ts';
+import { repositoriesSkipped, transactionResult, unknownManager } from './package-change.ts';
 import { aptGet, dnf, patiently, transactionMinutes, zypper } from './package-scripts.ts';
 import { waitForPackages } from './package-wait.ts';
 import { runToEnd } from './run-action.ts';
@@ -42,16 +42,19 @@ export function upgradeChange<Seen>(
   script: ShellScript,
   ...before: Action[]
 ): Change<Seen> {
-  const upgrade = runToEnd('upgrade all packages', script, transactionMinutes({}, 60));
+  const upgrade = upgradeAction(script);
   const [first = upgrade, ...rest]: readonly Action[] = [...before, upgrade];
   return change(
-    packages.length === 0
-      ? 'the package lists are old'
-      : `${packages.length} packages can be upgraded, ${packages[0]?.split(' ')[0]} first`,
+    `${packages.length} packages can be upgraded, ${packages[0]?.split(' ')[0]} first`,
     [first, ...rest],
     {
       touches: 'everything',
+      result: transactionResult,
       diff: packages.slice(0, 50).map((name) => ({ subject: 'package', before: undefined, after: name })),
     },
   );
+}
+
+export function upgradeAction(script: ShellScript): Run {
+  return runToEnd('upgrade all packages', script, transactionMinutes({}, 60));
 }

@@ -1,0 +1,76 @@
+import type { Action } from '../../engine/action.ts';
+import { change, type Plan } from '../../engine/step.ts';
+import type { Answer } from '../../ssh/connection.ts';
+import type { PackageState } from '../facts/package.ts';
+import { type PackageOptions, refreshLists } from './package-scripts.ts';
+import { waitForPackages } from './package-wait.ts';
+
+export interface CacheArgs {
+  readonly update_cache?: boolean;
+  /** In seconds. */
+  readonly cache_valid_time?: number;
+}
+
+/** As in Ansible, `cache_valid_time` implies `update_cache`, and without it the lists are downloaded in every run. */
+export function needsRefresh(
+  { listsAgeS }: PackageState,
+  { update_cache, cache_valid_time = 0 }: CacheArgs,
+): boolean {
+  if (cache_valid_time === 0) return update_cache === true;
+  // The age is rounded down to minutes.
+  return listsAgeS === undefined || listsAgeS + 59 > cache_valid_time;
+}
+
+/**
+ * Puts the download of the package lists before a plan if the arguments ask for it, and adds Ansible's keys about it to the result.
+ * @param isAlone true if the step has nothing else to do: only then new lists count as a change
+ */
+export function withRefresh<Seen>(
+  plan: Plan<Seen>,
+  state: PackageState,
+  args: CacheArgs,
+  options: PackageOptions,
+  isAlone = false,
+): Plan<Seen> {
+  if (plan.verdict === 'refuse' || state.manager === undefined) return plan;
+  const { manager, listsUpdatedAt = 0 } = state;
+  const resultOf = (
+    answers: readonly (Answer | undefined)[],
+  ): Readonly<Record<string, unknown>> | undefined =>
+    plan.verdict === 'change' ? plan.result?.(answers) : plan.result;
+  if (!needsRefresh(state, args)) {
+    const cache = { cache_updated: false, cache_update_time: listsUpdatedAt };
+    return plan.verdict === 'change'
+      ? { ...plan, result: (answers) => ({ ...cache, ...resultOf(answers) }) }
+      : { ...plan, result: { ...cache, ...plan.result } };
+  }
+  const refresh = refreshLists(manager, options);
+  const before: readonly Action[] = [...waitForPackages(state.lock, options), refresh];
+  const own = plan.verdict === 'change' ? plan.actions : [];
+  const [first = refresh, ...rest] = [...before, ...own];
+  // Ansible's modules for dnf, yum and zypper never report new lists as a change.
+  const countsAlone = isAlone && ['apt', 'apk', 'pacman'].includes(manager);
+  const changes = plan.verdict === 'change' && plan.changesNothing !== true;
+  const refreshed = change<Seen>('update_cache asks for new package lists', [first, ...rest], {
+    warning: plan.warning,
+  });
+  return {
+    ...refreshed,
+    ...(plan.verdict === 'change' ? { ...plan, actions: refreshed.actions } : {}),
+    after: {},
+    imperative: true,
+    changesNothing: changes || countsAlone ? undefined : true,
+    result: (answers) => {
+      const { stdout = '' } = answers[before.length - 1] ?? {};
+      const isUpdated = !stdout.startsWith('unchanged');
+      const hasFailed = answers.some((answer) => answer !== undefined && answer.code !== 0);
+      return {
+        changed: changes || (countsAlone && isUpdated),
+        cache_updated: isUpdated,
+        cache_update_time: Number(/^\w+ (\d+)/.exec(stdout)?.[1] ?? listsUpdatedAt),
+        ...resultOf(answers.slice(before.length)),
+        ...(hasFailed ? { changed: false } : {}),
+      };
+    },
+  };
+}

@@ -1,0 +1,46 @@
+import { type ShellScript, sh } from '../../core/shell.ts';
+import type { Action, Run } from '../../engine/action.ts';
+import { type Change, change } from '../../engine/step.ts';
+import type { PackageManager, PackageState } from '../facts/package.ts';
+import { transactionResult } from './package-change.ts';
+import type { PackageOptions } from './package-scripts.ts';
+import { waitForPackages } from './package-wait.ts';
+
+/** Lists all packages with their versions and states. */
+const listings: Readonly<Record<PackageManager, ShellScript>> = {
+  apt: sh`dpkg-query -l`,
+  dnf: sh`rpm -qa`,
+  yum: sh`rpm -qa`,
+  zypper: sh`rpm -qa`,
+  pacman: sh`pacman -Q`,
+  apk: sh`apk info -v`,
+};
+
+const noChange = 'No package has changed.\n';
+
+/** A transaction whose effect only the package manager knows. It counts as a change if the installed packages differ afterwards. */
+export function planUnpredictable<Seen>(
+  { manager = 'apt', lock }: PackageState,
+  options: PackageOptions,
+  because: string,
+  transaction: Run,
+): Change<Seen> {
+  const digest = sh`"$(${listings[manager]} | sort | sha256sum)"`;
+  const script = sh`before=${digest}
+(
+${transaction.script}
+) || exit
+[ "$before" != ${digest} ] || printf %s ${noChange}`;
+  const compared: Run = { ...transaction, script };
+  const [first = compared, ...rest]: readonly Action[] = [...waitForPackages(lock, options), compared];
+  return change(because, [first, ...rest], {
+    imperative: true,
+    after: {},
+    touches: 'everything',
+    result: (answers) => {
+      const answer = answers.at(-1);
+      const changed = answers.length === 0 || (answer?.code === 0 && !answer.stdout.endsWith(noChange));
+      return { ...transactionResult(answers), changed };
+    },
+  });
+}
