@@ -3,12 +3,21 @@ import type { Fact } from '../../engine/fact.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import { markedText } from './answer-lines.ts';
 import { inEnglish } from './english.ts';
+import { touchesOfPath } from './file.ts';
+
+/** The facts that a change of a user or a group alters. */
+export const accountTouches: readonly string[] = [
+  'account:*',
+  ...['passwd', 'shadow', 'group', 'gshadow', 'subuid', 'subgid'].flatMap((name) =>
+    touchesOfPath(`/etc/${name}`),
+  ),
+];
 
 /** A user of a host. */
 export type User = NonNullable<ReturnType<typeof parseUser>>;
 
 /** The passwd entry of a user, from any source that the host is configured for. */
-function passwdLine(name: string): ShellScript {
+export function passwdLine(name: string): ShellScript {
   return sh`{ getent passwd ${name} 2>/dev/null || grep -e ${`^${escaped(name)}:`} /etc/passwd; } | head -n 1`;
 }
 
@@ -20,11 +29,13 @@ export function user(name: string): Fact<User | undefined> {
 l=$(${passwdLine(name)})
 if [ -n "$l" ]; then
   printf '%s\\n' "$l"
-  id -gn "$u"; id -Gn "$u"
+  id -gn "$u" 2>/dev/null
+  { getent group 2>/dev/null || cat /etc/group; } | awk -F : -v u="$u" 'index("," $4 ",", "," u ",") { printf "%s:%s ", $1, $3 } END { print "" }'
   p=$(grep -e ${`^${escaped(name)}:`} /etc/shadow 2>/dev/null | cut -d : -f 2)
-  case $p in '!'*|'*'*) echo locked ;; *) echo open ;; esac
+  case $p in '!'*) echo locked ;; *) echo open ;; esac
   if [ -r /etc/shadow ]; then printf %s "$p" | sha256sum; else echo -; fi
-  grep -e ${`^${escaped(name)}:`} /etc/shadow 2>/dev/null | cut -d : -f 4,5,8
+  echo "$(grep -e ${`^${escaped(name)}:`} /etc/shadow 2>/dev/null | cut -d : -f 4,5,8)"
+  h=\${l%:*}; [ -e "\${h##*:}" ] || echo homeless
 fi`,
     parse: parseUser,
   };
@@ -34,9 +45,10 @@ function escaped(name: string): string {
   return name.replace(/[.[\]*^$\\]/g, '\\$&');
 }
 
-/** Parses the answer of `user`: nothing, or a line each for the passwd entry, group, groups, lock, hash and aging. */
+/** Parses the answer of `user`: nothing, or a line each for the passwd entry, group, groups, lock, hash, aging and a missing home. */
 export function parseUser(answer: Answer) {
-  const [line = '', group = '', groups = '', lock = '', hash = '', aging = ''] = answer.stdout.split('\n');
+  const [line = '', group = '', groups = '', lock = '', hash = '', aging = '', homeless] =
+    answer.stdout.split('\n');
   if (line === '') return undefined;
   const [name = '', , uid = '', gid = '', comment = '', home = '', shell = ''] = line.split(':');
   if (!/^\d+$/.test(uid)) throw new Error(`getent answered ${JSON.stringify(line)}`);
@@ -44,6 +56,10 @@ export function parseUser(answer: Answer) {
   const [atLeast, atMost, endsOnDay] = aging
     .split(':')
     .map((field) => (/^\d+$/.test(field) ? Number(field) : undefined));
+  const memberships = groups
+    .split(' ')
+    .filter((one) => one !== '')
+    .map((one) => one.split(':'));
   return {
     name,
     uid: Number(uid),
@@ -52,14 +68,16 @@ export function parseUser(answer: Answer) {
     comment,
     home,
     shell,
-    /** Supplementary groups, sorted. */
-    groups: groups
-      .split(' ')
-      .filter((one) => one !== '' && one !== group)
-      .sort(),
+    hasHome: homeless !== 'homeless',
+    /** The groups that list the user as a member, sorted. */
+    groups: memberships.map(([group = '']) => group).sort(),
+    /** Their names by their numbers. */
+    groupNames: Object.fromEntries(
+      memberships.flatMap(([group = '', gid]) => (gid === undefined ? [] : [[gid, group]])),
+    ),
     /** The sha256 of the password field in /etc/shadow, to compare it without reading it. Empty if it cannot be read. */
     passwordSha256: /^[0-9a-f]{64}/.exec(hash)?.[0] ?? '',
-    /** No password can log in (`!`, `*` or `!hash`). */
+    /** The password field begins with `!`. */
     locked: lock === 'locked',
     /** From /etc/shadow, in days, the last one counted from 1970; `undefined` if not set or not readable. */
     aging: { atLeast, atMost, endsOnDay },
@@ -128,20 +146,22 @@ export interface AuthorizedKeys {
   readonly exists: boolean;
   readonly mode: string;
   readonly owner: string;
+  /** With `follow`: the path without links, if the file exists. */
+  readonly target?: string;
 }
 
 /** The authorized_keys file at `path`, or in the user's home. Source: getent, cat, stat. */
-export function authorizedKeys(name: string, path: string | undefined): Fact<AuthorizedKeys> {
+export function authorizedKeys(name: string, path: string | undefined, follow = false): Fact<AuthorizedKeys> {
   return {
-    key: `account:keys ${name} ${path ?? ''}`,
+    key: `account:keys ${name} ${path ?? ''}${follow ? ' followed' : ''}`,
     sh: sh`u=${name}
 h=$(${passwdLine(name)} | cut -d : -f 6)
 echo "$h"; id -gn "$u" 2>/dev/null || echo
 f=${path ?? ''}; [ -n "$f" ] || f=$h/.ssh/authorized_keys
-if [ -n "$h$f" ] && [ -f "$f" ]; then stat -L -c '%a %U' "$f"; cat "$f"; else echo -; fi`,
+if [ -n "$h$f" ] && [ -f "$f" ]; then ${follow ? sh`stat -c '%a %U %n' "$(readlink -f "$f")"` : sh`stat -L -c '%a %U' "$f"`}; cat "$f"; else echo -; fi`,
     parse: (answer) => {
       const [home = '', group = '', stat = '-', ...text] = answer.stdout.split('\n');
-      const [mode = '', owner = ''] = stat.split(' ');
+      const [mode = '', owner = '', ...target] = stat.split(' ');
       return {
         home: home === '' ? undefined : home,
         group,
@@ -149,6 +169,7 @@ if [ -n "$h$f" ] && [ -f "$f" ]; then stat -L -c '%a %U' "$f"; cat "$f"; else ec
         exists: stat !== '-',
         mode: mode.padStart(4, '0'),
         owner,
+        target: target.length === 0 ? undefined : target.join(' '),
       };
     },
   };

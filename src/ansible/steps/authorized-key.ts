@@ -14,12 +14,14 @@ const args = argumentsOf(
     user: text('The user that the keys can log in as.'),
     key: text('Public keys, one per line.'),
     state: choice(['present', 'absent'], 'Whether the keys are in the file. Default present.'),
-    exclusive: flag('Removes all other keys.'),
+    exclusive: flag('Removes all other lines.'),
     key_options: text('Options before the key: from="10.0.0.0/8",no-agent-forwarding.'),
     comment: text('Replaces the comment of the key.'),
     path: path('Another file than ~/.ssh/authorized_keys.'),
-    manage_dir: flag('Creates the folder of the file, readable only for the user. Default true.'),
-    follow: anything('Ignored.'),
+    manage_dir: flag(
+      'When the file changes, creates its directory and makes it private to the user. Default true.',
+    ),
+    follow: flag('Edits the target if the file is a link, instead of replacing the link.'),
     validate_certs: anything('Ignored: keys are not downloaded.'),
   },
   'Not supported: URLs in `key`; use the text of the keys.',
@@ -33,7 +35,7 @@ export const authorizedKeyStep = defineStep({
   summary: 'SSH keys can log in as a user, or no longer can.',
   args,
   examples: [`- authorized_key:\n    user: debian\n    key: "{{ lookup('file', '~/.ssh/id_ed25519.pub') }}"`],
-  look: (args) => ({ keys: ask(authorizedKeys(args.user, args.path)) }),
+  look: (args) => ({ keys: ask(authorizedKeys(args.user, args.path, args.follow)) }),
   plan(seen, args) {
     const { keys } = seen;
     const { user, state = 'present' } = args;
@@ -46,27 +48,43 @@ export const authorizedKeyStep = defineStep({
     const wrong = given.find((line) => keyOf(line) === undefined);
     if (wrong !== undefined || given.length === 0)
       return refuse(`${wrong ?? 'key'} is not a public key`, 'Use the content of a .pub file.');
-    const file =
+    const listed =
       args.path ?? (keys.home === undefined ? undefined : posix.join(keys.home, '.ssh/authorized_keys'));
-    if (file === undefined) return refuse(`there is no user ${user}`, `Add it first: user: name=${user}.`);
-    const now = keys.text.split('\n').filter((line) => line.trim() !== '');
+    if (listed === undefined) return refuse(`there is no user ${user}`, `Add it first: user: name=${user}.`);
+    const file = keys.target ?? listed;
+    const now = keys.text === '' ? [] : keys.text.replace(/\n$/, '').split('\n');
     const wanted = given.map((line) => asWanted(line, args));
     const next =
       state === 'absent'
         ? now.filter((line) => !wanted.some((one) => keyOf(one) === keyOf(line)))
         : withKeys(now, wanted, args.exclusive === true);
-    const result = { user, keyfile: file };
+    const result = {
+      ...{
+        user,
+        state,
+        key: args.key,
+        keyfile: listed,
+        path: args.path ?? null,
+        comment: args.comment ?? null,
+      },
+      ...{
+        key_options: args.key_options ?? null,
+        exclusive: args.exclusive === true,
+        manage_dir: args.manage_dir !== false,
+      },
+    };
     const parts = new ChangeParts<typeof seen>();
-    const folder = posix.dirname(file);
+    const folder = posix.dirname(listed);
     if (next.join('\n') !== now.join('\n')) {
       const owner = `${user}:${keys.group}`;
-      const make = sh`if [ ! -d ${folder} ]; then mkdir -m 0700 -- ${folder} && chown ${owner} ${folder}; fi`;
-      if (args.manage_dir !== false && !keys.exists) parts.actions.push(run(`make ${folder}`, make));
+      const make =
+        args.manage_dir === false
+          ? sh`mkdir -p -- ${folder}`
+          : sh`{ [ -d ${folder} ] || mkdir -- ${folder}; } && chown ${owner} ${folder} && chmod 0700 ${folder}`;
+      if (args.manage_dir !== false || !keys.exists)
+        parts.actions.push(run(`prepare the directory ${folder}`, make));
       const content = next.map((line) => `${line}\n`).join('');
-      const attributes = {
-        mode: keys.exists ? keys.mode : '0600',
-        owner: keys.exists ? keys.owner : user,
-      };
+      const attributes = { mode: '0600', owner: user };
       parts.add(
         state === 'absent' ? `keys of ${user} are present` : `keys of ${user} are missing or differ`,
         {
@@ -83,7 +101,7 @@ export const authorizedKeyStep = defineStep({
     return parts.plan(unchanged(state === 'absent' ? 'no key is present' : 'all keys are present', result), {
       after: parts.after,
       touches: ['account:keys *', `file:${file}`, `content:${file}`, `digest:${file}`, `file:${folder}`],
-      result: () => ({ ...result, state }),
+      result: () => result,
     });
   },
 });
@@ -92,7 +110,7 @@ const KEY = /(?:^|\s)((?:sk-)?(?:ssh|ecdsa)-[A-Za-z0-9@.-]+)\s+([A-Za-z0-9+/=]+)
 
 /** Type and key of a line, without options and comment. Lines with the same ones are the same key. */
 function keyOf(line: string): string | undefined {
-  const match = KEY.exec(line);
+  const match = /^\s*#/.test(line) ? null : KEY.exec(line);
   return match === null ? undefined : `${match[1]} ${match[2]}`;
 }
 
@@ -106,11 +124,13 @@ function asWanted(line: string, args: KeyArgs): string {
     .join(' ');
 }
 
+/** As in Ansible, a key whose options or comment change moves to the end. */
 function withKeys(now: readonly string[], wanted: readonly string[], exclusive: boolean): string[] {
-  const kept = now.flatMap((line) => {
-    const same = wanted.find((one) => keyOf(one) === keyOf(line));
-    if (same !== undefined) return [same];
-    return exclusive && keyOf(line) !== undefined ? [] : [line];
+  const fields = (line: string): string => line.trim().split(/\s+/).join(' ');
+  const unique = [...new Map(wanted.map((line) => [keyOf(line), line])).values()];
+  const kept = now.filter((line) => {
+    const same = unique.find((one) => keyOf(one) === keyOf(line));
+    return same === undefined ? !exclusive : fields(same) === fields(line);
   });
-  return [...kept, ...wanted.filter((one) => !kept.some((line) => keyOf(line) === keyOf(one)))];
+  return [...kept, ...unique.filter((one) => !kept.some((line) => keyOf(line) === keyOf(one)))];
 }

@@ -4,7 +4,6 @@ import { ask } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { crontab } from '../facts/account.ts';
 import { argumentsOf, choice, flag, text } from './arguments.ts';
-import { joinLines, splitLines } from './edited-file.ts';
 import { type LandingSite, landFile, siteQuestions } from './landed-file.ts';
 import { run } from './run-action.ts';
 
@@ -51,6 +50,16 @@ export const cronStep = defineStep<typeof args, Seen>({
     const { name, user, cron_file } = args;
     const isPresent = args.state !== 'absent';
     if (isPresent && args.job === undefined) return refuse('job is missing', 'Add the command to run.');
+    if (args.special_time !== undefined && scheduleFields(args).some((field) => field !== '*'))
+      return refuse(
+        'special_time and a minute, hour, day, month or weekday exclude each other',
+        'Remove one of them.',
+      );
+    if (cron_file === '/etc/crontab')
+      return refuse(
+        'cron_file is /etc/crontab, which belongs to the system',
+        'Use a file in /etc/cron.d: cron_file: NAME.',
+      );
     const before = cron_file === undefined ? seen.crontab : (seen.content?.text ?? '');
     if (before === undefined) {
       return isPresent
@@ -58,10 +67,23 @@ export const cronStep = defineStep<typeof args, Seen>({
         : unchanged('the host has no cron');
     }
     const next = withJob(before, args, cron_file === undefined ? undefined : (user ?? 'root'));
-    if (next === before) return unchanged(`job ${name} ${isPresent ? 'exists' : 'does not exist'}`);
+    const result = { ...namesIn(next), ...(cron_file === undefined ? {} : { cron_file }) };
+    if (next === before) return unchanged(`job ${name} ${isPresent ? 'exists' : 'does not exist'}`, result);
     if (cron_file !== undefined) {
-      const wanted = { path: fileOf(cron_file), content: next, newMode: '0644', makeParents: true };
-      return landFile(seen as LandingSite, wanted) as Plan<Seen>;
+      const path = fileOf(cron_file);
+      if (next.trim() === '' && args.env !== true) {
+        return change(`${name} is the last job in ${path}`, [{ kind: 'remove', path }], {
+          diff: [{ subject: path, before, after: undefined }],
+          result: () => ({ cron_file, state: 'absent' }),
+        });
+      }
+      const landing = landFile(seen as LandingSite, {
+        path,
+        content: next,
+        newMode: '0644',
+        makeParents: true,
+      }) as Plan<Seen>;
+      return landing.verdict === 'change' ? { ...landing, result: () => result } : landing;
     }
     const script = sh`printf %s ${next} | crontab ${user === undefined ? [] : ['-u', user]} -`;
     return change(
@@ -70,6 +92,7 @@ export const cronStep = defineStep<typeof args, Seen>({
       {
         diff: [{ subject: `crontab ${user ?? ''}`.trim(), before, after: next }],
         after: { crontab: next },
+        result: () => result,
         // The crontab of the step's own user has two keys: with and without its name.
         touches: ['cron:*'],
       },
@@ -81,25 +104,48 @@ function fileOf(name: string): string {
   return name.startsWith('/') ? name : `/etc/cron.d/${name}`;
 }
 
-/** A crontab with or without one job. As in Ansible, the line before a job is `#Ansible: NAME`. */
+/** As in Ansible, the line before a job is this text and its name. */
+const marker = '#Ansible: ';
+
+function namesIn(crontab: string): { readonly jobs: readonly string[]; readonly envs: readonly string[] } {
+  const lines = crontab.split(/\r?\n/);
+  return {
+    jobs: lines.filter((line) => line.startsWith(marker)).map((line) => line.slice(marker.length)),
+    envs: lines.filter((line) => /^\S+=/.test(line)).map((line) => line.slice(0, line.indexOf('='))),
+  };
+}
+
+function scheduleFields({ minute, hour, day, month, weekday }: Job): readonly string[] {
+  return [minute, hour, day, month, weekday].map((field) => field ?? '*');
+}
+
+/** A crontab with or without one job or variable. cron skips a last line without a line break, so that is added too. */
 export function withJob(text: string, job: Job, user: string | undefined): string {
-  const { lines, ending } = splitLines(text);
-  const isPresent = job.state !== 'absent';
-  if (job.env === true) {
-    const line = `${job.name}="${job.job ?? ''}"`;
-    const at = lines.findIndex((one) => one.startsWith(`${job.name}=`));
-    if (!isPresent) return at < 0 ? text : joinLines(lines.toSpliced(at, 1), ending);
-    if (lines[at] === line) return text;
-    return joinLines(at < 0 ? [line, ...lines] : lines.with(at, line), ending);
-  }
-  const mark = `#Ansible: ${job.name}`;
-  const at = lines.indexOf(mark);
-  if (!isPresent) return at < 0 ? text : joinLines(lines.toSpliced(at, 2), ending);
-  const when =
-    job.special_time === undefined
-      ? [job.minute, job.hour, job.day, job.month, job.weekday].map((one) => one ?? '*').join(' ')
-      : `@${job.special_time}`;
-  const line = `${job.disabled === true ? '#' : ''}${when} ${user === undefined ? '' : `${user} `}${job.job ?? ''}`;
-  if (at >= 0 && lines[at + 1] === line) return text;
-  return joinLines(at < 0 ? [...lines, mark, line] : lines.toSpliced(at, 2, mark, line), ending);
+  const lines = text === '' ? [] : text.replace(/\r?\n$/, '').split(/\r?\n/);
+  const edited = job.env === true ? withVariable(lines, job) : withCommand(lines, job, user);
+  if (edited.join('\n') === lines.join('\n') && /(?:^|\n)$/.test(text)) return text;
+  return edited.length === 0 ? '' : `${edited.join('\n').replace(/\n+$/, '')}\n`;
+}
+
+function withVariable(lines: readonly string[], { name, job = '', state }: Job): readonly string[] {
+  const wanted = state === 'absent' ? [] : [`${name}="${job}"`];
+  const isOld = (line: string): boolean => line.startsWith(`${name}=`);
+  return lines.some(isOld) ? lines.flatMap((line) => (isOld(line) ? wanted : [line])) : [...wanted, ...lines];
+}
+
+function withCommand(lines: readonly string[], job: Job, user: string | undefined): readonly string[] {
+  const heading = `${marker}${job.name}`;
+  const schedule = job.special_time === undefined ? scheduleFields(job).join(' ') : `@${job.special_time}`;
+  const command = (job.job ?? '').replace(/^[\r\n]+|[\r\n]+$/g, '');
+  const entry = `${job.disabled === true ? '#' : ''}${schedule} ${user === undefined ? '' : `${user} `}${command}`;
+  const wanted = job.state === 'absent' ? [] : [heading, entry];
+  if (lines.includes(heading))
+    return lines.flatMap((line, index) =>
+      line === heading ? wanted : lines[index - 1] === heading ? [] : [line],
+    );
+  // The same job without a name is adopted.
+  const unnamed = lines.findIndex(
+    (line, index) => line === entry && lines[index - 1]?.startsWith(marker) !== true,
+  );
+  return unnamed < 0 || wanted.length === 0 ? [...lines, ...wanted] : lines.toSpliced(unnamed, 1, ...wanted);
 }

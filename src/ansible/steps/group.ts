@@ -1,7 +1,7 @@
 import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, unchanged } from '../../engine/step.ts';
-import { group } from '../facts/account.ts';
+import { accountTouches, group } from '../facts/account.ts';
 import { anything, argumentsOf, choice, flag, text, whole } from './arguments.ts';
 import { run } from './run-action.ts';
 
@@ -11,8 +11,8 @@ const args = argumentsOf(['name'], {
   state: choice(['present', 'absent'], 'Whether the group exists. Default present.'),
   system: flag('A new group gets a number from the system range.'),
   non_unique: flag('The number may belong to another group too.'),
-  local: anything('Ignored.'),
-  force: anything('Ignored.'),
+  local: anything('Ignored: only groups of the host itself are managed.'),
+  force: flag('With state: absent, removes the group even if it is the primary group of a user.'),
 });
 
 /** Ansible's `group`. */
@@ -22,32 +22,46 @@ export const groupStep = defineStep({
   args,
   examples: [`- group: name=k3s system=true`],
   look: (args) => ({ group: ask(group(args.name)) }),
-  plan(seen, { name, gid, state, system = false, non_unique }) {
+  plan(seen, { name, gid, state, system = false, non_unique, force }) {
+    const result = { name, state: 'present', system };
+    const absent = { name, state: 'absent' };
     const now = seen.group;
     const shared = non_unique === true ? ['-o'] : [];
     if (state === 'absent') {
-      if (now === undefined) return unchanged(`there is no group ${name}`);
-      const remove = sh`if command -v groupdel >/dev/null 2>&1; then groupdel ${name}; else delgroup ${name}; fi`;
+      if (now === undefined) return unchanged(`there is no group ${name}`, absent);
+      const remove = sh`if command -v groupdel >/dev/null 2>&1; then groupdel ${force === true ? ['-f'] : []} ${name}; else delgroup ${name}; fi`;
       return change(`there is a group ${name}`, [run(`remove group ${name}`, remove)], {
         after: { group: undefined },
-        touches: ['account:*'],
+        touches: accountTouches,
+        result: () => absent,
       });
     }
     if (now === undefined) {
       const number = gid === undefined ? [] : ['-g', String(gid)];
       const add = sh`if command -v groupadd >/dev/null 2>&1; then groupadd ${[...(system ? ['-r'] : []), ...number, ...shared]} ${name}; else addgroup ${[...(system ? ['-S'] : []), ...number]} ${name}; fi`;
-      return change(`there is no group ${name}`, [run(`add group ${name}`, add)], {
-        touches: ['account:*'],
-        result: () => ({ name, state: 'present', system }),
-      });
+      return change(
+        `there is no group ${name}`,
+        [run(`add group ${name}`, sh`${add} || exit\n${group(name).sh}`)],
+        {
+          touches: accountTouches,
+          result: ([answer]) => ({
+            ...result,
+            gid: answer?.code === 0 ? group(name).parse(answer)?.gid : gid,
+          }),
+        },
+      );
     }
     if (gid !== undefined && gid !== now.gid) {
       return change(
         `group ${name} has the number ${now.gid}, not ${gid}`,
         [run(`change the number of group ${name} to ${gid}`, sh`groupmod -g ${gid} ${shared} ${name}`)],
-        { after: { group: { name, gid } }, touches: ['account:*', 'file:*'] },
+        {
+          after: { group: { name, gid } },
+          touches: accountTouches,
+          result: () => ({ ...result, gid }),
+        },
       );
     }
-    return unchanged(`there is a group ${name}`, { name, gid: now.gid, state: 'present' });
+    return unchanged(`there is a group ${name}`, { ...result, gid: now.gid });
   },
 });

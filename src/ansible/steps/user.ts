@@ -3,9 +3,12 @@ import { reveal } from '../../core/secret.ts';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
-import { type User, type UserKey, user, userKey } from '../facts/account.ts';
+import type { Answer } from '../../ssh/connection.ts';
+import { accountTouches, passwdLine, type User, type UserKey, user, userKey } from '../facts/account.ts';
+import { linesOf } from '../facts/answer-lines.ts';
 import { sha256Of } from '../facts/file.ts';
 import { anything, argumentsOf, choice, flag, list, path, secretText, text, whole } from './arguments.ts';
+import { outputResult } from './command-outcome.ts';
 import { run } from './run-action.ts';
 import { keyArguments, keyFileOf, keyResult, keyScript } from './user-key.ts';
 
@@ -20,7 +23,9 @@ const args = argumentsOf(
     append: flag('Adds groups and removes none.'),
     shell: path('The login shell.'),
     home: path('The home directory.'),
-    create_home: flag('Whether a new user gets a home directory. Default true.', { aliases: ['createhome'] }),
+    create_home: flag('Creates the home directory if it is missing. Default true.', {
+      aliases: ['createhome'],
+    }),
     move_home: flag('Moves the home directory if home changes.'),
     comment: text('The full name of the user.'),
     password: secretText('The hash of the password as in crypt(3), not the password itself.'),
@@ -31,7 +36,9 @@ const args = argumentsOf(
     password_lock: flag('Whether the password is locked.'),
     system: flag('A new user gets a number from the system range.'),
     remove: flag('With state: absent, also removes the home directory.'),
-    force: flag('With state: absent, removes the user even while logged in.'),
+    force: flag(
+      'With state: absent, removes the user even while logged in. With generate_ssh_key, replaces the key in every run.',
+    ),
     non_unique: flag('The number may belong to another user too.'),
     expires: text('The day on which the account expires, in seconds since 1970. A negative number: never.'),
     password_expire_max: whole('Days after which the password must be changed.'),
@@ -51,7 +58,14 @@ interface Seen {
   readonly key?: UserKey;
 }
 
-const touches = ['account:*', 'file:*', 'content:*'];
+/** What check mode cannot predict after a change of a user: the account files, and all in these homes. */
+function touchesOf(...homes: readonly (string | undefined)[]): readonly string[] {
+  const prefixes = ['/var/mail', ...homes.filter((home) => home !== undefined)];
+  return [
+    ...accountTouches,
+    ...['file', 'content', 'digest'].flatMap((family) => prefixes.map((prefix) => `${family}:${prefix}*`)),
+  ];
+}
 
 /** Ansible's `user`. */
 export const userStep = defineStep<typeof args, Seen>({
@@ -77,22 +91,29 @@ export const userStep = defineStep<typeof args, Seen>({
     if (args.expires !== undefined && !Number.isFinite(Number(args.expires)))
       return refuse(`expires is ${args.expires}`, 'Write seconds since 1970, or -1.');
     if (args.state === 'absent') {
-      if (now === undefined) return unchanged(`there is no user ${name}`);
+      if (now === undefined) return unchanged(`there is no user ${name}`, { name, state: 'absent' });
       const options = [...(args.remove === true ? ['-r'] : []), ...(args.force === true ? ['-f'] : [])];
       const remove = sh`if command -v userdel >/dev/null 2>&1; then userdel ${options} ${name}; else deluser ${args.remove === true ? ['--remove-home'] : []} ${name}; fi`;
       return change(`there is a user ${name}`, [run(`remove user ${name}`, remove)], {
         after: { user: undefined },
-        touches,
+        touches: touchesOf(now.home),
+        result: ([answer]) => ({
+          name,
+          state: 'absent',
+          force: args.force === true,
+          remove: args.remove === true,
+          ...warningsOf(answer),
+        }),
       });
     }
     if (now === undefined) {
       return change(`there is no user ${name}`, [run(`add user ${name}`, addScript(args, password))], {
-        touches,
-        result: (answers) => ({
-          name,
-          state: 'present',
+        touches: touchesOf(args.home ?? `/home/${name}`),
+        result: ([answer]) => ({
+          ...argumentsResult(args),
+          system: args.system === true,
           create_home: args.create_home !== false,
-          ...keyResult(answers[0]?.stdout),
+          ...scriptResult(answer),
         }),
       });
     }
@@ -113,25 +134,40 @@ function planExisting(
   const scripts: ShellScript[] = [];
   if (account.options.length > 0) scripts.push(sh`usermod ${account.options} ${name}`);
   if (aging.options.length > 0) scripts.push(sh`chage ${aging.options} ${name}`);
-  if (
-    password !== undefined &&
-    args.update_password !== 'on_create' &&
-    !hasPassword(now, password, password_lock === true)
-  ) {
+  const setsPassword =
+    password !== undefined && args.update_password !== 'on_create' && !hasPassword(now, password);
+  const setsLock = !setsPassword && password_lock !== undefined && password_lock !== now.locked;
+  if (setsPassword) {
     because.push('its password differs');
-    scripts.push(passwordScript(name, password));
+    scripts.push(passwordScript(args, password));
   }
-  if (password_lock !== undefined && password_lock !== now.locked) {
+  if (setsLock) {
     because.push(now.locked ? 'its password is locked' : 'its password is not locked');
     scripts.push(sh`usermod ${password_lock ? '-L' : '-U'} ${name}`);
   }
-  if (key?.exists === false) {
-    because.push(`there is no key ${key.file ?? keyFileOf(args)}`);
+  const home = args.home ?? now.home;
+  if (args.create_home !== false && (home !== now.home || !now.hasHome)) {
+    if (home === now.home) because.push(`its home ${home} does not exist`);
+    scripts.push(homeScript(args, home));
+  }
+  const replacesKey = key?.exists === true && args.force === true;
+  if (replacesKey) scripts.push(sh`rm -f -- ${[`${key.file}`, `${key.file}.pub`]}`);
+  if (key?.exists === false || replacesKey) {
+    because.push(replacesKey ? 'a new key is requested' : `there is no key ${key?.file ?? keyFileOf(args)}`);
     scripts.push(keyScript(args));
   }
-  const { uid, gid, home, shell, comment } = now;
+  const { uid, gid, shell, comment } = now;
   const result = {
-    ...{ name, uid, group: gid, home, shell, comment, state: 'present' },
+    ...argumentsResult(args),
+    ...{
+      uid,
+      group: gid,
+      home: now.home,
+      shell,
+      comment,
+      append: args.append === true,
+      move_home: args.move_home === true,
+    },
     ...(key?.exists === true
       ? { ssh_key_file: key.file, ssh_public_key: key.publicKey, ssh_fingerprint: key.fingerprint }
       : {}),
@@ -139,9 +175,62 @@ function planExisting(
   if (scripts.length === 0) return unchanged(`user ${name} is up to date`, result);
   return change(
     `${name}: ${because.join(', ')}`,
-    [run(`change user ${name}`, lines(sh`set -e`, ...scripts))],
-    { touches, result: (answers) => ({ ...result, ...keyResult(answers[0]?.stdout) }) },
+    [run(`change user ${name}`, lines(sh`set -e`, ...scripts, printEntry(name)))],
+    {
+      touches: touchesOf(now.home, home),
+      // usermod does not unlock an account without a password, and still succeeds.
+      imperative: replacesKey || (setsLock && !password_lock) || undefined,
+      result: ([answer]) => ({ ...result, ...scriptResult(answer) }),
+    },
   );
+}
+
+type Result = Readonly<Record<string, unknown>>;
+
+function argumentsResult({ name, groups }: UserArgs): Result {
+  return {
+    name,
+    state: 'present',
+    ...(groups === undefined ? {} : { groups: groups.join(',') }),
+  };
+}
+
+function printEntry(name: string): ShellScript {
+  return sh`printf 'entry %s\\n' "$(${passwdLine(name)})"`;
+}
+
+/** The account after a script that ends with `printEntry`. */
+function scriptResult(answer: Answer | undefined): Result {
+  const [entry] = linesOf(answer?.stdout ?? '', 'entry');
+  if (entry === undefined) return answer?.code ? { changed: false } : keyResult(answer?.stdout);
+  const [, , uid, gid, comment, home, shell] = entry.split(':');
+  return {
+    uid: Number(uid),
+    group: Number(gid),
+    comment,
+    home,
+    shell,
+    ...keyResult(answer?.stdout),
+    ...warningsOf(answer),
+  };
+}
+
+function warningsOf(answer: Answer | undefined): Result {
+  if (answer === undefined || answer.stderr === '') return {};
+  const { stderr, stderr_lines } = outputResult(answer);
+  return { stderr, stderr_lines };
+}
+
+/** Creates the home of an existing user as useradd would: from the skeleton, with the mode that login.defs sets. */
+function homeScript({ name, skeleton = '/etc/skel' }: UserArgs, home: string): ShellScript {
+  return sh`if [ ! -e ${home} ]; then
+  mkdir -p ${home}
+  [ ! -d ${skeleton} ] || cp -RPp ${`${skeleton}/.`} ${home}
+  setting() { awk -v name="$1" '$1 == name { value = $2 } END { print value }' /etc/login.defs 2>/dev/null || true; }
+  mode=$(setting HOME_MODE); mask=$(setting UMASK)
+  chmod "\${mode:-$(printf %o $((0777 & ~0\${mask:-22})))}" ${home}
+  chown -Rh "$(id -u ${name}):$(id -g ${name})" ${home}
+fi`;
 }
 
 /** The options of a program that changes what differs, with the reasons. */
@@ -173,15 +262,15 @@ function agingOptions(args: UserArgs, now?: User['aging']): Differences {
 }
 
 /** Compares hashes of the hash: the hash itself never leaves the host. A locked account has a `!` before it. */
-function hasPassword(now: User, password: string, locked: boolean): boolean {
-  return [password, ...(locked || now.locked ? [`!${password}`] : [])].some(
-    (one) => sha256Of(one) === now.passwordSha256,
+function hasPassword(now: User, password: string): boolean {
+  return ['', '!', '!!'].some(
+    (lock) => sha256Of(`${lock}${password.replace(/^!+/, '')}`) === now.passwordSha256,
   );
 }
 
 // printf is a builtin and chpasswd reads its stdin, so the hash is in the arguments of no process.
-function passwordScript(name: string, hash: string): ShellScript {
-  return sh`printf '%s:%s\\n' ${name} ${hash} | chpasswd -e`;
+function passwordScript({ name, password_lock }: UserArgs, hash: string): ShellScript {
+  return sh`printf '%s:%s\\n' ${name} ${password_lock === true ? `!${hash}` : hash} | chpasswd -e`;
 }
 
 function addScript(args: UserArgs, password: string | undefined): ShellScript {
@@ -198,9 +287,9 @@ function addScript(args: UserArgs, password: string | undefined): ShellScript {
     ...option('-s', shell),
     ...option('-d', home),
     ...option('-c', comment),
-    ...option('-k', args.skeleton),
-    ...option('-K', args.umask === undefined ? undefined : `UMASK=${args.umask}`),
-    args.create_home === false ? '-M' : '-m',
+    ...(args.create_home === false
+      ? ['-M']
+      : ['-m', ...option('-k', args.skeleton), ...option('-K', args.umask && `UMASK=${args.umask}`)]),
   ];
   const busybox = [
     '-D',
@@ -210,20 +299,25 @@ function addScript(args: UserArgs, password: string | undefined): ShellScript {
     ...option('-s', shell),
     ...option('-h', home),
     ...option('-g', comment),
+    ...option('-k', args.skeleton),
     ...(args.create_home === false ? ['-H'] : []),
   ];
   return lines(
     sh`set -e`,
     sh`if command -v useradd >/dev/null 2>&1; then`,
-    sh`  useradd ${useradd} ${name}`,
+    // useradd would fail to create a group with the name of the user.
+    group === undefined
+      ? sh`  if getent group ${name} >/dev/null; then set -- -N; else set --; fi`
+      : sh`  set --`,
+    sh`  useradd "$@" ${useradd} ${name}`,
     sh`else`,
     sh`  adduser ${busybox} ${name}`,
     ...groups.map((one) => sh`addgroup ${name} ${one}`),
     sh`fi`,
-    ...(password === undefined ? [] : [passwordScript(name, password)]),
-    ...(args.password_lock === true ? [sh`usermod -L ${name}`] : []),
+    ...(password === undefined ? [] : [passwordScript(args, password)]),
     ...(args.generate_ssh_key === true ? [keyScript(args)] : []),
     ...(aging.length === 0 ? [] : [sh`chage ${aging} ${name}`]),
+    printEntry(name),
   );
 }
 
@@ -236,13 +330,13 @@ function accountOptions(now: User, args: UserArgs): Differences {
   differences.add('comment', now.comment, args.comment, '-c');
   differences.add('home', now.home, args.home, '-d', ...(args.move_home === true ? ['-m'] : []));
   if (args.groups !== undefined) {
-    const wanted = [...new Set(args.groups.filter((group) => group !== (args.group ?? now.group)))].sort();
+    const wanted = [...new Set(args.groups.map((group) => now.groupNames[group] ?? group))].sort();
     const missing = wanted.filter((group) => !now.groups.includes(group));
     const extra = args.append === true ? [] : now.groups.filter((group) => !wanted.includes(group));
     const target = (args.append === true ? [...now.groups, ...missing] : wanted).join(',');
     if (missing.length > 0 || extra.length > 0) {
       differences.because.push(`groups ${now.groups.join(',') || 'none'} → ${target || 'none'}`);
-      differences.options.push('-G', target);
+      differences.options.push(...(args.append === true ? ['-a', '-G', missing.join(',')] : ['-G', target]));
     }
   }
   return differences;
