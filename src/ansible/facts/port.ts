@@ -1,5 +1,6 @@
 import { sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
+import { markedText } from './answer-lines.ts';
 
 /** `unknown`: the host has none of `nc`, bash and curl. */
 export type PortState = 'open' | 'closed' | 'unknown';
@@ -43,5 +44,20 @@ export function connectionsOn(port: number): Fact<number> {
     volatile: true,
     sh: sh`cat /proc/net/tcp /proc/net/tcp6 2>/dev/null | grep -c ${rowOf(port, '01')}; true`,
     parse: (answer) => Number(answer.stdout.trim() || 0),
+  };
+}
+
+/** The first bytes that a server sends on a new connection; `undefined` if the host has neither bash nor nc. */
+export function greetingOf(address: string, port: number, connectTimeoutS: number): Fact<string | undefined> {
+  return {
+    key: `port:greeting ${address}:${port}`,
+    volatile: true,
+    sh: sh`h=${address} p=${port} t=${connectTimeoutS}
+if command -v bash >/dev/null 2>&1 && command -v timeout >/dev/null 2>&1; then
+  echo =; timeout "$t" bash -c 'dd bs=4096 count=1 <"/dev/tcp/$0/$1"' "$h" "$p"
+elif command -v nc >/dev/null 2>&1; then
+  echo =; nc -w "$t" "$h" "$p" </dev/null | dd bs=4096 count=1
+fi 2>/dev/null; true`,
+    parse: markedText,
   };
 }

@@ -24,7 +24,7 @@ const args = argumentsOf(
     ),
     immediate: flag('Changes the running firewall. Default: the opposite of permanent.'),
     offline: anything('Ignored: if firewalld is not running, its offline configuration is changed.'),
-    timeout: whole('Ignored.'),
+    timeout: whole('Ignored: the rule does not expire.'),
   },
   'Not supported: `icmp_block`, `icmp_block_inversion`, `target` and `port_forward`; use `rich_rule` or `command: firewall-cmd …`.',
 );

@@ -24,7 +24,15 @@ export const hostnameStep = defineStep({
       return refuse(`${wanted} is not a valid host name`, 'Use at most 64 letters, digits, dots and dashes.');
     }
     const { inUse, onDisk, hasHostnamectl } = seen.name;
-    if (inUse === wanted && onDisk === wanted) return unchanged(`the name is ${wanted}`, { name: wanted });
+    const [short, ...domain] = wanted.split('.');
+    // A name without a domain does not tell the FQDN, which may come from /etc/hosts or DNS.
+    const qualified =
+      domain.length > 0 || inUse !== wanted ? { ansible_fqdn: wanted, ansible_domain: domain.join('.') } : {};
+    const result = {
+      name: wanted,
+      ansible_facts: { ansible_hostname: short, ansible_nodename: wanted, ...qualified },
+    };
+    if (inUse === wanted && onDisk === wanted) return unchanged(`the name is ${wanted}`, result);
     const script = hasHostnamectl
       ? sh`hostnamectl set-hostname ${wanted}`
       : lines(
@@ -42,14 +50,7 @@ export const hostnameStep = defineStep({
         diff: [{ subject: 'host name', before: inUse === wanted ? onDisk : inUse, after: wanted }],
         after: { name: { ...seen.name, inUse: wanted, onDisk: wanted } },
         touches: ['host:*', 'file:/etc/hostname', 'content:/etc/hostname'],
-        result: () => ({
-          name: wanted,
-          ansible_facts: {
-            ansible_hostname: wanted.split('.')[0],
-            ansible_nodename: wanted,
-            ansible_fqdn: wanted,
-          },
-        }),
+        result: () => result,
       },
     );
   },

@@ -24,7 +24,7 @@ const args = argumentsOf(['path', 'state'], {
   boot: flag('If false, adds the option noauto.'),
   fstab: path('Another file than /etc/fstab.'),
   backup: flag('Keeps the old fstab beside the new one.'),
-  opts_no_log: anything('Ignored.'),
+  opts_no_log: anything('Ignored: use no_log on the task to hide the options.'),
 });
 
 /** ansible.posix's `mount`. */
@@ -50,7 +50,7 @@ export const mountStep = defineStep({
       return change(
         'a remount is requested',
         [run(`remount ${target}`, sh`mount -o ${options} -- ${target}`)],
-        { imperative: true, touches: ['mount:*', 'file:*'] },
+        { imperative: true, touches: ['mount:*', `file:${target}*`] },
       );
     }
     const wantsEntry = state === 'mounted' || state === 'present';

@@ -5,8 +5,10 @@ import { waits } from './waiting.ts';
 const args = argumentsOf([], {
   seconds: text('Seconds to wait.'),
   minutes: text('Minutes to wait.'),
-  prompt: text('Not supported: a run does not ask questions. Use vars_prompt.'),
-  echo: flag('Ignored.'),
+  prompt: text(
+    'Shown while it waits. Without a time it is not supported: a run does not ask questions. Use vars_prompt.',
+  ),
+  echo: flag('Ignored: a run does not ask questions.'),
 });
 
 /** Ansible's `pause`, without its prompt. */
@@ -25,6 +27,10 @@ export const pauseStep = defineStep({
       return refuse('a run does not ask questions', 'Use vars_prompt, --step, or pause: seconds=….');
     }
     if (seconds === 0) return unchanged('the pause has no length');
-    return waits(`waits ${seconds} s`, [{ kind: 'pause', durationMs: seconds * 1000 }], { delta: seconds });
+    return waits(
+      `waits ${seconds} s${args.prompt === undefined ? '' : `: ${args.prompt}`}`,
+      [{ kind: 'pause', durationMs: seconds * 1000 }],
+      { delta: seconds },
+    );
   },
 });

@@ -21,7 +21,7 @@ const args = argumentsOf([], {
   test_command: text('A command that must succeed after the reboot.'),
   connect_timeout: anything('Ignored: see reboot_timeout.', { aliases: ['connect_timeout_sec'] }),
   boot_time_command: anything('Ignored: fleet compares the boot id of the kernel.'),
-  search_paths: anything('Ignored.'),
+  search_paths: anything('Ignored: the init system reboots the host.'),
   reboot_command: anything('Ignored: the init system reboots the host.'),
 });
 

@@ -3,13 +3,14 @@ import { ask } from '../../engine/fact.ts';
 import { defineStep, unchanged } from '../../engine/step.ts';
 import { ansibleFactsOf } from '../facts/ansible-facts.ts';
 import { hostFacts } from '../facts/host.ts';
-import { anything, argumentsOf, list } from './arguments.ts';
+import { localFacts } from '../facts/local-facts.ts';
+import { anything, argumentsOf, list, text } from './arguments.ts';
 
 const args = argumentsOf([], {
   filter: list('Only facts whose names match one of these shell patterns.'),
   gather_subset: anything('Ignored: one question to the host returns all facts.'),
   gather_timeout: anything('Ignored: use the timeout of the task.'),
-  fact_path: anything('Ignored: programs in facts.d are not run.'),
+  fact_path: text('The directory whose files `*.fact` become ansible_local. Default /etc/ansible/facts.d.'),
 });
 
 /** Ansible's `setup`. */
@@ -20,20 +21,35 @@ export const setupStep = defineStep({
   args,
   examples: [`- setup:\n    filter: ansible_default_ipv4`],
   readsOnly: true,
-  look: () => ({ facts: ask(hostFacts) }),
+  look: ({ fact_path = '/etc/ansible/facts.d' }) => ({
+    facts: ask(hostFacts),
+    local: ask(localFacts(fact_path)),
+  }),
   plan(seen, args) {
+    const { values: ansible_local, errors } = seen.local;
     const { ansible_facts, variables } = ansibleFactsOf(seen.facts);
-    const wanted = args.filter?.map(globMatcher);
-    const kept = Object.entries(variables).filter(
+    const wanted = args.filter?.length === 0 ? undefined : args.filter?.map(globMatcher);
+    const kept = Object.entries({ ...variables, ansible_local }).filter(
       ([name]) =>
         wanted === undefined ||
         wanted.some((matches) => matches(name) || matches(name.slice('ansible_'.length))),
     );
-    return unchanged(`${seen.facts.os.prettyName || seen.facts.os.id} on ${seen.facts.architecture}`, {
+    const plan = unchanged(`${seen.facts.os.prettyName || seen.facts.os.id} on ${seen.facts.architecture}`, {
       ansible_facts: Object.fromEntries([
         ...kept,
-        ...(wanted === undefined ? [['ansible_facts', ansible_facts]] : []),
+        ...(wanted === undefined
+          ? [['ansible_facts', { ...ansible_facts, local: ansible_local, ansible_local }]]
+          : []),
       ]),
     });
+    if (errors.length === 0) return plan;
+    return {
+      ...plan,
+      warning: {
+        code: 'LOCAL_FACT_INVALID',
+        message: `a local fact cannot be read: ${errors.join('; ')}`,
+        fix: 'Correct the file on the host; until then its entry in ansible_local is this message.',
+      },
+    };
   },
 });

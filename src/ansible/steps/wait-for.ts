@@ -1,18 +1,23 @@
 import type { Static } from '@sinclair/typebox';
 import { type Action, waitUntil } from '../../engine/action.ts';
 import { ask } from '../../engine/fact.ts';
-import { defineStep, refuse, unchanged } from '../../engine/step.ts';
-import { contentOf, fileAt } from '../facts/file.ts';
-import { connectionsOn, tcpPort } from '../facts/port.ts';
+import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { type Content, contentOf, type FileState, fileAt } from '../facts/file.ts';
+import { connectionsOn, greetingOf, type PortState, tcpPort } from '../facts/port.ts';
 import { pythonPattern } from '../jinja/regex.ts';
-import { anything, argumentsOf, choice, path, text, whole } from './arguments.ts';
+import { anything, argumentsOf, choice, text, whole } from './arguments.ts';
+import { pathInfo } from './file-result.ts';
+import { hostPath, withHostPaths } from './host-path.ts';
+import { run } from './run-action.ts';
 import { waits } from './waiting.ts';
 
 const args = argumentsOf([], {
   port: whole('A TCP port.', { minimum: 1, maximum: 65535 }),
   host: text('The address of the port, as the host reaches it. Default 127.0.0.1.'),
-  path: path('A file or folder.'),
-  search_regex: text('A regular expression that the file must match. ^ and $ match at each line.'),
+  path: hostPath('A file or directory.'),
+  search_regex: text(
+    'A regular expression that the file must match, or the first bytes that the port sends. ^ and $ match at each line.',
+  ),
   state: choice(
     ['started', 'present', 'stopped', 'absent', 'drained'],
     '`started` and `present` (the default): the port is open, or the path exists. `stopped` and `absent`: not. `drained`: the port has no connections.',
@@ -23,13 +28,20 @@ const args = argumentsOf([], {
   connect_timeout: whole('Time limit for one connection attempt, in seconds. Default 5.', { minimum: 1 }),
   msg: text('Describes what the step waits for.'),
   active_connection_states: anything('Ignored: `drained` counts established connections.'),
-  exclude_hosts: anything('Ignored.'),
+  exclude_hosts: anything('Ignored: `drained` counts the connections of all hosts.'),
 });
 
 type WaitArgs = Static<typeof args>;
 
-/** Ansible's `wait_for`. */
-export const waitForStep = defineStep({
+interface Seen {
+  readonly port?: PortState;
+  readonly greeting?: string | undefined;
+  readonly connections?: number;
+  readonly file?: FileState;
+  readonly content?: Content;
+}
+
+const step = defineStep<typeof args, Seen>({
   name: 'wait_for',
   summary: 'Waits until a port is open or closed, or a file exists, is gone, or matches a pattern.',
   args,
@@ -39,17 +51,32 @@ export const waitForStep = defineStep({
   ],
   look(args) {
     if (args.port !== undefined) {
-      return args.state === 'drained'
-        ? { connections: ask(connectionsOn(args.port)) }
+      if (args.state === 'drained') return { connections: ask(connectionsOn(args.port)) };
+      return readsGreeting(args)
+        ? { greeting: ask(greetingFact(args, args.port)) }
         : { port: ask(portFact(args, args.port)) };
     }
     if (args.path === undefined) return {};
-    return args.search_regex === undefined
-      ? { file: ask(fileAt(args.path)) }
-      : { content: ask(contentOf(args.path)) };
+    return {
+      file: ask(fileAt(args.path)),
+      ...(args.search_regex === undefined ? {} : { content: ask(contentOf(args.path)) }),
+    };
   },
-  plan(seen, args) {
+  plan(seen, args): Plan<Seen> {
     const { port, path, delay = 0, state = 'started' } = args;
+    const result = {
+      ...{
+        state,
+        port: port ?? null,
+        path: path ?? null,
+        search_regex: args.search_regex ?? null,
+        elapsed: 0,
+      },
+      ...(seen.file === undefined || isGone(args) ? {} : pathInfo(seen.file)),
+      ...matchResult(args, seen.content?.text),
+    };
+    if (state === 'drained' && port === undefined)
+      return refuse('state: drained needs a port', 'Add port, or choose another state.');
     if (port !== undefined && path !== undefined) {
       return refuse('both port and path are given', 'Use a step for each.');
     }
@@ -57,28 +84,62 @@ export const waitForStep = defineStep({
       if (args.timeout === undefined && args.delay === undefined)
         return refuse('there is nothing to wait for', 'Add port, path or timeout.');
       const seconds = delay + (args.timeout ?? 0);
-      if (seconds === 0) return unchanged('the pause has no length');
-      return waits(`waits ${seconds} s`, [{ kind: 'pause', durationMs: seconds * 1000 }]);
+      if (seconds === 0) return unchanged('the pause has no length', result);
+      return waits(`waits ${seconds} s`, [{ kind: 'pause', durationMs: seconds * 1000 }], result);
     }
     const wait = port === undefined ? fileWait(args, path ?? '') : portWait(args, port);
     if (typeof wait === 'string') return refuse(wait, 'Correct search_regex.');
-    if (seen.port === 'unknown') {
+    if (
+      seen.port === 'unknown' ||
+      (port !== undefined && readsGreeting(args) && seen.greeting === undefined)
+    ) {
       return refuse(
         'the host has no program that can test a port of another host',
         'Install netcat, bash or curl there, or wait on another host (delegate_to).',
       );
     }
-    const holds = wait.holds(seen.port ?? seen.connections ?? seen.content ?? seen.file);
-    if (holds === true && delay === 0)
-      return unchanged(`no need to wait for ${wait.what}`, { state, elapsed: 0 });
+    const holds = wait.holds(seen.port ?? seen.greeting ?? seen.connections ?? seen.content ?? seen.file);
+    if (holds === true && delay === 0) return unchanged(`no need to wait for ${wait.what}`, result);
     const pause: Action = { kind: 'pause', durationMs: delay * 1000 };
-    return waits(
-      holds === true ? `waits ${delay} s first` : `waits for ${wait.what}: ${holds}`,
-      delay === 0 ? [wait] : [pause, wait],
-      { state, ...(path === undefined ? { port } : { path }) },
-    );
+    const because = holds === true ? `waits ${delay} s first` : `waits for ${wait.what}: ${holds}`;
+    const plan = waits<Seen>(because, delay === 0 ? [wait] : [pause, wait], result);
+    if (path === undefined || isGone(args) || args.search_regex?.includes('(') !== true) return plan;
+    const content = contentOf(path);
+    return {
+      ...plan,
+      actions: [...plan.actions, run(`read ${path}`, content.sh)],
+      result: (answers) => {
+        const read = answers.at(-1);
+        return { ...plan.result?.(answers), ...matchResult(args, read && content.parse(read).text) };
+      },
+    };
   },
 });
+
+/** Ansible's `wait_for`. */
+export const waitForStep = withHostPaths(step, ['path']);
+
+function matchResult(
+  { search_regex }: WaitArgs,
+  text: string | undefined,
+): Readonly<Record<string, unknown>> {
+  const pattern = search_regex === undefined ? undefined : pythonPattern(search_regex, 'm');
+  const match = typeof pattern === 'object' && text !== undefined ? pattern.exec(text) : null;
+  return {
+    match_groups: match?.slice(1).map((group) => group ?? null) ?? [],
+    match_groupdict: Object.fromEntries(
+      Object.entries(match?.groups ?? {}).map(([name, group]) => [name, group ?? null]),
+    ),
+  };
+}
+
+function readsGreeting(args: WaitArgs): boolean {
+  return args.search_regex !== undefined && !isGone(args) && args.state !== 'drained';
+}
+
+function greetingFact({ host = '127.0.0.1', connect_timeout = 5 }: WaitArgs, port: number) {
+  return greetingOf(host, port, connect_timeout);
+}
 
 function times({ timeout = 300, sleep = 1 }: WaitArgs) {
   return { deadlineMs: timeout * 1000, everyMs: sleep * 1000 };
@@ -99,6 +160,17 @@ function portWait(args: WaitArgs, port: number) {
       what: args.msg ?? `no connections on port ${port}`,
       fact: connectionsOn(port),
       holds: (count) => count === 0 || `${count} connections are open`,
+    });
+  }
+  if (readsGreeting(args)) {
+    const pattern = pythonPattern(args.search_regex ?? '', 'm');
+    if (typeof pattern === 'string') return pattern;
+    return waitUntil({
+      ...times(args),
+      what: args.msg ?? `port ${args.host ?? '127.0.0.1'}:${port} to send ${args.search_regex}`,
+      fact: greetingFact(args, port),
+      holds: (text = '') =>
+        (text !== '' && pattern.test(text)) || (text === '' ? 'it sends nothing' : 'it sends something else'),
     });
   }
   const wanted = isGone(args) ? 'closed' : 'open';

@@ -1,0 +1,79 @@
+import { lines, sh } from '../../core/shell.ts';
+import { readJson } from '../../core/whole-number.ts';
+import type { Fact } from '../../engine/fact.ts';
+import { expansionScript } from './expanded-path.ts';
+
+/** The content of `ansible_local`. */
+export interface LocalFacts {
+  /** By the name of the file without `.fact`. As in Ansible, a file that cannot be read has the error as its value. */
+  readonly values: Readonly<Record<string, unknown>>;
+  readonly errors: readonly string[];
+}
+
+/** The files `*.fact` of a directory, as JSON or INI. Executable ones are run, as in Ansible. */
+export function localFacts(directory: string): Fact<LocalFacts> {
+  return {
+    key: `host:local facts ${directory}`,
+    sh: lines(
+      expansionScript(directory),
+      sh`for f in "$p"/*.fact; do
+  [ -e "$f" ] || continue
+  if [ -x "$f" ]; then text=$("$f" 2>/dev/null); else text=$(cat "$f" 2>/dev/null || true); fi
+  printf '%s %s %s\\n' "$?" "$(printf %s "$text" | base64 | tr -d '\\n')" "$f"
+done`,
+    ),
+    parse: ({ stdout }) => parseLocalFacts(stdout),
+  };
+}
+
+/** @param stdout a line for each file: exit status, content in Base64, path */
+function parseLocalFacts(stdout: string): LocalFacts {
+  const errors: string[] = [];
+  const entries = [...stdout.matchAll(/^(\d+) (\S*) (.*\/(.*)\.fact)$/gm)].map(
+    ([, code, content = '', path, name]) => {
+      const value = code === '0' ? parseFactFile(Buffer.from(content, 'base64').toString('utf8')) : undefined;
+      if (value !== undefined) return [name, value];
+      errors.push(
+        code === '0' ? `${path} is neither JSON nor INI` : `${path} failed with exit status ${code}`,
+      );
+      return [name, errors.at(-1)];
+    },
+  );
+  return { values: Object.fromEntries(entries), errors };
+}
+
+function parseFactFile(text: string): unknown {
+  try {
+    return readJson(text);
+  } catch {
+    return parseIni(text);
+  }
+}
+
+/** As Python's configparser: keys in lower case, indented lines continue a value, and all sections inherit from DEFAULT. */
+function parseIni(text: string): Readonly<Record<string, unknown>> | undefined {
+  const sections = new Map<string, Map<string, string>>();
+  let section: Map<string, string> | undefined;
+  let last: { readonly key: string; readonly indent: number } | undefined;
+  for (const line of text.split(/\r?\n/).filter((one) => !/^\s*(?:[#;]|$)/.test(one))) {
+    const indent = line.search(/\S/);
+    const [, heading] = /^\s*\[(.+)\]/.exec(line) ?? [];
+    const [, name = '', value = ''] = /^([^=:]*)[=:](.*)$/.exec(line) ?? [];
+    if (last !== undefined && indent > last.indent)
+      section?.set(last.key, `${section.get(last.key)}\n${line.trim()}`);
+    else if (heading !== undefined && !sections.has(heading)) {
+      section = new Map();
+      sections.set(heading, section);
+      last = undefined;
+    } else {
+      last = { key: name.trim().toLowerCase(), indent };
+      if (section === undefined || last.key === '' || section.has(last.key)) return undefined;
+      section.set(last.key, value.trim());
+    }
+  }
+  const defaults = sections.get('DEFAULT') ?? [];
+  sections.delete('DEFAULT');
+  return Object.fromEntries(
+    [...sections].map(([name, own]) => [name, Object.fromEntries([...defaults, ...own])]),
+  );
+}
