@@ -23,7 +23,7 @@ const rooms = [
   'core',
 ];
 /** Folders of tests that need the whole of fleet, or that check the project itself. */
-const ofAllRooms = ['ansible/compat', 'fleet', 'house', 'up'];
+const ofAllRooms = ['ansible/compat', 'ansible/oracle', 'fleet', 'house', 'up'];
 const source = resolve(import.meta.dirname, '../../src');
 
 const files = readdirSync(source, { recursive: true, encoding: 'utf8' }).filter((name) =>

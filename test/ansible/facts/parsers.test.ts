@@ -109,6 +109,7 @@ DropInPaths=/etc/systemd/system/ssh.service.d/a.conf /run/systemd/system/ssh.ser
       enablement: 'enabled',
       masked: false,
       needsDaemonReload: true,
+      properties: expect.objectContaining({ SubState: 'running' }),
       activeSince: 'Fri 2026-11-20 20:56:25 UTC',
       mainStartedAt: 'Fri 2026-11-20 20:56:25 UTC',
       unitFiles: [
@@ -217,7 +218,7 @@ test('users', () => {
   expect(
     parseUser(
       said(
-        `deploy:x:1001:1001:A B,,,:/home/deploy:/bin/bash\ndeploy\ndeploy sudo docker\nlocked\n${'a'.repeat(64)}  -\n0:99999:20089\n`,
+        `deploy:x:1001:1001:A B,,,:/home/deploy:/bin/bash\ndeploy\nsudo:27 docker:999 \nlocked\n${'a'.repeat(64)}  -\n0:99999:20089\n`,
       ),
     ),
   ).toEqual({
@@ -228,7 +229,9 @@ test('users', () => {
     comment: 'A B,,,',
     home: '/home/deploy',
     shell: '/bin/bash',
+    hasHome: true,
     groups: ['docker', 'sudo'],
+    groupNames: { 27: 'sudo', 999: 'docker' },
     passwordSha256: 'a'.repeat(64),
     locked: true,
     aging: { atLeast: 0, atMost: 99_999, endsOnDay: 20_089 },

@@ -17,12 +17,13 @@ import { hostName } from '../../../src/ansible/facts/host-name.ts';
 import { identity } from '../../../src/ansible/facts/identity.ts';
 import { iptables } from '../../../src/ansible/facts/iptables.ts';
 import { kernelModule } from '../../../src/ansible/facts/kernel-module.ts';
+import { localFacts } from '../../../src/ansible/facts/local-facts.ts';
 import { mountsInUse } from '../../../src/ansible/facts/mount.ts';
 import { debFile, packages } from '../../../src/ansible/facts/package.ts';
 import { packageLock } from '../../../src/ansible/facts/package-lock.ts';
-import { connectionsOn, tcpPort } from '../../../src/ansible/facts/port.ts';
+import { connectionsOn, greetingOf, tcpPort } from '../../../src/ansible/facts/port.ts';
 import { selinuxState } from '../../../src/ansible/facts/selinux.ts';
-import { service } from '../../../src/ansible/facts/service.ts';
+import { service, serviceInDetail } from '../../../src/ansible/facts/service.ts';
 import { sudoPath } from '../../../src/ansible/facts/sudo-path.ts';
 import { swapState } from '../../../src/ansible/facts/swap.ts';
 import { sysctlInUse } from '../../../src/ansible/facts/sysctl.ts';
@@ -107,6 +108,7 @@ const facts: readonly Fact<unknown>[] = [
   debFile(at('plain')),
   service('ssh'),
   service('no-such-service'),
+  serviceInDetail('ssh'),
   sysctlInUse('net.ipv4.ip_forward'),
   sysctlInUse('net.no.such'),
   kernelModule('br_netfilter'),
@@ -124,6 +126,8 @@ const facts: readonly Fact<unknown>[] = [
   crontab(undefined),
   crontab('root'),
   tcpPort('127.0.0.1', 1, 1),
+  greetingOf('127.0.0.1', 1, 1),
+  localFacts('/no/such/directory'),
   connectionsOn(1),
   selinuxState,
   sysctlFiles,

@@ -10,6 +10,8 @@ const ignoredKeys: readonly string[] = [
   'deprecations',
   'diff',
   'extract_results',
+  // The constant NOT_LOGGING_PASSWORD. In fleet a key with this name would hide the result as a secret.
+  'password',
 ];
 
 /** Only the type is compared: these differ between two runs of Ansible too. */
@@ -19,14 +21,7 @@ const variableKeys: readonly string[] = [
 ];
 
 /** Of a step that fails, except a command, only these are compared, and the type of `msg`: fleet words its own errors. */
-const keysOfFailures: readonly string[] = [
-  'failed',
-  'changed',
-  'msg',
-  'item',
-  'results',
-  'failed_when_result',
-];
+const keysOfFailures: readonly string[] = ['failed', 'changed', 'msg', 'item', 'failed_when_result'];
 
 /** Of the hundreds of properties in the `status` of a unit, these are compared. */
 const unitProperties: readonly string[] = [
@@ -48,13 +43,17 @@ export function comparableResult(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(comparableResult);
   if (typeof value !== 'object' || value === null) return value;
   const result = value as Result;
+  const hasRun = typeof result.rc === 'number' && result.changed === true;
+  // failed_when hides whether the step itself failed.
   const isError =
-    result.failed === true &&
-    !('failed_when_result' in result) &&
-    !('cmd' in result && result.changed === true);
+    (result.failed === true || 'failed_when_result' in result) && !hasRun && !('results' in result);
   return Object.fromEntries(
     Object.keys(result)
-      .filter((key) => (isError ? keysOfFailures.includes(key) : !ignoredKeys.includes(key)))
+      .filter((key) =>
+        isError
+          ? keysOfFailures.includes(key) || (key === 'rc' && 'cmd' in result)
+          : !ignoredKeys.includes(key),
+      )
       // The path of Ansible's temporary copy of a file.
       .filter((key) => key !== 'src' || !String(result.src).startsWith('/var/tmp/'))
       .map((key) => [key, isError && key === 'msg' ? typeof result.msg : comparableValue(key, result)]),
@@ -65,7 +64,7 @@ function comparableValue(key: string, result: Result): unknown {
   const value = result[key];
   if (variableKeys.includes(key)) return value === null ? null : typeof value;
   // What apt-get prints depends on its options and on the time.
-  if (key.startsWith('std') && /Reading package lists|Reading database/.test(String(result.stdout)))
+  if (/^(?:std|msg)/.test(key) && /newly installed|Reading database/.test(String(result.stdout)))
     return typeof value;
   if (key === 'status' && typeof value === 'object')
     return Object.fromEntries(unitProperties.map((name) => [name, (value as Result)[name]]));

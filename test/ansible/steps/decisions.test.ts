@@ -76,11 +76,11 @@ describe('packages', () => {
     ['already absent', has({}), { name: 'curl', state: 'absent' }, 'unchanged', []],
     ['removed', has({ curl: '7.88' }), { name: 'curl,jq', state: 'absent' }, 'change', ['remove curl']],
     [
-      'old lists, nothing to do',
-      has({ curl: '7.88' }, { listsAgeS: 90_000 }),
+      'update_cache, and nothing else to do',
+      has({ curl: '7.88' }),
       { name: 'curl', update_cache: true },
-      'unchanged',
-      [],
+      'change',
+      ['download the package lists'],
     ],
     [
       'old lists, something to do',
@@ -144,9 +144,9 @@ describe('packages', () => {
     ).toEqual([false, false, false, false]);
   });
 
-  test('apt: updates only the package lists if they are old', () => {
-    expect(decide('apt', has({}), { update_cache: true }).verdict).toBe('unchanged');
-    expect(what(decide('apt', has({}, { listsAgeS: 7200 }), { update_cache: true }))).toEqual([
+  test('apt: updates the package lists, with cache_valid_time only if they are old', () => {
+    expect(decide('apt', has({}), { update_cache: true }).verdict).toBe('change');
+    expect(what(decide('apt', has({}, { listsAgeS: 7200 }), { cache_valid_time: 3600 }))).toEqual([
       'download the package lists',
     ]);
     expect(
@@ -180,6 +180,7 @@ describe('services', () => {
       activeSince: '',
       mainStartedAt: '',
       unitFiles: [],
+      properties: {},
       ...more,
     },
   });
@@ -199,19 +200,13 @@ describe('services', () => {
     ],
     ['stopped and disabled', {}, { state: 'stopped', enabled: false }, 'change', ['disable x', 'stop x']],
     ['restart', {}, { state: 'restarted' }, 'change', ['restart x']],
-    [
-      'reload starts a stopped service',
-      { active: 'inactive' },
-      { state: 'reloaded' },
-      'change',
-      ['reload x'],
-    ],
+    ['reload starts a stopped service', { active: 'inactive' }, { state: 'reloaded' }, 'change', ['start x']],
     ['missing', { exists: false, active: 'inactive', enablement: '' }, { state: 'started' }, 'refuse', []],
     [
       'missing, and state: stopped',
       { exists: false, active: 'inactive', enablement: '' },
       { state: 'stopped', enabled: false },
-      'unchanged',
+      'refuse',
       [],
     ],
     [
@@ -237,13 +232,10 @@ describe('services', () => {
     });
   });
 
-  test('daemon_reload only if a unit file changed', () => {
-    expect(
-      what(decide('systemd', state({ needsDaemonReload: true }), { name: 'x', daemon_reload: true })),
-    ).toEqual(['reload the unit files']);
-    expect(decide('systemd', state(), { name: 'x', daemon_reload: true, state: 'started' }).verdict).toBe(
-      'unchanged',
-    );
+  test('daemon_reload always reloads, looks the unit up afterwards, and is no change', () => {
+    const plan = decide('systemd', state(), { name: 'x', daemon_reload: true, state: 'started' });
+    expect(what(plan)).toEqual(['reload the unit files', 'look up x']);
+    expect(plan).toMatchObject({ changesNothing: true });
     expect(decide('systemd', {}, { daemon_reload: true })).toMatchObject({
       verdict: 'change',
       imperative: true,
@@ -357,7 +349,7 @@ describe('waits', () => {
     ['no program to test a port', { port: 'unknown' }, { port: 22, host: '10.0.0.1' }, 'refuse', []],
     [
       'an existing file',
-      { file: { self: { type: 'file' }, followed: { type: 'file' } } },
+      { file: { self: { type: 'file', mode: '0644' }, followed: { type: 'file' } } },
       { path: '/a' },
       'unchanged',
       [],

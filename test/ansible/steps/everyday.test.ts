@@ -140,9 +140,17 @@ describe('authorized_key', () => {
     ['exists with another comment', keys('ssh-ed25519 AAAAC3Nz x\n'), { key }, `: ${key}\n`],
     ['added to another one', keys(`${other}\n`), { key }, `: ${other}\n${key}\n`],
     ['replaces all others', keys(`${other}\n${key}\n`), { key, exclusive: true }, `: ${key}\n`],
+    ['replaces comments too', keys(`# old\n${key}\n`), { key, exclusive: true }, `: ${key}\n`],
+    ['that is commented out', keys(`# ${key}\n\n`), { key }, `: # ${key}\n\n${key}\n`],
+    [
+      'that changes moves to the end',
+      keys(`${key}\n${other}\n`),
+      { key, comment: 'x' },
+      `: ${other}\nssh-ed25519`,
+    ],
     ['removed', keys(`${other}\n${key}\n`), { key, state: 'absent' }, `: ${other}\n`],
     ['with options', keys(''), { key, key_options: 'no-pty' }, `: no-pty ${key}\n`],
-    ['without a file', keys('', false), { key }, 'mkdir -m 0700 -- /home/ops/.ssh'],
+    ['without a file', keys('', false), { key }, 'chmod 0700 /home/ops/.ssh'],
     ['that is a URL', keys(''), { key: 'https://example.org/ops.keys' }, 'refuse: key is a URL'],
     ['that is not a key', keys(''), { key: 'secret' }, 'refuse: secret is not a public key'],
   ];
@@ -458,8 +466,7 @@ describe('packages', () => {
       '--allow-change-held-packages',
     ],
     ['without removing others', 'apt', has('apt'), { name: 'x', fail_on_autoremove: true }, '--no-remove'],
-    ['deletes downloaded files', 'apt', has('apt', {}, { archives: 3 }), { clean: true }, 'apt-get clean'],
-    ['no downloaded files', 'apt', has('apt', {}, { archives: 0 }), { clean: true }, 'unchanged'],
+    ['deletes downloaded files', 'apt', has('apt'), { clean: true }, 'apt-get clean'],
     [
       'all packages',
       'apt',

@@ -116,7 +116,7 @@ describe('services', () => {
     await lands('service', { name: 'nap', state: 'started' });
     const since = await says('systemctl show -p ActiveEnterTimestampMonotonic nap');
     await lands('copy', { dest: '/etc/systemd/system/nap.service', content: `${content}# changed\n` });
-    await lands('systemd', { name: 'nap', state: 'started', daemon_reload: true });
+    await node.runs('systemd', { name: 'nap', state: 'started', daemon_reload: true });
     expect(
       await says(
         'systemctl show -p ActiveEnterTimestampMonotonic nap; systemctl show -p NeedDaemonReload nap',
@@ -141,7 +141,7 @@ describe('services', () => {
   test('a missing service', async () => {
     expect(await plan('service', { name: 'nobody', state: 'started' })).toMatchObject({ verdict: 'refuse' });
     expect(await plan('service', { name: 'nobody', state: 'stopped', enabled: false })).toMatchObject({
-      verdict: 'unchanged',
+      verdict: 'refuse',
     });
   });
 
@@ -288,7 +288,7 @@ rm -rf /var/lib/apt/lists/* /var/lib/apt/periodic/update-success-stamp`);
     const refresh = node.perform(first.verdict === 'change' ? first.actions.slice(1) : []);
     await on("until pgrep -fx 'sleep 2'; do sleep 0.1; done; rm /run/held");
     await Promise.all([refresh, other]);
-    expect(await plan('apt', { update_cache: true })).toMatchObject({ verdict: 'unchanged' });
+    expect(await plan('apt', { cache_valid_time: 600 })).toMatchObject({ verdict: 'unchanged' });
   });
 
   test('lists that cannot be downloaded are an error, though apt-get reports success', async () => {
@@ -304,8 +304,8 @@ rm -rf /var/lib/apt/lists/* /var/lib/apt/periodic/update-success-stamp`);
   });
 
   test('lists, versions, upgrades, removal', async () => {
-    await lands('package', { name: ['fleet-one=1.0', 'fleet-two'], update_cache: true });
-    expect(await plan('apt', { update_cache: true })).toMatchObject({ verdict: 'unchanged' });
+    await lands('package', { name: ['fleet-one=1.0', 'fleet-two'], cache_valid_time: 600 });
+    expect(await plan('apt', { cache_valid_time: 600 })).toMatchObject({ verdict: 'unchanged' });
     expect(await plan('apt', { name: 'fleet-one=1.*' })).toMatchObject({ verdict: 'unchanged' });
     expect(await plan('apt', { upgrade: 'dist' })).toMatchObject({ verdict: 'change' });
     const upgrade = await lands('apt', { name: 'fleet-one', state: 'latest' });
@@ -317,7 +317,8 @@ rm -rf /var/lib/apt/lists/* /var/lib/apt/periodic/update-success-stamp`);
     await on('apt-mark unhold fleet-one');
     await lands('apt', { name: '*', state: 'latest' });
     expect(await says('dpkg-query -s fleet-one | grep ^Version')).toBe('Version: 2.0');
-    await lands('apt', { clean: true });
+    await node.runs('apt', { clean: true });
+    expect(await says('ls /var/cache/apt/archives')).not.toContain('kept.deb');
     await lands('apt', { name: 'fleet-one,fleet-two', state: 'absent', purge: true });
   });
 });

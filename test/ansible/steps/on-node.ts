@@ -76,6 +76,13 @@ export class StepNode {
     return answers;
   }
 
+  /** Runs a step that acts in every run. */
+  async runs(name: string, written: unknown): Promise<void> {
+    const plan = await this.plan(name, written);
+    expect(plan.verdict, plan.because).toBe('change');
+    if (plan.verdict === 'change') await this.perform(plan.actions);
+  }
+
   /** Runs a step twice: the first run changes something, the second nothing. */
   async lands(name: string, written: unknown): Promise<Plan<Record<string, unknown>>> {
     const first = await this.plan(name, written);

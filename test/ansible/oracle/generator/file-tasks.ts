@@ -97,9 +97,12 @@ export const fileTasks: readonly TaskMaker[] = [
       ...s.attributes(20),
     },
   }),
-  (s) => ({
-    copy: { src: s.existingFile(), dest: s.created(s.anyFile()), remote_src: true, ...s.attributes(20) },
-  }),
+  (s) => {
+    const [src, dest] = [s.existingFile(), s.created(s.anyFile())];
+    return {
+      copy: { src: src === dest ? '/etc/debian_version' : src, dest, remote_src: true, ...s.attributes(20) },
+    };
+  },
   (s) => ({
     copy: {
       src: s.dice.pick([`${tree}/d`, `${tree}/d/`]),
@@ -122,15 +125,9 @@ export const fileTasks: readonly TaskMaker[] = [
     const path = s.dice.pick(
       ['soft', 'new', 'd/n', 'dangling'].map((name) => `${tree}/${name}`).filter((name) => name !== src),
     );
-    return {
-      file: {
-        src,
-        path: s.created(path),
-        state: s.dice.pick(['link', 'link', 'hard']),
-        ...s.maybe(70, 'force', true),
-        ...s.attributes(10),
-      },
-    };
+    const state = s.dice.pick(['link', 'link', 'hard']);
+    const [force, attributes] = [s.maybe(70, 'force', true), s.attributes(10)];
+    return { file: { src, path: s.created(path), state, ...force, ...(state === 'hard' ? {} : attributes) } };
   },
   (s) => ({ file: { src: s.dice.pick(['d', 'shared']), path: `${tree}/via`, state: 'link' } }),
   (s) => ({
@@ -181,7 +178,7 @@ export const unprivilegedTask: TaskMaker = (s) => {
   const path = `${tree}/shared/${s.dice.pick(['s', 'n'])}`;
   return {
     ...s.dice.pick([
-      { copy: { dest: path, content: `${s.word()}\n` } },
+      { copy: { dest: '/home/ann/demo.conf', content: `${s.word()}\n` } },
       { lineinfile: { path, line: s.word(), create: true } },
       { file: { path, state: 'touch' } },
       { file: { path: `${tree}/shared/e`, state: 'directory' } },

@@ -45,6 +45,7 @@ class PlayWriter {
    * outdated facts do their harm within a batch.
    */
   readonly #observed: number;
+  readonly #ignoresErrors: boolean;
   readonly #registered: string[] = [];
   #count = 0;
 
@@ -58,6 +59,7 @@ class PlayWriter {
       packageTasks,
     ]);
     this.#observed = dice.pick([0, 0, 25, 100, 100]);
+    this.#ignoresErrors = this.#observed < 100 && dice.chance(25);
   }
 
   play(): Mapping {
@@ -68,6 +70,7 @@ class PlayWriter {
       gather_facts: false,
       ...this.#scene.maybe(30, 'become', true),
       ...this.#scene.maybe(10, 'force_handlers', true),
+      ...(this.#ignoresErrors ? { ignore_errors: true } : {}),
       vars: { word: 'initial', wanted: true, who: 'ann' },
       tasks:
         results === ''
@@ -92,7 +95,8 @@ class PlayWriter {
 
   #maker(): TaskMaker {
     if (this.dice.chance(this.#observed / 6)) return this.dice.pick(readingTasks);
-    if (this.#observed === 100 && this.dice.chance(5)) return this.dice.pick(failingTasks);
+    if ((this.#observed === 100 || this.#ignoresErrors) && this.dice.chance(6))
+      return this.dice.pick(failingTasks);
     return this.dice.pick(this.dice.chance(70) ? this.#theme : generalTasks);
   }
 

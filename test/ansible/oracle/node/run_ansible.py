@@ -9,7 +9,6 @@ import json
 import os
 import sys
 import tempfile
-import traceback
 from typing import Any
 
 sys.path.insert(0, sys.argv[1])
@@ -80,12 +79,14 @@ def run_in_fork(source: bytes, directory: str) -> tuple[int, bytes, bytes]:
                 os.dup2(stderr.fileno(), 2)
                 sys.stdout, sys.stderr = open(1, 'w'), open(2, 'w')
                 sys.argv = ['']
-                exec(source, {'__name__': '__main__'})
+                try:
+                    exec(source, {'__name__': '__main__'})
+                except Exception:
+                    # The module `file` reports its errors through this hook.
+                    sys.excepthook(*sys.exc_info())
+                    code = 1
             except SystemExit as ended:
                 code = ended.code if isinstance(ended.code, int) else 0
-            except BaseException:
-                traceback.print_exc()
-                code = 1
             atexit._run_exitfuncs()
             sys.stdout.flush()
             sys.stderr.flush()

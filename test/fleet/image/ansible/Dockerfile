@@ -9,5 +9,8 @@ RUN export DEBIAN_FRONTEND=noninteractive \
  && rm -rf /etc/apt/sources.list /etc/apt/sources.list.d/* /var/lib/apt/lists/* /var/cache/apt/*.bin /var/cache/apt/archives/*.deb \
  && echo force-unsafe-io > /etc/dpkg/dpkg.cfg.d/unsafe-io
 
+# apt trusts its cache if dpkg's status has the same size and second, which happens with packages this small.
+RUN echo 'Dir::Cache { pkgcache ""; srcpkgcache ""; };' > /etc/apt/apt.conf.d/no-cache
+
 COPY ansible/repositories.sh /tmp/
 RUN sh /tmp/repositories.sh && rm /tmp/repositories.sh
