@@ -55,7 +55,7 @@ export class HostAsker {
   readonly #become: TaskBecome | undefined;
 
   constructor(open: OpenConnection, become?: TaskBecome) {
-    this.#sessions = new Sessions(open, { count: 0, ofServices: 0 }, () => {});
+    this.#sessions = new Sessions(open, () => {});
     this.#become = become;
   }
 

@@ -65,7 +65,7 @@ async function fetchFile(
   to: string,
 ): Promise<void> {
   const temporary = `${to}.part`;
-  const sessions = new Sessions(await accessTo(opened, invocation), { count: 0, ofServices: 0 }, () => {});
+  const sessions = new Sessions(await accessTo(opened, invocation), () => {});
   const out = createWriteStream(temporary, { mode: 0o600 });
   try {
     await chmod(temporary, 0o600).catch(() => {});

@@ -13,7 +13,11 @@ export function oncePer<Key extends object, Rest extends readonly unknown[], Ans
 }
 
 /** The value of a key in a map, made at its first use. */
-export function kept<Key, Value>(known: Map<Key, Value>, key: Key, make: () => NoInfer<Value>): Value {
+export function kept<Key, Value>(
+  known: Pick<Map<Key, Value>, 'get'> & { set(key: Key, value: Value): unknown },
+  key: Key,
+  make: () => NoInfer<Value>,
+): Value {
   const before = known.get(key);
   if (before !== undefined) return before;
   const value = make();

@@ -7,6 +7,7 @@ import { becomeOf } from '../ssh/read-settings.ts';
 import { SshConfigFile } from '../ssh/ssh-config-file.ts';
 import { type ResolveOptions, resolveTarget } from '../ssh/target.ts';
 import { connectionSettingsOf } from './connection-settings.ts';
+import { sharesKernel } from './control-node.ts';
 import type { Fleet } from './fleet.ts';
 import type { TaskBecome } from './play.ts';
 import type { OpenConnection } from './sessions.ts';
@@ -40,9 +41,11 @@ export function accessTo(fleet: Fleet, options: AccessOptions): OpenConnection &
       ...options.defaults?.(name),
       ...readSettings(fleet, name),
     }));
+  const isThisMachine = sharesKernel();
   return {
     connect: async (name) => pool.connect(await resolveTarget(settingsOf(name), resolving), options.signal),
     becomeOf: (name, task) => becomeFor(settingsOf(name), task),
+    isControlNode: (name) => settingsOf(name).ansible_connection === 'local' || isThisMachine,
     close: () => pool.close(),
   };
 }

@@ -18,7 +18,7 @@ export async function afterWave(context: RunContext, wave: RolloutWave, name: Wa
   const gates = wave.gates().filter(({ host }) => context.stateOf(host).failed === undefined);
   const waited = await Promise.all(gates.map((gate) => passGate(context, gate, name)));
   // The answer for one gate may be older than the moment when another opened.
-  if (waited.includes(true)) context.onAction();
+  if (waited.includes(true)) context.clock.acted(wave.hosts);
   const isWell = wave.hosts.every((host) => context.stateOf(host).failed === undefined);
   if (wave.pause !== undefined && isWell && !context.signal.aborted)
     await pauseRollout(context, wave.pause, name);

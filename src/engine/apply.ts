@@ -1,9 +1,11 @@
+import type { LimitFunction } from 'p-limit';
 import { FleetError } from '../core/errors.ts';
+import { controlNode } from './action-clock.ts';
 import type { Decider } from './decide.ts';
-import type { PendingChange } from './gather.ts';
+import type { Fact } from './fact.ts';
 import { asHostError } from './host-error.ts';
 import { type HostSession, isConnectionLost } from './host-session.ts';
-import { type Outcome, perform } from './perform.ts';
+import { type Outcome, type PendingChange, perform } from './perform.ts';
 import type { TaskReport } from './report.ts';
 import type { RunContext } from './run-context.ts';
 
@@ -17,47 +19,55 @@ export class Applier {
     private readonly host: string,
     private readonly decider: Decider,
     private readonly report: TaskReport,
+    private readonly forks: LimitFunction,
   ) {}
 
-  /** Makes changes in order. Those after one that fails, or whose connection was lost, are not begun. */
-  async apply(changes: readonly PendingChange[]): Promise<readonly Outcome[]> {
+  /**
+   * Makes changes in order.
+   * @returns the outcomes of the first changes: those after one that fails, and from one whose guard fails, are not begun
+   */
+  async apply(
+    changes: readonly PendingChange[],
+    queries: readonly Fact<unknown>[],
+  ): Promise<readonly Outcome[]> {
     const outcomes: Outcome[] = [];
-    for (const [index, outcome] of (await this.#send(changes)).entries()) {
-      const pending = changes[index];
-      outcomes.push(outcome && pending && { ...outcome, error: await this.#faultOf(pending, outcome) });
-    }
+    for (const [index, outcome] of (await this.#send(changes, queries)).entries())
+      outcomes.push({ ...outcome, error: await this.#faultOf(changes[index] as PendingChange, outcome) });
     return outcomes;
   }
 
-  async #send(changes: readonly PendingChange[]): Promise<readonly Outcome[]> {
+  async #send(
+    changes: readonly PendingChange[],
+    queries: readonly Fact<unknown>[],
+  ): Promise<readonly Outcome[]> {
     const [first] = changes;
     if (first === undefined) return [];
-    const session = this.decider.sessionFor(first.ready);
+    const { context, decider, report } = this;
+    const session = decider.sessionFor(first.ready);
     try {
       // A host that is waited for cannot be locked yet.
-      if (changes.some(({ change }) => change.changesNothing !== true))
-        await this.context.beforeChange(session);
+      if (changes.some(({ change }) => change.changesNothing !== true)) await context.beforeChange(session);
     } catch (thrown) {
-      const error = asHostError(thrown, this.host);
-      return changes.map((_, index) => (index === 0 ? { answers: [], seen: new Map(), error } : undefined));
+      return [{ answers: [], seen: new Map(), error: asHostError(thrown, this.host) }];
     }
-    return perform(changes, { context: this.context, session, decider: this.decider, report: this.report });
+    const hosts = [
+      this.host,
+      session.host,
+      ...(context.isControlNode(session.host) ? [controlNode] : []),
+    ] as const;
+    return this.forks(() => perform(changes, queries, { context, session, hosts, decider, report }));
   }
 
-  async #faultOf(pending: PendingChange, outcome: NonNullable<Outcome>): Promise<FleetError | undefined> {
+  async #faultOf(pending: PendingChange, outcome: Outcome): Promise<FleetError | undefined> {
     const { error } = outcome;
     if (pending.change.imperative === true) return error;
     if (error === undefined) return this.#notConverged(pending, outcome);
     return isDecidedAnew(error) ? this.#repaired(pending, error) : error;
   }
 
-  async #notConverged(
-    { ready }: PendingChange,
-    { seen }: NonNullable<Outcome>,
-  ): Promise<FleetError | undefined> {
+  async #notConverged({ ready }: PendingChange, { seen }: Outcome): Promise<FleetError | undefined> {
     try {
-      this.decider.forgetControl(ready);
-      const again = await this.decider.decide(ready, seen);
+      const { plan: again } = await this.decider.decide(ready, { seen });
       if (again.verdict === 'unchanged') return undefined;
       return new FleetError({
         code: 'NOT_CONVERGED',
@@ -77,16 +87,13 @@ export class Applier {
     for (let attempt = 0; attempt < repairAttempts && error !== undefined; attempt += 1) {
       try {
         if (isConnectionLost(error)) await session.reconnect();
-        else this.decider.forgetControl(ready);
-        session.facts.forget('everything');
-        const change = await this.decider.decide(ready);
+        this.decider.forgetSeen(ready);
+        const { plan: change } = await this.decider.decide(ready);
         if (change.verdict === 'unchanged') return undefined;
         if (change.verdict === 'refuse') return error;
-        const { warning } = change;
-        if (warning !== undefined && warning.message !== pending.change.warning?.message)
-          this.report.warning(ready, warning);
-        const rest = { ...pending, change };
-        const [outcome] = await this.#send([rest]);
+        const isNew = change.warning?.message !== pending.change.warning?.message;
+        const rest = { ...pending, change: isNew ? change : { ...change, warning: undefined }, guards: [] };
+        const [outcome] = await this.#send([rest], []);
         error = outcome?.error ?? (outcome === undefined ? lost : await this.#notConverged(rest, outcome));
         if (error !== undefined && !isDecidedAnew(error)) return error;
       } catch (thrown) {

@@ -5,9 +5,8 @@ import { asData } from './as-data.ts';
 import type { AnyChange } from './decide.ts';
 import type { TaskStatus } from './event.ts';
 import type { Variables } from './fleet.ts';
-import type { PendingChange } from './gather.ts';
 import { asHostError, isOutOfReach } from './host-error.ts';
-import type { Outcome } from './perform.ts';
+import type { Outcome, PendingChange } from './perform.ts';
 import type { DynamicInclude, Task } from './play.ts';
 import { firstUnmet, type NamedTask, type ReadyTask } from './prepare.ts';
 import type { Registered } from './register.ts';
@@ -103,10 +102,11 @@ export class Conclusions {
 
   /** The change was made, or it failed. */
   applied({ ready, change }: PendingChange, outcome: Outcome): TaskResult | typeof again {
-    const error = outcome?.error;
+    const { error, answers, endedAt = Date.now() } = outcome;
+    const times = { start: new Date(ready.startedAt ?? endedAt), end: new Date(endedAt) };
     // A command that fails has run, and Ansible counts it as a change.
     const changed = change.changesNothing !== true && (error === undefined || change.imperative === true);
-    const result = { changed, ...change.result?.(outcome?.answers ?? []) };
+    const result = { changed, ...change.result?.(answers, times) };
     if (error === undefined) return this.settled(ready, result, change.because, { change });
     return this.stepFailed(ready, error, result, { change });
   }
@@ -132,7 +132,10 @@ export class Conclusions {
     because: string,
     ending: Ending = {},
   ): TaskResult | typeof again {
-    return this.#conclude(ready, result, because, ending, undefined);
+    if (result.skipped !== true) return this.#conclude(ready, result, because, ending, undefined);
+    // As in Ansible, a task that its step skips, such as by `creates`, is not judged.
+    this.report.finished(ready, 'skipped', because);
+    return result;
   }
 
   #conclude(

@@ -1,46 +1,51 @@
 import { FleetError } from '../core/errors.ts';
-import { kept } from '../core/once-per.ts';
+import { type ActionClock, controlNode, type Stamp } from './action-clock.ts';
 import type { ControlFact } from './fact.ts';
 import type { Known } from './fact-store.ts';
 
-/** The answers of the control node. Each question is asked once per run, unless its answer is forgotten. */
+/** The facts of the control node. Actions on hosts outdate them too, because a host may share a directory with it. */
 export class ControlAnswers {
-  readonly #known = new Map<string, Known>();
-  readonly #asking = new Map<string, Promise<Known>>();
+  readonly #entries = new Map<string, { readonly stamp: Stamp; readonly known: Promise<Known> }>();
 
-  /** Returns the answers, because another host may have them forgotten at any moment. */
-  async ask(facts: readonly ControlFact<unknown>[]): Promise<ReadonlyMap<string, Known>> {
+  constructor(private readonly clock: ActionClock) {}
+
+  /** @param reader the host whose task needs them */
+  async ask(
+    facts: readonly ControlFact<unknown>[],
+    reader = controlNode,
+  ): Promise<ReadonlyMap<string, Known>> {
     const answers = await Promise.all(
-      facts.map(async (fact): Promise<[string, Known]> => {
-        const known = this.#known.get(fact.key);
-        if (known !== undefined) return [fact.key, known];
-        return [fact.key, await kept(this.#asking, fact.key, () => this.#read(fact))];
-      }),
+      facts.map(async (fact): Promise<[string, Known]> => [fact.key, await this.#current(fact, reader)]),
     );
     return new Map(answers);
   }
 
-  async #read(fact: ControlFact<unknown>): Promise<Known> {
-    let known: Known;
-    try {
-      known = { value: await fact.read() };
-    } catch (thrown) {
-      const error =
-        thrown instanceof FleetError
-          ? thrown
-          : new FleetError({
-              code: 'FACT_UNREADABLE',
-              message: thrown instanceof Error ? thrown.message : String(thrown),
-              cause: thrown,
-            });
-      known = { error };
-    }
-    this.#known.set(fact.key, known);
-    this.#asking.delete(fact.key);
+  #current(fact: ControlFact<unknown>, reader: string): Promise<Known> {
+    const entry = this.#entries.get(fact.key);
+    if (entry !== undefined && this.#isCurrent(fact, entry.stamp, reader)) return entry.known;
+    const stamp = this.clock.stamp();
+    const known = read(fact);
+    this.#entries.set(fact.key, { stamp, known });
     return known;
   }
 
+  #isCurrent({ lasts }: ControlFact<unknown>, stamp: Stamp, reader: string): boolean {
+    if (lasts === 'run') return true;
+    if (lasts === 'until-local-action') return stamp.ownHost >= this.clock.lastActionOn(controlNode);
+    return this.clock.isCurrent(stamp, controlNode, reader);
+  }
+
   forget(keys: readonly string[]): void {
-    for (const key of keys) this.#known.delete(key);
+    for (const key of keys) this.#entries.delete(key);
+  }
+}
+
+async function read(fact: ControlFact<unknown>): Promise<Known> {
+  try {
+    return { value: await fact.read() };
+  } catch (thrown) {
+    if (thrown instanceof FleetError) return { error: thrown };
+    const message = thrown instanceof Error ? thrown.message : String(thrown);
+    return { error: new FleetError({ code: 'FACT_UNREADABLE', message, cause: thrown }) };
   }
 }

@@ -1,28 +1,42 @@
 import { FleetError } from '../core/errors.ts';
 import { kept } from '../core/once-per.ts';
 import { type ControlFact, type Fact, factAsked, hostsAsked, type Questions } from './fact.ts';
-import type { FactStore, Known } from './fact-store.ts';
+import type { Known } from './fact-store.ts';
 import type { Host } from './fleet.ts';
+import type { Foresight } from './foresight.ts';
+import { type Guard, guardOf } from './guard.ts';
 import type { HostSession } from './host-session.ts';
+import type { Task } from './play.ts';
 import type { ReadyTask } from './prepare.ts';
 import type { RunContext } from './run-context.ts';
 import type { Change, Plan } from './step.ts';
 
 export type AnyChange = Change<Record<string, unknown>>;
+export type AnyPlan = Plan<Record<string, unknown>>;
 
-/** One fact that a step asks a host for, and where the answer is kept. */
+/** The verdict of a step, with guards for the facts that it rests on. */
+export interface Decision<Verdict extends AnyPlan = AnyPlan> {
+  readonly plan: Verdict;
+  /** `isWhole` is false if a fact has no guard: those of other hosts, and volatile ones, have none. */
+  readonly guards: () => { readonly guards: readonly Guard[]; readonly isWhole: boolean };
+}
+
+/** One fact that a step asks a host for. */
 interface AskedFact {
   /** The step's own name for the answer. */
   readonly question: string;
-  readonly host: string;
   readonly fact: Fact<unknown>;
-  readonly store: FactStore;
+  readonly session: HostSession;
   /** Asked by `askEach`: a host that does not answer is `undefined`, not an error. */
   readonly optional: boolean;
+  /** What check mode expects of the host. Absent for a task that really runs. */
+  readonly foresight: Foresight | undefined;
 }
 
 /** Lets steps decide for one host: asks for the facts they need, on whichever host has them, and hands over the answers. */
 export class Decider {
+  readonly #asked = new WeakMap<ReadyTask, readonly AskedFact[]>();
+
   constructor(
     private readonly context: RunContext,
     private readonly host: Host,
@@ -35,88 +49,146 @@ export class Decider {
     return this.context.sessionOf(host, task.become);
   }
 
-  #askedBy(ready: ReadyTask): AskedFact[] {
-    const own = this.sessionFor(ready).host;
-    return Object.entries(ready.questions).flatMap(([question, asked]) => {
-      if (asked.of === 'control') return [];
-      const optional = asked.of === 'each';
-      return hostsAsked(asked, own).map((host) => ({
-        question,
-        host,
-        fact: factAsked(asked, host),
-        store: this.#storeOf(ready, host),
-        optional,
-      }));
+  #askedBy(ready: ReadyTask): readonly AskedFact[] {
+    return kept(this.#asked, ready, () => {
+      const own = this.sessionFor(ready).host;
+      const isPlanned = isOnlyPlanned(this.context, ready.task);
+      return Object.entries(ready.questions).flatMap(([question, asked]) => {
+        if (asked.of === 'control') return [];
+        return hostsAsked(asked, own).map((host) => ({
+          question,
+          fact: factAsked(asked, host),
+          session: this.context.sessionOf(host, ready.task.become),
+          optional: asked.of === 'each',
+          foresight: isPlanned ? this.context.foresightOf(host) : undefined,
+        }));
+      });
     });
-  }
-
-  #storeOf({ task }: ReadyTask, host: string): FactStore {
-    return this.context.sessionOf(host, task.become).facts;
-  }
-
-  /** The keys of all facts that a step asks hosts for. */
-  keysAskedBy(ready: ReadyTask): readonly string[] {
-    return this.#askedBy(ready).map(({ fact }) => fact.key);
   }
 
   /** The facts that a step asks of the host that it acts on. */
   ownFacts(ready: ReadyTask): readonly Fact<unknown>[] {
-    const own = this.sessionFor(ready).host;
-    return this.#askedBy(ready).flatMap(({ host, fact }) => (host === own ? [fact] : []));
+    const own = this.sessionFor(ready);
+    return this.#askedBy(ready).flatMap(({ session, fact }) => (session === own ? [fact] : []));
+  }
+
+  /** The keys of the facts that a change says it alters: those in `after` (without it, all that the step asks), and in `touches`. */
+  keysAlteredBy(ready: ReadyTask, { after, touches, imperative }: AnyChange): readonly string[] {
+    const own = this.#askedBy(ready).filter(({ question }) =>
+      after === undefined
+        ? imperative !== true && ready.task.step.alters?.includes(question) !== false
+        : question in after,
+    );
+    return [...own.map(({ fact }) => fact.key), ...(Array.isArray(touches) ? touches : [])];
+  }
+
+  /** Whether the step can decide without a round trip. */
+  hasCurrentFacts(ready: ReadyTask): boolean {
+    return this.#askedBy(ready).every((asked) => this.#current(asked) !== undefined);
+  }
+
+  #current({ foresight, session, fact }: AskedFact): Known | undefined {
+    return foresight?.get(fact.key) ?? session.facts.get(fact.key, this.host.name);
   }
 
   /**
-   * The keys of all facts that a change can alter. With `after` these are the answers that it names, and those in `touches`;
-   * without it, all that the step asks.
-   */
-  keysAlteredBy(ready: ReadyTask, { after, touches }: AnyChange): readonly string[] | 'everything' {
-    if (touches === 'everything') return touches;
-    const own = this.#askedBy(ready).filter(({ question }) => after === undefined || question in after);
-    return [...own.map(({ fact }) => fact.key), ...(touches ?? [])];
-  }
-
-  /** In check mode: whether one of the answers is only known once an earlier change has been made. */
-  isUnforeseeable(ready: ReadyTask): boolean {
-    return this.#askedBy(ready).some(({ store, fact }) => store.isUnforeseeable(fact.key));
-  }
-
-  /**
-   * Asks what is not known yet, in one trip per host, and lets the step decide.
-   * @param seenNow answers that are newer than those in the stores: they were read right after a change
+   * Queries the facts that are not current, in one round trip per host, and lets the step decide.
+   * @param seen facts that were queried right after the step's change, which later changes may have outdated
+   * @param queries facts of later tasks, to query in the same round trip
    */
   async decide(
     ready: ReadyTask,
-    seenNow: ReadonlyMap<string, Known> = new Map(),
-  ): Promise<Plan<Record<string, unknown>>> {
-    const own = this.sessionFor(ready).host;
-    const wanted = new Map<string, Fact<unknown>[]>();
-    for (const { host, fact } of this.#askedBy(ready)) {
-      if (host === own && seenNow.has(fact.key)) continue;
-      kept(wanted, host, () => []).push(fact);
+    { seen, queries = [] }: { seen?: ReadonlyMap<string, Known>; queries?: readonly Fact<unknown>[] } = {},
+  ): Promise<Decision> {
+    const own = this.sessionFor(ready);
+    const known = new Map<string, Map<string, Known>>();
+    const knownOf = ({ host }: HostSession): Map<string, Known> => kept(known, host, () => new Map());
+    const wanted = new Map<HostSession, Fact<unknown>[]>(queries.length > 0 ? [[own, [...queries]]] : []);
+    for (const asked of this.#askedBy(ready)) {
+      const { session, fact } = asked;
+      const given = (session === own ? seen?.get(fact.key) : undefined) ?? this.#current(asked);
+      if (given === undefined) kept(wanted, session, () => []).push(fact);
+      else knownOf(session).set(fact.key, given);
     }
-    const known = new Map<string, ReadonlyMap<string, Known>>();
     const [control] = await Promise.all([
-      this.context.control.ask(controlFactsOf(ready.questions)),
-      ...[...wanted].map(async ([host, facts]) => {
-        known.set(host, await this.context.sessionOf(host, ready.task.become).ask(facts));
+      this.context.control.ask(controlFactsOf(ready.questions), this.host.name),
+      ...[...wanted].map(async ([session, facts]) => {
+        for (const [key, answer] of await session.ask(facts, this.host.name))
+          knownOf(session).set(key, answer);
       }),
     ]);
-    const seen = answersTo(ready.questions, control, own, (host, key) => {
-      return (host === own ? seenNow.get(key) : undefined) ?? known.get(host)?.get(key);
-    });
-    return ready.task.step.plan(seen, ready.args, ready.view);
+    return this.#decision(ready, control, (host, key) => known.get(host)?.get(key));
   }
 
-  /** After a change: the files of the control node that it may have written are read again. */
-  forgetControl(ready: ReadyTask): void {
-    this.context.control.forget(controlFactsOf(ready.questions).map((fact) => fact.key));
+  /** What the step decides if no fact has changed since it was last queried; `undefined` if one never was, or the step fails on them. */
+  async predict(ready: ReadyTask): Promise<Decision | undefined> {
+    const control = await this.context.control.ask(controlFactsOf(ready.questions), this.host.name);
+    const last = new Map<string, Map<string, Known>>();
+    for (const { session, fact } of this.#askedBy(ready)) {
+      const known = session.facts.last(fact.key);
+      if (known === undefined) return undefined;
+      kept(last, session.host, () => new Map()).set(fact.key, known);
+    }
+    try {
+      return this.#decision(ready, control, (host, key) => last.get(host)?.get(key));
+    } catch {
+      // An error counts only when the task's turn has come, on current facts.
+      return undefined;
+    }
+  }
+
+  #decision(
+    ready: ReadyTask,
+    control: ReadonlyMap<string, Known>,
+    knownOf: (host: string, key: string) => Known | undefined,
+  ): Decision {
+    const own = this.sessionFor(ready);
+    const { questions, task, args, view } = ready;
+    return {
+      plan: task.step.plan(answersTo(questions, control, own.host, knownOf), args, view),
+      guards: () => {
+        const asked = this.#askedBy(ready);
+        const guards = asked.flatMap(({ session, fact }) =>
+          session === own ? (guardOf(fact, knownOf(own.host, fact.key)) ?? []) : [],
+        );
+        // A custom step may decide on parts of a fact that its guard does not compare, such as the time of a directory.
+        return { guards, isWhole: guards.length === asked.length && task.step.takesWritten !== true };
+      },
+    };
+  }
+
+  /** After a batch has stopped before these guards: nothing more is predicted from their facts. */
+  distrust(ready: ReadyTask, guards: readonly Guard[]): void {
+    const { facts } = this.sessionFor(ready);
+    facts.forget(guards.flatMap(({ fact, known }) => (facts.last(fact.key) === known ? [fact.key] : [])));
   }
 
   /** After a wait: the hosts may have changed by themselves, so everything is asked again. */
   forgetSeen(ready: ReadyTask): void {
-    this.forgetControl(ready);
+    this.context.control.forget(
+      controlFactsOf(ready.questions).flatMap(({ key, lasts }) => (lasts === 'run' ? [] : [key])),
+    );
     this.sessionFor(ready).facts.forget('everything');
-    for (const { store } of this.#askedBy(ready)) store.forget('everything');
+    for (const { session } of this.#askedBy(ready)) session.facts.forget('everything');
+  }
+
+  /** In check mode: whether one of the answers is only known once an earlier change has been made. */
+  isUnforeseeable(ready: ReadyTask): boolean {
+    return this.#askedBy(ready).some((asked) => this.#isUnforeseeable(asked));
+  }
+
+  #isUnforeseeable(asked: AskedFact): boolean {
+    const { foresight, fact, session } = asked;
+    return foresight?.isEmpty === false && foresight.isUnknown(fact.key, this.#subjectsOf(asked), session);
+  }
+
+  #subjectsOf({ session, fact }: AskedFact): readonly string[] {
+    const foresight = this.context.foresightOf(session.host);
+    const valuesOf = (key: string): readonly unknown[] =>
+      [foresight.get(key), session.facts.last(key)].flatMap((known) =>
+        known !== undefined && 'value' in known ? [known.value] : [],
+      );
+    return fact.subjects?.(valuesOf) ?? [];
   }
 
   /**
@@ -124,24 +196,27 @@ export class Decider {
    * that it can alter is unknown from then on, except what its `outcome` gives.
    */
   foresee(ready: ReadyTask, change: AnyChange | undefined): void {
-    const session = this.sessionFor(ready);
+    const own = this.sessionFor(ready);
     const { alters } = ready.task.step;
     const after = change === undefined ? this.#outcomeOf(ready) : change.after;
+    const all = this.#askedBy(ready).map((asked) => ({ ...asked, subjects: this.#subjectsOf(asked) }));
     if (Array.isArray(change?.touches)) {
-      for (const pattern of change.touches) session.facts.markUnforeseeable(pattern);
+      for (const pattern of change.touches) this.context.foresightOf(own.host).setUnknown(pattern);
     }
-    for (const { store, fact, question, optional, host } of this.#askedBy(ready)) {
+    for (const { session, fact, question, optional, subjects } of all) {
+      const foresight = this.context.foresightOf(session.host);
       if (after !== undefined && question in after) {
         const value = after[question];
-        store.foresee(fact.key, optional && value instanceof Map ? value.get(host) : value);
+        foresight.set(fact.key, optional && value instanceof Map ? value.get(session.host) : value, session);
+        foresight.setChanged(subjects, fact.key);
         continue;
       }
+      // With `after`, an answer that it does not name stays as it was seen, unless `touches` names it.
       const isAltered =
-        change === undefined
-          ? (alters?.includes(question) ?? true)
-          : // With `after`, an answer that it does not name stays as it was seen, unless `touches` names it.
-            change.after === undefined && change.imperative !== true && !optional;
-      if (isAltered && host === session.host) store.markUnforeseeable(fact.key);
+        change === undefined || (change.after === undefined && change.imperative !== true && !optional);
+      if (!isAltered || alters?.includes(question) === false || session !== own) continue;
+      foresight.setUnknown(fact.key);
+      foresight.setChanged(subjects, fact.key);
     }
   }
 
@@ -149,24 +224,29 @@ export class Decider {
   #outcomeOf(ready: ReadyTask): Record<string, unknown> {
     const { questions, task, args, view } = ready;
     if (task.step.outcome === undefined) return {};
-    const isKnown = ({ store, fact, optional }: AskedFact): boolean => {
-      const known = store.isUnforeseeable(fact.key) ? undefined : store.get(fact.key);
-      return known !== undefined && (optional || 'value' in known);
-    };
-    const unknown = new Set(
-      this.#askedBy(ready)
-        .filter((asked) => !isKnown(asked))
-        .map(({ question }) => question),
-    );
+    const known = new Map<string, Known>();
+    const unknown = new Set<string>();
+    for (const asked of this.#askedBy(ready)) {
+      const answer = this.#isUnforeseeable(asked) ? undefined : this.#current(asked);
+      if (answer === undefined || !(asked.optional || 'value' in answer)) unknown.add(asked.question);
+      else known.set(`${asked.session.host}\0${asked.fact.key}`, answer);
+    }
     const answered = Object.entries(questions).filter(
       ([name, { of }]) => of !== 'control' && !unknown.has(name),
     );
-    const own = this.sessionFor(ready).host;
-    const known = answersTo(Object.fromEntries(answered), new Map(), own, (host, key) =>
-      this.#storeOf(ready, host).get(key),
+    const answers = answersTo(
+      Object.fromEntries(answered),
+      new Map(),
+      this.sessionFor(ready).host,
+      (host, key) => known.get(`${host}\0${key}`),
     );
-    return task.step.outcome(known, args, view);
+    return task.step.outcome(answers, args, view);
   }
+}
+
+/** Whether check mode or a preview only plans the task. With `check_mode: false` it runs in check mode too. */
+export function isOnlyPlanned({ mode, onIntent }: RunContext, { checkMode }: Task): boolean {
+  return mode === 'plan' && (checkMode !== false || onIntent !== undefined);
 }
 
 function controlFactsOf(questions: Questions<Record<string, unknown>>): ControlFact<unknown>[] {

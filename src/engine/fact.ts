@@ -4,7 +4,7 @@ import type { Answer } from '../ssh/connection.ts';
 
 /**
  * A small read-only question to a host, with the parser of its answer. Facts with the same key ask the same, so a trip has each
- * only once. Keys are `family:subject` (`file:/etc/hosts`, `service:k3s`), so that a change can name those that it touches.
+ * only once. Keys are `family:subject` (`file:/etc/hosts`, `service:k3s`), so that check mode can name those that a change touches.
  */
 export interface Fact<Value> {
   readonly key: string;
@@ -20,6 +20,29 @@ export interface Fact<Value> {
    * stays good for some seconds.
    */
   readonly volatile?: true | 'cluster';
+  /** How a guard finds out whether an answer still holds. Default, and for `undefined`: `sh` must print exactly the same again. */
+  readonly recheck?: (answer: Answer) => Recheck | undefined;
+  /**
+   * For check mode: names for the things that the fact is about, which are equal for facts that reach one thing by different paths.
+   * @param valuesOf gives the expected and the observed value of a fact of the same host, as far as they are known
+   */
+  readonly subjects?: (valuesOf: (key: string) => readonly unknown[]) => readonly string[];
+}
+
+/** A script, and what it prints as long as a fact is unchanged. */
+export interface Recheck {
+  /** Default: the fact's own. */
+  readonly sh?: ShellScript;
+  /** The output of both streams. Any text may stand between two parts. */
+  readonly expected: readonly string[];
+  readonly code: number;
+}
+
+/** Whether one of the patterns, each a key or `prefix*`, matches the key of a fact. */
+export function touches(patterns: readonly string[], key: string): boolean {
+  return patterns.some((pattern) =>
+    pattern.endsWith('*') ? key.startsWith(pattern.slice(0, -1)) : pattern === key,
+  );
 }
 
 /** Makes a fact that is asked together with others of its kind. */
@@ -31,6 +54,11 @@ export function ofMany<Value>(fact: Omit<Fact<Value>, 'sh'> & { readonly ofMany:
 export interface ControlFact<Value> {
   readonly key: string;
   readonly read: () => Promise<Value>;
+  /**
+   * Default: it is read again after any action. `'run'` is for downloads, which all hosts must agree on; `'until-local-action'` for
+   * local files that take long to read.
+   */
+  readonly lasts?: 'run' | 'until-local-action';
 }
 
 /** A question of a step to its own host, another host, several hosts or the control node. */

@@ -14,13 +14,16 @@ import { waitUntilHolds } from './wait.ts';
 /** A run uses the facts of the plan before it only if they are newer than this. */
 const freshForMs = 30_000;
 
-type Looked = Pick<RunOptions, 'plays' | 'waves' | 'leaders' | 'mayBeDown'>;
+type Looked = Pick<RunOptions, 'plays' | 'waves' | 'leaders' | 'mayBeDown' | 'open'>;
 
 /** The first look at all hosts: one trip per host, with every question that can be asked before the first task. */
 export class FirstLook {
   /** When the hosts were last looked at, in ms since the epoch. */
   askedAt = 0;
-  #isFresh = false;
+  /** The clock at the last look: after any action the next run must look again. */
+  #tick: number | undefined;
+  /** Hosts that have shown that they are other machines than the control node. */
+  readonly #elsewhere = new Set<string>();
   /** Hosts without a connection, and why. */
   readonly #unreached = new Map<string, unknown>();
   readonly #asked = new Set<HostSession>();
@@ -30,9 +33,9 @@ export class FirstLook {
     private readonly what: Looked,
   ) {}
 
-  /** Called for every action: the next run must look again. */
-  outdate(): void {
-    this.#isFresh = false;
+  /** In doubt, as for a host that was not reached yet, the answer is yes. */
+  isControlNode(host: string): boolean {
+    return this.what.open.isControlNode !== undefined && !this.#elsewhere.has(host);
   }
 
   /** Whether the run continues without a host. Only a failed connection is forgiven, not an error on a host that was reached. */
@@ -42,7 +45,7 @@ export class FirstLook {
 
   /** Looks at all hosts, unless a plan did so a moment ago. Hosts that cannot be reached have failed. */
   async take(context: RunContext): Promise<void> {
-    if (this.#isFresh && Date.now() - this.askedAt < freshForMs) {
+    if (this.#tick === context.clock.now && Date.now() - this.askedAt < freshForMs) {
       for (const [host, error] of this.#unreached) this.#unreachable(context, host, error);
     } else {
       await this.#look(context);
@@ -78,7 +81,11 @@ export class FirstLook {
         this.#unreached.set(session.host, error);
         this.#unreachable(context, session.host, error);
       });
-      if (context.stateOf(session.host).failed === undefined) await session.ask(all);
+      if (context.stateOf(session.host).failed !== undefined) return;
+      const probe = this.what.open.isControlNode?.(session.host) ?? true;
+      if (probe === true) return void (await session.ask(all));
+      const known = (await session.ask([...all, probe])).get(probe.key);
+      if (known !== undefined && 'value' in known && known.value === false) this.#elsewhere.add(session.host);
     };
     const answers: Promise<unknown>[] = [];
     for await (const inquiry of lookAhead(plays, context, waves, leaders))
@@ -93,7 +100,7 @@ export class FirstLook {
     // After Ctrl-C slow answers are not waited for, because nothing on the hosts is at work yet.
     await Promise.race([Promise.all(answers), aborted(context.signal)]);
     if (context.signal.aborted) return;
-    this.#isFresh = true;
+    this.#tick = context.clock.now;
     this.askedAt = Date.now();
     context.emit({
       kind: 'look-finished',
@@ -135,7 +142,7 @@ export class FirstLook {
   async #awaitOldJobs(context: RunContext): Promise<void> {
     await Promise.all(
       [...this.#asked].map(async (session) => {
-        const known = session.facts.get(unfinishedJobs.key);
+        const known = session.facts.last(unfinishedJobs.key);
         if (known === undefined || 'error' in known || known.value === 0) return;
         // If the lock is taken, the run that the job belongs to is still alive.
         try {
@@ -152,7 +159,7 @@ export class FirstLook {
         });
         await waitUntilHolds(waitForUnfinishedJobs, session, context.signal, () => {});
         await session.batch([{ script: removeFinishedJobs }], { deadlineMs: 10_000 });
-        session.facts.forget('everything');
+        context.clock.acted([session.host]);
       }),
     );
   }

@@ -3,7 +3,6 @@ import { TaskFailed } from './conclude.ts';
 import { withVars } from './entries.ts';
 import { failureVariables } from './failed-task.ts';
 import type { Host, Variables } from './fleet.ts';
-import { isDeferrable } from './gather.ts';
 import { Handlers } from './handlers.ts';
 import { asHostError, isOutOfReach } from './host-error.ts';
 import { HostTasks } from './host-tasks.ts';
@@ -15,7 +14,7 @@ import type { BatchShared, HostState, RunContext } from './run-context.ts';
 import { playScope, playVariables, taskScope } from './scope.ts';
 import { SharedTasks } from './shared-tasks.ts';
 import { provisionalTask } from './task-keywords.ts';
-import { readsAny, readsFiles, readsOthers, readsUnknown } from './task-reads.ts';
+import { readsAny, readsFiles, readsOthers } from './task-reads.ts';
 import { interrupted } from './wait.ts';
 
 /** Ends the play for a host without a failure (`meta: end_host`, `end_play`). */
@@ -63,11 +62,17 @@ export class HostRun {
   ) {
     this.#state = context.stateOf(host.name);
     this.#handlers = new Handlers(play.handlers, (handler) => this.#scopeOf(handler));
-    this.#tasks = new HostTasks(context, play, host, {
-      scopeOf: (task) => this.#scopeOf(task),
-      isGuarded: () => this.#guards > 0,
-      onChanged: (task, scope) => this.#handlers.notify(task, scope),
-    });
+    this.#tasks = new HostTasks(
+      context,
+      play,
+      host,
+      {
+        scopeOf: (task) => this.#scopeOf(task),
+        isGuarded: () => this.#guards > 0,
+        onChanged: (task, scope) => this.#handlers.notify(task, scope),
+      },
+      shared.forks,
+    );
     this.#together = new SharedTasks(host.name, shared, this.#tasks);
   }
 
@@ -107,7 +112,6 @@ export class HostRun {
       if (thrown instanceof HostDone) return;
       if (!(thrown instanceof FailedElsewhere)) this.#fail(thrown);
       if (this.play.forceHandlers === true) {
-        this.#tasks.drop();
         this.#isCleaning = true;
         // One of them may fail too.
         await this.#runHandlers(end).catch((later) => {
@@ -145,10 +149,17 @@ export class HostRun {
   async #entries(entries: readonly Entry[], at: Position): Promise<void> {
     for (const [index, entry] of entries.entries()) {
       const position = [...at, index];
-      if (entry.kind === 'task') await this.#task(entry, position);
+      if (entry.kind === 'task')
+        await this.#task(entry, position).catch((thrown) => this.#failInTurn(thrown));
       else if (entry.kind === 'block') await this.#block(entry, position);
       else await this.#include(entry, position);
     }
+  }
+
+  /** An error in the keywords of a task comes after the queued tasks, which may fail first. */
+  async #failInTurn(thrown: unknown): Promise<never> {
+    if (!(thrown instanceof HostDone)) await this.#tasks.flush();
+    throw thrown;
   }
 
   async #block(block: Block, at: Position): Promise<void> {
@@ -163,7 +174,6 @@ export class HostRun {
       this.#remember(thrown);
       this.#guards = guards;
       if (block.rescue.length === 0 || !this.#isRescuable(thrown)) throw thrown;
-      this.#tasks.drop();
       if (thrown instanceof TaskFailed) {
         this.#state.counts.failed -= thrown.times;
         this.#state.counts.ignored += thrown.times;
@@ -173,7 +183,6 @@ export class HostRun {
       // As in Ansible, no `always` runs after `meta: end_play`, `end_batch` or `end_host`.
       const hasEnded = this.#isDone || this.shared.ended !== false;
       if (block.always.length > 0 && !this.context.signal.aborted && !hasEnded) {
-        this.#tasks.drop();
         await this.#always(block.always, [...at, 2]);
       }
     }
@@ -206,7 +215,7 @@ export class HostRun {
     }
     // A rollout must not roll back healthy nodes, and check mode shows every host to its end.
     if (this.play.strategy === 'rolling' || this.context.mode === 'plan') return;
-    await meeting.gather(end);
+    await this.#gather(end);
     if (meeting.hasFailed(end) && !this.context.signal.aborted) throw new FailedElsewhere();
   }
 
@@ -247,8 +256,7 @@ export class HostRun {
     if (include.role !== undefined && this.#endedRoles.has(include.role)) return;
     await this.#tasks.flush();
     const before = this.#scopeOf(include);
-    if (this.#canMeet() && (this.#isControlNode(before) || readsOthers(include, before)))
-      await this.#meet(at);
+    if (this.#canMeet() && (this.#isControlNode() || readsOthers(include, before))) await this.#meet(at);
     const scope = this.#scopeOf(include);
     if (this.context.mode === 'plan' && readsAny(include, this.#awaitedBy(include, scope), scope)) {
       this.context.onIntent?.({ step: 'include', changes: true });
@@ -292,10 +300,7 @@ export class HostRun {
     let scope = this.#scopeOf(written);
     if (this.context.signal.aborted) throw interrupted(templatedName(written, scope));
     this.#mustGoOn();
-    if (this.#isControlNode(scope) && (this.play.varsFiles !== undefined || readsFiles(written, scope))) {
-      await (this.#canMeet() ? this.#meet(at) : this.#tasks.flush());
-      scope = this.#scopeOf(written);
-    } else if (this.#canMeet() && isMeeting(this.play, written, scope)) {
+    if (this.#canMeet() && (isMeeting(this.play, written, scope) || this.#readsSharedFiles(written, scope))) {
       await this.#meet(at);
       scope = this.#scopeOf(written);
     }
@@ -306,29 +311,29 @@ export class HostRun {
       const name = templatedName(written, scope);
       if (!(await this.#together.isWanted(written, () => confirmTask(name)))) return;
     }
-    const awaited = this.#awaitedBy(written, scope);
-    if (
-      readsAny(written, awaited, scope) ||
-      (mode === 'apply' && awaited.size > 0 && readsUnknown(written, scope))
-    ) {
-      if (mode === 'plan') return this.#tasks.inDoubt(written, scope);
-      await this.#tasks.flush();
-      scope = this.#scopeOf(written);
-    }
+    if (mode === 'plan' && readsAny(written, this.#awaitedBy(written, scope), scope))
+      return this.#tasks.inDoubt(written, scope);
     const task = provisionalTask(written, scope, this.host);
     if (task.meta !== undefined) return this.#meta(task, scope, at);
-    if (!isDeferrable(task)) await this.#tasks.flush();
+    // Other hosts may wait for this task, and must not wait for the queued ones too.
+    if (task.runOnce || task.throttle !== undefined) await this.#tasks.flush();
     const run = (): Promise<void> =>
       task.runOnce
         ? this.#together.runOnce(written, task, scope, [...at, moment.during], () => this.#mustGoOn())
         : this.#together.run(written, task, scope);
     const isShared = task.anyErrorsFatal === true || (actsElsewhere(written) && this.#canMeet());
     await (isShared ? this.#inLockstep(at, run) : run());
+    if (task.runOnce) this.context.clock.barrier();
   }
 
-  /** The pending changes of such a host may alter the files that templates read. */
-  #isControlNode(scope: Variables): boolean {
-    return this.context.mode === 'apply' && scope.raw('ansible_connection') === 'local';
+  #isControlNode(): boolean {
+    return this.context.mode === 'apply' && this.context.isControlNode(this.host.name);
+  }
+
+  /** Whether the task reads files of the control node, where the other hosts of the batch may work too. */
+  #readsSharedFiles(task: Task, scope: Variables): boolean {
+    if (!this.#isControlNode()) return false;
+    return this.play.varsFiles !== undefined || task.step.name === 'template' || readsFiles(task, scope);
   }
 
   /** Waiting for a host that `--forks` holds back would never end. A host that failed has only its forced handlers left. */
@@ -339,8 +344,13 @@ export class HostRun {
   /** Waits for the other hosts before a task. @throws HostDone if the play has ended meanwhile */
   async #meet(at: Position): Promise<void> {
     await this.#tasks.flush();
-    await this.shared.meeting.gather([...at, moment.before]);
+    await this.#gather([...at, moment.before]);
     this.#mustGoOn();
+  }
+
+  async #gather(position: Position): Promise<void> {
+    await this.shared.meeting.gather(position);
+    this.context.clock.barrier();
   }
 
   /** @throws HostDone if the play has ended for all hosts */
@@ -356,7 +366,7 @@ export class HostRun {
 
   /** The names of results that are not there yet: this host's and, for a task that reads `hostvars`, all hosts'. */
   #awaitedBy(task: Task | DynamicInclude, scope: Variables): ReadonlySet<string> {
-    if (this.context.mode === 'apply' || !readsOthers(task, scope)) return this.#state.awaited;
+    if (!readsOthers(task, scope)) return this.#state.awaited;
     return new Set([...this.context.knownStates().values()].flatMap(({ awaited }) => [...awaited]));
   }
 
@@ -366,7 +376,7 @@ export class HostRun {
       await this.#tasks.flush();
       if (unmet === undefined) this.shared.ended = task.meta === 'end_play' ? 'play' : 'batch';
       // The condition may hold on another host only.
-      await this.shared.meeting.gather([...at, moment.during]);
+      await this.#gather([...at, moment.during]);
       if (this.shared.ended !== false) throw new HostDone();
       return;
     }

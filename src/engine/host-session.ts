@@ -1,9 +1,12 @@
+import pLimit, { type LimitFunction } from 'p-limit';
 import { FleetError } from '../core/errors.ts';
+import { kept } from '../core/once-per.ts';
 import type { ShellScript } from '../core/shell.ts';
 import { whyFailed } from '../core/system-failure.ts';
 import type { Answer, BatchOptions, Become, Connection, Item, RunOptions, Shell } from '../ssh/connection.ts';
+import type { ActionClock, Stamp } from './action-clock.ts';
 import type { Fact } from './fact.ts';
-import { type Epoch, FactStore, type Known } from './fact-store.ts';
+import { FactStore, type Known } from './fact-store.ts';
 import { asHostError } from './host-error.ts';
 
 const lookDeadlineMs = 120_000;
@@ -22,8 +25,10 @@ interface Asking {
  */
 export class HostSession {
   readonly facts: FactStore;
-  /** The same object for all sessions of a run, and for no others. */
-  readonly run: object;
+  /** The same for all sessions of a run. */
+  readonly clock: ActionClock;
+  /** Lets one batch of actions run at a time: tasks of several hosts may be delegated to this one. */
+  readonly inTurn: LimitFunction = pLimit(1);
   /** Batches sent after connecting. */
   roundTrips = 0;
   #connection: Promise<Connection> | undefined;
@@ -43,7 +48,7 @@ export class HostSession {
       readonly open: () => Promise<Connection>;
       readonly tryAgain: () => void;
       readonly become: Become | undefined;
-      readonly epoch: Epoch;
+      readonly clock: ActionClock;
       readonly onLost: (reason: string) => void;
     },
   ) {
@@ -51,19 +56,20 @@ export class HostSession {
     this.tryAgain = options.tryAgain;
     this.#become = options.become;
     this.#onLost = options.onLost;
-    this.run = options.epoch;
-    this.facts = new FactStore(options.epoch);
+    this.clock = options.clock;
+    this.facts = new FactStore(options.clock, host);
   }
 
   /**
    * Returns facts by key, asking in one trip those that are not known. Callers must use the returned answers: an action on
-   * another host may remove volatile ones from the store at any moment. After a lost connection the questions are repeated once.
+   * another host may outdate them at any moment. After a lost connection the questions are repeated once.
+   * @param reader the host whose task needs them
    */
-  async ask(facts: readonly Fact<unknown>[]): Promise<ReadonlyMap<string, Known>> {
+  async ask(facts: readonly Fact<unknown>[], reader = this.host): Promise<ReadonlyMap<string, Known>> {
     const answers = new Map<string, Known>();
     const asking: Promise<void>[] = [];
     for (const fact of facts) {
-      const known = this.facts.get(fact.key);
+      const known = this.facts.get(fact.key, reader);
       if (known === undefined) {
         const answer = new Promise<Known>((settle) => this.#enqueue(fact, settle));
         asking.push(answer.then((now) => void answers.set(fact.key, now)));
@@ -84,7 +90,7 @@ export class HostSession {
     // All questions of this turn of the event loop share the trip.
     await Promise.resolve();
     while (this.#waiting.size > 0) {
-      const askings = alikeTogether([...this.#waiting.values()]);
+      const askings = alikeTogether([...this.#waiting.values()], ({ fact }) => fact);
       this.#waiting = new Map();
       const known = await this.#askOnce(askings.map(({ fact }) => fact));
       askings.forEach((asking, index) => {
@@ -97,18 +103,17 @@ export class HostSession {
   }
 
   async #askOnce(facts: readonly Fact<unknown>[]): Promise<Known[]> {
+    // Taken before sending: an action that ends meanwhile may have come after the query.
+    const stamp = this.clock.stamp();
     try {
       const answers = await this.#mended(() =>
-        this.batch(
-          facts.map(({ sh: script, ofMany }) => (ofMany === undefined ? { script } : { script, ofMany })),
-          { deadlineMs: lookDeadlineMs, gathered: true },
-        ),
+        this.batch(facts.map(queryItem), { deadlineMs: lookDeadlineMs, gathered: true }),
       );
-      return facts.map((fact, index) => this.learn(fact, answers[index]));
+      return facts.map((fact, index) => this.learn(fact, answers[index], stamp));
     } catch (thrown) {
       const error = asHostError(thrown, this.host);
       return facts.map((fact) => {
-        this.facts.set(fact.key, { error }, true);
+        this.facts.set({ key: fact.key, volatile: true }, { error });
         return { error };
       });
     }
@@ -125,9 +130,9 @@ export class HostSession {
   }
 
   /** Parses an answer and stores it. */
-  learn(fact: Fact<unknown>, answer: Answer | undefined): Known {
-    const known = this.#parse(fact, answer);
-    this.facts.set(fact.key, known, fact.volatile);
+  learn(fact: Fact<unknown>, answer: Answer | undefined, stamp?: Stamp): Known {
+    const known = { ...this.#parse(fact, answer), answer };
+    this.facts.set(fact, known, stamp);
     return known;
   }
 
@@ -233,13 +238,20 @@ export function isConnectionLost(thrown: unknown): boolean {
   return thrown instanceof FleetError && thrown.code === 'CONNECTION_LOST';
 }
 
-/** Sorts questions of the same kind next to each other, so that they share a program. */
-function alikeTogether(askings: readonly Asking[]): readonly Asking[] {
-  const kinds = new Map<string, Asking[]>();
-  for (const asking of askings) {
-    const { ofMany, key } = asking.fact;
+export function queryItem({ sh: script, ofMany }: Fact<unknown>): Item {
+  return ofMany === undefined ? { script } : { script, ofMany };
+}
+
+/** Sorts queries of the same kind next to each other, so that they share a program. */
+export function alikeTogether<Query>(
+  queries: readonly Query[],
+  factOf: (query: Query) => Fact<unknown>,
+): readonly Query[] {
+  const kinds = new Map<string, Query[]>();
+  for (const query of queries) {
+    const { ofMany, key } = factOf(query);
     const kind = ofMany === undefined ? key : `${ofMany.before?.text}\n${ofMany.each.text}`;
-    kinds.set(kind, [...(kinds.get(kind) ?? []), asking]);
+    kept(kinds, kind, () => []).push(query);
   }
   return [...kinds.values()].flat();
 }

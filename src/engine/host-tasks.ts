@@ -1,40 +1,41 @@
+import type { LimitFunction } from 'p-limit';
 import { FleetError } from '../core/errors.ts';
 import { Applier } from './apply.ts';
 import { again, Conclusions, type HostWay, TaskFailed } from './conclude.ts';
-import { Decider } from './decide.ts';
+import { Decider, isOnlyPlanned } from './decide.ts';
 import type { Host, Variables } from './fleet.ts';
-import { Gathered, isDeferrable, type PendingChange } from './gather.ts';
 import { asHostError } from './host-error.ts';
 import {
-  conditionNeedsItem,
-  emptyLoop,
-  itemsOf,
+  breaks,
+  itemsToRun,
   type LoopItem,
   LoopPass,
   labelOf,
   loopScope,
-  notMet,
-  skippedLoop,
+  needsItemResults,
+  skippedBy,
+  withItemResult,
 } from './loop.ts';
-import type { Outcome } from './perform.ts';
 import type { Loop, Play, Task } from './play.ts';
 import { firstUnmet, type NamedTask, prepare, type ReadyTask, templatedName } from './prepare.ts';
 import { Registered } from './register.ts';
 import { TaskReport } from './report.ts';
 import type { RunContext, TaskResult } from './run-context.ts';
-import { interrupted, pause } from './wait.ts';
+import { settledTask } from './task-keywords.ts';
+import { isDeferrable, type TaskEnd, TaskQueue } from './task-queue.ts';
+import { readsOutside } from './task-reads.ts';
+import { pause } from './wait.ts';
 
-/** Instead of a result that is not there yet: the change waits to be sent or, in check mode, is never made. */
+/** Instead of a result that is not there yet: the task is queued or, in check mode, its change is never made. */
 export const pending = Symbol('pending');
 
-/** The tasks of one host: each is prepared, decided, gathered with its neighbours, applied, concluded and registered. */
+/** The tasks of one host: each is prepared, queued with its neighbours, concluded and registered. */
 export class HostTasks {
   readonly report: TaskReport;
   readonly registered: Registered;
   readonly #conclusions: Conclusions;
   readonly #decider: Decider;
-  readonly #gathered: Gathered;
-  readonly #applier: Applier;
+  readonly #queue: TaskQueue;
   /** Counts the tasks that ran: one task may run several times. */
   #number = 0;
 
@@ -43,19 +44,20 @@ export class HostTasks {
     private readonly play: Play,
     private readonly host: Host,
     private readonly way: HostWay,
+    forks: LimitFunction,
   ) {
     const state = context.stateOf(host.name);
     this.report = new TaskReport(context, play, host.name, state);
     this.registered = new Registered(context, state);
     this.#conclusions = new Conclusions(context, host.name, this.report, this.registered, way);
     this.#decider = new Decider(context, host);
-    this.#gathered = new Gathered(context, this.#decider);
-    this.#applier = new Applier(context, host.name, this.#decider, this.report);
+    const applier = new Applier(context, host.name, this.#decider, this.report, forks);
+    this.#queue = new TaskQueue(host.name, this.#decider, applier, context.signal);
   }
 
-  /** Drops the pending changes, because the host failed before them. */
-  drop(): void {
-    this.#gathered.take();
+  /** Runs the queued tasks. @throws TaskFailed if one of them fails */
+  flush(): Promise<void> {
+    return this.#queue.flush();
   }
 
   /** In check mode: the task depends on the result of a change that is not made. */
@@ -65,61 +67,74 @@ export class HostTasks {
     this.registered.expect(task);
   }
 
-  /** Runs a task and registers its result. */
+  /** Runs or queues a task, and registers its result. */
   async run(task: Task, scope: Variables): Promise<TaskResult | typeof pending> {
     this.#number += 1;
-    if (task.loop === undefined) {
-      const result = await this.#one(task, scope);
-      return result === pending ? pending : this.registered.keep(task, result, scope);
-    }
-    const result = await this.#loop(task, task.loop, scope);
-    return this.registered.isExpected(task) ? pending : result;
+    await this.#flushBefore(task, scope);
+    if (task.loop !== undefined) return this.#loop(task, task.loop, scope);
+    const result = await this.#one(task, scope);
+    return result === pending ? pending : this.registered.keep(task, result, scope);
   }
 
-  async #loop(task: Task, loop: Loop, scope: Variables): Promise<TaskResult> {
-    const skipped = (because: string, result: TaskResult): TaskResult => {
-      this.report.finished({ task, name: templatedName(task, scope) }, 'skipped', because);
-      return this.registered.keep(task, result, scope);
-    };
-    let items: readonly unknown[];
+  /** Runs the queued tasks first if the templates of this one can see their effect. */
+  async #flushBefore(task: Task, scope: Variables): Promise<void> {
+    if (!this.#queue.isEmpty && (!isDeferrable(task) || readsOutside(task, scope))) await this.flush();
+  }
+
+  /** Reports a skipped task after the queued ones: if one of them fails, its turn never comes. */
+  async #skip(named: NamedTask, because: string, isInLoop = false): Promise<void> {
+    this.#queue.addReport({ report: () => this.report.finished(named, 'skipped', because) });
+    if (named.task.register !== undefined && !isInLoop) await this.flush();
+  }
+
+  async #loop(task: Task, loop: Loop, scope: Variables): Promise<TaskResult | typeof pending> {
+    let found: ReturnType<typeof itemsToRun>;
     try {
-      const unmet = conditionNeedsItem(task, loop) ? undefined : firstUnmet(task.when, scope);
-      if (unmet !== undefined) return skipped(`this does not hold: ${unmet}`, skippedLoop(loop, scope));
-      items = itemsOf(loop, scope);
-      if (items.length === 0) return skipped(emptyLoop.skipped_reason, emptyLoop);
+      found = itemsToRun(task, loop, scope);
     } catch (thrown) {
       await this.flush();
-      return this.#conclusions.failed({ task, name: task.name }, asHostError(thrown, this.host.name));
+      const result = this.#conclusions.failed({ task, name: task.name }, asHostError(thrown, this.host.name));
+      return this.registered.keep(task, result, scope);
     }
-    const pass = new LoopPass(task, loop, scope, this.host.name);
+    if ('skipped' in found) {
+      await this.#skip({ task, name: templatedName(task, scope) }, found.because);
+      return this.registered.keep(task, found.skipped, scope);
+    }
+    const { items } = found;
+    const pass = new LoopPass(task, loop, scope, this.host.name, items);
+    const isChained = needsItemResults(task, scope);
     let latest = scope;
     for (const [index, value] of items.entries()) {
       if (index > 0 && loop.pauseMs > 0 && this.context.mode === 'apply') {
         await this.flush();
         await pause(loop.pauseMs, this.context.signal);
       }
-      const inner = loopScope(loop, latest, items, index);
+      const before = isChained ? pass.resultOf(index - 1) : undefined;
+      const inner = withItemResult(task, loopScope(loop, latest, items, index), before);
       const item = { pass, index, value };
+      if (index > 0) await this.#flushBefore(task, inner);
       try {
         const result = await this.#one(task, inner, item);
-        if (result === pending) continue;
-        pass.ended(item, result);
-        // The next item sees the facts that this one set.
-        if (this.registered.takeFacts(task, result, inner)) latest = this.way.scopeOf(task);
+        if (result !== pending) {
+          pass.ended(item, result);
+          // The next item sees the facts that this one set.
+          if (this.registered.takeFacts(task, result, inner)) latest = this.way.scopeOf(task);
+        }
       } catch (thrown) {
         pass.failed(item, thrown);
       }
+      if (!isChained) continue;
+      await this.flush();
+      const result = pass.resultOf(index);
+      if (result && breaks(loop, withItemResult(task, loopScope(loop, latest, items, index), result))) break;
     }
-    if (pass.hasFailed) await this.flush();
-    pass.isOpen = false;
-    return this.#registerLoop(pass);
-  }
-
-  /** @throws TaskFailed if an item failed */
-  #registerLoop(pass: LoopPass): TaskResult {
-    const result = this.registered.keep(pass.task, pass.result, pass.scope);
-    pass.throwIfFailed();
-    return result;
+    const report = (): void => {
+      this.registered.keep(task, pass.result, scope);
+      pass.throwIfFailed();
+    };
+    this.#queue.addReport({ report, fails: () => pass.hasFailed });
+    if (task.register !== undefined) await this.flush();
+    return this.#queue.isEmpty && !this.registered.isExpected(task) ? pass.result : pending;
   }
 
   /** Runs a task, or one item of its loop, until its `until` holds. */
@@ -127,13 +142,13 @@ export class HostTasks {
     const startedAt = Date.now();
     for (let attempt = 1; ; attempt += 1) {
       const result = await this.#attempt({ task, name: task.name, startedAt }, scope, attempt, item);
-      if (result === pending) this.registered.expect(task);
+      if (result === pending && this.context.mode === 'plan') this.registered.expect(task);
       if (result !== again) return result;
       if (this.context.onIntent !== undefined) {
         this.context.onIntent({ step: task.step.name, changes: false });
         return pending;
       }
-      await pause(task.until?.delayMs ?? 0, this.context.signal);
+      await pause(settledTask(task, scope, this.host).until?.delayMs ?? 0, this.context.signal);
     }
   }
 
@@ -150,18 +165,17 @@ export class HostTasks {
       named = { ...written, name: templatedName(task, scope), item: label };
       const unmet = firstUnmet(task.when, scope);
       if (unmet !== undefined) {
-        this.report.finished(named, 'skipped', `this does not hold: ${unmet}`);
-        return notMet;
+        await this.#skip(named, `this does not hold: ${unmet}`, item !== undefined);
+        return skippedBy(unmet);
       }
+      named = { ...named, task: settledTask(task, scope, this.host) };
+      if (!isDeferrable(named.task)) await this.flush();
       const ready = prepare(named, this.host, this.context, scope, attempt, item);
       const hasWaited = attempt > 1 || (task.loop?.pauseMs ?? 0) > 0;
-      if (hasWaited && this.context.mode === 'apply') this.#decider.forgetSeen(ready);
-      if (this.context.mode === 'plan' && this.#decider.isUnforeseeable(ready)) {
-        this.#conclusions.inDoubt(ready, scope, 'it depends on what is only known after an earlier change');
-        if (task.step.readsOnly !== true) this.#decider.foresee(ready, undefined);
-        return pending;
-      }
-      return await this.#decided(ready);
+      if ((hasWaited && this.context.mode === 'apply') || this.context.oneByOne)
+        this.#decider.forgetSeen(ready);
+      const isShown = isOnlyPlanned(this.context, ready.task) || ready.task.checkMode === true;
+      return await (isShown ? this.#planned(ready) : this.#queued(ready));
     } catch (thrown) {
       if (thrown instanceof TaskFailed) throw thrown;
       await this.flush();
@@ -169,86 +183,75 @@ export class HostTasks {
     }
   }
 
-  async #decided(ready: ReadyTask): Promise<TaskResult | typeof pending | typeof again> {
-    const { task } = ready;
-    if (this.#gathered.isAbout(ready)) await this.flush();
-    const plan = await this.#decider.decide(ready);
-    if (plan.verdict === 'refuse') {
-      // The changes before it in the playbook are made before it fails, and one of them may fail itself.
-      await this.flush();
-      const { because: message, fix, code = 'REFUSED', origin, details } = plan;
-      return this.#conclusions.failed(ready, new FleetError({ code, message, fix, ...origin }), {
-        ...details,
-      });
+  /** Decides a task and shows its change without making it. */
+  async #planned(ready: ReadyTask): Promise<TaskResult | typeof pending | typeof again> {
+    const { task, scope } = ready;
+    if (this.#decider.isUnforeseeable(ready)) {
+      this.#conclusions.inDoubt(ready, scope, 'it depends on what is only known after an earlier change');
+      if (task.step.readsOnly !== true) this.#decider.foresee(ready, undefined);
+      return pending;
     }
+    const { plan } = await this.#decider.decide(ready);
+    if (plan.verdict !== 'change') return this.#concluded(ready, plan);
     if (plan.warning !== undefined) this.report.warning(ready, plan.warning);
-    if (plan.verdict === 'unchanged') {
-      // Facts are set, and messages shown, only once all before them has succeeded.
-      if (plan.result?.ansible_facts !== undefined || task.step.name === 'debug') await this.flush();
-      return this.#conclusions.settled(ready, { changed: false, ...plan.result }, plan.because);
-    }
-    if (this.context.mode === 'plan' && (task.checkMode !== false || this.context.onIntent !== undefined)) {
-      this.#conclusions.planned(ready, plan);
-      this.#decider.foresee(ready, plan);
+    if (this.context.mode === 'apply') return this.#conclusions.onlyShown(ready, plan);
+    this.#conclusions.planned(ready, plan);
+    this.#decider.foresee(ready, plan);
+    return pending;
+  }
+
+  /** Queues a task. If the next one may depend on its result, the queue is run at once. */
+  async #queued(ready: ReadyTask): Promise<TaskResult | typeof pending | typeof again> {
+    const { task, loopItem: item } = ready;
+    const identity = this.#identityOf(ready);
+    const { oneByOne, isControlNode } = this.context;
+    const isRead = task.register !== undefined && item === undefined;
+    if (isDeferrable(task) && !isRead && oneByOne !== true && !isControlNode(this.host.name)) {
+      await this.#queue.add({ ready, identity, end: (how) => this.#concludeDeferred(ready, how) });
       return pending;
     }
-    if (task.checkMode === true) {
-      await this.flush();
-      return this.#conclusions.onlyShown(ready, plan);
-    }
-    if (!this.#gathered.takes(ready)) await this.flush();
-    const change: PendingChange = { ready, change: plan, identity: this.#identityOf(ready) };
-    if (isDeferrable(task)) {
-      this.#gathered.add(change);
-      return pending;
-    }
-    const [outcome] = await this.#applier.apply([change]);
-    return this.#conclusions.applied(change, outcome);
+    let ended: TaskEnd | undefined;
+    const end = (how: TaskEnd): void => {
+      ended = how;
+    };
+    await this.#queue.add({ ready, identity, end });
+    await this.flush();
+    return this.#concluded(ready, ended as TaskEnd);
   }
 
-  #identityOf({ name, item }: NamedTask): string {
-    return [this.context.runId, this.play.name, this.host.name, this.#number, name, item ?? ''].join('\0');
-  }
-
-  /** Makes the pending changes, and reports and registers how each ended. */
-  async flush(): Promise<void> {
-    let changes = this.#gathered.take();
-    const passes = new Set<LoopPass>();
-    for (let [next] = changes; next !== undefined; [next] = changes) {
-      if (this.context.signal.aborted) throw interrupted(next.ready.name);
-      changes = this.#concluded(changes, await this.#applier.apply(changes), passes);
+  #concludeDeferred(ready: ReadyTask, how: TaskEnd): void {
+    const { loopItem: item } = ready;
+    try {
+      const result = this.#concluded(ready, how);
+      if (result !== again) item?.pass.ended(item, result);
+    } catch (thrown) {
+      if (item === undefined) throw thrown;
+      item.pass.failed(item, thrown);
     }
-    // While items are still to come, the loop registers its result itself.
-    for (const pass of passes) if (!pass.isOpen) this.#registerLoop(pass);
   }
 
-  /**
-   * Reports and registers how changes ended.
-   * @returns those that are still to be made: all after one whose connection was lost, the other items of a loop after one that
-   * failed
-   */
-  #concluded(
-    changes: readonly PendingChange[],
-    outcomes: readonly Outcome[],
-    passes: Set<LoopPass>,
-  ): readonly PendingChange[] {
-    for (const [index, change] of changes.entries()) {
-      const outcome = outcomes[index];
-      if (outcome === undefined) return changes.slice(index);
-      const { task, scope, loopItem: item } = change.ready;
-      this.registered.arrived(task);
-      if (item !== undefined) passes.add(item.pass);
-      try {
-        const result = this.#conclusions.applied(change, outcome);
-        if (result === again) continue;
-        if (item === undefined) this.registered.keep(task, result, scope);
-        else item.pass.ended(item, result);
-      } catch (thrown) {
-        if (item === undefined) throw thrown;
-        item.pass.failed(item, thrown);
-        return changes.slice(index + 1).filter(({ ready }) => ready.loopItem?.pass === item.pass);
+  #concluded(ready: ReadyTask, how: TaskEnd): TaskResult | typeof again {
+    switch (how.verdict) {
+      case 'applied':
+        return this.#conclusions.applied(how.pending, how.outcome);
+      case 'error':
+        return this.#conclusions.failed(ready, how.error);
+      case 'refuse': {
+        const { because: message, fix, code = 'REFUSED', origin, details } = how;
+        return this.#conclusions.stepFailed(ready, new FleetError({ code, message, fix, ...origin }), {
+          ...details,
+        });
       }
+      case 'unchanged':
+        if (how.warning !== undefined) this.report.warning(ready, how.warning);
+        return this.#conclusions.settled(ready, { changed: false, ...how.result }, how.because);
     }
-    return [];
+  }
+
+  #identityOf({ name, item, loopItem }: ReadyTask): string {
+    const { runId } = this.context;
+    return [runId, this.play.name, this.host.name, this.#number, name, item ?? '', loopItem?.index].join(
+      '\0',
+    );
   }
 }

@@ -9,6 +9,7 @@ import type { Entry, Play, Task } from './play.ts';
 import { firstUnmet, prepare } from './prepare.ts';
 import type { RunContext } from './run-context.ts';
 import { playScope, playVariables, taskScope } from './scope.ts';
+import { provisionalTask } from './task-keywords.ts';
 import type { WaveSource } from './waves.ts';
 
 /** Questions to ask before the first task runs. */
@@ -45,8 +46,9 @@ export async function* lookAhead(
     keys.add(fact.key);
     kept(waiting, session, () => []).push(fact);
   };
-  const want = (task: Task, host: Host, scope: Variables): void => {
-    if (task.delegateTo !== undefined || firstUnmet(task.when, scope) !== undefined) return;
+  const want = (written: Task, host: Host, scope: Variables): void => {
+    if (written.delegateTo !== undefined || firstUnmet(written.when, scope) !== undefined) return;
+    const task = provisionalTask(written, scope, host);
     const { questions } = prepare({ task, name: task.name }, host, context, scope);
     const aboutHost = Object.values(questions).filter(
       (asked) => asked.of !== 'control' && hostsAsked(asked, host.name).includes(host.name),

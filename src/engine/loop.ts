@@ -157,8 +157,6 @@ export class LoopPass {
   /** By index; results that are not there yet are missing. */
   readonly #results: TaskResult[] = [];
   readonly #failures: TaskFailed[] = [];
-  /** Whether items are still to come. */
-  isOpen = true;
 
   constructor(
     readonly task: Task,
@@ -166,7 +164,7 @@ export class LoopPass {
     /** The variables before the first item. */
     readonly scope: Variables,
     private readonly host: string,
-    private readonly items: readonly unknown[] = itemsOf(loop, scope),
+    private readonly items: readonly unknown[],
   ) {}
 
   /** The result of an item, once it is there. */
@@ -209,7 +207,7 @@ function writtenOf(task: Task | DynamicInclude): Task | DynamicInclude {
 }
 
 /** What `register` keeps of a loop without items. */
-export const emptyLoop = {
+const emptyLoop = {
   changed: false,
   skipped: true,
   skipped_reason: 'No items in the list',
@@ -238,25 +236,4 @@ function loopResult(items: readonly TaskResult[]): TaskResult {
     msg: isSkipped ? 'All items skipped' : failed ? 'One or more items failed' : 'All items completed',
     results,
   };
-}
-
-/** Whether the condition of a task reads its loop variables, so that it is tested for each item. */
-export function conditionNeedsItem({ when }: Task, { variable, indexVariable }: Loop): boolean {
-  const names = [variable, indexVariable, 'ansible_loop'].filter((name) => name !== undefined);
-  return when.some(({ expression }) => names.some((name) => String(expression).includes(name)));
-}
-
-/** What `register` keeps of a task whose condition does not hold. */
-export const notMet = { changed: false, skipped: true, skip_reason: 'Conditional result was False' };
-
-/** What `register` keeps of a loop whose condition does not hold. */
-export function skippedLoop(loop: Loop, scope: Variables): TaskResult {
-  try {
-    const items = itemsOf(loop, scope);
-    if (items.length > 0)
-      return loopResult(items.map((_, index) => ({ ...notMet, ...itemVariables(loop, items, index) })));
-  } catch {
-    // The condition may be what protects a list that does not exist.
-  }
-  return notMet;
 }

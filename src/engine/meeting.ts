@@ -129,8 +129,8 @@ export function mayBeFatal(entries: readonly Entry[]): boolean {
 }
 
 /**
- * Whether hosts wait for each other before this task: it reads what others found out, acts on a machine that they use, or the failure of one host must stop the
- * others before they are far ahead.
+ * Whether hosts wait for each other before this task: it reads what others found out, works on a machine that they use or for all of
+ * them, or the failure of one host must stop the others before they are far ahead.
  */
 export function isMeeting(play: Play, task: Task, scope: Variables): boolean {
   return (
@@ -138,6 +138,8 @@ export function isMeeting(play: Play, task: Task, scope: Variables): boolean {
     play.maxFailPercentage !== undefined ||
     mayBeFatal([task]) ||
     actsElsewhere(task) ||
+    task.delegateTo !== undefined ||
+    task.runOnce ||
     task.meta === 'end_play' ||
     task.meta === 'end_batch' ||
     readsOthers(task, scope)
@@ -146,5 +148,5 @@ export function isMeeting(play: Play, task: Task, scope: Variables): boolean {
 
 /** Whether a task may change another host or the control node, where the tasks of other hosts would see it. */
 export function actsElsewhere({ step, delegateTo }: Task): boolean {
-  return step.name === 'fetch' || (delegateTo !== undefined && step.readsOnly !== true);
+  return step.writesLocally === true || (delegateTo !== undefined && step.readsOnly !== true);
 }

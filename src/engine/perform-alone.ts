@@ -1,10 +1,12 @@
 import { FleetError } from '../core/errors.ts';
 import type { Action, Upload } from './action.ts';
+import { controlNode } from './action-clock.ts';
 import { type ScriptedAction, scriptOf } from './action-script.ts';
 import { commandFailed } from './action-text.ts';
 import { collectFile } from './collect.ts';
 import { fetchText, fetchVerified, sumIn } from './download.ts';
 import type { Known } from './fact-store.ts';
+import type { HostSession } from './host-session.ts';
 import { type LocalFile, localFile } from './local-file.ts';
 import type { Performing } from './perform.ts';
 import type { ReadyTask } from './prepare.ts';
@@ -16,19 +18,27 @@ import { keepAnswer, pause, waitUntilHolds } from './wait.ts';
 import { retryPatienceMs } from './web-retry.ts';
 
 /**
- * Performs an action that is more than a script on the step's own host, in a trip of its own.
- * @param seen takes the answers to questions that the action has answered on the way
+ * Performs an action that is more than a script on the step's own host, in a round trip of its own.
+ * @param seen takes the facts that the action has found out on the way
  */
 export async function performAlone(
   action: Exclude<Action, ScriptedAction>,
   ready: ReadyTask,
   deadlineMs: number,
-  { context, session, report }: Performing,
+  { context, session, report, hosts }: Performing,
   seen: Map<string, Known>,
 ): Promise<void> {
   const { signal } = context;
-  const sessionOf = (host: string | undefined) =>
+  const sessionOf = (host: string | undefined): HostSession =>
     host === undefined ? session : context.sessionOf(host, ready.task.become);
+  /** A failed action may have changed something too. */
+  const acting = <Result>(work: Promise<Result>, ...more: readonly string[]): Promise<Result> =>
+    work.finally(() =>
+      context.clock.acted(
+        [...hosts, ...more],
+        action.kind === 'upload' && ready.task.step.onlyFiles === true,
+      ),
+    );
   switch (action.kind) {
     case 'upload': {
       const file = await sourceFile(
@@ -36,8 +46,10 @@ export async function performAlone(
         (text, done, total) => report.progress(ready, text, done, total),
         (reason) => report.waiting(ready, 'a download', reason, retryPatienceMs),
       );
-      await uploadFile(session, action, file, deadlineMs, (sent) =>
-        report.progress(ready, `sending ${action.path}`, sent, file.size),
+      await acting(
+        uploadFile(session, action, file, deadlineMs, (sent) =>
+          report.progress(ready, `sending ${action.path}`, sent, file.size),
+        ),
       );
       const sum = { stdout: `${file.sha256}  -\n`, stderr: '', code: 0 };
       for (const fact of action.summedFor ?? []) seen.set(fact.key, session.learn(fact, sum));
@@ -45,38 +57,41 @@ export async function performAlone(
     }
     case 'wait': {
       const asked = sessionOf(action.host);
-      const known = await waitUntilHolds(action, asked, signal, (reason) =>
-        report.waiting(ready, action.what, reason, action.deadlineMs),
+      const known = await acting(
+        waitUntilHolds(action, asked, signal, (reason) =>
+          report.waiting(ready, action.what, reason, action.deadlineMs),
+        ),
       );
-      // Answers to other tasks from before the condition held are out of date.
-      context.onAction();
       const told = keepAnswer(action, known, asked);
       if (told !== undefined && asked === session) seen.set(...told);
       return;
     }
     case 'reboot':
       report.waiting(ready, 'the host to come back from its reboot', action.because, action.deadlineMs);
-      await rebootHost(session, action, signal);
+      await acting(rebootHost(session, action, signal));
       return context.afterReboot(session.host);
     case 'save':
-      return saveFile(action);
+      return acting(saveFile(action), controlNode);
     case 'collect':
-      return collectFile(session, action, deadlineMs, (arrived) =>
-        report.progress(ready, `fetching ${action.source}`, arrived, action.sizeBytes),
+      return acting(
+        collectFile(session, action, deadlineMs, (arrived) =>
+          report.progress(ready, `fetching ${action.source}`, arrived, action.sizeBytes),
+        ),
+        controlNode,
       );
     case 'pause':
       report.waiting(ready, 'the pause to end', `it lasts ${action.durationMs / 1000} s`, action.durationMs);
-      return pause(action.durationMs, signal);
+      return acting(pause(action.durationMs, signal));
     case 'run': {
       const runDeadlineMs = action.deadlineMs ?? deadlineMs;
       const ended = reportIfSlow(report, ready, action, runDeadlineMs);
-      const [answer] = await sessionOf(action.host)
-        .batch([{ script: scriptOf(action, {}, '') }], { deadlineMs: runDeadlineMs })
-        .finally(ended);
+      const other = sessionOf(action.host);
+      const [answer] = await acting(
+        other.batch([{ script: scriptOf(action, {}, '') }], { deadlineMs: runDeadlineMs }).finally(ended),
+        other.host,
+      );
       if (answer?.code !== 0 && action.anyExit !== true)
         throw commandFailed(action, answer ?? { stdout: '', stderr: 'it gave no answer', code: 1 });
-      // Facts of that host that were asked while this ran may be older than its effect.
-      context.onAction();
     }
   }
 }

@@ -4,33 +4,46 @@ import { reveal, Secret } from '../core/secret.ts';
 import { withFloats } from '../core/whole-float.ts';
 import type { Answer, Item } from '../ssh/connection.ts';
 import type { Action, Run } from './action.ts';
+import type { Stamp } from './action-clock.ts';
 import { isScripted, type ScriptedAction, scriptOf } from './action-script.ts';
 import { commandFailed } from './action-text.ts';
-import type { Decider } from './decide.ts';
+import type { AnyChange, Decider } from './decide.ts';
 import type { Fact } from './fact.ts';
 import type { Known } from './fact-store.ts';
-import type { PendingChange } from './gather.ts';
+import { type Guard, guardScript } from './guard.ts';
 import { asHostError } from './host-error.ts';
-import type { HostSession } from './host-session.ts';
+import { alikeTogether, type HostSession, isConnectionLost, queryItem } from './host-session.ts';
 import { performAlone } from './perform-alone.ts';
 import type { ReadyTask } from './prepare.ts';
 import type { TaskReport } from './report.ts';
 import type { RunContext } from './run-context.ts';
 import { reportIfSlow } from './slow-script.ts';
 
-/** How a change ended. `undefined` if it was not begun because one before it failed. */
-export type Outcome =
-  | {
-      readonly answers: readonly (Answer | undefined)[];
-      /** What its step's questions answered right after its actions, by key. */
-      readonly seen: ReadonlyMap<string, Known>;
-      readonly error?: FleetError;
-    }
-  | undefined;
+/** A ready task with the change that its step decided, from then until the change is made. */
+export interface PendingChange {
+  readonly ready: ReadyTask;
+  readonly change: AnyChange;
+  /** Differs for all changes of a run, and stays the same when one is sent again after a lost connection. */
+  readonly identity: string;
+  /** The change is made only if these facts still hold. */
+  readonly guards: readonly Guard[];
+}
+
+/** How a change ended. */
+export interface Outcome {
+  readonly answers: readonly (Answer | undefined)[];
+  /** What its step's questions answered right after its actions, by key. */
+  readonly seen: ReadonlyMap<string, Known>;
+  readonly error?: FleetError;
+  /** When its last script ended, in ms since the epoch. */
+  readonly endedAt?: number;
+}
 
 export interface Performing {
   readonly context: RunContext;
   readonly session: HostSession;
+  /** The hosts whose facts an action outdates. The first is the host whose tasks these are. */
+  readonly hosts: readonly [string, ...string[]];
   readonly decider: Decider;
   readonly report: TaskReport;
 }
@@ -44,48 +57,94 @@ interface Begun {
   readonly answers: (Answer | undefined)[];
   readonly seen: Map<string, Known>;
   isStarted: boolean;
+  endedAt?: number;
 }
 
-/** A script of the next trip. */
-interface Script {
-  readonly of: Begun;
+/** A script of the next round trip. */
+type Script = { readonly of: Begun } & (
+  | { readonly kind: 'guard'; readonly onPassed: () => void }
+  | { readonly kind: 'query'; readonly fact: Fact<unknown>; readonly isLast: boolean }
+  | ActionScript
+);
+
+interface ActionScript {
+  readonly kind: 'action';
   readonly item: Item;
   readonly deadlineMs: number;
   readonly onAnswer: (answer: Answer) => void;
   readonly run?: Run | undefined;
-  /** An action that was not answered yet. */
-  isOpen: boolean;
 }
 
 /**
- * Performs the actions of changes in order, in as few trips as possible: neighbouring scripts share one, together with the
- * questions that prove each change. The first failure ends it.
+ * Performs changes in order, in as few round trips as possible: neighbouring scripts share one, with the guard before each change and the
+ * queries that verify it.
+ * @param queries facts for later tasks, queried after the last change
+ * @returns the outcomes up to the first failure. A change whose guard fails is not begun: it and all after it have none
  */
 export async function perform(
   changes: readonly PendingChange[],
+  queries: readonly Fact<unknown>[],
   performing: Performing,
 ): Promise<readonly Outcome[]> {
-  return new Performance(performing).run(changes);
+  return new Performance(performing).run(changes, queries);
 }
 
 class Performance {
   #trip: Script[] = [];
-  #failure: { readonly of: Begun; readonly error: FleetError } | undefined;
+  /** Without an error, the change was not begun. */
+  #stop: { readonly of: Begun; readonly error?: FleetError } | undefined;
 
   constructor(private readonly performing: Performing) {}
 
-  async run(changes: readonly PendingChange[]): Promise<readonly Outcome[]> {
+  async run(
+    changes: readonly PendingChange[],
+    queries: readonly Fact<unknown>[],
+  ): Promise<readonly Outcome[]> {
     const all = changes.map((pending): Begun => {
       const answers = pending.change.actions.map(() => undefined);
       return { pending, answers, seen: new Map(), isStarted: false };
     });
-    for (const one of all) if (this.#failure === undefined) await this.#change(one);
+    let last: Begun | undefined;
+    for (const one of all) {
+      if (this.#stop !== undefined) break;
+      this.#between(last, one);
+      await this.#change(one);
+      last = one;
+    }
+    if (last !== undefined) {
+      const facts = new Map([...this.#unverified(last), ...queries].map((fact) => [fact.key, fact]));
+      for (const fact of alikeTogether([...facts.values()], (each) => each))
+        if (!last.seen.has(fact.key)) this.#trip.push({ kind: 'query', of: last, fact, isLast: true });
+    }
     await this.#send();
-    const failedAt = this.#failure === undefined ? all.length : all.indexOf(this.#failure.of);
-    return all.map(({ answers, seen }, index) => {
-      if (index > failedAt) return undefined;
-      return { answers, seen, error: index === failedAt ? this.#failure?.error : undefined };
-    });
+    const stop = this.#stop;
+    const ended = stop === undefined ? all : all.slice(0, all.indexOf(stop.of) + (stop.error ? 1 : 0));
+    return ended.map((one) => ({
+      answers: one.answers,
+      seen: one.seen,
+      endedAt: one.endedAt,
+      error: one === stop?.of ? stop.error : undefined,
+    }));
+  }
+
+  /** The facts that must be queried after a change, to see that it has converged. */
+  #unverified({ pending: { ready, change }, seen }: Begun): readonly Fact<unknown>[] {
+    if (change.imperative === true) return [];
+    return this.performing.decider.ownFacts(ready).filter(({ key }) => !seen.has(key));
+  }
+
+  /** Adds the queries after one change and the guard before the next. A fact that both need runs once, in the guard. */
+  #between(last: Begun | undefined, next: Begun): void {
+    const { guards } = next.pending;
+    if (last !== undefined) {
+      for (const fact of this.#unverified(last))
+        if (!guards.some((guard) => guard.fact.key === fact.key))
+          this.#trip.push({ kind: 'query', of: last, fact, isLast: false });
+    }
+    const onPassed = (): void => {
+      for (const { fact, known } of guards) last?.seen.set(fact.key, known);
+    };
+    if (guards.length > 0) this.#trip.push({ kind: 'guard', of: next, onPassed });
   }
 
   async #change(one: Begun): Promise<void> {
@@ -102,20 +161,17 @@ class Performance {
     }
     for (const [index, action] of actions.entries()) {
       if (isScripted(action)) {
-        this.#trip.push(this.#actionScript(one, action, index, environment));
+        this.#trip.push({ of: one, ...this.#actionScript(one, action, index, environment) });
         continue;
       }
       await this.#send();
-      if (this.#failure !== undefined) return;
+      if (this.#stop !== undefined) return;
       this.#start(one);
       await performAlone(action, ready, deadlineOf(ready), this.performing, one.seen).catch((thrown) =>
         this.#fail(one, thrown),
       );
-      if (this.#failure !== undefined) return;
+      if (this.#stop !== undefined) return;
     }
-    if (change.imperative === true) return;
-    for (const fact of this.performing.decider.ownFacts(ready))
-      if (!one.seen.has(fact.key)) this.#trip.push(this.#lookScript(one, fact));
   }
 
   /** Fills in a content that only the control node knows. */
@@ -123,7 +179,7 @@ class Performance {
     if (action.kind !== 'write' || typeof action.content !== 'object' || !('fact' in action.content))
       return action;
     const { fact } = action.content;
-    const known = (await this.performing.context.control.ask([fact])).get(fact.key);
+    const known = (await this.performing.context.control.ask([fact], this.performing.hosts[0])).get(fact.key);
     if (known !== undefined && 'error' in known) throw known.error;
     return { ...action, content: String(known?.value) };
   }
@@ -133,92 +189,142 @@ class Performance {
     action: ScriptedAction,
     index: number,
     environment: Readonly<Record<string, string>>,
-  ): Script {
+  ): ActionScript {
     const { ready, identity } = one.pending;
     const job = createHash('sha256').update(`${identity}\0${index}`).digest('hex').slice(0, 24);
     const run = action.kind === 'run' ? action : undefined;
     const mustSucceed = run?.anyExit !== true;
     return {
-      of: one,
-      item: { script: scriptOf(action, environment, job), mustSucceed },
+      kind: 'action',
+      item: { script: scriptOf(action, environment, job), mustSucceed, needsSuccess: true },
       deadlineMs: run?.deadlineMs ?? deadlineOf(ready),
       run,
-      isOpen: true,
       onAnswer: (answer) => {
         one.answers[index] = answer;
+        one.endedAt = Date.now();
         if (answer.code !== 0 && mustSucceed) this.#fail(one, commandFailed(action, answer));
       },
     };
   }
 
-  #lookScript(one: Begun, fact: Fact<unknown>): Script {
-    return {
-      of: one,
-      item: { script: fact.sh },
-      deadlineMs: lookDeadlineMs,
-      isOpen: false,
-      onAnswer: (answer) => this.#learn(one, fact, answer),
-    };
-  }
-
-  #learn(one: Begun, fact: Fact<unknown>, answer: Answer): void {
-    one.seen.set(fact.key, this.performing.session.learn(fact, answer));
-  }
-
-  /** Sends the scripts that were gathered, unless something has failed. */
+  /** Sends the scripts that were gathered, unless the batch has stopped. */
   async #send(): Promise<void> {
-    const trip = this.#trip;
+    const scripts = this.#trip;
     this.#trip = [];
-    const [first] = trip;
-    if (first === undefined || this.#failure !== undefined) return;
-    this.#start(first.of);
-    let ended = this.#reportIfSlow(first);
+    if (scripts.length === 0 || this.#stop !== undefined) return;
+    await this.performing.session.inTurn(() => this.#roundTrip(this.#withoutNeedlessGuard(scripts)));
+  }
+
+  /** A guard that comes first need not run if no action has outdated its facts. */
+  #withoutNeedlessGuard(scripts: readonly Script[]): readonly Script[] {
+    const [first, ...rest] = scripts;
+    if (first?.kind !== 'guard') return scripts;
+    const { session, hosts } = this.performing;
+    if (first.of.pending.guards.some(({ fact, known }) => session.facts.get(fact.key, hosts[0]) !== known))
+      return scripts;
+    first.onPassed();
+    return rest;
+  }
+
+  async #roundTrip(scripts: readonly Script[]): Promise<void> {
+    const [first] = scripts;
+    if (first === undefined) return;
+    const { session } = this.performing;
+    const sent = session.clock.stamp();
+    const acted: Begun[] = [];
+    /** The facts that were queried after the last action. */
+    let latest: [Fact<unknown>, Known][] = [];
+    let answered = 0;
+    const begin = (script: Script | undefined): (() => void) | undefined => {
+      if (script?.kind !== 'action' || this.#stop !== undefined) return undefined;
+      acted.push(script.of);
+      latest = [];
+      this.#start(script.of);
+      const { ready } = script.of.pending;
+      return script.run && reportIfSlow(this.performing.report, ready, script.run, script.deadlineMs);
+    };
+    let ended = begin(first);
     const onAnswer = (index: number, answer: Answer): void => {
-      const script = trip[index];
-      if (script === undefined) return;
-      ended();
-      script.isOpen = false;
-      script.onAnswer(answer);
-      const next = trip[index + 1];
-      if (next === undefined || this.#failure !== undefined) return;
-      this.#start(next.of);
-      ended = this.#reportIfSlow(next);
+      const script = scripts[index] as Script;
+      answered = index + 1;
+      ended?.();
+      if (script.kind === 'action') script.onAnswer(answer);
+      else if (script.kind === 'query') {
+        const known = session.learn(script.fact, answer, sent);
+        latest.push([script.fact, known]);
+        if (this.#stop === undefined) script.of.seen.set(script.fact.key, known);
+      } else if (answer.code === 0) script.onPassed();
+      else this.#stop ??= { of: script.of };
+      ended = begin(scripts[index + 1]);
     };
     try {
-      await this.performing.session.batch(
-        trip.map(({ item }) => item),
-        { deadlineMs: trip.reduce((sum, { deadlineMs }) => sum + deadlineMs, 0), onAnswer },
-      );
+      const deadlineMs = scripts.reduce((sum, script) => sum + deadlineOfScript(script), 0);
+      await session.batch(scripts.map(itemOf), { deadlineMs, onAnswer });
     } catch (thrown) {
-      const brokenOff = trip.find(({ isOpen }) => isOpen) ?? trip.at(-1) ?? first;
-      this.#fail(brokenOff.of, thrown);
+      // Actions whose start was not reported may have run too.
+      acted.push(...scripts.slice(answered).map(({ of }) => of));
+      latest = [];
+      this.#brokeOff(scripts.slice(answered), scripts.at(-1) ?? first, thrown);
     } finally {
-      ended();
+      ended?.();
+      if (acted.length > 0) {
+        const stamp = this.#recordActions(acted, sent);
+        for (const [fact, known] of latest) session.facts.set(fact, known, stamp);
+      }
     }
   }
 
-  #reportIfSlow({ of, run, deadlineMs }: Script): () => void {
-    return run === undefined
-      ? () => undefined
-      : reportIfSlow(this.performing.report, of.pending.ready, run, deadlineMs);
+  /** Moves the clock. @returns the stamp for facts that were queried after these actions, in the same round trip */
+  #recordActions(acted: readonly Begun[], sent: Stamp): Stamp {
+    const { session, hosts } = this.performing;
+    const { clock } = session;
+    const wasAloneOnHost = clock.lastActionOn(session.host) <= sent.ownHost;
+    const wasAlone = clock.now === sent.allHosts;
+    clock.acted(
+      hosts,
+      acted.every(({ pending }) => pending.ready.task.step.onlyFiles === true),
+    );
+    return {
+      ownHost: wasAloneOnHost ? clock.now : sent.ownHost,
+      allHosts: wasAlone ? clock.now : sent.allHosts,
+    };
   }
 
-  /** Reports the start of a change, and forgets the facts that it can alter. */
+  /** Finds the change that a broken round trip belongs to. */
+  #brokeOff(unanswered: readonly Script[], last: Script, thrown: unknown): void {
+    const script = unanswered.find(({ kind }) => kind !== 'query') ?? last;
+    const { of } = script;
+    // Whether it was made, fresh facts will show. A command leaves none, and must not run twice.
+    if (script.kind === 'guard' && isConnectionLost(thrown) && of.pending.change.imperative !== true)
+      this.#stop ??= { of };
+    else this.#fail(of, thrown);
+  }
+
   #start(one: Begun): void {
     if (one.isStarted) return;
     one.isStarted = true;
     const { ready, change } = one.pending;
-    const { session, decider, context, report } = this.performing;
-    session.facts.forget(decider.ownFacts(ready).map((fact) => fact.key));
-    if (change.touches !== undefined) session.facts.forget(change.touches);
-    context.onAction(ready.task.step.onlyFiles);
+    const { report } = this.performing;
+    if (change.warning !== undefined) report.warning(ready, change.warning);
     ready.startedAt = Date.now();
     report.started(ready, change.because);
   }
 
   #fail(of: Begun, thrown: unknown): void {
-    this.#failure ??= { of, error: asHostError(thrown, this.performing.session.host) };
+    this.#stop ??= { of, error: asHostError(thrown, this.performing.session.host) };
   }
+}
+
+function itemOf(script: Script): Item {
+  if (script.kind === 'action') return script.item;
+  if (script.kind === 'guard') return { script: guardScript(script.of.pending.guards), mustSucceed: true };
+  // After a failure the last queries still run: no action follows them, so that their results are current.
+  return script.isLast ? queryItem(script.fact) : { script: script.fact.sh, needsSuccess: true };
+}
+
+function deadlineOfScript(script: Script): number {
+  if (script.kind === 'action') return script.deadlineMs;
+  return lookDeadlineMs * (script.kind === 'guard' ? script.of.pending.guards.length : 1);
 }
 
 function deadlineOf({ task }: ReadyTask): number {

@@ -47,7 +47,6 @@ export async function rebootHost(session: HostSession, reboot: Reboot, signal: A
       });
     }
   }
-  session.facts.forget('everything');
 }
 
 async function identity(session: HostSession): Promise<string> {

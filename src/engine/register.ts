@@ -49,11 +49,25 @@ export class Registered {
     // Only the values of a file of variables are templates. All others were answered by a host, or templated already.
     if (task.step.name === 'include_vars') Object.assign(state.included, facts);
     else if (task.step.name === 'set_fact') Object.assign(state.variables, asData(facts));
-    else state.facts = { ...state.facts, ...asData(facts) };
+    else state.facts = withStepFacts(state.facts, asData(facts));
     if (isCacheable === true) {
       const known = state.facts.ansible_facts as object | undefined;
       state.facts = { ...state.facts, ...asData(facts), ansible_facts: { ...known, ...asData(facts) } };
     }
     return true;
   }
+}
+
+/** The facts of a step are variables, and entries of `ansible_facts` without their prefix. As in Ansible, `ansible_local` keeps it. */
+function withStepFacts(known: HostState['facts'], facts: object): HostState['facts'] {
+  const { ansible_facts: whole, ...variables } = facts as HostState['facts'];
+  const entries = Object.entries(variables).map(([name, value]) => [
+    name === 'ansible_local' ? name : name.replace(/^ansible_/, ''),
+    value,
+  ]);
+  const merged = {
+    ...(known.ansible_facts as object),
+    ...((whole as object) ?? Object.fromEntries(entries)),
+  };
+  return { ...known, ...variables, ansible_facts: merged };
 }

@@ -93,8 +93,9 @@ export class Rolling {
     }
   }
 
-  /** Asks the facts that are not known any more: those that the last wave touched and, after some time, all. */
+  /** Queries the facts of the remaining hosts again: after any action, and after some time. */
   async #look(): Promise<void> {
+    this.context.clock.barrier();
     const left = { ...this.play, hosts: this.#left() };
     const inquiries: Inquiry[] = [];
     for await (const inquiry of lookAhead([left], this.context, this.source)) inquiries.push(inquiry);
@@ -144,7 +145,10 @@ export class Rolling {
         // A host that could not be reached is not tried a second time.
         if (failed !== undefined && (!this.#begun.includes(host) || isOutOfReach(failed, host)))
           return undefined;
-        return valueIn((await context.sessionOf(host, asRoot).ask([fact])).get(fact.key));
+        return valueIn(
+          context.foresightOf(host).get(fact.key) ??
+            (await context.sessionOf(host, asRoot).ask([fact])).get(fact.key),
+        );
       },
       control: async (fact) => valueIn((await context.control.ask([fact])).get(fact.key)),
     };

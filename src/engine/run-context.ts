@@ -2,9 +2,11 @@ import type { LimitFunction } from 'p-limit';
 import type { FleetError } from '../core/errors.ts';
 import type { KeyedDigests } from '../core/keyed-digest.ts';
 import type { Secret } from '../core/secret.ts';
+import type { ActionClock } from './action-clock.ts';
 import type { ControlAnswers } from './control-answers.ts';
 import type { EmitEvent } from './event.ts';
 import type { Fleet } from './fleet.ts';
+import type { Foresight } from './foresight.ts';
 import type { HostSession } from './host-session.ts';
 import type { Meeting } from './meeting.ts';
 import type { Task, TaskBecome } from './play.ts';
@@ -22,7 +24,7 @@ export interface HostState {
   readonly included: Record<string, unknown>;
   /** Registered, or set by `set_fact`: stronger than all of these. */
   readonly variables: Record<string, unknown>;
-  /** Names of results that are not there yet, because their change was not made yet or, in check mode, never will be. */
+  /** Names of results that are not there yet, because check mode does not make their change. */
   readonly awaited: Set<string>;
   failed?: FleetError;
   readonly counts: { unchanged: number; changed: number; skipped: number; failed: number; ignored: number };
@@ -56,8 +58,13 @@ export interface RunContext {
   readonly signal: AbortSignal;
   /** Takes the lock of a host before the first change to it. @throws FleetError LOCKED */
   readonly beforeChange: (session: HostSession) => Promise<void>;
-  /** Called whenever something on a host is about to change. */
-  readonly onAction: (onlyFiles?: true) => void;
+  readonly clock: ActionClock;
+  /** What check mode expects of a host. */
+  readonly foresightOf: (host: string) => Foresight;
+  /** Whether actions on a host may change the files of the control node. */
+  readonly isControlNode: (host: string) => boolean;
+  /** See `RunOptions.oneByOne`. */
+  readonly oneByOne?: true;
   /** Takes the lock of a host again that was rebooted by this run. */
   readonly afterReboot: (host: string) => Promise<void>;
   /** The tasks that are running now, as `host: task`. */
@@ -86,6 +93,8 @@ export interface BatchShared {
   /** The answers to `--step`, in the same form. */
   readonly wanted: Map<Task, Promise<boolean>[]>;
   readonly meeting: Meeting;
+  /** Lets at most `--forks` hosts make changes at the same time, also where all of them have begun the play. */
+  readonly forks: LimitFunction;
   /** After `meta: end_play` or `end_batch` no host begins another task. */
   ended: false | 'batch' | 'play';
   /** Too many hosts failed, or one did with `any_errors_fatal`: no host begins another task. */

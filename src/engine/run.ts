@@ -8,7 +8,6 @@ import { batchesOf, endsTheRun } from './batches.ts';
 import { ControlAnswers } from './control-answers.ts';
 import { mayChange } from './entries.ts';
 import { type EmitEvent, type Event, originOf, type StampedEvent } from './event.ts';
-import type { Epoch } from './fact-store.ts';
 import { FirstLook } from './first-look.ts';
 import type { Fleet, Host } from './fleet.ts';
 import { Locks } from './lock.ts';
@@ -79,16 +78,15 @@ export function openRun(options: RunOptions): Run {
 
 class FleetRun implements Run {
   readonly id: string;
-  readonly #epoch: Epoch = { count: 0, ofServices: 0 };
   readonly #sessions: Sessions;
   readonly #firstLook: FirstLook;
-  readonly #control = new ControlAnswers();
+  readonly #control: ControlAnswers;
   readonly #locks: Locks;
   readonly #emit: EmitEvent;
   #sequence = 0;
   readonly #running = new Set<string>();
-  /** Previews of later rolling plays. Any change on any host makes them worthless. */
-  readonly #foreseen = new Map<Play, Foreseen>();
+  /** Previews of later rolling plays, with the tick of the clock: any action on any host makes them worthless. */
+  readonly #foreseen = new Map<Play, { readonly previews: Foreseen; readonly tick: number }>();
 
   constructor(private readonly options: RunOptions) {
     this.id = newRunId(options.cluster);
@@ -101,7 +99,8 @@ class FleetRun implements Run {
     };
     const onAbort = (): void => this.#emit({ kind: 'interrupted', running: [...this.#running] });
     options.signal.addEventListener('abort', onAbort, { once: true });
-    this.#sessions = new Sessions(options.open, this.#epoch, this.#emit);
+    this.#sessions = new Sessions(options.open, this.#emit);
+    this.#control = new ControlAnswers(this.#sessions.clock);
     this.#locks = new Locks(this.id, () =>
       (options.leaders ?? []).map((host) => this.#sessions.of(host, { enabled: true })),
     );
@@ -166,7 +165,8 @@ class FleetRun implements Run {
         for (const later of plays.slice(index + 1)) {
           if (this.#hasLostAll(context, later)) return;
           if (later.strategy !== 'rolling' || later.hosts.length === 0 || context.signal.aborted) continue;
-          this.#foreseen.set(later, await this.#rolling(context, later).foresee());
+          const tick = context.clock.now;
+          this.#foreseen.set(later, { previews: await this.#rolling(context, later).foresee(), tick });
         }
       }
       if (!(await this.#play(context, play))) return;
@@ -183,7 +183,9 @@ class FleetRun implements Run {
   #rolling(context: RunContext, play: Play): Rolling {
     const source = this.options.waves ?? noWaves(play);
     const { askedAt } = this.#firstLook;
-    return new Rolling(context, play, source, this.#sessions, this.#forks, askedAt, this.#foreseen.get(play));
+    const foreseen = this.#foreseen.get(play);
+    const previews = foreseen?.tick === context.clock.now ? foreseen.previews : undefined;
+    return new Rolling(context, play, source, this.#sessions, this.#forks, askedAt, previews);
   }
 
   get #forks(): number {
@@ -218,12 +220,10 @@ class FleetRun implements Run {
       control: this.#control,
       signal,
       beforeChange: (session) => this.#locks.acquire(session),
-      onAction: (onlyFiles) => {
-        this.#epoch.count += 1;
-        if (onlyFiles !== true) this.#epoch.ofServices += 1;
-        this.#firstLook.outdate();
-        this.#foreseen.clear();
-      },
+      clock: this.#sessions.clock,
+      foresightOf: (host) => this.#sessions.foresightOf(host),
+      isControlNode: (host) => this.#firstLook.isControlNode(host),
+      oneByOne: this.options.oneByOne,
       afterReboot: (host) => this.#locks.takeAgain(host),
       running: this.#running,
       extraVars,

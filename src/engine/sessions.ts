@@ -1,9 +1,12 @@
 import { FleetError } from '../core/errors.ts';
+import { kept } from '../core/once-per.ts';
 import type { Become, Connection } from '../ssh/connection.ts';
 import { REFUSED_FOR_MS } from '../ssh/faults.ts';
+import { ActionClock } from './action-clock.ts';
 import type { EmitEvent } from './event.ts';
-import type { Epoch } from './fact-store.ts';
+import type { Fact } from './fact.ts';
 import type { Host } from './fleet.ts';
+import { Foresight } from './foresight.ts';
 import { HostSession } from './host-session.ts';
 import type { TaskBecome } from './play.ts';
 
@@ -13,10 +16,14 @@ export interface OpenConnection {
   connect(host: string): Promise<Connection>;
   /** The user that a task runs as; `undefined` for the login user. */
   becomeOf(host: string, task: TaskBecome | undefined): Become | undefined;
+  /** Whether a host is the control node itself, or the fact that says so. Default: none is. */
+  isControlNode?(host: string): true | Fact<boolean>;
 }
 
 /** All sessions of a run: one connection per host, one session per host and user. */
 export class Sessions {
+  readonly clock = new ActionClock();
+  readonly #foresights = new Map<string, Foresight>();
   readonly #sessions = new Map<string, HostSession>();
   /** The same sessions by the `become` of a task, because they are looked up for every question. */
   readonly #ofTasks = new Map<TaskBecome | undefined, Map<string, HostSession>>();
@@ -27,12 +34,10 @@ export class Sessions {
   /** Hosts that refused the login a moment ago. A host that is booting may not let users in yet. */
   readonly #refused = new Map<string, { readonly error: unknown; readonly at: number }>();
   readonly #open: OpenConnection;
-  readonly #epoch: Epoch;
   readonly #emit: EmitEvent;
 
-  constructor(open: OpenConnection, epoch: Epoch, emit: EmitEvent) {
+  constructor(open: OpenConnection, emit: EmitEvent) {
     this.#open = open;
-    this.#epoch = epoch;
     this.#emit = emit;
   }
 
@@ -53,7 +58,7 @@ export class Sessions {
       open: () => this.connect(host),
       tryAgain: () => void this.#unreached.delete(host),
       become,
-      epoch: this.#epoch,
+      clock: this.clock,
       onLost: (reason) => this.#emit({ kind: 'host-lost', host, reason }),
     });
     this.#sessions.set(identity, session);
@@ -99,18 +104,22 @@ export class Sessions {
     for (const session of this.#sessions.values()) session.facts.forget('everything');
   }
 
+  foresightOf(host: string): Foresight {
+    return kept(this.#foresights, host, () => new Foresight());
+  }
+
   /** Forgets what `act` foresees on any host. Facts that it asks stay known. */
   async withoutTrace<Result>(act: () => Promise<Result>): Promise<Result> {
-    const before = new Map([...this.#sessions.values()].map(({ facts }) => [facts, facts.foresight()]));
+    const before = new Map([...this.#foresights.values()].map((one) => [one, one.checkpoint()]));
     try {
       return await act();
     } finally {
-      for (const { facts } of this.#sessions.values()) (before.get(facts) ?? (() => facts.endForesight()))();
+      for (const one of this.#foresights.values()) (before.get(one) ?? (() => one.clear()))();
     }
   }
 
   endForesight(): void {
-    for (const session of this.#sessions.values()) session.facts.endForesight();
+    this.#foresights.clear();
   }
 
   async close(): Promise<void> {

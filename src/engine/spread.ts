@@ -164,7 +164,7 @@ export async function bringSpread(
   const address = isIP(named) ? named : await addressReached(session);
   // Without an address other hosts cannot reach it.
   if (address === '') return ways.direct(() => {});
-  const swarm = kept(swarmsOf(session.run), file.sha256, () => new Swarm());
+  const swarm = kept(swarmsOf(session.clock), file.sha256, () => new Swarm());
   await swarm.bring({ session, address, path: upload.path, sizeBytes: file.size }, ways);
 }
 

@@ -63,8 +63,8 @@ export interface Change<Seen> {
    */
   readonly after?: Partial<Seen>;
   /**
-   * Other facts of this host that the actions can change: keys, or `family:*`. After a change with `'everything'`, all facts are
-   * asked again; check mode ignores that value, as Ansible does.
+   * Other facts of this host that the actions can change: keys, or `family:*`. Check mode shows tasks that read them as "known after
+   * apply", and ignores `'everything'`, as Ansible does. A run does not depend on it: any action outdates all facts of its host.
    */
   readonly touches?: readonly string[] | 'everything';
   readonly warning?: Notice;
@@ -74,8 +74,14 @@ export interface Change<Seen> {
   readonly changesNothing?: true;
   /** True for a step that acts whenever it runs (`command`, `reboot`). Its facts are not asked again to check the result. */
   readonly imperative?: true;
-  /** Makes what `register` keeps from the answers of the actions, in order. Actions that are no script have none. */
-  readonly result?: (answers: readonly (Answer | undefined)[]) => Readonly<Record<string, unknown>>;
+  /**
+   * Makes what `register` keeps from the answers of the actions, in order. Actions that are no script have none.
+   * @param times by the clock of the control node
+   */
+  readonly result?: (
+    answers: readonly (Answer | undefined)[],
+    times?: { readonly start: Date; readonly end: Date },
+  ) => Readonly<Record<string, unknown>>;
 }
 
 export interface Refuse {
@@ -108,11 +114,15 @@ export interface Step<Args extends TSchema, Seen> {
   readonly readsOnly?: true;
   /** True if its actions only write files: what they alter shows when a service is started or restarted. */
   readonly onlyFiles?: true;
+  /** True if its result can have `ansible_facts`, which the templates of the next task may read. */
+  readonly setsFacts?: true;
+  /** True if it can write files on the control node, which the templates of the next task may read. */
+  readonly writesLocally?: true;
   /** True for steps that users wrote: they get variables and arguments as `Variables.asWritten` says. */
   readonly takesWritten?: true;
   /**
-   * The answers of its own host that its change can alter. Default: all. If check mode cannot decide the step yet, only these
-   * count as "known after apply".
+   * The answers of its own host that its change can alter. Default: all. If check mode cannot decide the step yet, or
+   * its change has no `after`, only these count as "known after apply".
    */
   readonly alters?: readonly (keyof Seen & string)[];
   /**

@@ -16,6 +16,8 @@ interface Mentions {
   readonly anything: boolean;
   /** They read files of the control node. */
   readonly files: boolean;
+  /** They read the time of day. */
+  readonly time: boolean;
 }
 
 /** `hostvars` that only say how a host is reached: that is in the inventory, so nobody needs to wait for another host. */
@@ -34,6 +36,7 @@ function mentionsIn(texts: readonly string[]): Mentions {
     others: aboutOthers.test(text) && aboutOthers.test(text.replace(inventoryOnly, '')),
     anything: computedName.test(text),
     files: aboutFiles.test(text),
+    time: /\b(?:now\s*\(|strftime\b)/.test(text),
   };
 }
 
@@ -60,11 +63,10 @@ const mentionsOfTask = oncePer((task: Templated): Mentions => {
   if (task.kind === 'include') return withConditions([...common, task.args]);
   conditions.push(task.until?.conditions, task.changedWhen, task.failedWhen);
   const { args, delegateTo, become, notify, environment, templated, templateSources } = task;
-  const mentions = withConditions([
+  return withConditions([
     ...common,
     ...[args, delegateTo, become, notify, environment, templated, templateSources],
   ]);
-  return task.step.name === 'template' ? { ...mentions, anything: true, files: true } : mentions;
 });
 
 /** Whether `is` holds for the templates of a task, or for those of a variable that they lead to. */
@@ -110,12 +112,12 @@ export function readsOthers(task: Templated, scope: Variables): boolean {
   return mentions(task, scope, (found) => found.others);
 }
 
-/** Whether a task may read any variable: by a computed name, or in a file that an earlier task can have changed. */
-export function readsUnknown(task: Templated, scope: Variables): boolean {
-  return mentions(task, scope, (found) => found.anything);
-}
-
 /** Whether the templates or the loop of a task may read files of the control node. */
 export function readsFiles(task: Task, scope: Variables): boolean {
   return task.loop?.expand !== undefined || mentions(task, scope, (found) => found.files);
+}
+
+/** Whether the value of a task's templates depends on when they are filled in. */
+export function readsOutside(task: Task, scope: Variables): boolean {
+  return mentions(task, scope, (found) => found.files || found.time);
 }

@@ -107,10 +107,10 @@ export function keepAnswer(
   { facts }: HostSession,
 ): readonly [string, Known] | undefined {
   if (known === undefined) return undefined;
-  facts.set(fact.key, known, fact.volatile);
+  facts.set(fact, known);
   if (tells === undefined || 'error' in known) return undefined;
   const told = { value: tells.from(known.value) };
-  facts.set(tells.fact.key, told, tells.fact.volatile);
+  facts.set(tells.fact, told);
   return [tells.fact.key, told];
 }
 

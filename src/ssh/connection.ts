@@ -24,6 +24,8 @@ export interface Item {
   readonly ofMany?: AskedOfMany;
   /** If this script fails, the later `mustSucceed` scripts of the batch do not run, and their answers are `undefined`. */
   readonly mustSucceed?: boolean;
+  /** Does not run after a failed `mustSucceed` script either, though it may fail itself. */
+  readonly needsSuccess?: true;
 }
 
 export interface BatchOptions {

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { type AskedOfMany, quote } from '../core/shell.ts';
 import type { Item } from './connection.ts';
 
-type BatchItem = Pick<Item, 'script' | 'ofMany' | 'mustSucceed'>;
+type BatchItem = Pick<Item, 'script' | 'ofMany' | 'mustSucceed' | 'needsSuccess'>;
 
 /** Most bytes of a header, `<nonce> <index> <status>\n`. A longer one is passed on as data. */
 const LONGEST_HEADER = 80;
@@ -110,10 +110,11 @@ export function batchScript(nonce: string, items: readonly BatchItem[], gathered
       index += alike.length - 1;
       continue;
     }
-    const guarded = item.mustSucceed === true;
+    const guarded = item.mustSucceed === true || item.needsSuccess === true;
     if (guarded) parts.push('if [ "$fleet_go" = 1 ]; then');
     parts.push(`( eval ${quote(item.script.text)} ) </dev/null; fleet_code=$?`);
-    if (guarded) parts.push('[ "$fleet_code" = 0 ] || fleet_go=0', 'else fleet_code=skipped; fi');
+    if (item.mustSucceed === true) parts.push('[ "$fleet_code" = 0 ] || fleet_go=0');
+    if (guarded) parts.push('else fleet_code=skipped; fi');
     parts.push(
       `printf '%s%s ${index} %s\\n' ${halves} "$fleet_code"; printf '%s%s ${index}\\n' ${halves} >&2`,
     );

@@ -1,4 +1,5 @@
 import { raw } from '../../src/core/shell.ts';
+import { ActionClock } from '../../src/engine/action-clock.ts';
 import type { Fact } from '../../src/engine/fact.ts';
 import { FactStore } from '../../src/engine/fact-store.ts';
 import type { HostSession } from '../../src/engine/host-session.ts';
@@ -16,8 +17,8 @@ export const fact = <Value>(key: string): Fact<Value> => ({
 /** A host that gives these answers in order, each last one for ever, and notes what it is asked. */
 export function answering(answers: Readonly<Record<string, readonly unknown[]>>) {
   const asked: string[] = [];
-  const epoch = { count: 0, ofServices: 0 };
-  const facts = new FactStore(epoch);
+  const clock = new ActionClock();
+  const facts = new FactStore(clock, 'a');
   const session = {
     host: 'a',
     facts,
@@ -29,5 +30,5 @@ export function answering(answers: Readonly<Record<string, readonly unknown[]>>)
       return new Map([[key, { value }]]);
     },
   } as unknown as HostSession;
-  return { asked, epoch, facts, session };
+  return { asked, clock, facts, session };
 }

@@ -1,73 +1,78 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { ActionClock } from '../../src/engine/action-clock.ts';
 import { FactStore } from '../../src/engine/fact-store.ts';
 
-function storeWith(...keys: string[]): FactStore {
-  const store = new FactStore({ count: 0, ofServices: 0 });
-  for (const key of keys) store.set(key, { value: `seen ${key}` }, false);
-  return store;
+const known = { value: 'observed' };
+
+function storeWith(volatile?: true | 'cluster') {
+  const clock = new ActionClock();
+  const store = new FactStore(clock, 'a');
+  store.set({ key: 'fact', volatile }, known);
+  return { clock, store };
 }
 
 describe('a stored fact', () => {
-  it('can be forgotten by its key, by a pattern, or with all others', () => {
-    const store = storeWith('file:/a', 'file:/b', 'service:k3s');
-    store.forget(['file:/a']);
-    expect(store.get('file:/a')).toBeUndefined();
-    expect(store.get('file:/b')).toEqual({ value: 'seen file:/b' });
-    store.forget(['file:*']);
-    expect(store.get('file:/b')).toBeUndefined();
-    store.forget('everything');
-    expect(store.get('service:k3s')).toBeUndefined();
+  it('is outdated by any action on its host, and stays the last result', () => {
+    const { clock, store } = storeWith();
+    expect(store.get('fact')).toBe(known);
+    clock.acted(['a'], true);
+    expect(store.get('fact')).toBeUndefined();
+    expect(store.last('fact')).toBe(known);
   });
 
-  it('is forgotten after an action on any host if it is volatile', () => {
-    const epoch = { count: 0, ofServices: 0 };
-    const store = new FactStore(epoch);
-    store.set('k3s:nodes', { value: 'ready' }, true);
-    store.set('file:/a', { value: 'there' }, false);
-    epoch.count += 1;
-    expect(store.get('k3s:nodes')).toBeUndefined();
-    expect(store.get('file:/a')).toEqual({ value: 'there' });
+  it('is outdated by an action on another host for that host, and for all from the next barrier on', () => {
+    const { clock, store } = storeWith();
+    clock.acted(['b']);
+    expect([store.get('fact'), store.get('fact', 'b'), store.get('fact', 'c')]).toEqual([
+      known,
+      undefined,
+      known,
+    ]);
+    clock.barrier();
+    expect(store.get('fact')).toBeUndefined();
   });
 
-  it('stays after a step that only wrote files if it is about the cluster', () => {
-    const epoch = { count: 0, ofServices: 0 };
-    const store = new FactStore(epoch);
-    store.set('k3s:nodes', { value: 'ready' }, 'cluster');
-    epoch.count += 1;
-    expect(store.get('k3s:nodes')).toEqual({ value: 'ready' });
-    epoch.ofServices += 1;
-    expect(store.get('k3s:nodes')).toBeUndefined();
+  it('outlasts a barrier without an action', () => {
+    const { clock, store } = storeWith();
+    clock.barrier();
+    expect(store.get('fact')).toBe(known);
   });
 
-  it('about the cluster is asked again after some seconds in which files were written', () => {
-    const epoch = { count: 0, ofServices: 0 };
-    const store = new FactStore(epoch);
+  it('is outdated by an action that ended while it was queried', () => {
+    const { clock, store } = storeWith();
+    const sent = clock.stamp();
+    clock.acted(['a']);
+    store.set({ key: 'fact' }, known, sent);
+    expect(store.get('fact')).toBeUndefined();
+  });
+
+  it('is outdated by an action on any host if it is volatile', () => {
+    const { clock, store } = storeWith(true);
+    clock.acted(['b'], true);
+    expect(store.get('fact')).toBeUndefined();
+  });
+
+  it('outlasts a step that only wrote files if it is about the cluster', () => {
+    const { clock, store } = storeWith('cluster');
+    clock.acted(['a'], true);
+    expect(store.get('fact')).toBe(known);
+    clock.acted(['b']);
+    expect(store.get('fact')).toBeUndefined();
+  });
+
+  it('about the cluster is queried again after some seconds in which files were written', () => {
     const now = vi.spyOn(performance, 'now').mockReturnValue(1000);
     onTestFinished(() => now.mockRestore());
-    store.set('k3s:nodes', { value: 'ready' }, 'cluster');
+    const { clock, store } = storeWith('cluster');
     now.mockReturnValue(61_000);
-    expect(store.get('k3s:nodes')).toEqual({ value: 'ready' });
-    epoch.count += 1;
-    expect(store.get('k3s:nodes')).toBeUndefined();
+    expect(store.get('fact')).toBe(known);
+    clock.acted(['a'], true);
+    expect(store.get('fact')).toBeUndefined();
   });
 
-  it('has the value that a plan expects, and its real value again after the plan', () => {
-    const store = storeWith('file:/a');
-    store.foresee('file:/a', 'written');
-    expect(store.get('file:/a')).toEqual({ value: 'written' });
-    store.endForesight();
-    expect(store.get('file:/a')).toEqual({ value: 'seen file:/a' });
-  });
-
-  it('is unknown in a plan after an unpredictable change, until a later change sets it', () => {
-    const store = storeWith('k3s:token');
-    store.markUnforeseeable('k3s:*');
-    expect(store.isUnforeseeable('k3s:token')).toBe(true);
-    expect(store.isUnforeseeable('k3s:never-asked')).toBe(true);
-    expect(store.isUnforeseeable('file:/a')).toBe(false);
-    store.foresee('k3s:token', 'known');
-    expect(store.isUnforeseeable('k3s:token')).toBe(false);
-    store.endForesight();
-    expect(store.isUnforeseeable('k3s:never-asked')).toBe(false);
+  it('can be forgotten', () => {
+    const { store } = storeWith();
+    store.forget(['fact']);
+    expect(store.last('fact')).toBeUndefined();
   });
 });

@@ -140,6 +140,9 @@ export interface Wanted {
   /** The connection is lost the first time that a script with this text is about to run. */
   readonly lostBefore?: string;
   readonly digests?: KeyedDigests;
+  readonly forks?: number;
+  /** Default: the hosts count as other machines, whose tasks are sent together. */
+  readonly isControlNode?: OpenConnection['isControlNode'];
 }
 
 const ajv = new Ajv({ strict: false, formats: { 'date-time': true }, allErrors: false });
@@ -181,6 +184,7 @@ export async function opened(
       return hostHere(name, wanted.machines?.[name] ?? where.namespace);
     },
     becomeOf: () => undefined,
+    isControlNode: wanted.isControlNode,
   };
   const run = openRun({
     command: 'play',
@@ -203,6 +207,7 @@ export async function opened(
     mayBeDown: wanted.mayBeDown,
     confirmPause: wanted.confirmPause,
     digests: wanted.digests,
+    forks: wanted.forks,
   });
   onTestFinished(() => run.close());
   return { run, events };

@@ -349,9 +349,9 @@ describe('a task that fails', () => {
     ],
     [
       'its argument is wrong',
-      '- name: Fails\n  copy: {dest: "{{ x }}", content: y}',
+      '- name: Fails\n  file: {path: /x, state: "{{ x }}"}',
       undefined,
-      /dest is "relative"/,
+      /state is "relative"/,
     ],
   ])('because %s ends the play for its host, with place and advice', async (_why, task, code, message) => {
     const where = await here();

@@ -17,7 +17,7 @@ describe('connecting to a host', () => {
       },
       becomeOf: () => undefined,
     };
-    return { attempts, sessions: new Sessions(open, { count: 0, ofServices: 0 }, () => {}) };
+    return { attempts, sessions: new Sessions(open, () => {}) };
   }
 
   it('is not tried again for each question if the host is down', async () => {

@@ -13,6 +13,7 @@ import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
 import type { ShellScript } from '../../src/core/shell.ts';
+import { ActionClock } from '../../src/engine/action-clock.ts';
 import { HostSession } from '../../src/engine/host-session.ts';
 import { uploadFile } from '../../src/engine/upload.ts';
 import type { RunOptions } from '../../src/ssh/connection.ts';
@@ -99,7 +100,7 @@ async function sentToThoseAt(
   cluster = 'hosts',
 ): Promise<number> {
   const { username, gid } = userInfo();
-  const epoch = { count: 0, ofServices: 0 };
+  const clock = new ActionClock();
   const connections = hosts.map((has, index) => new HostWith(`${cluster}${index}`, bins[has]));
   await Promise.all(
     connections.map(async (connection) => {
@@ -109,7 +110,7 @@ async function sentToThoseAt(
         tryAgain: () => {},
         open: async () => connection,
         become: undefined,
-        epoch,
+        clock,
         onLost: () => {},
       });
       const path = join(place, 'own.tar');

@@ -143,17 +143,17 @@ describe('a gate after a wave', () => {
 
   it('asks nothing if the answer is known, and nothing was done on any host since', async () => {
     const host = answering({ state: ['ready'] });
-    host.facts.set('state', { value: 'ready' }, true);
+    host.facts.set(fact('state'), { value: 'ready' });
     await passed(host);
     expect(host.asked).toEqual([]);
-    host.epoch.count += 1;
+    host.clock.acted(['b']);
     await passed(host);
     expect(host.asked).toEqual(['state']);
   });
 
   it('asks again if the known answer was another', async () => {
     const host = answering({ state: ['ready'] });
-    host.facts.set('state', { value: 'starting' }, true);
+    host.facts.set(fact('state'), { value: 'starting' });
     await passed(host);
     expect(host.asked).toEqual(['state']);
   });

@@ -118,6 +118,7 @@ export function largeFileSha1(name: string, searchPath: readonly string[]): Cont
   const candidates = candidatesFor(name, searchPath, 'files');
   return {
     key: `control-sha1:${candidates.join(':')}`,
+    lasts: 'until-local-action',
     async read() {
       for (const path of candidates) {
         const found = await stat(path).catch(() => undefined);

@@ -1,8 +1,9 @@
 import { createHash } from 'node:crypto';
 import { posix } from 'node:path';
 import { sh } from '../../core/shell.ts';
-import { type Fact, ofMany } from '../../engine/fact.ts';
+import { type Fact, ofMany, type Recheck } from '../../engine/fact.ts';
 import type { Answer } from '../../ssh/connection.ts';
+import { subjectsOf } from './file-subjects.ts';
 
 type FileType = 'file' | 'directory' | 'link' | 'block' | 'character' | 'fifo' | 'socket';
 
@@ -34,7 +35,7 @@ export interface FileState {
   readonly followed: FileStat | undefined;
   /** The target of a link as written in the link. */
   readonly linkTarget?: string;
-  /** The absolute path after following all links. */
+  /** The absolute path after following all links. For a broken link: where its target would be, if that directory exists. */
   readonly realPath?: string;
 }
 
@@ -49,7 +50,7 @@ const statsOfAll = sh`nl='
 // 81a4 0 0 2287 1700000000 1700000000 1700000000 1 1234 2049 root root
 const statOfEach = sh`if [ -L "$p" ]; then
   stat -c ${STAT_FORMAT} -- "$p"
-  if [ -e "$p" ]; then stat -L -c ${STAT_FORMAT} -- "$p"; readlink -f -- "$p"; else echo broken; echo; fi
+  if [ -e "$p" ]; then stat -L -c ${STAT_FORMAT} -- "$p"; readlink -f -- "$p"; else echo broken; readlink -f -- "$p" || echo; fi
   readlink -- "$p"
 elif [ -e "$p" ]; then
   case $stats in
@@ -64,7 +65,22 @@ export function fileAt(path: string): Fact<FileState> {
     key: `file:${path}`,
     ofMany: { about: path, before: statsOfAll, each: statOfEach },
     parse: parseFileState,
+    recheck: sameFile,
+    subjects: (valuesOf) => subjectsOf(path, (at) => valuesOf(`file:${at}`) as readonly FileState[]),
   });
+}
+
+/** Leaves out what changes without a change to the file: its time of access, and of a directory all that follows its entries. */
+function sameFile({ stdout, stderr, code }: Answer): Recheck | undefined {
+  if (stderr !== '' || stdout.includes('\0')) return undefined;
+  const statLines = stdout.startsWith('a') ? 2 : 1;
+  const marked = stdout.split('\n').map((line, index) => {
+    const fields = line.split(' ');
+    if (index >= statLines || fields.length < 12) return line;
+    // The fields of STAT_FORMAT: 3 to 7 are size, the three times and the number of links; 5 is the time of access.
+    return (line.startsWith('4') ? fields.toSpliced(3, 5, '\0') : fields.with(5, '\0')).join(' ');
+  });
+  return { expected: marked.join('\n').split('\0'), code };
 }
 
 /** Parses the answer of `fileAt`: nothing, one line of `stat`, or for a link four lines (link, target or `broken`, real path, written target). */
@@ -117,7 +133,7 @@ export function typeOfBits(bits: number): FileType | undefined {
 
 /** The content of a regular file. */
 export interface Content {
-  /** Lower-case hex; `undefined` if there is no regular file at the path. */
+  /** Lower-case hex; `undefined` if there is no regular file at the path that the user may read. */
   readonly sha256: string | undefined;
   /** The whole text, if it was asked for, is valid UTF-8 without NUL, and has at most 256 KiB. */
   readonly text?: string;
@@ -145,9 +161,13 @@ export function contentOf(path: string): Fact<Content> {
     ofMany: {
       about: path,
       before: sumsOfAll,
-      each: sh`if [ -f "$p" ]; then sum_of "$p" && head -c ${LARGEST_TEXT_BYTES + 1} -- "$p"; fi`,
+      each: sh`if [ -f "$p" ] && [ -r "$p" ]; then sum_of "$p" && head -c ${LARGEST_TEXT_BYTES + 1} -- "$p"; fi`,
     },
     parse: parseContent,
+    recheck: ({ stdout }) => {
+      const [line] = /^[0-9a-f]{64} {2}-\n/.exec(stdout) ?? [];
+      return line === undefined ? undefined : { sh: sh`sha256sum <${path}`, expected: [line], code: 0 };
+    },
   });
 }
 
@@ -155,7 +175,7 @@ export function contentOf(path: string): Fact<Content> {
 export function digestOf(path: string): Fact<Content> {
   return ofMany({
     key: `digest:${path}`,
-    ofMany: { about: path, before: sumsOfAll, each: sh`if [ -f "$p" ]; then sum_of "$p"; fi` },
+    ofMany: { about: path, before: sumsOfAll, each: sh`if [ -f "$p" ] && [ -r "$p" ]; then sum_of "$p"; fi` },
     parse: (answer) => ({ sha256: parseContent(answer).sha256 }),
   });
 }
@@ -176,24 +196,34 @@ export function sha256Of(content: string | Uint8Array): string {
 }
 
 /**
- * The keys of all facts that a change at this path can alter: `alone` for one file or directory, `attributes` for its owner
+ * For check mode: the keys of the facts that a change at this path can alter. `alone` for one file or directory, `attributes` for its owner
  * and mode only, `below` for a whole tree.
  */
 export function touchesOfPath(
   path: string,
   extent: 'alone' | 'attributes' | 'below' = 'alone',
 ): readonly string[] {
-  if (extent === 'below') return ['file:*', 'content:*', 'digest:*', 'tree:*', 'find:*'];
-  if (extent === 'attributes') return [`file:${path}`, 'tree:*', 'find:*'];
+  const trees = [path, ...ancestorsOf(path), '/'].flatMap((root) => [`tree:${root}`, `tree:${root}#*`]);
+  if (extent === 'attributes') return [`file:${path}`, ...trees, 'find:*'];
+  const below = extent === 'below' ? ['file', 'content', 'digest', 'tree'] : [];
   return [
     `file:${path}`,
     `content:${path}`,
     `content:${path}#*`,
     `digest:${path}`,
     `digest:${path}#*`,
-    'tree:*',
+    ...below.map((family) => `${family}:${path.replace(/\/$/, '')}/*`),
+    ...trees,
     'find:*',
+    ...unitsAt(path).map((unit) => `service:${unit}`),
   ];
+}
+
+/** The names of the unit or init script that a file defines, also as a drop-in. A template stands for all its instances. */
+function unitsAt(path: string): readonly string[] {
+  const [, unit] = /\/(?:systemd\/system|init\.d)\/([^/]+?)(?:\.d\/[^/]+)?$/.exec(path) ?? [];
+  if (unit === undefined) return [];
+  return unit.includes('@.') ? [unit.replace(/@\..*/, '@*')] : [unit, unit.replace(/\.service$/, '')];
 }
 
 /** The folders above a path, nearest first, without `/`. */

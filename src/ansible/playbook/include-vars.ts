@@ -18,6 +18,7 @@ type Values = Readonly<Record<string, unknown>>;
 export function includeVarsStep(options: ReadYamlOptions = {}): AnyStep {
   return defineStep({
     name: 'include_vars',
+    setsFacts: true,
     summary: 'Reads variables from a file, for the tasks that follow.',
     args: argumentsOf([], {
       file: text('A YAML or JSON file of variables.'),

@@ -20,6 +20,7 @@ const args = argumentsOf(['src', 'dest'], {
 
 const stepOnAbsolutePaths = defineStep({
   name: 'fetch',
+  writesLocally: true,
   summary: 'Copies a file from the host to the control node.',
   args,
   examples: [`- fetch: src=/etc/rancher/k3s/k3s.yaml dest=kubeconfigs/`],

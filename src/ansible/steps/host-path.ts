@@ -88,5 +88,10 @@ function isResolved(path: string): boolean {
 function expanding({ ofMany, ...fact }: Fact<unknown>): Fact<unknown> {
   if (ofMany === undefined || isResolved(ofMany.about)) return { ...fact, ofMany };
   const { about, before = sh``, each } = ofMany;
-  return { ...fact, sh: lines(expansionScript(about), sh`set -- "$p"`, before, each) };
+  // A recheck with a script of its own would read the path as it is written.
+  const recheck: Fact<unknown>['recheck'] = (answer) => {
+    const found = fact.recheck?.(answer);
+    return found?.sh === undefined ? found : undefined;
+  };
+  return { ...fact, recheck, sh: lines(expansionScript(about), sh`set -- "$p"`, before, each) };
 }

@@ -13,6 +13,7 @@ const args = argumentsOf(['name'], {
 /** Ansible's `hostname`. */
 export const hostnameStep = defineStep({
   name: 'hostname',
+  setsFacts: true,
   summary: 'The host has the given name, now and after a reboot.',
   args,
   freeForm: 'name',

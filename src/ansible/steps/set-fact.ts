@@ -31,6 +31,7 @@ function asFact(value: unknown): unknown {
 /** Ansible's `set_fact`. The engine adds `ansible_facts` of the result to the variables of the host. */
 export const setFactStep = defineStep({
   name: 'set_fact',
+  setsFacts: true,
   summary: 'Sets variables of the host for the rest of the run.',
   args,
   examples: [`- set_fact:\n    k3s_node_ip: "{{ ansible_default_ipv4.address }}"`],

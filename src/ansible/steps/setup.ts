@@ -16,6 +16,7 @@ const args = argumentsOf([], {
 /** Ansible's `setup`. */
 export const setupStep = defineStep({
   name: 'setup',
+  setsFacts: true,
   aliases: ['gather_facts'],
   summary: 'Reads facts about the host into variables: ansible_distribution, ansible_default_ipv4 and more.',
   args,

@@ -33,10 +33,11 @@ export const nothingInspected: ControlFact<AirgapInspection> = {
   read: async () => ({ bundle: undefined, files: new Map() }),
 };
 
-/** Reads every file that fleet could send to a node, once per run. @throws FleetError AIRGAP_DIR, AIRGAP_BUNDLE */
+/** Reads every file that fleet could send to a node. @throws FleetError AIRGAP_DIR, AIRGAP_BUNDLE */
 export function airgapInspection(folder: string): ControlFact<AirgapInspection> {
   return {
     key: `airgap-inspection:${folder}`,
+    lasts: 'until-local-action',
     read: async () => {
       const files = await airgapFolder(folder).read();
       const bundle = await bundleOf(folder);

@@ -15,7 +15,7 @@ const mark = '--- fleet: part ';
  * @see https://docs.k3s.io/installation/configuration#multiple-config-files
  */
 export const configParts: Fact<readonly ConfigPart[]> = {
-  // Any change of a file touches the facts about trees.
+  // In check mode, a change of a file touches the facts about the trees above it.
   key: `tree:${configPartsFolder}#k3s`,
   sh: sh`cd ${configPartsFolder} 2> /dev/null || exit 0
 for part in *; do

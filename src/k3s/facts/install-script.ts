@@ -21,6 +21,7 @@ export interface InstallScriptSource {
 export function installScript(source: InstallScriptSource): ControlFact<string> {
   return {
     key: `k3s:install-script:${source.from}`,
+    lasts: /^https?:/.test(source.from) ? 'run' : 'until-local-action',
     read: async () => {
       const text = /^https?:/.test(source.from)
         ? await fetchText(source.from)

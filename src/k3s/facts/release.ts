@@ -19,6 +19,7 @@ export function wantedRelease(
 ): ControlFact<K3sVersion> {
   return {
     key: `k3s:release:${wanted}:${airgapDir ?? channelsUrl}`,
+    lasts: airgapDir === undefined ? 'run' : 'until-local-action',
     read: async () => {
       if (!isChannel(wanted)) return mustParseVersion(wanted);
       if (airgapDir !== undefined) return newestIn(airgapDir, wanted);

@@ -23,6 +23,7 @@ const patienceMs = 2000;
 export function sourcesReached(urls: readonly string[]): ControlFact<readonly SourceReached[]> {
   return {
     key: `control:reach ${urls.join(' ')}`,
+    lasts: 'run',
     read: () => Promise.all(urls.map(sourceReached)),
   };
 }

@@ -26,6 +26,7 @@ export function needsOfCluster(node: K3sNodeView, host: HostView): ControlFact<F
   const { airgapDir } = node.settings;
   return {
     key: `airgap-needs:${name}:${airgapDir ?? ''}`,
+    lasts: 'until-local-action',
     read: async () => {
       const first = host.fleet.hosts.get(name);
       const server =

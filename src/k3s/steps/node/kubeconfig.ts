@@ -64,6 +64,7 @@ const args = Type.Object(
 
 export const k3sKubeconfigStep = defineStep<typeof args, Seen>({
   name: 'k3s_kubeconfig',
+  writesLocally: true,
   summary:
     'The kubeconfig on the control node contains the cluster under the name cluster_context, with the address api_vip or api_endpoint. The rest of the file stays as it is.',
   args,

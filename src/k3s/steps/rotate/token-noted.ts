@@ -15,6 +15,7 @@ const args = Type.Object(
 
 export const k3sTokenNotedStep = defineStep({
   name: 'k3s_token_noted',
+  writesLocally: true,
   summary: 'A file on the control node contains the token of the cluster, in the short form for inventories.',
   args,
   examples: ['- k3s_token_noted: {path: .fleet/lab.token}\n'],

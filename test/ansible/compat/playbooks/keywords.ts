@@ -126,6 +126,77 @@ export const KEYWORDS: PlaybookCases = {
 `,
     files: { 'inner.yml': '- {name: "inner", set_fact: {done: true}}\n' },
   },
+  'results: a skipped task': {
+    playbook: `- hosts: a
+  tasks:
+    - {name: text, command: "true", when: [true, 1 == 2], register: text}
+    - {name: constant, command: "true", when: false, register: constant}
+    - {name: items, command: "true", when: 1 == 2, loop: [1], register: items}
+    - {name: undefined, command: "true", when: no_list is defined, loop: "{{ no_list }}", register: nothing}
+    - {name: empty, command: "true", loop: [], register: empty}
+    - {name: both, command: "true", loop: [], when: false, register: both}
+    - ${show('results', '[text, constant, items, nothing, empty, both]')}
+`,
+  },
+  'results: a loop': {
+    playbook: `- hosts: a
+  tasks:
+    - {name: some, debug: {msg: x}, when: item == 1, loop: [1, 2], register: some}
+    - {name: extended, debug: {msg: x}, loop: [1], loop_control: {extended: true}, register: extended}
+    - {name: fails, fail: {msg: x}, loop: [1], register: fails, ignore_errors: true}
+    - ${show('results', '[some, extended, fails]')}
+`,
+  },
+  'results: an item sees the result of the one before': {
+    playbook: `- hosts: a
+  tasks:
+    - {name: until found, command: "echo {{ item }}", loop: [1, 2, 3], register: r, when: "r.stdout | default('') != '2'"}
+    - {name: facts, set_fact: {done: true}, loop: [1, 2], when: done is not defined}
+`,
+  },
+  'results: until': {
+    playbook: `- hosts: a
+  tasks:
+    - {name: at once, debug: {msg: x}, register: once, until: true}
+    - {name: no retries, debug: {msg: x}, register: none_left, until: false, retries: 0}
+    - {name: accepted, command: "false", register: accepted, until: accepted.rc == 1, delay: 0, ignore_errors: true}
+    - {name: judged, shell: "echo x >>{{ out }}/judged; false", register: judged, retries: 2, delay: 0, failed_when: false}
+    - {name: counted, shell: "echo x >>{{ out }}/counted; false", register: counted, until: counted.attempts == 2, delay: 0, ignore_errors: true}
+    - {name: refused, fail: {msg: x}, register: refused, retries: 2, delay: 0, ignore_errors: true}
+    - ${show('results', '[once, none_left, accepted.attempts, judged.attempts, counted.attempts, refused]')}
+`,
+  },
+  'results: failed_when and changed_when judge every failure': {
+    playbook: `- hosts: a
+  tasks:
+    - {name: refused, fail: {msg: x}, failed_when: false, register: refused}
+    - {name: missing, slurp: {src: "{{ out }}/missing"}, failed_when: false, register: missing}
+    - {name: fails, command: "false", changed_when: false, ignore_errors: true, register: fails}
+    - {name: undefined, debug: {msg: "{{ nothing }}"}, failed_when: false, ignore_errors: true}
+    - ${show('results', '[refused.msg, refused.failed, missing.failed, missing.failed_when_result, fails.changed]')}
+`,
+  },
+  'keywords: templates that read the item': {
+    playbook: `- hosts: a
+  tasks:
+    - {name: check_mode, copy: {dest: "{{ out }}/{{ item }}", content: x}, check_mode: "{{ item == 'shown' }}", loop: [shown, made]}
+    - {name: environment, shell: "echo $WORD >>{{ out }}/words", environment: "{{ item }}", loop: [{WORD: a}, {WORD: b}]}
+    - {name: retries, shell: "echo {{ item }} >>{{ out }}/tries; false", retries: "{{ item }}", delay: "{{ item * 0 }}", loop: [1, 2], ignore_errors: true}
+    - {name: ignore_errors, command: "false", ignore_errors: "{{ item }}", loop: [true]}
+    - {name: timeout, command: "true", timeout: "{{ item }}", loop: [60]}
+    - {name: become, command: "true", become: "{{ item }}", loop: [false]}
+`,
+  },
+  'keywords: templates of a skipped task are not read': {
+    playbook: `- hosts: a
+  tasks:
+    - {name: skipped, command: "true", when: false, become: true, become_user: "{{ nothing }}", environment: "{{ nothing }}", retries: "{{ nothing }}", ignore_errors: "{{ nothing }}"}
+    - block:
+        - {name: undefined, command: "true", environment: "{{ nothing.here }}", retries: "{{ nothing }}"}
+      rescue:
+        - ${show('rescued', '1')}
+`,
+  },
   'keywords: a flag from text': {
     extra: ['yes_word=yes', 'no_word=no'],
     playbook: `- hosts: a
@@ -145,6 +216,18 @@ export const KEYWORDS: PlaybookCases = {
       check_mode: "{{ omit }}"
       retries: "{{ omit }}"
       delegate_to: "{{ omit }}"
+`,
+  },
+  'keywords: loop_control with templates, and break_when': {
+    playbook: `- hosts: a
+  vars: {wait: 0, more: true, called: one}
+  tasks:
+    - name: templates
+      debug: {msg: "{{ one }} {{ ansible_loop.index }}"}
+      loop: [x, y]
+      loop_control: {pause: "{{ wait }}", extended: "{{ more }}", loop_var: "{{ called }}"}
+    - {name: stops, command: "echo {{ item }}", loop: [1, 2, 3], register: r, loop_control: {break_when: r.stdout == '2'}}
+    - ${show('items', 'r.results | length')}
 `,
   },
   'handlers: a list of names from a template': {

@@ -1,0 +1,66 @@
+/** When a fact was queried, in ticks of the run's `ActionClock`. */
+export interface Stamp {
+  /** The fact shows the effect of all actions on its own host up to this tick. */
+  readonly ownHost: number;
+  /** The same for the actions on all hosts. */
+  readonly allHosts: number;
+}
+
+/** Stands for the control node where a host name is expected. No inventory can have this name. */
+export const controlNode = '';
+
+/**
+ * Counts the finished actions of a run, and says which facts they have outdated. It does not ask what an action did: any action outdates
+ * all facts of its host, and all facts that later tasks of that host read elsewhere.
+ */
+export class ActionClock {
+  #now = 0;
+  readonly #lastAction = new Map<string, number>();
+  #lastBarrier = 0;
+  #lastBeyondFiles = 0;
+
+  get now(): number {
+    return this.#now;
+  }
+
+  stamp(): Stamp {
+    return { ownHost: this.#now, allHosts: this.#now };
+  }
+
+  /**
+   * Records the end of an action.
+   * @param hosts the host whose task it was, and those that it acted on
+   * @param onlyFiles see `Step.onlyFiles`
+   */
+  acted(hosts: readonly string[], onlyFiles = false): void {
+    this.#now += 1;
+    for (const host of hosts) this.#lastAction.set(host, this.#now);
+    if (!onlyFiles) this.#lastBeyondFiles = this.#now;
+  }
+
+  /**
+   * Records a point that all hosts pass together, such as the start of a play. The actions before it outdate the facts of all hosts: hosts
+   * may share a file system, or be one machine. Between two barriers the tasks of different hosts have no order.
+   */
+  barrier(): void {
+    this.#lastBarrier = this.#now;
+  }
+
+  lastActionOn(host: string): number {
+    return this.#lastAction.get(host) ?? 0;
+  }
+
+  /** Whether a fact of `host` may be used by a task of `reader`. */
+  isCurrent({ ownHost, allHosts }: Stamp, host: string, reader: string): boolean {
+    return (
+      ownHost >= this.lastActionOn(host) &&
+      allHosts >= this.#lastBarrier &&
+      (reader === host || allHosts >= this.lastActionOn(reader))
+    );
+  }
+
+  /** Whether all actions since a stamp only wrote files. */
+  hasOnlyFilesSince({ allHosts }: Stamp): boolean {
+    return allHosts >= this.#lastBeyondFiles;
+  }
+}
