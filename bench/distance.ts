@@ -2,16 +2,43 @@
  * Simulates a distant host without the kernel's `tc netem`: a TCP relay on this machine that passes everything on half a round trip later.
  * A new connection costs a round trip and a half before its first byte arrives, as its handshake would.
  */
+import { writeFile } from 'node:fs/promises';
 import { connect as connectSocket, createServer, type Socket } from 'node:net';
+import path from 'node:path';
+import { parse, stringify } from 'yaml';
+import type { FakeFleet } from '../test/fleet/nodes.ts';
 
 /** A relay to one host. */
-export interface Distance {
+interface Distance {
   /** Its port on 127.0.0.1. */
   readonly port: number;
   readonly close: () => Promise<void>;
 }
 
-export async function distanceTo(host: string, port: number, roundTripMs: number): Promise<Distance> {
+/** An inventory whose nodes are reached through relays. They keep their addresses, by which they reach each other. */
+export async function distantInventory(
+  nodes: FakeFleet,
+  roundTripMs: number,
+): Promise<{ readonly inventory: string; readonly close: () => Promise<void> }> {
+  const relays = new Map<unknown, Distance>();
+  for (const { address, port } of nodes.nodes)
+    relays.set(address, await distanceTo(address, port, roundTripMs));
+  const throughRelay = (_key: unknown, value: unknown): unknown => {
+    const address = (value as { ansible_host?: string } | null)?.ansible_host;
+    const relay = relays.get(address);
+    if (relay === undefined) return value;
+    const options = `-o HostName=127.0.0.1 -o HostKeyAlias=${address}`;
+    return { ...(value as object), ansible_port: relay.port, ansible_ssh_extra_args: options };
+  };
+  const inventory = path.join(nodes.directory, 'distant.yml');
+  await writeFile(inventory, stringify(parse(nodes.inventoryText(), throughRelay)));
+  const close = async (): Promise<void> => {
+    await Promise.all([...relays.values()].map((relay) => relay.close()));
+  };
+  return { inventory, close };
+}
+
+async function distanceTo(host: string, port: number, roundTripMs: number): Promise<Distance> {
   const open = new Set<Socket>();
   const server = createServer({ noDelay: true }, (near) => {
     const connected = performance.now() + 1.5 * roundTripMs;

@@ -7,6 +7,7 @@
 import { availableParallelism, cpus, totalmem } from 'node:os';
 import { parseArgs } from 'node:util';
 import { repositoryRoot, runCommand } from '../test/fleet/docker.ts';
+import { againstCommit } from './against-commit.ts';
 import { clusterUp } from './cluster-up.ts';
 import { clustersInWaves } from './clusters-in-waves.ts';
 import { statusOfClusters } from './clusters-status.ts';
@@ -26,6 +27,8 @@ const { values, positionals } = parseArgs({
   options: {
     /** For `up`, `no-op`, `status-all` and `push`, which otherwise use their own numbers. */
     nodes: { type: 'string' },
+    /** For `against`. */
+    commit: { type: 'string', default: 'HEAD' },
     rounds: { type: 'string', default: '5' },
     /** One round, also on a busy machine, to test the benchmarks themselves. */
     quick: { type: 'boolean', default: false },
@@ -63,6 +66,9 @@ async function measured(part: string, workbench: Workbench): Promise<void> {
           }),
         );
       }
+      return;
+    case 'against':
+      say(await againstCommit(workbench, { commit: values.commit, rounds, distances: [0, 20] }));
       return;
     case 'first-server':
       say(await firstServer(workbench, { rounds }));
@@ -102,7 +108,7 @@ async function measured(part: string, workbench: Workbench): Promise<void> {
       return;
     default:
       throw new Error(
-        `unknown part ${part}; the parts are startup, steps, up, no-op, first-server, connect, facts, inventories, clusters, status-all, push`,
+        `unknown part ${part}; the parts are startup, steps, up, no-op, first-server, against, connect, facts, inventories, clusters, status-all, push`,
       );
   }
 }

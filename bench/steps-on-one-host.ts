@@ -3,11 +3,11 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { stringify } from 'yaml';
 import type { FakeFleet } from '../test/fleet/nodes.ts';
-import { type Distance, distanceTo } from './distance.ts';
+import { distantInventory } from './distance.ts';
 import { digits, median, megabytes, seconds, table, times } from './figures.ts';
 import { type CpuOf, measure, measureQuietly, type Reading } from './measure.ts';
 import { startNodesWithPython } from './nodes-with-python.ts';
-import { outcomeOf, type Tool, tools } from './tools.ts';
+import { outcomeOf, type Tool, tools, tripsText } from './tools.ts';
 import { cpuOfNodes, type Workbench } from './workbench.ts';
 
 type Task = Readonly<Record<string, unknown>>;
@@ -37,7 +37,7 @@ const playbooks: Readonly<Record<string, { readonly title: string; readonly task
   },
 };
 
-function mixedTask(index: number): Task {
+export function mixedTask(index: number): Task {
   const turn = Math.floor(index / 4);
   switch (index % 4) {
     case 0:
@@ -119,7 +119,7 @@ async function compare(
   },
 ): Promise<string> {
   process.stderr.write(`bench: ${what.title}\n`);
-  const away = what.distance === 0 ? undefined : await distantInventory(workbench, nodes, what.distance);
+  const away = what.distance === 0 ? undefined : await distantInventory(nodes, what.distance);
   try {
     const inventory = away?.inventory ?? nodes.inventoryPath;
     const command = async (tool: Tool, countsTrips = false) =>
@@ -140,31 +140,8 @@ async function compare(
       memory.set(tool, await measure(await command(tool, true), { sampleMemory: true }));
     return `\n### ${what.title}\n\n${comparison(readings, memory)}`;
   } finally {
-    await away?.distance.close();
+    await away?.close();
   }
-}
-
-/** An inventory with the node behind a relay; host keys are checked there too. */
-async function distantInventory(
-  workbench: Workbench,
-  nodes: FakeFleet,
-  roundTripMs: number,
-): Promise<{ readonly inventory: string; readonly distance: Distance }> {
-  const [node] = nodes.nodes;
-  if (node === undefined) throw new Error('there is no node');
-  const distance = await distanceTo(node.address, node.port, roundTripMs);
-  const text = nodes
-    .inventoryText({ ansible_port: distance.port })
-    .replace(`ansible_host: ${node.address}`, 'ansible_host: 127.0.0.1');
-  const { stdout } = await nodes.exec(node, 'cat /etc/ssh/ssh_host_*_key.pub');
-  const keys = stdout
-    .trim()
-    .split('\n')
-    .map((line) => `[127.0.0.1]:${distance.port} ${line.split(' ').slice(0, 2).join(' ')}\n`);
-  await writeFile(nodes.knownHostsFile, keys.join(''), { flag: 'a' });
-  const inventory = path.join(workbench.folder, `distant-${distance.port}.yml`);
-  await writeFile(inventory, text);
-  return { inventory, distance };
 }
 
 /** The same items, beginning with another one in each round, so that none always runs first. */
@@ -205,10 +182,4 @@ export function comparison(
     'others on the machine',
   ];
   return table(head, rows);
-}
-
-function tripsText(trips: readonly number[]): string {
-  if (trips.length === 0) return '';
-  const [least, most] = [Math.min(...trips), Math.max(...trips)];
-  return least === most ? String(least) : `${median(trips)} (${least}–${most})`;
 }

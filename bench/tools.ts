@@ -4,6 +4,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fleetTestDirectory, runCommand } from '../test/fleet/docker.ts';
+import { median } from './figures.ts';
 import type { Command, Reading } from './measure.ts';
 
 export const tools = ['fleet', 'mitogen', 'ansible'] as const;
@@ -198,4 +199,11 @@ function ansibleOutcome({ stdout }: Reading): Outcome | undefined {
 
 function sum(numbers: readonly number[]): number {
   return numbers.reduce((total, each) => total + each, 0);
+}
+
+/** `3`, or the median with the range. */
+export function tripsText(trips: readonly number[]): string {
+  if (trips.length === 0) return '';
+  const [least, most] = [Math.min(...trips), Math.max(...trips)];
+  return least === most ? String(least) : `${median(trips)} (${least}–${most})`;
 }
