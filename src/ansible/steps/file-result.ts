@@ -41,14 +41,14 @@ export function withResult<Seen>(
   return {
     ...plan,
     actions: isKnown ? plan.actions : withStatAtEnd(plan.actions, subject.path),
-    result(answers) {
+    result(answers, times) {
       if (answers.some((answer) => answer !== undefined && answer.code !== 0))
         return { changed: false, failed: true };
       const stdout = answers.map((answer) => answer?.stdout ?? '').join('\n');
       const last = answers.at(-1);
       const file = isKnown || last === undefined ? (subject?.expected ?? noFile) : printedState(last);
       const [backupFile] = linesOf(stdout, 'backup');
-      return { ...plan.result?.(answers), ...resultOf({ file, backupFile, stdout }) };
+      return { ...plan.result?.(answers, times), ...resultOf({ file, backupFile, stdout }) };
     },
   };
 }

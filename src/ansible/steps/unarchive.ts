@@ -98,7 +98,7 @@ const stepOnAbsolutePaths = defineStep<typeof args, Seen>({
       return refuse('both include and exclude are given', 'Remove one of them.');
     if (seen.creates?.followed !== undefined) {
       const msg = `skipped, since ${args.creates} exists`;
-      return unchanged(`${args.creates} exists`, { skipped: true, msg });
+      return unchanged(`${args.creates} exists`, { skipped: true, failed: false, msg });
     }
     if (seen.dest.followed?.type !== 'directory')
       return refuse(`${dest} is not a folder`, `Create it first: file: path=${dest} state=directory.`);
