@@ -30,7 +30,7 @@ export function imageArchives(folder: string): Fact<ImageArchives> {
     sh: sh`cd ${folder} 2> /dev/null || exit 0
 for file in *.tar *.tar.* *.tgz *.tbz *.tzst; do
   [ -f "$file" ] || continue
-  state=$(stat -c ${stateFormat} "./$file"); sum=; by=other
+  state=$(stat -L -c ${stateFormat} "./$file"); sum=; by=other
   if [ -f ${imagesRecordPath(folder)} ]; then
     while read -r s a b _ d name; do
       if [ "$name" = "$file" ] && [ "$a $b $d" = "$state" ]; then sum=$s; by=ours; fi
@@ -61,7 +61,7 @@ export function rememberImages(
   const record = imagesRecordPath(folder);
   return sh`umask 077; cd ${folder} || exit 1
 set -- ${archives.flatMap(({ name, sha256 }) => [sha256, name])}
-while [ $# -gt 0 ]; do echo "$1 $(stat -c '%s %Y %Z %i' "./$2") $2"; shift 2; done > ${`${record}.fleet-new~`}
+while [ $# -gt 0 ]; do echo "$1 $(stat -L -c '%s %Y %Z %i' "./$2") $2"; shift 2; done > ${`${record}.fleet-new~`}
 mv -f ${`${record}.fleet-new~`} ${record}`;
 }
 

@@ -38,7 +38,8 @@ export function isStopped({ state }: Pick<InUse, 'state'>): boolean {
 
 /**
  * Finds changed files by comparing them with the start of the service, so that an interrupted run cannot lose a restart. systemd writes
- * `/run/systemd/units/invocation:UNIT` at every start, and supervise-daemon its pid file; files newer than that have changed since.
+ * `/run/systemd/units/invocation:UNIT` at every start, and supervise-daemon its pid file; files newer than that have changed since. Of a
+ * symlink, both the link and its target count.
  */
 export function inUse(role: Role, systemdFolder: string): Fact<InUse> {
   const unit = unitName(role);
@@ -66,7 +67,9 @@ else
   set -- "/etc/init.d/$unit" ${`${configFolder}/${unit}.env`}
 fi
 if [ -e "$started" ] || [ -L "$started" ]; then
-  find ${binaryPath} ${configPath} ${`${configFolder}/config.yaml.d`} ${registriesPath} "$@" -newer "$started" 2> /dev/null
+  set -- ${binaryPath} ${configPath} ${`${configFolder}/config.yaml.d`} ${registriesPath} "$@"
+  find -L "$@" -newer "$started" 2> /dev/null
+  for path; do [ ! -L "$path" ] || find "$path" -newer "$started" 2> /dev/null; done
 fi
 ${processStart}
 true`,
@@ -83,7 +86,7 @@ true`,
         enabled: values.get('UnitFileState') === 'enabled',
         invocation: values.get('InvocationID') ?? '',
         ...(started === undefined ? {} : { started }),
-        newerThanStart: stdout.split('\n').filter((line) => line.startsWith('/')),
+        newerThanStart: [...new Set(stdout.split('\n').filter((line) => line.startsWith('/')))],
       };
     },
   };

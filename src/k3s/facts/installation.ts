@@ -39,7 +39,7 @@ former=no; [ "$manager" != systemd ] || [ ! -e ${formerAgentUnit} ] || former=ye
 echo "$manager"; echo "$env"
 if [ -e ${uninstallPath(role)} ]; then echo yes; else echo no; fi
 if [ -e "$other" ]; then echo yes; else echo no; fi
-if [ -e "$env" ]; then stat -c %a "$env"; else echo none; fi
+if [ -e "$env" ]; then stat -L -c %a "$env"; else echo none; fi
 echo "$former"
 echo ${raw(`'${mark}'`)}
 if [ ${role} = agent ] && [ "$former" = yes ] && [ ! -e "$unit" ]; then unit=${formerAgentUnit}; fi

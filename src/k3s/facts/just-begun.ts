@@ -6,5 +6,5 @@ import { type ShellScript, sh } from '../../core/shell.ts';
  * @param folder `server` in the data folder of k3s
  */
 export function hasJustBegun(folder: string): ShellScript {
-  return sh`[ -n "$(find ${`${folder}/tls/server-ca.crt`} -mmin -1 2> /dev/null)" ]`;
+  return sh`[ -n "$(find -L ${`${folder}/tls/server-ca.crt`} -mmin -1 2> /dev/null)" ]`;
 }

@@ -50,7 +50,7 @@ first_line "$from/role"; [ "$line" = ${role} ] || exit 0
 first_line "$from/version"; printf 'Version=%s\\n' "$line"
 first_line "$from/invocation"; printf 'Invocation=%s\\n' "$line"
 binary=${binaryPath}
-if [ ! "$binary" -ef "$from/k3s" ] && [ "$(stat -c '%s %Y' "$binary" 2> /dev/null)" != "$(stat -c '%s %Y' "$from/k3s" 2> /dev/null)" ]; then echo "Differs=$binary"; fi
+if [ ! "$binary" -ef "$from/k3s" ] && [ "$(stat -L -c '%s %Y' "$binary" 2> /dev/null)" != "$(stat -c '%s %Y' "$from/k3s" 2> /dev/null)" ]; then echo "Differs=$binary"; fi
 set -- ${keptPaths(role, systemdFolder)}
 for path in ${configPartsFolder}/*; do [ ! -f "$path" ] || set -- "$@" "$path"; done
 for path in "$from/files"${configPartsFolder}/*; do

@@ -51,7 +51,7 @@ export function serverData(dataFolder: string): Fact<ServerData> {
 if [ -e "$data/db/etcd/tombstone" ]; then echo left
 elif [ -d "$data/db/etcd/member" ]; then if ${heardOfRemoval}; then echo left; else echo etcd; fi
 elif [ -e "$data/db/state.db" ]; then echo sqlite
-elif [ -e "$data/token" ] && [ -n "$(find "$data/db" \\( -name snapshots -o -name 'etcd-old-*' -o -name reset-flag \\) -prune -o -type f -print 2> /dev/null)" ]; then
+elif [ -e "$data/token" ] && [ -n "$(find -L "$data/db" \\( -name snapshots -o -name 'etcd-old-*' -o -name reset-flag \\) -prune -o -type f -print 2> /dev/null)" ]; then
   # The database has an unknown file name, so the settings of k3s decide its kind.
   if grep -Eqs '^(cluster-init|server):' ${configPath} ${configFolder}/config.yaml.d/*.yaml; then echo etcd; else echo sqlite; fi
 elif [ -e "$data/tls/server-ca.crt" ] && { [ -e "$data/token" ] || [ -e "$data/node-token" ]; }; then echo external

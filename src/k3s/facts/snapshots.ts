@@ -25,7 +25,7 @@ export function snapshotFolder(folder: string): Fact<SnapshotFolder> {
   return {
     key: `k3s:snapshots:${folder}`,
     sh: sh`for file in ${folder}/*; do
-  if [ -f "$file" ]; then stat -c '%Y %s %n' -- "$file"; fi
+  if [ -f "$file" ]; then stat -L -c '%Y %s %n' -- "$file"; fi
 done; true`,
     parse: ({ stdout }) => ({
       folder,

@@ -37,8 +37,9 @@ export function landConfigFile<Seen extends ConfigFileSeen>(
     before: seen.content.text === undefined ? undefined : withoutSecrets(seen.content.text),
     after: after === undefined ? undefined : withoutSecrets(after),
   };
-  // Only its mode or owner changes, which k3s does not read.
-  if (after !== undefined && seen.content.text === after) return landed as Plan<Seen>;
+  // Only its mode or owner changes, which k3s does not read. A symlink is replaced by a file, which is then newer than the start.
+  if (seen.file.self?.type === 'file' && after !== undefined && seen.content.text === after)
+    return landed as Plan<Seen>;
   return {
     ...landed,
     diff: diff.before === diff.after ? (landed.diff ?? []) : [diff],

@@ -63,7 +63,7 @@ kept=${keptFolder}
 mkdir -p "$kept"; chown 0:0 "$kept"; chmod 0700 "$kept"
 old=$(cat "$kept/current" 2> /dev/null || true); slot=a; [ "$old" != a ] || slot=b
 to="$kept/$slot"; rm -rf "$to"; mkdir -p "$to/files"
-ln ${binaryPath} "$to/k3s" 2> /dev/null || cp -p ${binaryPath} "$to/k3s"
+ln "$(readlink -f ${binaryPath})" "$to/k3s" 2> /dev/null || cp -p ${binaryPath} "$to/k3s"
 for path in ${keptPaths(role, systemdFolder)} ${configPartsFolder}/*; do
   if [ -f "$path" ]; then mkdir -p "$to/files\${path%/*}"; cp -p "$path" "$to/files$path"; fi
 done
