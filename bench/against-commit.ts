@@ -52,7 +52,16 @@ export async function againstCommit(workbench: Workbench, options: Options): Pro
     await comparison.steps(distance);
     await comparison.ups(distance);
   }
-  const head = ['', 'round trip', 'now', options.commit, 'ratio', 'round trips per host', options.commit];
+  const head = [
+    '',
+    'round trip',
+    'now',
+    options.commit,
+    'ratio',
+    'of processor time',
+    'round trips per host',
+    options.commit,
+  ];
   return `\n### Beside commit ${options.commit}, ${defaultK3sVersion}\n\n${table(head, comparison.rows)}`;
 }
 
@@ -101,35 +110,43 @@ class Comparison {
     );
   }
 
+  /** The processor time is that of the command and the nodes together. */
   async #timed(version: Version, nodes: FakeFleet, args: readonly string[]): Promise<Reading> {
     process.stderr.write(`bench: ${version}: fleet ${args[0]}\n`);
-    await untilQuiet(await cpuOfNodes(nodes));
+    const cpu = await cpuOfNodes(nodes);
+    await untilQuiet(cpu);
+    const before = cpu.cpuMs();
     const command: Command = {
       argv: ['node', this.entries[version], ...args, '--output', 'json'],
       cwd: nodes.directory,
     };
-    return measure(command);
+    const reading = await measure(command);
+    return { ...reading, cpuMs: reading.cpuMs + cpu.cpuMs() - before };
   }
 }
 
 class Readings {
-  readonly #all: Record<Version, { readonly wallMs: number; readonly trips: readonly number[] }[]> = {
+  readonly #all: Record<Version, (Reading & { readonly trips: readonly number[] })[]> = {
     now: [],
     before: [],
   };
 
   /** @throws Error if the run has failed */
   add(version: Version, reading: Reading): void {
-    this.#all[version].push({ wallMs: reading.wallMs, trips: outcomeOf('fleet', reading).roundTrips ?? [] });
+    this.#all[version].push({ ...reading, trips: outcomeOf('fleet', reading).roundTrips ?? [] });
   }
 
   row(title: string, distance: number): string[] {
-    const walls = (version: Version): number[] => this.#all[version].map(({ wallMs }) => wallMs);
+    const all = (version: Version, of: 'wallMs' | 'cpuMs'): number[] =>
+      this.#all[version].map((one) => one[of]);
+    const ratio = (of: 'wallMs' | 'cpuMs'): string =>
+      times(median(all('now', of)) / median(all('before', of)));
     return [
       title,
       `${distance} ms`,
-      ...versions.map((version) => seconds(walls(version))),
-      times(median(walls('now')) / median(walls('before'))),
+      ...versions.map((version) => seconds(all(version, 'wallMs'))),
+      ratio('wallMs'),
+      ratio('cpuMs'),
       ...versions.map((version) => tripsText(this.#all[version].flatMap(({ trips }) => trips))),
     ];
   }
