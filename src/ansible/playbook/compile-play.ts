@@ -83,7 +83,9 @@ export function compilePlay(outer: Context, node: Located, given: Given): Compil
   files.check(hosts.map((host) => host.vars.with(vars)));
   const name = nameOf(at, words) ?? pattern ?? '';
   const play = newPlay(folder);
-  play.hasLocalHost = hosts.some((host) => host.vars.with(own).raw('ansible_connection') === 'local');
+  const usual = scope.raw('ansible_connection') ?? own[CONNECTION_KEYWORDS].ansible_connection;
+  play.hasLocalHost =
+    usual === 'local' || hosts.some((host) => host.vars.raw('ansible_connection') === 'local');
   const said = inherit({ ...at, play }, words);
   // Variables of roles override the play's, so tasks do not inherit the play's.
   const context: Context = {

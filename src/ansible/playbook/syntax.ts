@@ -49,9 +49,9 @@ function checkValue(
   variable?: string,
 ): readonly string[] {
   const shown = (): string => {
-    if (variable !== undefined) return `, in the variable ${variable}`;
+    if (variable !== undefined) return `in the variable ${variable}`;
     const line = (quotable('', text) ?? '').trim().replace(/\s+/g, ' ');
-    return `, in '${line.length > 80 ? `${line.slice(0, 77)}…` : line}'`;
+    return `in '${line.length > 80 ? `${line.slice(0, 77)}…` : line}'`;
   };
   // The message about invalid Jinja quotes it, and the value of a variable may be a password with braces.
   const found = checked(context, read, shown, () => where, variable === undefined);
@@ -76,7 +76,7 @@ export function checkTemplateFile(
   const found = checked(
     context,
     () => inspect(fileBlock(file), includer?.locals),
-    () => '',
+    () => 'in a template file',
     placeAt,
     true,
   );
@@ -129,7 +129,7 @@ function checked(
       const usual = 'docs/compatibility.md says what templates can use.';
       report(context, {
         code: 'PLAYBOOK_TEMPLATE',
-        message: message + shown(),
+        message: `${message}, ${shown()}`,
         fix:
           unknown === undefined
             ? `Remove or correct the argument; ${usual}`
@@ -147,7 +147,7 @@ function checked(
     if (!(error instanceof TemplateError)) throw error;
     return report(context, {
       code: 'PLAYBOOK_TEMPLATE',
-      message: (mayQuote ? error.message : 'a template is not valid Jinja') + shown(),
+      message: `${mayQuote ? error.message : 'a template is not valid Jinja'}, ${shown()}`,
       fix: 'Correct the Jinja expression. Put literal text into quotes or {% raw %}.',
       where: placeAt(error.offset),
     });

@@ -208,7 +208,8 @@ function readValue(schema: ArgumentSchema, value: unknown): unknown {
         ? (schema.enum as readonly unknown[] | undefined)?.find((one) => truthOf(one) === value)
         : undefined;
     if (choice !== undefined) return choice;
-    if (['number', 'bigint', 'boolean'].includes(typeof value)) return String(value);
+    if (typeof value === 'boolean') return toText(value);
+    if (typeof value === 'number' || typeof value === 'bigint') return String(value);
     // Ansible writes a map in `content` as JSON.
     if (schema.reading === 'secret' && typeof value === 'object')
       return jsonOf(value, (data) => dumpJson(withFloats(data)));

@@ -585,6 +585,7 @@ if [ "$1" = --host ]; then echo "{\\"for\\": \\"$2\\"}"; else echo '{"web": ["a"
   'a loop of groups': { files: { 'h.yml': 'a: {children: {b: }}\nb: {children: {a: }}\n' } },
   'all below a group': { files: { 'h.yml': 'a: {children: {all: }, hosts: {n: }}\n' } },
   'variables named like magic ones': {
+    differs: 'role_name is listed: outside of roles, templates see its value',
     files: {
       'h.yml':
         'all: {hosts: {a: {inventory_hostname: other, group_names: [x], groups: 1, environment: prod, name: n, hosts: h, port: 80, role_name: r}}}\n',

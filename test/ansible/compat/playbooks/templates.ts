@@ -33,6 +33,7 @@ export const TEMPLATES: PlaybookCases = {
         '{name: set, set_fact: {fact: "{{ options | to_nice_json }}"}}',
         '{name: fact, copy: {dest: "{{ out }}/fact", content: "{{ fact }}"}}',
         '{name: dict, copy: {dest: "{{ out }}/dict", content: "{{ options }}"}}',
+        '{name: boolean, copy: {dest: "{{ out }}/boolean", content: "{{ options.debug }}"}}',
         render('hand'),
       ],
       'vars: {options: {debug: true, list: [1, 2]}, nice: "{{ options | to_nice_json }}"}',
