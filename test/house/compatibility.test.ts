@@ -63,7 +63,6 @@ const differences: Readonly<Record<string, string>> = {
   'loops: with_flattened': '`with_flattened`',
   'plays: add_host': '`add_host`, `group_by`',
   'plays: group_by': '`add_host`, `group_by`',
-  'register: of a command when it began, and Ansible’s words for a failure': '`start`, `end` and `delta`',
   'check mode: of commands': 'check mode skips commands',
   'blocks: rescue of an include whose file is missing': 'or a missing include | it counts as rescued',
   'failures: run_once that fails': 'a failed `run_once` counts for one host',

@@ -257,7 +257,6 @@ export const TASKS: PlaybookCases = {
 `,
   },
   'register: of a command when it began, and Ansible’s words for a failure': {
-    differs: 'no start, end and delta; msg says which command failed and how',
     playbook: `- hosts: a
   tasks:
     - {name: runs, command: "false", register: r, ignore_errors: true}

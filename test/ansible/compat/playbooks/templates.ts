@@ -110,10 +110,12 @@ export const TEMPLATES: PlaybookCases = {
     playbook: `${play([
       write('made.yml', '- {name: made, debug: {msg: x}}\n'),
       '{include_tasks: made.yml}',
+      write('vars.yml', 'one: 1\n'),
+      '{name: read, include_vars: vars.yml}',
       write('again.yml', '- {name: new, debug: {msg: x}}\n'),
       '{include_tasks: outer.yml}',
       write('later.yml', 'two: 2\n'),
-    ])}${play([show('variables', 'two'), write('later.yml', 'two: 3\n'), show('again', 'two')], 'vars_files: [later.yml]')}`,
+    ])}${play([show('variables', '[one, two]'), write('later.yml', 'two: 3\n', ', delegate_to: localhost'), show('again', 'two')], 'vars_files: [later.yml]')}`,
   },
   'yaml: quotes and brackets that continue in any column': {
     files: {
