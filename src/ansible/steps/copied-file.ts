@@ -117,7 +117,8 @@ function planAt(site: LandingSite, asked: string, args: CopiedArgs, source: Copi
     const common = { dest, checksum, ...pathInfo(file) };
     if (!writes && !isRemote) {
       const pairs = { state: [stateOf(now.self), 'file'], ...attributePairs(now.self, file.self) } as const;
-      return { ...common, diff: resultDiff({ path: dest }, pairs) };
+      const md5sum = hashOf('md5', bytes) ?? null;
+      return { ...common, md5sum, diff: resultDiff({ path: dest }, pairs) };
     }
     return {
       ...common,

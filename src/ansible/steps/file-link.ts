@@ -113,7 +113,8 @@ function linkScript(ln: ShellScript, path: string, { self, followed }: FileState
     sh`${ln} ${temporary}`,
     // `mv` would move the new link into the directory that the old one points to.
     ...(followed?.type === 'directory' ? [sh`rm -f -- ${path}`] : []),
-    sh`mv -f -- ${temporary} ${path}`,
+    // GNU mv refuses if the new link leads to the file that it replaces.
+    sh`mv -f -- ${temporary} ${path} || { rm -f -- ${path} && mv -f -- ${temporary} ${path}; } || { rm -f -- ${temporary}; exit 1; }`,
   );
 }
 

@@ -79,6 +79,11 @@ describe.runIf(process.getuid?.() === 0).each(shells)('in %s', (shell) => {
       expect(result).toMatchObject({ dest: at('new'), src: 'file', state: 'link', mode: '0777' });
     });
 
+    test('force replaces a file by a link that leads to it', async () => {
+      await task('file', { path: at('file'), src: at('link'), state: 'link', force: true });
+      expect(inDirectory('readlink file; find . -name "*.fleet-link"')).toBe(at('link'));
+    });
+
     test('a link to nothing needs force', async () => {
       const args = { path: at('new'), src: 'nothing', state: 'link' };
       expect(await task('file', args)).toMatchObject({ failed: true });
