@@ -31,7 +31,11 @@ export const scriptStep = defineStep({
     const guard = matchingGuard(seen, args);
     if (guard !== undefined) {
       const reason = `${guard.path} ${guard.state}`;
-      return unchanged(reason, { skipped: true, msg: `${reason}, matching ${guard.argument} option` });
+      return unchanged(reason, {
+        skipped: true,
+        failed: false,
+        msg: `${reason}, matching ${guard.argument} option`,
+      });
     }
     const [first, second] = splitLine(args.cmd, 'python')?.words ?? [];
     const name = first?.text ?? '';

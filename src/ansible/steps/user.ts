@@ -109,6 +109,8 @@ export const userStep = defineStep<typeof args, Seen>({
     if (now === undefined) {
       return change(`there is no user ${name}`, [run(`add user ${name}`, addScript(args, password))], {
         touches: touchesOf(args.home ?? `/home/${name}`),
+        // An account without a password stays locked.
+        imperative: args.password_lock === false || undefined,
         result: ([answer]) => ({
           ...argumentsResult(args),
           system: args.system === true,

@@ -71,7 +71,10 @@ function comparable({ statuses, messages, result, state }: Outcome): Readonly<Re
     grouped[key] = [...(grouped[key] ?? []), value].sort();
   }
   return {
-    status: mapValues(statuses, (list) => list.join()),
+    // fleet reports a loop whose condition excludes all items once.
+    status: mapValues(statuses, (list) =>
+      list.every((status) => status === 'skipped') ? 'skipped' : list.join(),
+    ),
     result,
     state: mapValues(grouped, (values) => values.join(' and ')),
     message: mapValues(messages, (list) => list.map((message) => comparableResult(parsed(message)))),

@@ -1,4 +1,4 @@
-import { type TaskMaker, tree } from './scene.ts';
+import { mayBeLink, type TaskMaker, tree } from './scene.ts';
 
 /** Tasks that run programs, which change files without telling the engine. */
 export const commandTasks: readonly TaskMaker[] = [
@@ -42,6 +42,9 @@ export const failingTasks: readonly TaskMaker[] = [
   () => ({ fail: { msg: 'on purpose' } }),
   () => ({ assert: { that: "word == 'changed'" } }),
   () => ({ lineinfile: { path: `${tree}/none`, line: 'one' } }),
-  (s) => ({ copy: { dest: s.anyFile(), content: 'invalid', validate: 'false %s' } }),
+  (s) => {
+    const dest = s.anyFile();
+    return { copy: { dest: mayBeLink(dest) ? `${tree}/b` : dest, content: 'invalid', validate: 'false %s' } };
+  },
   (s) => ({ file: { path: s.existingFile(), state: 'directory' } }),
 ];

@@ -1,4 +1,4 @@
-import { type Scene, type TaskMaker, tree } from './scene.ts';
+import { mayBeLink, type Scene, type TaskMaker, tree } from './scene.ts';
 
 const directories: readonly string[] = ['d', 'via', 'shared', 'e', 'e/f/g', 'shared/e'].map(
   (name) => `${tree}/${name}`,
@@ -8,17 +8,19 @@ function existingDirectory(scene: Scene): string {
   return scene.existing(directories, tree);
 }
 
-const copyContent: TaskMaker = (s) => ({
-  copy: {
-    dest: s.created(s.anyFile()),
+const copyContent: TaskMaker = (s) => {
+  const dest = s.created(s.anyFile());
+  const args = {
+    dest,
     content: s.dice.pick([`${s.word()}\n`, 'one\ntwo\nthree\n', 'one\n', 'no line end', '']),
     ...s.attributes(25),
     ...s.maybe(12, 'force', false),
     ...s.maybe(20, 'follow', true),
     ...s.maybe(8, 'backup', true),
-    ...s.maybe(4, 'validate', 'grep -q one %s', 'test -f %s'),
-  },
-});
+  };
+  const validation = s.maybe(4, 'validate', 'grep -q one %s', 'test -f %s');
+  return { copy: { ...args, ...(mayBeLink(dest) ? {} : validation) } };
+};
 
 const addLine: TaskMaker = (s) => {
   const creates = s.dice.chance(25);
@@ -100,7 +102,12 @@ export const fileTasks: readonly TaskMaker[] = [
   (s) => {
     const [src, dest] = [s.existingFile(), s.created(s.anyFile())];
     return {
-      copy: { src: src === dest ? '/etc/debian_version' : src, dest, remote_src: true, ...s.attributes(20) },
+      copy: {
+        src: mayBeLink(src) && mayBeLink(dest) ? '/etc/debian_version' : src,
+        dest,
+        remote_src: true,
+        ...s.attributes(20),
+      },
     };
   },
   (s) => ({

@@ -150,6 +150,9 @@ class PlayWriter {
       (name) => typeof args === 'object' && /^\/srv\/t\/(?!units)/.test(String((args as Mapping)[name])),
     );
     if (key === undefined || 'become_user' in task || !this.dice.chance(12)) return task;
+    // The other item would undo the precautions against Ansible's defects.
+    if (/"(?:validate|remote_src|link|hard)"/.test(JSON.stringify(args)) && module !== 'unarchive')
+      return task;
     const first = (args as Mapping)[key];
     const isForDirectory = /\/(?:d|via|shared|e|g|)$/.test(String(first));
     return {

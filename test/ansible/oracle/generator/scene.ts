@@ -82,3 +82,8 @@ export class Scene {
     };
   }
 }
+
+/** Whether a path is a symbolic link or may become one. Some tasks avoid these: see "Defects of Ansible" in the README. */
+export function mayBeLink(path: string): boolean {
+  return /\/(?:soft|dangling|new|n)$/.test(path);
+}
