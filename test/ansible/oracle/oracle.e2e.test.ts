@@ -2,6 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { describeDifference, differencesFrom, type Reference } from './compare.ts';
+import { playbookOf } from './generator/playbook.ts';
 import { OracleNode } from './oracle-node.ts';
 
 const cases = path.join(import.meta.dirname, 'cases');
@@ -24,6 +25,16 @@ async function expectAgreement(playbook: string, references: readonly Reference[
 describe('fleet agrees with Ansible', () => {
   test.each(readdirSync(cases))('on %s', (name) =>
     expectAgreement(readFileSync(path.join(cases, name), 'utf8'), ['ansible']),
+  );
+});
+
+describe('on generated playbooks', () => {
+  const seeds = Array.from({ length: 80 }, (_, index) => index + 1);
+  test.each(seeds.slice(0, 40))('fleet agrees with Ansible and with itself one by one: seed %i', (seed) =>
+    expectAgreement(playbookOf(seed), ['ansible', 'one-by-one']),
+  );
+  test.each(seeds.slice(40))('fleet agrees with itself one by one: seed %i', (seed) =>
+    expectAgreement(playbookOf(seed), ['one-by-one']),
   );
 });
 

@@ -16,7 +16,7 @@ const ignoredKeys: readonly string[] = [
 
 /** Only the type is compared: these differ between two runs of Ansible too. */
 const variableKeys: readonly string[] = [
-  ...['start', 'end', 'delta', 'elapsed', 'cache_update_time'],
+  ...['start', 'end', 'delta', 'elapsed', 'cache_update_time', 'cache_updated'],
   ...['atime', 'mtime', 'ctime', 'dev', 'inode', 'version'],
 ];
 
