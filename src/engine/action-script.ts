@@ -67,10 +67,11 @@ function variableName(name: string): string {
  */
 function writeScript(action: Write): ShellScript {
   const temporary = temporaryBeside(action.path);
+  const chown = sh`chown ${action.inheritsGroup === true ? action.owner : `${action.owner}:${action.group}`} ${temporary}`;
   return lines(
     sh`umask 077; set -e; temporary=${temporary}; ${removedAtEnd}`,
     sh`: > ${temporary}`,
-    sh`chown ${action.inheritsGroup === true ? action.owner : `${action.owner}:${action.group}`} ${temporary}`,
+    action.isUsersOwn === true ? sh`[ -O ${temporary} ] && [ -G ${temporary} ] || ${chown}` : chown,
     fillScript(action.content, temporary),
     sh`chmod ${action.mode} ${temporary}`,
     ...(action.validate === undefined

@@ -51,6 +51,8 @@ export interface Write {
   readonly group: string;
   /** The file keeps the group that its directory gives it (setgid) instead of `group`. For a directory that does not exist yet. */
   readonly inheritsGroup?: boolean;
+  /** `owner` and `group` are those of the step's user, which a new file mostly has without a `chown`. */
+  readonly isUsersOwn?: true;
   /** Overwrites the file in place if it cannot be replaced, as a bind mount cannot. */
   readonly unsafeWrites?: boolean;
   /** Keeps the old file beside it as `PATH.NUMBER.YYYY-MM-DD@HH:MM:SS~`. */

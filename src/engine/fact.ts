@@ -31,7 +31,7 @@ export interface Fact<Value> {
 
 /** A script, and what it prints as long as a fact is unchanged. */
 export interface Recheck {
-  /** Default: the fact's own. */
+  /** Must neither exit nor exec. Default: the fact's own. */
   readonly sh?: ShellScript;
   /** The output of both streams. Any text may stand between two parts. */
   readonly expected: readonly string[];
@@ -48,6 +48,11 @@ export function touches(patterns: readonly string[], key: string): boolean {
 /** Makes a fact that is asked together with others of its kind. */
 export function ofMany<Value>(fact: Omit<Fact<Value>, 'sh'> & { readonly ofMany: AskedOfMany }): Fact<Value> {
   return { ...fact, sh: alone(fact.ofMany) };
+}
+
+/** The same for facts that can share a program. */
+export function kindOf({ ofMany, key }: Fact<unknown>): string {
+  return ofMany === undefined ? key : `${ofMany.before?.text}\n${ofMany.each.text}`;
 }
 
 /** A read-only question to the control node: a local file, the newest release of a channel. */

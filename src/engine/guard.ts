@@ -1,7 +1,9 @@
-import { lines, raw, type ShellScript, sh } from '../core/shell.ts';
+import { randomBytes } from 'node:crypto';
+import { kept } from '../core/once-per.ts';
+import { lines, quote, raw, type ShellScript, sh } from '../core/shell.ts';
 import type { Answer } from '../ssh/connection.ts';
 import { changedMeanwhile } from './action.ts';
-import type { Fact, Recheck } from './fact.ts';
+import { type Fact, kindOf, type Recheck } from './fact.ts';
 import type { Known } from './fact-store.ts';
 
 /** A fact that a change was decided on, which the host checks again just before it makes the change. */
@@ -28,13 +30,24 @@ function sameOutput({ stdout, stderr, code }: Answer): Recheck {
   return { expected: [`${stdout}${stderr}`], code };
 }
 
-/** Ends with `changedMeanwhile` at the first fact whose output differs. */
+/** Ends with `changedMeanwhile` unless all facts print what they are expected to. Alike facts share their programs, as in a query. */
 export function guardScript(guards: readonly Guard[]): ShellScript {
-  return lines(
-    ...guards.map(({ fact, recheck: { sh: script = fact.sh, expected, code } }) => {
-      const pattern = raw(expected.map((part) => sh`${part}`.text).join('*'));
-      // The exit status comes last, because a command substitution drops final newlines.
-      return sh`case $( (eval ${script.text}) 2>&1; echo ":$?") in ${pattern}:${code}) ;; *) exit ${changedMeanwhile} ;; esac`;
-    }),
-  );
+  // No output can contain it, so that a wildcard cannot reach into the output of another fact.
+  const separator = randomBytes(8).toString('hex');
+  const ended = sh`echo ${separator}"$?"`;
+  const kinds = new Map<string, Guard[]>();
+  for (const guard of guards) kept(kinds, guard.recheck.sh?.text ?? kindOf(guard.fact), () => []).push(guard);
+  const scripts = [...kinds.values()].map((alike): ShellScript => {
+    const { fact, recheck } = alike[0] as Guard;
+    if (recheck.sh !== undefined) return lines(...alike.flatMap(() => [recheck.sh as ShellScript, ended]));
+    if (fact.ofMany === undefined) return lines(sh`(eval ${fact.sh.text})`, ended);
+    const { before = raw(':'), each } = fact.ofMany;
+    const subjects = alike.map((one) => one.fact.ofMany?.about ?? '');
+    return lines(sh`set -- ${subjects}`, before, raw('for p; do'), each, ended, raw('done'));
+  });
+  const pattern = [...kinds.values()]
+    .flat()
+    .map(({ recheck: { expected, code } }) => `${expected.map(quote).join('*')}${separator}${code}`)
+    .join(quote('\n'));
+  return sh`case $(eval ${lines(...scripts).text} 2>&1) in ${raw(pattern)}) ;; *) exit ${changedMeanwhile} ;; esac`;
 }

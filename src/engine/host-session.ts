@@ -5,7 +5,7 @@ import type { ShellScript } from '../core/shell.ts';
 import { whyFailed } from '../core/system-failure.ts';
 import type { Answer, BatchOptions, Become, Connection, Item, RunOptions, Shell } from '../ssh/connection.ts';
 import type { ActionClock, Stamp } from './action-clock.ts';
-import type { Fact } from './fact.ts';
+import { type Fact, kindOf } from './fact.ts';
 import { FactStore, type Known } from './fact-store.ts';
 import { asHostError } from './host-error.ts';
 
@@ -248,10 +248,6 @@ export function alikeTogether<Query>(
   factOf: (query: Query) => Fact<unknown>,
 ): readonly Query[] {
   const kinds = new Map<string, Query[]>();
-  for (const query of queries) {
-    const { ofMany, key } = factOf(query);
-    const kind = ofMany === undefined ? key : `${ofMany.before?.text}\n${ofMany.each.text}`;
-    kept(kinds, kind, () => []).push(query);
-  }
+  for (const query of queries) kept(kinds, kindOf(factOf(query)), () => []).push(query);
   return [...kinds.values()].flat();
 }

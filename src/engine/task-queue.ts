@@ -10,6 +10,9 @@ import type { ReadyTask } from './prepare.ts';
 import type { Refuse, Unchanged } from './step.ts';
 import { interrupted } from './wait.ts';
 
+/** So many changes are predicted even after a failed guard: they cost less than the round trip that they may save. */
+const fewestChanges = 4;
+
 /** How a queued task ended. */
 export type TaskEnd =
   | Unchanged
@@ -124,7 +127,7 @@ export class TaskQueue {
       { verdict: 'applied', pending: pending[at] as PendingChange, outcome },
     ]);
     const isWhole = outcomes.length === pending.length;
-    this.#mostChanges = isWhole ? 2 * this.#mostChanges : Math.max(1, outcomes.length);
+    this.#mostChanges = isWhole ? 2 * this.#mostChanges : Math.max(fewestChanges, outcomes.length);
     for (const { ready, guards } of pending.slice(outcomes.length)) this.decider.distrust(ready, guards);
     this.#endAll(ends);
   }

@@ -148,7 +148,7 @@ const LARGEST_TEXT_BYTES = 256 * 1024;
  * exactly a hash (two paths with the same end, or a path that sha256sum escapes), that file is read again by itself.
  */
 const sumsOfAll = sh`nl='
-'; sums=$nl$(for p; do shift; if [ -f "$p" ]; then set -- "$@" "$p"; fi; done; [ $# -lt 2 ] || sha256sum -- "$@" 2>/dev/null)$nl
+'; sums=; [ $# -lt 2 ] || sums=$nl$(for p; do shift; if [ -f "$p" ]; then set -- "$@" "$p"; fi; done; [ $# -lt 2 ] || sha256sum -- "$@" 2>/dev/null)$nl
 sum_of() {
   sum=\${sums%%"  $1$nl"*}; sum=\${sum##*"$nl"}
   if [ \${#sum} = 64 ]; then echo "$sum  -"; else sha256sum <"$1"; fi

@@ -69,8 +69,9 @@ export function sysctlSettings(name: string): Fact<readonly SysctlSetting[]> {
   return ofMany({
     key: `sysctl:settings ${path}`,
     ofMany: {
-      about: path,
-      each: sh`grep -sHF -e "\${p##*/}" ${sysctlConf} /etc/ufw/sysctl.conf /etc/sysctl.d/*.conf /run/sysctl.d/*.conf /usr/local/lib/sysctl.d/*.conf /usr/lib/sysctl.d/*.conf /lib/sysctl.d/*.conf; :`,
+      // As a pattern: dots and slashes are both separators.
+      about: name.replace(/[^\w-]/g, '.'),
+      each: sh`grep -sH -e "$p" ${sysctlConf} /etc/ufw/sysctl.conf /etc/sysctl.d/*.conf /run/sysctl.d/*.conf /usr/local/lib/sysctl.d/*.conf /usr/lib/sysctl.d/*.conf /lib/sysctl.d/*.conf; :`,
     },
     parse: ({ stdout }) =>
       stdout.split('\n').flatMap((line) => {

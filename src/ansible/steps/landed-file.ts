@@ -151,7 +151,7 @@ export function landFile(site: LandingSite, wanted: WantedFile): LandedPlan {
   const text = textOf(wanted.content);
   const seen = text ?? shownText(wanted.content);
   const diff = diffOf(path, now, site.content, seen, attributes.mode, wanted.confidential === true);
-  const landing = landingAction(wanted, path, attributes, makesFolder && wanted.group === undefined);
+  const landing = landingAction(wanted, path, attributes, site.me, makesFolder && wanted.group === undefined);
   const parents =
     typeof makeParents === 'object'
       ? directoryScript(folder, makeParents, site.me)
@@ -221,12 +221,15 @@ function landingAction(
   { content, validate: command, unsafeWrites, path: askedPath }: WantedFile,
   path: string,
   attributes: Required<WantedAttributes>,
+  me: Identity,
   inheritsGroup: boolean,
 ): Action {
   const validate = command ? (temporary: string) => validateScript(command, sh`${temporary}`) : undefined;
   const file = { path, ...attributes, ...(inheritsGroup ? { inheritsGroup } : {}), unsafeWrites };
-  if (typeof content !== 'object' || !('upload' in content))
-    return { kind: 'write', ...file, content, validate };
+  if (typeof content !== 'object' || !('upload' in content)) {
+    const isUsersOwn = (attributes.owner === me.user && attributes.group === me.group) || undefined;
+    return { kind: 'write', ...file, isUsersOwn, content, validate };
+  }
   const source = content.upload;
   if (source.from !== 'host') {
     const summedFor = [contentOf(askedPath), digestOf(askedPath)];
