@@ -6,8 +6,6 @@ import { flag, text } from './arguments.ts';
 import { exists, type GuardArgs, type GuardSeen, guardArguments, matchingGuard } from './command-guards.ts';
 import { run } from './run-action.ts';
 
-export { guardArguments, guardQuestions } from './command-guards.ts';
-
 /** The arguments that `command` and `shell` share. */
 export const commandArguments = {
   chdir: text('The directory to run in. `~` and variables are expanded.'),
@@ -54,11 +52,11 @@ export function runAlways<Seen>(
   return change('commands run every time', [run(`run ${what}`, script)], {
     imperative: true,
     touches: 'everything',
-    result: ([answer], times?: Times) => ({ cmd: command, ...commandResult(answer, stripEnds, times) }),
+    result: ([answer], times) => ({ cmd: command, ...commandResult(answer, stripEnds, times) }),
   });
 }
 
-export interface Times {
+interface Times {
   readonly start: Date;
   readonly end: Date;
 }

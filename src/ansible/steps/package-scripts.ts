@@ -102,6 +102,21 @@ export function dnf(
   return patiently(sh`${[manager, '-y', '-q', command, '--setopt=exit_on_lock=True', ...words]}`, options);
 }
 
+export function dnfFlags(options: PackageOptions): readonly string[] {
+  return [
+    ...(options.noGpgCheck === true ? ['--nogpgcheck'] : []),
+    ...(options.installRecommends === false ? ['--setopt=install_weak_deps=False'] : []),
+    ...(options.enableRepo ?? []).map((repo) => `--enablerepo=${repo}`),
+    ...(options.disableRepo ?? []).map((repo) => `--disablerepo=${repo}`),
+    ...(options.extraArgs ?? []),
+  ];
+}
+
+/** dnf5 takes this option only for `install`. Other commands skip packages with problems anyway. */
+export function withoutInstallFlags(flags: readonly string[]): readonly string[] {
+  return flags.filter((flag) => flag !== '--skip-broken');
+}
+
 /** Runs zypper. 102 and 103 mean success with a reboot or restart due, 106 that a repository was skipped. */
 export function zypper(words: readonly string[], options: PackageOptions = {}): ShellScript {
   return lines(
@@ -179,18 +194,14 @@ export function installScript(
     }
     case 'dnf':
     case 'yum': {
-      const flags = [
-        ...(noGpgCheck === true ? ['--nogpgcheck'] : []),
-        ...(installRecommends === false ? ['--setopt=install_weak_deps=False'] : []),
-        ...(options.enableRepo ?? []).map((repo) => `--enablerepo=${repo}`),
-        ...(options.disableRepo ?? []).map((repo) => `--disablerepo=${repo}`),
-        ...extraArgs,
-      ];
+      const flags = dnfFlags(options);
       const install = dnf(manager, 'install', [...flags, ...packages], options);
       if (!latest) return install;
-      // dnf5 has this option only for install. Upgrades skip packages with problems anyway.
-      const kept = flags.filter((flag) => flag !== '--skip-broken');
-      return lines(sh`set -e`, install, dnf(manager, 'upgrade', [...kept, ...packages], options));
+      return lines(
+        sh`set -e`,
+        install,
+        dnf(manager, 'upgrade', [...withoutInstallFlags(flags), ...packages], options),
+      );
     }
     case 'zypper':
       return zypper(

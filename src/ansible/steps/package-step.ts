@@ -14,7 +14,7 @@ import {
 import { type CacheArgs, needsRefresh, withRefresh } from './package-refresh.ts';
 import { type PackageOptions, usualLockTimeoutS } from './package-scripts.ts';
 import { planUnpredictable } from './package-unpredictable.ts';
-import { planUpgradeAll, upgradeAction, upgradeAllScripts } from './upgrade-all.ts';
+import { planUpgradeAll, upgradeAction, upgradeAllScript } from './upgrade-all.ts';
 
 /** The `state` of all package steps. */
 export const packageStates = ['present', 'installed', 'latest', 'absent', 'removed'] as const;
@@ -83,12 +83,19 @@ export function planPackageStep<Seen extends PackageSeen>(
   )
     return refuse('there is nothing to do', 'Add name or update_cache.');
   const refreshes = needsRefresh(seen.packages, args);
+  // The facts know the upgrades in the present lists, and without the options of the task.
+  const hasUnknownUpgrades = refreshes || choosesVersions(manager, options);
   const unpredictable = (transaction: Run): Plan<Seen> =>
-    planUnpredictable(seen.packages, options, 'the new package lists may have newer versions', transaction);
+    planUnpredictable(
+      seen.packages,
+      options,
+      `${manager} decides whether there are newer versions`,
+      transaction,
+    );
   const plan = (): Plan<Seen> => {
     if (seen.upgrades !== undefined)
-      return refreshes
-        ? unpredictable(upgradeAction(upgradeAllScripts[manager]))
+      return hasUnknownUpgrades
+        ? unpredictable(upgradeAction(upgradeAllScript(manager, options)))
         : planUpgradeAll(seen.upgrades);
     const wanted = wantedPackages(seen.packages, args, options, onlyInstalled);
     if (wanted.names.length === 0)
@@ -101,7 +108,8 @@ export function planPackageStep<Seen extends PackageSeen>(
         'apt decides which packages and versions match',
         installAction(manager, named, wanted),
       );
-    if (refreshes && wanted.state === 'latest') return unpredictable(installAction(manager, named, wanted));
+    if (hasUnknownUpgrades && wanted.state === 'latest')
+      return unpredictable(installAction(manager, named, wanted));
     return planPackages(seen, { ...wanted, areListsFresh: refreshes }) as Plan<Seen>;
   };
   return withRefresh(
@@ -111,6 +119,15 @@ export function planPackageStep<Seen extends PackageSeen>(
     options,
     (args.name ?? []).length === 0 && seen.upgrades === undefined,
   );
+}
+
+function choosesVersions(
+  manager: PackageManager,
+  { defaultRelease, enableRepo = [], disableRepo = [], extraArgs = [] }: PackageOptions,
+): boolean {
+  return manager === 'apt'
+    ? defaultRelease !== undefined
+    : [...enableRepo, ...disableRepo, ...extraArgs].length > 0;
 }
 
 function wantedPackages(

@@ -14,7 +14,7 @@ const args = argumentsOf([], {
   ),
   policy: text('The policy, for instance targeted.'),
   configfile: anything('Ignored: it is /etc/selinux/config.', { aliases: ['conf', 'file'] }),
-  update_kernel_param: anything('Ignored.'),
+  update_kernel_param: anything('Ignored: the command line of the kernel does not change.'),
 });
 
 const CONFIG = '/etc/selinux/config';

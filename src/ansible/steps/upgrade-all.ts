@@ -1,34 +1,61 @@
 import { type ShellScript, sh } from '../../core/shell.ts';
 import type { Action, Run } from '../../engine/action.ts';
 import { type Change, change, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
-import type { PackageManager } from '../facts/package.ts';
+import { type PackageManager, packageManagers } from '../facts/package.ts';
 import type { SystemUpgrades } from '../facts/system-upgrades.ts';
 import { repositoriesSkipped, transactionResult, unknownManager } from './package-change.ts';
-import { aptGet, dnf, patiently, transactionMinutes, zypper } from './package-scripts.ts';
+import {
+  aptGet,
+  dnf,
+  dnfFlags,
+  type PackageOptions,
+  patiently,
+  transactionMinutes,
+  withoutInstallFlags,
+  zypper,
+} from './package-scripts.ts';
 import { waitForPackages } from './package-wait.ts';
 import { runToEnd } from './run-action.ts';
 
 /** Upgrades all packages to the newest versions in the package lists of the host. */
-export const upgradeAllScripts: Readonly<Record<PackageManager, ShellScript>> = {
-  apt: aptGet({}, 'full-upgrade'),
-  dnf: dnf('dnf', 'upgrade'),
-  yum: dnf('yum', 'update'),
-  // Systems with a read-only root install upgrades for the next boot.
-  zypper: sh`if command -v transactional-update >/dev/null 2>&1; then transactional-update -n up
+export function upgradeAllScript(manager: PackageManager, options: PackageOptions = {}): ShellScript {
+  const { extraArgs = [] } = options;
+  switch (manager) {
+    case 'apt':
+      return aptGet(options, 'full-upgrade');
+    case 'dnf':
+    case 'yum':
+      return dnf(
+        manager,
+        manager === 'dnf' ? 'upgrade' : 'update',
+        withoutInstallFlags(dnfFlags(options)),
+        options,
+      );
+    case 'zypper':
+      // Systems with a read-only root install upgrades for the next boot.
+      return sh`if command -v transactional-update >/dev/null 2>&1; then transactional-update -n up
 elif grep -q '^ID="\{0,1\}opensuse-tumbleweed' /etc/os-release; then
-${zypper(['dist-upgrade', '--auto-agree-with-licenses'])}
+${zypper(['dist-upgrade', '--auto-agree-with-licenses', ...extraArgs])}
 else
-${zypper(['update', '--auto-agree-with-licenses'])}
-fi`,
-  pacman: patiently(sh`pacman -Su --noconfirm`),
-  apk: patiently(sh`apk upgrade -q`),
-};
+${zypper(['update', '--auto-agree-with-licenses', ...extraArgs])}
+fi`;
+    case 'pacman':
+      return patiently(sh`pacman ${['-Su', '--noconfirm', ...extraArgs]}`);
+    case 'apk':
+      return patiently(sh`apk ${['upgrade', '-q', ...extraArgs]}`);
+  }
+}
+
+/** The same without options. */
+export const upgradeAllScripts = Object.fromEntries(
+  packageManagers.map((manager) => [manager, upgradeAllScript(manager)]),
+) as Readonly<Record<PackageManager, ShellScript>>;
 
 /** Plans an upgrade of all packages. It does not reboot; the step `system_upgrade` does. */
 export function planUpgradeAll<Seen>({ manager, packages, lock, skipped }: SystemUpgrades): Plan<Seen> {
   if (manager === undefined) return unknownManager;
   if (packages.length > 0)
-    return upgradeChange(packages, upgradeAllScripts[manager], ...waitForPackages(lock));
+    return upgradeChange(packages, upgradeAllScript(manager), ...waitForPackages(lock));
   return skipped === undefined
     ? allUpToDate
     : unchangedBut(allUpToDate.because, repositoriesSkipped(skipped));

@@ -15,7 +15,8 @@ import {
   text,
   whole,
 } from './arguments.ts';
-import { guardArguments, guardedAway, guardQuestions } from './command-outcome.ts';
+import { guardArguments, guardQuestions } from './command-guards.ts';
+import { guardedAway } from './command-outcome.ts';
 import { basicAuthWarning, curlWord, headerLines, revealedText, withoutProxies } from './download.ts';
 import { run } from './run-action.ts';
 

@@ -108,9 +108,9 @@ const step = defineStep<typeof args, Seen>({
     return {
       ...plan,
       actions: [...plan.actions, run(`read ${path}`, content.sh)],
-      result: (answers) => {
+      result: (answers, period) => {
         const read = answers.at(-1);
-        return { ...plan.result?.(answers), ...matchResult(args, read && content.parse(read).text) };
+        return { ...plan.result?.(answers, period), ...matchResult(args, read && content.parse(read).text) };
       },
     };
   },

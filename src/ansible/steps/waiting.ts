@@ -1,6 +1,5 @@
 import type { Action } from '../../engine/action.ts';
 import { type Change, change } from '../../engine/step.ts';
-import type { Times } from './command-outcome.ts';
 
 /** A plan that only waits. All facts are read again afterwards, because they may have changed meanwhile. */
 export function waits<Seen>(
@@ -12,7 +11,7 @@ export function waits<Seen>(
     imperative: true,
     changesNothing: true,
     touches: 'everything',
-    result: (_answers, times?: Times) => ({
+    result: (_answers, times) => ({
       changed: false,
       ...result,
       elapsed: times === undefined ? 0 : Math.floor((times.end.getTime() - times.start.getTime()) / 1000),

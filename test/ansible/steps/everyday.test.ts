@@ -466,6 +466,20 @@ describe('packages', () => {
       '--allow-change-held-packages',
     ],
     ['without removing others', 'apt', has('apt'), { name: 'x', fail_on_autoremove: true }, '--no-remove'],
+    [
+      'all except some',
+      'dnf',
+      has('dnf', {}, { upgrades: { manager: 'dnf', packages: ['kernel 6.2'] } }),
+      { name: '*', state: 'latest', exclude: 'kernel*' },
+      "upgrade --setopt=exit_on_lock=True '--exclude=kernel*'",
+    ],
+    [
+      'the latest of a disabled repository',
+      'dnf',
+      has('dnf', { x: '1' }),
+      { name: 'x', state: 'latest', enablerepo: 'testing' },
+      '--enablerepo=testing x',
+    ],
     ['deletes downloaded files', 'apt', has('apt'), { clean: true }, 'apt-get clean'],
     [
       'all packages',
