@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { playbookDirectory } from './node/paths.ts';
 import type { OracleNode } from './oracle-node.ts';
 import type { Outcome } from './outcome.ts';
 import { comparableResult, mayBeAdded, withoutBackupSuffix } from './result-keys.ts';
@@ -68,7 +69,9 @@ function comparable({ statuses, messages, result, state }: Outcome): Readonly<Re
   const grouped: Record<string, string[]> = {};
   for (const [name, value] of Object.entries(state)) {
     const key = withoutBackupSuffix(name);
-    grouped[key] = [...(grouped[key] ?? []), value].sort();
+    // fleet's `fetch` keeps the copy of a private file private.
+    const compared = name === `${playbookDirectory}/made` ? value.replace('file 600', 'file 644') : value;
+    grouped[key] = [...(grouped[key] ?? []), compared].sort();
   }
   return {
     // fleet reports a loop whose condition excludes all items once.
