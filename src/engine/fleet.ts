@@ -23,8 +23,11 @@ export interface Variables {
    * @throws FleetError as `get` does
    */
   levels(name: string): readonly unknown[];
-  /** Adds stronger variables (play vars, registered results, loop items). Templates in them see all variables. */
-  with(more: Readonly<Record<string, unknown>>, where?: Place): Variables;
+  /**
+   * Adds stronger variables (play vars, registered results, loop items). Templates in them see all variables.
+   * @param outranksExtra they are stronger than `-e` too
+   */
+  with(more: Readonly<Record<string, unknown>>, where?: Place, outranksExtra?: boolean): Variables;
   /**
    * The same variables for a step that takes them as they are written: only values from a vault are `Secret`s, and integers beyond 2^53
    * are texts.

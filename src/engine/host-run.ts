@@ -371,16 +371,17 @@ export class HostRun {
   }
 
   async #meta(task: Task, scope: Variables, at: Position): Promise<void> {
-    const unmet = firstUnmet(task.when, scope);
+    const holds = (): boolean => firstUnmet(task.when, scope) === undefined;
     if (task.meta === 'end_play' || task.meta === 'end_batch') {
       await this.#tasks.flush();
-      if (unmet === undefined) this.shared.ended = task.meta === 'end_play' ? 'play' : 'batch';
-      // The condition may hold on another host only.
-      await this.#gather([...at, moment.during]);
+      if (await this.#together.holdsOnFirstHost(task.unsettled ?? task, [...at, moment.during], holds))
+        this.shared.ended = task.meta === 'end_play' ? 'play' : 'batch';
+      // Hosts whose includes do not have this task end too.
+      await this.#gather([...at, moment.after]);
       if (this.shared.ended !== false) throw new HostDone();
       return;
     }
-    if (unmet !== undefined) return;
+    if (!holds()) return;
     switch (task.meta) {
       case 'flush_handlers':
         return this.#runHandlers(at);

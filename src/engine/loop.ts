@@ -63,9 +63,9 @@ function variablesByItem(entry: Task | DynamicInclude, scope: Variables): readon
   return items.map((_, index) => itemVariables(loop, items, index));
 }
 
-/** The scope of one item. */
+/** The scope of one item. As in Ansible, its variables outrank even `-e`. */
 export function loopScope(loop: Loop, scope: Variables, items: readonly unknown[], index: number): Variables {
-  return scope.with(itemVariables(loop, items, index));
+  return scope.with(itemVariables(loop, items, index), undefined, true);
 }
 
 /** The variables that say which item of a loop it is. A registered result has them too. */

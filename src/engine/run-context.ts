@@ -90,7 +90,7 @@ export interface BatchShared {
    */
   readonly once: Map<Task, Promise<TaskResult | undefined>[]>;
   readonly throttles: Map<Task, LimitFunction>;
-  /** The answers to `--step`, in the same form. */
+  /** The answers to `--step`, and the conditions that end a play, in the same form. */
   readonly wanted: Map<Task, Promise<boolean>[]>;
   readonly meeting: Meeting;
   /** Lets at most `--forks` hosts make changes at the same time, also where all of them have begun the play. */

@@ -26,6 +26,15 @@ export class SharedTasks {
     return answers[visit];
   }
 
+  /** As in Ansible, the condition of `meta: end_play` and `end_batch` is tested on the first host only. */
+  async holdsOnFirstHost(written: Task, position: Position, holds: () => boolean): Promise<boolean> {
+    const { answers, visit } = visitOf(written, this.shared.wanted, this.#questions);
+    await this.shared.meeting.turn(this.host, position, () => answers[visit] !== undefined);
+    answers[visit] ??= Promise.resolve(holds());
+    this.shared.meeting.begun();
+    return answers[visit];
+  }
+
   /** Runs a task, with at most `throttle` hosts at the same time. */
   async run(written: Task, task: Task, scope: Variables): Promise<void> {
     if (task.throttle === undefined || task.throttle < 1) {

@@ -52,7 +52,6 @@ function isUsedIn(text: string, name: string): boolean {
 
 /** What the page says of each case in which fleet does otherwise than Ansible. */
 const differences: Readonly<Record<string, string>> = {
-  'precedence: -e against the variable of a loop': 'a loop variable outranks `-e`',
   'includes: a file that is missing, though its condition does not hold': 'a missing include matters only if',
   'vars_prompt: without a default where nobody can be asked': '`vars_prompt` without a default',
   'vars_files: one that is missing': 'a missing include matters only if',
@@ -60,6 +59,7 @@ const differences: Readonly<Record<string, string>> = {
   'roles: names of the roles around a task, and of the play': '`role_uuid`',
   'failures: run_once that fails and is rescued': 'a failed `run_once` counts for one host',
   'any_errors_fatal: the play after a rescue': 'with `any_errors_fatal`',
+  'failures: any_errors_fatal after a failure in an earlier play': 'a host that failed in an earlier play',
   'loops: with_flattened': '`with_flattened`',
   'plays: add_host': '`add_host`, `group_by`',
   'plays: group_by': '`add_host`, `group_by`',

@@ -172,7 +172,7 @@ export class HostVariables implements Variables {
     }
   }
 
-  with(more: Readonly<Record<string, unknown>>, where?: Place): Variables {
+  with(more: Readonly<Record<string, unknown>>, where?: Place, outranksExtra = false): Variables {
     const names = Object.keys(more);
     if (names.length === 0) return this;
     const layer = new Map<string, WrittenValue>();
@@ -184,7 +184,7 @@ export class HostVariables implements Variables {
       this.world,
       this.host,
       this.layers,
-      this.extra,
+      outranksExtra ? new Map([...this.extra].filter(([name]) => !layer.has(name))) : this.extra,
       [...this.overlays, layer],
       this.isAsWritten,
     );

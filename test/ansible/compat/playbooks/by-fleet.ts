@@ -76,6 +76,7 @@ async function run(
         return isHere ? new HostHere(name, namespace) : access.connect(name);
       },
       becomeOf: (name, task) => access.becomeOf(name, task),
+      isControlNode: access.isControlNode,
     },
     checkArgs: (step, args, at) => readArguments(step, args, at),
     emit: (event) => void events.push(event),

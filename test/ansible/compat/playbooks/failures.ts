@@ -291,6 +291,26 @@ export const FAILURES: PlaybookCases = {
     - {name: three, debug: {msg: 3}}
 `,
   },
+  'failures: the condition of end_play is that of the first host': {
+    playbook: `- hosts: all
+  tasks:
+    - {meta: end_play, when: inventory_hostname == 'b'}
+    - {name: runs, debug: {msg: x}}
+    - {meta: end_play, when: inventory_hostname == 'a' or nothing.here}
+    - {name: never, debug: {msg: x}}
+`,
+  },
+  'failures: any_errors_fatal after a failure in an earlier play': {
+    differs: 'the playbooks that rotate secrets, and their copies, rely on it to stop',
+    playbook: `- hosts: all
+  tasks:
+    - {name: fails, fail: {msg: x}, when: inventory_hostname == 'a'}
+- hosts: all
+  any_errors_fatal: true
+  tasks:
+    - {name: later, debug: {msg: x}}
+`,
+  },
   'failures: meta end_host, end_play, end_batch': {
     inventory: '[web]\na\nb\nc\nd\n',
     playbook: `- hosts: all

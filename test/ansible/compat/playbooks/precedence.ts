@@ -142,7 +142,6 @@ export const PRECEDENCE: PlaybookCases = {
 `,
   },
   'precedence: -e against the variable of a loop': {
-    differs: '-e always wins',
     extra: ['item=extra'],
     playbook: `- hosts: a
   tasks:

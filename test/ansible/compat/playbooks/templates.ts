@@ -115,7 +115,7 @@ export const TEMPLATES: PlaybookCases = {
       write('again.yml', '- {name: new, debug: {msg: x}}\n'),
       '{include_tasks: outer.yml}',
       write('later.yml', 'two: 2\n'),
-    ])}${play([show('variables', '[one, two]'), write('later.yml', 'two: 3\n', ', delegate_to: localhost'), show('again', 'two')], 'vars_files: [later.yml]')}`,
+    ])}${play([show('variables', '[one, two]'), write('later.yml', 'two: 3\n'), show('again', 'two')], 'vars_files: [later.yml]')}`,
   },
   'yaml: quotes and brackets that continue in any column': {
     files: {
