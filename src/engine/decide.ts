@@ -3,7 +3,7 @@ import { kept } from '../core/once-per.ts';
 import { type ControlFact, type Fact, factAsked, hostsAsked, type Questions } from './fact.ts';
 import type { Known } from './fact-store.ts';
 import type { Host } from './fleet.ts';
-import type { Foresight } from './foresight.ts';
+import type { FactNames, Foresight } from './foresight.ts';
 import { type Guard, guardOf } from './guard.ts';
 import type { HostSession } from './host-session.ts';
 import type { Task } from './play.ts';
@@ -29,6 +29,8 @@ interface AskedFact {
   readonly session: HostSession;
   /** Asked by `askEach`: a host that does not answer is `undefined`, not an error. */
   readonly optional: boolean;
+  /** Whether the step's change can alter it. */
+  readonly isAlterable: boolean;
   /** What check mode expects of the host. Absent for a task that really runs. */
   readonly foresight: Foresight | undefined;
 }
@@ -60,6 +62,7 @@ export class Decider {
           fact: factAsked(asked, host),
           session: this.context.sessionOf(host, ready.task.become),
           optional: asked.of === 'each',
+          isAlterable: !('isContext' in asked) && ready.task.step.alters?.includes(question) !== false,
           foresight: isPlanned ? this.context.foresightOf(host) : undefined,
         }));
       });
@@ -74,10 +77,8 @@ export class Decider {
 
   /** The keys of the facts that a change says it alters: those in `after` (without it, all that the step asks), and in `touches`. */
   keysAlteredBy(ready: ReadyTask, { after, touches, imperative }: AnyChange): readonly string[] {
-    const own = this.#askedBy(ready).filter(({ question }) =>
-      after === undefined
-        ? imperative !== true && ready.task.step.alters?.includes(question) !== false
-        : question in after,
+    const own = this.#askedBy(ready).filter(({ question, isAlterable }) =>
+      after === undefined ? imperative !== true && isAlterable : question in after,
     );
     return [...own.map(({ fact }) => fact.key), ...(Array.isArray(touches) ? touches : [])];
   }
@@ -178,17 +179,19 @@ export class Decider {
   }
 
   #isUnforeseeable(asked: AskedFact): boolean {
-    const { foresight, fact, session } = asked;
-    return foresight?.isEmpty === false && foresight.isUnknown(fact.key, this.#subjectsOf(asked), session);
+    return asked.foresight?.isEmpty === false && asked.foresight.isUnknown(this.#namesOf(asked));
   }
 
-  #subjectsOf({ session, fact }: AskedFact): readonly string[] {
+  #namesOf({ session, fact }: AskedFact): FactNames {
     const foresight = this.context.foresightOf(session.host);
     const valuesOf = (key: string): readonly unknown[] =>
       [foresight.get(key), session.facts.last(key)].flatMap((known) =>
         known !== undefined && 'value' in known ? [known.value] : [],
       );
-    return fact.subjects?.(valuesOf) ?? [];
+    const { key } = fact;
+    const answer = session.facts.last(key)?.answer;
+    const physicalKey = (answer && fact.physicalKey?.(answer)) ?? key;
+    return { key, physicalKey, subjects: fact.subjects?.(valuesOf) ?? [], user: session };
   }
 
   /**
@@ -197,26 +200,26 @@ export class Decider {
    */
   foresee(ready: ReadyTask, change: AnyChange | undefined): void {
     const own = this.sessionFor(ready);
-    const { alters } = ready.task.step;
     const after = change === undefined ? this.#outcomeOf(ready) : change.after;
-    const all = this.#askedBy(ready).map((asked) => ({ ...asked, subjects: this.#subjectsOf(asked) }));
-    if (Array.isArray(change?.touches)) {
-      for (const pattern of change.touches) this.context.foresightOf(own.host).setUnknown(pattern);
-    }
-    for (const { session, fact, question, optional, subjects } of all) {
+    const all = this.#askedBy(ready).map((asked) => ({ ...asked, names: this.#namesOf(asked) }));
+    const touches = change === undefined ? ready.task.step.mayTouch?.(ready.args) : change.touches;
+    if (Array.isArray(touches))
+      this.context.foresightOf(own.host).touch(
+        touches,
+        all.map(({ names }) => names),
+      );
+    for (const { session, question, optional, isAlterable, names } of all) {
       const foresight = this.context.foresightOf(session.host);
       if (after !== undefined && question in after) {
         const value = after[question];
-        foresight.set(fact.key, optional && value instanceof Map ? value.get(session.host) : value, session);
-        foresight.setChanged(subjects, fact.key);
+        foresight.set(names, optional && value instanceof Map ? value.get(session.host) : value);
         continue;
       }
       // With `after`, an answer that it does not name stays as it was seen, unless `touches` names it.
       const isAltered =
         change === undefined || (change.after === undefined && change.imperative !== true && !optional);
-      if (!isAltered || alters?.includes(question) === false || session !== own) continue;
-      foresight.setUnknown(fact.key);
-      foresight.setChanged(subjects, fact.key);
+      if (!isAltered || !isAlterable || session !== own) continue;
+      foresight.setUnknown(names);
     }
   }
 

@@ -27,6 +27,8 @@ export interface Fact<Value> {
    * @param valuesOf gives the expected and the observed value of a fact of the same host, as far as they are known
    */
   readonly subjects?: (valuesOf: (key: string) => readonly unknown[]) => readonly string[];
+  /** For check mode, where the key is a path: the same key with the symlinks among its directories resolved. */
+  readonly physicalKey?: (answer: Answer) => string;
 }
 
 /** A script, and what it prints as long as a fact is unchanged. */
@@ -78,6 +80,8 @@ export interface HostQuestion<Value> {
   readonly fact: Fact<Value>;
   /** Inventory name. Default: the step's own host. */
   readonly host?: string;
+  /** The step only reads it, whatever its `alters` says. For queries that many steps share. */
+  readonly isContext?: true;
 }
 
 /** A question whose answer may be the reason why there is none. */

@@ -125,6 +125,8 @@ export interface Step<Args extends TSchema, Seen> {
    * its change has no `after`, only these count as "known after apply".
    */
   readonly alters?: readonly (keyof Seen & string)[];
+  /** If check mode cannot decide the step yet: the `touches` of any change that it may make. */
+  mayTouch?(args: Static<Args>): readonly string[];
   /**
    * If check mode cannot decide the step yet: what its questions will answer after it in any case.
    * @param known the answers that are known already

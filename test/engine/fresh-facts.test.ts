@@ -287,6 +287,22 @@ describe('check mode', () => {
     expect(await inDoubt(tasks, 'mkdir -p systemd/system')).toEqual(['would-change', 'in doubt']);
   });
 
+  it('does not refuse to start a unit whose own task it cannot decide', async () => {
+    const tasks = `
+- file: {path: "@/systemd/system/below", state: directory}
+- copy: {dest: "@/systemd/system/fleet-test.service", content: x}
+- systemd: {name: fleet-test, state: started}`;
+    expect(await inDoubt(tasks)).toEqual(['would-change', 'in doubt', 'in doubt']);
+  });
+
+  it('knows the other files after a template that it cannot decide', async () => {
+    const tasks = `
+- lineinfile: {path: "@/other/list", line: two}
+- template: {src: real/list, dest: "@/real/list"}
+- copy: {dest: "@/real/new", content: x}`;
+    expect(await inDoubt(tasks, 'ln -s real other')).toEqual(['would-change', 'in doubt', 'would-change']);
+  });
+
   it('runs a task with check_mode: false on the facts of the host, not on planned ones', async () => {
     const where = await prepared('true');
     await planned(

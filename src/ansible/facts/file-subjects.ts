@@ -18,7 +18,9 @@ export function subjectsOf(path: string, statesAt: StatesAt, links = 0): readonl
   return [
     entryOf(path, statesAt, links),
     ...(inode === undefined ? [] : [inode]),
-    ...(target === undefined || links >= mostLinks ? [] : subjectsOf(target, statesAt, links + 1)),
+    ...(target === undefined || links >= mostLinks
+      ? []
+      : [`file:${target}`, ...subjectsOf(target, statesAt, links + 1)]),
   ];
 }
 

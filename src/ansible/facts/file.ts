@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { posix } from 'node:path';
-import { sh } from '../../core/shell.ts';
+import { lines, sh } from '../../core/shell.ts';
 import { type Fact, ofMany, type Recheck } from '../../engine/fact.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import { subjectsOf } from './file-subjects.ts';
@@ -59,28 +59,46 @@ elif [ -e "$p" ]; then
   esac
 fi`;
 
+/** A first line `@PATH` if a directory above the path is a symlink: the same path without those. It starts no process. */
+const physicalPath = sh`above=\${p%/*}; until [ -d "$above/" ]; do case $above in */*) above=\${above%/*} ;; *) above= ;; esac; done
+back=$PWD; if [ -n "$above" ] && cd -P -- "$above" 2>/dev/null; then
+  case $PWD in "$above") ;; *) case $PWD$p in *"$nl"*) ;; *) printf '@%s\\n' "\${PWD%/}\${p#"$above"}" ;; esac ;; esac
+  cd -- "$back" 2>/dev/null || :
+fi`;
+
+function withoutPhysicalPath(stdout: string): { readonly physical?: string; readonly rest: string } {
+  const [line = '', physical] = /^@(.*)\n/.exec(stdout) ?? [];
+  return { physical, rest: stdout.slice(line.length) };
+}
+
 /** What is at an absolute path. Source: `stat -c`, `readlink`. */
 export function fileAt(path: string): Fact<FileState> {
   return ofMany({
     key: `file:${path}`,
-    ofMany: { about: path, before: statsOfAll, each: statOfEach },
-    parse: parseFileState,
+    ofMany: { about: path, before: statsOfAll, each: lines(physicalPath, statOfEach) },
+    parse: (answer) => parseFileState({ ...answer, stdout: withoutPhysicalPath(answer.stdout).rest }),
     recheck: sameFile,
     subjects: (valuesOf) => subjectsOf(path, (at) => valuesOf(`file:${at}`) as readonly FileState[]),
+    physicalKey: ({ stdout }) => `file:${withoutPhysicalPath(stdout).physical ?? path}`,
   });
 }
 
 /** Leaves out what changes without a change to the file: its time of access, and of a directory all that follows its entries. */
 function sameFile({ stdout, stderr, code }: Answer): Recheck | undefined {
   if (stderr !== '' || stdout.includes('\0')) return undefined;
-  const statLines = stdout.startsWith('a') ? 2 : 1;
-  const marked = stdout.split('\n').map((line, index) => {
+  const { rest } = withoutPhysicalPath(stdout);
+  // The mode of a symlink begins with a.
+  const statLines = rest.startsWith('a') ? 2 : 1;
+  const marked = rest.split('\n').map((line, index) => {
     const fields = line.split(' ');
     if (index >= statLines || fields.length < 12) return line;
     // The fields of STAT_FORMAT: 3 to 7 are size, the three times and the number of links; 5 is the time of access.
     return (line.startsWith('4') ? fields.toSpliced(3, 5, '\0') : fields.with(5, '\0')).join(' ');
   });
-  return { expected: marked.join('\n').split('\0'), code };
+  return {
+    expected: `${stdout.slice(0, stdout.length - rest.length)}${marked.join('\n')}`.split('\0'),
+    code,
+  };
 }
 
 /** Parses the answer of `fileAt`: nothing, one line of `stat`, or for a link four lines (link, target or `broken`, real path, written target). */
@@ -215,7 +233,7 @@ export function touchesOfPath(
     ...below.map((family) => `${family}:${path.replace(/\/$/, '')}/*`),
     ...trees,
     'find:*',
-    ...unitsAt(path).map((unit) => `service:${unit}`),
+    ...unitsAt(path).flatMap((unit) => [`service:${unit}`, `service:${unit} *`]),
   ];
 }
 

@@ -4,6 +4,7 @@ import { Secret } from '../../core/secret.ts';
 import { ask, askControl, type Questions } from '../../engine/fact.ts';
 import { defineStep, type HostView, type Plan, refuse } from '../../engine/step.ts';
 import { type ControlFile, controlFile, largeFileSha1 } from '../facts/control-file.ts';
+import { touchesOfPath } from '../facts/file.ts';
 import { type Tree, treeOf } from '../facts/file-tree.ts';
 import { argumentsOf, flag, mode, secretText, text } from './arguments.ts';
 import { type CopySite, copyQuestions, planCopiedFile } from './copied-file.ts';
@@ -60,6 +61,7 @@ const stepOnAbsolutePaths = defineStep<typeof args, CopySeen>({
     `- copy: src=sshd.conf dest=/etc/ssh/sshd_config.d/10-fleet.conf validate='sshd -t -f %s'`,
   ],
   alters: ['file', 'content', 'inner', 'innerContent', 'tree'],
+  mayTouch: ({ dest }) => touchesOfPath(dest),
   look: questionsOf,
   plan: planCopy,
 });

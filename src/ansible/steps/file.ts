@@ -75,6 +75,8 @@ const stepOnAbsolutePaths = defineStep<typeof args, FileSeen>({
     `- file: path=/var/tmp/leftover state=absent`,
   ],
   alters: ALTERED,
+  mayTouch: ({ path, state, recurse }) =>
+    touchesOfPath(path, state === 'absent' || recurse === true ? 'below' : 'alone'),
   look: questionsOf,
   plan: planFile,
 });

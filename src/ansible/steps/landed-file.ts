@@ -309,7 +309,7 @@ export function siteQuestions(path: string, hidden = false) {
   return {
     file: ask(fileAt(path)),
     content: ask(hidden ? digestOf(path) : contentOf(path)),
-    parent: ask(fileAt(posix.dirname(path))),
-    me: ask(identity),
+    parent: { ...ask(fileAt(posix.dirname(path))), isContext: true as const },
+    me: { ...ask(identity), isContext: true as const },
   };
 }

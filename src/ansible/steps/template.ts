@@ -5,6 +5,7 @@ import { asData } from '../../engine/as-data.ts';
 import { askControl } from '../../engine/fact.ts';
 import { defineStep, refuse } from '../../engine/step.ts';
 import { controlFile } from '../facts/control-file.ts';
+import { touchesOfPath } from '../facts/file.ts';
 import { templateVariables } from '../inventory/template-files.ts';
 import { ENCODING_NAMES, encodeText } from '../jinja/encodings.ts';
 import { TemplateError } from '../jinja/error.ts';
@@ -44,6 +45,7 @@ export const templateStep = withHostPaths(
     mode: '0644'
   notify: restart chrony`,
     ],
+    mayTouch: ({ dest }) => touchesOfPath(dest),
     look: (args, host) => ({
       ...copyQuestions(args.dest, basename(args.src), isPrivateMode(args.mode)),
       source: askControl(controlFile(args.src, host.searchPath, 'templates')),
