@@ -33,11 +33,14 @@ export class HostSession {
   roundTrips = 0;
   #connection: Promise<Connection> | undefined;
   #shell: Promise<Shell> | undefined;
+  #runningBatches = 0;
   #waiting = new Map<string, Asking>();
   #asking: Promise<void> | undefined;
   readonly #open: () => Promise<Connection>;
   /** For waits: lets the next question connect to a host that could not be reached before. */
   readonly tryAgain: () => void;
+  /** The other sessions with the same host. */
+  readonly #siblings: () => readonly HostSession[];
   readonly #become: Become | undefined;
   readonly #onLost: (reason: string) => void;
 
@@ -48,6 +51,7 @@ export class HostSession {
       readonly open: () => Promise<Connection>;
       readonly tryAgain: () => void;
       readonly become: Become | undefined;
+      readonly siblings?: () => readonly HostSession[];
       readonly clock: ActionClock;
       readonly onLost: (reason: string) => void;
     },
@@ -55,6 +59,7 @@ export class HostSession {
     this.#open = options.open;
     this.tryAgain = options.tryAgain;
     this.#become = options.become;
+    this.#siblings = options.siblings ?? (() => []);
     this.#onLost = options.onLost;
     this.clock = options.clock;
     this.facts = new FactStore(options.clock, host);
@@ -167,9 +172,29 @@ export class HostSession {
     items: readonly Item[],
     options: Omit<BatchOptions, 'signal'>,
   ): Promise<readonly (Answer | undefined)[]> {
-    const shell = await this.#openShell();
-    this.roundTrips += 1;
-    return shell.batch(items, options);
+    this.#runningBatches += 1;
+    try {
+      const shell = await this.#openShell();
+      this.roundTrips += 1;
+      return await shell.batch(items, options);
+    } finally {
+      this.#runningBatches -= 1;
+    }
+  }
+
+  /**
+   * Closes the idle shells that `become_user` opened on this host for other users than root. Actions may change these accounts: a
+   * shell would keep its old groups, and usermod and userdel refuse a user who has a process.
+   */
+  async closeShellsOfOtherUsers(): Promise<void> {
+    await Promise.allSettled(this.#siblings().map((session) => session.#closeUnprivilegedShell()));
+  }
+
+  async #closeUnprivilegedShell(): Promise<void> {
+    const shell = this.#shell;
+    if (shell === undefined || this.#runningBatches > 0 || (this.#become?.user ?? 'root') === 'root') return;
+    this.#shell = undefined;
+    await (await shell).close();
   }
 
   /** Runs a script on a channel of its own, while the open shell is used for others. */

@@ -212,6 +212,7 @@ class Performance {
     const scripts = this.#trip;
     this.#trip = [];
     if (scripts.length === 0 || this.#stop !== undefined) return;
+    await this.performing.session.closeShellsOfOtherUsers();
     await this.performing.session.inTurn(() => this.#roundTrip(this.#withoutNeedlessGuard(scripts)));
   }
 

@@ -58,6 +58,8 @@ export class Sessions {
       open: () => this.connect(host),
       tryAgain: () => void this.#unreached.delete(host),
       become,
+      siblings: (): readonly HostSession[] =>
+        [...this.#sessions.values()].filter((other) => other.host === host && other !== session),
       clock: this.clock,
       onLost: (reason) => this.#emit({ kind: 'host-lost', host, reason }),
     });
