@@ -38,6 +38,14 @@ describe('on generated playbooks', () => {
   );
 });
 
+test('fleet batches its tasks on this node, and one by one it does not', async () => {
+  const tasks = [1, 2, 3, 4, 5, 6].map((n) => `    - {name: t${n}, copy: {dest: /srv/t/${n}, content: x}}\n`);
+  const playbook = `- hosts: all\n  gather_facts: false\n  tasks:\n${tasks.join('')}`;
+  // The first look, the lock, the batch, and the release of the lock.
+  expect((await node.run('fleet', playbook)).roundTrips).toBe(4);
+  expect((await node.run('one-by-one', playbook)).roundTrips).toBe(3 + 2 * tasks.length);
+});
+
 test('a difference in a status, a result or a file is found', async () => {
   const playbook = (line: string): string => `- hosts: all
   gather_facts: false

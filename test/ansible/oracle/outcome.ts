@@ -23,6 +23,8 @@ export interface Report {
   readonly result: 'succeeded' | 'failed' | 'refused';
   /** Error messages for people; they are not compared. */
   readonly errors: readonly string[];
+  /** Only fleet counts them. */
+  readonly roundTrips?: number;
 }
 
 export interface Outcome extends Report {

@@ -4,8 +4,10 @@ import { readArguments } from '../../../../src/ansible/steps/read-arguments.ts';
 import { allSteps, stepNamed } from '../../../../src/cli/step-library.ts';
 import { asFleetErrors } from '../../../../src/core/errors.ts';
 import { Redactor } from '../../../../src/core/secret.ts';
+import { raw } from '../../../../src/core/shell.ts';
 import { accessTo } from '../../../../src/engine/access.ts';
 import type { StampedEvent, TaskStatus } from '../../../../src/engine/event.ts';
+import type { Fact } from '../../../../src/engine/fact.ts';
 import type { Fleet } from '../../../../src/engine/fleet.ts';
 import type { Play } from '../../../../src/engine/play.ts';
 import { openRun, type RunOptions } from '../../../../src/engine/run.ts';
@@ -21,7 +23,10 @@ const ansibleStatuses: Readonly<Record<TaskStatus, string>> = {
   'failed-ignored': 'failed',
 };
 
-/** Runs the playbook against this machine, by SSH: tasks on a local connection are never batched. */
+/** The node runs fleet too. It must pass for another machine, because the tasks of the control node are never batched. */
+const elsewhere: Fact<boolean> = { key: 'test:control-node', sh: raw(':'), parse: () => false };
+
+/** Runs the playbook against this machine, by SSH. */
 export async function runFleet(options: Pick<RunOptions, 'oneByOne'>): Promise<Report> {
   const fleet = await loadFleet({
     sources: [`${mounted.harness}/inventory.yml`],
@@ -45,7 +50,7 @@ export async function runFleet(options: Pick<RunOptions, 'oneByOne'>): Promise<R
     command: 'play',
     fleet,
     plays,
-    open,
+    open: { ...open, isControlNode: (name) => name === 'localhost' || elsewhere },
     checkArgs: readArguments,
     emit: (event) => void events.push(event),
     redactor: new Redactor(),
@@ -82,5 +87,6 @@ function reportOf(events: readonly StampedEvent[], result: Report['result']): Re
     statuses[name] = [...(statuses[name] ?? []), ansibleStatuses[event.status]];
     if (event.error !== undefined) errors.push(`${name}: ${event.error.message}`);
   }
-  return { statuses, messages, result, errors };
+  const roundTrips = events.find((event) => event.kind === 'run-finished')?.hosts.node?.roundTrips;
+  return { statuses, messages, result, errors, roundTrips };
 }
