@@ -9,6 +9,7 @@ import { linesOf } from '../facts/answer-lines.ts';
 import { sha256Of } from '../facts/file.ts';
 import { anything, argumentsOf, choice, flag, list, path, secretText, text, whole } from './arguments.ts';
 import { outputResult } from './command-outcome.ts';
+import { ignoredArgument } from './ignored-argument.ts';
 import { run } from './run-action.ts';
 import { keyArguments, keyFileOf, keyResult, keyScript } from './user-key.ts';
 
@@ -109,8 +110,14 @@ export const userStep = defineStep<typeof args, Seen>({
     if (now === undefined) {
       return change(`there is no user ${name}`, [run(`add user ${name}`, addScript(args, password))], {
         touches: touchesOf(args.home ?? `/home/${name}`),
+        warning: ignoresExpiry(args)
+          ? ignoredArgument(
+              'expires',
+              'as with useradd, a new system account does not expire; the next run sets it',
+            )
+          : undefined,
         // An account without a password stays locked.
-        imperative: args.password_lock === false || undefined,
+        imperative: args.password_lock === false || ignoresExpiry(args) || undefined,
         result: ([answer]) => ({
           ...argumentsResult(args),
           system: args.system === true,
@@ -275,9 +282,13 @@ function passwordScript({ name, password_lock }: UserArgs, hash: string): ShellS
   return sh`printf '%s:%s\\n' ${name} ${password_lock === true ? `!${hash}` : hash} | chpasswd -e`;
 }
 
+function ignoresExpiry({ system, expires }: UserArgs): boolean {
+  return system === true && Number(expires) >= 0;
+}
+
 function addScript(args: UserArgs, password: string | undefined): ShellScript {
   const { name, uid, group, groups = [], shell, home, comment } = args;
-  const aging = agingOptions(args).options;
+  const aging = agingOptions(ignoresExpiry(args) ? { ...args, expires: undefined } : args).options;
   const option = (flag: string, value: string | number | undefined): string[] =>
     value === undefined ? [] : [flag, String(value)];
   const useradd = [
