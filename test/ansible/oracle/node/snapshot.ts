@@ -28,14 +28,15 @@ export function snapshot(): ReadonlyMap<string, string> {
   return new Map([...trees.flatMap(filesAt), ...accounts(), ...packages()]);
 }
 
+/** Without UnitFileState, which systemd caches from the first query on. The links in /etc/systemd/system show the enablement. */
 export function unitStates(): readonly Entry[] {
-  const shown = execFileSync('systemctl', ['show', '-p', 'ActiveState,UnitFileState', ...units], {
+  const shown = execFileSync('systemctl', ['show', '-p', 'ActiveState', ...units], {
     encoding: 'utf8',
   });
   return shown
     .trim()
     .split('\n\n')
-    .map((state, index) => [`unit ${units[index]}`, state.replaceAll('\n', ' ')]);
+    .map((state, index) => [`unit ${units[index]}`, state]);
 }
 
 function filesAt(path: string): readonly Entry[] {
