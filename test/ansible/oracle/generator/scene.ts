@@ -43,6 +43,12 @@ export class Scene {
     return there.length === 0 ? fallback : this.dice.pick(there);
   }
 
+  /** Never one that is known to be missing: see "Defects of Ansible" in the README. */
+  #account(choices: readonly string[], fallback: string): string {
+    const name = this.existing(choices, fallback);
+    return this.#missing.has(name) ? fallback : name;
+  }
+
   existingFile(): string {
     return this.existing(this.#files, `${tree}/b`);
   }
@@ -77,8 +83,8 @@ export class Scene {
   attributes(percent: number): Mapping {
     return {
       ...this.maybe(percent, 'mode', '0600', '0644', '0755', '0664', 'g+w', 'u=rwX,go=rX', 'o-r'),
-      ...this.maybe(percent / 2, 'owner', 'root', 'ann', '1501', this.existing(['ann', 'bob'], 'nobody')),
-      ...this.maybe(percent / 2, 'group', 'root', 'crew', this.existing(['crew', 'staff2'], 'adm')),
+      ...this.maybe(percent / 2, 'owner', 'root', 'ann', '1501', this.#account(['ann', 'bob'], 'nobody')),
+      ...this.maybe(percent / 2, 'group', 'root', 'crew', this.#account(['crew', 'staff2'], 'adm')),
     };
   }
 }
