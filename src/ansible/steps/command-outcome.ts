@@ -79,10 +79,15 @@ function commandResult(answer: Answer | undefined, stripEnds: boolean, times: Ti
   }
   const strip = (stream: string): string => (stripEnds ? stream.replace(/(?<![\r\n])[\r\n]+$/, '') : stream);
   return {
-    ...outputResult({ code, stdout: strip(stdout), stderr: strip(stderr) }),
+    ...outputResult({ code, stdout: strip(stdout), stderr: strip(withoutEval(stderr)) }),
     ...(times === undefined ? notStarted : timesResult(times)),
     msg: code === 0 ? '' : 'non-zero return code',
   };
+}
+
+/** Scripts run by `eval`, which keeps them out of argv. dash names it in its errors, where Ansible's results have `/bin/sh`. */
+function withoutEval(stderr: string): string {
+  return stderr.replace(/^sh: (\d+): eval: /gm, '/bin/sh: $1: ');
 }
 
 /** The exit status and the output of a program under Ansible's names. */

@@ -97,6 +97,7 @@ function planAt(site: LandingSite, asked: string, args: CopiedArgs, source: Copi
     path: asked,
     content,
     follow,
+    backupOf: dest,
     mode: args.mode === 'preserve' ? source.mode : args.mode,
     newMode: replacesRemotely ? source.mode : defaultMode(site.me),
     keepsAttributes: !isRemote,

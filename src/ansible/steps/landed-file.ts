@@ -66,6 +66,8 @@ export interface WantedFile extends WantedAttributes {
   /** Writes to the target of a link instead of replacing the link. A missing target needs `makeParents`. */
   readonly follow?: boolean;
   readonly backup?: boolean;
+  /** The path that the backup is named after. Default: `path`, even if that is a link. */
+  readonly backupOf?: string;
   readonly unsafeWrites?: boolean;
   /** `false`: an existing file stays as it is. */
   readonly overwrite?: boolean;
@@ -159,7 +161,7 @@ export function landFile(site: LandingSite, wanted: WantedFile): LandedPlan {
   const first = makesFolder
     ? run(`make ${folder}`, parents)
     : wanted.backup === true && file.followed !== undefined
-      ? run(`back up ${wanted.path}`, backupScript(wanted.path))
+      ? run(`back up ${wanted.path}`, backupScript(wanted.backupOf ?? wanted.path))
       : undefined;
   const isUnreadable = site.me.uid !== 0 && (Number.parseInt(attributes.mode, 8) & 0o400) === 0;
   const landed = { type: 'file', ...attributes } as const;
