@@ -20,6 +20,7 @@ interface PathMatch {
   /** With `~` and variables expanded. */
   readonly path: string;
   readonly exists: boolean;
+  readonly isBrokenLink: boolean;
 }
 
 type GuardName = keyof GuardArgs;
@@ -44,21 +45,26 @@ export interface GuardMatch {
   readonly state: 'exists' | 'does not exist';
 }
 
-/** `undefined` if the command must run. */
-export function matchingGuard(seen: GuardSeen, args: GuardArgs): GuardMatch | undefined {
+/**
+ * `undefined` if the command must run.
+ * @param follow a broken link counts as missing
+ */
+export function matchingGuard(seen: GuardSeen, args: GuardArgs, follow = false): GuardMatch | undefined {
   const pathOf = (name: GuardName): string => {
     const observed = seen[name];
     return observed !== undefined && 'exists' in observed ? observed.path : (args[name] ?? '');
   };
-  if (args.creates && exists(seen.creates))
+  if (args.creates && exists(seen.creates, follow))
     return { argument: 'creates', path: pathOf('creates'), state: 'exists' };
-  if (args.removes && !exists(seen.removes))
+  if (args.removes && !exists(seen.removes, follow))
     return { argument: 'removes', path: pathOf('removes'), state: 'does not exist' };
   return undefined;
 }
 
-export function exists(observed: FileState | PathMatch | undefined): boolean {
-  return observed !== undefined && ('exists' in observed ? observed.exists : observed.self !== undefined);
+export function exists(observed: FileState | PathMatch | undefined, follow: boolean): boolean {
+  if (observed === undefined) return false;
+  if ('exists' in observed) return observed.exists && !(follow && observed.isBrokenLink);
+  return (follow ? observed.followed : observed.self) !== undefined;
 }
 
 /** A plain path shares its fact with the steps for files, so that check mode knows what they will create. */
@@ -72,12 +78,13 @@ function pathFact(pattern: string, chdir: string | undefined): Fact<FileState | 
       ...(chdir === undefined ? [] : [expansionScript(chdir), sh`cd -- "$p" 2>/dev/null`]),
       expansionScript(pattern, true),
       // Without separators the unquoted variable is only expanded as a pattern.
-      sh`IFS=; found=no; for f in $p; do if [ -e "$f" ] || [ -L "$f" ]; then found=yes; break; fi; done`,
+      sh`IFS=; found=no; for f in $p; do if [ -e "$f" ]; then found=yes; break; elif [ -L "$f" ]; then found=link; fi; done`,
       sh`printf '%s %s' "$found" "$p"`,
     ),
     parse: ({ stdout }) => ({
       path: stdout.slice(stdout.indexOf(' ') + 1),
-      exists: stdout.startsWith('yes'),
+      exists: !stdout.startsWith('no'),
+      isBrokenLink: stdout.startsWith('link'),
     }),
   };
 }

@@ -26,7 +26,7 @@ export function guardedAway(
 ): Unchanged | Refuse | undefined {
   const guard = matchingGuard(seen, args);
   if (guard === undefined) return undefined;
-  if (seen.chdir !== undefined && !exists(seen.chdir))
+  if (seen.chdir !== undefined && !exists(seen.chdir, true))
     return refuse(
       `the directory ${args.chdir} of chdir does not exist`,
       'Create it first, or correct chdir.',

@@ -28,7 +28,7 @@ export const scriptStep = defineStep({
     source: askControl(controlFile(splitWords(args.cmd, 'python')?.[0] ?? '', host.searchPath, 'files')),
   }),
   plan(seen, args) {
-    const guard = matchingGuard(seen, args);
+    const guard = matchingGuard(seen, args, true);
     if (guard !== undefined) {
       const reason = `${guard.path} ${guard.state}`;
       return unchanged(reason, {
