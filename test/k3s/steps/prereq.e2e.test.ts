@@ -62,7 +62,5 @@ test('what this kernel has is not asked for again', async () => {
   expect(await node.plan('sysctl', { name: 'net.no.such', value: 1, if_present: true })).toMatchObject({
     verdict: 'unchanged',
   });
-  expect(
-    await node.plan('service', { name: 'nm-cloud-setup.timer', state: 'stopped', enabled: false }),
-  ).toMatchObject({ verdict: 'unchanged' });
+  expect(await node.plan('k3s_cloud_network', {})).toMatchObject({ verdict: 'unchanged' });
 });
