@@ -32,7 +32,7 @@ paused=
 trap '[ -z "$paused" ] || kill -CONT "$paused"; rm -rf "$work"' EXIT
 trap 'exit 1' HUP INT PIPE TERM
 failed() { echo "$(df -Pk "$folder" | awk 'NR == 2 { print $4 }') KiB are free in $folder" >&2; exit 1; }
-log() { if [ -s "$db/state.db-wal" ]; then head -c 32 "$db/state.db-wal" | sha256sum; else stat -L -c '%Y %s' "$db/state.db"; fi; }
+log() { if [ -s "$db/state.db-wal" ]; then head -c 32 "$db/state.db-wal" | sha256sum; else stat -c '%Y %s' "$db/state.db"; fi; }
 mkdir "$work" || failed
 left=${attempts}
 while :; do
