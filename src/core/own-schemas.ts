@@ -44,6 +44,7 @@ const rules: Readonly<Record<string, Rule>> = {
   type: (wanted: string | readonly string[], value) => [wanted].flat().some((name) => types[name]?.(value)),
   enum: (wanted: readonly unknown[], value) => wanted.includes(value),
   pattern: (wanted: string, value) => typeof value !== 'string' || new RegExp(wanted, 'u').test(value),
+  minLength: (wanted: number, value) => typeof value !== 'string' || [...value].length >= wanted,
   minimum: (wanted: number, value) => !isNumber(value) || value >= wanted,
   maximum: (wanted: number, value) => !isNumber(value) || value <= wanted,
   anyOf: (wanted: readonly object[], value) => wanted.some((one) => plainlyFits(one, value)),
