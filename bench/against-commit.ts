@@ -100,7 +100,7 @@ class Comparison {
           const kubeconfig = `kubeconfig=${path.join(nodes.directory, 'kubeconfig')}`;
           const up = ['up', '--yes', '-i', inventory, '-e', kubeconfig];
           first.add(version, await this.#timed(version, nodes, up));
-          // The second run may still record that the add-ons have started.
+          // The second run may still wait for the add-ons, and record that they have started.
           await this.#timed(version, nodes, up);
           for (const other of turned(versions, round)) again.add(other, await this.#timed(other, nodes, up));
         });
