@@ -1,3 +1,4 @@
+import { kept } from '../core/once-per.ts';
 import type { AnyChange, Decider, Decision } from './decide.ts';
 import { type Fact, touches } from './fact.ts';
 import type { Guard } from './guard.ts';
@@ -62,7 +63,10 @@ export async function nextBatch(
     if (plan.verdict === 'refuse' || (plan.verdict === 'unchanged' && plan.result?.failed === true)) break;
     const checks = decision.guards();
     if (!checks.isWhole && !isDecided) isOpen = false;
-    for (const guard of checks.guards) guards.set(guard.fact.key, guard);
+    for (const guard of checks.guards) {
+      // Another host may have queried the fact between two predictions. One guard cannot check both values.
+      if (kept(guards, guard.fact.key, () => guard).known !== guard.known) isOpen = false;
+    }
     if (plan.verdict === 'unchanged') {
       unchangedBefore.push(plan);
       continue;
