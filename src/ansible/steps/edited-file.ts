@@ -7,7 +7,14 @@ import { attributeArguments, attributeChange, defaultMode } from './file-attribu
 import { attributePairs, type Result, resultDiff, withResult } from './file-result.ts';
 import { hostPath } from './host-path.ts';
 import { ignoredArgument } from './ignored-argument.ts';
-import { type LandingSite, landFile, landingArguments, landingOf, siteQuestions } from './landed-file.ts';
+import {
+  type LandingSite,
+  landFile,
+  landingArguments,
+  landingOf,
+  newFile,
+  siteQuestions,
+} from './landed-file.ts';
 import { run } from './run-action.ts';
 
 /** The file to edit. */
@@ -105,10 +112,7 @@ export function planEdit(seen: LandingSite, args: EditArgs, editor: Editor): Pla
   const staysMissing = followed === undefined && edit.text === '' && editor.createsEmpty !== true;
   const content = staysMissing ? unchanged(`${path} does not exist, and there is nothing to add`) : edited;
   const { me } = seen;
-  const before = self ?? {
-    ...({ type: 'file', mode: defaultMode(me), owner: me.user, group: me.group } as const),
-    ...{ uid: me.uid, gid: me.gid },
-  };
+  const before = self ?? newFile(seen, defaultMode(me));
   const mended = attributeChange(path, before, staysMissing ? {} : args, me.umask);
   const plan = link ? withLinkAttributes(content, seen, args) : content;
   const attributes = mended.scripts.length > 0 ? ['ownership, perms or SE linux context changed'] : [];

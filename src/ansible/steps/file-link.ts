@@ -78,11 +78,12 @@ export function planHardLink(seen: FileSeen, args: FileArgs): Plan<FileSeen> {
   }
   const source = seen.source ?? noFile;
   if (source.followed === undefined) return refuse(`${src} does not exist`, 'Create it first.');
-  // Ansible leaves a symbolic link to src as it is.
-  if (linkTarget === src || isSameFile(self, source.followed) || isSameFile(self, source.self)) {
+  const isSame = isSameFile(self, source.followed) || isSameFile(self, source.self);
+  // Ansible leaves a symbolic link to src as it is, and asks for force before it looks at a file with a single name.
+  if (linkTarget === src || (isSame && (state !== 'file' || force))) {
     return planFileChange(seen, args, { ...common, idle: `${path} is the same file as ${src}` });
   }
-  const other = `${path} is another file`;
+  const other = `${path} is ${isSame ? 'not a hard link' : 'another file'}`;
   if (state === 'directory') return refuse(`${path} is a directory`, 'Remove it first, with state: absent.');
   if (state !== 'absent' && state !== 'link' && !force) return refuse(other, FORCE_IT);
   const follows = follow && self === undefined;

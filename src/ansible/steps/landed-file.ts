@@ -193,18 +193,23 @@ function newDirectory(me: Identity, wanted: boolean | WantedAttributes): FileSta
   return { self: after, followed: after };
 }
 
+/** A file as the user creates it: in a setgid directory it has the group of the directory. */
+export function newFile({ me, parent }: Pick<LandingSite, 'me' | 'parent'>, mode: string): FileStat {
+  const { group, gid } = /^[2367]/.test(parent.followed?.mode ?? '') ? (parent.followed ?? me) : me;
+  return { type: 'file', mode, owner: me.user, uid: me.uid, group, gid };
+}
+
 /** The owner, group and mode of new content: those asked for, else those of the old file, else those of a new one. */
 export function landedAttributes(
   { me, parent }: Pick<LandingSite, 'me' | 'parent'>,
   wanted: WantedAttributes & Pick<WantedFile, 'newMode' | 'keepsAttributes'>,
   old: FileStat | undefined,
 ): Required<WantedAttributes> {
-  const setgid = /^[2367]/.test(parent.followed?.mode ?? '') ? parent.followed : undefined;
-  const fresh = { mode: wanted.newMode ?? '0644', owner: me.user, group: setgid?.group ?? me.group };
+  const fresh = newFile({ me, parent }, wanted.newMode ?? '0644');
   const base =
     old === undefined || wanted.keepsAttributes === false
       ? fresh
-      : mayChownTo(me, old, setgid)
+      : mayChownTo(me, old, fresh)
         ? old
         : // As in Ansible, the file of another user is replaced by a private one.
           { mode: '0600', owner: me.user, group: me.group };
@@ -214,8 +219,8 @@ export function landedAttributes(
 }
 
 /** Only root can give a file to another user, or to a group that is not the user's own. */
-function mayChownTo(me: Identity, { uid = me.uid, gid }: FileStat, setgid: FileStat | undefined): boolean {
-  const isOwnGroup = gid === undefined || gid === setgid?.gid || (me.gids?.includes(gid) ?? true);
+function mayChownTo(me: Identity, { uid = me.uid, gid }: FileStat, fresh: FileStat): boolean {
+  const isOwnGroup = gid === undefined || gid === fresh.gid || (me.gids?.includes(gid) ?? true);
   return me.uid === 0 || (uid === me.uid && isOwnGroup);
 }
 
