@@ -112,7 +112,7 @@ export const fileTasks: readonly TaskMaker[] = [
   },
   (s) => ({
     copy: {
-      src: s.dice.pick([`${tree}/d`, `${tree}/d/`]),
+      src: `${s.reserves(`${tree}/d`, 'source of a copy') ? `${tree}/d` : '/opt/play/files/tree'}${s.dice.pick(['', '/'])}`,
       dest: `${tree}/${s.dice.pick(['shared', 'shared/', 'e/'])}`,
       remote_src: true,
     },
@@ -129,12 +129,14 @@ export const fileTasks: readonly TaskMaker[] = [
   }),
   (s) => {
     const src = s.existingFile();
-    const path = s.dice.pick(
+    const picked = s.dice.pick(
       ['soft', 'new', 'd/n', 'dangling'].map((name) => `${tree}/${name}`).filter((name) => name !== src),
     );
+    const path = picked !== `${tree}/d/n` || s.reserves(`${tree}/d`, 'links') ? picked : `${tree}/shared/l`;
     const state = s.dice.pick(['link', 'link', 'hard']);
     const [force, attributes] = [s.maybe(70, 'force', true), s.attributes(10)];
-    return { file: { src, path: s.created(path), state, ...force, ...(state === 'hard' ? {} : attributes) } };
+    const more = state === 'link' ? { ...force, ...attributes } : mayBeLink(src) ? {} : force;
+    return { file: { src, path: s.created(path), state, ...more } };
   },
   (s) => ({ file: { src: s.dice.pick(['d', 'shared']), path: `${tree}/via`, state: 'link' } }),
   (s) => ({

@@ -31,6 +31,8 @@ export class Scene {
     ...['bob', 'staff2', 'demo-new', 'demo-daemon'],
   ]);
 
+  readonly #uses = new Map<string, string>();
+
   constructor(readonly dice: Dice) {
     // Few paths, so that tasks meet.
     this.#files = [...dice.pick(aliases.slice(0, 3)), ...dice.pick(aliases.slice(2))];
@@ -67,6 +69,12 @@ export class Scene {
     for (const each of names === undefined || /soft|dangling/.test(name) ? [name] : names)
       this.#missing.add(each);
     return name;
+  }
+
+  /** Whether a path may have this use. It keeps the first that is asked for, in whichever order the tasks run. */
+  reserves(path: string, use: string): boolean {
+    if (!this.#uses.has(path)) this.#uses.set(path, use);
+    return this.#uses.get(path) === use;
   }
 
   /** An argument with one of the values, in `percent` of the calls. */
