@@ -41,7 +41,9 @@ const zypperArgs = packageArguments(
     disable_recommends: flag('Whether recommended packages are left out. Default true.'),
     disable_gpg_check: unsignedArgument,
     oldpackage: downgradeArgument,
-    force: flag('Installs a package again, even if it is installed.'),
+    force: flag(
+      'Allows a downgrade, or another vendor or architecture. With state: latest it installs a package again.',
+    ),
     force_resolution: flag('Removes packages that conflict.'),
     allow_vendor_change: flag('Lets a package of another vendor replace the installed one.'),
     replacefiles: flag('Replaces files of other packages.'),
@@ -93,12 +95,12 @@ export const zypperStep = defineStep({
       noGpgCheck: args.disable_gpg_check,
       allowDowngrade: args.oldpackage,
       autoremove: args.clean_deps,
-      extraArgs: [
+      extraArgs: args.extra_args,
+      installArgs: [
         ...(args.force === true ? ['--force'] : []),
         ...(args.force_resolution === true ? ['--force-resolution'] : []),
         ...(args.allow_vendor_change === true ? ['--allow-vendor-change'] : []),
         ...(args.replacefiles === true ? ['--replacefiles'] : []),
-        ...(args.extra_args ?? []),
       ],
     }),
 });

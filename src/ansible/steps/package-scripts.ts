@@ -18,6 +18,8 @@ export interface PackageOptions {
   readonly enableRepo?: readonly string[];
   readonly disableRepo?: readonly string[];
   readonly extraArgs?: readonly string[];
+  /** Arguments that the package manager refuses for a removal. */
+  readonly installArgs?: readonly string[];
   /** apt: options of dpkg without their dashes. Default: those that keep changed configuration files. */
   readonly dpkgOptions?: readonly string[];
   /** How long to wait for another process that uses the packages. Default: `usualLockTimeoutS`. */
@@ -102,7 +104,8 @@ export function dnf(
   return patiently(sh`${[manager, '-y', '-q', command, '--setopt=exit_on_lock=True', ...words]}`, options);
 }
 
-export function dnfFlags(options: PackageOptions): readonly string[] {
+/** The options that every command of dnf takes. */
+function dnfFlags(options: PackageOptions): readonly string[] {
   return [
     ...(options.noGpgCheck === true ? ['--nogpgcheck'] : []),
     ...(options.installRecommends === false ? ['--setopt=install_weak_deps=False'] : []),
@@ -112,9 +115,9 @@ export function dnfFlags(options: PackageOptions): readonly string[] {
   ];
 }
 
-/** dnf5 takes this option only for `install`. Other commands skip packages with problems anyway. */
-export function withoutInstallFlags(flags: readonly string[]): readonly string[] {
-  return flags.filter((flag) => flag !== '--skip-broken');
+/** dnf5 takes `--skip-broken` only for `install`. An upgrade skips packages with problems anyway. */
+export function dnfUpgradeFlags(options: PackageOptions): readonly string[] {
+  return [...dnfFlags(options), ...(options.installArgs ?? []).filter((flag) => flag !== '--skip-broken')];
 }
 
 /** Runs zypper. 102 and 103 mean success with a reboot or restart due, 106 that a repository was skipped. */
@@ -160,11 +163,11 @@ function refreshScript(manager: PackageManager, options: PackageOptions): ShellS
       // dnf5 downloads nothing that has not expired, and yum 3 has no --refresh.
       return lines(
         sh`set -e`,
-        dnf(manager, 'clean', ['expire-cache'], options),
-        dnf(manager, 'makecache', [], options),
+        dnf(manager, 'clean', [...dnfFlags(options), 'expire-cache'], options),
+        dnf(manager, 'makecache', dnfFlags(options), options),
       );
     case 'zypper':
-      return zypper(['refresh'], options);
+      return zypper([...(options.noGpgCheck === true ? ['--no-gpg-checks'] : []), 'refresh'], options);
     case 'pacman':
       return patiently(sh`pacman -Sy --noconfirm`, options);
     case 'apk':
@@ -179,7 +182,7 @@ export function installScript(
   latest: boolean,
   options: PackageOptions,
 ): ShellScript {
-  const { installRecommends, allowDowngrade, noGpgCheck, extraArgs = [] } = options;
+  const { installRecommends, allowDowngrade, noGpgCheck, extraArgs = [], installArgs = [] } = options;
   switch (manager) {
     case 'apt': {
       const flags = options.autoremove === true ? ['--auto-remove'] : [];
@@ -194,13 +197,12 @@ export function installScript(
     }
     case 'dnf':
     case 'yum': {
-      const flags = dnfFlags(options);
-      const install = dnf(manager, 'install', [...flags, ...packages], options);
+      const install = dnf(manager, 'install', [...dnfFlags(options), ...installArgs, ...packages], options);
       if (!latest) return install;
       return lines(
         sh`set -e`,
         install,
-        dnf(manager, 'upgrade', [...withoutInstallFlags(flags), ...packages], options),
+        dnf(manager, 'upgrade', [...dnfUpgradeFlags(options), ...packages], options),
       );
     }
     case 'zypper':
@@ -210,7 +212,11 @@ export function installScript(
           'install',
           '--auto-agree-with-licenses',
           ...(installRecommends === true ? [] : ['--no-recommends']),
-          ...(allowDowngrade === true ? ['--oldpackage'] : []),
+          // As in Ansible, a version that is named may be an older one.
+          ...(allowDowngrade === true || packages.some((spec) => /^[^/]*[=<>]/.test(spec))
+            ? ['--oldpackage']
+            : []),
+          ...installArgs,
           ...extraArgs,
           ...packages,
         ],
@@ -234,7 +240,7 @@ export function removeScript(
   packages: readonly string[],
   options: PackageOptions,
 ): ShellScript {
-  const autoremove = options.autoremove === true;
+  const { autoremove = false, extraArgs = [] } = options;
   switch (manager) {
     case 'apt': {
       const verb = options.purge === true ? 'purge' : 'remove';
@@ -246,17 +252,21 @@ export function removeScript(
       return dnf(
         manager,
         'remove',
-        [`--setopt=clean_requirements_on_remove=${autoremove ? 'True' : 'False'}`, ...packages],
+        [
+          `--setopt=clean_requirements_on_remove=${autoremove ? 'True' : 'False'}`,
+          ...dnfFlags(options),
+          ...packages,
+        ],
         options,
       );
     case 'zypper':
-      return zypper(['remove', ...(autoremove ? ['--clean-deps'] : []), ...packages], options);
+      return zypper(['remove', ...(autoremove ? ['--clean-deps'] : []), ...extraArgs, ...packages], options);
     case 'pacman':
       return patiently(
-        sh`pacman ${autoremove ? '-Rs' : '-R'} --noconfirm ${[...(options.extraArgs ?? []), ...packages]}`,
+        sh`pacman ${autoremove ? '-Rs' : '-R'} --noconfirm ${[...extraArgs, ...packages]}`,
         options,
       );
     case 'apk':
-      return patiently(sh`apk del -q ${packages}`, options);
+      return patiently(sh`apk del -q ${[...extraArgs, ...packages]}`, options);
   }
 }

@@ -123,11 +123,11 @@ export function planPackageStep<Seen extends PackageSeen>(
 
 function choosesVersions(
   manager: PackageManager,
-  { defaultRelease, enableRepo = [], disableRepo = [], extraArgs = [] }: PackageOptions,
+  { defaultRelease, enableRepo = [], disableRepo = [], extraArgs = [], installArgs = [] }: PackageOptions,
 ): boolean {
   return manager === 'apt'
     ? defaultRelease !== undefined
-    : [...enableRepo, ...disableRepo, ...extraArgs].length > 0;
+    : [...enableRepo, ...disableRepo, ...extraArgs, ...installArgs].length > 0;
 }
 
 function wantedPackages(

@@ -71,6 +71,10 @@ function rpmStep(name: 'dnf' | 'yum', aliases?: readonly string[]) {
           autoremove: args.autoremove,
           allowDowngrade: args.allow_downgrade,
           extraArgs: optionsOf(args),
+          installArgs: [
+            ...(args.allowerasing === true ? ['--allowerasing'] : []),
+            ...(args.skip_broken === true ? ['--skip-broken'] : []),
+          ],
           lockTimeoutS: args.lock_timeout,
         },
         args.update_only,
@@ -82,9 +86,7 @@ function optionsOf(asked: Static<typeof args>): readonly string[] {
   return [
     ...(asked.exclude === undefined ? [] : [`--exclude=${asked.exclude.join(',')}`]),
     ...(asked.disable_excludes === undefined ? [] : disableExcludes(asked.disable_excludes)),
-    ...(asked.allowerasing === true ? ['--allowerasing'] : []),
     ...(asked.nobest === true ? ['--nobest'] : []),
-    ...(asked.skip_broken === true ? ['--skip-broken'] : []),
     ...(asked.cacheonly === true ? ['--cacheonly'] : []),
     ...(asked.releasever === undefined ? [] : [`--releasever=${asked.releasever}`]),
     ...(asked.conf_file === undefined ? [] : [`--config=${asked.conf_file}`]),

@@ -7,11 +7,10 @@ import { repositoriesSkipped, transactionResult, unknownManager } from './packag
 import {
   aptGet,
   dnf,
-  dnfFlags,
+  dnfUpgradeFlags,
   type PackageOptions,
   patiently,
   transactionMinutes,
-  withoutInstallFlags,
   zypper,
 } from './package-scripts.ts';
 import { waitForPackages } from './package-wait.ts';
@@ -19,18 +18,13 @@ import { runToEnd } from './run-action.ts';
 
 /** Upgrades all packages to the newest versions in the package lists of the host. */
 export function upgradeAllScript(manager: PackageManager, options: PackageOptions = {}): ShellScript {
-  const { extraArgs = [] } = options;
+  const extraArgs = [...(options.installArgs ?? []), ...(options.extraArgs ?? [])];
   switch (manager) {
     case 'apt':
       return aptGet(options, 'full-upgrade');
     case 'dnf':
     case 'yum':
-      return dnf(
-        manager,
-        manager === 'dnf' ? 'upgrade' : 'update',
-        withoutInstallFlags(dnfFlags(options)),
-        options,
-      );
+      return dnf(manager, manager === 'dnf' ? 'upgrade' : 'update', dnfUpgradeFlags(options), options);
     case 'zypper':
       // Systems with a read-only root install upgrades for the next boot.
       return sh`if command -v transactional-update >/dev/null 2>&1; then transactional-update -n up

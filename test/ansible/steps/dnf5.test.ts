@@ -86,7 +86,12 @@ const everyOption = {
   },
 };
 const seen = {
-  packages: { manager: 'dnf', installed: new Map(), upgrades: new Map(), listsAgeS: undefined },
+  packages: {
+    manager: 'dnf',
+    installed: new Map([['nano', '8']]),
+    upgrades: new Map(),
+    listsAgeS: undefined,
+  },
 };
 function scriptOfStep(args: Record<string, unknown>): ShellScript {
   const step = stepNamed('dnf');
@@ -101,6 +106,8 @@ test.each<[string, () => ShellScript]>([
   ['installs with every option', () => scriptOfStep({ name: ['curl'], ...everyOption })],
   ['upgrades with every option', () => scriptOfStep({ name: ['curl'], state: 'latest', ...everyOption })],
   ['removes', () => removeScript('dnf', ['curl'], {})],
+  ['removes with every option', () => scriptOfStep({ name: ['nano'], state: 'absent', ...everyOption })],
+  ['refreshes with every option', () => scriptOfStep({ update_cache: true, ...everyOption })],
   ['removes what is no longer needed', () => removeScript('dnf', ['curl'], { autoremove: true })],
   ['refreshes the lists', () => refreshLists('dnf', {}).script],
   ['upgrades everything', () => upgradeAllScripts.dnf],

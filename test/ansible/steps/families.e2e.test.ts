@@ -81,7 +81,7 @@ while [ -e /run/held ]; do sleep 0.1; done; rm ${lock}`);
     await node.lands('package', { name: ['chrony'] });
     await node.lands(manager, { name: 'chrony', state: 'absent' });
     await node.lands(manager, { name: 'chrony', ...commonOptions[manager] });
-    await node.lands(manager, { name: 'chrony', state: 'absent' });
+    await node.lands(manager, { name: 'chrony', state: 'absent', ...commonOptions[manager] });
   });
 
   test('upgrades all packages once', async () => {
@@ -102,6 +102,11 @@ test('pacman without package lists, as in images', async () => {
   await on('arch').run('rm /var/lib/pacman/sync/*');
   await on('arch').lands('pacman', { name: 'chrony' });
   await on('arch').lands('pacman', { name: 'chrony', state: 'absent' });
+});
+
+test('zypper goes back to a version that is named', async () => {
+  await on('opensuse').lands('zypper', { name: 'tzdata=2024a' });
+  expect(await on('opensuse').says('rpm -q tzdata')).toBe('tzdata-2024a-1.noarch');
 });
 
 test('a package file', async () => {
