@@ -187,8 +187,8 @@ function planExisting(
     [run(`change user ${name}`, lines(sh`set -e`, ...scripts, printEntry(name)))],
     {
       touches: touchesOf(now.home, home),
-      // usermod does not unlock an account without a password, and still succeeds.
-      imperative: replacesKey || (setsLock && !password_lock) || undefined,
+      // An account without a password stays locked, and usermod still succeeds.
+      imperative: replacesKey || ((setsLock || setsPassword) && password_lock === false) || undefined,
       result: ([answer]) => ({ ...result, ...scriptResult(answer) }),
     },
   );
