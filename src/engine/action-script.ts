@@ -1,6 +1,8 @@
+import { isUtf8 } from 'node:buffer';
 import { randomBytes } from 'node:crypto';
 import { reveal } from '../core/secret.ts';
 import { lines, raw, type ShellScript, sh } from '../core/shell.ts';
+import { bytesOf } from '../core/user-text.ts';
 import type { Action, Remove, Run, Write } from './action.ts';
 
 /** Where jobs that outlive a connection keep their script and output. Only root can read it, and a reboot empties it. */
@@ -109,16 +111,9 @@ fi`;
 function fillScript(content: Write['content'], path: string): ShellScript {
   if (typeof content === 'object' && 'fact' in content)
     throw new RangeError(`${content.fact.key} was never asked`);
-  const text = content instanceof Uint8Array ? textOf(content) : reveal(content);
-  if (text !== undefined && !text.includes('\0')) return sh`printf %s ${text} > ${path}`;
-  const base64 = Buffer.from(content instanceof Uint8Array ? content : reveal(content)).toString('base64');
-  return sh`printf %s ${base64} | base64 -d > ${path}`;
-}
-
-/** `undefined` for bytes that are no valid UTF-8: a shell's quoting would change them. */
-function textOf(bytes: Uint8Array): string | undefined {
-  const text = Buffer.from(bytes).toString('utf8');
-  return Buffer.from(text).equals(bytes) ? text : undefined;
+  const bytes = content instanceof Uint8Array ? Buffer.from(content) : bytesOf(reveal(content));
+  if (isUtf8(bytes) && !bytes.includes(0)) return sh`printf %s ${bytes.toString('utf8')} > ${path}`;
+  return sh`printf %s ${bytes.toString('base64')} | base64 -d > ${path}`;
 }
 
 /**

@@ -145,8 +145,9 @@ function shownDangers(
 
 /** The file of a host may hold secrets that the inventory does not know, such as the last password. */
 function shownDiff({ subject, before, after }: Diff, hide: (text: string, origin: Origin) => string) {
+  // The lone surrogates of `decodeUtf8` become U+FFFD: not every reader of JSON accepts them.
   const shown = (text: string | undefined): string | undefined =>
-    text && String(withHiddenParts(hide(text, 'outside')));
+    text && Buffer.from(String(withHiddenParts(hide(text, 'outside')))).toString();
   return { subject, before: shown(before), after: shown(after) };
 }
 

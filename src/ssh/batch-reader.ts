@@ -1,3 +1,5 @@
+import { isUtf8 } from 'node:buffer';
+import { decodeUtf8 } from '../core/user-text.ts';
 import type { Answer } from './connection.ts';
 import { FrameSplitter } from './frames.ts';
 
@@ -108,9 +110,7 @@ export class BatchReader {
       this.#answered += 1;
       this.options.onAnswer(
         index,
-        item.code === 'skipped' || item.code === undefined
-          ? undefined
-          : { stdout: text(item.stdout), stderr: text(item.stderr), code: item.code },
+        item.code === 'skipped' || item.code === undefined ? undefined : answerOf(item, item.code),
       );
       item.stdout.length = 0;
       item.stderr.length = 0;
@@ -118,7 +118,13 @@ export class BatchReader {
   }
 }
 
-function text(chunks: readonly Buffer[]): string {
+function answerOf({ stdout, stderr }: Collected, code: number): Answer {
+  const bytes = joined(stdout);
+  const answer = { stdout: bytes.toString('utf8'), stderr: joined(stderr).toString('utf8'), code };
+  return isUtf8(bytes) ? answer : { ...answer, exactStdout: decodeUtf8(bytes) };
+}
+
+function joined(chunks: readonly Buffer[]): Buffer {
   const [only] = chunks;
-  return (chunks.length === 1 && only !== undefined ? only : Buffer.concat(chunks)).toString('utf8');
+  return chunks.length === 1 && only !== undefined ? only : Buffer.concat(chunks);
 }

@@ -5,6 +5,8 @@ import type { AskedOfMany, ShellScript } from '../core/shell.ts';
 /** The result of a script. Both streams are unchanged text, which a terminal must not get as it is. */
 export interface Answer {
   readonly stdout: string;
+  /** For text that is written back: stdout as `decodeUtf8` reads it. Only in a batch, and only if it is not UTF-8. */
+  readonly exactStdout?: string;
   readonly stderr: string;
   /** The exit status, 0 to 255. */
   readonly code: number;

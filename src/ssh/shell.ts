@@ -1,5 +1,6 @@
 import { FleetError } from '../core/errors.ts';
 import { whyFailed } from '../core/system-failure.ts';
+import { bytesOf } from '../core/user-text.ts';
 import { attend, closeOnceOpen, ifSettled } from './attend.ts';
 import { BatchReader } from './batch-reader.ts';
 import type { ChannelEnd, ChannelOpener } from './channel.ts';
@@ -98,7 +99,7 @@ class FramedShell implements Shell {
             if (this.#program === starting) this.#program = undefined;
             finish(end.lost === undefined ? this.#shellEnded(end) : connectionLost(host, end.lost));
           });
-          program.stdin.write(script);
+          program.stdin.write(bytesOf(script));
         },
       );
     } catch (error) {

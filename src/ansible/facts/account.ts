@@ -160,7 +160,7 @@ echo "$h"; id -gn "$u" 2>/dev/null || echo
 f=${path ?? ''}; [ -n "$f" ] || f=$h/.ssh/authorized_keys
 if [ -n "$h$f" ] && [ -f "$f" ]; then ${follow ? sh`stat -c '%a %U %n' "$(readlink -f "$f")"` : sh`stat -L -c '%a %U' "$f"`}; cat "$f"; else echo -; fi`,
     parse: (answer) => {
-      const [home = '', group = '', stat = '-', ...text] = answer.stdout.split('\n');
+      const [home = '', group = '', stat = '-', ...text] = (answer.exactStdout ?? answer.stdout).split('\n');
       const [mode = '', owner = '', ...target] = stat.split(' ');
       return {
         home: home === '' ? undefined : home,

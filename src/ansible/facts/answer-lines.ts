@@ -13,6 +13,6 @@ export function assignmentsOf(stdout: string): readonly (readonly [name: string,
 }
 
 /** The text after a first line `=`; `undefined` without that line. So an empty text differs from none. */
-export function markedText({ stdout }: Answer): string | undefined {
-  return stdout.startsWith('=\n') ? stdout.slice(2) : undefined;
+export function markedText({ stdout, exactStdout = stdout }: Answer): string | undefined {
+  return stdout.startsWith('=\n') ? exactStdout.slice(2) : undefined;
 }

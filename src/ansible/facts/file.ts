@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { posix } from 'node:path';
 import { lines, sh } from '../../core/shell.ts';
+import { bytesOf } from '../../core/user-text.ts';
 import { type Fact, ofMany, type Recheck } from '../../engine/fact.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import { subjectsOf } from './file-subjects.ts';
@@ -153,7 +154,7 @@ export function typeOfBits(bits: number): FileType | undefined {
 export interface Content {
   /** Lower-case hex; `undefined` if there is no regular file at the path that the user may read. */
   readonly sha256: string | undefined;
-  /** The whole text, if it was asked for, is valid UTF-8 without NUL, and has at most 256 KiB. */
+  /** The whole text, if it was asked for, has no NUL and at most 256 KiB. Bytes that are not UTF-8 are kept: see `decodeUtf8`. */
   readonly text?: string;
 }
 
@@ -198,19 +199,21 @@ export function digestOf(path: string): Fact<Content> {
   });
 }
 
-/** Parses the answer of `contentOf`: `HASH  -`, then the bytes. Text with another hash was cut off or is not UTF-8. */
+/** Parses the answer of `contentOf`: `HASH  -`, then the bytes. Text with another hash was cut off. */
 export function parseContent(answer: Answer): Content {
   if (answer.stdout === '' && answer.code === 0) return noContent;
   const match = /^([0-9a-f]{64}) [ *]?-?\n?/.exec(answer.stdout);
   if (match?.[1] === undefined) throw new Error(`sha256sum answered ${JSON.stringify(answer.stderr.trim())}`);
-  const text = answer.stdout.slice(match[0].length);
+  const text = (answer.exactStdout ?? answer.stdout).slice(match[0].length);
   const isWhole = !text.includes('\0') && sha256Of(text) === match[1];
   return { sha256: match[1], text: isWhole ? text : undefined };
 }
 
 /** Lower-case hex sha256. */
 export function sha256Of(content: string | Uint8Array): string {
-  return createHash('sha256').update(content).digest('hex');
+  return createHash('sha256')
+    .update(typeof content === 'string' ? bytesOf(content) : content)
+    .digest('hex');
 }
 
 /**

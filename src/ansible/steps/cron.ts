@@ -4,6 +4,7 @@ import { ask } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { crontab } from '../facts/account.ts';
 import { argumentsOf, choice, flag, text } from './arguments.ts';
+import { unreadable } from './edited-file.ts';
 import { type LandingSite, landFile, siteQuestions } from './landed-file.ts';
 import { run } from './run-action.ts';
 
@@ -60,6 +61,8 @@ export const cronStep = defineStep<typeof args, Seen>({
         'cron_file is /etc/crontab, which belongs to the system',
         'Use a file in /etc/cron.d: cron_file: NAME.',
       );
+    const refusal = cron_file === undefined ? undefined : unreadable(seen as LandingSite, fileOf(cron_file));
+    if (refusal !== undefined) return refusal;
     const before = cron_file === undefined ? seen.crontab : (seen.content?.text ?? '');
     if (before === undefined) {
       return isPresent

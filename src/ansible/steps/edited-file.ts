@@ -1,5 +1,5 @@
 import { lines, sh } from '../../core/shell.ts';
-import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { change, type Plan, type Refuse, refuse, unchanged } from '../../engine/step.ts';
 import { touchesOfPath } from '../facts/file.ts';
 import { TemplateError } from '../jinja/error.ts';
 import type { Given } from './arguments.ts';
@@ -52,6 +52,19 @@ interface Editor {
   readonly result: (backupFile: string | undefined, diff: readonly Result[]) => Result;
 }
 
+/** The refusal for a file whose text is unknown. An edit would take it for an empty one, and overwrite it. */
+export function unreadable(
+  { file: { followed }, content }: Pick<LandingSite, 'file' | 'content'>,
+  path: string,
+): Refuse | undefined {
+  if (followed === undefined || content.text !== undefined) return undefined;
+  const fix = 'Edit it with command, or replace it with copy.';
+  if (followed.type !== 'file') return refuse(`${path} is a ${followed.type}, not a file`, fix);
+  return content.sha256 === undefined
+    ? refuse(`${path} is not readable`, 'Use become, or change its mode.')
+    : refuse(`${path} is not a text file of at most 256 KiB`, fix);
+}
+
 /**
  * Plans an edit of a text file. The edit gets the text and returns the new one. A missing file is refused, or with
  * `create` edited as an empty text.
@@ -71,16 +84,8 @@ export function editFile(
     const fix = 'Give the path of a file in it.';
     return { ...refuse(`${args.path} is a directory, not a file`, fix), details: { rc: 256 } };
   }
-  if (followed?.type === 'file' && seen.content.sha256 === undefined)
-    return refuse(`${args.path} is not readable`, 'Use become, or change its mode.');
-  if (followed !== undefined && seen.content.text === undefined) {
-    return refuse(
-      followed.type === 'file'
-        ? `${args.path} is not a UTF-8 text of at most 256 KiB`
-        : `${args.path} is a ${followed.type}, not a file`,
-      'Edit it with command, or replace it with copy.',
-    );
-  }
+  const refusal = unreadable(seen, args.path);
+  if (refusal !== undefined) return refusal;
   let after: string;
   try {
     after = edit(seen.content.text ?? '');

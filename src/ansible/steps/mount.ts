@@ -6,7 +6,7 @@ import { fileAt } from '../facts/file.ts';
 import { fstabWord, mountsInUse, parseMounts } from '../facts/mount.ts';
 import { anything, argumentsOf, choice, flag, path, text } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
-import { joinLines, splitLines } from './edited-file.ts';
+import { joinLines, splitLines, unreadable } from './edited-file.ts';
 import { landFile, siteQuestions } from './landed-file.ts';
 import { run } from './run-action.ts';
 
@@ -57,6 +57,8 @@ export const mountStep = defineStep({
     if ((wantsEntry || state === 'ephemeral') && (src === undefined || fstype === undefined)) {
       return refuse('src or fstype is missing', 'Add the filesystem and its type.');
     }
+    const refusal = state === 'unmounted' || state === 'ephemeral' ? undefined : unreadable(seen, fstab);
+    if (refusal !== undefined) return refusal;
     const parts = new ChangeParts<typeof seen>();
     const before = seen.content.text ?? '';
     const options = `${opts ?? 'defaults'}${args.boot === false && !opts?.includes('noauto') ? ',noauto' : ''}`;

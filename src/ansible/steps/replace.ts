@@ -49,7 +49,13 @@ const stepOnAbsolutePaths = defineStep({
       result: (backupFile) => ({ rc: 0, ...(backupFile === undefined ? {} : { backup_file: backupFile }) }),
     });
     if (plan.verdict === 'refuse' || /^utf[-_]?8$/i.test(args.encoding ?? 'utf8')) return plan;
-    return { ...plan, warning: ignoredArgument('encoding', 'files are read and written as UTF-8') };
+    return {
+      ...plan,
+      warning: ignoredArgument(
+        'encoding',
+        'patterns and new text are UTF-8, and other bytes stay as they are',
+      ),
+    };
   },
 });
 

@@ -7,6 +7,7 @@ import { type FileState, fileAt } from '../facts/file.ts';
 import { isSwapLine, maskedSwapNote, type SwapState, swapState } from '../facts/swap.ts';
 import { argumentsOf, choice, flag, path, whole } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
+import { unreadable } from './edited-file.ts';
 import { type LandingSite, landFile, siteQuestions } from './landed-file.ts';
 import { run, runToEnd } from './run-action.ts';
 
@@ -87,7 +88,10 @@ function planOff(seen: Seen, isPersistent: boolean): Plan<Seen> {
 }
 
 function landFstab(seen: Seen, parts: ChangeParts<Seen>, content: string, because: string): void {
-  parts.join(landFile(seen, { path: FSTAB, content, follow: true }), `${FSTAB} ${because}`);
+  parts.join(
+    unreadable(seen, FSTAB) ?? landFile(seen, { path: FSTAB, content, follow: true }),
+    `${FSTAB} ${because}`,
+  );
 }
 
 /** Undoes what `off` did: the marked lines in fstab and the units in fleet's note. */

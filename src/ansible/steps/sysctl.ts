@@ -17,6 +17,7 @@ import {
 } from '../facts/sysctl-files.ts';
 import { argumentsOf, choice, flag, path, text } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
+import { unreadable } from './edited-file.ts';
 import { landFile, siteQuestions } from './landed-file.ts';
 import { run } from './run-action.ts';
 
@@ -59,9 +60,8 @@ export const sysctlStep = defineStep({
       return refuse('value is missing', 'Add value, or set state: absent.');
     if (isPresent && args.if_present === true && inUse === undefined) return unchanged(unknown);
     const value = normalSysctlValue(args.value ?? '');
-    if (seen.file.followed !== undefined && seen.content.text === undefined) {
-      return refuse(`${file} is not a text file of at most 256 KiB`, 'Choose another sysctl_file.');
-    }
+    const refusal = unreadable(seen, file);
+    if (refusal !== undefined) return refusal;
     const before = seen.content.text ?? '';
     const text = withSetting(before, name, isPresent ? value : undefined);
     const parts = new ChangeParts<typeof seen>();

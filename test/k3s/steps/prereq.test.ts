@@ -175,7 +175,7 @@ describe('swap', () => {
   const fstab = '/dev/sda1 / ext4 defaults 0 1\n/swapfile none swap sw 0 0\n';
   const off = fstab.replace('/swapfile', '# swap is off (fleet): /swapfile');
   const none: SwapState = { inUse: [], inFstab: [], units: [], masked: [] };
-  const plan = (swap: Partial<SwapState>, text: string, state: string) =>
+  const plan = (swap: Partial<SwapState>, text: string | undefined, state: string) =>
     decide(
       'swap',
       {
@@ -221,6 +221,13 @@ describe('swap', () => {
     ['nothing to restore', {}, fstab, 'restored', ['unchanged: fleet has not disabled any swap']],
   ] as const)('%s', (_name, swap, text, state, wanted) => {
     expect(what(plan(swap, text, state))).toEqual(wanted);
+  });
+
+  test.each(['off', 'on'])('%s does not overwrite an fstab whose text is unknown', (state) => {
+    expect(plan({ inFstab: ['/other none swap sw 0 0'] }, undefined, state)).toMatchObject({
+      verdict: 'refuse',
+      because: '/etc/fstab is not a text file of at most 256 KiB',
+    });
   });
 
   test('the changes of off are undone exactly', () => {
