@@ -123,7 +123,12 @@ export function parseService(answer: Answer) {
     /** The unit file and its drop-ins, in the order in which systemd reads them. */
     unitFiles: [read('FragmentPath'), ...dropIns].filter((path) => path !== ''),
     /** All that `systemctl show` was asked for, by the names of systemd. */
-    properties: Object.fromEntries([...values].filter(([name]) => name !== 'Enablement')),
+    properties: Object.fromEntries(
+      [...values]
+        .filter(([name]) => name !== 'Enablement')
+        // systemd keeps UnitFileState from the first query until the next reload.
+        .map(([name, value]) => [name, name === 'UnitFileState' && value !== '' ? enablement : value]),
+    ),
   } as const;
 }
 

@@ -144,6 +144,11 @@ DropInPaths=/etc/systemd/system/ssh.service.d/a.conf /run/systemd/system/ssh.ser
     expect(parseService(said(stdout))).toMatchObject(state);
   });
 
+  test('the enablement on the disk outranks the one that systemd has cached', () => {
+    const stdout = 'systemd\nLoadState=loaded\nUnitFileState=enabled\nEnablement=disabled\n';
+    expect(parseService(said(stdout)).properties.UnitFileState).toBe('disabled');
+  });
+
   test('a failed systemctl is an error', () => {
     expect(() => parseService(said('systemd\n', 'Failed to connect to bus', 1))).toThrow(/bus/);
   });

@@ -23,14 +23,8 @@ const variableKeys: readonly string[] = [
 /** Of a step that fails, except a command, only these are compared, and the type of `msg`: fleet words its own errors. */
 const keysOfFailures: readonly string[] = ['failed', 'changed', 'msg', 'item', 'failed_when_result'];
 
-/** Of the hundreds of properties in the `status` of a unit, these are compared. */
-const unitProperties: readonly string[] = [
-  'ActiveState',
-  'SubState',
-  'LoadState',
-  'UnitFileState',
-  'FragmentPath',
-];
+/** Of the hundreds of properties in the `status` of a unit, these are compared. Ansible's UnitFileState can be outdated: systemd caches it. */
+const unitProperties: readonly string[] = ['ActiveState', 'SubState', 'LoadState', 'FragmentPath'];
 
 /** fleet's results keep the keys of its earlier versions. It may not add those whose mere presence playbooks test. */
 export function mayBeAdded(key: string): boolean {
