@@ -84,7 +84,10 @@ export class Conclusions {
     because: string,
     ending: Ending = {},
   ): void {
-    if (status !== 'unchanged') this.way.onChanged(named.task, scope);
+    const { task, loopItem } = named;
+    const changes = status !== 'unchanged';
+    if (loopItem !== undefined) loopItem.pass.mayNotify({ task, scope, changes });
+    else if (changes) this.way.onChanged(task, scope);
     this.report.finished(named, status, because, ending);
   }
 

@@ -30,6 +30,10 @@ export class Handlers {
     }
   }
 
+  forget(): void {
+    this.#notified.clear();
+  }
+
   #nameOf(handler: Task): string {
     return handler.name.includes('{') ? templatedName(handler, this.scopeOf(handler)) : handler.name;
   }
@@ -45,9 +49,9 @@ export class Handlers {
       for (const [index, handler] of this.#all.entries()) {
         if (!this.#notified.delete(handler)) continue;
         await runTask(handler, [passes, index]);
-        if (handler.notify.length > 0) await flush();
+        // If it fails, the later ones must still be notified: a `rescue` or `force_handlers` lets them run.
+        await flush();
       }
-      await flush();
     }
   }
 }

@@ -107,7 +107,7 @@ export class HostRun {
     this.shared.meeting.join(this.host.name);
     try {
       await this.#entries(this.play.tasks, []);
-      await this.#runHandlers(end);
+      await this.#endSection(end);
     } catch (thrown) {
       if (thrown instanceof HostDone) return;
       if (!(thrown instanceof FailedElsewhere)) this.#fail(thrown);
@@ -137,6 +137,12 @@ export class HostRun {
     return (
       (thrown instanceof TaskFailed ? thrown.task.anyErrorsFatal : undefined) ?? this.play.anyErrorsFatal
     );
+  }
+
+  /** As in Ansible, `force_handlers` is for failed tasks: it runs no handler after one that fails at the end of a section. */
+  async #endSection(at: Position): Promise<void> {
+    await this.#tasks.flush();
+    await this.#runHandlers(at).finally(() => this.#handlers.forget());
   }
 
   #runHandlers(at: Position): Promise<void> {
@@ -384,7 +390,7 @@ export class HostRun {
     if (!holds()) return;
     switch (task.meta) {
       case 'flush_handlers':
-        return this.#runHandlers(at);
+        return task.isImplicit === true ? this.#endSection(at) : this.#runHandlers(at);
       case 'end_role':
         if (task.role !== undefined) this.#endedRoles.add(task.role);
         return;

@@ -131,6 +131,7 @@ export class HostTasks {
     const report = (): void => {
       this.registered.keep(task, pass.result, scope);
       pass.throwIfFailed();
+      for (const notifier of pass.notifiers) this.way.onChanged(notifier.task, notifier.scope);
     };
     this.#queue.addReport({ report, fails: () => pass.hasFailed });
     if (task.register !== undefined) await this.flush();

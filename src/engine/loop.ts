@@ -157,6 +157,7 @@ export class LoopPass {
   /** By index; results that are not there yet are missing. */
   readonly #results: TaskResult[] = [];
   readonly #failures: TaskFailed[] = [];
+  readonly #notifiers: Notifier[] = [];
 
   constructor(
     readonly task: Task,
@@ -188,6 +189,18 @@ export class LoopPass {
     this.ended(item, thrown.result);
   }
 
+  /** Keeps an item that has neither failed nor been skipped, until the end of the loop. */
+  mayNotify(notifier: Notifier): void {
+    if (this.task.notify.length > 0) this.#notifiers.push(notifier);
+  }
+
+  /** As in Ansible, all items notify their handlers if one has changed something, and none does if one has failed. */
+  get notifiers(): readonly Notifier[] {
+    return this.#notifiers.some(({ changes }) => changes) && this.result.failed !== true
+      ? this.#notifiers
+      : [];
+  }
+
   get hasFailed(): boolean {
     return this.#failures.length > 0;
   }
@@ -200,6 +213,13 @@ export class LoopPass {
     const [first] = this.#failures;
     if (first !== undefined) throw new TaskFailed(first.error, this.task, this.result, this.#failures.length);
   }
+}
+
+/** An item of a loop, with the variables for the templates in `notify`. */
+interface Notifier {
+  readonly task: Task;
+  readonly scope: Variables;
+  readonly changes: boolean;
 }
 
 function writtenOf(task: Task | DynamicInclude): Task | DynamicInclude {

@@ -61,6 +61,8 @@ export interface Task extends Written {
   readonly searchPath: readonly string[];
   /** For `meta:` tasks. Their `step` does nothing. */
   readonly meta?: MetaAction;
+  /** The `flush_handlers` between two sections of a play, which is not written in it. */
+  readonly isImplicit?: true;
   readonly diff?: boolean;
   /** How many hosts run it at the same time. */
   readonly throttle?: number;

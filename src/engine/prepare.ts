@@ -18,6 +18,7 @@ export interface NamedTask {
   readonly name: string;
   /** The label of the loop item that it is done for. */
   readonly item?: string;
+  readonly loopItem?: LoopItem;
   /** The secrets in its arguments. What the task prints may repeat them, however short or common they are. */
   readonly secrets?: readonly Secret[];
   /** In ms since the epoch. */
@@ -32,7 +33,6 @@ export interface ReadyTask extends NamedTask {
   readonly scope: Variables;
   /** Counts from 1; `until` asks for more than one. */
   readonly attempt: number;
-  readonly loopItem?: LoopItem;
 }
 
 /** Returns the first condition that does not hold, as written. */

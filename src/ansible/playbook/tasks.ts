@@ -253,7 +253,10 @@ export function implicitFlush(context: Context): Task {
   const compilation = { ...context.compilation, selection: { only: [], skip: [] } };
   const inherited = { tags: ['always'], when: [], settings: {} };
   const found = { name: action, args: { action } };
-  return ownTask({ ...context, compilation }, inherited, found, metaStep, action) as Task;
+  return {
+    ...(ownTask({ ...context, compilation }, inherited, found, metaStep, action) as Task),
+    isImplicit: true,
+  };
 }
 
 /** The step `setup` for `gather_facts: true`, which only `--skip-tags` can leave out. */
