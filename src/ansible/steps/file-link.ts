@@ -3,6 +3,7 @@ import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import { type Plan, refuse } from '../../engine/step.ts';
 import { type FileStat, type FileState, noFile, touchesOfPath } from '../facts/file.ts';
 import type { FileArgs, FileSeen } from './file.ts';
+import { chown } from './file-attributes.ts';
 import { created, planFileChange } from './file-change.ts';
 import { followedPath, pathIn, stateOf } from './file-state.ts';
 import { ignoredArgument } from './ignored-argument.ts';
@@ -43,6 +44,8 @@ export function planLink(seen: FileSeen, args: FileArgs): Plan<FileSeen> {
   const script = lines(
     ...(self?.type === 'directory' ? [sh`rmdir -- ${path}`] : []),
     linkScript(sh`ln -s -- ${src}`, path, seen.file),
+    // In a setgid directory a new link does not have the group of its user.
+    ...(follow ? [] : chown(args, path, ['-h'])),
   );
   return planFileChange(seen, args, {
     ...common,
@@ -57,6 +60,7 @@ export function planLink(seen: FileSeen, args: FileArgs): Plan<FileSeen> {
       script,
       danger: replaced(self),
       leaves: { self: created('link', '0777', seen), followed: source.followed, linkTarget: src, realPath },
+      setsAttributes: !follow || undefined,
     },
     more: {
       diff: [{ subject: path, before: linkTarget, after: src }],

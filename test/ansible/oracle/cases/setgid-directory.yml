@@ -9,4 +9,5 @@
     - {name: other group, lineinfile: {path: /srv/t/shared/o, line: x, create: true, group: root}, register: other}
     - {name: touch, file: {path: /srv/t/shared/t, state: touch, group: root}}
     - {name: directory of another group, file: {path: /srv/t/shared/r, state: directory, group: root}}
+    - {name: link, file: {path: /srv/t/shared/k, src: s, state: link, follow: false, group: root}}
     - {name: results, debug: {msg: "{{ [inherited, other] | to_json }}"}}
