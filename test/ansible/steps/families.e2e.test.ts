@@ -82,6 +82,7 @@ while [ -e /run/held ]; do sleep 0.1; done; rm ${lock}`);
     await node.lands(manager, { name: 'chrony', state: 'absent' });
     await node.lands(manager, { name: 'chrony', ...commonOptions[manager] });
     await node.lands(manager, { name: 'chrony', state: 'absent', ...commonOptions[manager] });
+    await node.runs(manager, { update_cache: true, ...commonOptions[manager] });
   });
 
   test('upgrades all packages once', async () => {
