@@ -29,7 +29,7 @@ export const clusterVariables = {
   api_endpoint: text({
     scope: 'node',
     description:
-      'The name or address at which agents, other servers and kubectl reach the API. Default: the first server.',
+      'Where agents, other servers and kubectl reach the API: `HOST`, `HOST:PORT` or `https://HOST:PORT`, with an IPv6 address in brackets before a port. A port here has the same effect as api_port. Default: the first server.',
     example: 'k3s.example.org',
   }),
   api_port: number({

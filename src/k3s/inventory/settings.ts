@@ -1,9 +1,9 @@
 import { usageError } from '../../core/errors.ts';
 import { oncePer } from '../../core/once-per.ts';
 import type { Secret } from '../../core/secret.ts';
-import { loginAndAddress } from '../../engine/connection-settings.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { SettingValues } from '../../engine/setting-values.ts';
+import { parseApiEndpoint } from '../rules/api-endpoint.ts';
 import { splitAssignment } from '../rules/env-file.ts';
 import type { NodeMarks } from '../rules/node-marks.ts';
 import type { Chart } from './charts/chart.ts';
@@ -12,7 +12,7 @@ import { nodeMarksOf } from './node-marks.ts';
 import { parsePause, pausePoints, type RolloutPauses } from './rollout-pauses.ts';
 import { chartsOf } from './techno-tim/merged-charts.ts';
 import { hasTokenForNew, podNetworks, serverArguments } from './techno-tim/values.ts';
-import { variableFault } from './variable-fault.ts';
+import { ifReadable, variableFault } from './variable-fault.ts';
 import { variableInfo } from './variables.ts';
 
 /** The settings of one k3s node in the inventory, with defaults. Texts may contain secrets from a vault. */
@@ -22,8 +22,9 @@ export interface NodeSettings {
   readonly token: Secret | undefined;
   /** Whether the token is only for a new cluster: a running one keeps its own. */
   readonly isTokenForNew: boolean;
+  /** The name or IP address in `api_endpoint`, without scheme, brackets and port. */
   readonly apiEndpoint: string | undefined;
-  /** The port of `apiEndpoint`; for the ports on which servers listen, see `listenPortOf`. */
+  /** The port of `apiEndpoint`, from `api_endpoint` or `api_port`; for the ports on which servers listen, see `listenPortOf`. */
   readonly apiPort: number;
   readonly hasApiPort: boolean;
   readonly extraServerArgs: string;
@@ -104,7 +105,7 @@ const settingsOfVariables = oncePer((_vars: Host['vars'], host: Host) =>
 
 function readSettings(values: SettingValues): NodeSettings {
   const version = values.text('k3s_version')?.trim();
-  const endpoint = values.text('api_endpoint')?.trim();
+  const endpoint = apiEndpointOf(values);
   const text = (name: string): string => values.text(name) ?? String(defaultOf(name));
   const number = (name: string): number => values.number(name) ?? Number(defaultOf(name));
   const flag = (name: string): boolean => values.flag(name) ?? defaultOf(name) === true;
@@ -116,10 +117,9 @@ function readSettings(values: SettingValues): NodeSettings {
     },
     token: values.secret('token'),
     isTokenForNew: hasTokenForNew(values.host.vars),
-    // Often a template of the first server's ansible_host, which may have a login name or brackets.
-    apiEndpoint: endpoint === undefined ? undefined : loginAndAddress(endpoint).address,
-    apiPort: number('api_port'),
-    hasApiPort: values.number('api_port') !== undefined,
+    apiEndpoint: endpoint.host,
+    apiPort: endpoint.port ?? Number(defaultOf('api_port')),
+    hasApiPort: endpoint.port !== undefined,
     extraServerArgs: serverArguments(values),
     extraAgentArgs: values.args('extra_agent_args') ?? '',
     serverConfigYaml: values.yaml('server_config_yaml'),
@@ -179,6 +179,10 @@ function readSettings(values: SettingValues): NodeSettings {
 
 /** Variables whose texts have a notation of their own. */
 const notations: Readonly<Record<string, (values: SettingValues) => unknown>> = {
+  api_endpoint: (values) => {
+    // A wrong api_port is reported under its own name.
+    if (ifReadable(() => [values.number('api_port')]) !== undefined) apiEndpointOf(values);
+  },
   extra_service_envs: assignmentsOf,
   kubeconfig_server: kubeconfigServerOf,
   maintenance_window: maintenanceWindowsOf,
@@ -208,6 +212,35 @@ function wordOrFlag<Word extends string>(
 function drainOf(values: SettingValues): NodeSettings['drain'] {
   const drain = wordOrFlag(values, 'drain', ['minor', 'servers', 'agents', 'all']) ?? 'minor';
   return drain === true ? 'all' : drain === false ? 'never' : drain;
+}
+
+/** The host and port that `api_endpoint` and `api_port` set. @throws FleetError VARIABLE_TYPE */
+export function apiEndpointOf(values: SettingValues): {
+  readonly host: string | undefined;
+  readonly port: number | undefined;
+} {
+  const text = values.text('api_endpoint')?.trim() ?? '';
+  const apiPort = values.number('api_port');
+  if (text === '') return { host: undefined, port: apiPort };
+  const endpoint = parseApiEndpoint(text);
+  // A login may include a password.
+  const shown = JSON.stringify(text.replace(/[^/]*@/, '…@'));
+  if ('because' in endpoint)
+    return refuse(
+      values.host,
+      'api_endpoint',
+      `${shown} ${endpoint.because}`,
+      'Write HOST, HOST:PORT or https://HOST:PORT, for example k3s.example.org:6443 or "[2001:db8::10]:6443".',
+    );
+  const { host, port, isUrl } = endpoint;
+  if (port !== undefined && apiPort !== undefined && port !== apiPort)
+    return refuse(
+      values.host,
+      'api_endpoint',
+      `${shown} has the port ${port}, but api_port is ${apiPort}`,
+      'Remove api_port: both name the port of the endpoint. The port on which the servers listen is https-listen-port in server_config_yaml.',
+    );
+  return { host, port: port ?? apiPort ?? (isUrl ? 443 : undefined) };
 }
 
 function assignmentsOf(values: SettingValues): readonly string[] {
