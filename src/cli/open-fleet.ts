@@ -5,6 +5,7 @@ export { viewOf } from '../engine/step.ts';
 
 import { Confinement, unreadCodes } from '../ansible/inventory/confinement.ts';
 import { thisMachine } from '../ansible/inventory/control-machine.ts';
+import { selectHosts } from '../ansible/inventory/host-selection.ts';
 import { realFiles } from '../ansible/inventory/inventory-files.ts';
 import { withLimitFiles } from '../ansible/inventory/limit-file.ts';
 import { type LoadOptions, loadFleet } from '../ansible/inventory/load-fleet.ts';
@@ -163,13 +164,13 @@ export async function openFleet(
     extraVars: Object.fromEntries(fleet.vars.names().map((name) => [name, fleet.vars.typed(name)])),
     decrypt,
     hostsOf: (pattern) => {
-      const chosen = fleet.select(pattern ?? 'all');
-      const limited =
-        limit === undefined ? chosen : chosen.filter((host) => fleet.select(limit).includes(host));
+      const chosen = pattern === undefined ? [...fleet.hosts.values()] : fleet.select(pattern);
+      const allowed = new Set(limit === undefined ? chosen : selectHosts(fleet, limit));
+      const limited = chosen.filter((host) => allowed.has(host));
       if (limited.length > 0) return limited;
       throw usageError({
         code: 'NO_HOSTS',
-        message: `no host is in ${[pattern, limit].filter((one) => one !== undefined).join(' and in ') || 'the inventory'}`,
+        message: `no host is in ${[pattern, limit?.join(',')].filter((one) => one !== undefined).join(' and in ') || 'the inventory'}`,
         fix: 'See `fleet inventory --graph`.',
       });
     },

@@ -12,29 +12,81 @@ export interface Selectable<One extends { readonly name: string } = Host> {
   readonly unknown?: (name: string) => FleetError;
 }
 
+/** `&` keeps only the hosts of a term, `!` removes them. */
+export type Operator = '' | '&' | '!';
+
+/** One part of a pattern. */
+export interface PatternTerm {
+  readonly operator: Operator;
+  readonly name: string;
+  /** The name of a host or group is literal. That of a `pattern` may have wildcards, a subscript or a regular expression. */
+  readonly kind: 'host' | 'group' | 'pattern';
+}
+
 /**
- * The hosts that match an Ansible pattern. Parts with `&` (in both) and `!` (not in) are applied after the others, in any
- * position.
+ * The hosts that match an Ansible pattern, or a list of patterns and names.
  * @throws FleetError `HOSTS_UNKNOWN` or `HOSTS_PATTERN`.
  */
 export function selectHosts<One extends { readonly name: string }>(
   fleet: Selectable<One>,
-  pattern: string,
+  patterns: string | readonly string[],
 ): readonly One[] {
-  const parts = splitPattern(pattern);
-  const regular = parts.filter((part) => !part.startsWith('!') && !part.startsWith('&'));
-  const narrowing = parts.filter((part) => part.startsWith('&'));
-  const excluding = parts.filter((part) => part.startsWith('!'));
-  let chosen = new Set<One>();
-  for (const part of regular.length === 0 ? ['all'] : regular) {
-    for (const host of matchOne(fleet, part)) chosen.add(host);
-  }
-  for (const part of narrowing) {
-    const kept = new Set(matchOne(fleet, part.slice(1)));
-    chosen = new Set([...chosen].filter((host) => kept.has(host)));
-  }
-  for (const part of excluding) for (const host of matchOne(fleet, part.slice(1))) chosen.delete(host);
-  return [...chosen];
+  return hostsOfTerms(fleet, termsOf(fleet, [patterns].flat()));
+}
+
+/** Parses patterns. Text that is exactly the name of a host or group is not parsed, whatever characters it has. */
+export function termsOf<One extends { readonly name: string }>(
+  fleet: Selectable<One>,
+  patterns: readonly string[],
+): readonly PatternTerm[] {
+  const literal = (operator: Operator, name: string): PatternTerm | undefined => {
+    // `!all` must leave no host, also if one is named so.
+    if (operator !== '' && name === 'all') return undefined;
+    // As in Ansible, a host wins over a group of the same name.
+    if (fleet.hosts.has(name)) return { operator, name, kind: 'host' };
+    return name !== 'all' && fleet.groups.has(name) ? { operator, name, kind: 'group' } : undefined;
+  };
+  const named = (text: string): PatternTerm | undefined =>
+    literal('', text) ?? literal(...withOperator(text));
+  const parsed = (text: string): PatternTerm => {
+    const [operator, name] = withOperator(text);
+    return { operator, name, kind: 'pattern' };
+  };
+  return patterns.flatMap(
+    (pattern) => named(pattern) ?? splitPattern(pattern.trim()).map((part) => named(part) ?? parsed(part)),
+  );
+}
+
+function withOperator(text: string): [Operator, string] {
+  const first = text.charAt(0);
+  return first === '!' || first === '&' ? [first, text.slice(1)] : ['', text];
+}
+
+/**
+ * Terms with `&` and `!` are applied after the others, in any position. Without others they are applied to all hosts.
+ * @throws FleetError `HOSTS_UNKNOWN` or `HOSTS_PATTERN`.
+ */
+export function hostsOfTerms<One extends { readonly name: string }>(
+  fleet: Selectable<One>,
+  terms: readonly PatternTerm[],
+): readonly One[] {
+  const matches = (operator: Operator): readonly (readonly One[])[] =>
+    terms.filter((term) => term.operator === operator).map((term) => matchTerm(fleet, term));
+  const added = matches('');
+  const chosen = new Set(added.length === 0 ? fleet.hosts.values() : added.flat());
+  const kept = matches('&').map((hosts) => new Set(hosts));
+  const excluded = new Set(matches('!').flat());
+  return [...chosen].filter((host) => !excluded.has(host) && kept.every((hosts) => hosts.has(host)));
+}
+
+function matchTerm<One extends { readonly name: string }>(
+  fleet: Selectable<One>,
+  { name, kind }: PatternTerm,
+): readonly One[] {
+  if (kind === 'pattern') return matchPattern(fleet, name);
+  const names = kind === 'host' ? [name] : fleet.groups.get(name)?.hosts;
+  if (names === undefined) throw unknownName(fleet, name);
+  return names.flatMap((member) => fleet.hosts.get(member) ?? []);
 }
 
 /** Splits at commas, or without any at colons, unless the whole is one address or range. */
@@ -60,13 +112,12 @@ function sameMachine<One extends { readonly name: string }>(
 
 const SUBSCRIPT = /^(.+)\[(?:(-?[0-9]+)|([0-9]+)([:-])([0-9]*))\]$/s;
 
-function matchOne<One extends { readonly name: string }>(
+function matchPattern<One extends { readonly name: string }>(
   fleet: Selectable<One>,
   part: string,
 ): readonly One[] {
-  // As in Ansible, a host wins over a group of the same name.
-  const exact = fleet.hosts.get(part) ?? sameMachine(fleet, part);
-  if (exact !== undefined) return [exact];
+  const local = sameMachine(fleet, part);
+  if (local !== undefined) return [local];
   const subscript = part.startsWith('~') ? null : SUBSCRIPT.exec(part);
   if (subscript === null) return matchName(fleet, part);
   const [, name = '', single, from, , to] = subscript;
@@ -103,15 +154,22 @@ function matchName<One extends { readonly name: string }>(
   if (groups.length === 0 || special) {
     for (const host of fleet.hosts.values()) if (matches(host.name)) hosts.add(host);
   }
-  if (hosts.size === 0 && groups.length === 0) {
-    if (fleet.unknown !== undefined) throw fleet.unknown(name);
-    throw usageError({
+  if (hosts.size === 0 && groups.length === 0) throw unknownName(fleet, name);
+  return [...hosts];
+}
+
+function unknownName<One extends { readonly name: string }>(
+  fleet: Selectable<One>,
+  name: string,
+): FleetError {
+  return (
+    fleet.unknown?.(name) ??
+    usageError({
       code: 'HOSTS_UNKNOWN',
       message: `no host or group is named "${name}"`,
       fix: `Known groups: ${shortList([...fleet.groups.keys()])}. List all with: fleet inventory --graph`,
-    });
-  }
-  return [...hosts];
+    })
+  );
 }
 
 function shortList(names: readonly string[]): string {

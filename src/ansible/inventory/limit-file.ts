@@ -8,20 +8,20 @@ import { isFile } from './control-machine.ts';
 import { splitPattern } from './host-selection.ts';
 
 /**
- * A `--limit` with every `@FILE` replaced by the patterns in the file, one per line, such as Ansible's `.retry` files.
+ * The patterns of a `--limit`, with every `@FILE` replaced by the patterns in the file, one per line, such as Ansible's `.retry` files.
  * @throws FleetError `LIMIT_FILE` for an unreadable file
  */
-export async function withLimitFiles(limit: string, cwd = process.cwd()): Promise<string> {
-  if (!limit.includes('@')) return limit;
+export async function withLimitFiles(limit: string, cwd = process.cwd()): Promise<readonly string[]> {
+  if (!/(?:^|[\s,:])@/.test(limit)) return [limit];
   // Blanks separate patterns, but a folder may have one in its name.
   const alone = resolve(cwd, limit.slice(1));
-  if (limit.startsWith('@') && isFile(alone)) return (await patternsIn(alone)).join(',');
+  if (limit.startsWith('@') && isFile(alone)) return patternsIn(alone);
   const parts = await Promise.all(
     splitPattern(limit).map((part) =>
       part.startsWith('@') ? patternsIn(resolve(cwd, part.slice(1))) : [part],
     ),
   );
-  return parts.flat().join(',');
+  return parts.flat();
 }
 
 async function patternsIn(file: string): Promise<readonly string[]> {

@@ -6,7 +6,8 @@ import { type Context, newPlay, report, type Settings } from './context.ts';
 import { checkNotified, handlersOf } from './handlers.ts';
 import { playKeywords } from './keywords.ts';
 import type { Located } from './located.ts';
-import { hostsOf, patternOf } from './play-hosts.ts';
+import { hostsOf } from './play-hosts.ts';
+import { patternOf } from './play-pattern.ts';
 import { maxFailPercentageOf, nameOf, playFlag, serialOf, strategyOf } from './play-settings.ts';
 import { compileRoles, roleNamesOf } from './roles.ts';
 import { inherit, readWords, templateNow, textOf, varsOf, type Words } from './settings.ts';
@@ -26,8 +27,8 @@ export interface PlayOptions {
   readonly extraVars?: Readonly<Record<string, unknown>>;
   readonly tags?: readonly string[];
   readonly skipTags?: readonly string[];
-  /** One more pattern that the hosts must match. */
-  readonly limit?: string;
+  /** The names of the only hosts that plays may choose. */
+  readonly limit?: ReadonlySet<string> | string;
   /** Variables that describe the command line: `ansible_limit`, `ansible_diff_mode` … */
   readonly commandLine?: Readonly<Record<string, unknown>>;
   /** For `order: shuffle`: a number from 0 to 1. */
@@ -78,10 +79,10 @@ export function compilePlay(outer: Context, node: Located, given: Given): Compil
   const vars = { ...own, ...files.fixed };
   const scope = given.scope.with({ ...vars, ...files.guessed }).with(extraVars);
   const at: Context = { ...outer, scope };
-  const pattern = patternOf(at, words);
+  const pattern = patternOf(at, words, given.fleet);
   const hosts = pattern === undefined ? [] : hostsOf(at, pattern, words, given);
   files.check(hosts.map((host) => host.vars.with(vars)));
-  const name = nameOf(at, words) ?? pattern ?? '';
+  const name = nameOf(at, words) ?? pattern?.text ?? '';
   const play = newPlay(folder);
   const usual = scope.raw('ansible_connection') ?? own[CONNECTION_KEYWORDS].ansible_connection;
   play.hasLocalHost =
@@ -106,7 +107,7 @@ export function compilePlay(outer: Context, node: Located, given: Given): Compil
   return {
     name,
     where: node.place,
-    pattern: pattern ?? '',
+    pattern: pattern?.text ?? '',
     tags: said.tags,
     hosts,
     fleet: given.fleet,

@@ -1,56 +1,33 @@
 import { FleetError, type Place } from '../../core/errors.ts';
 import type { Fleet, Host, Variables } from '../../engine/fleet.ts';
-import { splitPattern } from '../inventory/host-selection.ts';
-import { type Context, report } from './context.ts';
+import { hostsOfTerms, type PatternTerm } from '../inventory/host-selection.ts';
+import type { Context } from './context.ts';
+import type { PlayPattern } from './play-pattern.ts';
 import { templateNow, type Words, wordValue } from './settings.ts';
 
 /** How the hosts of a play are chosen. */
 export interface HostChoice {
   readonly fleet: Fleet;
-  /** One more pattern that the hosts must match. */
-  readonly limit?: string;
+  /** The names of the only hosts that may be chosen. */
+  readonly limit?: ReadonlySet<string> | string;
   /** For `order: shuffle`: a number from 0 to 1. */
   readonly random?: () => number;
   /** The variables of a `localhost` that is not in the inventory. */
   readonly scope: Variables;
 }
 
-/** The `hosts` of a play as one pattern; `undefined` after an error, which is reported. */
-export function patternOf(context: Context, words: Words): string | undefined {
-  const entry = words.get('hosts');
-  if (entry === undefined) return undefined;
-  const value = templateNow(context, entry.node.value, entry.node.place);
-  if (value === undefined) return undefined;
-  const parts = [value].flat(2).map((part) => String(part ?? '').trim());
-  if (parts.length === 0 || parts.some((part) => part === '')) {
-    return report(context, {
-      code: 'PLAYBOOK_HOSTS_MISSING',
-      message: "'hosts' is empty",
-      fix: "Write a group or a pattern, or 'all'.",
-      where: entry.node.place,
-    });
-  }
-  return parts.join(',');
-}
-
 /** The hosts that match the pattern and the limit, in the order of the play. */
 export function hostsOf(
   context: Context,
-  pattern: string,
+  pattern: PlayPattern,
   words: Words,
   choice: HostChoice,
 ): readonly Host[] {
   const { fleet, limit } = choice;
   const where = words.get('hosts')?.node.place ?? { file: context.file };
   let hosts = selected(context, pattern, where, choice);
-  if (limit !== undefined) {
-    const kept = new Set(
-      limit.split(/,(?![^[]*\])/).filter((part) => part.trim() !== '').length === 0
-        ? []
-        : selected(context, limit, undefined, choice).map((host) => host.name),
-    );
-    hosts = hosts.filter((host) => kept.has(host.name));
-  }
+  const kept = typeof limit === 'string' ? new Set(limit.split(',')) : limit;
+  if (kept !== undefined) hosts = hosts.filter((host) => kept.has(host.name));
   const order = String(templateNow(context, wordValue(words, 'order'), where) ?? 'inventory');
   if (order === 'shuffle') return shuffled(hosts, choice.random ?? Math.random);
   if (!/^(?:reverse_inventory|(?:reverse_)?sorted)$/.test(order)) return hosts;
@@ -64,11 +41,10 @@ export function hostsOf(
 /** Selects hosts. As in Ansible, an unknown name is a warning, and `localhost` always exists. */
 function selected(
   context: Context,
-  pattern: string,
-  where: Place | undefined,
+  { text: local, terms }: PlayPattern,
+  where: Place,
   { fleet, scope }: HostChoice,
 ): readonly Host[] {
-  const local = pattern.trim();
   if ((local === 'localhost' || local === '127.0.0.1') && !fleet.hosts.has(local)) {
     const vars = {
       inventory_hostname: local,
@@ -77,33 +53,33 @@ function selected(
     };
     return [{ name: local, groups: [], vars: scope.with(vars) }];
   }
-  const parts = splitPattern(pattern);
-  const known = parts.filter((part) => isKnown(context, part, where, fleet));
+  const known = terms.filter((term) => isKnown(context, term, where, fleet));
   const isNobody =
-    parts.some((part) => part.startsWith('&') && !known.includes(part)) ||
-    (parts.some(isChoosing) && !known.some(isChoosing));
-  return isNobody ? [] : fleet.select(known.length === parts.length ? pattern : known.join(','));
+    terms.length === 0 ||
+    terms.some((term) => term.operator === '&' && !known.includes(term)) ||
+    (terms.some(isChoosing) && !known.some(isChoosing));
+  return isNobody ? [] : hostsOfTerms(fleet, known);
 }
 
-/** Whether a part of a pattern names a host or group. Warns if not. */
-function isKnown(context: Context, part: string, where: Place | undefined, fleet: Fleet): boolean {
+/** Whether a term names a host or group. Warns if not. */
+function isKnown(context: Context, term: PatternTerm, where: Place, fleet: Fleet): boolean {
   try {
-    fleet.select(part.replace(/^[!&]/, ''));
+    hostsOfTerms(fleet, [{ ...term, operator: '' }]);
     return true;
   } catch (error) {
     if (!(error instanceof FleetError)) throw error;
     if (/SYNTAX|INVALID|MALFORMED/.test(error.code)) {
-      context.compilation.errors.push(where === undefined ? error : error.within({ where }));
+      context.compilation.errors.push(error.within({ where }));
     } else {
-      context.compilation.warn({ ...error.toFault(), where: where ?? error.where });
+      context.compilation.warn({ ...error.toFault(), where });
     }
     return false;
   }
 }
 
-/** Whether a part of a pattern adds hosts instead of removing some. */
-function isChoosing(part: string): boolean {
-  return !/^[!&]/.test(part);
+/** Whether a term adds hosts instead of removing some. */
+function isChoosing({ operator }: PatternTerm): boolean {
+  return operator === '';
 }
 
 function shuffled(hosts: readonly Host[], random: () => number): readonly Host[] {

@@ -2,6 +2,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Fleet } from '../../engine/fleet.ts';
 import { entriesOf, isFile, isFolder, isShared, stateOf } from '../inventory/control-machine.ts';
+import { selectHosts } from '../inventory/host-selection.ts';
 import { mayHoldVariables } from '../inventory/vars-files.ts';
 import { entryOf, readYaml } from './located.ts';
 
@@ -160,8 +161,8 @@ export function patternsIn(text: string, path: string): readonly unknown[] {
 
 function selects(fleet: Fleet, written: unknown): boolean {
   try {
-    const pattern = [fleet.vars.template(written)].flat().join(',');
-    return pattern !== '' && fleet.select(pattern).length > 0;
+    const patterns = [fleet.vars.template(written)].flat().map((item) => String(item ?? ''));
+    return patterns.some((pattern) => pattern !== '') && selectHosts(fleet, patterns).length > 0;
   } catch {
     // The pattern names other hosts, or needs variables of the playbook.
     return false;

@@ -95,9 +95,10 @@ describe('the same file, saved in another way, is read the same', () => {
       more: 'two words',
     });
 
-    expect(await withLimitFiles(`@${put('hosts.retry', saved(form, '# failed\nnode1\nnode2\n'))}`)).toBe(
-      'node1,node2',
-    );
+    expect(await withLimitFiles(`@${put('hosts.retry', saved(form, '# failed\nnode1\nnode2\n'))}`)).toEqual([
+      'node1',
+      'node2',
+    ]);
     const playbook = put(
       'site.yml',
       saved(form, '- hosts: all\n  vars: {commit: 1234e5, id: 12345678901234567890}\n'),

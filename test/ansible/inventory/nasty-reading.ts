@@ -1,6 +1,7 @@
 import { chmodSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { selectHosts } from '../../../src/ansible/inventory/host-selection.ts';
 import { withLimitFiles } from '../../../src/ansible/inventory/limit-file.ts';
 import { loadFleet } from '../../../src/ansible/inventory/load-fleet.ts';
 import { inventoryList } from '../../../src/ansible/inventory/render.ts';
@@ -71,9 +72,9 @@ export async function readByFleet(inventory: NastyInventory): Promise<Reading> {
       ...(inventory.playbook === undefined ? {} : { playbookFolder: join(cwd, inventory.playbook) }),
       ...(inventory.vaultPassword === undefined ? {} : { vaultPasswordFiles: [join(cwd, 'vault-password')] }),
     });
-    const selected = (pattern: string): readonly string[] | null => {
+    const selected = (pattern: string | readonly string[]): readonly string[] | null => {
       try {
-        return fleet.select(pattern).map((host) => host.name);
+        return selectHosts(fleet, pattern).map((host) => host.name);
       } catch (error) {
         if (!(error instanceof FleetError)) throw error;
         return null;

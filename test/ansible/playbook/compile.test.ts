@@ -39,7 +39,7 @@ describe('plays', () => {
   test('take their hosts from extra vars, and --limit narrows them', async () => {
     const [play] = await compiled('- hosts: "{{ target }}"\n', {
       extraVars: { target: 'all' },
-      limit: 'a1,s1',
+      limit: new Set(['a1', 's1']),
     });
     expect(play?.hosts.map((host) => host.name)).toEqual(['s1', 'a1']);
   });
@@ -48,7 +48,7 @@ describe('plays', () => {
     const warnings: Fault[] = [];
     const [play] = await compiled('- hosts: databases\n', { onWarning: (warning) => warnings.push(warning) });
     expect(play?.hosts).toEqual([]);
-    expect(warnings).toMatchObject([{ code: 'HOST_UNKNOWN', where: { line: 1, column: 10 } }]);
+    expect(warnings).toMatchObject([{ code: 'HOSTS_UNKNOWN', where: { line: 1, column: 10 } }]);
   });
 
   test.each([

@@ -114,7 +114,7 @@ async function open(one: PlaybookCase, folder: string, path: string) {
     tags: one.tags,
     skipTags: one.skipTags,
     startAt: one.startAt,
-    limit: one.limit,
+    limit: one.limit === undefined ? undefined : new Set(fleet.select(one.limit).map(({ name }) => name)),
   });
   return { fleet, plays, extraVars };
 }
