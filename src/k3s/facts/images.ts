@@ -16,7 +16,7 @@ export type ImageArchives = ReadonlyMap<string, ImageArchive>;
  * are unchanged, the node does not read the archive again. The change time of the inode (`%Z`) is not compared, because it changes
  * when the file gets a second hard link. The record is deleted with the data of k3s.
  */
-function imagesRecordPath(folder: string): string {
+export function imagesRecordPath(folder: string): string {
   return `${folder.slice(0, folder.lastIndexOf('/'))}/fleet-image-archives`;
 }
 

@@ -22,7 +22,7 @@ export interface Kept {
   readonly differs: readonly string[];
 }
 
-/** All files in it are kept, because k3s reads all of them. */
+/** All files in it are kept. k3s reads those that end with .yaml or .yml. */
 export const configPartsFolder = `${configFolder}/config.yaml.d`;
 
 /** Other files that are kept besides the binary. */
@@ -52,9 +52,10 @@ first_line "$from/invocation"; printf 'Invocation=%s\\n' "$line"
 binary=${binaryPath}
 if [ ! "$binary" -ef "$from/k3s" ] && [ "$(stat -L -c '%s %Y' "$binary" 2> /dev/null)" != "$(stat -c '%s %Y' "$from/k3s" 2> /dev/null)" ]; then echo "Differs=$binary"; fi
 set -- ${keptPaths(role, systemdFolder)}
-for path in ${configPartsFolder}/*; do [ ! -f "$path" ] || set -- "$@" "$path"; done
+is_read() { case $1 in *.[yY][aA][mM][lL]|*.[yY][mM][lL]) [ -f "$1" ] ;; *) false ;; esac; }
+for path in ${configPartsFolder}/*; do ! is_read "$path" || set -- "$@" "$path"; done
 for path in "$from/files"${configPartsFolder}/*; do
-  [ ! -f "$path" ] || [ -e "\${path#"$from/files"}" ] || set -- "$@" "\${path#"$from/files"}"
+  ! is_read "$path" || [ -e "\${path#"$from/files"}" ] || set -- "$@" "\${path#"$from/files"}"
 done
 for path; do
   if [ -e "$path" ] && [ -e "$from/files$path" ]; then cmp -s "$path" "$from/files$path" || echo "Differs=$path"

@@ -1,13 +1,13 @@
 import { linesOf } from '../../ansible/facts/answer-lines.ts';
-import { sh } from '../../core/shell.ts';
+import { raw, sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
-import { binaryPath, kubeletFolder } from '../rules/paths.ts';
+import { pluginDevices } from '../rules/network-plugins.ts';
+import { binaryPath } from '../rules/paths.ts';
 
 /** What is left on a host after k3s was removed: files that could belong to other programs, and what only a reboot removes. */
 export interface K3sLeftovers {
   /** Folders that are not empty. */
   readonly paths: readonly string[];
-  readonly mounts: readonly string[];
   /** Network devices. */
   readonly devices: readonly string[];
   /** Processes started from the data folder of k3s. */
@@ -22,7 +22,6 @@ const sharedPaths = [
   '/etc/cni/net.d',
   '/opt/cni/bin',
 ];
-const devices = ['cni0', 'flannel.1', 'flannel-v6.1', 'flannel-wg', 'flannel-wg-v6', 'kube-ipvs0'];
 
 /** @param user owner of the ~/.kube to check */
 export function k3sLeftovers(dataFolder: string, user: string): Fact<K3sLeftovers> {
@@ -34,11 +33,8 @@ if [ -n "$home" ]; then set -- "$@" "$home/.kube"; fi
 for path in "$@"; do
   if [ -d "$path" ] && [ -n "$(ls -A "$path" 2> /dev/null)" ]; then echo "path $path"; fi
 done
-for device in ${devices}; do [ ! -e "/sys/class/net/$device" ] || echo "device $device"; done
+for device in /sys/class/net/*; do case \${device##*/} in ${raw(pluginDevices.join('|'))}) echo "device \${device##*/}" ;; esac; done
 data=${dataFolder}
-while read -r _ mount _; do
-  case $mount in "$data"/*|${kubeletFolder}/*|/run/k3s/*) echo "mount $mount" ;; esac
-done < /proc/mounts
 # Containers can have their own k3s (k3d). Their processes are visible too, but use other files.
 ls -l /proc/[0-9]*/exe 2> /dev/null | sed -n 's,.* /proc/\\([0-9]*\\)/exe -> ,\\1 ,p' | while read -r process program; do
   case $program in
@@ -48,7 +44,6 @@ done
 true`,
     parse: ({ stdout }) => ({
       paths: linesOf(stdout, 'path'),
-      mounts: linesOf(stdout, 'mount'),
       devices: linesOf(stdout, 'device'),
       processes: linesOf(stdout, 'process'),
     }),

@@ -1,37 +1,79 @@
-import { dirname } from 'node:path/posix';
+import { posix } from 'node:path';
 import { linesOf } from '../../ansible/facts/answer-lines.ts';
-import { sh } from '../../core/shell.ts';
+import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
+import type { FileKind } from '../rules/file-layout.ts';
 import {
   binaryPath,
   configFolder,
   defaultDataFolder,
   fleetFolder,
   formerAgentUnit,
+  killallPath,
   kubeletFolder,
   leavingDropIn,
-  nodeFolder,
+  type Role,
   stagedFolder,
   uninstallPath,
+  unitName,
 } from '../rules/paths.ts';
-import { partsAroundMounts } from './mounts.ts';
+import { imagesRecordPath } from './images.ts';
+import { hasOtherKubelet, ownFileFunctions, readRecord } from './own-files.ts';
+
+const keptKinds = ['file', 'link', 'mount', 'storage', 'snapshots', 'token', 'more'] as const;
+
+/** Something in or near the directories of k3s that is not removed with it. For `more`, the directory with further files. */
+export interface KeptPath {
+  readonly kind: (typeof keptKinds)[number];
+  readonly path: string;
+}
+
+/** Where k3s has files on a host, according to the inventory. */
+export interface K3sPlaces {
+  readonly dataFolder: string;
+  readonly systemdFolder: string;
+  /** The kubelet's `root-dir`, if it is set. */
+  readonly kubeletRoot?: string | undefined;
+  /** Config files whose text is in the inventory: older releases of fleet kept no record of them. */
+  readonly configFiles?: readonly string[];
+  /** Paths that settings name, and that stay. */
+  readonly named?: readonly KeptPath[];
+  /** The host changes its role from this one: nothing is looked at without its unit, and the staged binary stays. */
+  readonly formerRole?: Role;
+}
 
 /** Files of k3s and fleet on a host. */
 export interface K3sTraces {
   readonly serverUninstaller: boolean;
   readonly agentUninstaller: boolean;
-  /**
-   * Existing paths that only k3s uses. For the mount point of a disk, the entries on the disk instead. Volumes that are mounted in
-   * the data folder are left out, with the folders that lead to them.
-   */
+  /** The files of k3s, and the top directories that have any. */
   readonly paths: readonly string[];
-  /** `/etc/rancher` and `/var/lib/rancher`, if they only have files of k3s. */
-  readonly folders: readonly string[];
+  /** Where links lead to further files of k3s. */
+  readonly linked: readonly string[];
+  /** The directories of the local volumes that go with k3s. */
+  readonly volumes: readonly string[];
+  readonly kept: readonly KeptPath[];
+  /** Another Kubernetes uses the kubelet's directories and the network. */
+  readonly hasOtherKubelet: boolean;
 }
 
-/** Finds files and folders that k3s, its install script or fleet create, and that no other program uses. */
-export function k3sTraces(dataFolder: string, systemdFolder: string): Fact<K3sTraces> {
-  const unitFiles = ['k3s', 'k3s-agent'].flatMap((unit) => [
+export const noTraces: K3sTraces = {
+  serverUninstaller: false,
+  agentUninstaller: false,
+  paths: [],
+  linked: [],
+  volumes: [],
+  kept: [],
+  hasOtherKubelet: false,
+};
+
+/** A disk can have any number of files. */
+const namedPerDirectory = 20;
+
+/** In the order of their removal: the records and the binary are needed to continue one that was interrupted. */
+function topPaths(places: K3sPlaces): readonly (readonly [FileKind, string])[] {
+  const { dataFolder, systemdFolder, kubeletRoot, formerRole } = places;
+  const files = ['k3s', 'k3s-agent'].flatMap((unit) => [
     `${systemdFolder}/${unit}.service`,
     `${systemdFolder}/${unit}.service.env`,
     `/etc/init.d/${unit}`,
@@ -39,63 +81,116 @@ export function k3sTraces(dataFolder: string, systemdFolder: string): Fact<K3sTr
     `/etc/logrotate.d/${unit}`,
     `/var/log/${unit}.log`,
   ]);
-  unitFiles.push(formerAgentUnit);
-  // Commands such as `k3s kubectl` unpack their programs to the default folder, whatever the service uses.
-  const dataFolders = [...new Set([dataFolder, defaultDataFolder])];
-  const paths = [
-    ...unitFiles,
-    ...dataFolders,
-    configFolder,
-    nodeFolder,
-    kubeletFolder,
-    '/run/k3s',
-    '/usr/local/bin/k3s-killall.sh',
-    binaryPath,
-    stagedFolder,
-    fleetFolder,
-    leavingDropIn,
+  files.push(formerAgentUnit, leavingDropIn, killallPath, uninstallPath('server'), uninstallPath('agent'));
+  return [
+    ...files.map((path) => ['file', path] as const),
+    ...(kubeletRoot === undefined ? [] : [['kubelet', kubeletRoot] as const]),
+    ['kubelet', kubeletFolder],
+    ...(dataFolder === defaultDataFolder ? [] : [['data_dir', dataFolder] as const]),
+    // Commands such as `k3s kubectl` unpack their programs to the default directory, whatever the service uses.
+    ['lib_rancher', posix.dirname(defaultDataFolder)],
+    ['etc_rancher', posix.dirname(configFolder)],
+    ['run', '/run/k3s'],
+    ['flannel', '/run/flannel'],
+    ['cni', '/var/lib/cni'],
+    ...(formerRole === undefined ? [['tree', stagedFolder] as const] : []),
+    ['fleet', fleetFolder],
   ];
-  const shared = [configFolder, defaultDataFolder].map((path) => dirname(path));
-  const own = [configFolder, nodeFolder, ...dataFolders];
+}
+
+/**
+ * Prepares `walk_all`, which walks all files of k3s on the host and calls `after_top PATH` after each top path. `$kubelet` is the physical
+ * directory of the kubelet, which mounts it onto itself where / is not a shared mount (with OpenRC, in containers).
+ */
+export function walkOfAllFiles(places: K3sPlaces): ShellScript {
+  const images = `${places.dataFolder}/agent/images`;
+  return sh`${ownFileFunctions}
+cd /
+if ${hasOtherKubelet}; then other_kubelet=yes; fi
+${readRecord}
+recorded=$recorded$(
+  [ ! -r ${imagesRecordPath(images)} ] || while read -r _ _ _ _ _ name; do printf '%s\\n' ${images}/"$name"; done < ${imagesRecordPath(images)}
+  printf '%s\\n' ${places.configFiles ?? []}
+)$nl
+kubelet=; if [ -z "$other_kubelet" ] && physical ${places.kubeletRoot ?? kubeletFolder}; then kubelet=$real; fi
+read_mounts "$kubelet"
+after_top() { :; }
+top() { walk "$1" "$2"; after_top "$2"; }
+walk_all() {
+${lines(...topPaths(places).map(([kind, path]) => sh`  top ${kind} ${path}`))}
+  for link in kubectl crictl ctr; do
+    link=${posix.dirname(binaryPath)}/$link
+    [ ! -L "$link" ] || case $(readlink "$link") in k3s|${binaryPath}) top file "$link" ;; esac
+  done
+  top file ${binaryPath}
+}
+on_directory() { remember_directory "$@"; }
+walk_all`;
+}
+
+/** Finds what a removal of k3s deletes, and what it leaves. */
+export function k3sTraces(places: K3sPlaces): Fact<K3sTraces> {
+  const { systemdFolder, formerRole, named = [] } = places;
+  const former = formerRole && unitName(formerRole);
   return {
-    key: `k3s:traces:${dataFolder}`,
-    sh: sh`nl='
-'; set --; for path in ${paths} ${shared}; do
-  if [ -d "$path" ] && [ ! -L "$path" ]; then set -- "$@" "$path" "$path/.."; fi
-done
-disks=$nl$([ $# = 0 ] || stat -c '%d %n' "$@" | while read -r device path && read -r parent _; do [ "$device" = "$parent" ] || echo "$path"; done)$nl
-is_disk() { case $disks in *"$nl$1$nl"*) ;; *) return 1 ;; esac; }
-[ -e ${uninstallPath('server')} ] && echo server
-[ -e ${uninstallPath('agent')} ] && echo agent
-${partsAroundMounts}
-for path in ${paths}; do
-  if [ ! -e "$path" ] && [ ! -L "$path" ]; then continue; fi
-  case $path in
-    # What is mounted below these is unmounted first.
-    ${kubeletFolder}|/run/k3s) if is_disk "$path"; then find "$path" -mindepth 1 -maxdepth 1 ! -name lost+found; else echo "$path"; fi ;;
-    *) parts "$path" ;;
-  esac
-done
-for folder in ${shared}; do
-  # Links, mount points and the folders that lead to them belong to the host.
-  if [ ! -d "$folder" ] || [ -L "$folder" ] || is_disk "$folder"; then continue; fi
-  case $mounts in *"$nl$folder"/*) continue ;; esac
-  others=
-  for entry in "$folder"/* "$folder"/.[!.]*; do
-    if [ -e "$entry" ] || [ -L "$entry" ]; then
-      ours=; for path in ${own}; do [ "$entry" != "$path" ] || is_disk "$entry" || ours=yes; done
-      [ -n "$ours" ] || others=yes
+    key: `k3s:traces:${JSON.stringify(places)}`,
+    sh: sh`${former === undefined ? [] : sh`[ -e ${`${systemdFolder}/${former}.service`} ] || [ -e ${`/etc/init.d/${former}`} ] || exit 0`}
+[ ! -e ${uninstallPath('server')} ] || echo server
+[ ! -e ${uninstallPath('agent')} ] || echo agent
+${walkOfAllFiles(places)}
+[ -z "$other_kubelet" ] || echo 'other kubelet'
+report() {
+  case $2 in *"$nl"*) set -- "$1" "$(printf %s "$2" | tr '\\n' '?')" ;; esac
+  printf '%s %s\\n' "$1" "$2"
+}
+# Two paths can lead to one directory. What is foreign by one of them can be a file of k3s by the other.
+is_walked() {
+  index=0
+  while next_directory; do
+    if [ "$1" -ef "$directory/" ] && [ ! -L "$1" ]; then return 0; fi
+    if [ "\${1%/*}/" -ef "$directory/" ]; then
+      kind_of "$its_kind" "\${1##*/}"
+      case $kind in foreign|recorded|config|pod) ;; *) [ "$its_kind" = "$2" ] || return 0 ;; esac
     fi
   done
-  [ -n "$others" ] || echo "folder $folder"
-done; true`,
+  return 1
+}
+found= crowded= count=0
+on_own() { found=yes; case $3 in volume) report volume "$1" ;; linked) report linked "$1" ;; esac; }
+on_emptied() { found=yes; }
+on_directory() {
+  if [ "$3" = volume ]; then report volume "$1"; fi
+  if [ -n "$4" ] && [ -L "$2" ]; then report linked "$1"; fi
+}
+on_kept() {
+  if [ "$1" = file ]; then
+    if [ "\${2%/*}" != "$crowded" ]; then crowded=\${2%/*} count=0; fi
+    [ "$count" -le ${namedPerDirectory} ] && ! is_walked "$2" "$parent_kind" || return 0
+    count=$((count + 1))
+    if [ "$count" -gt ${namedPerDirectory} ]; then set -- more "$crowded"; fi
+  fi
+  report "kept $1" "$2"
+}
+after_top() { [ -z "$found" ] || report path "$1"; found=; }
+walk_all
+${lines(
+  ...named.map(
+    ({ kind, path }) =>
+      sh`if [ -e ${path} ] && ! is_walked ${path}; then report ${`kept ${kind}`} ${path}; fi`,
+  ),
+)}
+true`,
     parse: ({ stdout }) => {
-      const found = stdout.split('\n').filter((line) => line !== '');
+      const found = (word: string): readonly string[] => [...new Set(linesOf(stdout, word))];
+      const flags = stdout.split('\n');
       return {
-        serverUninstaller: found.includes('server'),
-        agentUninstaller: found.includes('agent'),
-        paths: found.filter((line) => line.startsWith('/')),
-        folders: linesOf(stdout, 'folder'),
+        serverUninstaller: flags.includes('server'),
+        agentUninstaller: flags.includes('agent'),
+        paths: found('path'),
+        linked: found('linked'),
+        volumes: found('volume'),
+        kept: keptKinds.flatMap((kind) => found(`kept ${kind}`).map((path) => ({ kind, path }))),
+        hasOtherKubelet: flags.includes('other kubelet'),
       };
     },
   };

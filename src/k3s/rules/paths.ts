@@ -3,8 +3,6 @@ import { raw, type ShellScript, sh } from '../../core/shell.ts';
 /** Paths of k3s. @see https://docs.k3s.io/installation/configuration and the install script of k3s */
 export const binaryPath = '/usr/local/bin/k3s';
 export const configFolder = '/etc/rancher/k3s';
-/** Contains the password with which the node joined. */
-export const nodeFolder = '/etc/rancher/node';
 export const configPath = `${configFolder}/config.yaml`;
 /** k3s reads config.yaml.d after config.yaml, in alphabetical order. A `+` after a key adds to a list instead of replacing it. */
 export const fleetConfigPath = `${configFolder}/config.yaml.d/90-fleet.yaml`;
@@ -50,6 +48,9 @@ export function runningUnit(unit: string): { readonly found: ShellScript; readon
 export function uninstallPath(role: Role): string {
   return role === 'server' ? '/usr/local/bin/k3s-uninstall.sh' : '/usr/local/bin/k3s-agent-uninstall.sh';
 }
+
+/** The script that ends k3s and its pods; the install script writes it. */
+export const killallPath = '/usr/local/bin/k3s-killall.sh';
 
 /** Files of fleet on a node. */
 export const fleetFolder = '/usr/local/lib/fleet';

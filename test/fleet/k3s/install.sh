@@ -264,6 +264,7 @@ done
 for net in cni0 flannel.1 flannel-v6.1 kube-ipvs0 flannel-wg flannel-wg-v6; do
   if [ -d "/sys/class/net/$net" ]; then ip link delete "$net"; fi
 done
+if command -v tailscale >/dev/null; then tailscale set --advertise-routes=; fi
 rm -rf /var/lib/cni/
 if command -v iptables-save >/dev/null 2>&1 && iptables-save 2>/dev/null | grep -qE 'KUBE-|CNI-|flannel'; then
   iptables-save | grep -v KUBE- | grep -v CNI- | grep -iv flannel | iptables-restore
@@ -314,11 +315,14 @@ empty_around_mounts() {
 rm -rf /etc/rancher/k3s
 rm -rf /run/k3s
 rm -rf /run/flannel
-empty_around_mounts "\${K3S_DATA_DIR:-/var/lib/rancher/k3s}"
+# Without quotes, as in k3s: of a path with a blank, the part before it is deleted.
+empty_around_mounts \${K3S_DATA_DIR:-/var/lib/rancher/k3s}
 rm -rf /var/lib/kubelet
 rm -f $BIN_DIR/k3s
 rm -f $KILLALL_SH
-if type yum >/dev/null 2>&1 && rpm -q k3s-selinux >/dev/null 2>&1; then
+if type dnf >/dev/null 2>&1 && rpm -q k3s-selinux >/dev/null 2>&1; then
+  dnf remove -y k3s-selinux
+elif type yum >/dev/null 2>&1 && rpm -q k3s-selinux >/dev/null 2>&1; then
   yum remove -y k3s-selinux
 elif type zypper >/dev/null 2>&1 && rpm -q k3s-selinux >/dev/null 2>&1; then
   zypper remove -y k3s-selinux

@@ -108,7 +108,7 @@ const facts: readonly Fact<unknown>[] = [
   withProcess('server', k3sNodes),
   lastLogLines('server'),
   lastLogLines('agent'),
-  k3sTraces(at('etcd'), '/etc/systemd/system'),
+  k3sTraces({ dataFolder: at('etcd'), systemdFolder: '/etc/systemd/system' }),
   k3sLeftovers(at('etcd'), 'root'),
   leftovers(at('etcd'), at('units')),
   userKubectl('root'),
@@ -167,14 +167,6 @@ function shown(value: unknown): unknown {
 
 describe('their answers on this machine', () => {
   const ask = <Value>(fact: Fact<Value>): Value => fact.parse(runIn('dash', fact.sh));
-
-  it('for a disk mounted on a folder of k3s: its entries, not the mount point', () => {
-    const left = mkdtempSync('/dev/shm/fleet-traces-');
-    const { paths } = ask(k3sTraces('/dev/shm', at('units')));
-    rmSync(left, { recursive: true });
-    expect(paths).toContain(left);
-    expect(paths).not.toContain('/dev/shm');
-  });
 
   it('the proxies of the environment, if k3s has no environment file yet', () => {
     const fact = installation('server', at('missing'));
@@ -302,6 +294,8 @@ goroutine 1 [running]:`;
   });
 
   it('files of k3s: here only those of the test', () => {
-    expect(ask(k3sTraces(at('etcd'), at('units'))).paths).toContain(at('etcd'));
+    expect(ask(k3sTraces({ dataFolder: at('etcd'), systemdFolder: at('units') })).paths).toContain(
+      at('etcd'),
+    );
   });
 });

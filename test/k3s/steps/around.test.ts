@@ -5,6 +5,7 @@ import type { EtcdUse } from '../../../src/k3s/facts/etcd-history.ts';
 import type { InUse } from '../../../src/k3s/facts/in-use.ts';
 import type { K3sNode, K3sNodes } from '../../../src/k3s/facts/nodes.ts';
 import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
+import { type K3sTraces, noTraces } from '../../../src/k3s/facts/traces.ts';
 import { entryFromK3s, mergeKubeconfig } from '../../../src/k3s/rules/kubeconfig.ts';
 import { k3sChartsStep } from '../../../src/k3s/steps/airgap/charts.ts';
 import { k3sAbsentStep } from '../../../src/k3s/steps/node/absent.ts';
@@ -182,42 +183,32 @@ describe('kubectl for the login user', () => {
 });
 
 describe('removing k3s', () => {
-  it.each<[string, boolean, boolean, string[], string[]]>([
-    ['nothing there', false, false, [], []],
+  const end = 'run /usr/local/bin/k3s-killall.sh, and remove the devices and rules of the pod network';
+  const paths = ['/etc/rancher'];
+  const files = 'remove the files of k3s: /etc/rancher';
+
+  it.each<[string, Partial<K3sTraces>, string[]]>([
+    ['nothing there', {}, []],
+    ['only files of others', { kept: [{ kind: 'file', path: '/etc/rancher/rke2' }] }, []],
+    ['a server', { serverUninstaller: true, paths }, [end, 'run /usr/local/bin/k3s-uninstall.sh', files]],
     [
-      'a server',
-      true,
-      false,
-      ['/var/lib/rancher/k3s'],
-      ['run /usr/local/bin/k3s-uninstall.sh', 'remove /var/lib/rancher/k3s and all below it'],
+      'an agent',
+      { agentUninstaller: true, paths },
+      [end, 'run /usr/local/bin/k3s-agent-uninstall.sh', files],
     ],
-    ['an agent', false, true, [], ['run /usr/local/bin/k3s-agent-uninstall.sh']],
+    ['what an uninstall left', { paths }, [files]],
     [
-      'what an uninstall left',
-      false,
-      false,
-      ['/etc/rancher/k3s'],
-      ['remove /etc/rancher/k3s and all below it'],
+      'beside another Kubernetes, whose pods and network stay',
+      { serverUninstaller: true, paths, hasOtherKubelet: true },
+      ['stop k3s', 'run /usr/local/bin/k3s-uninstall.sh', files],
     ],
-    [
-      "the kubelet's folder, which may be mounted onto itself",
-      false,
-      false,
-      ['/var/lib/kubelet'],
-      [
-        'unmount /var/lib/kubelet if the kubelet mounted it onto itself',
-        'remove /var/lib/kubelet and all below it',
-      ],
-    ],
-  ])('%s', async (_name, serverUninstaller, agentUninstaller, paths, actions) => {
+  ])('%s', async (_name, traces, actions) => {
     const host = (await nodesOf({ vars: { k3s_server_location: '/mnt/k3s' } }))('s1');
-    const seen = { traces: { serverUninstaller, agentUninstaller, paths, folders: [] } };
+    const seen = { traces: { ...noTraces, ...traces } };
     const plan = decided(k3sAbsentStep, seen, host);
     expect(actionsIn(plan)).toEqual(actions);
-    if (serverUninstaller || agentUninstaller)
-      expect(scriptsIn(plan), 'whose containers end').toMatch(
-        /^K3S_DATA_DIR=\/mnt\/k3s \/usr\/local\/bin\/k3s-/,
-      );
+    if (actions.includes(end))
+      expect(scriptsIn(plan), 'whose containers end').toContain('K3S_DATA_DIR in /mnt/k3s');
     if (actions.length > 0) expect(settled(k3sAbsentStep, seen, host).verdict).toBe('unchanged');
   });
 });

@@ -3,6 +3,7 @@ import { sha256Of } from '../../../src/ansible/facts/file.ts';
 import { Secret } from '../../../src/core/secret.ts';
 import type { HostView } from '../../../src/engine/step.ts';
 import type { FoundMarks, K3sNode, K3sNodes } from '../../../src/k3s/facts/nodes.ts';
+import { noTraces } from '../../../src/k3s/facts/traces.ts';
 import { mergeKubeconfig } from '../../../src/k3s/rules/kubeconfig.ts';
 import { leftoversStep } from '../../../src/k3s/steps/host/interrupted-runs.ts';
 import { k3sLeftoversStep } from '../../../src/k3s/steps/host/leftovers.ts';
@@ -486,9 +487,15 @@ users: [{name: default, user: {client-key-data: a2V5}}]
   });
 
   it('reports what it keeps', async () => {
-    const seen = { left: { paths: ['/var/log/pods'], mounts: [], devices: ['cni0'], processes: [] } };
+    const seen = {
+      left: { paths: ['/var/log/pods'], devices: ['cni0'], processes: [] },
+      traces: { ...noTraces, kept: [{ kind: 'storage' as const, path: '/mnt/volumes' }] },
+    };
     expect(decided(k3sLeftoversStep, seen, (await nodesOf())('s1'))).toMatchObject({
-      warning: { code: 'LEFT_BEHIND', message: 's1 still has /var/log/pods, the network device cni0' },
+      warning: {
+        code: 'LEFT_BEHIND',
+        message: 's1 still has /var/log/pods, the network device cni0, the local volumes in /mnt/volumes',
+      },
     });
   });
 });

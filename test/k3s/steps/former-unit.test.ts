@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Installation } from '../../../src/k3s/facts/installation.ts';
+import { noTraces } from '../../../src/k3s/facts/traces.ts';
 import { parseEnvFile } from '../../../src/k3s/rules/env-file.ts';
 import { formerAgentUnit } from '../../../src/k3s/rules/paths.ts';
 import { absentActions } from '../../../src/k3s/steps/node/absent.ts';
@@ -42,11 +43,11 @@ it('an agent with the former unit gets the usual one, which replaces it last', a
 });
 
 it('k3s without uninstall scripts is ended before its files are removed', () => {
-  const traces = { serverUninstaller: false, agentUninstaller: false, folders: [] };
+  const places = { dataFolder: '/var/lib/rancher/k3s', systemdFolder: '/etc/systemd/system' };
   const kinds = (paths: readonly string[]) =>
-    absentActions({ ...traces, paths }, '/var/lib/rancher/k3s').map((action) =>
-      action.kind === 'run' ? action.what : action.kind,
+    absentActions({ ...noTraces, paths }, places).map((action) =>
+      action.kind === 'run' ? action.what.split(/[,:]/)[0] : action.kind,
     );
-  expect(kinds([formerAgentUnit])).toEqual(['end k3s and its pods', 'remove']);
-  expect(kinds(['/etc/rancher/k3s'])).toEqual(['remove']);
+  expect(kinds([formerAgentUnit])).toEqual(['end k3s and its pods', 'remove the files of k3s']);
+  expect(kinds(['/etc/rancher/k3s'])).toEqual(['remove the files of k3s']);
 });

@@ -84,12 +84,6 @@ describe('the database of another server', () => {
   const aside = (state: RestoreState, own: ServerData, service = stopped) =>
     planned(k3sRestoreAsideStep, { stamp }, { service, state, data: own }, 's2');
 
-  it('is moved and not deleted, and its snapshots stay', async () => {
-    const plan = await aside(nothing, member);
-    expect(scriptsIn(plan)).toContain(`mv ${data}/server/db ${data}/server/db-before-restore-${stamp}`);
-    expect(scriptsIn(plan)).not.toMatch(/\brm\b/);
-  });
-
   /** The data folder of a stopped server, in which the script of a step runs. */
   const onDisk = () => {
     const folder = mkdtempSync(join(tmpdir(), 'fleet-restore-'));

@@ -111,9 +111,12 @@ describe('restoring SQLite', () => {
     const [name = ''] = made.save().names;
     const { folder } = made;
     writeFileSync(join(folder, 'db', 'state.db'), 'later');
-    for (const shared of ['tls', 'cred']) {
+    for (const [shared, file] of [
+      ['tls', 'server-ca.key'],
+      ['cred', 'passwd'],
+    ] as const) {
       mkdirSync(join(folder, shared));
-      writeFileSync(join(folder, shared, 'file'), 'later');
+      writeFileSync(join(folder, shared, file), 'later');
     }
     symlinkSync(join(folder, 'token'), join(folder, 'node-token'));
     writeFileSync(join(folder, 'fleet-restore'), `${stamp}\n${name}\nbegun\n`);
@@ -167,14 +170,14 @@ describe('restoring SQLite', () => {
       if (broken > 2) {
         // An empty cluster.
         mkdirSync(join(folder, 'tls'));
-        for (const file of ['db/state.db', 'db/state.db-shm', 'tls/file'])
+        for (const file of ['db/state.db', 'db/state.db-shm', 'tls/server-ca.key'])
           writeFileSync(join(folder, file), 'rogue');
       }
       expect(restore()).toMatchObject({ status: 0, stderr: '' });
       expect(readFileSync(join(folder, 'db', 'state.db'), 'utf8')).toContain(bootstrapKey);
       expect(readdirSync(join(folder, 'db')).sort()).toEqual(['snapshots', 'state.db', 'state.db-wal']);
       expect(existsSync(join(folder, 'tls'))).toBe(false);
-      expect(readFileSync(join(aside, 'tls', 'file'), 'utf8')).toBe('later');
+      expect(readFileSync(join(aside, 'tls', 'server-ca.key'), 'utf8')).toBe('later');
       expect(readdirSync(snapshots)).toEqual([name]);
     },
   );

@@ -11,6 +11,7 @@ import { StepNode } from '../../ansible/steps/on-node.ts';
 
 const data = '/var/lib/rancher/k3s';
 const uninstaller = '/usr/local/bin/k3s-uninstall.sh';
+const places = { dataFolder: data, systemdFolder: '/etc/systemd/system' };
 let node: StepNode;
 
 beforeAll(async () => {
@@ -37,11 +38,11 @@ chmod +x ${uninstaller}`);
 });
 
 async function remove(keepsPolicy = false): Promise<readonly Action[]> {
-  const traces = k3sTraces(data, '/etc/systemd/system');
+  const traces = k3sTraces(places);
   const look = async () => traces.parse(await node.run(traces.sh.text));
-  const actions = absentActions(await look(), data, keepsPolicy);
+  const actions = absentActions(await look(), places, { policy: keepsPolicy });
   await node.perform(actions);
-  expect(absentActions(await look(), data, keepsPolicy)).toEqual([]);
+  expect(absentActions(await look(), places)).toEqual([]);
   return actions;
 }
 
@@ -73,7 +74,6 @@ mkdir -p ${data}/server/db && mount -t tmpfs none ${data}/server/db && echo old 
     `precious\n${data}:\nserver\nstorage\n\n${data}/server/db:`,
   );
   expect(await mounted(`${data}/storage`)).toBe('yes');
-  expect(await node.says('ls -d /run/fleet-mounts-aside')).toBe('');
   await node.run(`umount ${data}/storage ${data}/server/db; rm -rf /var/lib/rancher`);
 });
 

@@ -5,6 +5,7 @@ import type { InUse } from '../../../src/k3s/facts/in-use.ts';
 import type { Kept } from '../../../src/k3s/facts/kept.ts';
 import type { K3sNode, K3sNodes } from '../../../src/k3s/facts/nodes.ts';
 import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
+import { noTraces } from '../../../src/k3s/facts/traces.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
 import { k3sOtherRoleStep } from '../../../src/k3s/steps/node/other-role.ts';
 import { k3sUpgradableStep } from '../../../src/k3s/steps/preflight/upgradable.ts';
@@ -337,7 +338,7 @@ describe('a host with the other role', () => {
       there: { otherRole },
       service: running,
       data: { datastore: 'none', token: undefined, running: true, hostName: on },
-      traces: { serverUninstaller: true, agentUninstaller: false, paths: ['/etc/rancher/k3s'], folders: [] },
+      traces: { ...noTraces, serverUninstaller: true, paths: ['/etc/rancher/k3s'] },
       hostName: named(on),
       nodes: new Map(servers.map((name) => [name, told(...others)])),
     };

@@ -31,7 +31,7 @@ const args = Type.Object(
 
 interface Seen {
   readonly policy: SelinuxPolicy;
-  readonly traces: K3sTraces;
+  readonly traces: Pick<K3sTraces, 'paths'>;
   readonly facts: HostFacts;
   readonly folder: readonly AirgapFile[];
 }
@@ -62,7 +62,7 @@ export const k3sAirgapSelinuxStep = defineStep<typeof args, Seen>({
     const { k3sServerLocation, systemdDir } = node.settings;
     return {
       policy: ask(selinuxPolicy),
-      traces: ask(k3sTraces(k3sServerLocation, systemdDir)),
+      traces: ask(k3sTraces({ dataFolder: k3sServerLocation, systemdFolder: systemdDir })),
       facts: ask(hostFacts),
       folder: askAirgapFolder(node),
     };

@@ -39,7 +39,7 @@ const args = Type.Object(
 
 interface Seen {
   readonly upgrades?: SystemUpgrades;
-  readonly traces?: K3sTraces;
+  readonly traces?: Pick<K3sTraces, 'paths'>;
   readonly reboot?: RebootReasons;
 }
 
@@ -54,7 +54,7 @@ export const systemUpgradeStep = defineStep<typeof args, Seen>({
     const { k3sServerLocation, systemdDir } = k3sNode(host).settings;
     return {
       upgrades: ask(systemUpgrades),
-      traces: ask(k3sTraces(k3sServerLocation, systemdDir)),
+      traces: ask(k3sTraces({ dataFolder: k3sServerLocation, systemdFolder: systemdDir })),
       reboot: ask(rebootReasons),
     };
   },

@@ -1,50 +1,73 @@
-import { sh } from '../../../core/shell.ts';
+import { posix } from 'node:path';
+import { listed } from '../../../core/words.ts';
 import type { Action } from '../../../engine/action.ts';
 import type { Danger } from '../../../engine/danger.ts';
 import { ask } from '../../../engine/fact.ts';
 import { change, unchanged } from '../../../engine/step.ts';
-import { type K3sTraces, k3sTraces } from '../../facts/traces.ts';
-import { kubeletFolder, uninstallPath } from '../../rules/paths.ts';
+import { type K3sPlaces, type K3sTraces, type KeptPath, k3sTraces, noTraces } from '../../facts/traces.ts';
+import { defaultDataFolder, uninstallPath } from '../../rules/paths.ts';
+import { placesOf, sparedOn } from './k3s-places.ts';
 import { nodeStep } from './node-step.ts';
-import { endWithoutScript, runUninstallScript, unmountKubeletFolder } from './uninstall.ts';
+import {
+  deleteFiles,
+  endOnlyK3s,
+  endWithoutScript,
+  endWithScript,
+  runUninstallScript,
+  type Spared,
+} from './uninstall.ts';
 
-/** k3s' uninstall script removes network devices and firewall rules. The step removes the rest. */
 export const k3sAbsentStep = nodeStep({
   name: 'k3s_absent',
-  summary: 'k3s, its data and its configuration are removed from the host.',
-  look(node) {
-    const { k3sServerLocation, systemdDir } = node.settings;
-    return { traces: ask(k3sTraces(k3sServerLocation, systemdDir)) };
-  },
-  plan(seen, node) {
-    const { paths, folders } = seen.traces;
-    const [first, ...rest] = absentActions(seen.traces, node.settings.k3sServerLocation);
+  summary:
+    'k3s, its data, its configuration and its pod network are removed from the host. Files of others, links and mount points stay.',
+  look: (node) => ({ traces: ask(k3sTraces(placesOf(node))) }),
+  plan({ traces }, node) {
+    const places = placesOf(node);
+    const [first, ...rest] = absentActions(traces, places, sparedOn(node));
     if (first === undefined) return unchanged('k3s is not installed here');
-    return change(
-      `${[...uninstallers(seen.traces), ...paths, ...folders].join(', ')} are here`,
-      [first, ...rest],
-      {
-        dangers: [k3sLost(seen.traces, node.settings.k3sServerLocation)],
-        touches: 'everything',
-        after: { traces: { serverUninstaller: false, agentUninstaller: false, paths: [], folders: [] } },
-      },
-    );
+    return change(`k3s has files in ${traces.paths.join(', ')}`, [first, ...rest], {
+      dangers: [k3sLost(traces, places.dataFolder)],
+      touches: 'everything',
+      after: { traces: { ...noTraces, kept: traces.kept } },
+    });
   },
 });
 
-/** What a person must know of before k3s is removed, in one sentence for all of its paths. */
+/** What a person must know of before k3s is removed: what goes, and what stays. */
 export function k3sLost(traces: K3sTraces, dataFolder: string): Danger {
-  const isWhole = traces.paths.includes(dataFolder);
-  const hasData =
-    uninstallers(traces).length > 0 || traces.paths.some((path) => path.startsWith(`${dataFolder}/`));
-  const kept = isWhole ? '' : ', except for disks that are mounted there';
-  return {
-    kind: 'removes',
-    what:
-      isWhole || hasData
-        ? `remove k3s and all in ${dataFolder}, with the database and local volumes${kept}`
-        : 'remove what is left of k3s',
-  };
+  const { paths, linked, volumes, kept } = traces;
+  const top = dataFolder === defaultDataFolder ? posix.dirname(dataFolder) : dataFolder;
+  const removal =
+    uninstallers(traces).length > 0 || paths.includes(top)
+      ? `remove k3s and its data in ${listed([dataFolder, ...linked])}, with any database, keys and snapshots there`
+      : `remove what is left of k3s${linked.length === 0 ? '' : `, also in ${listed(linked)}`}`;
+  const parts = [
+    removal,
+    ...(volumes.length === 0
+      ? []
+      : [`delete the local volume${volumes.length === 1 ? '' : 's'} ${listed(volumes)}`]),
+    ...(kept.length === 0 ? [] : [`keep ${keptPhrases(kept).join('; ')}`]),
+  ];
+  return { kind: 'removes', what: parts.join('; ') };
+}
+
+const keptWords: Readonly<Record<KeptPath['kind'], (paths: string) => string>> = {
+  storage: (paths) => `the local volumes in ${paths}`,
+  snapshots: (paths) => `the snapshots in ${paths}`,
+  token: (paths) => `the token in ${paths}`,
+  file: (paths) => `what k3s did not make: ${paths}`,
+  more: (paths) => `more such files in ${paths}`,
+  link: (paths) => `the link at ${paths}, without the files of k3s behind it`,
+  mount: (paths) => `the mount at ${paths}, without the files of k3s on it`,
+};
+
+/** One phrase for each kind of path that stays. */
+export function keptPhrases(kept: readonly KeptPath[]): readonly string[] {
+  return Object.entries(keptWords).flatMap(([kind, words]) => {
+    const paths = kept.filter((one) => one.kind === kind).map(({ path }) => path);
+    return paths.length === 0 ? [] : [words(listed(paths))];
+  });
 }
 
 function uninstallers({ serverUninstaller, agentUninstaller }: K3sTraces): readonly string[] {
@@ -54,25 +77,19 @@ function uninstallers({ serverUninstaller, agentUninstaller }: K3sTraces): reado
   ];
 }
 
-/**
- * The actions that remove k3s; none if there is nothing to remove. Their dangers are those of `k3sLost`.
- * @param keepsPolicy whether k3s' SELinux policy stays, for a host that becomes a node again
- */
-export function absentActions(traces: K3sTraces, dataFolder: string, keepsPolicy = false): readonly Action[] {
-  const hasUnit = traces.paths.some((path) => path.endsWith('.service'));
-  const hasKubeletFolder = traces.paths.some((path) => `${path}/`.startsWith(`${kubeletFolder}/`));
+/** The actions that remove k3s; none if there is nothing to remove. Their dangers are those of `k3sLost`. */
+export function absentActions(traces: K3sTraces, places: K3sPlaces, spared: Spared = {}): readonly Action[] {
+  if (traces.paths.length === 0) return [];
   return [
-    ...(hasUnit && uninstallers(traces).length === 0 ? [endWithoutScript] : []),
-    ...uninstallers(traces).map((script) => runUninstallScript(script, dataFolder, keepsPolicy)),
-    ...(hasKubeletFolder ? [unmountKubeletFolder(dataFolder)] : []),
-    ...traces.paths.map((path): Action => ({ kind: 'remove', path, recursive: true, danger: 'none' })),
-    // The script may have removed them already, and somebody may have added files since.
-    ...traces.folders.map(
-      (folder): Action => ({
-        kind: 'run',
-        what: `remove ${folder} if it is empty`,
-        script: sh`[ ! -d ${folder} ] || rmdir ${folder} 2> /dev/null; true`,
-      }),
-    ),
+    ...endActions(traces, places, spared),
+    ...uninstallers(traces).map((script) => runUninstallScript(script, spared)),
+    deleteFiles(places, traces.paths),
   ];
+}
+
+function endActions(traces: K3sTraces, { dataFolder }: K3sPlaces, spared: Spared): readonly Action[] {
+  const hasScripts = uninstallers(traces).length > 0;
+  if (!hasScripts && !traces.paths.some((path) => path.endsWith('.service'))) return [];
+  if (traces.hasOtherKubelet) return [endOnlyK3s];
+  return [hasScripts ? endWithScript(dataFolder, spared) : endWithoutScript];
 }

@@ -7,6 +7,7 @@ import type { InUse } from '../../facts/in-use.ts';
 import { sharedOfCluster } from '../../facts/restore-state.ts';
 import type { ServerData } from '../../facts/server-data.ts';
 import { unitName } from '../../rules/paths.ts';
+import { serverDataFunctions, setAsideFromServer } from '../restore/set-aside.ts';
 import { nodeStep } from './node-step.ts';
 import { askServerData, askService } from './questions.ts';
 import { stopAction } from './running.ts';
@@ -36,15 +37,15 @@ export const k3sEmptyEtcdStep = nodeStep<Seen>({
     const move: Action = {
       kind: 'run',
       what: `move ${folder}/db/etcd aside`,
+      danger: 'none',
       checksFirst: true,
       // The database is moved last: until then, an interrupted run is continued.
       script: sh`[ "$(${etcdUse(node.settings.k3sServerLocation).sh})" = empty ] || exit ${changedMeanwhile}
-set -e; umask 077; cd ${folder}
-old=db/etcd-old-$(date +%s); mkdir "$old"
-for name in ${[...sharedOfCluster]}; do
-  if [ -e "$name" ] || [ -L "$name" ]; then mv "$name" "$old/"; fi
-done
-mv db/etcd "$old/"; sync`,
+${serverDataFunctions}
+set -e; umask 077
+aside=${folder}/db/etcd-old-$(date +%s); mkdir "$aside"
+${setAsideFromServer(node.settings.k3sServerLocation, sharedOfCluster)}
+set_aside etcd ${folder}/db/etcd "$aside/etcd"; sync`,
     };
     return change(
       'its first start failed before there was a cluster',

@@ -1,17 +1,20 @@
 import { hostName } from '../../../ansible/facts/host-name.ts';
+import { sh } from '../../../core/shell.ts';
 import type { Action } from '../../../engine/action.ts';
 import { ask, askEach } from '../../../engine/fact.ts';
 import { change, type Plan, refuse, unchanged } from '../../../engine/step.ts';
 import { type InUse, inUse } from '../../facts/in-use.ts';
 import type { Installation } from '../../facts/installation.ts';
+import { configPartsFolder } from '../../facts/kept.ts';
 import { k3sNodes } from '../../facts/nodes.ts';
 import type { ServerData } from '../../facts/server-data.ts';
-import { type K3sTraces, k3sTraces } from '../../facts/traces.ts';
-import { stagedFolder, unitName } from '../../rules/paths.ts';
+import { type K3sPlaces, type K3sTraces, k3sTraces, noTraces } from '../../facts/traces.ts';
+import { configPath, unitName } from '../../rules/paths.ts';
 import { kubeletSwapFile } from '../host/kubelet-swap.ts';
 import { absentActions, k3sLost } from './absent.ts';
 import { answerWithVotes, withoutNode } from './cluster-nodes.ts';
-import { nodeNameOf } from './node.ts';
+import { placesOf, sparedOn } from './k3s-places.ts';
+import { type K3sNodeView, nodeNameOf } from './node.ts';
 import { deleteNode, drainBefore, mayStopFirst, removalHindrance, sameNode } from './node-removal.ts';
 import { nodeStep } from './node-step.ts';
 import type { NodesSeen } from './own-node.ts';
@@ -36,7 +39,7 @@ export const k3sOtherRoleStep = nodeStep<Seen>({
     there: askInstallation(node),
     service: ask(inUse(node.role === 'server' ? 'agent' : 'server', node.settings.systemdDir)),
     data: askServerData(node),
-    traces: ask(k3sTraces(node.settings.k3sServerLocation, node.settings.systemdDir)),
+    traces: ask(k3sTraces(formerPlaces(node))),
     hostName: ask(hostName),
     nodes: askEach(
       node.servers.filter((server) => server !== host.name),
@@ -76,15 +79,12 @@ export const k3sOtherRoleStep = nodeStep<Seen>({
           ...deleteNode(name, answering.server, sameNode(name, answering)),
         ]
       : [];
-    const traces = {
-      ...seen.traces,
-      // The staged binary is for the new role.
-      paths: seen.traces.paths.filter((path) => path !== stagedFolder),
-    };
+    const { traces } = seen;
     const [first, ...rest] = [
       ...leaving,
-      ...absentActions(traces, node.settings.k3sServerLocation, true),
-      // The host was prepared for its new role before, and all of /etc/rancher/k3s has just been removed.
+      ...absentActions(traces, formerPlaces(node), { ...sparedOn(node), policy: true }),
+      ...(was === 'server' ? disableServerConfig(traces) : []),
+      // The host was prepared for its new role before, and fleet's files in /etc/rancher/k3s have just been removed.
       ...kubeletSwapFile(node),
     ];
     if (first === undefined) return unchanged(`nothing is left of the ${was}`);
@@ -95,9 +95,27 @@ export const k3sOtherRoleStep = nodeStep<Seen>({
         there: { ...seen.there, otherRole: false },
         service: { ...seen.service, state: 'absent', invocation: '', newerThanStart: [] },
         data: { ...seen.data, datastore: 'none', token: undefined, running: false },
-        traces: { serverUninstaller: false, agentUninstaller: false, paths: [], folders: [] },
+        traces: noTraces,
         nodes: withoutNode(seen.nodes, name),
       },
     });
   },
 });
+
+function formerPlaces(node: K3sNodeView): K3sPlaces {
+  return { ...placesOf(node), formerRole: node.role === 'server' ? 'agent' : 'server' };
+}
+
+/** An agent ends at a setting that only servers know, and k3s reads no file with another ending. */
+function disableServerConfig({ kept }: K3sTraces): readonly Action[] {
+  return kept
+    .filter(({ kind, path }) => kind === 'file' && /\/config\.yaml(?:\.d\/[^/]+\.ya?ml)?$/.test(path))
+    .map(({ path }) => ({
+      kind: 'run',
+      what: `rename ${path} to ${path}.of-server`,
+      danger: 'none',
+      script: sh`for read in ${configPath} ${configPartsFolder}/*; do
+  [ ! "$read" -ef ${path} ] || mv -n "$read" "$read.of-server" || exit 1
+done`,
+    }));
+}

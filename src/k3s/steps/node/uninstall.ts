@@ -1,126 +1,141 @@
 import { type ShellScript, sh } from '../../../core/shell.ts';
 import type { Run } from '../../../engine/action.ts';
-import { readMounts } from '../../facts/mounts.ts';
-import { kubeletFolder } from '../../rules/paths.ts';
+import { deleteWhileWalking } from '../../facts/own-files.ts';
+import { type K3sPlaces, walkOfAllFiles } from '../../facts/traces.ts';
+import { killallPath } from '../../rules/paths.ts';
+import { removePodNetwork } from './network-cleanup.ts';
 
-const killScript = '/usr/local/bin/k3s-killall.sh';
+const longRun = { kind: 'run', danger: 'none', survives: true, deadlineMs: 600_000 } as const;
 
-/** Where volumes of others are mounted while k3s' uninstall script deletes the folder that they were in. */
-const asideFolder = '/run/fleet-mounts-aside';
-
-/**
- * Runs k3s' uninstall script. It deletes folders together with what is still mounted in them: volumes whose NFS server does not answer,
- * and disks of the user. So volumes of pods are unmounted before, and disks are out of the way meanwhile.
- * @param keepsPolicy the host becomes a node again, and needs k3s' SELinux policy for that. The script would remove it, and on a
- * read-only system it comes back only with a reboot.
- */
-export function runUninstallScript(script: string, dataFolder: string, keepsPolicy: boolean): Run {
-  return {
-    kind: 'run',
-    what: `run ${script}`,
-    danger: 'none',
-    survives: true,
-    deadlineMs: 600_000,
-    // The scripts find the containers to end by the data folder.
-    script: sh`K3S_DATA_DIR=${dataFolder} ${killScript}
-${unmountVolumes(dataFolder)}
-${moveDisksAside(dataFolder)}
-${keepsPolicy ? withoutPackageManager : sh``}
-K3S_DATA_DIR=${dataFolder} ${script}; code=$?
-put_back || exit 1
-[ ! -e ${script} ] || exit "$code"`,
-  };
+/** What k3s' scripts may not touch on this host. */
+export interface Spared {
+  /** The host becomes a node again, and on a read-only system the SELinux policy would come back only with a reboot. */
+  readonly policy?: boolean;
+  /** The routes that the host advertises in Tailscale are not those of k3s. */
+  readonly tailscale?: boolean;
 }
 
 /**
- * Ends k3s and its pods where it was installed without its install script, as by techno-tim's playbook, so that there are no scripts to
- * remove it. Removes the network devices and firewall rules that k3s' own script removes.
+ * k3s' scripts delete whole directories with all that is mounted or linked there, and every link named kubectl. So they run with `true` in
+ * the place of `rm` and `umount`, except where they delete their own files by name. The uninstall script does not call the other one.
+ * See "Other programs" in docs/architecture.md.
  */
-export const endWithoutScript: Run = {
-  kind: 'run',
-  what: 'end k3s and its pods',
-  danger: 'none',
-  survives: true,
-  deadlineMs: 600_000,
-  script: sh`for unit in k3s k3s-agent k3s-node; do
+const withoutDeletion = [
+  `s,^[[:space:]]*${killallPath},true,`,
+  String.raw`/rm -f [^ ]*\/(init\.d\/k3s|(rancher-)?k3s[-.])[^ \/]*[ ;}]*$/!s/(^|[[:space:];&|({'"\/])(rm|umount) /\1true /g`,
+].flatMap((expression) => ['-e', expression]);
+
+/** Defines `run_harmless SCRIPT`. The programs that it is not to run are links, because the temporary directory may be noexec. */
+function harmlessRunner({ policy = false, tailscale = false }: Spared): ShellScript {
+  const idle = [
+    ...(policy ? ['yum', 'dnf', 'zypper', 'rpm-ostree', 'transactional-update'] : []),
+    ...(tailscale ? ['tailscale'] : []),
+  ];
+  return sh`work=$(mktemp -d) || exit 1
+trap 'rm -rf "$work"' EXIT; trap 'exit 1' HUP INT TERM
+for program in ${idle}; do ln -s /bin/true "$work/$program" || exit 1; done
+run_harmless() { sed -E ${withoutDeletion} "$1" > "$work/script" && PATH=$work:$PATH sh "$work/script"; }`;
+}
+
+/** The script finds the containers by the path of their programs, which may or may not be resolved. */
+function runKillall(dataFolder: string): ShellScript {
+  return sh`[ ! -e ${killallPath} ] || for K3S_DATA_DIR in ${dataFolder} "$(readlink -f ${dataFolder})"; do
+  [ -z "$K3S_DATA_DIR" ] || [ "$K3S_DATA_DIR" = "$killed" ] || { export K3S_DATA_DIR; run_harmless ${killallPath}; }
+  killed=$K3S_DATA_DIR
+done`;
+}
+
+/**
+ * Ends k3s and its pods, and removes their network. That of Cilium must go first, or the host can lose its own; and once more afterwards,
+ * because a plugin that still runs repairs it.
+ */
+export function endWithScript(dataFolder: string, spared: Spared): Run {
+  return {
+    ...longRun,
+    what: `run ${killallPath}, and remove the devices and rules of the pod network`,
+    script: sh`${harmlessRunner(spared)}
+remove_network() {
+${removePodNetwork}
+}
+remove_network
+${runKillall(dataFolder)}
+remove_network; true`,
+  };
+}
+
+const stopUnits = sh`for unit in k3s k3s-agent k3s-node; do
   [ ! -e "/etc/systemd/system/$unit.service" ] || systemctl disable --quiet --now "$unit.service"
-done
+done`;
+
+/** For k3s that was installed without its install script, as by techno-tim's playbook. */
+export const endWithoutScript: Run = {
+  ...longRun,
+  what: 'end k3s and its pods, and remove the devices and rules of the pod network',
+  script: sh`${stopUnits}
 # Where the host itself is a pod, its own processes look the same.
 grep -qs kubepods /proc/self/cgroup || for group in $(grep -l 'kubepods\\|/k3s\\.service\\|/k3s-agent\\.service\\|/k3s-node\\.service' /proc/[0-9]*/cgroup 2> /dev/null); do
   pid=\${group%/cgroup}; kill -9 "\${pid#/proc/}" 2> /dev/null
 done
 ip netns list 2> /dev/null | sed -n 's/^\\(cni-[^ ]*\\).*/\\1/p' | while read -r name; do ip netns delete "$name"; done
-for device in cni0 flannel.1 flannel-v6.1 flannel-wg flannel-wg-v6 kube-ipvs0; do ip link delete "$device" 2> /dev/null; done
-for family in iptables ip6tables; do
-  command -v "$family-save" > /dev/null 2>&1 || continue
-  "$family-save" | grep -v KUBE- | grep -v CNI- | grep -iv flannel | "$family-restore"
-done; true`,
+${removePodNetwork}; true`,
 };
 
-/**
- * If / is not a shared mount (with OpenRC, in containers), the kubelet mounts its folder onto itself. k3s' uninstall
- * script leaves that mount, and a mounted folder cannot be removed. A disk that the user mounted there stays.
- */
-export function unmountKubeletFolder(dataFolder: string): Run {
+/** For a host whose pods and pod network are those of another Kubernetes. */
+export const endOnlyK3s: Run = { ...longRun, what: 'stop k3s', script: sh`${stopUnits}; true` };
+
+/** Runs k3s' uninstall script, which removes the service and the SELinux policy. */
+export function runUninstallScript(script: string, spared: Spared): Run {
   return {
-    kind: 'run',
-    what: `unmount ${kubeletFolder} if the kubelet mounted it onto itself`,
-    danger: 'none',
-    script: sh`${unmountVolumes(dataFolder)}
-folder=$(readlink -f ${kubeletFolder}) && [ -d "$folder" ] || exit 0
-count=$(printf %s "$mounts" | grep -cxF "$folder")
-while [ "$count" -gt 1 ] || { [ "$count" = 1 ] && [ "$(stat -c %d "$folder")" = "$(stat -c %d "$folder/..")" ]; }; do
-  umount -l "$folder" || exit 1
-  count=$((count - 1))
-done`,
+    ...longRun,
+    what: `run ${script}`,
+    script: sh`${harmlessRunner(spared)}
+run_harmless ${script}; code=$?
+[ ! -e ${script} ] || exit "$code"`,
   };
 }
 
 /**
- * Unmounts what pods and containerd left. Lazily, because that neither fails nor waits if a volume is in use or its server is away:
- * the path no longer leads to the data, and that is what matters before a deletion.
+ * Unmounts what pods and containerd left. Lazily, because that neither fails nor waits if a volume is in use or its server is away: the
+ * path no longer leads to the data, and that is what matters before a deletion.
  */
-function unmountVolumes(dataFolder: string): ShellScript {
-  return sh`${readMounts}
-for folder in ${[kubeletFolder, '/run/k3s', `${dataFolder}/agent/containerd`]}; do
-  folder=$(readlink -f "$folder") || continue
+const unmountVolumes = sh`on_directory() { :; }
+on_own() {
+  [ "$3" = runtime ] && has_mounts "$1" || return 0
   printf %s "$mounts" | sort -r | while IFS= read -r mount; do
-    case $mount in "$folder"/*) umount -l "$mount" 2> /dev/null ;; esac
+    case $mount in "$1"/*) umount -l "$mount" 2> /dev/null ;; esac
   done
-done
-${readMounts}
-for folder in ${[kubeletFolder, '/run/k3s']}; do
-  folder=$(readlink -f "$folder") || continue
-  case $mounts in *"$nl$folder"/*) echo "cannot unmount what is mounted in $folder, and deletes nothing there: $(printf %s "$mounts" | grep -F "$folder/" | head -n 3)" >&2; exit 1 ;; esac
-done`;
+  return 0
+}
+walk_all; read_mounts "$kubelet"`;
+
+/** Deletes the files of k3s and fleet. It decides as `k3sTraces` does, but after k3s has stopped writing. */
+export function deleteFiles(places: K3sPlaces, paths: readonly string[]): Run {
+  return {
+    ...longRun,
+    what: `remove the files of k3s: ${paths.join(', ')}`,
+    script: sh`${walkOfAllFiles(places)}
+${unmountVolumes}
+# The mount of the kubelet's directory onto itself can hide earlier mounts.
+self_mounts "$kubelet" | while IFS= read -r mount; do umount -l "$mount" || exit 1; done || exit 1
+walk_all; read_mounts
+on_own() {
+  [ "$3" = runtime ] && has_mounts "$1" || return 0
+  echo "cannot unmount what is mounted in $1, and deletes nothing: $(printf %s "$mounts" | grep -F "$1/" | head -n 3)" >&2; exit 1
+}
+walk_all
+${deleteWhileWalking}
+unmounted=yes
+after_top() { [ -z "$failed" ] || exit 1; }
+walk_all`,
+  };
 }
 
-/** Mounts with all below them. The copies are private: otherwise the kernel would unmount them together with the originals. */
-function moveDisksAside(dataFolder: string): ShellScript {
-  return sh`put_back() {
-  for note in ${asideFolder}/*.at; do
-    if [ ! -e "$note" ]; then continue; fi
-    from=\${note%.at}; to=$(cat "$note")
-    mkdir -p "$to" && mount --rbind "$from" "$to" && umount -l "$from" && rm -f "$note" && rmdir "$from" || { echo "$to is still mounted at $from" >&2; return 1; }
-  done
-  rmdir ${asideFolder} 2> /dev/null; return 0
+/** Ends the pods of a stopped k3s, unmounts their volumes and frees their addresses. */
+export function endPods(places: K3sPlaces, spared: Spared): ShellScript {
+  return sh`${harmlessRunner(spared)}
+${runKillall(places.dataFolder)}
+${walkOfAllFiles(places)}
+${unmountVolumes}
+${deleteWhileWalking}
+walk cni /var/lib/cni`;
 }
-trap put_back EXIT; trap 'exit 1' HUP INT TERM
-# An earlier run was killed in between.
-put_back && ${readMounts}
-data=$(readlink -f ${dataFolder}) || data=${dataFolder}
-outer=none number=0
-printf %s "$mounts" | sort -u | while IFS= read -r mount; do
-  case $mount in
-    "$outer"/*|"$data"/server|"$data"/server/*|"$data"/agent|"$data"/agent/*|"$data"/data|"$data"/data/*) continue ;;
-    "$data"/*) ;;
-    *) continue ;;
-  esac
-  outer=$mount; number=$((number + 1)); aside=${asideFolder}/$number
-  mkdir -p "$aside" && mount --rbind "$mount" "$aside" && mount --make-rprivate "$aside" && printf '%s\\n' "$mount" > "$aside.at" && umount -l "$mount" || { echo "cannot keep $mount out of the way" >&2; exit 1; }
-done || exit 1`;
-}
-
-/** The uninstall script uses yum if there is one, and only else other package managers. */
-const withoutPackageManager = sh`nothing=$(mktemp -d) && ln -s /bin/true "$nothing/yum" && PATH=$nothing:$PATH
-trap 'put_back; rm -rf "$nothing"' EXIT`;

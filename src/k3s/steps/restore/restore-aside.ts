@@ -15,6 +15,7 @@ import type { ServerData } from '../../facts/server-data.ts';
 import { unitName } from '../../rules/paths.ts';
 import { k3sNode } from '../node/node.ts';
 import { askServerData, askService } from '../node/questions.ts';
+import { endMove, serverDataFunctions, setAsideFromServer } from './set-aside.ts';
 
 const args = Type.Object(
   { stamp: text('The suffix of the folder that receives the database: `server/db-before-restore-STAMP`.') },
@@ -65,22 +66,18 @@ export const k3sRestoreAsideStep = defineStep<typeof args, Seen>({
       [
         {
           kind: 'run',
-          what: `move ${folder}/server/db to ${aside}`,
+          what: `move the database in ${folder}/server/db to ${aside}`,
+          danger: 'none',
+          deadlineMs: 900_000,
           survives: true,
-          // Each move is one rename, so that the script can continue after an interruption.
-          script: sh`set -e; umask 077
-if [ ! -d ${aside} ]; then
-  mkdir -p ${next}
-  if [ -d ${folder}/server/db/snapshots ]; then mv ${folder}/server/db/snapshots ${next}/snapshots; fi
-  sync; mv ${folder}/server/db ${aside}
-fi
+          script: sh`${serverDataFunctions}
+set -e; umask 077; aside=${aside}
+[ -d "$aside" ] || mkdir -p ${next}
 if [ -d ${next} ]; then
-  for name in ${[...sharedOfCluster]}; do
-    from=${folder}/server/$name to=${aside}/$name
-    if [ -e "$from" ] || [ -L "$from" ]; then [ -e "$to" ] || [ -L "$to" ] || mv "$from" "$to"; fi
-  done
-  if [ -d ${folder}/server/db ]; then mv ${next}/snapshots ${folder}/server/db/ && rmdir ${next}; else mv ${next} ${folder}/server/db; fi
+  set_aside database ${folder}/server/db "$aside"
+  ${setAsideFromServer(folder, sharedOfCluster)}
 fi
+${endMove(folder)}
 sync`,
         },
       ],

@@ -14,6 +14,7 @@ import {
 } from '../../facts/restore-state.ts';
 import { k3sNode } from '../node/node.ts';
 import { askService } from '../node/questions.ts';
+import { endMove, serverDataFunctions } from './set-aside.ts';
 
 const args = Type.Object(
   { stamp: text('The restore to undo, `20261121-003000`.') },
@@ -52,25 +53,24 @@ export const k3sRestoreBackStep = defineStep({
         {
           kind: 'run',
           what: 'move the old database back',
+          danger: 'removes',
           survives: true,
-          script: sh`set -e
+          deadlineMs: 900_000,
+          script: sh`${serverDataFunctions}
+set -e; umask 077; aside=${aside} server=${folder}/server
 for file in ${written}; do rm -f "$file"; done
-if [ -d ${aside} ]; then
-  for name in ${[...sharedOfCluster]}; do
-    from=${aside}/$name to=${folder}/server/$name
-    if [ -e "$from" ] || [ -L "$from" ]; then rm -rf "$to"; mv "$from" "$to"; fi
+${endMove(folder)}
+if [ -d "$aside" ]; then
+  for shared in ${[...sharedOfCluster]}; do
+    exists "$aside/$shared" || continue
+    server_kind "$shared"; shared_kind=$kind
+    delete_own "$shared_kind" "$server/$shared"; copy_own "$shared_kind" "$aside/$shared" "$server/$shared"
   done
-  if [ -d ${folder}/server/db/snapshots ]; then mv ${folder}/server/db/snapshots ${aside}/snapshots; fi
-  if [ -d ${folder}/server/db ]; then rm -rf ${folder}/server/db; fi
-  mv ${aside} ${folder}/server/db
+  delete_own database "$server/db"; copy_own database "$aside" "$server/db"
+  # Until this rename an interrupted run begins again.
+  sync; mv "$aside" ${next}
 fi
-if [ -d ${next} ]; then
-  if [ -d ${next}/snapshots ]; then
-    mkdir -p ${folder}/server/db/snapshots
-    find ${next}/snapshots -mindepth 1 -maxdepth 1 -exec mv {} ${folder}/server/db/snapshots/ ';'
-  fi
-  rm -rf ${next}
-fi
+${endMove(folder)}
 for name in ${[...rotationFiles]}; do
   from=${folder}/server/$name-before-restore-${args.stamp}
   if [ -e "$from" ]; then mv "$from" ${folder}/server/"$name"; fi

@@ -19,6 +19,7 @@ import { passwordOf } from '../../rules/membership.ts';
 import { unitName } from '../../rules/paths.ts';
 import { k3sNode } from '../node/node.ts';
 import { askServerData, askService } from '../node/questions.ts';
+import { serverDataFunctions, setAsideFromServer } from './set-aside.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
 
 const snapshot = text('The name of the snapshot in the snapshot folder.');
@@ -151,23 +152,26 @@ export const k3sRestoreSqliteStep = defineStep<typeof restoreArgs, Seen>({
           survives: true,
           // After an interruption it runs again. What is in the way then was made by a k3s that started meanwhile: old files are in
           // `aside` completely, or not at all.
-          script: sh`set -e; umask 077
-cd ${`${folder}/server`}
-work=${unpackedFolder(folder)} aside=${aside}
+          danger: 'removes',
+          deadlineMs: 900_000,
+          script: sh`${serverDataFunctions}
+set -e; umask 077
+server=${folder}/server work=${unpackedFolder(folder)} aside=${aside}
 [ -f "$work/state.db" ] || { echo "$work has no database" >&2; exit 1; }
-if [ ! -d "$aside" ]; then mkdir -p db; sync; mv db "$aside"; fi
-mkdir -p db
-if [ -d "$aside/snapshots" ]; then mv "$aside/snapshots" db/; fi
-for name in ${sharedOfCluster.filter((name) => name !== 'token')}; do
-  if [ -e "$aside/$name" ] || [ -L "$aside/$name" ]; then rm -rf "$name"
-  elif [ -e "$name" ] || [ -L "$name" ]; then mv "$name" "$aside/$name"; fi
-done
+mkdir -p "$server/db"; set_aside database "$server/db" "$aside"; mkdir -p "$server/db"
+# Older releases of fleet moved them with the database.
+if [ -d "$aside/snapshots" ]; then mv "$aside/snapshots" "$server/db/"; fi
+${setAsideFromServer(
+  folder,
+  sharedOfCluster.filter((name) => name !== 'token'),
+)}
 # k3s starts with this token, unless its settings have one.
-if [ ! -e "$aside/token" ] && [ -e token ]; then cp -p token "$aside/.token"; mv "$aside/.token" "$aside/token"; fi
-rm -f db/state.db*
-mv "$work"/state.db* db/
+if [ ! -e "$aside/token" ] && [ -e "$server/token" ]; then cp -p "$server/token" "$aside/.fleet-token~"; mv "$aside/.fleet-token~" "$aside/token"; fi
+copy_own database "$work" "$server/db"
 printf '%s\n' ${args.stamp} ${args.snapshot} reset > ${marker}.new; sync; mv ${marker}.new ${marker}
-rm -rf "$work"`,
+rm -rf "$work"
+# A new machine had nothing to keep.
+rmdir "$aside" 2> /dev/null || true`,
         },
       ],
       {

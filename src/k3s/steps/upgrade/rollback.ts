@@ -8,7 +8,8 @@ import type { Answer } from '../../../ssh/connection.ts';
 import { putBackImages } from '../../facts/images.ts';
 import type { InUse } from '../../facts/in-use.ts';
 import { configPartsFolder, type Kept, kept } from '../../facts/kept.ts';
-import { binaryPath, formerAgentUnit, keptFolder, unitName } from '../../rules/paths.ts';
+import { ownFileFunctions, readRecord } from '../../facts/own-files.ts';
+import { binaryPath, configFolder, formerAgentUnit, keptFolder, unitName } from '../../rules/paths.ts';
 import { imagesFolderOf } from '../airgap/needs.ts';
 import { k3sNode, nodeNameOf } from '../node/node.ts';
 import type { NodesSeen } from '../node/own-node.ts';
@@ -112,11 +113,18 @@ function afterFailure(wait: Action, failure: string | undefined): Action {
  */
 function putBackScript(paths: readonly string[], anew: boolean): ShellScript {
   const files = paths.filter((path) => path !== binaryPath);
-  return sh`set -e; umask 077
+  return sh`${ownFileFunctions}
+${readRecord}
+set -e; umask 077
 kept=${keptFolder}; from="$kept/$(cat "$kept/current")"; rejected=${rejectedFolder}
 rm -rf "$rejected"; mkdir "$rejected"
 for path in ${files}; do
   if [ -f "$path" ]; then mkdir -p "$rejected\${path%/*}"; cp -p "$path" "$rejected$path"; fi
+  case $path in ${configPartsFolder}/*) kind_of drop_ins "\${path##*/}" ;; ${configFolder}/*) kind_of settings "\${path##*/}" ;; *) kind=file ;; esac
+  # The next rollback deletes the copy above, so that a file or link of the user stays beside its place, where k3s does not read it.
+  if [ -L "$path" ] || { [ -e "$path" ] && [ "$kind" != file ] && ! is_recorded "$path"; }; then
+    cp -Pp "$path" "$path.rejected-$(date +%s)"
+  fi
   if [ -f "$from/files$path" ]; then
     mkdir -p "\${path%/*}"; temporary="\${path%/*}/.fleet-kept~"
     cp -p "$from/files$path" "$temporary"; ${anew ? sh`touch "$temporary"` : sh`:`}

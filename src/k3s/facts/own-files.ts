@@ -1,0 +1,140 @@
+import { raw, type ShellScript, sh } from '../../core/shell.ts';
+import { fileLayout, keptOnOwnDisk, sharedWithOtherKubelets } from '../rules/file-layout.ts';
+import { binaryPath, kubeletFolder } from '../rules/paths.ts';
+import { mountFunctions } from './mounts.ts';
+import { writtenRecord } from './written-files.ts';
+
+/**
+ * Succeeds if the directories of the kubelet belong to another Kubernetes: one that runs, or one that is installed where k3s is not.
+ */
+export const hasOtherKubelet: ShellScript = sh`{ [ -L /run/systemd/units/invocation:rke2-server.service ] || [ -L /run/systemd/units/invocation:rke2-agent.service ] ||
+  { [ -L /run/systemd/units/invocation:kubelet.service ] && [ -e /etc/kubernetes/kubelet.conf ]; } ||
+  { [ ! -e ${binaryPath} ] && { [ -d /var/lib/rancher/rke2/agent ] || [ -e ${kubeletFolder}/kubeadm-flags.env ]; }; }; }`;
+
+/** A config file with one of these would lead the next k3s on the host into the old cluster, or has a secret of it. */
+const clusterKeys = `^([^#]*[{,[:space:]])?["']?(token|agent-token|server|cluster-init|datastore-endpoint|etcd-s3-secret-key)["']?[[:space:]]*:`;
+
+const kindOf = raw(`kind_of() {
+  kind=foreign
+  case $2 in lost+found) kind=ignored; return ;; .fleet-*~|.fleet-*.part) kind=inner; return ;; esac
+  case $1 in
+    inner) kind=inner ;;
+${Object.entries(fileLayout)
+  .map(
+    ([directory, entries]) =>
+      `    ${directory}) case $2 in ${entries.map(([patterns, kind]) => `${patterns.replaceAll(' ', '|')}) kind=${kind} ;; `).join('')}esac ;;`,
+  )
+  .join('\n')}
+  esac
+}`);
+
+/**
+ * The one place that decides which files on a node are those of k3s and fleet: shell functions that compare a directory with `fileLayout`.
+ *
+ * `walk KIND PATH` follows links and enters mounts only where the layout has a directory, and neither is ever the cluster's. It calls
+ * these functions, which do nothing until a script defines them anew:
+ * - `on_own PATH NAME KIND` for a file or a tree of the cluster. PATH is physical, NAME is the path by which k3s knows it.
+ * - `on_directory PATH NAME KIND PINNED` before the entries of a directory. PINNED is not empty for a mount point or the target of a link.
+ * - `on_emptied PATH` after them, if the directory can go with them.
+ * - `on_kept WHAT PATH` for all that stays.
+ *
+ * `read_mounts` comes first. `$recorded` has the paths that fleet has written, one a line. `$unmounted` is set if the mounts in runtime
+ * trees are no longer expected to go away. With `$other_kubelet` the directories that it shares with k3s stay.
+ *
+ * The functions call each other, so that they keep their state in their arguments: POSIX sh has no other local variables.
+ */
+export const ownFileFunctions: ShellScript = sh`${mountFunctions}
+recorded=$nl unmounted= other_kubelet=
+on_own() { :; }; on_directory() { :; }; on_emptied() { :; }; on_kept() { :; }
+${kindOf}
+exists() { [ -e "$1" ] || [ -L "$1" ]; }
+physical() { cd -P "$1/" 2> /dev/null || return 1; real=\${PWD%/}; cd /; }
+is_recorded() { case $recorded in *"$nl$1$nl"*) ;; *) return 1 ;; esac; }
+walk() { parent_kind=; if physical "\${2%/*}"; then visit "$1" "$real/\${2##*/}" "$2" || :; fi; }
+stays() { on_kept "$1" "$2"; return 1; }
+visit() {
+  is_mount "$2" || exists "$2" || return 0
+  case $1 in
+    ignored) return 1 ;;
+    foreign) stays file "$2" ;;
+    file|state|kubeconfig|recorded|config) visit_file "$@" ;;
+    tree|inner|runtime|pod|volume) visit_tree "$@" ;;
+    ${raw(sharedWithOtherKubelets.join('|'))}) if [ -n "$other_kubelet" ]; then stays file "$2"; else visit_directory "$@"; fi ;;
+    *) visit_directory "$@" ;;
+  esac
+}
+visit_file() {
+  if is_mount "$2"; then stays mount "$2"; return; fi
+  if [ -d "$2" ] && [ ! -L "$2" ]; then stays file "$2"; return; fi
+  case $1 in
+    recorded) is_recorded "$3" || stays file "$2" || return ;;
+    config) is_recorded "$3" || { [ -f "$2" ] && grep -Eqs ${clusterKeys} "$2"; } || stays file "$2" || return ;;
+  esac
+  if [ -L "$2" ]; then
+    case $1 in
+      state|kubeconfig)
+        target=$(readlink -f "$2") && for suffix in '' -wal -shm; do
+          if [ -f "$target$suffix" ] && ! is_mount "$target$suffix"; then on_own "$target$suffix" "$3$suffix" linked; fi
+        done
+        [ "$1" = kubeconfig ] || stays link "$2" || return ;;
+      recorded|config) [ ! -e "$2" ] || on_kept file "$(readlink -f "$2")" ;;
+    esac
+  fi
+  on_own "$2" "$3" file
+}
+visit_tree() {
+  if is_mount "$2"; then stays mount "$2"; return; fi
+  if [ -L "$2" ] && [ "$1" != inner ]; then stays link "$2"; return; fi
+  if [ "$1" = pod ]; then
+    case \${2##*/} in
+      ????????-????-????-????-????????????|????????????????????????????????) [ -d "$2" ] ;;
+      *) [ -d "$2/volumes" ] || [ -e "$2/etc-hosts" ] ;;
+    esac || stays file "$2" || return
+    set -- runtime "$2" "$3"
+  fi
+  if [ "$1" = volume ] && [ ! -d "$2" ]; then stays file "$2"; return; fi
+  if ! has_mounts "$2" || { [ "$1" = runtime ] && [ -z "$unmounted" ]; }; then on_own "$2" "$3" "$1"; return; fi
+  on_directory "$2" "$3" "$1" ''
+  visit_entries inner "$2" "$3"
+}
+visit_directory() {
+  if [ -L "$2" ] || is_mount "$2"; then
+    case $1 in ${raw(keptOnOwnDisk.join('|'))}) stays "$1" "$2"; return ;; esac
+    if [ -L "$2" ]; then on_kept link "$2"; else on_kept mount "$2"; fi
+    physical "$2" || return 1
+    set -- "$1" "$real" "$3"
+    on_directory "$2" "$3" "$1" pinned
+    visit_entries "$@"
+    return 1
+  fi
+  [ -d "$2" ] || stays file "$2" || return
+  on_directory "$2" "$3" "$1" ''
+  visit_entries "$@" && ! is_pinned "$2" && on_emptied "$2"
+}
+visit_entries() {
+  set -- "$1" "$2" "$3" 0
+  for entry in "$2"/* "$2"/.[!.]* "$2"/..?*; do
+    name=\${entry#"$2"/} parent_kind=$1; kind_of "$1" "$name"
+    visit "$kind" "$entry" "$3/$name" || set -- "$1" "$2" "$3" 1
+  done
+  return "$4"
+}
+directories=0
+remember_directory() { directories=$((directories + 1)); eval "directory_$directories=\\$1 kind_$directories=\\$3 pinned_$directories=\\$4"; }
+# Sets $directory, $its_kind and $pinned to the next one that was remembered.
+next_directory() { [ "$index" -lt "$directories" ] && index=$((index + 1)) && eval "directory=\\$directory_$index its_kind=\\$kind_$index pinned=\\$pinned_$index"; }
+# The source of a bind mount or the target of a link can also be reached as a plain directory.
+is_pinned() {
+  index=0
+  while next_directory; do if [ -n "$pinned" ] && [ "$1" -ef "$directory/" ]; then return 0; fi; done
+  return 1
+}`;
+
+/** Reads the paths of the config files, manifests and snapshots that fleet has written into `$recorded`. */
+export const readRecord: ShellScript = sh`recorded=$nl$([ ! -r ${writtenRecord} ] || while read -r _ path; do printf '%s\\n' "$path"; done < ${writtenRecord})$nl`;
+
+/** Defines the functions of `walk` that delete. They set `$failed` if that is not possible. */
+export const deleteWhileWalking: ShellScript = sh`failed=
+on_own() { rm -rf -- "$1" || failed=yes; }
+on_emptied() { rmdir -- "$1" || failed=yes; }
+on_directory() { :; }`;
