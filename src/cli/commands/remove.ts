@@ -3,6 +3,7 @@ import { FleetError, usageError } from '../../core/errors.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { type K3sNode, k3sNodes } from '../../k3s/facts/nodes.ts';
 import type { Cluster } from '../../k3s/inventory/cluster.ts';
+import { settingsOf } from '../../k3s/inventory/settings.ts';
 import { addressOf, k3sNode, nodeNameOf } from '../../k3s/steps/node/node.ts';
 import { count, nameList, oneLine } from '../../ui/wording.ts';
 import { accessTo } from '../access.ts';
@@ -44,9 +45,9 @@ export const remove: RunCommand = async (invocation) => {
       command: 'remove',
       playbook: 'remove',
       vars: {
-        leaving: patternOf(removal.leaving.map(({ name }) => name)),
+        leaving: removal.leaving.map(({ name }) => name),
         staying: removal.staying,
-        speaker: patternOf(removal.gone.length === 0 ? [] : removal.staying.slice(0, 1)),
+        speaker: removal.gone.length === 0 ? [] : removal.staying.slice(0, 1),
         gone: removal.gone,
       },
     },
@@ -211,14 +212,9 @@ function strangerNamed(word: string, nodes: readonly K3sNode[], saysGone: boolea
   );
 }
 
-/** A pattern for exactly these hosts; an empty one would match all. */
-function patternOf(names: readonly string[]): string {
-  return names.length === 0 ? '!all' : names.join(',');
-}
-
 function isEndpoint(host: Host): boolean {
-  const endpoint = host.vars.get('api_endpoint');
-  return typeof endpoint === 'string' && [addressOf(host), host.name].includes(endpoint.trim());
+  const { apiEndpoint } = settingsOf(host);
+  return apiEndpoint !== undefined && [addressOf(host), host.name].includes(apiEndpoint);
 }
 
 function usage(code: string, message: string, fix: string): FleetError {
