@@ -40,6 +40,7 @@ type kubelet struct {
 
 func agentCommand(args []string) int {
 	o := mustOptions("agent", args)
+	checkHost(o, "agent")
 	time.Sleep(startDelay)
 	text, err := readTokenOption(o, "token")
 	if err != nil {
@@ -107,7 +108,13 @@ func (k *kubelet) run() {
 	if err := k.connect(pair); err != nil {
 		fatalf("Error: %v", err)
 	}
+	if err := missingRuntime(k.opt); err != nil {
+		fatalf("Error: %v", err)
+	}
 	k.importImages()
+	if err := refusedByKubelet(k.opt); err != nil {
+		requestShutdown(fmt.Errorf("kubelet exited: failed to run Kubelet: %v", err))
+	}
 	if err := unknownFlag(k.opt, "kubelet-arg"); err != nil {
 		requestShutdown(fmt.Errorf("kubelet exited: failed to parse kubelet flag: %v", err))
 	}

@@ -41,6 +41,7 @@ type server struct {
 
 func serverCommand(args []string) int {
 	o := mustOptions("server", args)
+	checkHost(o, "server")
 	time.Sleep(startDelay)
 	s := &server{opt: o, node: nodeName(o), ip: nodeIP(o), port: o.int("https-listen-port", 6443), wakeAddon: make(chan struct{}, 1)}
 	s.dataDir = dataDir(o)
@@ -430,6 +431,9 @@ func (s *server) run() {
 		time.Sleep(300 * time.Millisecond)
 	}
 	if err := unknownFlag(s.opt, "kube-apiserver-arg"); err != nil {
+		requestShutdown(fmt.Errorf("apiserver exited: %v", err))
+	}
+	if err := missingAuditPolicy(s.opt); err != nil {
 		requestShutdown(fmt.Errorf("apiserver exited: %v", err))
 	}
 	advertise := s.opt.str("advertise-address")
