@@ -5,6 +5,7 @@ import { locate, TemplateError } from './error.ts';
 import { Frame } from './frame.ts';
 import { RecursiveLoop } from './loop.ts';
 import { methodOf } from './methods.ts';
+import { missingAddress, missingInterface } from './missing-interface.ts';
 import { holds, operate, signed, slice } from './operators.ts';
 import { toText } from './python-text.ts';
 import { checkCall } from './signatures.ts';
@@ -214,7 +215,9 @@ export class Evaluator {
     if (isDict(holder)) {
       const found = dictGet(holder, index);
       if (found !== undefined || dictHas(holder, index)) return found ?? null;
-      return new Undefined(`there is no key '${toText(index)}'`, at);
+      const key = toText(index);
+      const hint = missingInterface(key, (other) => dictGet(holder, other)) ?? missingAddress(key, holder);
+      return new Undefined(`there is no key '${key}'${hint === undefined ? '' : `: ${hint}`}`, at);
     }
     if (typeof index === 'number' && (Array.isArray(value) || typeof value === 'string')) {
       const items = typeof value === 'string' ? [...value] : value;

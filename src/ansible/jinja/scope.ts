@@ -6,6 +6,7 @@ import { TemplateError } from './error.ts';
 import type { NamedArguments, Surroundings, Vocabulary } from './evaluator.ts';
 import { FUNCTIONS } from './functions.ts';
 import { ITEM_LOOKUPS } from './item-lookups.ts';
+import { missingInterface } from './missing-interface.ts';
 import { toPlain } from './plain.ts';
 import { toText } from './python-text.ts';
 import { whyNoLookup } from './refused-lookups.ts';
@@ -95,7 +96,12 @@ export class ScopeSurroundings implements Surroundings {
     if (name === 'lookup') return this.#lookup;
     if (name === 'query' || name === 'q') return this.#query;
     const made = Object.hasOwn(FUNCTIONS, name) ? FUNCTIONS[name] : undefined;
-    if (made === undefined) return new Undefined(`'${name}' is undefined`, at);
+    if (made === undefined) {
+      const hint = name.startsWith('ansible_')
+        ? missingInterface(name, (other) => this.scope.get(other))
+        : undefined;
+      return new Undefined(`'${name}' is undefined${hint === undefined ? '' : `: ${hint}`}`, at);
+    }
     return ((args, named) => {
       checkCall('function', name, args, named);
       return made(this.budget)(args, named);
