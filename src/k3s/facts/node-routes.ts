@@ -1,3 +1,4 @@
+import { parseAddress } from '../../ansible/facts/host-network.ts';
 import { raw, sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 import { innerInterfaces, isInnerInterface } from './firewall.ts';
@@ -22,6 +23,8 @@ export interface NodeRoutes {
   readonly toOthers: readonly NodeAddress[];
   /** The first global IPv6 address of each interface. */
   readonly ipv6?: readonly NodeAddress[];
+  /** All addresses with global scope; missing if the host cannot list them. */
+  readonly all?: readonly NodeAddress[];
 }
 
 /** The host's own addresses, and its IPv4 routes to other nodes. Source: `ip addr`, `ip -4 route`. */
@@ -78,7 +81,13 @@ export function parseNodeRoutes(stdout: string): NodeRoutes {
     const rivals = isAmong ? equal.filter((way) => way.interface !== name) : [];
     return [{ interface: name, address }, ...rivals];
   });
+  const all = `${addresses}\n${sixes}`
+    .split('\n')
+    .flatMap(parseAddress)
+    .filter(({ scope }) => scope === 'global')
+    .map(({ interface: name, address }) => ({ interface: name, address }));
   return {
+    ...(addresses.trim() === '' ? {} : { all }),
     candidates: addressesOf(candidates),
     hasDefault: /^default/m.test(defaults),
     usual,

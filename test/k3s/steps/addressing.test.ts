@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import type { Iptables } from '../../../src/ansible/facts/iptables.ts';
 import type { NodeRoutes } from '../../../src/k3s/facts/node-routes.ts';
@@ -37,7 +37,7 @@ const unclear: NodeRoutes = {
 async function told(
   routes: NodeRoutes,
   vars: Record<string, unknown> = {},
-  more: { state?: string; onDisk?: string; iptables?: Iptables } = {},
+  more: { state?: string; onDisk?: string; kept?: string; iptables?: Iptables } = {},
 ): Promise<AnyPlan> {
   const { onDisk, state = 'absent' } = more;
   const file = onDisk === undefined ? undefined : isFile;
@@ -54,6 +54,7 @@ async function told(
       ports: new Map(),
       iptables: more.iptables,
       routes,
+      keptConfig: more.kept,
     },
     (await nodesOf({ servers: ['s1'], agents: ['a1'], vars }))('a1'),
   );
@@ -122,6 +123,64 @@ test('an existing node keeps its address', async () => {
     { state: 'active', onDisk: 'node-ip: 10.0.1.1\nflannel-iface: eth1\nselinux: true\n' },
   );
   expect(configOf(kept)).toEqual({ 'node-ip': '10.0.1.1', 'flannel-iface': 'eth1' });
+});
+
+describe('an address or interface that the inventory does not name', () => {
+  const onDisk = 'node-ip: 10.0.1.1\nflannel-iface: eth1\n';
+  const both = { 'node-ip': '10.0.1.1', 'flannel-iface': 'eth1' };
+  const bond = { interface: 'bond0', address: eth1.address };
+  const moved = { interface: 'eth1', address: '10.0.1.2' };
+
+  test.each<[string, NodeRoutes, Parameters<typeof told>[2], object]>([
+    [
+      'a wrong interface leaves',
+      { ...usual, all: [eth0] },
+      { state: 'activating', onDisk: 'flannel-iface: ens18\n' },
+      {},
+    ],
+    [
+      'a wrong address leaves a running node',
+      { ...usual, all: [eth0] },
+      { state: 'active', onDisk: 'node-ip: 198.51.100.9\n' },
+      {},
+    ],
+    [
+      'one that k3s never ran with leaves, although the host has it',
+      { ...usual, all: [eth0, eth1] },
+      { state: 'failed', onDisk },
+      {},
+    ],
+    [
+      'a stopped node keeps what it has run with',
+      { ...usual, all: [eth0, eth1] },
+      { state: 'inactive', onDisk, kept: onDisk },
+      both,
+    ],
+    [
+      'after an interrupted change the node returns to what it has run with',
+      { ...usual, all: [eth0, eth1] },
+      { state: 'activating', onDisk: 'flannel-iface: eth0\n', kept: onDisk },
+      both,
+    ],
+    [
+      'a new address from DHCP replaces the old one',
+      { ...apart, toOthers: [moved], all: [eth0, moved] },
+      { state: 'activating', onDisk, kept: onDisk },
+      { ...both, 'node-ip': moved.address },
+    ],
+    [
+      'the interface follows the address',
+      { ...apart, all: [eth0, bond] },
+      { state: 'activating', onDisk, kept: onDisk },
+      { ...both, 'flannel-iface': 'bond0' },
+    ],
+  ])('%s', async (_name, routes, more, expected) => {
+    const plan = await told(routes, {}, more);
+    expect(configOf(plan)).toEqual(expected);
+    expect(configOf(await told(routes, {}, { ...more, onDisk: writtenBy(plan, path).text }))).toEqual(
+      expected,
+    );
+  });
 });
 
 test('k3s does not use an iptables that repeats rules', async () => {

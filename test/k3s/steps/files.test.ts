@@ -224,6 +224,7 @@ describe('how a node joins its cluster', () => {
         selinux: { inUse: selinux, onDisk: undefined, policy: '' },
         iptables: undefined,
         ports,
+        keptConfig: undefined,
         routes: { candidates: [], hasDefault: false, usual: undefined, asUsual: [], toOthers: [] },
       },
       (await nodesOf(nodes))(host),
@@ -245,6 +246,7 @@ describe('how a node joins its cluster', () => {
       selinux,
       iptables: undefined,
       routes,
+      keptConfig: undefined,
     };
     const plan = decided(k3sMembershipStep, seen, (await nodesOf({}))('s1'));
     const text = plan.verdict === 'change' ? writtenBy(plan, fleetConfigPath).text : (onDisk ?? '');

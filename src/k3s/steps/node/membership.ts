@@ -6,10 +6,10 @@ import { type SelinuxState, selinuxState } from '../../../ansible/facts/selinux.
 import { siteQuestions } from '../../../ansible/steps/landed-file.ts';
 import { ask, askEach } from '../../../engine/fact.ts';
 import { type HostView, refuse, unchanged } from '../../../engine/step.ts';
-import { addressToOthers, type NodeRoutes, nodeRoutes } from '../../facts/node-routes.ts';
+import { keptFleetConfig } from '../../facts/kept-config.ts';
+import { nodeRoutes } from '../../facts/node-routes.ts';
 import type { ServerData } from '../../facts/server-data.ts';
 import { configOf } from '../../rules/config-text.ts';
-import { isSet } from '../../rules/effective-setting.ts';
 import { caHashOf, type Membership, membershipOf, type ServerSeen } from '../../rules/membership.ts';
 import { fleetConfigPath } from '../../rules/paths.ts';
 import { kubeletSwapConfig } from '../host/kubelet-swap.ts';
@@ -19,16 +19,16 @@ import { certificateNames } from './certificate-names.ts';
 import { type ConfigFileSeen, landConfigFile } from './config-file.ts';
 import { serverJoinUrl } from './join-url.ts';
 import { addressOf, type K3sNodeView, k3sNode } from './node.ts';
+import { type AddressFacts, addressing } from './node-address.ts';
 import { nodeStep } from './node-step.ts';
 import { askServersData, askService } from './questions.ts';
-import { replacedComponents } from './written-settings.ts';
+import { isSetByUser, replacedComponents } from './written-settings.ts';
 
-interface Seen extends ConfigFileSeen {
+interface Seen extends ConfigFileSeen, AddressFacts {
   readonly selinux: SelinuxState;
   readonly servers: ReadonlyMap<string, ServerData | undefined>;
   readonly ports: ReadonlyMap<string, Content | undefined>;
   readonly iptables: Iptables;
-  readonly routes: NodeRoutes;
 }
 
 const banner = '# Written by fleet: what the inventory says of this node beside its own config.yaml.\n';
@@ -50,6 +50,7 @@ export const k3sMembershipStep = nodeStep<Seen>({
     ports: node.role === 'agent' ? askEach([], contentOf(fleetConfigPath)) : askKeptPorts(node),
     iptables: ask(iptables),
     routes: ask(nodeRoutes(otherAddresses(host))),
+    keptConfig: ask(keptFleetConfig),
   }),
   plan(seen, node, host) {
     const membership: Membership =
@@ -63,7 +64,7 @@ export const k3sMembershipStep = nodeStep<Seen>({
           );
     if (membership.kind === 'refused') return refuse(membership.because, membership.fix);
     const onDisk = configOf(seen.content.text);
-    const address = addressing(node, host, seen, onDisk);
+    const address = addressing(node, seen, onDisk, needsIpv6(host));
     if ('unclear' in address) return refuse(address.unclear, address.fix);
     const wanted = {
       ...fleetConfig(node, host, membership, onDisk, seen, address.config),
@@ -102,73 +103,16 @@ function otherAddresses(host: HostView): readonly string[] {
   return others.map((other) => addressOf(other)).filter((address) => isIPv4(address));
 }
 
-/** Whether the user sets it in a config file or as a flag: then fleet's variables do not. */
-function saysIn({ config, extraArgs }: K3sNodeView, key: string): boolean {
-  return isSet(key, { args: extraArgs, configs: [config] });
-}
-
-/**
- * The address of the node, if k3s would choose another one than the address that reaches the other nodes. An existing
- * node keeps its address, unless k3s cannot start with it.
- * @see https://docs.k3s.io/networking/basic-network-options
- */
-function addressing(
-  node: K3sNodeView,
-  host: HostView,
-  seen: Seen,
-  onDisk: Readonly<Record<string, unknown>>,
-):
-  | { readonly config: Readonly<Record<string, unknown>> }
-  | { readonly unclear: string; readonly fix: string } {
-  const { nodeIp, flannelIface } = node.settings;
-  const given = {
-    ...(nodeIp === undefined || saysIn(node, 'node-ip') ? {} : { 'node-ip': nodeIp }),
-    ...(flannelIface === undefined || saysIn(node, 'flannel-iface') ? {} : { 'flannel-iface': flannelIface }),
-  };
-  if (nodeIp !== undefined || saysIn(node, 'node-ip') || saysIn(node, 'vpn-auth')) return { config: given };
-  const hasIpv6 = needsIpv6(host);
-  const hasFailed = seen.inUse.state === 'activating' || seen.inUse.state === 'failed';
-  const cannotStart =
-    hasIpv6 && (isIPv4(String(onDisk['node-ip'])) || (hasFailed && onDisk['node-ip'] === undefined));
-  if (seen.inUse.state !== 'absent' && !cannotStart) {
-    const kept = ['node-ip', 'flannel-iface'].filter((key) => key in onDisk && !saysIn(node, key));
-    return { config: { ...Object.fromEntries(kept.map((key) => [key, onDisk[key]])), ...given } };
-  }
-  const found = addressToOthers(seen.routes);
-  if (found.is === 'unclear') {
-    const among = found.among.map((each) => `${each.address} (${each.interface})`).join(' and ');
-    return {
-      unclear: `it reaches the other nodes from several addresses: ${among}. fleet cannot tell which one to use`,
-      fix: 'Set node_ip and flannel_iface for this host in the inventory, for example node_ip: 10.0.0.11.',
-    };
-  }
-  if (found.is === 'usual') {
-    const { usual } = seen.routes;
-    const six = hasIpv6 && seen.routes.ipv6?.find((one) => one.interface === usual?.interface);
-    // k3s itself finds an IPv6 address only on an IPv6 default route, and ends without one.
-    return { config: six && usual ? { 'node-ip': `${usual.address},${six.address}`, ...given } : given };
-  }
-  const interfaceOf = saysIn(node, 'flannel-iface') ? {} : { 'flannel-iface': found.interface };
-  if (!hasIpv6) return { config: { 'node-ip': found.address, ...interfaceOf, ...given } };
-  // k3s ends if `node-ip` lacks a family of the cluster's networks, and flannel uses both addresses of one interface.
-  const second = seen.routes.ipv6?.find((one) => one.interface === found.interface);
-  if (second === undefined) {
-    return {
-      unclear: `its cluster has IPv6 networks, but ${found.interface}, which reaches the other nodes from ${found.address}, has no IPv6 address`,
-      fix: `Give ${found.interface} one, or set node_ip for this host to an IPv4 and an IPv6 address: node_ip: "${found.address},IPV6".`,
-    };
-  }
-  return { config: { 'node-ip': `${found.address},${second.address}`, ...interfaceOf, ...given } };
-}
-
 /** Settings that replace a faulty iptables of the host, and that let pods swap. */
 function kindness(node: K3sNodeView, seen: Seen): Readonly<Record<string, unknown>> {
   const swap = node.settings.swapLimited ? kubeletSwapConfig(node)?.argument : undefined;
   return {
-    ...(repeatsRules(seen.iptables) && !saysIn(node, 'prefer-bundled-bin')
+    ...(repeatsRules(seen.iptables) && !isSetByUser(node, 'prefer-bundled-bin')
       ? { 'prefer-bundled-bin': true }
       : {}),
-    ...(swap === undefined ? {} : { [saysIn(node, 'kubelet-arg') ? 'kubelet-arg+' : 'kubelet-arg']: [swap] }),
+    ...(swap === undefined
+      ? {}
+      : { [isSetByUser(node, 'kubelet-arg') ? 'kubelet-arg+' : 'kubelet-arg']: [swap] }),
   };
 }
 
@@ -182,7 +126,7 @@ function fleetConfig(
   chosen: Readonly<Record<string, unknown>>,
 ): Record<string, unknown> {
   const { own, role } = node;
-  const says = (key: string): boolean => saysIn(node, key);
+  const says = (key: string): boolean => isSetByUser(node, key);
   const wanted: Record<string, unknown> = {};
   const add = (key: string, value: unknown = own[key]): void => {
     if (value !== undefined && !says(key)) wanted[key] = value;

@@ -1,7 +1,7 @@
 import { commaParts } from '../../../core/words.ts';
 import { hasChart } from '../../inventory/charts/known/has-chart.ts';
 import type { NodeSettings } from '../../inventory/settings.ts';
-import { effectiveSetting, type SettingSources } from '../../rules/effective-setting.ts';
+import { effectiveSetting, isSet, type SettingSources } from '../../rules/effective-setting.ts';
 import { isKeptByInstallScript, splitAssignment } from '../../rules/env-file.ts';
 import { defaultDataFolder, type Role } from '../../rules/paths.ts';
 import type { WrittenForK3s } from '../../rules/setting-faults.ts';
@@ -33,6 +33,11 @@ export function writtenForK3s({ role, extraArgs, settings, configText }: K3sNode
 /** The value that k3s uses for a setting, as far as the inventory decides it; `true` for a switch that is on. */
 export function k3sSetting(node: WrittenNode, name: string): string | undefined {
   return effectiveSetting(name, writtenSettings(node));
+}
+
+/** Whether the user sets it in a config file or as a flag: then fleet's variables do not. */
+export function isSetByUser({ config, extraArgs }: K3sNodeView, key: string): boolean {
+  return isSet(key, { args: extraArgs, configs: [config] });
 }
 
 /**
