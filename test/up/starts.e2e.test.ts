@@ -68,6 +68,29 @@ describe('three servers and an agent', () => {
     await lab.cli.plan({ expect: 0 });
   });
 
+  test('a server that has lost its Node and still votes in etcd registers again', async () => {
+    // Without the finalizer the etcd member stays. Its k3s is paused, because it would add the finalizer again.
+    const kubectl = nodeList.replace(' get nodes', '');
+    await on(lab, 'server-2', 'systemctl kill -s STOP k3s');
+    await on(
+      lab,
+      'server-1',
+      `for try in $(seq 30); do
+        ${kubectl} patch node server-2 --type merge -p '{"metadata":{"finalizers":null}}' && break; sleep 0.5
+      done; ${kubectl} delete node server-2`,
+    );
+    await on(
+      lab,
+      'server-2',
+      `systemctl kill -s CONT k3s; timeout 60 sh -c 'until ${nodeList}; do sleep 0.2; done'`,
+    );
+    const up = await lab.cli.up({ args: ['-e', 'node_ready_timeout=30'] });
+    expect(ofKind(up.events, 'waves-planned')[0]?.waves).toMatchObject([
+      { wave: 'restart', hosts: ['server-2'] },
+    ]);
+    expect((await clusterNodes(lab.cli))['server-2']).toMatchObject({ ready: true, voter: true });
+  });
+
   test('a server whose Node was deleted while it was stopped joins again', async () => {
     await on(lab, 'server-3', 'systemctl stop k3s');
     await on(lab, 'server-1', `${nodeList.replace('get nodes', 'delete node')} server-3`);

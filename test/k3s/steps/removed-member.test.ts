@@ -39,9 +39,25 @@ it('one that has started at boot is only waited for', async () => {
   ]);
 });
 
+it('one that runs without an API is restarted, so that it hears of it', async () => {
+  const host = (await nodesOf({ servers }))('s1');
+  const observed = { ...seen, service: running };
+  expect(actionsIn(decided(k3sRemovedMemberStep, observed, host))[0]).toBe('restart k3s');
+  expect(settled(k3sRemovedMemberStep, observed, host).verdict).toBe('unchanged');
+});
+
 it.each([
   ['its Node exists', { nodes: new Map([['s2', told('s1', 's2')]]) }],
-  ['k3s runs', { service: running }],
+  [
+    'k3s runs and its API answers',
+    {
+      service: running,
+      nodes: new Map([
+        ['s1', told('s2')],
+        ['s2', told('s2')],
+      ]),
+    },
+  ],
   ['it has no data', { data: { ...member, datastore: 'none' as const } }],
   ['nobody knows the Nodes', { nodes: new Map([['s2', { unavailable: 'no quorum' }]]) }],
 ])('nothing is started where %s', async (_why, more) => {

@@ -107,7 +107,21 @@ describe('the service', () => {
       const seen = new Map([['s1', api(node('s2', { marks }))]]);
       const external: ServerData = { ...member, datastore: 'external' };
       expect((await planned({ service: running, data: external, seen })).plan.verdict).toBe('change');
-      expect((await planned({ service: running, data: member, seen })).plan.verdict).toBe('unchanged');
+    });
+
+    it('is restarted on a server whose etcd member still votes, unless that costs the quorum', async () => {
+      const planWith = async (third: K3sNode) =>
+        (await planned({ nodes: three, service: running, seen: quorum(node('s2', { marks }), third) })).plan;
+      expect(actionsIn(await planWith(node('s3')))[0]).toBe('restart k3s');
+      expect(await planWith(node('s3', { ready: false }))).toMatchObject({
+        verdict: 'refuse',
+        because: expect.stringContaining('1 of 3 etcd members'),
+      });
+    });
+
+    it('is left alone on an etcd server whose Node has another name', async () => {
+      const seen = new Map([['s1', api(node('former', { marks, addresses: ['10.0.0.1'] }))]]);
+      expect((await planned({ service: running, seen })).plan.verdict).toBe('unchanged');
     });
 
     it.each<[string, K3sNodes | undefined]>([

@@ -1,7 +1,7 @@
 import { touchesOfPath } from '../../../ansible/facts/file.ts';
 import { sh } from '../../../core/shell.ts';
 import { type Action, waitUntil } from '../../../engine/action.ts';
-import { change, type Plan, type Refuse, refuse, unchanged } from '../../../engine/step.ts';
+import { change, type HostView, type Plan, type Refuse, refuse, unchanged } from '../../../engine/step.ts';
 import { etcdUse } from '../../facts/etcd-history.ts';
 import { isPastStart } from '../../facts/glances.ts';
 import type { InUse } from '../../facts/in-use.ts';
@@ -11,7 +11,7 @@ import { lastLogLines, type StartState, startState } from '../../facts/start.ts'
 import { kubeconfigPath, runningUnit, unitName } from '../../rules/paths.ts';
 import { quorumOf } from '../../rules/quorum.ts';
 import { answerWithVotes } from './cluster-nodes.ts';
-import { type K3sNodeView, k3sNode, nodeNameOf } from './node.ts';
+import { addressOf, type K3sNodeView, k3sNode, nodeNameOf } from './node.ts';
 import { nodeStep } from './node-step.ts';
 import type { NodesSeen } from './own-node.ts';
 import { askNodes, askServerData, askService } from './questions.ts';
@@ -51,7 +51,7 @@ export const k3sServiceStep = nodeStep<Seen>({
     }
     const stale = service.newerThanStart;
     const runs = service.state === 'active';
-    const forgotten = runs && (seen.data.left === true || isForgotten(node, host.name, name, seen));
+    const forgotten = runs && (seen.data.left === true || isForgotten(node, host, name, seen));
     if (runs && stale.length === 0 && service.enabled && !forgotten)
       return unchanged(`${unit} runs with the files on disk`);
     const actions: Action[] = service.enabled ? [] : [enableAction(unit)];
@@ -118,13 +118,15 @@ function alteredByServer(
 }
 
 /**
- * Whether its Node was deleted while k3s ran: a kubelet registers only when it starts. k3s itself handles this for etcd
- * members: it leaves etcd and moves its data aside.
+ * Whether its Node was deleted while k3s ran: a kubelet registers only when it starts. This also holds for a server whose etcd member
+ * still votes, or has joined again by itself while the Node was being deleted.
  */
-function isForgotten(node: K3sNodeView, self: string, name: string, { data, nodes }: Seen): boolean {
-  if (node.role === 'server' && data.datastore === 'etcd') return false;
-  const told = nodes.get(serverToAsk(node, self, nodes));
+function isForgotten(node: K3sNodeView, host: HostView, name: string, { data, nodes }: Seen): boolean {
+  const told = nodes.get(serverToAsk(node, host.name, nodes));
   if (told === undefined || 'unavailable' in told) return false;
+  // The host was renamed. A restart would give its etcd member a second Node, and deleting either would remove the member.
+  if (data.datastore === 'etcd' && told.nodes.some((one) => one.addresses.includes(addressOf(host))))
+    return false;
   // If the API does not answer, a plan knows only the nodes that it expects; the API itself can have none.
   const isWhole = told.nodes.length === 0 || told.nodes.some(({ marks }) => marks !== undefined);
   return isWhole && !told.nodes.some((one) => one.name === name);
@@ -216,12 +218,14 @@ export function whyNotRestart(
 function quorumHindrance(name: string, nodes: readonly K3sNode[] | undefined): string | undefined {
   if (nodes === undefined) return undefined;
   const members = nodes.filter((node) => node.etcdVoter !== undefined);
-  if (members.length < 3) return undefined;
+  // A server whose API answers is a member, also without a Node.
+  const count = members.length + (nodes.some((node) => node.name === name) ? 0 : 1);
+  if (count < 3) return undefined;
   const others = members.filter((node) => node.name !== name && node.ready && node.etcdVoter === true);
-  const quorum = quorumOf(members.length);
+  const quorum = quorumOf(count);
   if (others.length >= quorum) return undefined;
   const away = members
     .filter((node) => node.name !== name && !others.includes(node))
     .map((node) => node.name);
-  return `restarting ${name} would leave ${others.length} of ${members.length} etcd members, ${quorum} are needed (not ready: ${away.join(', ')})`;
+  return `restarting ${name} would leave ${others.length} of ${count} etcd members, ${quorum} are needed (not ready: ${away.join(', ')})`;
 }
