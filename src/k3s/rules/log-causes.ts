@@ -40,6 +40,45 @@ export const logCauses: readonly LogCause[] = [
     final: true,
   },
   {
+    // Before the causes for an external database: k3s reports this too as "creating storage endpoint".
+    line: /database disk image is malformed|file is (?:encrypted or is )?not a database|malformed database schema/,
+    cause:
+      'its SQLite database is damaged: fleet snapshot ls shows the snapshots, and fleet snapshot restore NAME restores one',
+    final: true,
+  },
+  {
+    line: /wal(?:pb)?: crc mismatch|snap: crc mismatch|failed to recover v3 backend from snapshot|failed to open database.*(?:invalid database|checksum error)/,
+    cause:
+      'its etcd data is damaged: if the other servers have a quorum, run fleet remove HOST and then fleet up, otherwise fleet snapshot restore NAME',
+    final: true,
+  },
+  {
+    line: /exec: "k3s-(?:server|agent)": executable file not found/,
+    cause: 'the data directory is on a file system that is mounted noexec: fleet check names the mount',
+    final: true,
+  },
+  {
+    line: /does not have a correct global unicast ip|unable to find interface/,
+    cause:
+      'the interface in flannel-iface is missing, is down, or has not exactly one address: fleet check lists the interfaces',
+    final: true,
+  },
+  {
+    line: /default runtime \S+ was not found/,
+    cause: 'the program of default-runtime is not installed: fleet check names it',
+    final: true,
+  },
+  {
+    line: /invalid kernel flag/,
+    cause: 'protect-kernel-defaults is set, and a kernel parameter differs: fleet check names them all',
+    final: true,
+  },
+  {
+    line: /open \/dev\/kmsg/,
+    cause: 'the host is a container without /dev/kmsg: see fleet explain kmsg',
+    final: true,
+  },
+  {
     line: /critical configuration value mismatch/,
     cause: 'a setting that all servers must share differs on this one; the log names it',
     final: true,

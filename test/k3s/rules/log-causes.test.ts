@@ -44,6 +44,28 @@ const lines: readonly (readonly [line: string, cause: RegExp, final: boolean])[]
     /snapshotter: native/,
     false,
   ],
+  ...[
+    'preparing server: creating storage endpoint: failed to create driver for default endpoint: setup db: file is not a database',
+    'preparing server: failed to bootstrap cluster data: database disk image is malformed',
+  ].map((line): [string, RegExp, boolean] => [
+    line,
+    /SQLite database is damaged.*fleet snapshot restore/,
+    true,
+  ]),
+  ['failed to start etcd: walpb: crc mismatch', /etcd data is damaged.*fleet snapshot restore/, true],
+  ['exec: "k3s-server": executable file not found in $PATH', /noexec/, true],
+  [
+    'interface ens18 does not have a correct global unicast ip: no such network interface',
+    /flannel-iface/,
+    true,
+  ],
+  ['default runtime nvidia was not found', /default-runtime/, true],
+  [
+    'kubelet exited: invalid kernel flag: vm/overcommit_memory, expected value: 1, actual value: 0',
+    /protect-kernel/,
+    true,
+  ],
+  ['failed to create kubelet: open /dev/kmsg: no such file or directory', /fleet explain kmsg/, true],
   ['apiserver exited: unrecognized feature gate: Bogus', /extra_server_args/, true],
   ['invalid cluster-cidr 10.42.0.0: invalid CIDR address: 10.42.0.0', /config/, true],
   ['ETCD join failed: duplicate node name found, please use a unique name for this node', /old Node/, true],
