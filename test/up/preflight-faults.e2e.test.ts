@@ -193,7 +193,7 @@ const batches: readonly (readonly [
             [
               'warning agent-1 other-cluster',
               'its k3s agent follows https://k3s.old.example:6443',
-              'fleet reset --limit',
+              'fleet remove agent-1',
             ],
           ],
         },
@@ -549,5 +549,18 @@ test('they are of every kind that containers can have', () => {
   // Containers have the kernel, cgroups and firmware of this machine, and the init of their image; only a server of a running cluster can
   // have moved. IPv6 matters only to clusters with IPv6 networks: ipv6.e2e.test.ts has one.
   const others = ['cgroup-v1', 'init', 'ipv6', 'kernel', 'moved-server', 'product-uuid'];
-  expect(checks.filter((check) => !kinds.includes(check)).toSorted()).toEqual(others);
+  // These are in host-requirements.e2e.test.ts.
+  const ofSettings = [
+    'address',
+    'file',
+    'interface',
+    'kernel-parameters',
+    'kmsg',
+    'mount',
+    'port-takeover',
+    'program',
+  ];
+  expect(checks.filter((check) => !kinds.includes(check)).toSorted()).toEqual(
+    [...others, ...ofSettings].toSorted(),
+  );
 });

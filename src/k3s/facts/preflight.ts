@@ -1,4 +1,5 @@
 import { linesOf } from '../../ansible/facts/answer-lines.ts';
+import { kept } from '../../core/once-per.ts';
 import { sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 
@@ -23,6 +24,8 @@ export interface Listener {
   readonly protocol: 'tcp' | 'udp';
   readonly port: number;
   readonly program: string;
+  /** Set unless it listens on all addresses: only on loopback, only on other addresses, or on some of both. */
+  readonly boundTo?: 'loopback' | 'external' | 'both';
 }
 
 /**
@@ -63,13 +66,28 @@ export function parseListeners(stdout: string): readonly Listener[] {
     programs.set(`${protocol} ${port}`, program ?? '');
   const portsOf = (protocol: 'tcp' | 'udp', table: string, waiting: string): readonly Listener[] => {
     //   0: 00000000:192B 00000000:0000 0A …
-    const row = new RegExp(`^\\s*\\d+: [0-9A-F]+:([0-9A-F]{4}) [0-9A-F]+:[0-9A-F]{4} ${waiting} `, 'gm');
-    const ports = [...table.matchAll(row)].map(([, hex = '']) => Number.parseInt(hex, 16));
-    return [...new Set(ports)]
-      .sort((one, other) => one - other)
-      .map((port) => ({ protocol, port, program: programs.get(`${protocol} ${port}`) ?? '' }));
+    const row = new RegExp(`^\\s*\\d+: ([0-9A-F]+):([0-9A-F]{4}) [0-9A-F]+:[0-9A-F]{4} ${waiting} `, 'gm');
+    const addresses = new Map<number, string[]>();
+    for (const [, address = '', hex = ''] of table.matchAll(row))
+      kept(addresses, Number.parseInt(hex, 16), () => []).push(address);
+    return [...addresses]
+      .sort(([one], [other]) => one - other)
+      .map(([port, bound]) => ({
+        protocol,
+        port,
+        program: programs.get(`${protocol} ${port}`) ?? '',
+        ...bindingOf(bound),
+      }));
   };
   return [...portsOf('tcp', tcp, '0A'), ...portsOf('udp', udp, '07')];
+}
+
+/** @param addresses as in /proc/net/tcp: hexadecimal, in little-endian words of 32 bits */
+function bindingOf(addresses: readonly string[]): Pick<Listener, 'boundTo'> {
+  if (addresses.some((address) => /^0+$/.test(address))) return {};
+  const local = addresses.filter((address) => /^(?:(?:0{16}FFFF0000)?.{6}7F|0{24}01000000)$/.test(address));
+  if (local.length === 0) return { boundTo: 'external' };
+  return { boundTo: local.length === addresses.length ? 'loopback' : 'both' };
 }
 
 /** The proxy settings of a host. */

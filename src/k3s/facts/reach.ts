@@ -32,9 +32,10 @@ export interface ReachTargets {
 /**
  * `refused`: nothing listens, and no firewall blocks the port. `silent`: there was no answer, mostly because of a firewall; for UDP a
  * program may also be listening. `forbidden`: a firewall refused. `elsewhere`: a name that neither /etc/hosts nor DNS knows, but another
- * module of the name service (mDNS, LDAP, WINS): k3s, a static Go program, does not ask those.
+ * module of the name service (mDNS, LDAP, WINS): k3s, a static Go program, does not ask those. `loopback`: a name that has only loopback
+ * addresses.
  */
-export type Reach = 'open' | 'refused' | 'silent' | 'forbidden' | 'unknown' | 'elsewhere';
+export type Reach = 'open' | 'refused' | 'silent' | 'forbidden' | 'unknown' | 'elsewhere' | 'loopback';
 
 /** The result for a packet of the interface's full size, after a small one has arrived. */
 export interface PathFound {
@@ -50,7 +51,7 @@ export interface FreshReach {
   readonly isNew: true;
   /** The keys are `tcp 10.0.0.1 6443`, `name k3s.example.org` (`refused` if it does not resolve) and `dns 10.0.0.53`. */
   readonly ways: ReadonlyMap<string, Reach>;
-  /** The addresses of names that are known `elsewhere`. */
+  /** The addresses of names that are known `elsewhere`, or as `loopback`. */
   readonly heard?: ReadonlyMap<string, string>;
   /** By address. */
   readonly paths: ReadonlyMap<string, PathFound>;
@@ -91,7 +92,9 @@ export function reachOf(targets: ReachTargets): Fact<Reached> {
 if getent -s files passwd root >/dev/null 2>&1; then own='-s hosts:files\\ dns'; else own=; fi
 for name in ${targets.names}; do
   ( if ! command -v getent >/dev/null 2>&1; then echo "name $name unknown"
-    elif eval "timeout 2 getent $own hosts \"\$name\"" >/dev/null 2>&1; then echo "name $name open"
+    elif heard=$(eval "timeout 2 getent $own hosts \"\$name\"" 2>/dev/null); then
+      if printf '%s\\n' "$heard" | grep -Eqv '^(127\\.|::1[[:space:]])'; then echo "name $name open"
+      else echo "name $name loopback"; echo "heard $name \${heard%%[[:space:]]*}"; fi
     elif [ -n "$own" ] && heard=$(timeout 2 getent ahostsv4 "$name" 2>/dev/null) && [ -n "$heard" ]; then
       echo "name $name elsewhere"; echo "heard $name \${heard%% *}"
     else echo "name $name refused"; fi ) &

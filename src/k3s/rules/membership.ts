@@ -1,4 +1,5 @@
 import { reveal, type Secret } from '../../core/secret.ts';
+import { quote } from '../../core/shell.ts';
 import { listed } from '../../core/words.ts';
 
 /** The state of one server that answered. */
@@ -47,7 +48,7 @@ export function membershipOf(
   if (own?.datastore === 'etcd') return { kind: 'member' };
   if (servers.size === 1) return { kind: 'single' };
   const members = [...servers].filter(([, seen]) => seen?.datastore === 'etcd').map(([name]) => name);
-  const wipe = `If the data of ${self} is not needed, wipe it first: fleet reset --limit ${self}`;
+  const wipe = `If the data of ${self} is not needed, wipe it first: fleet reset --limit ${quote(self)}`;
   const through = members.find((name) => servers.get(name)?.running === true) ?? members[0];
   if (through !== undefined) {
     return own?.datastore === 'sqlite'
@@ -116,7 +117,7 @@ export function severalClusters(
   if (others.length === 0) return undefined;
   return {
     because: `the servers belong to ${byHash.size} clusters: ${[largest, ...others].map((names) => listed(names)).join('; ')}`,
-    fix: `If that of ${listed(largest)} is to stay, wipe the rest: fleet reset --limit ${others.flat().join(',')}. Then run fleet up again.`,
+    fix: `If that of ${listed(largest)} is to stay, wipe the rest: fleet reset --limit ${quote(others.flat().join(','))}. Then run fleet up again.`,
     largest,
     others: others.flat(),
   };

@@ -281,7 +281,7 @@ describe('an existing installation', () => {
       'an agent that shall be a server',
       { there: { ...nothing('server'), otherRole: true } },
       /is a k3s agent, but the inventory lists it with the servers/,
-      /fleet reset --limit s1/,
+      /k3s_other_role/,
     ],
     [
       'a server that shall be an agent',
@@ -292,7 +292,7 @@ describe('an existing installation', () => {
         servers: servers(live),
       },
       /is a k3s server, but the inventory lists it with the agents/,
-      /fleet reset --limit a1/,
+      /k3s_other_role/,
     ],
     [
       'another token than the cluster has',

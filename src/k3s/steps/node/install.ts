@@ -58,7 +58,7 @@ export const k3sInstallStep = nodeStep<Seen>({
       const other = node.role === 'server' ? 'agent' : 'server';
       return refuse(
         `the host is a k3s ${other}, but the inventory lists it with the ${node.role}s`,
-        `Reset it first: fleet reset --limit ${host.name}`,
+        'Run fleet up, which changes the role of a host. In a custom playbook, put the step k3s_other_role before this one.',
       );
     }
     const env = wantedEnv(node, host, seen);

@@ -1,5 +1,6 @@
 import { familyOf } from '../../../ansible/facts/ansible-facts.ts';
 import { repeatsRules } from '../../../ansible/facts/iptables.ts';
+import { quote } from '../../../core/shell.ts';
 import type { SourceReached } from '../../facts/sources.ts';
 import { archOf } from '../../rules/version.ts';
 import { memoryCgroupCure } from '../host/cgroups.ts';
@@ -7,6 +8,7 @@ import { addressFindings } from './address-findings.ts';
 import { apiVipFindings } from './api-vip-findings.ts';
 import { chartFindings } from './chart-findings.ts';
 import { clockFindings } from './clock-findings.ts';
+import { dnsFindings } from './dns-findings.ts';
 import {
   type Check,
   error,
@@ -19,11 +21,14 @@ import {
   runs,
   warning,
 } from './finding.ts';
-import { identityFindings } from './identity-findings.ts';
+import { identityFindings, invalidNodeName } from './identity-findings.ts';
 import { ipv6Findings } from './ipv6-findings.ts';
+import { kubeletFindings } from './kubelet-findings.ts';
 import { movedFindings } from './moved-findings.ts';
 import { networkFindings } from './network-findings.ts';
+import { portFindings } from './port-findings.ts';
 import { releaseFindings } from './release-findings.ts';
+import { requirementFindings } from './requirement-findings.ts';
 
 const GIB = 1024 * 1024;
 
@@ -38,14 +43,19 @@ export function preflight(
   hosts: readonly PreflightHost[],
   sources: readonly SourceReached[] = [],
 ): readonly Finding[] {
+  const servers = hosts.filter(({ role }) => role === 'server');
+  const [firstServer] = servers;
+  const clusterCas = new Set(servers.flatMap(({ caChecksum }) => caChecksum ?? []));
   const found: readonly Found[] = [
     ...identityFindings(hosts),
     ...clockFindings(hosts),
     ...hosts.flatMap((host) => [
       ...system(host),
       ...resources(host),
-      ...ports(host),
-      ...strangers(host),
+      ...portFindings(host, firstServer),
+      ...otherDistributions(host),
+      ...otherCluster(host, clusterCas),
+      ...dnsFindings(host),
       ...ipv6Findings(host),
     ]),
     ...addressFindings(hosts),
@@ -57,6 +67,11 @@ export function preflight(
       const isProven = runs(hosts.find((one) => one.host === finding.host));
       return isProven ? { ...finding, severity: 'warning' as const } : finding;
     }),
+    ...hosts.flatMap((host) => [
+      ...invalidNodeName(host),
+      ...requirementFindings(host),
+      ...kubeletFindings(host),
+    ]),
     ...chartFindings(hosts),
     ...releaseFindings(hosts),
     ...movedFindings(hosts),
@@ -178,30 +193,8 @@ function withoutMemoryCgroup({ host, facts, boot, preparation }: PreflightHost):
   return error('cgroup-memory', host, evidence, cure.byHand);
 }
 
-/** Ports that k3s needs and other programs use, while k3s does not run. */
-function ports({ host, service, listeners, openings }: PreflightHost): readonly Found[] {
-  if (service !== undefined && (service.state === 'active' || service.state === 'activating')) return [];
-  return listeners.flatMap(({ protocol, port, program }): readonly Found[] => {
-    const opening = openings.find(
-      (wanted) => wanted.protocol === protocol && wanted.first <= port && port <= wanted.last,
-    );
-    if (opening === undefined) return [];
-    const who = program === '' ? 'somebody' : program;
-    const list = protocol === 'tcp' ? 'ss -ltnp' : 'ss -lunp';
-    return [
-      error(
-        'port',
-        host,
-        `${who} listens on ${port}/${protocol}, which k3s needs (${opening.what})`,
-        `Stop ${program === '' ? `it (${list} shows who it is)` : program}, or move it to another port.`,
-      ),
-    ];
-  });
-}
-
-/** Other Kubernetes distributions on the host, and k3s of another cluster. */
-function strangers({ host, service, others, endpoints }: PreflightHost): readonly Found[] {
-  const found: Found[] = (others?.found ?? []).map((name) =>
+function otherDistributions({ host, others }: PreflightHost): readonly Found[] {
+  return (others?.found ?? []).map((name) =>
     error(
       'other-kubernetes',
       host,
@@ -209,17 +202,29 @@ function strangers({ host, service, others, endpoints }: PreflightHost): readonl
       `Uninstall it first: both would use the same ports, networks and containers. Or take ${host} out of the inventory.`,
     ),
   );
+}
+
+/**
+ * An agent whose server address is not in the inventory. The CA decides whether it belongs to another cluster, because the address may be
+ * that of a removed server or a former `api_endpoint`.
+ * @param clusterCas those of the servers that were asked
+ */
+function otherCluster(agent: PreflightHost, clusterCas: ReadonlySet<string>): readonly Found[] {
+  const { host, service, others, endpoints, caChecksum } = agent;
   const follows = /^https:\/\/(?:\[([^\]]+)\]|([^:/]+))/.exec(others?.follows ?? '');
   const endpoint = follows?.[1] ?? follows?.[2];
-  if (endpoint !== undefined && service?.state !== 'absent' && !endpoints.includes(endpoint)) {
-    found.push(
-      warning(
-        'other-cluster',
-        host,
-        `its k3s agent follows ${others?.follows}, which is not an address of this cluster`,
-        `Nothing to do if api_endpoint has changed. Otherwise remove k3s from it first: fleet reset --limit ${host}.`,
-      ),
-    );
-  }
-  return found;
+  if (endpoint === undefined || service?.state === 'absent' || endpoints.includes(endpoint)) return [];
+  if (caChecksum !== undefined && clusterCas.has(caChecksum)) return [];
+  const isForeign = caChecksum !== undefined && clusterCas.size > 0;
+  const leave = `take ${host} out of this inventory, or drain it and remove it from that cluster first (fleet remove ${quote(host)}, with the inventory of that cluster)`;
+  return [
+    warning(
+      'other-cluster',
+      host,
+      `its k3s agent follows ${others?.follows}, which is not an address of this cluster${isForeign ? ', and trusts another CA' : ''}`,
+      isForeign
+        ? `It belongs to another cluster: ${leave}.`
+        : `Nothing to do if that is a removed server or a former api_endpoint: fleet up gives the agent a current address. If it is another cluster, ${leave}.`,
+    ),
+  ];
 }

@@ -34,8 +34,8 @@ export const explanations = {
     fix: 'Run `transactional-update pkg install k3s-selinux` and reboot. Or put the package into `airgap_dir` and set `allow_reboot: true`: then fleet installs it and reboots.',
   },
   'node-name': {
-    seen: 'Two hosts would have the same node name: from their host names, from `hostname` in the inventory, or from `node-name` in their k3s configuration.',
-    why: 'k3s refuses the second one ("Node password rejected, duplicate hostname"), or it replaces the first one.',
+    seen: 'Two hosts would have the same node name: from their host names, from `hostname` in the inventory, or from `node-name` in their k3s configuration. Or Kubernetes does not accept a name: it allows only letters, digits, `-` and `.`.',
+    why: 'k3s refuses the second one ("Node password rejected, duplicate hostname"), or it replaces the first one. A node with an invalid name never registers.',
     fix: 'Set `hostname: "{{ inventory_hostname }}"`, and `fleet up` names hosts that are no nodes yet. Or use `hostnamectl set-hostname`, or set `node-name`.',
   },
   'machine-id': {
@@ -74,9 +74,9 @@ export const explanations = {
     fix: 'Use a system with cgroup v2 (Debian 11, Ubuntu 22.04, RHEL 9 and newer), or boot with `systemd.unified_cgroup_hierarchy=1`. Until then, `kubelet-arg: ["fail-cgroupv1=false"]` in `server_config_yaml` and `agent_config_yaml` lets the kubelet start.',
   },
   kernel: {
-    seen: 'kube-proxy is to write nftables rules (`proxy-mode=nftables`), and the kernel is older than 5.13.',
-    why: 'kube-proxy ends at its start, and k3s with it.',
-    fix: 'Install a newer kernel, or remove `proxy-mode=nftables` from `kube-proxy-arg`.',
+    seen: 'kube-proxy is to write nftables rules (`proxy-mode=nftables`), and the kernel is older than 5.13. Or the kernel lacks the module for `flannel-backend: wireguard-native` or `proxy-mode=ipvs` (a warning).',
+    why: 'kube-proxy or flannel exits at its start, and k3s with it.',
+    fix: 'Install a newer kernel or its extra modules, or remove the setting.',
   },
   memory: {
     seen: 'The host has less than 512 MiB of memory (an error), or a server has less than 2 GiB (a warning). The part that firmware and graphics reserve is allowed for.',
@@ -103,15 +103,55 @@ export const explanations = {
     why: 'k3s exits when it starts, or the pod network does not come up (for example because of another VXLAN on 8472).',
     fix: 'Stop the program or move it to another port. `ss -ltnp` and `ss -lunp` show which one it is.',
   },
+  'port-takeover': {
+    seen: 'A program listens on 80 or 443 while Traefik and ServiceLB are on, or on a port in the range of NodePort Services. A warning, only on hosts without k3s.',
+    why: 'Kubernetes redirects such ports with firewall rules on every node. The program continues to listen and reports no error, but its clients reach the cluster.',
+    fix: 'Set `disable: [traefik]` or `disable: [servicelb]` in `server_config_yaml`, or move the program to other ports. For NodePorts, set `service-node-port-range`.',
+  },
+  interface: {
+    seen: '`flannel-iface` names a network interface that the host does not have, or that has no address. Or the interface has several IPv4 addresses, and `node-ip` is not set.',
+    why: 'k3s takes the address of the node from that interface, and exits if it cannot.',
+    fix: 'Name one of the interfaces that the finding lists, in `host_vars` if the hosts differ. Without the setting, fleet chooses the interface that reaches the other nodes.',
+  },
+  address: {
+    seen: '`node-ip`, `bind-address` or an argument of a component names an IP address that is on no interface of the host.',
+    why: 'k3s cannot listen on it, and the node cannot reach its own API.',
+    fix: 'Use one of the addresses that the finding lists. A public address that a router or cloud translates (NAT) belongs in `node-external-ip`.',
+  },
+  file: {
+    seen: 'A setting names a file, directory, socket or group that the host does not have: an audit policy, a kubelet configuration, a token file, a certificate, the socket of a container runtime. Files that k3s or fleet create are not reported. A warning if k3s starts without it.',
+    why: 'k3s exits or waits when it cannot read the file. Other settings have no effect without it.',
+    fix: 'Create it before `fleet up`, for example with a `copy` task in a playbook for `fleet play`. Or correct the setting.',
+  },
+  program: {
+    seen: 'A setting needs a program that is not in the PATH of the k3s service: the runtime of `default-runtime`, `tailscale` for `vpn-auth`, the helper of a `snapshotter`.',
+    why: 'k3s exits when it starts.',
+    fix: 'Install the program, or set the option only for the hosts that have it.',
+  },
+  mount: {
+    seen: 'The data directory of k3s or /usr/local/bin is on a file system that is mounted `noexec`, or a directory that k3s writes to is on a read-only one.',
+    why: 'k3s unpacks its programs to its data directory and runs them from there. Hardening guides mount /var with `noexec`.',
+    fix: 'Remount the file system without the option and change /etc/fstab, or set `k3s_server_location` to a directory on another one.',
+  },
+  'kernel-parameters': {
+    seen: 'The kubelet needs other values of `vm.overcommit_memory`, `vm.panic_on_oom`, `kernel.panic`, `kernel.panic_on_oops` or `kernel.keys.root_max*`, and may not set them: because of `protect-kernel-defaults`, or because /proc/sys is read-only.',
+    why: 'The kubelet exits ("invalid kernel flag"), and k3s with it.',
+    fix: 'On a machine, nothing: `fleet up` sets them. A container shares them with its host, so set them there.',
+  },
+  kmsg: {
+    seen: '/dev/kmsg is missing or cannot be opened, as in LXC containers. Not reported if a drop-in of the k3s unit creates it.',
+    why: 'The kubelet reads the OOM kills of the kernel from it, and exits without it.',
+    fix: 'Pass the device into the container, or write `L /dev/kmsg - - - - /dev/console` to /etc/tmpfiles.d/kmsg.conf and run `systemd-tmpfiles --create`.',
+  },
   'other-kubernetes': {
     seen: 'There are files of kubeadm, RKE2, k0s or MicroK8s.',
     why: 'Two Kubernetes distributions on one host compete for ports, containers, iptables rules and network plugins.',
     fix: 'Uninstall it with its own tool, or remove the host from the inventory.',
   },
   'other-cluster': {
-    seen: 'The installed k3s agent belongs to a server outside of this cluster. A warning.',
+    seen: 'The installed k3s agent uses a server address that is not in the inventory, and does not have the CA of the servers that were asked. A warning.',
     why: '`fleet up` would move the node from that cluster to this one.',
-    fix: 'Nothing, if only `api_endpoint` has changed. Otherwise run `fleet reset --limit HOST` first.',
+    fix: 'Nothing, if the address is that of a removed server or a former `api_endpoint`. Otherwise take the host out of this inventory, or run `fleet remove HOST` with the inventory of the other cluster first.',
   },
   'moved-server': {
     seen: 'A server with embedded etcd has another address than the one at which etcd knows it, for example a new one from DHCP after a reboot.',
@@ -124,9 +164,9 @@ export const explanations = {
     fix: 'Set `node_ip` and `flannel_iface` for the host. If it has only one address, fleet does this itself.',
   },
   dns: {
-    seen: '/etc/resolv.conf names no name server. A warning.',
-    why: 'CoreDNS forwards the names that it does not know to the name servers of its node.',
-    fix: 'Add a name server to the file.',
+    seen: '/etc/resolv.conf names no DNS server, or one on a loopback or link-local address, and systemd-resolved has none that k3s could use instead. A warning.',
+    why: 'CoreDNS forwards the names that it does not know to the DNS servers of its node. Pods cannot reach such a server, so k3s falls back to 8.8.8.8, which does not know internal names.',
+    fix: 'Add a DNS server to the file. If the host runs its own, set `resolv-conf` to a file that names an address which pods can reach.',
   },
   'name-server': {
     seen: 'A name server in /etc/resolv.conf did not answer three DNS questions, or refused them. A warning.',
@@ -134,7 +174,7 @@ export const explanations = {
     fix: 'Correct /etc/resolv.conf (through DHCP, netplan or NetworkManager), or open port 53/udp.',
   },
   name: {
-    seen: 'The host cannot resolve the name of a server or of `api_endpoint`.',
+    seen: 'The host cannot resolve the name of a server or of `api_endpoint`, or resolves it to its own loopback address.',
     why: 'It joins the cluster through that name.',
     fix: 'Repair its name resolution, set `hosts_entries: true`, or use addresses in the inventory.',
   },

@@ -6,9 +6,11 @@ import type { TimeService } from '../../../ansible/facts/time-service.ts';
 import type { CgroupBoot } from '../../facts/cgroup-boot.ts';
 import type { InUse } from '../../facts/in-use.ts';
 import type { Ipv6Switches } from '../../facts/ipv6-switches.ts';
+import type { DifferingParameter, KubeletInContainer } from '../../facts/kubelet-host.ts';
 import type { MovedMember } from '../../facts/member-address.ts';
 import type { FreeSpaceKiB, HostProxy, Listener, OtherKubernetes } from '../../facts/preflight.ts';
 import type { Reached } from '../../facts/reach.ts';
+import type { UnmetRequirements } from '../../facts/requirements.ts';
 import type { RouteInto } from '../../facts/routes-into.ts';
 import type { Chart } from '../../inventory/charts/chart.ts';
 import type { ClockReading } from '../../rules/agreed-time.ts';
@@ -19,6 +21,7 @@ import type { ResolvedOpening } from '../host/firewall-needs.ts';
 import type { Preparation } from '../host/preparation.ts';
 import type { VipAnswers } from './api-vip-findings.ts';
 import { explanations } from './explanations.ts';
+import type { HostSetup } from './host-setup.ts';
 import type { NeededName } from './needed-names.ts';
 
 export type Check = keyof typeof explanations;
@@ -156,6 +159,15 @@ export interface PreflightHost {
   readonly isOffline?: boolean;
   /** Whether fleet will open the ports itself. */
   readonly opensPorts: boolean;
+  /** Its k3s settings, from the inventory and from its own config files. */
+  readonly setup?: HostSetup;
+  readonly unmet?: UnmetRequirements | undefined;
+  readonly kernelParameters?: readonly DifferingParameter[] | undefined;
+  readonly inContainer?: KubeletInContainer | undefined;
+  /** Identifies the cluster that the node has joined. */
+  readonly caChecksum?: string | undefined;
+  /** The DNS servers of systemd-resolved. */
+  readonly resolvedUpstreams?: readonly string[] | undefined;
 }
 
 /** The target of a connection test. */

@@ -1,36 +1,33 @@
-import { basename } from 'node:path/posix';
-import { type Content, contentOf } from '../../../ansible/facts/file.ts';
 import { type HostName, hostName } from '../../../ansible/facts/host-name.ts';
 import { ask } from '../../../engine/fact.ts';
 import { type HostView, type Plan, type Refuse, refuse, unchanged } from '../../../engine/step.ts';
 import { type InstalledBinary, installedBinary } from '../../facts/binary.ts';
-import { type ConfigPart, configParts } from '../../facts/config-parts.ts';
 import type { Installation } from '../../facts/installation.ts';
 import type { ServerData } from '../../facts/server-data.ts';
-import { isWritten, type WrittenFiles, writtenFiles } from '../../facts/written-files.ts';
 import { normalCidrs } from '../../rules/cidr.ts';
 import { clusterDnsOf, serviceNetwork } from '../../rules/cluster-dns.ts';
-import { configOf } from '../../rules/config-text.ts';
 import { datastoreEndpoint } from '../../rules/datastore-endpoint.ts';
 import { effectiveSetting, type SettingSources } from '../../rules/effective-setting.ts';
 import { beginsEncryptionLater, upgradeForEncryption } from '../../rules/encryption-releases.ts';
 import { caHashOf, passwordOf } from '../../rules/membership.ts';
-import { configFolder, configPath, defaultDataFolder, fleetConfigPath } from '../../rules/paths.ts';
+import { configFolder, defaultDataFolder } from '../../rules/paths.ts';
 import { whyNotRename } from '../host/host-name.ts';
 import { preparationOf } from '../host/preparation.ts';
+import {
+  askConfigFiles,
+  type ConfigFiles,
+  desiredSettings,
+  installedSettings,
+} from '../node/host-settings.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askInstallation, askServersData } from '../node/questions.ts';
-import { writtenSettings } from '../node/written-settings.ts';
 import { writtenTokens } from '../rotate/written-token.ts';
 
-interface Seen {
+interface Seen extends ConfigFiles {
   readonly name: HostName;
   readonly there: Installation;
   readonly installed: InstalledBinary;
-  readonly config: Content;
-  readonly parts: readonly ConfigPart[];
-  readonly written: WrittenFiles;
   readonly servers: ReadonlyMap<string, ServerData | undefined>;
 }
 
@@ -47,9 +44,7 @@ export const k3sFixedSettingsStep = nodeStep<Seen>({
     name: ask(hostName),
     there: askInstallation(node),
     installed: ask(installedBinary),
-    config: ask(contentOf(configPath)),
-    parts: ask(configParts),
-    written: ask(writtenFiles),
+    ...askConfigFiles(),
     servers: askServersData(node),
   }),
   plan(seen, node, host): Plan<Seen> {
@@ -136,9 +131,9 @@ const fixed: readonly Fixed[] = [
 ];
 
 function whyNotSettings(node: K3sNodeView, host: HostView, seen: Seen): Refuse | undefined {
-  const after = asWanted(node, seen);
+  const after = desiredSettings(node, seen);
   if (seen.there.args === undefined) return whyNotElsewhere(node, after);
-  const before = startedWith(seen.there, seen);
+  const before = installedSettings(seen.there, seen);
   const moved = whyNotFolder(node, before) ?? whyNotElsewhere(node, after);
   if (moved !== undefined) return moved;
   const own = seen.servers.get(host.name);
@@ -151,7 +146,7 @@ function whyNotSettings(node: K3sNodeView, host: HostView, seen: Seen): Refuse |
     if (has === undefined || wants === undefined || has === wants) continue;
     return refuse(
       `${key} would be ${wants}, but the cluster was created with ${has}: ${why}`,
-      `Change it back to ${has}. Another ${key} needs a new cluster: fleet reset, then fleet up.`,
+      `Change it back to ${has}. Another ${key} needs a new cluster.`,
       'SETTING_FIXED',
     );
   }
@@ -194,7 +189,7 @@ function whyNotFolder(node: K3sNodeView, before: SettingSources): Refuse | undef
   if (has === wants) return undefined;
   return refuse(
     `k3s keeps its data in ${has}. With ${wants} it would start an empty cluster`,
-    `Change it back to ${has} (k3s_server_location), or reset the host if its data may be lost.`,
+    `Change it back to ${has} (k3s_server_location). To use another disk, stop k3s, copy the data there, and mount that disk at ${has}.`,
     'SETTING_FIXED',
   );
 }
@@ -220,7 +215,7 @@ function whyNotDatabase(before: SettingSources, after: SettingSources, own: Serv
   if (own.datastore === 'external' && saidBefore !== undefined && saidAfter === undefined) {
     return refuse(
       `the cluster keeps its data in ${has ?? 'an external database'}, and the inventory no longer names it: k3s would start an empty cluster`,
-      'Write its datastore-endpoint into the inventory again, or reset the servers if the data may go.',
+      'Write its datastore-endpoint into the inventory again. Another kind of datastore needs a new cluster.',
       'DATASTORE_CHANGED',
     );
   }
@@ -230,36 +225,4 @@ function whyNotDatabase(before: SettingSources, after: SettingSources, own: Serv
     "Stop the cluster first (fleet stop), copy its data to the new database with that database's tools, then run fleet up.",
     'DATASTORE_CHANGED',
   );
-}
-
-/** No step has changed anything yet, so k3s was started with the files on disk. */
-function startedWith({ args = [], env }: Installation, { config, parts }: Seen): SettingSources {
-  return {
-    args: args.slice(1),
-    env: new Map([...(env ?? [])].map(([name, value]) => [name, value.reveal()])),
-    configs: [configOf(config.text), ...parts.map(({ text }) => configOf(text))],
-  };
-}
-
-/**
- * A config.yaml that the inventory does not set stays as it is, unless fleet wrote it: then it is removed. Other files in config.yaml.d
- * always stay.
- */
-function asWanted(node: K3sNodeView, { config, parts, written: files }: Seen): SettingSources {
-  const isOurs =
-    (node.configText !== undefined && node.configText.trim() !== '') ||
-    isWritten(files, configPath, config.sha256);
-  const written = writtenSettings(node);
-  const main = isOurs ? node.config : configOf(config.text);
-  const ours = basename(fleetConfigPath);
-  const others = parts.filter(({ name }) => name !== ours);
-  return {
-    ...written,
-    configs: [
-      main,
-      ...others.filter(({ name }) => name < ours).map(({ text }) => configOf(text)),
-      node.own,
-      ...others.filter(({ name }) => name > ours).map(({ text }) => configOf(text)),
-    ],
-  };
 }

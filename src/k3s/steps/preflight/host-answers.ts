@@ -8,21 +8,29 @@ import { commaParts } from '../../../core/words.ts';
 import type { ControlFact, Fact } from '../../../engine/fact.ts';
 import type { Fleet, Host } from '../../../engine/fleet.ts';
 import { type HostView, viewOf } from '../../../engine/step.ts';
+import { agentCaChecksum } from '../../facts/agent-ca.ts';
 import { answeringVips } from '../../facts/api-vip.ts';
 import { type InstalledBinary, installedBinary } from '../../facts/binary.ts';
 import { cgroupBoot } from '../../facts/cgroup-boot.ts';
 import { allowsCgroupV1 } from '../../facts/cgroup-v1.ts';
 import { clockReading } from '../../facts/clock-reading.ts';
+import { type ConfigPart, configParts } from '../../facts/config-parts.ts';
 import { type InUse, inUse } from '../../facts/in-use.ts';
+import { type Installation, installation } from '../../facts/installation.ts';
 import { ipv6Switches, ipv6Unneeded } from '../../facts/ipv6-switches.ts';
 import { vipService, vipUnneeded } from '../../facts/keepalived.ts';
+import { differingKernelParameters, kubeletInContainer } from '../../facts/kubelet-host.ts';
 import { movedMember } from '../../facts/member-address.ts';
+import { resolvedUpstreams } from '../../facts/pod-resolver.ts';
 import { freeSpace, hostProxy, listeners, otherKubernetes, readOnlySystem } from '../../facts/preflight.ts';
 import { reachOf } from '../../facts/reach.ts';
+import { unmetRequirements } from '../../facts/requirements.ts';
 import { routesInto } from '../../facts/routes-into.ts';
 import { type SourceReached, sourcesReached } from '../../facts/sources.ts';
 import { vipNetwork } from '../../facts/vip-network.ts';
+import { type WrittenFiles, writtenFiles } from '../../facts/written-files.ts';
 import { normalAddresses } from '../../rules/cidr.ts';
+import { componentFlags } from '../../rules/component-settings.ts';
 import { configPath } from '../../rules/paths.ts';
 import { cgroupV1Argument } from '../../rules/release-needs.ts';
 import type { K3sVersion } from '../../rules/version.ts';
@@ -34,6 +42,7 @@ import { k3sSetting } from '../node/written-settings.ts';
 import type { VipAnswers } from './api-vip-findings.ts';
 import { clusterNetworks, needsIpv6, networkTexts } from './cluster-networks.ts';
 import type { PreflightHost, Way } from './finding.ts';
+import { hostSetup } from './host-setup.ts';
 import {
   apiOf,
   circleWaysOf,
@@ -61,7 +70,12 @@ type Told =
   | 'allowsCgroupV1'
   | 'moved'
   | 'ipv6'
-  | 'iscsi';
+  | 'iscsi'
+  | 'unmet'
+  | 'kernelParameters'
+  | 'inContainer'
+  | 'caChecksum'
+  | 'resolvedUpstreams';
 
 /** What one node answered; `undefined` for questions without an answer. */
 export type PreflightAnswers = { readonly [Name in Told]: PreflightHost[Name] | undefined } & {
@@ -70,16 +84,47 @@ export type PreflightAnswers = { readonly [Name in Told]: PreflightHost[Name] | 
   readonly apiPort: PortState | undefined;
   /** Of /etc/rancher/k3s/config.yaml. */
   readonly config: Content | undefined;
+  readonly parts: readonly ConfigPart[] | undefined;
+  readonly written: WrittenFiles | undefined;
+  readonly installation: Installation | undefined;
   readonly binary: InstalledBinary | undefined;
   readonly vipService: VipAnswers['service'] | undefined;
   readonly vipNetwork: VipAnswers['network'] | undefined;
   readonly vipAnswering: VipAnswers['answering'] | undefined;
 };
 
-/** The questions to each node. They are the same for all, so that the answers can be compared. */
+/** The questions to each node. Except for `OwnFacts` they are the same for all, so that the answers can be compared. */
 export type PreflightFacts = {
   readonly [Name in keyof PreflightAnswers]: Fact<PreflightAnswers[Name]>;
 };
+
+/** The questions that depend on the settings of the node that is asked. */
+export type OwnFacts = Pick<PreflightFacts, 'installation' | 'unmet' | 'inContainer' | 'caChecksum'>;
+
+/** Calculated once, because every node asks for those of all nodes. */
+export function ownFacts(name: string, fleet: Fleet): OwnFacts {
+  const host = fleet.hosts.get(name);
+  if (host === undefined) throw new Error(`${name} is not in the inventory`);
+  return ownFactsOf(host, fleet);
+}
+
+const ownFactsOf = oncePer((host: Host, fleet: Fleet): OwnFacts => {
+  const node = k3sNode(viewOf(host, fleet));
+  const { role, settings } = node;
+  const { desired, requirements } = hostSetup(node);
+  const kubelet = componentFlags('kubelet-arg', desired);
+  return {
+    installation: installation(role, settings.systemdDir),
+    unmet: unmetRequirements(requirements, desired.env.get('PATH')),
+    inContainer: kubeletInContainer(role, [
+      `${settings.k3sServerLocation}/agent/etc/kubelet.conf.d`,
+      ...['config', 'config-dir']
+        .flatMap((flag) => kubelet.get(flag) ?? [])
+        .filter((path) => path.startsWith('/')),
+    ]),
+    caChecksum: agentCaChecksum(settings.k3sServerLocation),
+  };
+});
 
 const connectTimeoutS = 2;
 
@@ -108,6 +153,11 @@ export function preflightFacts(host: HostView): PreflightFacts {
     apiPort: tcpPort(apiOf(node).address, endpointPort(node), connectTimeoutS),
     reached: reachOf(targetsOf(node, host.fleet)),
     config: contentOf(configPath),
+    parts: configParts,
+    written: writtenFiles,
+    kernelParameters: differingKernelParameters,
+    resolvedUpstreams,
+    ...ownFacts(host.name, host.fleet),
     routes: routesInto(networkTexts(host)),
     ipv6: needsIpv6(host) ? ipv6Switches : ipv6Unneeded,
     vipService: virtual.length === 0 ? vipUnneeded : vipService,
@@ -133,7 +183,19 @@ export function fetchedFrom(host: HostView): ControlFact<readonly SourceReached[
 export function preflightHost(
   host: Host,
   fleet: Fleet,
-  { facts, server, agent, apiPort, config, binary, listeners = [], ...answers }: PreflightAnswers,
+  {
+    facts,
+    server,
+    agent,
+    apiPort,
+    config,
+    parts,
+    written,
+    installation: installed,
+    binary,
+    listeners = [],
+    ...answers
+  }: PreflightAnswers,
   askedMs: number,
   wanted?: K3sVersion,
 ): PreflightHost | undefined {
@@ -147,6 +209,7 @@ export function preflightHost(
     ...namesOf(host, node, facts.hostname, service),
     networks: clusterNetworks(node, fleet, config?.text, facts),
     charts: clusterCharts(node),
+    setup: hostSetup(node, config && parts && written && { config, parts, written }, installed),
     release: wanted,
     installed: binary?.version,
     allowsCgroupV1:

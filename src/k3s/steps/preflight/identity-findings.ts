@@ -1,3 +1,6 @@
+import { isSet } from '../../rules/effective-setting.ts';
+import { runsKubelet } from '../../rules/kubelet-kernel.ts';
+import { nodeNameProblem } from '../../rules/node-name.ts';
 import { type Check, error, type Found, isFresh, mended, type PreflightHost } from './finding.ts';
 
 /** What two machines must not have in common. */
@@ -24,6 +27,31 @@ export function identityFindings(hosts: readonly PreflightHost[]): readonly Foun
       'error',
       macOf,
       'They are clones: give each virtual machine a network card with its own address. Machines with the same address lose packets.',
+    ),
+  ];
+}
+
+/** An error also while k3s runs, because it runs without ever registering such a node. */
+export function invalidNodeName({
+  host,
+  nodeName,
+  preparedName = nodeName,
+  nameFrom,
+  setup,
+}: PreflightHost): readonly Found[] {
+  const isUnused = setup !== undefined && !runsKubelet(setup.desired);
+  // A config file on the host may name the node, too.
+  const isNamedOnHost = nameFrom !== 'node-name' && setup !== undefined && isSet('node-name', setup.desired);
+  const problem = isUnused || isNamedOnHost ? undefined : nodeNameProblem(preparedName);
+  if (problem === undefined) return [];
+  return [
+    error(
+      'node-name',
+      host,
+      `the node name ${JSON.stringify(preparedName)} ${problem.because}`,
+      nameFrom === 'node-name'
+        ? `Set node-name: ${problem.suggestion}.`
+        : `Set hostname: ${problem.suggestion} for this host in the inventory, and fleet up renames it. Or keep the host name, and set node-name: ${problem.suggestion} in its k3s configuration.`,
     ),
   ];
 }

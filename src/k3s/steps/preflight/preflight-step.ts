@@ -8,7 +8,14 @@ import { nodeStep } from '../node/node-step.ts';
 import { askRelease } from '../node/questions.ts';
 import { preflight } from './all-findings.ts';
 import type { Finding } from './finding.ts';
-import { fetchedFrom, type PreflightAnswers, preflightFacts, preflightHost } from './host-answers.ts';
+import {
+  fetchedFrom,
+  type OwnFacts,
+  ownFacts,
+  type PreflightAnswers,
+  preflightFacts,
+  preflightHost,
+} from './host-answers.ts';
 
 /** The answers by the names of the nodes. */
 type Answers = { readonly [Name in keyof PreflightAnswers]: ReadonlyMap<string, unknown> };
@@ -27,8 +34,15 @@ export const k3sPreflightStep = nodeStep<Seen>({
   readsOnly: true,
   look(node, host): Questions<Seen> {
     const names = companions(host).map(({ name }) => name);
+    const own = ownFacts(host.name, host.fleet);
     const questions = Object.fromEntries(
-      Object.entries(preflightFacts(host)).map(([name, fact]) => [name, askEach<unknown>(names, fact)]),
+      Object.entries(preflightFacts(host)).map(([name, fact]) => [
+        name,
+        askEach<unknown>(
+          names,
+          name in own ? (other) => ownFacts(other, host.fleet)[name as keyof OwnFacts] : fact,
+        ),
+      ]),
     ) as { readonly [Name in keyof Answers]: EachQuestion<ReadonlyMap<string, unknown>> };
     return { ...questions, sources: askControl(fetchedFrom(host)), release: askRelease(node) };
   },
