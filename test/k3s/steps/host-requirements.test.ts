@@ -310,7 +310,7 @@ describe('loopback addresses', () => {
     expect(await summaryFor({ on: 'a1', vars, answers: { reached, apiPort: 'open' } })).toEqual([]);
   });
 
-  it.each<[readonly string[], readonly string[], boolean]>([
+  it.each<[string[], string[], boolean]>([
     [['127.0.0.1'], [], true],
     [['10.0.0.254', '::1'], [], true],
     [['10.0.0.254', 'fe80::1%eth0'], [], true],
