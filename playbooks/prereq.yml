@@ -47,8 +47,17 @@
     if_present: true
   loop:
     - net.ipv4.ip_forward
-    - net.ipv6.conf.all.forwarding
     - net.bridge.bridge-nf-call-iptables
+- name: Forwarding of IPv6
+  k3s_ipv6_forwarding:
+# Older releases of fleet set these for every cluster. k3s sets the second one itself where it needs it.
+- name: Remove earlier settings for IPv6
+  sysctl:
+    name: "{{ item }}"
+    state: absent
+    sysctl_file: /etc/sysctl.d/90-fleet-k3s.conf
+  loop:
+    - net.ipv6.conf.all.forwarding
     - net.bridge.bridge-nf-call-ip6tables
 - name: IPv6 for the cluster's networks
   k3s_ipv6:

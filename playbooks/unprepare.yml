@@ -15,6 +15,9 @@
 - name: Restore sudo's path
   k3s_sudo_path:
     state: absent
+- name: Remove the forwarding of IPv6
+  k3s_ipv6_forwarding:
+    state: absent
 - name: Remove settings for the next boot
   file:
     path: "{{ item }}"

@@ -64,6 +64,7 @@ export { k3sHostNameStep } from '../k3s/steps/host/host-name.ts';
 export { k3sHostsStep } from '../k3s/steps/host/hosts.ts';
 export { leftoversStep } from '../k3s/steps/host/interrupted-runs.ts';
 export { k3sIpv6Step } from '../k3s/steps/host/ipv6.ts';
+export { k3sIpv6ForwardingStep } from '../k3s/steps/host/ipv6-forwarding.ts';
 export { k3sKernelPackagesStep } from '../k3s/steps/host/kernel-packages.ts';
 export { k3sKubeletSwapStep } from '../k3s/steps/host/kubelet-swap.ts';
 export { k3sLeftoversStep } from '../k3s/steps/host/leftovers.ts';

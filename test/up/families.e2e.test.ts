@@ -29,7 +29,7 @@ const packageList = `{ dpkg-query -W -f '\${Package} \${Version}\\n' || rpm -qa 
 const parameters = 'sysctl -a 2>/dev/null | grep ^net. | sort';
 /** Forwarding, with what the kernel itself turns with it, stays until the next boot: others may need it by now. Connections come and go. */
 const staysOn =
-  /^net\.(?:ipv[46]\..*forwarding|ipv4\.ip_forward|ipv4\..*accept_redirects|bridge\..*call-ip6?tables|netfilter\.nf_conntrack_count) =/;
+  /^net\.(?:ipv4\..*forwarding|ipv4\.ip_forward|ipv4\..*accept_redirects|bridge\..*call-iptables|netfilter\.nf_conntrack_count) =/;
 const isNoise = (difference: string): boolean =>
   // Clocks of files whose content is as it was, and what systemd, dnf and dbus write by themselves.
   / \/etc\/(?:ssl|machine-id|\.updated|\.pwd\.lock)| \/var\/(?:cache|tmp\/systemd-private|lib\/(?:dnf|rpm|zypp|ucf|NetworkManager))|mtime/.test(
@@ -183,7 +183,7 @@ describe('one cluster of all', () => {
            if $tool 2>/dev/null | grep -q fleet-k3s; then echo "$tool"; fi; done`,
       ),
     ]);
-    const common = '1\n4\n5';
+    const common = '1\n2\n5';
     expect(Object.fromEntries(await Promise.all(marks))).toEqual({
       debian: common,
       ubuntu: `${common}\nufw show added`,

@@ -5,25 +5,72 @@ import type { Fact } from '../../engine/fact.ts';
 export const sudoPathFile = '/etc/sudoers.d/zz-fleet-k3s';
 
 /** Where sudo searches for commands, according to all files except fleet's own. */
-export type SudoPath = NonNullable<ReturnType<typeof parseSudoPath>>;
+export interface SudoPath {
+  /** `undefined` if there is no sudo or no such setting. sudo then uses the PATH of the user. */
+  readonly folders: readonly string[] | undefined;
+  /** Whether sudo reads /etc/sudoers.d, the directory of fleet's file. */
+  readonly readsFolder: boolean;
+  /** The setting comes after fleet's file, which therefore has no effect. */
+  readonly isSetLater: boolean;
+  /** Settings for some users, hosts or commands that replace the general one, and that fleet's file would replace in turn. */
+  readonly exceptions: readonly string[];
+}
 
-/** Source: /etc/sudoers, /etc/sudoers.d. */
+const ownPlace = '# fleet';
+
+/**
+ * Prints the settings in the order in which sudo reads them. In a directory it skips names that have a dot or end with a tilde.
+ * Source: /etc/sudoers and all that it includes. @see https://www.sudo.ws/docs/man/sudoers.man/#Including_other_files_from_within_sudoers
+ */
 export const sudoPath: Fact<SudoPath> = {
   key: 'content:/etc/sudoers#secure_path',
-  sh: sh`set -- /etc/sudoers
-for f in /etc/sudoers.d/*; do case $f in *~|*.*|${sudoPathFile}) ;; *) set -- "$@" "$f" ;; esac; done
-grep -hE '^[[:space:]]*Defaults[[:space:]]+secure_path|^[@#]includedir[[:space:]]+/etc/sudoers\\.d' "$@" 2>/dev/null; true`,
+  sh: sh`settings() {
+  [ -f "$1" ] && [ -r "$1" ] && [ "\${#2}" -lt 8 ] || return 0
+  while read -r line || [ -n "$line" ]; do
+    while case $line in '#'*) false ;; *\\\\) read -r more ;; *) false ;; esac; do line=\${line%?}$more; done
+    case $line in
+      Defaults*secure_path*) printf '%s\\n' "$line" ;;
+      [@#]include[[:space:]]*|[@#]includedir[[:space:]]*)
+        path=\${line#*[[:space:]]}; path=\${path#"\${path%%[![:space:]\\"]*}"}; path=\${path%\\"}
+        case $path in *%h*) name=$(uname -n); path=\${path%%%h*}\${name%%.*}\${path#*%h} ;; esac
+        case $path in /*) ;; *) path=\${1%/*}/$path ;; esac
+        case $line in ?includedir*) directory "\${path%/}" "$2." ;; *) settings "$path" "$2." ;; esac ;;
+    esac
+  done < "$1"
+}
+directory() {
+  [ "$1" != /etc/sudoers.d ] || echo "@includedir $1"
+  for file in "$1"/*; do
+    case \${file##*/} in *~|*.*) continue ;; esac
+    if [ "$1" = /etc/sudoers.d ] && [ "$file" \\> ${sudoPathFile} ]; then echo ${ownPlace}; fi
+    [ "$file" = ${sudoPathFile} ] || settings "$file" "$2"
+  done
+  [ "$1" != /etc/sudoers.d ] || echo ${ownPlace}
+}
+settings /etc/sudoers ''; true`,
   parse: ({ stdout }) => parseSudoPath(stdout),
 };
 
-export function parseSudoPath(stdout: string) {
-  // Defaults    secure_path = /sbin:/bin:/usr/sbin:/usr/bin
-  const settings = [...stdout.matchAll(/^\s*Defaults\s+secure_path\s*=\s*"?([^"\n#]*?)"?\s*$/gm)];
-  const last = settings.at(-1)?.[1];
+/** `Defaults env_reset, secure_path = /sbin:/bin`, `Defaults:ops secure_path="/opt/bin"`, `Defaults !secure_path`. */
+const setting =
+  /^\s*Defaults([:@>!]\s*[^\s,]+(?:\s*,\s*[^\s,]+)*)?\s(?:[^#]*,)?\s*(!\s*secure_path|secure_path\s*=\s*(?:"([^"]*)"|((?:\\.|[^\s,#])*)))/;
+
+export function parseSudoPath(stdout: string): SudoPath {
+  const lines = stdout.split('\n');
+  const settings = lines.flatMap((line, index) => {
+    const [, scope, text, quoted, bare] = setting.exec(line) ?? [];
+    return text === undefined
+      ? []
+      : [{ index, scope, text, value: quoted ?? bare?.replaceAll(/\\(.)/g, '$1') }];
+  });
+  const general = settings.findLast(({ scope }) => scope === undefined);
+  const own = lines.includes(ownPlace) ? lines.indexOf(ownPlace) : lines.length;
   return {
-    /** `undefined` if there is no sudo or no such setting. sudo then uses the PATH of the user. */
-    folders: last?.split(':').filter((folder) => folder !== ''),
-    /** Whether sudo reads /etc/sudoers.d, the folder of fleet's file. */
+    folders: general?.value?.split(':').filter((folder) => folder !== ''),
     readsFolder: /^[@#]includedir/m.test(stdout),
+    isSetLater: general !== undefined && general.index > own,
+    exceptions: settings
+      .filter(({ index }) => index > (general?.index ?? own) && index < own)
+      .map(({ scope, text }) => `Defaults${scope} ${text}`),
   };
 }

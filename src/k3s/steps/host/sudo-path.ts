@@ -28,12 +28,17 @@ export const k3sSudoPathStep = defineStep({
   examples: ['- k3s_sudo_path:\n'],
   look: () => ({ path: ask(sudoPath), ...siteQuestions(sudoPathFile) }),
   plan(seen, args) {
-    const { folders, readsFolder } = seen.path;
-    const isNeeded = args.state !== 'absent' && folders !== undefined && !folders.includes(folder);
+    const { folders, readsFolder, isSetLater, exceptions } = seen.path;
+    const isNeeded =
+      args.state !== 'absent' && folders !== undefined && !folders.includes(folder) && !isSetLater;
     if (!isNeeded) {
       if (seen.file.self === undefined)
         return unchanged(
-          folders === undefined ? 'sudo keeps the PATH of the user' : `sudo's path needs no change`,
+          folders === undefined
+            ? 'sudo keeps the PATH of the user'
+            : isSetLater
+              ? `sudo's path is set after fleet's file`
+              : `sudo's path needs no change`,
         );
       return change(
         'the path that fleet wrote for sudo is no longer needed',
@@ -50,9 +55,14 @@ export const k3sSudoPathStep = defineStep({
         `Add ${folder} to secure_path in /etc/sudoers with visudo.`,
       );
     }
+    const path = [...folders, folder].join(':');
+    const settings = [
+      `Defaults secure_path = ${/^[\w/:.-]+$/.test(path) ? path : `"${path}"`}`,
+      ...exceptions,
+    ];
     return landFile(seen, {
       path: sudoPathFile,
-      content: `# Written by fleet: k3s and kubectl are in ${folder}.\nDefaults secure_path = ${[...folders, folder].join(':')}\n`,
+      content: `# Written by fleet: k3s and kubectl are in ${folder}.\n${settings.join('\n')}\n`,
       mode: '0440',
       owner: 'root',
       group: 'root',
