@@ -61,6 +61,8 @@
     - net.bridge.bridge-nf-call-ip6tables
 - name: IPv6 for the cluster's networks
   k3s_ipv6:
+- name: Kernel parameters for protect-kernel-defaults
+  k3s_kubelet_kernel:
 - name: AppArmor parser
   k3s_apparmor:
 - name: SELinux policy of k3s

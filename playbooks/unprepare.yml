@@ -25,6 +25,7 @@
   loop:
     - /etc/sysctl.d/90-fleet-k3s.conf
     - /etc/sysctl.d/zz-fleet-k3s-ipv6.conf
+    - /etc/sysctl.d/zz-fleet-k3s-kubelet.conf
     - /etc/modules-load.d/fleet-k3s-overlay.conf
     - /etc/modules-load.d/fleet-k3s-br_netfilter.conf
     - /etc/modules-load.d/fleet-k3s-nf_conntrack.conf

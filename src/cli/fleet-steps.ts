@@ -84,6 +84,7 @@ export { k3sEmptyEtcdStep } from '../k3s/steps/node/empty-etcd.ts';
 export { k3sInstallStep } from '../k3s/steps/node/install.ts';
 export { k3sKubeconfigStep } from '../k3s/steps/node/kubeconfig.ts';
 export { k8sInfoStep, kubectlStep } from '../k3s/steps/node/kubectl.ts';
+export { k3sKubeletKernelStep } from '../k3s/steps/node/kubelet-kernel.ts';
 export { k3sMembershipStep } from '../k3s/steps/node/membership.ts';
 export { k3sNodeAbsentStep } from '../k3s/steps/node/node-absent.ts';
 export { k3sNodeLabelsStep } from '../k3s/steps/node/node-labels.ts';

@@ -5,6 +5,7 @@ import { hostnameStep } from '../../../ansible/steps/hostname.ts';
 import { ask, type Questions } from '../../../engine/fact.ts';
 import { defineStep, type Plan, type Refuse, refuse, unchanged } from '../../../engine/step.ts';
 import type { InUse } from '../../facts/in-use.ts';
+import { nodeNameProblem } from '../../rules/node-name.ts';
 import { type K3sNodeView, k3sNode, nodeNameOf } from '../node/node.ts';
 import { askService } from '../node/questions.ts';
 
@@ -44,9 +45,10 @@ export const k3sHostNameStep = defineStep<typeof args, Seen>({
 /** Why a host that is a node cannot be renamed; `undefined` if its node keeps its name. */
 export function whyNotRename(node: K3sNodeView, before: string, after: string): Refuse | undefined {
   const name = nodeNameOf(node, before);
-  if (name === nodeNameOf(node, after)) return undefined;
+  // Kubernetes has never registered a node with an invalid name.
+  if (name === nodeNameOf(node, after) || nodeNameProblem(name) !== undefined) return undefined;
   return refuse(
     `it is already the node ${name} and would join as another one if it were called ${after}`,
-    `Remove hostname from the inventory, set node-name: ${name} in its config, or reset the node first.`,
+    `Remove hostname from the inventory, or set node-name: ${name} in its config. To rename the node, take it out with fleet remove first.`,
   );
 }

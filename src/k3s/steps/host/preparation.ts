@@ -1,7 +1,8 @@
 import type { Host } from '../../../engine/fleet.ts';
 import { SettingValues } from '../../../engine/setting-values.ts';
 import type { InUse } from '../../facts/in-use.ts';
-import { type K3sNodeView, nodeNameOf } from '../node/node.ts';
+import type { K3sNodeView } from '../node/node.ts';
+import { whyNotRename } from './host-name.ts';
 
 /** What the inventory lets `prereq.yml` change on a host. Checks before it must judge the host as it will be then. */
 export interface Preparation {
@@ -33,5 +34,5 @@ export function preparedHostName(
   const { hostname } = preparationOf(host);
   if (hostname === undefined) return nameNow;
   const isNode = service !== undefined && service.state !== 'absent';
-  return isNode && nodeNameOf(node, hostname) !== nodeNameOf(node, nameNow) ? nameNow : hostname;
+  return isNode && whyNotRename(node, nameNow, hostname) !== undefined ? nameNow : hostname;
 }
