@@ -1,38 +1,47 @@
 import { readFile } from 'node:fs/promises';
-import { isAbsolute, resolve } from 'node:path';
+import { basename, isAbsolute, resolve } from 'node:path';
 import { candidatesFor } from '../../ansible/facts/control-file.ts';
 import { sha256Of } from '../../ansible/facts/file.ts';
-import { FleetError } from '../../core/errors.ts';
+import { isFile, isFolder } from '../../ansible/inventory/control-machine.ts';
+import { FleetError, usageError } from '../../core/errors.ts';
+import { SourceText } from '../../core/source-text.ts';
+import { whyFailed } from '../../core/system-failure.ts';
+import { withoutComments } from '../../core/user-text.ts';
 import type { ControlFact } from '../../engine/fact.ts';
 import type { HostView } from '../../engine/step.ts';
+import { isManifest } from '../rules/addons.ts';
+import { yamlTextOf } from '../rules/local-text.ts';
+import { parseManifest } from '../rules/manifest-objects.ts';
 import { airgapFolder, manifestsIn } from './airgap-folder.ts';
 
-export type LocalManifests = readonly {
+export interface LocalManifest {
   readonly path: string;
   readonly content: string;
   readonly sha256: string;
-}[];
+}
+
+export type LocalManifests = readonly LocalManifest[];
+
+type Searching = Pick<HostView, 'vars' | 'searchPath'>;
 
 /**
- * Files on the control node. A relative path means a file beside the inventory, or else one on the search path of the playbook.
+ * Files on the control node.
  * @throws FleetError FILE_UNREADABLE
  */
-export function localManifests(
-  paths: readonly string[],
-  { vars, searchPath }: Pick<HostView, 'vars' | 'searchPath'>,
-): ControlFact<LocalManifests> {
-  const folder = vars.get('inventory_dir');
-  const placesOf = (path: string): readonly string[] => {
-    const places = candidatesFor(path, searchPath, 'files');
-    return [...new Set([...(typeof folder === 'string' ? [resolve(folder, path)] : []), ...places])];
-  };
-  const searched = paths.map((path) =>
-    isRelative(path) ? placesOf(path) : candidatesFor(path, [], undefined),
-  );
+export function localManifests(paths: readonly string[], host: Searching): ControlFact<LocalManifests> {
+  const searched = paths.map((path) => manifestCandidates(path, host));
   return {
     key: `manifests:${JSON.stringify(searched)}`,
     read: () => Promise.all(paths.map((path, index) => readManifest(path, searched[index] ?? []))),
   };
+}
+
+/** Where a manifest is searched. A relative path means a file beside the inventory, or else one on the search path of the playbook. */
+export function manifestCandidates(path: string, { vars, searchPath }: Searching): readonly string[] {
+  if (!isRelative(path)) return candidatesFor(path, [], undefined);
+  const folder = vars.get('inventory_dir');
+  const places = candidatesFor(path, searchPath, 'files');
+  return [...new Set([...(typeof folder === 'string' ? [resolve(folder, path)] : []), ...places])];
 }
 
 function isRelative(path: string): boolean {
@@ -50,11 +59,46 @@ export function airgapManifests(folder: string | undefined): ControlFact<LocalMa
   };
 }
 
-async function readManifest(named: string, candidates: readonly string[]) {
+/** Why k3s could not parse a manifest. Empty for a file that k3s ignores because of its name. */
+export function manifestErrors({ path, content }: LocalManifest): readonly FleetError[] {
+  if (!isManifest(basename(path))) return [];
+  const text = content.replace(/^\ufeff/, '');
+  return parseManifest(text).problems.map(({ because, offset }) =>
+    usageError({
+      code: 'MANIFEST_INVALID',
+      message: `k3s could not apply the manifest ${basename(path)}: ${because}`,
+      fix: 'Correct the file. Each document in it needs apiVersion, kind and metadata.name; templates are not filled in.',
+      where: new SourceText(path, text).place(offset),
+    }),
+  );
+}
+
+/** k3s accepts a byte order mark before an object. It stays there, so that such a file on the servers does not count as changed. */
+function contentOf(bytes: Buffer, path: string): string {
+  const text = yamlTextOf(bytes, path);
+  const hasMark = bytes.toString('utf8', 0, 3) === '\ufeff';
+  const [firstDocument = ''] = text.split(/^---/m, 1);
+  return hasMark && (firstDocument === '' || withoutComments(firstDocument).trim() !== '')
+    ? `\ufeff${text}`
+    : text;
+}
+
+async function readManifest(named: string, candidates: readonly string[]): Promise<LocalManifest> {
   for (const path of candidates) {
-    const content = await readFile(path, 'utf8').catch(() => undefined);
-    if (content !== undefined) return { path, content, sha256: sha256Of(content) };
+    if (!isFile(path)) continue;
+    const bytes = await readFile(path).catch((cause: unknown) => {
+      const message = `extra_manifests: cannot read ${path}: ${whyFailed(cause)}`;
+      throw usageError({ code: 'FILE_UNREADABLE', message, fix: 'Check its permissions.', cause });
+    });
+    const content = contentOf(bytes, path);
+    return { path, content, sha256: sha256Of(content) };
   }
+  if (candidates.some(isFolder))
+    throw usageError({
+      code: 'FILE_UNREADABLE',
+      message: `extra_manifests: ${named} is a directory`,
+      fix: 'List each file in it.',
+    });
   throw new FleetError({
     code: 'FILE_UNREADABLE',
     message: `extra_manifests: ${named} was not found; searched ${candidates.join(', ')}`,

@@ -31,6 +31,8 @@ var (
 	reencryptFor = knob("K3S_STANDIN_REENCRYPT_SECONDS", 0)
 	// podStopAfter is how long an evicted pod takes to end.
 	podStopAfter = knob("K3S_STANDIN_POD_STOP_SECONDS", 1)
+	// deployEvery is the pause between two passes over server/manifests (k3s: 15).
+	deployEvery = knob("K3S_STANDIN_DEPLOY_SECONDS", 1)
 	// helmBackoff is the pause before the second start of a container of a Helm job. It doubles.
 	helmBackoff = knob("K3S_STANDIN_HELM_BACKOFF_SECONDS", 2)
 )

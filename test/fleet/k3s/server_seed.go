@@ -153,12 +153,11 @@ func (s *server) deployManifests() {
 	off := s.disabled()
 	s.stageManifests(off)
 	done := map[string]time.Time{} // path → the file's time when it was applied
-	failed := map[string]string{}  // path → checksum
-	for start := true; ; time.Sleep(time.Second) {
-		if s.store.ready() != nil {
-			continue
+	for start := true; ; time.Sleep(deployEvery) {
+		for s.store.ready() != nil {
+			time.Sleep(time.Second)
 		}
-		var files []string
+		var files, failures []string
 		skipped := map[string]bool{}
 		filepath.WalkDir(s.manifestDir(), func(path string, d fs.DirEntry, err error) error {
 			if err == nil && !d.IsDir() {
@@ -181,7 +180,7 @@ func (s *server) deployManifests() {
 				continue
 			}
 			info, err := os.Stat(path)
-			if err != nil || done[path].Equal(info.ModTime()) {
+			if err != nil || !start && done[path].Equal(info.ModTime()) {
 				continue
 			}
 			text, err := os.ReadFile(path)
@@ -191,15 +190,16 @@ func (s *server) deployManifests() {
 			sum := sha256.Sum256(text)
 			hash := hex.EncodeToString(sum[:])
 			if err := s.applyManifest(path, string(text), hash, start); err != nil {
-				if failed[path] != hash {
-					errorf("Failed to process config: failed to process %s: %v", path, err)
-				}
-				failed[path] = hash
+				failures = append(failures, fmt.Sprintf("failed to process %s: %v", path, err))
 				continue
 			}
 			done[path] = info.ModTime()
 		}
-		start = false
+		if len(failures) > 0 {
+			errorf("Failed to process config: %s", strings.Join(failures, "\n"))
+		} else {
+			start = false
+		}
 	}
 }
 
@@ -242,28 +242,35 @@ func (s *server) applyManifest(path, text, hash string, force bool) error {
 	if err == nil && !force && strAt(old, "spec", "checksum") == hash {
 		return nil
 	}
-	docs, err := parseYAML(text)
-	if err != nil {
-		return err
-	}
-	if len(docs) > 0 && len(manifestObjects(text)) == 0 {
-		return fmt.Errorf("no objects in the manifest")
-	}
 	if old == nil {
 		if old, err = s.api.create(addons, "kube-system", obj{"metadata": obj{"name": name}, "spec": obj{"source": path}}); err != nil && !isCode(err, 409) {
 			return err
 		}
 	}
-	var ids, kinds []string
+	docs, err := parseYAML(text)
+	if err == nil && len(docs) > 0 && len(manifestObjects(text)) == 0 {
+		err = fmt.Errorf("no objects in the manifest")
+	}
+	if err != nil {
+		s.addonEvent(name, "Warning", "ParseManifestFailed", fmt.Sprintf("Parse manifest at %q failed: %v", path, err))
+		return err
+	}
+	var ids, kinds, failures []string
 	for _, o := range manifestObjects(text) {
 		markOwned(o, name)
+		// The other objects of the file are applied all the same.
 		if err := s.applyObject(o); err != nil {
-			return err
+			failures = append(failures, fmt.Sprintf("failed to create %s %s for  kube-system/%s: %v", strings.TrimPrefix(nsOf(o)+"/"+nameOf(o), "/"), kindID(o), name, err))
 		}
 		ids = append(ids, objectID(o))
 		if kind := kindID(o); !slicesHas(kinds, kind) {
 			kinds = append(kinds, kind)
 		}
+	}
+	if len(failures) > 0 {
+		err := fmt.Errorf("%s", strings.Join(failures, ", "))
+		s.addonEvent(name, "Warning", "ApplyManifestFailed", fmt.Sprintf("Applying manifest at %q failed: %v", path, err))
+		return err
 	}
 	s.deleteOwned(name, old, ids)
 	err = s.api.modify(addons, "kube-system", name, false, func(o obj) bool {
@@ -275,9 +282,23 @@ func (s *server) applyManifest(path, text, hash string, force bool) error {
 		return nil // another server was at it at the same moment
 	}
 	if err == nil {
-		s.event("kube-system", "Addon", name, "Normal", "AppliedManifest", fmt.Sprintf("Applied manifest at %q", path))
+		s.addonEvent(name, "Normal", "AppliedManifest", fmt.Sprintf("Applied manifest at %q", path))
 	}
 	return err
+}
+
+// addonEvents counts the events of each add-on. Only deployManifests uses it.
+var addonEvents = map[string]int{}
+
+// addonEvent logs every event, but the API gets only the first ones: client-go drops the others as spam.
+func (s *server) addonEvent(name, eventType, reason, message string) {
+	logMu.Lock()
+	fmt.Fprintf(os.Stderr, "I%s %7d event.go:389] \"Event occurred\" object=\"kube-system/%s\" kind=\"Addon\" type=%q reason=%q message=%q\n",
+		time.Now().UTC().Format("0102 15:04:05.000000"), os.Getpid(), name, eventType, reason, message)
+	logMu.Unlock()
+	if addonEvents[name]++; addonEvents[name] <= 12 {
+		s.event("kube-system", "Addon", name, eventType, reason, message)
+	}
 }
 
 func objectID(o obj) string {
@@ -340,7 +361,7 @@ func (s *server) deleteAddon(name string) {
 func (s *server) applyObject(o obj) error {
 	r := s.api.findKind(strAt(o, "apiVersion"), strAt(o, "kind"))
 	if r == nil {
-		return fmt.Errorf("no matches for kind %q in version %q", strAt(o, "kind"), strAt(o, "apiVersion"))
+		return fmt.Errorf("the server could not find the requested resource")
 	}
 	ns := ""
 	if r.namespaced {

@@ -2,10 +2,12 @@ import { secretly, withSecretPlaces } from '../../../ansible/jinja/secretly.ts';
 import { openedVault } from '../../../ansible/steps/local-source.ts';
 import { FleetError } from '../../../core/errors.ts';
 import { Secret, secretsIn, withSecretsRevealed } from '../../../core/secret.ts';
+import { tidyText } from '../../../core/user-text.ts';
 import type { HostView } from '../../../engine/step.ts';
 import type { Chart } from '../../inventory/charts/chart.ts';
 import { isDict, mergedValues, type Values } from '../../inventory/charts/merged-values.ts';
 import { readGoYaml } from '../../rules/config-yaml.ts';
+import { yamlTextOf } from '../../rules/local-text.ts';
 import { type ChartFiles, fileOf } from './chart-files.ts';
 
 /**
@@ -27,7 +29,9 @@ export function valuesOf(chart: Chart, files: ChartFiles, host: HostView): Value
 function valuesIn(path: string, chart: Chart, files: ChartFiles, host: HostView): Values {
   const { bytes, path: found } = fileOf(path, chart, files);
   const vault = openedVault(bytes, host);
-  const { value, findings, lines } = readGoYaml(vault?.reveal() ?? bytes.toString('utf8'));
+  const { value, findings, lines } = readGoYaml(
+    vault === undefined ? yamlTextOf(bytes, found) : tidyText(vault.reveal()),
+  );
   const [finding] = findings;
   if (finding === undefined && (value === undefined || value === null)) return {};
   if (finding === undefined && isDict(value))

@@ -5,6 +5,7 @@ import { chartIn, isRemote } from '../../facts/airgap-charts.ts';
 import { type AirgapFile, baseName } from '../../facts/airgap-folder.ts';
 import type { Chart } from '../../inventory/charts/chart.ts';
 import type { Values } from '../../inventory/charts/merged-values.ts';
+import { pemTextOf } from '../../rules/local-text.ts';
 import { archiveOf, type ChartArchive, objectsArchive } from './chart-archive.ts';
 import { missingChart } from './chart-faults.ts';
 import { type ChartFiles, fileOf } from './chart-files.ts';
@@ -53,9 +54,7 @@ export function wantedChart(chart: Chart, { files, airgap }: ChartSources, host:
       createNamespace: true,
       timeout: durationOf(chart.timeoutS),
       ...(chart.bootstrap ? { bootstrap: true } : {}),
-      ...(access.caFile === undefined
-        ? {}
-        : { repoCA: fileOf(access.caFile, chart, files).bytes.toString('utf8') }),
+      ...(access.caFile === undefined ? {} : { repoCA: caTextOf(access.caFile, chart, files) }),
       ...(login === undefined ? {} : { [isRegistry ? 'dockerRegistrySecret' : 'authSecret']: { name } }),
     },
     values,
@@ -63,6 +62,11 @@ export function wantedChart(chart: Chart, { files, airgap }: ChartSources, host:
     secretValues: Object.keys(secret).length === 0 ? undefined : { [valuesKey]: base64Of(jsonText(secret)) },
     access: login,
   };
+}
+
+function caTextOf(named: string, chart: Chart, files: ChartFiles): string {
+  const { bytes, path } = fileOf(named, chart, files);
+  return pemTextOf(bytes, path);
 }
 
 export function accessSecretName(chart: string): string {

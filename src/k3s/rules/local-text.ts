@@ -1,0 +1,43 @@
+import { FleetError, type Place } from '../../core/errors.ts';
+import { SourceText } from '../../core/source-text.ts';
+import { decodeText, foreignLetter, NotText } from '../../core/user-text.ts';
+import { readGoYaml } from './config-yaml.ts';
+
+/**
+ * The text of a local YAML file for the cluster, read as inventories are. Only comments may be in another encoding than UTF-8.
+ * @throws FleetError FILE_UNREADABLE
+ */
+export function yamlTextOf(bytes: Uint8Array, path: string): string {
+  const text = textOf(bytes, path);
+  const inFile = foreignLetter(text);
+  if (inFile === undefined) return text;
+  const values = text.split(/^---.*/m).map((document) => readGoYaml(document).value);
+  // JSON escapes lone surrogates.
+  if (!/\\udc[89a-f]/.test(JSON.stringify(values))) return wellFormed(text);
+  const { at, message, fix } =
+    foreignLetter(text.replace(/(?<=^|\s)#.*/g, (comment) => ' '.repeat(comment.length))) ?? inFile;
+  throw unreadable(`cannot read ${path}: ${message}`, fix, new SourceText(path, text).place(at));
+}
+
+/** The text of a local PEM file, in which only comments can have other letters than ASCII. @throws FleetError FILE_UNREADABLE */
+export function pemTextOf(bytes: Uint8Array, path: string): string {
+  return wellFormed(textOf(bytes, path));
+}
+
+/** Replaces bytes that are not UTF-8 with U+FFFD. */
+function wellFormed(text: string): string {
+  return Buffer.from(text).toString();
+}
+
+function textOf(bytes: Uint8Array, path: string): string {
+  try {
+    return decodeText(bytes);
+  } catch (error) {
+    if (!(error instanceof NotText)) throw error;
+    throw unreadable(`cannot read ${path}: it is ${error.message}`, error.fix, { file: path });
+  }
+}
+
+function unreadable(message: string, fix: string, where: Place): FleetError {
+  return new FleetError({ code: 'FILE_UNREADABLE', message, fix, where, blame: 'usage' });
+}

@@ -1,0 +1,55 @@
+import type { ManifestObject } from './manifest-objects.ts';
+
+/** What else is being installed, and may still create a namespace or a kind that a manifest needs. */
+export interface Surroundings {
+  /** The objects of the other manifests. */
+  readonly others: readonly ManifestObject[];
+  readonly hasCharts: boolean;
+  readonly hasTraefik: boolean;
+}
+
+/** Two more attempts of k3s. */
+const brieflyS = 35;
+
+const unreachable =
+  /failed calling webhook|no endpoints available|connection (?:refused|reset)|timeout|timed out|deadline exceeded|etcdserver|currently unable|not ready|being terminated|too many requests/i;
+const invalid = / is invalid|cannot be handled as|cannot unmarshal|yaml: |is missing$|denied the request/;
+const missingKind = /could not find the requested resource|no matches for kind/;
+/** The groups of the CustomResourceDefinitions that k3s' chart traefik-crd installs. */
+const traefikGroups = /^(?:(?:hub\.)?traefik\.io|traefik\.containo\.us|gateway\.networking\.k8s\.io)\//;
+
+/**
+ * For how many seconds a manifest may fail for this reason and still be applied later. k3s applies the files in alphabetical order and
+ * retries those that fail, so a failure is normal while something that a file needs is on its way.
+ * @param own the objects of the manifest
+ * @returns `Infinity` if only the timeout can decide
+ */
+export function failureGraceS(
+  reason: string,
+  own: readonly ManifestObject[],
+  { others, hasCharts, hasTraefik }: Surroundings,
+): number {
+  const all = [...own, ...others];
+  const helmCharts = all.filter(({ kind }) => kind === 'HelmChart');
+  // An operator may create namespaces and definitions when it starts.
+  const mayHaveOperator =
+    hasCharts || helmCharts.length > 0 || others.some(({ kind }) => kind === 'Deployment');
+  const unprovidedS = mayHaveOperator ? brieflyS : 0;
+  const [, namespace] = /namespaces "([^"]+)" not found/.exec(reason) ?? [];
+  if (namespace !== undefined) {
+    const isProvided =
+      all.some(({ kind, name }) => kind === 'Namespace' && name === namespace) ||
+      helmCharts.some(({ spec }) => spec.targetNamespace === namespace);
+    return isProvided ? Number.POSITIVE_INFINITY : unprovidedS;
+  }
+  if (missingKind.test(reason)) {
+    const groups = all.flatMap(({ kind, spec }) => (kind === 'CustomResourceDefinition' ? [spec.group] : []));
+    const isProvided = own.some(
+      ({ apiVersion }) =>
+        groups.includes(apiVersion.split('/')[0]) || (hasTraefik && traefikGroups.test(apiVersion)),
+    );
+    return isProvided || helmCharts.length > 0 ? Number.POSITIVE_INFINITY : unprovidedS;
+  }
+  if (invalid.test(reason)) return 0;
+  return unreachable.test(reason) ? Number.POSITIVE_INFINITY : brieflyS;
+}
