@@ -4,6 +4,7 @@ import type { Fact } from '../../engine/fact.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import { isAddonOfK3s } from '../rules/addons.ts';
 import { kubectl } from '../rules/paths.ts';
+import { exitCodes, helmError } from './helm-job-log.ts';
 import { lastError } from './last-error.ts';
 
 /** A HelmChart of the cluster, and how far k3s is with it. */
@@ -87,6 +88,8 @@ const podFields = tabbed([
   '{.status.containerStatuses[*].restartCount}',
   '{.status.containerStatuses[*].state.waiting.reason}',
   '{.status.containerStatuses[*].state.waiting.message}',
+  exitCodes,
+  '{.metadata.name}',
 ]);
 
 /** A jsonpath that prints a line for each object. */
@@ -128,6 +131,7 @@ export const newestReleases: ShellScript = raw(`awk '{
  * Prints the charts for `parseHelmCharts`. Later scripts can use `told`, `get`, and the variables `found` and `releases`.
  */
 export const askCharts: ShellScript = sh`${releaseWords}
+${helmError}
 get() { ${kubectl} get "$@" --request-timeout=10s; }
 found=$(get helmcharts.helm.cattle.io -A -o jsonpath=${lined('chart', chartFields)} 2>&1) || {
   case $found in *"have a resource type"*) exit 0 ;; esac
@@ -136,7 +140,13 @@ found=$(get helmcharts.helm.cattle.io -A -o jsonpath=${lined('chart', chartField
 releases=
 if [ -n "$found" ]; then
 printf '%s\\n' "$found" | ${withoutContent}
-get pods -A -l ${jobLabel} -o jsonpath=${lined('pod', podFields)} &
+{
+  pods=$(get pods -A -l ${jobLabel} -o jsonpath=${lined('pod', podFields)})
+  printf '%s\\n' "$pods"
+  printf '%s\\n' "$pods" | awk -F '\\t' '$3 != "Succeeded" && $7 ~ /[1-9]/ { print substr($1, 5), $8 }' | while read -r namespace pod; do
+    helm_error "$namespace" "$pod" | sed "s/^/log $namespace $pod /"
+  done
+} &
 secrets=
 case $found in *fleet-chart-*)
   secrets=$(get secrets -n kube-system -l ${chartMark} -o 'jsonpath={range .items[*]}{.metadata.name} {.data}{"\\n"}{end}' | while read -r name data; do
@@ -189,7 +199,8 @@ export function parseHelmCharts(answer: Answer): HelmCharts {
       if (unmanaged === 'fleet') return 'a run of fleet ended while it repaired it';
       if (failed === 'True') return message;
       if (release?.status === 'failed') return wordsOf(told, 'because') ?? 'Helm gives no reason';
-      return podFault(pods.find((pod) => pod[0] === namespace && pod[1] === name));
+      const pod = pods.find((one) => one[0] === namespace && one[1] === name);
+      return linesOf(stdout, `log ${namespace} ${pod?.[7]}`).join('\n') || podFault(pod);
     };
     const reason = deleted === '' ? fault() : undefined;
     const course = release?.status === 'deployed' ? 'deployed' : 'installing';

@@ -4,6 +4,7 @@ import type { Fact } from '../../engine/fact.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import { kubectl } from '../rules/paths.ts';
 import { chartMark, jobLabel, lined, newestReleases, releaseWords, tabbed, wordsOf } from './helm-charts.ts';
+import { exitCodes, helmError } from './helm-job-log.ts';
 import { lastError } from './last-error.ts';
 
 /** How far k3s is with one HelmChart of fleet. */
@@ -18,6 +19,10 @@ export type HelmRun =
       readonly status: string;
       /** What Helm or Kubernetes said of the last failure; empty if there was none. */
       readonly fault: string;
+      /** How often Helm has failed in this job; 0 while it runs. */
+      readonly failures: number;
+      /** Whether the job of another chart is unfinished. Asked only after a failure. */
+      readonly areOthersBusy: boolean;
     }
   | { readonly unavailable: string };
 
@@ -31,8 +36,13 @@ const fields = tabbed([
   '{.status.containerStatuses[*].restartCount}',
   '{.status.containerStatuses[*].state.waiting.reason}',
   '{.status.containerStatuses[*].state.waiting.message}',
+  exitCodes,
+  '{.metadata.ownerReferences[*].uid}',
+  '{.status.containerStatuses[*].state.running.startedAt}',
   '{.status.conditions[?(@.type=="PodScheduled")].message}',
 ]);
+
+const jobFields = tabbed(['{.metadata.name}', '{.status.succeeded}']);
 
 /**
  * Helm's reason is in the release if it has made one, else in the log of its pod.
@@ -42,6 +52,7 @@ export function helmRun(name: string, namespace: string): Fact<HelmRun> {
   return {
     key: `kubernetes:helm-run:${namespace}/${name}`,
     sh: sh`${releaseWords}
+${helmError}
 get() { ${kubectl} get "$@" --request-timeout=10s; }
 found=$(get helmcharts.helm.cattle.io,jobs.batch,pods -n kube-system -l ${`${jobLabel}=${name}`} -o jsonpath=${lined('object', fields)}) || exit 1
 printf '%s\\n' "$found"
@@ -50,9 +61,9 @@ echo "release $release"
 case $release in
 *' failed '*) release=\${release#* * }; told ${namespace} ${name} "\${release%% *}" ;;
 *)
-  printf '%s\\n' "$found" | awk -F '\\t' '$1 == "object Pod" && $7 + 0 > 0 { print $2 }' | while read -r pod; do
-    ${kubectl} logs -n kube-system "$pod" --tail=100 --request-timeout=10s < /dev/null 2> /dev/null |
-      grep -v '^+' | sed -n '/^Error/,$p' | tail -n 8 | while read -r line; do printf 'log %s\\n' "$line"; done
+  printf '%s\\n' "$found" | awk -F '\\t' '$1 == "object Pod" && $6 != "Succeeded" && $10 ~ /[1-9]/ { print $2 }' | while read -r pod; do
+    helm_error kube-system "$pod" | sed "s/^/log $pod /"
+    get jobs.batch -A -l ${jobLabel} -o jsonpath=${lined('job', jobFields)} < /dev/null
   done ;;
 esac; true`,
     parse: (answer) => parseHelmRun(answer, name),
@@ -67,22 +78,26 @@ function parseHelmRun(answer: Answer, name: string): HelmRun {
   const objects = linesOf(stdout, 'object').map((line) => line.split('\t'));
   const chart = objects.find(([kind]) => kind === 'HelmChart');
   const job = objects.find(([kind, called]) => kind === 'Job' && called === `helm-install-${name}`);
-  const isDeleted = objects.some(([, called]) => called === `helm-delete-${name}`);
-  const pod = objects.find(
-    ([kind, called]) =>
-      kind === 'Pod' && called?.startsWith(`helm-${isDeleted ? 'delete' : 'install'}-${name}-`),
-  );
+  const current = objects.find(([kind, called]) => kind === 'Job' && called === `helm-delete-${name}`) ?? job;
+  // The pod of a replaced job may still be there, with its old failure.
+  const pod = objects.find((object) => object[0] === 'Pod' && object[10] === current?.[2]);
   const status = linesOf(stdout, 'release')[0]?.split(' ')[3] ?? '';
-  const [, , , , , phase, restarts, waiting = '', message = '', unscheduled = ''] = pod ?? [];
-  const log = linesOf(stdout, 'log').join('\n');
+  const [, podName, , , , phase, restarts, waiting = '', message = '', ...rest] = pod ?? [];
+  const [codes = '', , runningSince, unscheduled = ''] = rest;
+  const log = linesOf(stdout, `log ${podName}`).join('\n');
+  const hasFailed = /[1-9]/.test(codes);
   const because = wordsOf(stdout.split('\n'), 'because');
   const hasBegun = job !== undefined && job[2] !== chart?.[3];
-  const isStuck = /BackOff|Err/.test(waiting) && Number(restarts ?? 0) === 0;
+  const isStuck = /BackOff|Err/.test(waiting) && !hasFailed;
   return {
     isThere: chart !== undefined,
     hasBegun,
     isComplete: job?.[4] === 'True',
     status,
+    failures: hasFailed && runningSince === '' ? Number(restarts) + 1 : 0,
+    areOthersBusy: linesOf(stdout, 'job')
+      .map((line) => line.split('\t'))
+      .some(([called, succeeded]) => called !== current?.[1] && !succeeded),
     fault:
       phase === 'Succeeded' && status !== 'failed'
         ? ''

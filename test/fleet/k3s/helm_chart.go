@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"sort"
 	"strings"
 	"text/template"
@@ -280,7 +281,11 @@ func (h *helmChart) render(config, about obj) (string, error) {
 		var out strings.Builder
 		data := obj{"Values": withoutNulls(values), "Release": about, "Chart": obj{"Name": h.Metadata.Name, "Version": h.Metadata.Version}}
 		if err := all.ExecuteTemplate(&out, name, data); err != nil {
-			return "", fmt.Errorf("execution error at (%s): %w", name, err)
+			// Helm has words of its own only for what a chart reports itself.
+			if own := regexp.MustCompile(`error calling (?:fail|required): (.*)`).FindStringSubmatch(err.Error()); own != nil {
+				return "", fmt.Errorf("execution error at (%s): %s", name, own[1])
+			}
+			return "", err
 		}
 		text := strings.ReplaceAll(out.String(), "<no value>", "")
 		if strings.TrimSpace(text) != "" {

@@ -109,14 +109,23 @@ func (c *controllers) helmPod(p, node obj) {
 		return
 	}
 	restarts := 0.0
+	var last any
 	if containers := listAt(p, "status", "containerStatuses"); len(containers) > 0 {
 		restarts, _ = numAt(containers[0], "restartCount")
+		last = at(containers[0], "lastState")
 		ended, err := time.Parse(time.RFC3339, strAt(containers[0], "lastState", "terminated", "finishedAt"))
-		if err == nil && time.Since(ended) < helmBackoff*time.Duration(int(1)<<(int(restarts-1)%6)) {
+		if err == nil && time.Since(ended) < helmBackoff*time.Duration(int(1)<<(int(restarts)%6)) {
 			return
+		}
+		// The count rises with the restart, not with the failure.
+		if err == nil {
+			restarts++
 		}
 	}
 	c.startPod(p, node)
+	if last != nil {
+		c.restartHelmPod(p, restarts, last)
+	}
 	run := &helmRun{}
 	c.runs.byPod[uid] = run
 	go func() {
@@ -128,6 +137,21 @@ func (c *controllers) helmPod(p, node obj) {
 	}()
 }
 
+// restartHelmPod begins an empty log: that of the failure is now the previous one.
+func (c *controllers) restartHelmPod(p obj, restarts float64, last any) {
+	c.api.modify(builtin("pods"), nsOf(p), nameOf(p), false, func(o obj) bool {
+		put(o, strAt(o, "metadata", "annotations", logKey), "metadata", "annotations", previousKey)
+		put(o, "", "metadata", "annotations", logKey)
+		return true
+	})
+	c.api.modify(builtin("pods"), nsOf(p), nameOf(p), true, func(o obj) bool {
+		for _, container := range listAt(o, "status", "containerStatuses") {
+			container.(obj)["restartCount"], container.(obj)["lastState"] = restarts, last
+		}
+		return true
+	})
+}
+
 func (c *controllers) endHelmPod(p obj, run *helmRun, code int, restarts float64) {
 	log := strings.Join(run.lines, "\n") + "\n"
 	ended := obj{"exitCode": code, "reason": "Completed", "finishedAt": now()}
@@ -135,7 +159,6 @@ func (c *controllers) endHelmPod(p obj, run *helmRun, code int, restarts float64
 		ended["reason"] = "Error"
 	}
 	c.api.modify(builtin("pods"), nsOf(p), nameOf(p), false, func(o obj) bool {
-		put(o, strAt(o, "metadata", "annotations", logKey), "metadata", "annotations", previousKey)
 		put(o, log, "metadata", "annotations", logKey)
 		return true
 	})
@@ -144,7 +167,6 @@ func (c *controllers) endHelmPod(p obj, run *helmRun, code int, restarts float64
 		if code == 0 {
 			put(o, "Succeeded", "status", "phase")
 		} else {
-			container["restartCount"] = restarts + 1
 			container["lastState"] = container["state"]
 			container["state"] = obj{"waiting": obj{"reason": "CrashLoopBackOff", "message": "back-off restarting failed container=helm pod=" + nameOf(o)}}
 		}
@@ -182,6 +204,7 @@ func (c *controllers) klipperHelm(pod obj, run *helmRun) int {
 		return 0
 	}
 	if last == nil {
+		run.say("++ helm status --namespace %s %s --output json\nError: release: not found\n+ helm install %s", helm.ns, name, name)
 		return helm.install()
 	}
 	if isOther() {

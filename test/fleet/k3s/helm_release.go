@@ -125,7 +125,7 @@ type helm struct {
 }
 
 func (h *helm) fail(verb string, err error) int {
-	h.run.say("Error: %s FAILED: %v", verb, err)
+	h.run.say("Error: %s FAILED: %v\n+ exit", verb, err)
 	return 1
 }
 

@@ -8,7 +8,7 @@ import { helmWorkloads, troubledPods } from '../../facts/helm-workloads.ts';
 import type { Chart } from '../../inventory/charts/chart.ts';
 import { objectReady } from '../../rules/object-readiness.ts';
 import { kubectl } from '../../rules/paths.ts';
-import { installFault, mayPass, willLast } from './chart-faults.ts';
+import { installFault, keepsFailing, mayPass, willLast } from './chart-faults.ts';
 import { type NextSpec, policy, removedFields } from './chart-spec.ts';
 import { accessSecretName, type SecretData, type WantedChart } from './wanted-chart.ts';
 
@@ -179,7 +179,7 @@ function installWait(chart: Chart): Wait {
     hopeless: (run) => {
       if ('unavailable' in run || !run.hasBegun || run.fault === '') return undefined;
       const isOver = run.status === 'failed' && !mayPass(run.fault);
-      return isOver || willLast(run.fault) ? run.fault : undefined;
+      return isOver || willLast(run.fault) || keepsFailing(run) ? run.fault : undefined;
     },
     retry: (run) => {
       if ('unavailable' in run || !run.hasBegun || run.status !== 'failed') return undefined;

@@ -28,14 +28,31 @@ const passing =
 
 /** Failures of a chart or its values: they come again however often Helm tries. */
 const lasting =
-  /no chart version found|not found in \S+ (?:index|repository)|40[134] |manifest unknown|values don't meet|(?:parse|execution) error|error (?:parsing|converting) YAML|is invalid:|is immutable|cannot be imported|missing in charts\/ directory|cannot load (?:Chart|values)\.yaml|UnsupportedVersion|has no deployed releases/i;
+  /no chart version found|not found in \S+ (?:index|repository)|40[134] |manifest unknown|values don't meet|error (?:parsing|converting) YAML|is invalid:|is immutable|cannot be imported|missing in charts\/ directory|cannot load (?:Chart|values)\.yaml|UnsupportedVersion|has no deployed releases/i;
 
 /** Whether another try can help. */
 export function mayPass(fault: string): boolean {
   return passing.test(fault);
 }
 
+/** Errors of a chart's templates. They may quote any text, so other words in them mean nothing. Only `lookup` asks the API. */
+const rendering =
+  /(?:parse|execution) error|executing "[^"]*" at <|render error|chart requires kubeVersion|library charts are not installable|validation: chart\.|Chart\.yaml file is missing|gzipped archive/i;
+
+/** The kubelet starts a failed container again at once, and then after 10 s and 20 s. */
+const enoughFailures = 4;
+
 /** Whether it is certain that no other try helps. */
 export function willLast(fault: string): boolean {
+  if (rendering.test(fault) && !fault.includes('error calling lookup')) return true;
   return lasting.test(fault) && !passing.test(fault);
+}
+
+/** Whether an error of unknown kind has come so often that waiting is pointless. Another chart may still bring a missing kind. */
+export function keepsFailing(run: {
+  readonly fault: string;
+  readonly failures: number;
+  readonly areOthersBusy: boolean;
+}): boolean {
+  return run.failures >= enoughFailures && !run.areOthersBusy && !passing.test(run.fault);
 }
