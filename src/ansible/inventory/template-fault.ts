@@ -1,6 +1,7 @@
 import { type FleetError, formatPlace, type Place, usageError } from '../../core/errors.ts';
 import { placeOf, type WrittenValue } from '../../engine/written-value.ts';
 import { TemplateError } from '../jinja/error.ts';
+import { interfaceFix } from '../jinja/missing-interface.ts';
 import { quotable } from '../jinja/secretly.ts';
 
 /** What was being templated: a variable, or an expression of a playbook. */
@@ -29,7 +30,7 @@ export function templateFault(
   return usageError({
     code: CODES[error.kind],
     message: `${subject}${subject === '' ? '' : `${through}: `}${inner?.reason ?? error.message}${shown}`,
-    fix: FIXES[error.kind],
+    fix: interfaceFix(error.message) ?? FIXES[error.kind],
     host,
     where,
   });
