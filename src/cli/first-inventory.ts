@@ -100,7 +100,7 @@ export function firstInventory(wanted: FirstInventory): string {
       : ['    # Who logs in; sudo (or doas) makes it root.', `    ansible_user: ${scalar(sharedUser)}`]),
     '',
     '    # A version (v1.33.1+k3s1), a minor (v1.33: its newest) or a channel (stable, latest). Change it and run',
-    '    # fleet up again for a rolling upgrade.',
+    '    # fleet up again for a rolling upgrade. With a minor or a channel, any fleet up may upgrade.',
     `    k3s_version: ${scalar(wanted.version)}`,
     '',
     ...token,

@@ -28,6 +28,8 @@ export interface WebOptions {
   readonly attempts?: number;
   /** The first pause after a failure; each one after it is twice as long. Default 500. */
   readonly firstPauseMs?: number;
+  /** For each attempt as a whole. Default: none, as long as bytes keep coming. */
+  readonly deadlineMs?: number;
   /** The permissions of files that it writes. Default 0644. */
   readonly fileMode?: number;
   /** What to do if a server cannot be reached. */
@@ -177,9 +179,11 @@ export class Web {
     // Loaded only for a download: at the start it would cost every command 40 ms.
     const { fetch } = await import('./undici.ts');
     this.#dispatcher ??= this.#open();
+    const { deadlineMs } = this.#options;
     const response = await fetch(url, {
       dispatcher: await this.#dispatcher,
       redirect: 'follow',
+      ...(deadlineMs === undefined ? {} : { signal: AbortSignal.timeout(deadlineMs) }),
       // When redirected to another origin, fetch removes the authorization.
       headers: { 'accept-encoding': 'identity', ...headers, ...(await access?.headers()) },
       ...(form === undefined ? {} : { method: 'POST', body: new URLSearchParams(form) }),

@@ -1,17 +1,23 @@
+import { once } from 'node:events';
 import { chmodSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
 import { firstInventory, parseMachine } from '../../src/cli/first-inventory.ts';
 import { version } from '../../src/cli/version.ts';
 import { inventorySchema } from '../../src/k3s/inventory/inventory-schema.ts';
-import { emptyFolder, fleet } from './run-fleet.ts';
+import { emptyFolder, fleet, startFleet } from './run-fleet.ts';
+
+/** Nothing listens there. */
+const init = ['init', '--channels-url', 'http://127.0.0.1:9/channels'];
 
 describe('fleet init', () => {
   test('writes an annotated inventory that other users cannot read', () => {
     const cwd = emptyFolder();
     const { code, out, err } = fleet(
-      ['init', '--server', 'debian@10.0.0.1', '--agent', '10.0.0.2', '--agent', 'pi@node3.lan:2222'],
+      [...init, '--server', 'debian@10.0.0.1', '--agent', '10.0.0.2', '--agent', 'pi@node3.lan:2222'],
       { cwd },
     );
     expect({ code, out }).toEqual({ code: 0, out: '' });
@@ -37,10 +43,31 @@ describe('fleet init', () => {
     expect(cluster.vars.token).toMatch(/^[0-9a-f]{64}$/);
   });
 
+  test.each([
+    ['stable', 'v1.35.2+k3s1', 'k3s_version is pinned to v1.35.2+k3s1, which stable names now'],
+    ['v1.34', 'v1.34.7+k3s1', 'k3s_version is pinned to v1.34.7+k3s1, which v1.34 names now'],
+    ['v1.99', 'v1.99', 'k3s_version is not pinned, because v1.99 could not be resolved'],
+  ])('writes the channel %s as %s, and says so', async (channel, written, note) => {
+    const data = [
+      { id: 'stable', latest: 'v1.35.2+k3s1' },
+      { id: 'v1.34', latest: 'v1.34.7+k3s1' },
+    ];
+    const server = createServer((_request, response) => response.end(JSON.stringify({ data })));
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => void server.close());
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const cwd = emptyFolder();
+    const args = ['init', '--server', '10.0.0.1', '--channels-url', url, '--k3s-version', channel];
+    expect(await startFleet(args, cwd).ended).toEqual({ code: 0, err: expect.stringContaining(note) });
+    expect(parse(readFileSync(join(cwd, 'inventory.yml'), 'utf8')).k3s_cluster.vars.k3s_version).toBe(
+      written,
+    );
+  });
+
   test('never makes the same token twice', () => {
     const tokens = [1, 2].map(() => {
       const cwd = emptyFolder();
-      fleet(['init', '--server', '10.0.0.1'], { cwd });
+      fleet([...init, '--server', '10.0.0.1'], { cwd });
       return parse(readFileSync(join(cwd, 'inventory.yml'), 'utf8')).k3s_cluster.vars.token;
     });
     expect(tokens[0]).not.toBe(tokens[1]);
@@ -48,7 +75,7 @@ describe('fleet init', () => {
 
   test('keeps the token out of the file with --token-from-env', () => {
     const cwd = emptyFolder();
-    const { err } = fleet(['init', '--server', '10.0.0.1', '--token-from-env'], { cwd });
+    const { err } = fleet([...init, '--server', '10.0.0.1', '--token-from-env'], { cwd });
     expect(err).toContain('Wrote inventory.yml for 1 node.');
     const { token } = parse(readFileSync(join(cwd, 'inventory.yml'), 'utf8')).k3s_cluster.vars;
     expect(token).toBe("{{ lookup('env', 'FLEET_TOKEN') }}");
@@ -58,12 +85,12 @@ describe('fleet init', () => {
     const cwd = emptyFolder();
     const path = join(cwd, 'inventory.yml');
     writeFileSync(path, 'mine\n');
-    const { code, err } = fleet(['init', '--server', '10.0.0.1'], { cwd });
+    const { code, err } = fleet([...init, '--server', '10.0.0.1'], { cwd });
     expect(code).toBe(64);
     expect(err).toContain('error[FILE_EXISTS] inventory.yml is already there');
     expect(readFileSync(path, 'utf8')).toBe('mine\n');
     chmodSync(path, 0o644);
-    expect(fleet(['init', '--server', '10.0.0.1', '--force'], { cwd }).code).toBe(0);
+    expect(fleet([...init, '--server', '10.0.0.1', '--force'], { cwd }).code).toBe(0);
     expect(statSync(path).mode & 0o777).toBe(0o600);
   });
 
@@ -75,7 +102,7 @@ describe('fleet init', () => {
     ['a port that is none', ['--server', 'a:70000']],
   ])('refuses %s with 64, and writes nothing', (_, args) => {
     const cwd = emptyFolder();
-    const { code, err } = fleet(['init', ...args], { cwd });
+    const { code, err } = fleet([...init, ...args], { cwd });
     expect(code).toBe(64);
     expect(err).toMatch(/^error\[[A-Z_]+\] .*\n {2}fix: /);
     expect(() => statSync(join(cwd, 'inventory.yml'))).toThrow();

@@ -132,7 +132,17 @@ describe('a git URL', () => {
 
 describe('the installed package', () => {
   test('writes an inventory and finds it valid', () => {
-    expect(installed('init', '--server', 'debian@10.0.0.1', '--agent', '10.0.0.2')).toMatchObject({
+    expect(
+      installed(
+        'init',
+        '--server',
+        'debian@10.0.0.1',
+        '--agent',
+        '10.0.0.2',
+        '--k3s-version',
+        'v1.35.0+k3s1',
+      ),
+    ).toMatchObject({
       code: 0,
     });
     expect(installed('validate')).toMatchObject({ code: 0 });

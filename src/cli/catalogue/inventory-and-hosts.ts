@@ -21,8 +21,9 @@ export const inventoryCommands: readonly CatalogueEntry[] = [
       {
         flags: '--k3s-version <version>',
         description:
-          'A version (v1.33.1+k3s1), a minor (v1.33) or a channel (stable, latest). Default: stable.',
+          'A version (v1.33.1+k3s1), a minor (v1.33) or a channel (stable, latest). Default: stable. A minor or channel is pinned to the version that it names now.',
       },
+      { flags: '--channels-url <url>', description: 'Where channels and minors are resolved.' },
       { flags: '--token <token>', description: 'The token that nodes join with. Default: a new random one.' },
       { flags: '--token-from-env', description: 'Keep the token out of the file: read it from FLEET_TOKEN.' },
       {

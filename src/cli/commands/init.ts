@@ -2,8 +2,12 @@ import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { usageError } from '../../core/errors.ts';
+import { asFleetErrors, usageError } from '../../core/errors.ts';
 import { saveFile } from '../../engine/save.ts';
+import { Web } from '../../engine/web.ts';
+import { variableInfo } from '../../k3s/inventory/variables.ts';
+import { parseChannels, releaseOn } from '../../k3s/rules/channels.ts';
+import { isChannel } from '../../k3s/rules/version.ts';
 import { givePipeline } from '../ci/give-pipeline.ts';
 import type { Platform } from '../ci/pipeline.ts';
 import type { OwnFlags, RunCommand } from '../command.ts';
@@ -30,7 +34,9 @@ export const init: RunCommand = async ({ flags, console }) => {
       fix: 'Choose another name with --out, or overwrite it with --force.',
     });
   }
-  const wanted = flags.list('server').length > 0 ? fromFlags(flags) : await fromAnswers(flags);
+  const given = flags.list('server').length > 0 ? fromFlags(flags) : await fromAnswers(flags);
+  const { version, note } = await pinned(given.version, flags);
+  const wanted = { ...given, version };
   const schema = await readFile(join(packageRoot(), 'schemas', 'inventory.schema.json'), 'utf8');
   await saveFile({ kind: 'save', path: join(dirname(path), schemaBeside), content: schema, mode: '0644' });
   // Not readable by others, because it contains the token.
@@ -38,12 +44,39 @@ export const init: RunCommand = async ({ flags, console }) => {
   const nodes = wanted.servers.length + wanted.agents.length;
   const secret = wanted.token.from === 'text' ? ", readable by you alone: it holds the cluster's token" : '';
   console.note(`Wrote ${path} for ${nodes} node${nodes === 1 ? '' : 's'}${secret}.`);
+  if (note !== undefined) console.note(note);
   console.note(
     `Editors that know yaml-language-server check it by ${schemaBeside} beside it: keep the two together.`,
   );
   console.note(`Next: look through it, then  fleet plan -i ${path}  and  fleet up -i ${path}`);
   return exit.ok;
 };
+
+/** An inventory can be written without internet, so that the channel server gets little time. */
+const channelDeadlineMs = 5_000;
+
+/** The version that a channel names now. With the channel itself in the inventory, any later `fleet up` could be an upgrade. */
+async function pinned(
+  version: string,
+  flags: OwnFlags,
+): Promise<{ readonly version: string; readonly note?: string }> {
+  if (!isChannel(version)) return { version };
+  const url = flags.text('channelsUrl') ?? String(variableInfo('channels_url')?.default);
+  try {
+    const text = await new Web({ attempts: 1, deadlineMs: channelDeadlineMs }).text(url);
+    const exact = releaseOn(parseChannels(text, url), version).text;
+    return {
+      version: exact,
+      note: `k3s_version is pinned to ${exact}, which ${version} names now. To upgrade, change that line.`,
+    };
+  } catch (thrown) {
+    const [{ message }] = asFleetErrors(thrown);
+    return {
+      version,
+      note: `k3s_version is not pinned, because ${version} could not be resolved: ${message}. Every fleet up follows ${version}, and may upgrade the cluster: write an exact version to prevent that.`,
+    };
+  }
+}
 
 function fromFlags(flags: OwnFlags): FirstInventory {
   return checked({

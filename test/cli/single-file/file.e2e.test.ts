@@ -128,7 +128,9 @@ describe('fleet as one file', () => {
 
   it('mends what was damaged in its folder', () => {
     const person = newPerson();
-    expect(run(person, ['init', '--server', '127.0.0.1'])).toMatchObject({ code: 0 });
+    expect(run(person, ['init', '--server', '127.0.0.1', '--k3s-version', 'v1.35.0+k3s1'])).toMatchObject({
+      code: 0,
+    });
     const [name = ''] = readdirSync(programsOf(person));
     const unpacked = join(programsOf(person), name);
     truncateSync(join(unpacked, 'dist', 'fleet.js'), 10);

@@ -45,7 +45,8 @@ async function expectReady(nodes: FakeFleet): Promise<void> {
 
 it('needs no package beyond those of a minimal Debian', async () => {
   const volume = `${await fileFor('linux-x64')}:/usr/local/bin/fleet:ro`;
-  const script = 'fleet --version && fleet init --server 127.0.0.1 > /dev/null && fleet validate';
+  const script =
+    'fleet --version && fleet init --server 127.0.0.1 --k3s-version v1.35.0+k3s1 > /dev/null && fleet validate';
   const flags = ['--rm', '--network', 'none', '--volume', volume, '--workdir', '/srv'];
   const ended = await runCommand('docker', ['run', ...flags, await nodeImage('plain'), 'sh', '-c', script]);
   expectSuccess(ended);
