@@ -1,3 +1,4 @@
+import type { Approval } from '../engine/approval.ts';
 import type { Renderer } from '../ui/renderer.ts';
 import type { Console } from './console.ts';
 import type { ExitCode } from './exit-codes.ts';
@@ -51,6 +52,8 @@ export interface Invocation {
     readonly renderer: Renderer;
     /** Fires once: running actions are finished, and no other is begun. */
     readonly signal: AbortSignal;
+    /** Of the plan that was shown before the question about all clusters. */
+    readonly approval?: Approval | undefined;
   };
 }
 

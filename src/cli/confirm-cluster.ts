@@ -1,7 +1,25 @@
 import { usageError } from '../core/errors.ts';
 import { oneLine } from '../ui/wording.ts';
+import type { ClusterRun } from './cluster-run.ts';
 import type { Invocation } from './command.ts';
+import { driveAfterQuestion, driveApply } from './drive.ts';
+import type { ExitCode } from './exit-codes.ts';
 import { ask, canAsk } from './prompt.ts';
+
+/** Shows the plan, asks for the name of the cluster, and applies the plan. With `--confirm` it applies without a plan. */
+export async function driveConfirming(
+  invocation: Invocation,
+  run: ClusterRun,
+  what: string,
+  warning: string,
+): Promise<ExitCode> {
+  const { settings, flags } = invocation;
+  const confirmed = (): Promise<void> => confirmCluster(invocation, run.clusterName, what, warning);
+  const asks = flags.text('confirm') === undefined && !settings.yes && canAsk();
+  if (asks) return driveAfterQuestion(invocation, run, () => confirmed().then(() => true));
+  await confirmed();
+  return driveApply({ ...invocation, settings: { ...settings, yes: true } }, run);
+}
 
 /**
  * Asks the user to type the name of the cluster, so that the wrong one is not destroyed.

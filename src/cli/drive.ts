@@ -1,8 +1,11 @@
 import { usageError } from '../core/errors.ts';
 import { whyFailed } from '../core/system-failure.ts';
+import { Approval } from '../engine/approval.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import { type Journal, openJournal } from '../engine/journal.ts';
 import { openRun, type Run, type RunOptions, type RunResult } from '../engine/run.ts';
+import { dangerLines } from '../ui/dangers.ts';
+import { summarizePlan } from '../ui/plan-summary.ts';
 import { planText } from '../ui/plan-summary-text.ts';
 import { countPlan } from '../ui/plan-view.ts';
 import type { Renderer } from '../ui/renderer.ts';
@@ -57,7 +60,11 @@ export async function driveApproved(
       invocation.console.note('Nothing to change.');
       return exit.ok;
     }
-    return invocation.settings.check ? exit.changes : exitOf(await driver.apply());
+    if (invocation.settings.check) return exit.changes;
+    const { settings, console, within } = invocation;
+    const dangers = dangerLines(summarizePlan(driver.planned).dangers, console.errPalette);
+    if (dangers !== '' && within === undefined && settings.output === 'text') console.note(dangers);
+    return exitOf(await driver.apply({ approval: new Approval(driver.planned) }));
   });
 }
 
@@ -88,7 +95,8 @@ export async function driveApply(
   renderer?: Renderer,
 ): Promise<ExitCode> {
   if (invocation.settings.check) return drivePlan(invocation, wanted);
-  return withDriver(invocation, wanted, async (driver) => exitOf(await driver.apply(renderer)));
+  const approval = invocation.within?.approval;
+  return withDriver(invocation, wanted, async (driver) => exitOf(await driver.apply({ renderer, approval })));
 }
 
 /** Shows the plan, asks, and applies it; with `--yes` it applies without asking. */
@@ -97,7 +105,7 @@ export async function driveAsking(
   wanted: Wanted,
   question = 'Do it?',
 ): Promise<ExitCode> {
-  const { settings, console } = invocation;
+  const { settings } = invocation;
   if (settings.yes || settings.check) return driveApply(invocation, wanted);
   if (!canAsk() || settings.output === 'json') {
     throw usageError({
@@ -106,6 +114,19 @@ export async function driveAsking(
       fix: `Add --yes to act, or run \`fleet ${wanted.command} --check\` to see what would change.`,
     });
   }
+  return driveAfterQuestion(invocation, wanted, (hint) => confirm(`\n${question}${hint}`));
+}
+
+/**
+ * Shows the plan, and applies it if `ask` agrees. The run stops before a danger that the plan did not name.
+ * @param ask gets a sentence for the question, or an empty string
+ */
+export async function driveAfterQuestion(
+  invocation: Invocation,
+  wanted: Wanted,
+  ask: (hint: string) => Promise<boolean>,
+): Promise<ExitCode> {
+  const { settings, console } = invocation;
   return withDriver(invocation, wanted, async (driver) => {
     const planned = await driver.plan();
     if (planned.status === 'interrupted') return exit.interrupted;
@@ -115,12 +136,12 @@ export async function driveAsking(
     if (toChange + undecided === 0) return planned.failed.size > 0 ? exit.failed : exit.ok;
     const hint = planned.failed.size > 0 ? ' The failed hosts are left out.' : '';
     driver.stopListening();
-    if (!(await confirm(`\n${question}${hint}`))) {
+    if (!(await ask(hint))) {
       console.note('Nothing was changed.');
       return exit.ok;
     }
     driver.listen();
-    return exitOf(await driver.apply());
+    return exitOf(await driver.apply({ approval: new Approval(driver.planned) }));
   });
 }
 
@@ -173,9 +194,15 @@ class Driver {
     return this.#draw(true, () => this.#run.plan());
   }
 
-  async apply(renderer?: Renderer): Promise<RunResult> {
+  async apply({
+    renderer,
+    approval,
+  }: {
+    readonly renderer?: Renderer | undefined;
+    readonly approval?: Approval | undefined;
+  }): Promise<RunResult> {
     this.#openJournal();
-    return this.#draw(false, () => this.#run.apply(), renderer);
+    return this.#draw(false, () => this.#run.apply(approval), renderer);
   }
 
   /** From now on Ctrl-C stops the run gracefully. */

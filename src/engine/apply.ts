@@ -1,6 +1,8 @@
 import type { LimitFunction } from 'p-limit';
 import { FleetError } from '../core/errors.ts';
 import { controlNode } from './action-clock.ts';
+import { notPlanned } from './approval.ts';
+import type { Danger } from './danger.ts';
 import type { Decider } from './decide.ts';
 import type { Fact } from './fact.ts';
 import { asHostError } from './host-error.ts';
@@ -44,6 +46,13 @@ export class Applier {
     if (first === undefined) return [];
     const { context, decider, report } = this;
     const session = decider.sessionFor(first.ready);
+    const stop = changes.findIndex((pending) => this.#unapproved(pending).length > 0);
+    if (stop > 0) return this.#send(changes.slice(0, stop), []);
+    if (stop === 0) {
+      // A change that was predicted from outdated facts is decided again first.
+      if (first.guards.some(({ fact, known }) => session.facts.get(fact.key, this.host) !== known)) return [];
+      return [{ answers: [], seen: new Map(), error: notPlanned(this.#unapproved(first)) }];
+    }
     try {
       // A host that is waited for cannot be locked yet.
       if (changes.some(({ change }) => change.changesNothing !== true)) await context.beforeChange(session);
@@ -56,6 +65,12 @@ export class Applier {
       ...(context.isControlNode(session.host) ? [controlNode] : []),
     ] as const;
     return this.forks(() => perform(changes, queries, { context, session, hosts, decider, report }));
+  }
+
+  /** A rescue is in no plan, and must be free to undo what has failed. */
+  #unapproved({ ready, change }: PendingChange): readonly Danger[] {
+    if (this.context.unapproved === undefined || ready.scope.has('ansible_failed_result')) return [];
+    return this.report.unapproved(ready, change);
   }
 
   async #faultOf(pending: PendingChange, outcome: Outcome): Promise<FleetError | undefined> {

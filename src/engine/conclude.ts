@@ -59,9 +59,9 @@ export class Conclusions {
   ) {}
 
   /** In check mode: what the task will do is not known yet. It counts as a change, unless its step never makes one. */
-  inDoubt(named: NamedTask, scope: Variables, because: string): void {
+  inDoubt(named: NamedTask, scope: Variables, because: string, presumed?: AnyChange): void {
     const changes = named.task.step.readsOnly !== true;
-    this.#foreseen(named, scope, changes, because, { knownAfterApply: true });
+    this.#foreseen(named, scope, changes, because, { knownAfterApply: true, presumed });
   }
 
   /** In check mode: the task would make this change. */

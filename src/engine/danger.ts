@@ -5,9 +5,9 @@ import type { AnyChange } from './decide.ts';
 
 /**
  * What a person must know of before agreeing to a change. `removes`: files, packages, nodes or objects are gone afterwards. `interrupts`:
- * something that runs is stopped or moved. `downgrades`: an older release replaces a newer one.
+ * something that runs is stopped or moved. `downgrades`: an older release replaces a newer one. `creates`: a new, empty cluster begins.
  */
-export const dangerKinds = ['removes', 'interrupts', 'downgrades'] as const;
+export const dangerKinds = ['removes', 'interrupts', 'downgrades', 'creates'] as const;
 export type DangerKind = (typeof dangerKinds)[number];
 
 export interface Danger {
@@ -52,16 +52,23 @@ export function dangerOfScript(script: string): DangerKind | 'none' {
   return interruption.test(text) ? 'interrupts' : 'none';
 }
 
-/** What a task may do that a plan cannot decide yet, as far as its arguments tell. */
-export function dangersInDoubt(task: string, args: unknown): readonly Danger[] {
+const undecidedRemoval = ': this may remove something, which is decided only after an earlier change';
+
+/**
+ * What a task may do that a plan cannot decide yet.
+ * @param presumed its change on the facts as they are now, if it has one
+ */
+export function dangersInDoubt(task: string, args: unknown, presumed?: AnyChange): readonly Danger[] {
+  const known = presumed === undefined ? [] : dangersOf(presumed);
+  if (known.some(({ kind }) => kind === 'removes')) return known;
   const words = wordsIn(args).join('\n');
-  if (!removal.test(words) && !/\babsent\b/.test(words)) return [];
-  return [
-    {
-      kind: 'removes',
-      what: `${task}: this may remove something, which is decided only after an earlier change`,
-    },
-  ];
+  if (!removal.test(words) && !/\babsent\b/.test(words)) return known;
+  return [...known, { kind: 'removes', what: `${task}${undecidedRemoval}` }];
+}
+
+/** Whether a danger says only that its task may remove something. */
+export function isUndecided({ what }: Danger): boolean {
+  return what.endsWith(undecidedRemoval);
 }
 
 /** All texts in the arguments, and the names of the flags that are set. */

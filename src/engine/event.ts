@@ -25,6 +25,22 @@ const task = {
   item: Type.Optional(Type.String({ description: 'Label of the loop item.' })),
 };
 
+const dangers = Type.Optional(
+  Type.Array(
+    Type.Object({
+      kind: Type.Union(dangerKinds.map((kind) => Type.Literal(kind))),
+      what: Type.String(),
+      cluster: Type.Optional(
+        Type.Literal(true, { description: 'It happens to the cluster, not only to the host of the task.' }),
+      ),
+    }),
+    {
+      description:
+        'What it deletes, interrupts or downgrades, or that it begins a new cluster: the lines with `!`.',
+    },
+  ),
+);
+
 /** How one task ended on one host. */
 const taskStatuses = ['unchanged', 'changed', 'would-change', 'skipped', 'failed', 'failed-ignored'] as const;
 export type TaskStatus = (typeof taskStatuses)[number];
@@ -81,6 +97,7 @@ export const eventSchemas = [
               description: 'What users will notice. Equal for waves of which they notice the same.',
             }),
           ),
+          dangers,
         }),
         {
           description:
@@ -100,6 +117,7 @@ export const eventSchemas = [
     wave: Type.String({ description: 'What is done, in a word.' }),
     hosts: names,
     because: Type.String(),
+    dangers,
     number: position,
     of: position,
   }),
@@ -124,6 +142,7 @@ export const eventSchemas = [
   event('task-started', 'A task that changes something begins on a host.', {
     ...task,
     because: Type.String({ description: 'Why there is something to change.' }),
+    dangers,
   }),
   event('task-waiting', 'A task waits for something.', {
     ...task,
@@ -144,20 +163,7 @@ export const eventSchemas = [
     because: Type.String(),
     diff: Type.Optional(Type.Array(diff)),
     actions: Type.Optional(Type.Array(Type.String(), { description: 'What is done, in order.' })),
-    dangers: Type.Optional(
-      Type.Array(
-        Type.Object({
-          kind: Type.Union(dangerKinds.map((kind) => Type.Literal(kind))),
-          what: Type.String(),
-          cluster: Type.Optional(
-            Type.Literal(true, {
-              description: 'It happens to the cluster, not only to the host of the task.',
-            }),
-          ),
-        }),
-        { description: 'What is lost or interrupted by it, if anything is.' },
-      ),
-    ),
+    dangers,
     knownAfterApply: Type.Optional(
       Type.Boolean({
         description: 'The result is only known once an earlier change has been made.',

@@ -2,7 +2,7 @@ import type { LimitFunction } from 'p-limit';
 import { FleetError } from '../core/errors.ts';
 import { Applier } from './apply.ts';
 import { again, Conclusions, type HostWay, TaskFailed } from './conclude.ts';
-import { Decider, isOnlyPlanned } from './decide.ts';
+import { type AnyChange, Decider, isOnlyPlanned } from './decide.ts';
 import type { Host, Variables } from './fleet.ts';
 import { asHostError } from './host-error.ts';
 import {
@@ -188,7 +188,8 @@ export class HostTasks {
   async #planned(ready: ReadyTask): Promise<TaskResult | typeof pending | typeof again> {
     const { task, scope } = ready;
     if (this.#decider.isUnforeseeable(ready)) {
-      this.#conclusions.inDoubt(ready, scope, 'it depends on what is only known after an earlier change');
+      const because = 'it depends on what is only known after an earlier change';
+      this.#conclusions.inDoubt(ready, scope, because, await this.#presumed(ready));
       if (task.step.readsOnly !== true) this.#decider.foresee(ready, undefined);
       return pending;
     }
@@ -199,6 +200,14 @@ export class HostTasks {
     this.#conclusions.planned(ready, plan);
     this.#decider.foresee(ready, plan);
     return pending;
+  }
+
+  /** The change of a task that check mode cannot decide yet, if the earlier changes leave its facts as they are. Only its dangers are shown. */
+  async #presumed(ready: ReadyTask): Promise<AnyChange | undefined> {
+    if (ready.task.step.readsOnly === true || this.context.onIntent !== undefined) return undefined;
+    // An error on these facts says nothing about the task's own turn.
+    const decision = await this.#decider.decide(ready).catch(() => undefined);
+    return decision?.plan.verdict === 'change' ? decision.plan : undefined;
   }
 
   /** Queues a task. If the next one may depend on its result, the queue is run at once. */

@@ -308,7 +308,7 @@ class Performance {
     const { report } = this.performing;
     if (change.warning !== undefined) report.warning(ready, change.warning);
     ready.startedAt = Date.now();
-    report.started(ready, change.because);
+    report.started(ready, change);
   }
 
   #fail(of: Begun, thrown: unknown): void {

@@ -17,6 +17,8 @@ export interface Ending {
   readonly change?: AnyChange;
   readonly error?: FleetError;
   readonly knownAfterApply?: true;
+  /** With `knownAfterApply`: its change on the facts as they are now. */
+  readonly presumed?: AnyChange | undefined;
   readonly output?: string;
   readonly rescued?: true;
 }
@@ -56,13 +58,19 @@ export class TaskReport {
     return `${this.host}: ${name}${item === undefined || task.noLog ? '' : ` (${item})`}`;
   }
 
-  started(named: NamedTask, because: string): void {
+  started(named: NamedTask, change: AnyChange): void {
     this.context.running.add(this.#runningName(named));
     this.context.emit({
       kind: 'task-started',
       ...this.#names(named),
-      because: named.task.noLog ? hiddenText : withoutGiven(because, named.secrets ?? [], 'own'),
+      because: named.task.noLog ? hiddenText : withoutGiven(change.because, named.secrets ?? [], 'own'),
+      dangers: shownDangers({ change }, named),
     });
+  }
+
+  /** The dangers of a change that the approved plan of the run did not name. */
+  unapproved(named: NamedTask, change: AnyChange): readonly Danger[] {
+    return this.context.unapproved?.(shownDangers({ change }, named) ?? [], this.#names(named)) ?? [];
   }
 
   waiting(named: NamedTask, what: string, reason: string, deadlineMs: number): void {
@@ -122,7 +130,7 @@ export class TaskReport {
       status,
       durationMs: startedAt === undefined ? 0 : Date.now() - startedAt,
       knownAfterApply,
-      dangers: shownDangers(ending, named, (what) => (task.noLog ? hiddenText : hide(what, 'own'))),
+      dangers: shownDangers(ending, named),
       digest: change && this.context.digests && changeDigest(this.context.digests, named, change),
       rescued,
     });
@@ -131,16 +139,22 @@ export class TaskReport {
 
 /** Also for tasks that count as no change, because `changed_when` may say so of a command that deletes. */
 function shownDangers(
-  { change, knownAfterApply }: Ending,
-  { args, name, task }: NamedTask & { readonly args?: unknown },
-  shown: (what: string) => string,
+  { change, knownAfterApply, presumed }: Ending,
+  { args, name, task, secrets = [] }: NamedTask & { readonly args?: unknown },
 ): Danger[] | undefined {
   const inDoubt = knownAfterApply === true && task.step.readsOnly !== true;
   const dangers =
-    change !== undefined ? dangersOf(change) : inDoubt ? dangersInDoubt(name, args ?? task.args) : [];
+    change !== undefined
+      ? dangersOf(change)
+      : inDoubt
+        ? dangersInDoubt(name, args ?? task.args, presumed)
+        : [];
   return dangers.length === 0
     ? undefined
-    : dangers.map(({ what, ...more }) => ({ ...more, what: shown(what) }));
+    : dangers.map(({ what, ...more }) => ({
+        ...more,
+        what: task.noLog ? hiddenText : withoutGiven(what, secrets, 'own'),
+      }));
 }
 
 /** The file of a host may hold secrets that the inventory does not know, such as the last password. */

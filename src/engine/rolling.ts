@@ -1,5 +1,6 @@
 import { FleetError } from '../core/errors.ts';
 import { afterWave, asRoot } from './after-wave.ts';
+import { notPlanned } from './approval.ts';
 import { runBatch } from './batch-run.ts';
 import type { Known } from './fact-store.ts';
 import type { Host } from './fleet.ts';
@@ -89,6 +90,8 @@ export class Rolling {
       const [wave] = decided.waves;
       if (wave === undefined) return this.#rest(previews);
       if (wave.held !== undefined) throw wave.held;
+      const unapproved = this.context.unapproved?.(wave.dangers ?? []) ?? [];
+      if (unapproved.length > 0) throw notPlanned(unapproved);
       if (!(await this.#wave(wave, decided.waves.length))) return false;
     }
   }
@@ -188,6 +191,7 @@ export class Rolling {
           what: more.what,
           role: more.role,
           interrupts: more.interrupts,
+          dangers: more.dangers && [...more.dangers],
         })),
         leftOut: leftOut.map(({ host, because }) => ({ host, because })),
         strangers: [...strangers],
@@ -215,6 +219,7 @@ export class Rolling {
       wave: wave.kind,
       hosts: [...wave.hosts],
       because: wave.because,
+      dangers: wave.dangers && [...wave.dangers],
       number,
       of: number + left - 1,
     });

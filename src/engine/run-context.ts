@@ -3,6 +3,7 @@ import type { FleetError } from '../core/errors.ts';
 import type { KeyedDigests } from '../core/keyed-digest.ts';
 import type { Secret } from '../core/secret.ts';
 import type { ActionClock } from './action-clock.ts';
+import type { Approval } from './approval.ts';
 import type { ControlAnswers } from './control-answers.ts';
 import type { EmitEvent } from './event.ts';
 import type { Fleet } from './fleet.ts';
@@ -72,6 +73,8 @@ export interface RunContext {
   readonly extraVars: Readonly<Record<string, unknown>>;
   /** Set in a preview, where nothing at all is done. Called for each task that would act. */
   readonly onIntent?: (intent: Intent) => void;
+  /** Of these dangers, those that the approved plan did not name. Absent in a run without an approved plan. */
+  readonly unapproved?: Approval['unnamed'];
   /** Makes the digests of planned changes. Absent if nobody compares them. */
   readonly digests?: KeyedDigests;
   /** Opens vault text that a step finds on the control node. */

@@ -3,6 +3,7 @@ import { asFleetErrors, usageError } from '../core/errors.ts';
 import type { KeyedDigests } from '../core/keyed-digest.ts';
 import { kept } from '../core/once-per.ts';
 import { type Redactor, type Secret, secretsIn } from '../core/secret.ts';
+import type { Approval } from './approval.ts';
 import { runBatch } from './batch-run.ts';
 import { batchesOf, endsTheRun } from './batches.ts';
 import { ControlAnswers } from './control-answers.ts';
@@ -67,7 +68,8 @@ export interface Run {
   readonly id: string;
   /** Decides everything and changes nothing. */
   plan(): Promise<RunResult>;
-  apply(): Promise<RunResult>;
+  /** @param approval of a plan: the run stops before a danger that is not in it */
+  apply(approval?: Approval): Promise<RunResult>;
   close(): Promise<void>;
 }
 
@@ -111,14 +113,14 @@ class FleetRun implements Run {
     return this.#run('plan');
   }
 
-  apply(): Promise<RunResult> {
-    return this.#run('apply');
+  apply(approval?: Approval): Promise<RunResult> {
+    return this.#run('apply', approval);
   }
 
-  async #run(mode: 'plan' | 'apply'): Promise<RunResult> {
+  async #run(mode: 'plan' | 'apply', approval?: Approval): Promise<RunResult> {
     const startedAt = Date.now();
     const states = new Map<string, HostState>();
-    const context = this.#context(mode, states);
+    const context = this.#context(mode, states, approval);
     const hosts = new Set(this.options.plays.flatMap((play) => play.hosts.map(({ name }) => name)));
     for (const name of hosts) context.stateOf(name);
     this.#emit({
@@ -192,7 +194,7 @@ class FleetRun implements Run {
     return this.options.forks ?? defaultForks;
   }
 
-  #context(mode: 'plan' | 'apply', states: Map<string, HostState>): RunContext {
+  #context(mode: 'plan' | 'apply', states: Map<string, HostState>, approval?: Approval): RunContext {
     const {
       fleet,
       redactor,
@@ -231,6 +233,11 @@ class FleetRun implements Run {
       digests: mode === 'plan' ? digests : undefined,
       confirmTask: mode === 'plan' ? undefined : confirmTask,
       confirmPause,
+      // The events of the plan had their secrets masked.
+      unapproved:
+        approval &&
+        ((dangers, source) =>
+          approval.unnamed(redactor.maskDeep(dangers, originOf) as typeof dangers, source)),
     };
   }
 

@@ -1,5 +1,6 @@
 import type { FleetError } from '../core/errors.ts';
 import type { Wait } from './action.ts';
+import type { Danger } from './danger.ts';
 import type { ControlFact, Fact } from './fact.ts';
 import type { Host } from './fleet.ts';
 import type { Play } from './play.ts';
@@ -43,6 +44,8 @@ export interface WaveWords {
   readonly role?: string;
   /** What users notice for certain. */
   readonly interrupts?: string;
+  /** The dangers that none of its tasks names. */
+  readonly dangers?: readonly Danger[];
 }
 
 /** A wave with all that the engine needs to carry it out. */

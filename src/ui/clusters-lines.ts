@@ -3,11 +3,12 @@ import type { ClusterRow, ClustersView } from './cluster-row.ts';
 import { ClustersTally } from './clusters-tally.ts';
 import { type ClustersOptions, clusterEndView, clustersRecap, pauseLine } from './clusters-text.ts';
 import { ClusterWork } from './clusters-work.ts';
+import { dangersBegun, dangersView } from './dangers.ts';
 import type { Sink } from './renderer.ts';
 import { count, oneLine } from './wording.ts';
 
 /**
- * Several clusters in logs and pipes: a line when a cluster begins and one when it ends, both with its name in front, errors in full,
+ * Several clusters in logs and pipes: a line when a cluster or a danger begins and one when a cluster ends, each with its name in front, errors in full,
  * and a summary. With `quiet` only failed clusters and the summary.
  */
 export class ClustersLines implements ClustersView {
@@ -33,6 +34,9 @@ export class ClustersLines implements ClustersView {
 
   event(name: string, event: StampedEvent): void {
     this.#work.get(name)?.handle(event);
+    const { palette } = this.options;
+    for (const danger of dangersBegun(event))
+      this.#progress(`${palette.bold(`${oneLine(name)}:`)} ${dangersView([danger], palette)}`);
   }
 
   ended(row: ClusterRow): void {
@@ -40,7 +44,11 @@ export class ClustersLines implements ClustersView {
     this.#work.delete(row.name);
     this.#tally.ended(row, work?.warnings);
     const durationMs = work === undefined ? 0 : this.#now() - work.since;
-    const text = clusterEndView(row, { durationMs, faults: work?.faults ?? [] }, this.options);
+    const text = clusterEndView(
+      row,
+      { durationMs, faults: work?.faults ?? [], dangers: work?.dangers },
+      this.options,
+    );
     if (row.state === 'failed') this.#line(text);
     else this.#progress(text);
   }

@@ -7,8 +7,8 @@ import { LiveList } from './live-list.ts';
 import { Questions } from './questions.ts';
 
 /**
- * Several clusters on a terminal: a live list of those in work. A cluster that fails is told at once, above the list, with what to do
- * next; the summary comes last.
+ * Several clusters on a terminal: a live list of those in work. A cluster that has failed, or in which a danger was begun, is printed
+ * above the list when it ends; the summary comes last.
  */
 export class ClustersTerminal implements ClustersView {
   readonly #tally = new ClustersTally();
@@ -48,9 +48,11 @@ export class ClustersTerminal implements ClustersView {
     const work = this.#board?.work.get(row.name);
     this.#board?.work.delete(row.name);
     this.#tally.ended(row, work?.warnings);
-    if (row.state !== 'failed') return;
+    if (row.state !== 'failed' && (work?.dangers.length ?? 0) === 0) return;
     const durationMs = work === undefined ? 0 : this.#now() - work.since;
-    this.print(`${clusterEndView(row, { durationMs, faults: work?.faults ?? [] }, this.options)}\n`);
+    this.print(
+      `${clusterEndView(row, { durationMs, faults: work?.faults ?? [], dangers: work?.dangers }, this.options)}\n`,
+    );
   }
 
   paused(after: string, until?: Date): void {

@@ -1,6 +1,7 @@
 import type { ClusterRow } from './cluster-row.ts';
 import type { ClustersTally } from './clusters-tally.ts';
 import type { Palette } from './color.ts';
+import { dangersView, type HostDanger } from './dangers.ts';
 import { formatDuration } from './duration.ts';
 import { faultsView, faultView, type ShownFault } from './fault-view.ts';
 import { count, indent, nameList, oneLine } from './wording.ts';
@@ -16,12 +17,20 @@ export interface ClustersOptions {
 }
 
 /**
- * How a cluster ended, on one line, with all errors of its run below.
+ * How a cluster ended, on one line, with the dangers and all errors of its run below.
  * @param faults those of its run; without any, the row has what ended it
  */
 export function clusterEndView(
   row: ClusterRow,
-  { durationMs, faults }: { readonly durationMs: number; readonly faults: readonly ShownFault[] },
+  {
+    durationMs,
+    faults,
+    dangers = [],
+  }: {
+    readonly durationMs: number;
+    readonly faults: readonly ShownFault[];
+    readonly dangers?: readonly HostDanger[] | undefined;
+  },
   { palette, planOnly = false }: ClustersOptions,
 ): string {
   const { bold, dim, red, yellow, green } = palette;
@@ -36,7 +45,8 @@ export function clusterEndView(
   const took = durationMs < 100 ? '' : dim(` (${formatDuration(durationMs)})`);
   const reason =
     row.state === 'postponed' && row.fault !== undefined ? `: ${oneLine(row.fault.message)}` : '';
-  const line = `${bold(`${oneLine(row.name)}:`)} ${words[row.state]}${took}${reason}`;
+  const begun = dangers.length === 0 ? '' : `\n${indent(dangersView(dangers, palette), '  ')}`;
+  const line = `${bold(`${oneLine(row.name)}:`)} ${words[row.state]}${took}${reason}${begun}`;
   if (row.state !== 'failed') return line;
   const all = faults.length > 0 ? faults : row.fault === undefined ? [] : [row.fault];
   return all.length === 0 ? line : `${line}\n${indent(faultsView(all, palette), '  ')}`;

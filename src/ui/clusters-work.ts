@@ -1,5 +1,6 @@
 import { kept } from '../core/once-per.ts';
 import type { StampedEvent } from '../engine/event.ts';
+import { dangersBegun, type HostDanger } from './dangers.ts';
 import { formatDeadline } from './duration.ts';
 import { faultIn, type ShownFault } from './fault-view.ts';
 import { progressText } from './play-board.ts';
@@ -10,9 +11,10 @@ type AtWork = StampedEventOf<'task-started' | 'task-waiting' | 'task-progress'>;
 
 const nothing = (): void => {};
 
-/** What is known of a cluster while it is in work: what it does now, its errors and its warnings. Dropped when it has ended. */
+/** What is known of a cluster while it is in work: what it does now, its errors, warnings and dangers. Dropped when it has ended. */
 export class ClusterWork {
   readonly faults: ShownFault[] = [];
+  readonly dangers: HostDanger[] = [];
   /** The first warning of each code. */
   readonly warnings = new Map<string, ShownFault>();
   /** What each running task does, by host, task and item. */
@@ -30,6 +32,7 @@ export class ClusterWork {
   handle(event: StampedEvent): void {
     const fault = faultIn(event);
     if (fault !== undefined) this.faults.push(fault);
+    this.dangers.push(...dangersBegun(event));
     dispatch(this.#handlers, event);
   }
 

@@ -1,6 +1,7 @@
 import { visible } from '../core/terminal-text.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import type { Palette } from './color.ts';
+import { dangersBegun, dangersView, type HostDanger } from './dangers.ts';
 import { diffView } from './diff-view.ts';
 import { formatDeadline, formatDuration } from './duration.ts';
 import { faultView, type ShownFault } from './fault-view.ts';
@@ -18,6 +19,8 @@ export interface PlainOptions {
   readonly diff: boolean;
   /** The command shows the plan once it is complete; until then only errors are printed. */
   readonly planOnly?: boolean;
+  /** No plan was shown, so that each danger is printed when it begins. */
+  readonly announces?: boolean;
 }
 
 /** An unchanged wait is printed again after this time. */
@@ -30,6 +33,7 @@ const REMIND_EVERY_MS = 30_000;
 export class PlainRenderer implements Renderer {
   readonly #out: Sink;
   readonly #faults: ShownFault[] = [];
+  readonly #dangers: HostDanger[] = [];
   /** The heading of a play that has printed nothing yet. A play without output has no heading. */
   #heading: string | undefined;
   /** Per host and task: the reason printed at its start, which is not repeated at its end. */
@@ -42,6 +46,10 @@ export class PlainRenderer implements Renderer {
   }
 
   handle(event: StampedEvent): void {
+    const begun = dangersBegun(event);
+    this.#dangers.push(...begun);
+    if (this.options.announces === true && begun.length > 0)
+      this.#line(dangersView(begun, this.options.palette));
     dispatch(this.#handlers, event);
   }
 
@@ -138,7 +146,7 @@ export class PlainRenderer implements Renderer {
       if (this.options.planOnly === true) return;
       this.#heading = undefined;
       this.#line('');
-      this.#line(recapView(event, this.#faults, this.options.palette));
+      this.#line(recapView(event, this.#faults, this.options.palette, this.#dangers));
     },
   };
 

@@ -1,7 +1,8 @@
 import type { StampedEvent } from '../engine/event.ts';
 import type { Palette } from './color.ts';
+import { dangerLines } from './dangers.ts';
 import { faultsView } from './fault-view.ts';
-import { type PlanSummary, summarizePlan } from './plan-summary.ts';
+import { type PlanSummary, summarizePlan, versionLines } from './plan-summary.ts';
 import { countsText, detailViews, faultsBesideDetails } from './plan-view.ts';
 
 /** A plan as commands show it: in short and, with `diff`, after every change with its differences. */
@@ -16,13 +17,11 @@ export function planText(
   return [...detailViews(events, palette), short].join('\n\n');
 }
 
-/** Only what is lost or interrupted; empty if nothing is. */
-export function dangersText(events: readonly StampedEvent[], palette: Palette): string {
-  return dangerLines(summarizePlan(events).dangers, palette);
-}
-
-function dangerLines(dangers: PlanSummary['dangers'], palette: Palette): string {
-  return dangers.map(({ text }) => `${palette.red(palette.bold('!'))} ${text}`).join('\n');
+/** A plan among those of many clusters: only its lines with `!` and its changes of version; empty without any. */
+export function briefPlanText(events: readonly StampedEvent[], palette: Palette): string {
+  return [dangerLines(summarizePlan(events).dangers, palette), ...versionLines(events)]
+    .filter((line) => line !== '')
+    .join('\n');
 }
 
 /**

@@ -1,17 +1,17 @@
 import { listed } from '../core/words.ts';
-import { type DangerKind, dangerKinds } from '../engine/danger.ts';
 import type { StampedEvent } from '../engine/event.ts';
+import { dangersOfWave, groupDangers, type HostDanger, type ShownDanger } from './dangers.ts';
 import { faultIn, type ShownFault } from './fault-view.ts';
 import { groupBy } from './grouping.ts';
 import { allHosts, hostsInWords } from './host-names.ts';
 import { countPlan, type PlanCounts } from './plan-view.ts';
 import type { StampedEventOf } from './renderer.ts';
-import { nameList, oneLine } from './wording.ts';
+import { capitalized, nameList, oneLine } from './wording.ts';
 
 /** A plan in few sentences, for a person who must say yes. Text and Markdown are drawn from it. All texts are plain, on one line. */
 export interface PlanSummary {
   /** What is lost or interrupted, with every host. */
-  readonly dangers: readonly PlanDanger[];
+  readonly dangers: readonly ShownDanger[];
   /** What happens to groups of like hosts. */
   readonly work: readonly PlanLine[];
   /** What is decided later, or left alone. */
@@ -20,11 +20,6 @@ export interface PlanSummary {
   /** A terminal has shown them while the plan was made. */
   readonly warnings: readonly ShownFault[];
   readonly counts: PlanCounts;
-}
-
-export interface PlanDanger {
-  readonly kind: DangerKind | 'leaves out';
-  readonly text: string;
 }
 
 export interface PlanLine {
@@ -53,7 +48,13 @@ export function summarizePlan(events: readonly StampedEvent[]): PlanSummary {
   // fleet's own steps on these hosts follow from what the sentence on their wave says.
   const unsaid = undecided.filter(({ step, host }) => !(step.startsWith('k3s_') && rolled.has(host)));
   return {
-    dangers: [...dangersIn(ends), ...rollouts.flatMap(leftOutOf)],
+    dangers: [
+      ...groupDangers([
+        ...ends.flatMap(dangersOfTask),
+        ...rollouts.flatMap(({ waves }) => waves.flatMap(dangersOfWave)),
+      ]),
+      ...rollouts.flatMap(leftOutOf),
+    ],
     work: [...rollouts.flatMap(rolloutLines), ...changeLines(told.filter((end) => !undecided.includes(end)))],
     remarks: [
       ...(unsaid.length === 0 ? [] : [`Decided only after these changes: ${nameList(titlesOf(unsaid))}.`]),
@@ -92,40 +93,23 @@ const partOfWave: ReadonlySet<string> = new Set([
   'reboot',
 ]);
 
-/** Stands for the host in a text that names it, so that the same danger of several hosts is told once. */
-const OWN_NAME = '\0';
-
-function dangersIn(ends: readonly TaskEnd[]): readonly PlanDanger[] {
-  const all = ends.flatMap(({ host, status, dangers = [] }) =>
-    status === 'skipped' || status === 'failed'
-      ? []
-      : dangers.map(({ what, ...more }) => ({
-          ...more,
-          host,
-          what: withoutName(capitalized(oneLine(what)), host),
-        })),
-  );
-  return groupBy(all, ({ kind, what }) => JSON.stringify([kind, what]))
-    .toSorted(([a], [b]) => dangerKinds.indexOf(a.kind) - dangerKinds.indexOf(b.kind))
-    .map(([first, ...more]) => {
-      const { kind, what, cluster } = first;
-      const hosts = allHosts([...new Set([first, ...more].map(({ host }) => host))]);
-      const isSaid = cluster === true || what.includes(OWN_NAME);
-      const text = isSaid ? what.replaceAll(OWN_NAME, () => hosts) : `${what} on ${hosts}`;
-      return { kind, text };
-    });
+function dangersOfTask({ host, status, dangers = [] }: TaskEnd): readonly HostDanger[] {
+  return status === 'skipped' || status === 'failed' ? [] : dangers.map((danger) => ({ ...danger, host }));
 }
 
-function withoutName(what: string, host: string): string {
-  const name = host.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
-  return what.replace(new RegExp(`(?<=^|\\s)${name}(?=$|[\\s,;:)])`, 'g'), OWN_NAME);
-}
-
-function leftOutOf({ leftOut }: Waves): readonly PlanDanger[] {
+function leftOutOf({ leftOut }: Waves): readonly ShownDanger[] {
   return groupBy(leftOut, ({ because }) => because).map((group) => ({
     kind: 'leaves out',
     text: `Leave out ${allHosts(group.map(({ host }) => host))}: ${oneLine(group[0].because)}`,
   }));
+}
+
+/** The sentences on the waves that change the version of k3s. */
+export function versionLines(events: readonly StampedEvent[]): readonly string[] {
+  const planned = events.findLast((event) => event.kind === 'waves-planned');
+  if (planned === undefined) return [];
+  const waves = planned.waves.filter(({ wave }) => wave === 'upgrade' || wave === 'downgrade');
+  return rolloutLines({ ...planned, waves }).map(({ text }) => text);
 }
 
 /** One sentence for all waves that do the same: `Install k3s on server-1, then on 12 agents, 3 at a time`. */
@@ -133,7 +117,9 @@ function rolloutLines({ play, waves }: Waves): readonly PlanLine[] {
   return groupBy(waves, ({ what, wave }) => what ?? wave).map((same) => {
     const [{ what = play }] = same;
     const parts = groupBy(same, ({ role = '' }) => role).map((part) => wavesInWords(part));
-    const notices = new Set(same.flatMap(({ interrupts = [] }) => interrupts));
+    const notices = new Set(
+      same.flatMap(({ interrupts = [], dangers }) => (dangers === undefined ? interrupts : [])),
+    );
     return {
       text: `${capitalized(oneLine(what))} on ${parts.join(', then on ')}.`,
       more: [...notices].map((notice) => `${capitalized(oneLine(notice))}.`),
@@ -196,8 +182,4 @@ function shortened(reason: string): string {
 
 function titlesOf(ends: readonly TaskEnd[]): readonly string[] {
   return [...new Set(ends.map(({ task }) => oneLine(task)))];
-}
-
-function capitalized(text: string): string {
-  return text.charAt(0).toUpperCase() + text.slice(1);
 }

@@ -1,4 +1,5 @@
 import type { Palette } from './color.ts';
+import { dangersView, type HostDanger } from './dangers.ts';
 import { formatDuration } from './duration.ts';
 import { faultsView, type ShownFault } from './fault-view.ts';
 import { groupBy } from './grouping.ts';
@@ -11,11 +12,17 @@ type Counts = Finished['hosts'][string];
 /** With more hosts than this, hosts with equal counts share a line. */
 const MOST_LINES = 24;
 
-/** The end of a run's output: a line per host, every error with its fix, and the result. */
-export function recapView(event: Finished, faults: readonly ShownFault[], palette: Palette): string {
+/** The end of a run's output: a line per host, the dangers that were begun, every error with its fix, and the result. */
+export function recapView(
+  event: Finished,
+  faults: readonly ShownFault[],
+  palette: Palette,
+  dangers: readonly HostDanger[] = [],
+): string {
   const table = hostTable(event.hosts, failedHosts(event, faults), palette);
   return [
     ...(table.length === 0 ? [] : [palette.bold('Recap'), ...table.map((line) => `  ${line}`), '']),
+    ...(dangers.length === 0 ? [] : [dangersView(dangers, palette), '']),
     ...(faults.length === 0 ? [] : [faultsView(faults, palette), '']),
     verdictLine(event, faults, palette),
   ].join('\n');

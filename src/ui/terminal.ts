@@ -1,6 +1,7 @@
 import { visible } from '../core/terminal-text.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import type { Palette } from './color.ts';
+import { dangersBegun, dangersView, type HostDanger } from './dangers.ts';
 import { faultIn, faultView, type ShownFault } from './fault-view.ts';
 import { LiveList } from './live-list.ts';
 import { LookBoard } from './look-board.ts';
@@ -17,6 +18,8 @@ export interface TerminalOptions {
   readonly palette: Palette;
   /** The command shows the plan once it is complete; until then only its progress is drawn. */
   readonly planOnly?: boolean;
+  /** No plan was shown, so that each danger is printed when it begins. */
+  readonly announces?: boolean;
   readonly now?: () => number;
 }
 
@@ -27,6 +30,7 @@ export interface TerminalOptions {
 export class TerminalRenderer implements Renderer {
   readonly #now: () => number;
   readonly #faults: ShownFault[] = [];
+  readonly #dangers: HostDanger[] = [];
   #board: PlayBoard | LookBoard | undefined;
   #list: LiveList | undefined;
   #isStopping = false;
@@ -47,6 +51,10 @@ export class TerminalRenderer implements Renderer {
     if (this.#questions.delay(event)) return;
     const fault = faultIn(event);
     if (fault !== undefined) this.#faults.push(fault);
+    const begun = dangersBegun(event);
+    this.#dangers.push(...begun);
+    if (this.options.announces === true && begun.length > 0)
+      this.#say(dangersView(begun, this.options.palette));
     dispatch(this.#handlers, event);
     this.#board?.handle(event);
   }
@@ -106,7 +114,7 @@ export class TerminalRenderer implements Renderer {
     'run-finished': (event) => {
       this.#closeBoard(Date.parse(event.at));
       if (this.options.planOnly === true) return;
-      this.#say(`\n${recapView(event, this.#faults, this.options.palette)}`);
+      this.#say(`\n${recapView(event, this.#faults, this.options.palette, this.#dangers)}`);
     },
   };
 

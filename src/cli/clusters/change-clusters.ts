@@ -1,21 +1,22 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { usageError } from '../../core/errors.ts';
 import { whyFailed } from '../../core/system-failure.ts';
+import { Approval } from '../../engine/approval.ts';
 import type { RolloutPause } from '../../k3s/inventory/rollout-pauses.ts';
 import type { ClustersView } from '../../ui/cluster-row.ts';
+import { countPlan } from '../../ui/plan-view.ts';
 import { count, oneLine } from '../../ui/wording.ts';
 import type { Invocation } from '../command.ts';
 import { type ExitCode, exit } from '../exit-codes.ts';
 import { Interrupted } from '../interrupted.ts';
 import { listenForInterrupts } from '../interrupts.ts';
 import { canAsk, confirm } from '../prompt.ts';
-import type { Work } from './look-at-clusters.ts';
+import { lookAtClusters, type Work } from './look-at-clusters.ts';
 import type { Member } from './member.ts';
 import { type Batch, failuresMeant } from './order.ts';
 import type { DoneRecord } from './record.ts';
 import { type End, rollOut } from './roll-out.ts';
 import { viewFor } from './view-for.ts';
-import { wavesText } from './waves-text.ts';
 import { withView } from './with-view.ts';
 import { type Worked, workOn } from './work-on.ts';
 
@@ -32,7 +33,8 @@ export async function changeClusters(work: Work & { readonly record?: DoneRecord
   const members = batches.flatMap(({ clusters }) => clusters);
   const doneAt = await doneBefore(work, members);
   const left = members.filter((member) => doneAt(member) === undefined);
-  if (record !== undefined && !settings.yes && !(await isConfirmed(work, left.length))) return exit.ok;
+  const approvals = record === undefined || settings.yes ? undefined : await askAfterPlans(work, left);
+  if (typeof approvals === 'number') return approvals;
 
   const view = await viewFor(invocation, { command, planOnly: false, isSilent: false });
   const noOther = new AbortController();
@@ -58,7 +60,12 @@ export async function changeClusters(work: Work & { readonly record?: DoneRecord
       work: async (member) => {
         const own = new AbortController();
         running.add(own);
-        const worked = await workOn(member, { ...work, view, signal: own.signal });
+        const worked = await workOn(member, {
+          ...work,
+          view,
+          signal: own.signal,
+          approval: approvals?.get(member.name),
+        });
         running.delete(own);
         const end = endOf(worked);
         ends.set(end, (ends.get(end) ?? 0) + 1);
@@ -100,10 +107,15 @@ async function doneBefore(
   return (member) => record.doneAt(member);
 }
 
-async function isConfirmed(
-  { invocation, command, batches, waves }: Work,
-  clusters: number,
-): Promise<boolean> {
+/**
+ * Shows the plans of these clusters, and asks.
+ * @returns what was approved, by cluster; or the exit code if nothing is to be run
+ */
+async function askAfterPlans(
+  work: Work & { readonly record?: DoneRecord },
+  members: readonly Member[],
+): Promise<ReadonlyMap<string, Approval> | ExitCode> {
+  const { invocation, command } = work;
   const { settings, console } = invocation;
   if (!canAsk() || settings.output === 'json') {
     throw usageError({
@@ -112,10 +124,27 @@ async function isConfirmed(
       fix: `Add --yes to act, or run \`fleet ${command} --all --check\` to see what would change.`,
     });
   }
-  console.err.write(`${wavesText(batches, waves)}\n`);
-  if (await confirm(`\nRun fleet ${command} on ${count(clusters, 'cluster')}?`)) return true;
+  const chosen = new Set(members);
+  const batches = work.batches
+    .map((batch) => ({ ...batch, clusters: batch.clusters.filter((member) => chosen.has(member)) }))
+    .filter(({ clusters }) => clusters.length > 0);
+  const approvals = new Map<string, Approval>();
+  let hasChanges = false;
+  const code = await lookAtClusters(
+    { ...work, batches, invocation: { ...invocation, settings: { ...settings, check: true } } },
+    ({ row, planned }) => {
+      approvals.set(row.name, new Approval(planned));
+      const { toChange, undecided } = countPlan(planned);
+      hasChanges ||= toChange + undecided > 0;
+    },
+  );
+  if (!hasChanges) {
+    if (code === exit.ok) await work.record?.remove();
+    return code;
+  }
+  if (await confirm(`\nRun fleet ${command} on ${count(members.length, 'cluster')}?`)) return approvals;
   console.note('Nothing was changed.');
-  return false;
+  return exit.ok;
 }
 
 function endOf({ row: { state } }: Worked): End {

@@ -2,7 +2,7 @@ import pLimit from 'p-limit';
 import { clustersPage } from '../../ui/clusters-page.ts';
 import { safeJson } from '../../ui/json.ts';
 import type { PlannedCluster } from '../../ui/plan-comment.ts';
-import { dangersText, planText } from '../../ui/plan-summary-text.ts';
+import { briefPlanText, planText } from '../../ui/plan-summary-text.ts';
 import { oneLine } from '../../ui/wording.ts';
 import type { Invocation } from '../command.ts';
 import { writePage } from '../commands/report.ts';
@@ -34,8 +34,11 @@ export interface Work {
 /** Commands whose JSON is one document; that of the others is a stream of events. */
 const tellsOnce: ReadonlySet<string> = new Set(['status', 'check', 'certs', 'validate']);
 
-/** Runs a command that changes nothing, and shows a line for each cluster. */
-export async function lookAtClusters(work: Work): Promise<ExitCode> {
+/**
+ * Runs a command that changes nothing, and shows a line for each cluster.
+ * @param onLooked gets the result for each cluster
+ */
+export async function lookAtClusters(work: Work, onLooked?: (worked: Worked) => void): Promise<ExitCode> {
   const { invocation, command, waves, batches } = work;
   const { settings, console } = invocation;
   const isJson = settings.output === 'json';
@@ -50,7 +53,9 @@ export async function lookAtClusters(work: Work): Promise<ExitCode> {
   const isComment = settings.output === 'markdown';
   if (!isJson && !hasDocument && !isComment) console.result(`${wavesText(batches, waves)}\n`);
   const lookAt = async (member: Member): Promise<void> => {
-    const { planned, row, code, result } = await workOn(member, { ...work, view, signal: never });
+    const worked = await workOn(member, { ...work, view, signal: never });
+    onLooked?.(worked);
+    const { planned, row, code, result } = worked;
     const found = isJson ? undefined : findingsIn(command, result);
     results.set(member.name, { row, code, found, result: isJson ? result : undefined });
     if (isComment)
@@ -61,7 +66,7 @@ export async function lookAtClusters(work: Work): Promise<ExitCode> {
       });
     else if (!isJson && planned.length > 0) {
       const { outPalette: palette } = console;
-      const text = settings.diff ? planText(planned, settings, palette) : dangersText(planned, palette);
+      const text = settings.diff ? planText(planned, settings, palette) : briefPlanText(planned, palette);
       if (text !== '') console.asIs(`${palette.bold(`${oneLine(member.name)}:`)}\n${text}\n`);
     }
   };

@@ -1,4 +1,5 @@
 import { asFleetErrors, type Fault } from '../../core/errors.ts';
+import type { Approval } from '../../engine/approval.ts';
 import type { StampedEvent } from '../../engine/event.ts';
 import type { ClusterRow, ClusterState, ClustersView } from '../../ui/cluster-row.ts';
 import type { ShownFault } from '../../ui/fault-view.ts';
@@ -34,12 +35,14 @@ export async function workOn(
     run,
     view,
     signal,
+    approval,
   }: {
     readonly invocation: Invocation;
     readonly command: string;
     readonly run: RunOnCluster;
     readonly view: ClustersView;
     readonly signal: AbortSignal;
+    readonly approval?: Approval | undefined;
   },
 ): Promise<Worked> {
   const isPlan = command === 'plan' || invocation.settings.check;
@@ -52,7 +55,7 @@ export async function workOn(
   let fault: Fault | undefined;
   let code: ExitCode;
   try {
-    code = await run({ ...own, within: { renderer: watch, signal } }, member);
+    code = await run({ ...own, within: { renderer: watch, signal, approval } }, member);
   } catch (thrown) {
     const errors = asFleetErrors(thrown);
     code = thrown instanceof Interrupted ? exit.interrupted : exitCodeOf(errors);

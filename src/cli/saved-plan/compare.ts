@@ -1,5 +1,7 @@
+import { Approval } from '../../engine/approval.ts';
 import { compareDecisions, type Decision, type Difference, decisionsOf } from '../../engine/decisions.ts';
 import type { EventOf, StampedEvent } from '../../engine/event.ts';
+import { groupDangers } from '../../ui/dangers.ts';
 import { faultIn } from '../../ui/fault-view.ts';
 import { groupBy } from '../../ui/grouping.ts';
 import { nameList, oneLine, taskTitle } from '../../ui/wording.ts';
@@ -28,7 +30,18 @@ export function differencesFrom(saved: PlannedCluster, now: PlannedCluster): rea
     ...tasksText(withoutConsequences(decisions, after)),
     ...orderText(wavesIn(saved.events), wavesIn(now.events)),
   ];
-  return differences.length > 0 ? differences : settingsText(saved, now);
+  return differences.length > 0 ? differences : [...settingsText(saved, now), ...newDangers(saved, now)];
+}
+
+/** Tasks that are known only after apply have no digests, but their dangers can differ. */
+function newDangers(saved: PlannedCluster, now: PlannedCluster): readonly string[] {
+  const approval = new Approval(saved.events);
+  const unnamed = now.events.flatMap((event) =>
+    event.kind === 'task-finished' && event.knownAfterApply === true
+      ? approval.unnamed(event.dangers ?? [], event).map((danger) => ({ ...danger, host: event.host }))
+      : [],
+  );
+  return groupDangers(unnamed).map(({ text }) => `new: ${text}`);
 }
 
 /** One more change may leave all tasks after it undecided, which says nothing about them. */

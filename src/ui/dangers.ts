@@ -1,0 +1,62 @@
+import { type Danger, type DangerKind, dangerKinds } from '../engine/danger.ts';
+import type { StampedEvent } from '../engine/event.ts';
+import type { Palette } from './color.ts';
+import { groupBy } from './grouping.ts';
+import { allHosts } from './host-names.ts';
+import { capitalized, oneLine } from './wording.ts';
+
+/** A line with `!`, as plain text. */
+export interface ShownDanger {
+  readonly kind: DangerKind | 'leaves out';
+  readonly text: string;
+}
+
+export interface HostDanger extends Danger {
+  readonly host: string;
+}
+
+/** Replaces the host in a text that names it, so that the same danger of several hosts becomes one line. */
+const OWN_NAME = '\0';
+
+/** One line for each danger, with all its hosts. */
+export function groupDangers(dangers: readonly HostDanger[]): readonly ShownDanger[] {
+  const all = dangers.map((one) => ({ ...one, what: withoutName(capitalized(oneLine(one.what)), one.host) }));
+  return groupBy(all, ({ kind, what }) => JSON.stringify([kind, what]))
+    .toSorted(([a], [b]) => dangerKinds.indexOf(a.kind) - dangerKinds.indexOf(b.kind))
+    .map(([first, ...more]) => {
+      const { kind, what, cluster } = first;
+      const hosts = allHosts([...new Set([first, ...more].map(({ host }) => host))]);
+      const isSaid = cluster === true || what.includes(OWN_NAME);
+      const text = isSaid ? what.replaceAll(OWN_NAME, () => hosts) : `${what} on ${hosts}`;
+      return { kind, text };
+    });
+}
+
+function withoutName(what: string, host: string): string {
+  const name = host.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
+  return what.replace(new RegExp(`(?<=^|\\s)${name}(?=$|[\\s,;:)])`, 'g'), OWN_NAME);
+}
+
+export function dangersOfWave(wave: {
+  readonly hosts: readonly string[];
+  readonly dangers?: readonly Danger[];
+}): readonly HostDanger[] {
+  return (wave.dangers ?? []).flatMap((danger) => wave.hosts.map((host) => ({ ...danger, host })));
+}
+
+/** The dangers that begin with an event of a run. They count from their start, because a task that fails may have deleted something. */
+export function dangersBegun(event: StampedEvent): readonly HostDanger[] {
+  if (event.kind === 'wave-started') return dangersOfWave(event);
+  return event.kind === 'task-started'
+    ? (event.dangers ?? []).map((one) => ({ ...one, host: event.host }))
+    : [];
+}
+
+export function dangerLines(dangers: readonly ShownDanger[], palette: Palette): string {
+  return dangers.map(({ text }) => `${palette.red(palette.bold('!'))} ${text}`).join('\n');
+}
+
+/** The lines with `!` for these dangers; empty without any. */
+export function dangersView(dangers: readonly HostDanger[], palette: Palette): string {
+  return dangerLines(groupDangers(dangers), palette);
+}
