@@ -55,7 +55,7 @@ export async function wishOfInventory(asInvoked: Invocation, asks: boolean): Pro
   const named = settings.cluster === undefined ? clustersOf(fleet) : [clusterOf(fleet, settings.cluster)];
   const clusters = named.filter((cluster) => cluster.nodes.some(({ name }) => limited.has(name)));
   const nodes = clusters.flatMap((cluster) => cluster.nodes).filter(({ name }) => limited.has(name));
-  const servers = clusters.flatMap((cluster) => cluster.servers.slice(0, 1));
+  const servers = clusters.flatMap((cluster) => cluster.nodes.slice(0, 1));
   const values = new Map([...servers, ...nodes].map((host) => [host.name, new SettingValues(host)]));
   const textOf = (host: Host, name: string): string | undefined => values.get(host.name)?.text(name)?.trim();
   const textsOf = (name: string, hosts: readonly Host[] = servers): readonly string[] => [

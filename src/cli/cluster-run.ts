@@ -1,5 +1,5 @@
 import { bundledPlaybook } from '../ansible/playbook/bundled.ts';
-import { type Cluster, wholeCluster } from '../k3s/inventory/cluster.ts';
+import { type Cluster, firstNodeOf, wholeCluster } from '../k3s/inventory/cluster.ts';
 import { uniqueName } from '../k3s/inventory/own-names.ts';
 import { settingsOf } from '../k3s/inventory/settings.ts';
 import type { Invocation, OwnFlags } from './command.ts';
@@ -42,6 +42,7 @@ export async function clusterRun(
     readonly vars?: Readonly<Record<string, unknown>>;
     readonly toleratesDown?: true;
     readonly joinsTogether?: true;
+    readonly laterVersions?: readonly string[];
   },
   known?: OpenedFleet,
 ): Promise<ClusterRun> {
@@ -59,6 +60,7 @@ export async function clusterRun(
     {
       command: what.command,
       joinsTogether: what.joinsTogether === true,
+      laterVersions: what.laterVersions,
       path: bundledPlaybook(what.playbook),
       isShipped: true,
       ...(what.toleratesDown === undefined ? {} : { toleratesDown: what.toleratesDown }),
@@ -67,13 +69,12 @@ export async function clusterRun(
     },
     within(opened, cluster, what.vars ?? {}),
   );
-  const [first] = cluster.servers;
-  const settings = first && settingsOf(first);
+  const settings = settingsOf(firstNodeOf(cluster));
   return {
     ...run,
     cluster: uniqueName(opened.fleet, cluster),
-    clusterName: settings?.clusterContext ?? cluster.name,
-    digestKey: settings?.token?.reveal() ?? '',
+    clusterName: settings.clusterContext,
+    digestKey: settings.token?.reveal() ?? '',
   };
 }
 

@@ -14,6 +14,7 @@ import {
   storedSnapshots,
 } from '../k3s/facts/snapshots.ts';
 import { type TokenRotation, tokenRotation } from '../k3s/facts/token-rotation.ts';
+import { requireServer } from '../k3s/inventory/cluster.ts';
 import { type K3sNodeView, k3sNode } from '../k3s/steps/node/node.ts';
 import { noSnapshots } from '../k3s/steps/restore/snapshot.ts';
 import { snapshotFolderOf } from '../k3s/steps/restore/snapshot-folder.ts';
@@ -45,6 +46,7 @@ export async function seenServers(
   invocation: Invocation,
   opened: OpenedFleet,
 ): Promise<readonly SeenServer[]> {
+  requireServer(opened.cluster(), 'this command');
   const servers = opened
     .cluster()
     .servers.map((host) => ({ host, node: k3sNode(viewOf(host, opened.fleet)) }));

@@ -38,6 +38,7 @@ export async function playbookRun(
     readonly toleratesDown?: true;
     /** New nodes start at the same time. */
     readonly joinsTogether?: boolean;
+    readonly laterVersions?: readonly string[] | undefined;
   },
   opened?: OpenedFleet,
 ): Promise<PlaybookRun> {
@@ -68,12 +69,7 @@ export async function playbookRun(
     startAt,
     become: becomeFrom(flags),
     // Without a limit a play may name a localhost that is not in the inventory.
-    limit: isLimited
-      ? fleet
-          .hostsOf(undefined)
-          .map((host) => host.name)
-          .join(',')
-      : undefined,
+    limit: isLimited ? new Set(fleet.hostsOf(undefined).map((host) => host.name)) : undefined,
     decrypt: fleet.decrypt,
     prompt: canAsk() ? askFor : undefined,
   });
@@ -93,6 +89,7 @@ export async function playbookRun(
           limit,
           atAnyTime: flags.has('now'),
           joinsTogether: what.joinsTogether,
+          laterVersions: what.laterVersions,
           clock: () => new Date(),
         })
       : undefined,

@@ -1,6 +1,13 @@
 import { FleetError } from '../core/errors.ts';
 import { kept } from '../core/once-per.ts';
-import { type ControlFact, type Fact, factAsked, hostsAsked, type Questions } from './fact.ts';
+import {
+  type ControlFact,
+  correctedAnswers,
+  type Fact,
+  factAsked,
+  hostsAsked,
+  type Questions,
+} from './fact.ts';
 import type { Known } from './fact-store.ts';
 import type { Host } from './fleet.ts';
 import type { FactNames, Foresight } from './foresight.ts';
@@ -145,8 +152,9 @@ export class Decider {
   ): Decision {
     const own = this.sessionFor(ready);
     const { questions, task, args, view } = ready;
+    const answers = correctedAnswers(questions, answersTo(questions, control, own.host, knownOf));
     return {
-      plan: task.step.plan(answersTo(questions, control, own.host, knownOf), args, view),
+      plan: task.step.plan(answers, args, view),
       guards: () => {
         const asked = this.#askedBy(ready);
         const guards = asked.flatMap(({ session, fact }) =>

@@ -106,6 +106,13 @@ export interface EachQuestion<Value> {
 export interface ControlQuestion<Value> {
   readonly of: 'control';
   readonly fact: ControlFact<Value>;
+  /** For a value that facts of hosts can overrule. */
+  readonly correction?: Correction<Value>;
+}
+
+interface Correction<Value> {
+  readonly question: EachQuestion<ReadonlyMap<string, unknown>>;
+  corrected(value: Value, byHost: ReadonlyMap<string, unknown>): Value;
 }
 
 export type Questions<Seen> = { readonly [Name in keyof Seen]: Question<Seen[Name]> };
@@ -157,4 +164,43 @@ export function hostsAsked(
 
 export function askControl<Value>(fact: ControlFact<Value>): ControlQuestion<Value> {
   return { of: 'control', fact };
+}
+
+/** Asks the control node, and corrects its answer by a fact of some hosts. The step gets only the corrected value. */
+export function askCorrected<Value, OfHost>(
+  fact: ControlFact<Value>,
+  [hosts, ofHost]: readonly [hosts: readonly string[], fact: Fact<OfHost>],
+  corrected: (value: Value, byHost: ReadonlyMap<string, OfHost | undefined>) => Value,
+): ControlQuestion<Value> {
+  const question = { of: 'each', fact: ofHost, hosts, isContext: true } as const;
+  return { of: 'control', fact, correction: { question, corrected } };
+}
+
+type AnyQuestions = Questions<Record<string, unknown>>;
+
+const correctionName = (name: string): string => `${name} (correction)`;
+
+/** The questions of a step, and those of their corrections. */
+export function withCorrections(questions: AnyQuestions): AnyQuestions {
+  const more = Object.entries(questions).flatMap(([name, asked]) =>
+    asked.of === 'control' && asked.correction ? [[correctionName(name), asked.correction.question]] : [],
+  );
+  return more.length === 0 ? questions : { ...questions, ...Object.fromEntries(more) };
+}
+
+/** The answers to `withCorrections`, as the step takes them. */
+export function correctedAnswers(
+  questions: AnyQuestions,
+  answers: Record<string, unknown>,
+): Record<string, unknown> {
+  let result = answers;
+  for (const [name, asked] of Object.entries(questions)) {
+    if (asked.of !== 'control' || asked.correction === undefined) continue;
+    const { [correctionName(name)]: byHost, ...rest } = result;
+    result = {
+      ...rest,
+      [name]: asked.correction.corrected(rest[name], byHost as ReadonlyMap<string, unknown>),
+    };
+  }
+  return result;
 }

@@ -1,7 +1,7 @@
 import type { Place } from '../core/errors.ts';
 import { type Secret, secretsIn } from '../core/secret.ts';
 import { withFloats } from '../core/whole-float.ts';
-import type { Questions } from './fact.ts';
+import { type Questions, withCorrections } from './fact.ts';
 import type { Fleet, Host, Variables } from './fleet.ts';
 import type { LoopItem } from './loop.ts';
 import type { Condition, Task } from './play.ts';
@@ -68,7 +68,16 @@ export function prepare(
     searchPath,
     decrypt,
   };
-  return { ...named, secrets, args, view, questions: step.look(args, view), scope, attempt, loopItem };
+  return {
+    ...named,
+    secrets,
+    args,
+    view,
+    questions: withCorrections(step.look(args, view)),
+    scope,
+    attempt,
+    loopItem,
+  };
 }
 
 const written = new WeakMap<Fleet, Fleet>();

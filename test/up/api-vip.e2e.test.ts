@@ -1,4 +1,7 @@
+import { writeFile } from 'node:fs/promises';
+import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { parse, stringify } from 'yaml';
 import type { FakeNode } from '../fleet/nodes.ts';
 import { apiAccess, askApi } from './api-client.ts';
 import { endedAs } from './fleet-cli.ts';
@@ -76,6 +79,18 @@ test('a running cluster gets the address, and its agents are left alone', async 
   await untilAnswered();
   await settledHolder();
   expect(endedAs((await lab.cli.up()).events, 'changed')).toEqual([]);
+});
+
+test('the plan names what an agent loses that becomes a server and still needs keepalived', async () => {
+  const inventory = parse(lab.nodes.inventoryText({ api_vip: virtual }));
+  const { server, agent } = inventory.k3s_cluster.children;
+  Object.assign(server.hosts, agent.hosts);
+  agent.hosts = {};
+  const file = path.join(lab.nodes.directory, 'promoted.yml');
+  await writeFile(file, stringify(inventory));
+  const { stdout } = await lab.cli.run(['plan'], { inventory: file, expect: 2 });
+  expect(stdout).toContain('known after apply');
+  expect(stdout).toMatch(/^! Remove k3s.* agent-1/m);
 });
 
 test('it leaves a server whose k3s was killed, and does not return', async () => {

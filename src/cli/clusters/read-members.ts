@@ -158,7 +158,7 @@ function memberOf(
   cluster: Cluster,
   reading: Reading,
 ): Omit<Member, 'errors'> {
-  const [first] = cluster.servers;
+  const [first] = cluster.nodes;
   const { where = { file: inventory } } = fleet.groups.get(cluster.name) ?? {};
   const plain = {
     name: cluster.name,

@@ -1,5 +1,6 @@
 import { FleetError } from '../../core/errors.ts';
 import { serverKubeconfig } from '../../k3s/facts/kubeconfig.ts';
+import { requireServer } from '../../k3s/inventory/cluster.ts';
 import { entryFromK3s, mergeKubeconfig } from '../../k3s/rules/kubeconfig.ts';
 import { k3sKubeconfigStep } from '../../k3s/steps/node/kubeconfig.ts';
 import { clientUrl, k3sNode } from '../../k3s/steps/node/node.ts';
@@ -14,6 +15,7 @@ import { singleStep } from '../single-step.ts';
 /** Merges the cluster's kubeconfig into the user's, or prints it. */
 export const kubeconfig: RunCommand = async (invocation) => {
   const opened = await openFleet(invocation, { needsCluster: true });
+  requireServer(opened.cluster(), 'fleet kubeconfig');
   if (invocation.flags.has('print')) {
     invocation.console.revealed(await printed(invocation, opened));
     return exit.ok;

@@ -2,7 +2,7 @@ import { type HostName, hostName } from '../../ansible/facts/host-name.ts';
 import { FleetError, usageError } from '../../core/errors.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { type K3sNode, k3sNodes } from '../../k3s/facts/nodes.ts';
-import type { Cluster } from '../../k3s/inventory/cluster.ts';
+import { type Cluster, requireServer } from '../../k3s/inventory/cluster.ts';
 import { settingsOf } from '../../k3s/inventory/settings.ts';
 import { addressOf, k3sNode, nodeNameOf } from '../../k3s/steps/node/node.ts';
 import { count, nameList, oneLine } from '../../ui/wording.ts';
@@ -22,6 +22,7 @@ export const remove: RunCommand = async (invocation) => {
   }
   const opened = await openFleet(invocation, { needsCluster: true, tolerates: toleratedByExisting });
   const cluster = opened.cluster();
+  requireServer(cluster, 'fleet remove');
   const named = namedIn(invocation.arguments, opened, cluster);
   const seen = await lookAt(invocation, opened, cluster, named.hosts);
   const removal = removalOf(named, cluster, seen, flags.has('gone'));

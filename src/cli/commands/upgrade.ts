@@ -3,9 +3,17 @@ import { viewOf } from '../../engine/step.ts';
 import { k3sNodes } from '../../k3s/facts/nodes.ts';
 import { releaseAt, wantedRelease } from '../../k3s/facts/release.ts';
 import { serverData } from '../../k3s/facts/server-data.ts';
+import { firstNodeOf } from '../../k3s/inventory/cluster.ts';
 import { settingsOf } from '../../k3s/inventory/settings.ts';
 import { type UpgradePath, upgradePath } from '../../k3s/rules/upgrade-path.ts';
-import { type K3sVersion, mustParseVersion, parseVersion, whyNotUpgrade } from '../../k3s/rules/version.ts';
+import {
+  compareVersions,
+  isChannel,
+  type K3sVersion,
+  mustParseVersion,
+  parseVersion,
+  whyNotUpgrade,
+} from '../../k3s/rules/version.ts';
 import { k3sNode } from '../../k3s/steps/node/node.ts';
 import { accessTo } from '../access.ts';
 import { askHosts, asRoot } from '../ask-hosts.ts';
@@ -23,9 +31,7 @@ export const upgrade: RunCommand = async (invocation) => {
   });
   const hops = await hopsOf(invocation, opened);
   if (hops.length > 1) {
-    invocation.console.note(
-      `${hops.length} upgrades, one after the other: ${hops.map(({ text }) => text).join(', then ')}.`,
-    );
+    invocation.console.note(`${hops.length} upgrades, one after the other: ${hops.join(', then ')}.`);
   }
   const code = await hopByHop(invocation, hops);
   if (code === exit.ok && to !== undefined && !invocation.settings.check) {
@@ -35,31 +41,39 @@ export const upgrade: RunCommand = async (invocation) => {
 };
 
 /** Each release is a run of its own. The question before the first covers all of them. */
-async function hopByHop(invocation: Invocation, hops: readonly K3sVersion[]): Promise<ExitCode> {
+async function hopByHop(invocation: Invocation, hops: readonly string[]): Promise<ExitCode> {
   for (const [index, release] of hops.entries()) {
-    const hop = withRelease(invocation, release.text);
+    const hop = withRelease(index === 0 ? invocation : approvedBefore(invocation), release);
+    const later = hops.slice(index + 1);
     const wanted = await clusterRun(hop, {
       command: 'upgrade',
       playbook: 'upgrade',
       // What the last release needs is checked before the first one is installed.
-      vars: { ...siteVars(invocation.flags), upgrade_target: hops.at(-1)?.text },
+      vars: { ...siteVars(invocation.flags), upgrade_target: hops.at(-1) },
+      laterVersions: index === 0 ? later : [],
     });
     if (invocation.settings.check) {
       const code = await drivePlan(hop, wanted);
-      const later = hops.slice(index + 1);
       if (later.length > 0)
-        invocation.console.note(
-          `These releases follow, each with a plan of its own: ${later.map(({ text }) => text).join(', ')}.`,
-        );
+        invocation.console.note(`These releases follow, each with a plan of its own: ${later.join(', ')}.`);
       return code;
     }
-    if (hops.length > 1) invocation.console.note(`Upgrade ${index + 1} of ${hops.length}: ${release.text}`);
+    if (hops.length > 1) invocation.console.note(`Upgrade ${index + 1} of ${hops.length}: ${release}`);
     const code = await (index === 0
       ? driveAsking(hop, wanted, hops.length > 1 ? `Do it, and the ${hops.length - 1} after it?` : 'Do it?')
       : driveApply(hop, wanted));
     if (code !== exit.ok) return code;
   }
   return exit.ok;
+}
+
+/** The later upgrades have no plans yet when the question is asked: the first plan names them as a whole. */
+function approvedBefore({ settings, within, ...invocation }: Invocation): Invocation {
+  return {
+    ...invocation,
+    settings: { ...settings, yes: true },
+    ...(within && { within: { ...within, approval: undefined } }),
+  };
 }
 
 /** The same command with `k3s_version` as an extra variable. */
@@ -72,18 +86,20 @@ function withRelease(invocation: Invocation, release: string): Invocation {
 }
 
 /** The releases to install one after the other. @throws FleetError UPGRADE_PATH if releases would be skipped without --upgrade-path */
-async function hopsOf(invocation: Invocation, opened: OpenedFleet): Promise<readonly K3sVersion[]> {
+async function hopsOf(invocation: Invocation, opened: OpenedFleet): Promise<readonly string[]> {
   const cluster = opened.cluster();
-  const [first] = cluster.servers;
-  if (first === undefined) throw noServer();
-  const { k3sVersion, channelsUrl, airgapDir } = settingsOf(first);
+  const { k3sVersion, channelsUrl, airgapDir } = settingsOf(firstNodeOf(cluster));
+  // Agents may skip minor versions.
+  if (cluster.servers.length === 0) return [k3sVersion];
   const to = await wantedRelease(k3sVersion, channelsUrl, airgapDir).read();
   const { running, hasEtcd } = await serversRun(invocation, opened);
+  // The run resolves the channel again, for each node, and never goes back.
+  if (isChannel(k3sVersion) && running.some((from) => compareVersions(from, to) >= 0)) return [k3sVersion];
   const backwards = running.map((from) => whyNotUpgrade(from, to)).find((why) => why?.isBackwards);
   const path = upgradePath(running, to, hasEtcd);
   if (backwards !== undefined)
     throw new FleetError({ code: 'UPGRADE_PATH', message: backwards.because, fix: backwards.fix });
-  if (path.between.length === 0) return [to];
+  if (path.between.length === 0) return [to.text];
   const way = invocation.flags.text('upgradePath');
   if (way === undefined) throw stopsMissing(path);
   const named = way === 'auto' ? [] : way.split(',').map((text) => text.trim());
@@ -99,7 +115,7 @@ async function hopsOf(invocation: Invocation, opened: OpenedFleet): Promise<read
       blame: 'usage',
     });
   });
-  return [...(await Promise.all(stops)), to];
+  return [...(await Promise.all(stops)), to].map(({ text }) => text);
 }
 
 const readyEtcd =
@@ -158,13 +174,4 @@ async function serversRun(
       fix: 'Bring the cluster up first: fleet up.',
     })
   );
-}
-
-function noServer(): FleetError {
-  return new FleetError({
-    code: 'NO_SERVER',
-    message: 'the cluster has no server',
-    fix: 'Put at least one host into the server group.',
-    blame: 'usage',
-  });
 }

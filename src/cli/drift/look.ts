@@ -165,7 +165,9 @@ function overIn(
   const isWhole = seen.errors.length === 0;
   // Without the API nobody knows which nodes and objects the cluster has.
   const startsServers = events.some(
-    (event) => event.kind === 'waves-planned' && event.waves.some(({ wave }) => wave === 'start'),
+    (event) =>
+      event.kind === 'waves-planned' &&
+      event.waves.some(({ wave, role }) => wave === 'start' && role !== 'agent'),
   );
   const away = new Set(seen.errors.map(({ host }) => host));
   const ends = new Map<string, boolean>();

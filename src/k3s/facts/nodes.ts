@@ -3,7 +3,7 @@ import type { Fact } from '../../engine/fact.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import type { NodeMarks, Taint } from '../rules/node-marks.ts';
 import { binaryPath, kubeconfigPath, kubectl } from '../rules/paths.ts';
-import { isSince, parseVersion } from '../rules/version.ts';
+import { isSince, type K3sVersion, parseVersion } from '../rules/version.ts';
 import { lastError } from './last-error.ts';
 import type { ProcessStart } from './process-start.ts';
 
@@ -59,6 +59,22 @@ export interface FoundMarks extends NodeMarks {
 
 /** The nodes of the cluster from one server's API, or why it did not answer. */
 export type K3sNodes = { readonly nodes: readonly K3sNode[] } | { readonly unavailable: string };
+
+/** A node of which the API has reported nothing. */
+export function unreportedNode(name: string): K3sNode {
+  return {
+    name,
+    ready: false,
+    readyMessage: '',
+    etcdVoter: undefined,
+    version: '',
+    unschedulable: false,
+    cordonedByFleet: false,
+    drainedFor: undefined,
+    controlPlane: false,
+    addresses: [],
+  };
+}
 
 export function nodeNamed(told: K3sNodes | undefined, name: string): K3sNode | undefined {
   return told !== undefined && 'nodes' in told ? told.nodes.find((node) => node.name === name) : undefined;
@@ -157,12 +173,43 @@ ${readingNodes(raw(''))}`,
  * @param dataFolder of k3s
  */
 export function agentNode(dataFolder: string, name: string): Fact<K3sNodes> {
-  const kubeconfig = `${dataFolder}/agent/kubelet.kubeconfig`;
+  const [before = '', ...parts] = name.split(hostNameMark);
+  const selector = parts.reduce(
+    (text, part) => sh`${text}"$(uname -n | tr A-Z a-z)"${part}`,
+    sh`${`metadata.name=${before}`}`,
+  );
   return {
     key: `k3s:node:${name}`,
-    sh: sh`[ -e ${kubeconfig} ] || { echo 'no server has accepted this agent yet' >&2; exit 1; }
-${readingNodes(sh`--kubeconfig ${kubeconfig} --field-selector ${`metadata.name=${name}`}`)}`,
+    sh: sh`${ifJoined(dataFolder)}
+${readingNodes(sh`--kubeconfig ${kubeletKubeconfig(dataFolder)} --field-selector ${selector}`)}`,
     parse: nodesIn,
+    volatile: 'cluster',
+  };
+}
+
+/** In the name for `agentNode`: the host name, which the host fills in. */
+export const hostNameMark = '<host name>';
+
+function kubeletKubeconfig(dataFolder: string): string {
+  return `${dataFolder}/agent/kubelet.kubeconfig`;
+}
+
+function ifJoined(dataFolder: string): ShellScript {
+  return sh`[ -e ${kubeletKubeconfig(dataFolder)} ] || { echo 'no server has accepted this agent yet' >&2; exit 1; }`;
+}
+
+/** Whether a server has ever accepted this agent. */
+export function agentHasJoined(dataFolder: string): Fact<boolean> {
+  return { key: `k3s:joined:${dataFolder}`, sh: ifJoined(dataFolder), parse: ({ code }) => code === 0 };
+}
+
+/** The release of the API server, as an agent asks it; `undefined` if it does not answer. */
+export function apiServerVersion(dataFolder: string): Fact<K3sVersion | undefined> {
+  return {
+    key: `k3s:api-version:${dataFolder}`,
+    sh: sh`${ifJoined(dataFolder)}
+${kubectl} get --raw /version --kubeconfig ${kubeletKubeconfig(dataFolder)} --request-timeout=10s`,
+    parse: ({ stdout }) => parseVersion(jsonOf<{ gitVersion?: string }>(stdout, {}).gitVersion ?? ''),
     volatile: 'cluster',
   };
 }

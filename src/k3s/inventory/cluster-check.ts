@@ -48,12 +48,6 @@ function checkRoles(cluster: Cluster, findings: SharedFindings): void {
       where: host.where,
     });
   }
-  if (cluster.servers.length > 0) return;
-  findings.error({
-    code: 'CLUSTER_NONE',
-    message: `cluster "${cluster.name}" has no server`,
-    fix: `Put at least one host into the group ${cluster.serverGroup}.`,
-  });
 }
 
 function checkAddresses(cluster: Cluster, findings: SharedFindings): void {

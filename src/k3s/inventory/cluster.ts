@@ -2,7 +2,7 @@ import { usageError } from '../../core/errors.ts';
 import { oncePer } from '../../core/once-per.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
-import { noCluster } from './no-cluster.ts';
+import { hasLikelyServers, noCluster } from './no-cluster.ts';
 import { isOfTechnoTim } from './techno-tim/values.ts';
 import { ifReadable } from './variable-fault.ts';
 
@@ -10,6 +10,7 @@ import { ifReadable } from './variable-fault.ts';
 export interface Cluster {
   /** The name of its group, for `--cluster`. */
   readonly name: string;
+  /** Empty if the servers are managed elsewhere. */
   readonly servers: readonly Host[];
   readonly agents: readonly Host[];
   /** Servers, then agents; a host that is in both groups by mistake appears once. */
@@ -38,7 +39,7 @@ export function clusterOf(fleet: Fleet, name?: string): Cluster {
   if (name !== undefined) {
     const match =
       clusters.find((cluster) => cluster.name === name) ??
-      clusters.find(({ servers }) => servers.slice(0, 1).some((host) => contextValue(host) === name)) ??
+      clusters.find((cluster) => contextValue(firstNodeOf(cluster)) === name) ??
       clusterInGroup(fleet, clusters, name);
     if (match !== undefined) return match;
     throw usageError({
@@ -63,8 +64,23 @@ export function clusterHolding(fleet: Fleet, host: string): Cluster | undefined 
 
 /** The cluster under its own name and with all its nodes, where `--cluster` named another of its groups. */
 export function wholeCluster(fleet: Fleet, part: Cluster): Cluster {
-  const [server] = part.servers;
-  return (server === undefined ? undefined : clusterHolding(fleet, server.name)) ?? part;
+  return clusterHolding(fleet, firstNodeOf(part).name) ?? part;
+}
+
+/** The host whose variables are the settings of the whole cluster: its first server, or without servers its first agent. */
+export function firstNodeOf({ name, nodes: [first] }: Cluster): Host {
+  if (first === undefined) throw new Error(`the cluster ${name} has no node`);
+  return first;
+}
+
+/** @param what `fleet kubeconfig` @throws FleetError NO_SERVER for agents whose servers are managed elsewhere */
+export function requireServer({ servers, agentGroup }: Cluster, what: string): void {
+  if (servers.length > 0) return;
+  throw usageError({
+    code: 'NO_SERVER',
+    message: `${what} needs a server, and the inventory has only agents (group "${agentGroup}") of a cluster that is managed elsewhere`,
+    fix: 'Do it where the servers are managed. To take k3s off an agent: fleet reset --limit HOST, and there kubectl delete node NAME.',
+  });
 }
 
 interface Node {
@@ -80,7 +96,7 @@ function findClusters(fleet: Fleet): readonly Cluster[] {
   const nodes = [...fleet.hosts.values()].flatMap((host) => nodeOf(host, usual));
   const servers = nodes.filter((node) => node.isServer);
   const bySignature = new Map<string, Node[]>();
-  for (const node of servers) {
+  for (const node of [...servers, ...agentsOfOutsideServers(fleet, nodes)]) {
     const signature = signatureOf(node);
     bySignature.set(signature, [...(bySignature.get(signature) ?? []), node]);
   }
@@ -89,18 +105,19 @@ function findClusters(fleet: Fleet): readonly Cluster[] {
   const taken = new Set<string>();
   return parts.map((members) => {
     const others = parts.filter((part) => part !== members).flat();
+    const ownServers = members.filter((node) => node.isServer);
     const agents = nodes.filter(
       (node) =>
         node.isAgent &&
         node.agentGroup === members[0]?.agentGroup &&
         (others.length === 0 || belongs(node, members, others)),
     );
-    const inside = [...members, ...agents];
+    const inside = [...ownServers, ...agents];
     const name = nameOf(fleet, inside, others, taken);
     taken.add(name);
     const cluster = {
       name,
-      servers: Object.freeze(members.map((node) => node.host)),
+      servers: Object.freeze(ownServers.map((node) => node.host)),
       agents: Object.freeze(agents.map((node) => node.host)),
       nodes: Object.freeze([...new Set(inside.map((node) => node.host))]),
       serverGroup: members[0]?.serverGroup ?? 'server',
@@ -108,6 +125,21 @@ function findClusters(fleet: Fleet): readonly Cluster[] {
     };
     return Object.freeze(cluster);
   });
+}
+
+/**
+ * Agents that name a server outside of the inventory, by `api_endpoint` and `token`. Not those whose group also has agents of the inventory's
+ * servers, nor if another group looks like servers: then a group or a variable is more likely wrong.
+ */
+function agentsOfOutsideServers(fleet: Fleet, nodes: readonly Node[]): readonly Node[] {
+  const served = new Set(nodes.flatMap((node) => (node.isServer ? [node.agentGroup] : [])));
+  if (served.size === 0 && hasLikelyServers(fleet)) return [];
+  return nodes.filter(
+    ({ host: { vars }, agentGroup }) =>
+      !served.has(agentGroup) &&
+      (vars.raw('token') ?? '') !== '' &&
+      (ifReadable(() => vars.get('api_endpoint')) ?? '') !== '',
+  );
 }
 
 type RoleGroups = Pick<Cluster, 'serverGroup' | 'agentGroup'>;
@@ -221,7 +253,9 @@ function clusterInGroup(fleet: Fleet, clusters: readonly Cluster[], name: string
   const group = fleet.groups.get(name);
   if (group === undefined) return undefined;
   const members = new Set(group.hosts);
-  const touching = clusters.filter((cluster) => cluster.servers.some((host) => members.has(host.name)));
+  const touching = clusters.filter(({ servers, agents }) =>
+    (servers.length > 0 ? servers : agents).some((host) => members.has(host.name)),
+  );
   const [only] = touching;
   if (only === undefined || touching.length > 1) return undefined;
   if (only.nodes.every((host) => members.has(host.name))) return { ...only, name };

@@ -31,11 +31,19 @@ export function noCluster(fleet: Fleet): FleetError {
     ...(likely === undefined ? [] : [`"server_group: ${likely.server.name}"`]),
     ...(likely?.agent === undefined ? [] : [`"agent_group: ${likely.agent.name}"`]),
   ].join(' and ');
+  const hasOnlyAgents = likely === undefined && (fleet.groups.get('agent')?.hosts.length ?? 0) > 0;
+  const elsewhere = hasOnlyAgents
+    ? ' For agents of a server that is managed elsewhere, set api_endpoint to its address, and token.'
+    : '';
   return usageError({
     code: 'CLUSTER_NONE',
     message: `no host is in the group "${group}"${set === undefined ? '' : ' (server_group)'}, so there is no cluster`,
-    fix: `Put at least one host into the group ${group}.${settings === '' ? '' : ` Or set ${settings} in the vars of "${likely?.above ?? 'all'}".`}`,
+    fix: `Put at least one host into the group ${group}.${settings === '' ? '' : ` Or set ${settings} in the vars of "${likely?.above ?? 'all'}".`}${elsewhere}`,
   });
+}
+
+export function hasLikelyServers(fleet: Fleet): boolean {
+  return likelyGroups(fleet) !== undefined;
 }
 
 interface LikelyGroups {

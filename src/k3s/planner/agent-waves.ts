@@ -1,7 +1,7 @@
 import { listed } from '../../core/words.ts';
 import { batchSize } from '../../engine/batches.ts';
 import type { ClusterWave, RefusedCluster, WaveKind } from './cluster-plan.ts';
-import { type ClusterView, hostsOf, inTurn, isToStepDown, type NodeView } from './cluster-view.ts';
+import { type ClusterView, hostsOf, inTurn, isStopped, isToStepDown, type NodeView } from './cluster-view.ts';
 import { mayPass, refused } from './refusal.ts';
 import { reasonOf } from './server-waves.ts';
 
@@ -20,7 +20,7 @@ export function agentWaves(
   );
   const [blocked] = pending;
   if (blocked === undefined) return [];
-  if (apis.length === 0) {
+  if (apis.length === 0 && view.desired.hasOutsideServers !== true) {
     return refused(
       'LIMIT_ORDER',
       `${blocked.host} needs a server that runs, and none of them is among the hosts of this run`,
@@ -29,15 +29,26 @@ export function agentWaves(
     );
   }
   const fresh = pending.filter(isFresh);
-  const down = pending.filter(
-    (one) => !isFresh(one) && (one.node?.ready === false || isForgotten(view, one)),
+  const stopped = pending.filter(
+    (one) => !isFresh(one) && isStopped(one) && reasonOf(one).kind !== 'upgrade',
   );
-  const ready = pending.filter((one) => !fresh.includes(one) && !down.includes(one));
+  const down = pending.filter(
+    (one) =>
+      !isFresh(one) &&
+      !stopped.includes(one) &&
+      (isStopped(one) || one.node?.ready === false || isForgotten(view, one)),
+  );
+  const ready = pending.filter(
+    (one) => !fresh.includes(one) && !stopped.includes(one) && !down.includes(one),
+  );
   const size = ready.length === 0 ? 1 : batchRoom(view, touched);
   if (typeof size !== 'number') return size;
   return [
     ...canariesFirst(view, fresh, fresh.length).map((batch) =>
       waveOf('join', batch, 'new or reinstalled', 'none'),
+    ),
+    ...canariesFirst(view, stopped, stopped.length).map((batch) =>
+      waveOf('start', batch, `k3s is stopped on ${listed(hostsOf(batch))}`, 'none: they are away already'),
     ),
     ...canariesFirst(view, down, down.length).map((batch) =>
       waveOf(

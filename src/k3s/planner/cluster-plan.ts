@@ -24,6 +24,8 @@ export interface DesiredCluster {
   readonly servers: readonly DesiredNode[];
   readonly agents: readonly DesiredNode[];
   readonly datastore: Datastore;
+  /** The servers are managed elsewhere, and `servers` is empty. */
+  readonly hasOutsideServers?: true;
 }
 
 /** What its steps would do to a host if they ran now. `live` needs no restart. Waiting for a k3s that is starting is `nothing`. */
@@ -72,6 +74,8 @@ export interface ObservedCluster {
   readonly nodes: readonly ObservedNode[] | undefined;
   /** Servers (inventory names) whose own `/readyz` is ok. */
   readonly readyApis: readonly string[];
+  /** Agents that have joined a cluster, by inventory name. Only asked if no server has data. */
+  readonly joinedAgents?: readonly string[];
 }
 
 /** What the inventory and the command line allow. */
@@ -110,7 +114,7 @@ export type WaveKind =
   /** The only server's SQLite becomes etcd's first member. */
   | 'migrate'
   /**
-   * Servers with data that are stopped or not well yet. They start together, because without a quorum none becomes ready alone.
+   * Servers with data that are stopped or not well yet, or stopped agents. They start together, because without a quorum none becomes ready alone.
    * All of their steps run, because a wrong config may have stopped them.
    */
   | 'start'

@@ -35,6 +35,7 @@ export interface ClusterView {
   /** `undefined` if no API answers. */
   readonly nodes: readonly ObservedNode[] | undefined;
   readonly readyApis: ReadonlySet<string>;
+  readonly joinedAgents: readonly string[];
 }
 
 /** @throws FleetError K3S_VERSION_FORM if the inventory's version is not valid */
@@ -48,7 +49,7 @@ export function viewOf(desired: DesiredCluster, observed: ObservedCluster, polic
     const inLimit = limit === undefined || limit.has(wanted.host);
     // The cluster may still know the release of a machine that was reinstalled since.
     const isBlank = seen !== undefined && seen.installedRole === undefined && seen.data === 'none';
-    const version = isBlank ? undefined : (seen?.runningVersion ?? node?.version ?? seen?.lastVersion);
+    const version = isBlank ? undefined : (seen?.runningVersion ?? (node?.version || seen?.lastVersion));
     return {
       host: wanted.host,
       desired: wanted,
@@ -71,6 +72,7 @@ export function viewOf(desired: DesiredCluster, observed: ObservedCluster, polic
     strangers: observed.nodes?.filter(({ name }) => !known.has(name)) ?? [],
     nodes: observed.nodes,
     readyApis: new Set(observed.readyApis),
+    joinedAgents: observed.joinedAgents ?? [],
   };
 }
 
@@ -82,9 +84,12 @@ export function hasJoined(view: ClusterView, server: NodeView): boolean {
   return data === 'etcd' || data === 'sqlite';
 }
 
-/** Whether there is a cluster: a server of the inventory that answers has data. */
+/** Whether there is a cluster: a server of the inventory that answers has data, or the servers are managed elsewhere. */
 export function hasBegun(view: ClusterView): boolean {
-  return view.servers.some(({ seen }) => (seen?.data ?? 'none') !== 'none');
+  return (
+    view.desired.hasOutsideServers === true ||
+    view.servers.some(({ seen }) => (seen?.data ?? 'none') !== 'none')
+  );
 }
 
 /** Whether its SQLite database must become etcd. */

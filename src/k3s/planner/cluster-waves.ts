@@ -15,11 +15,11 @@ import type {
   WaveSource,
 } from '../../engine/waves.ts';
 import { apiReady } from '../facts/nodes.ts';
-import { wantedRelease } from '../facts/release.ts';
-import type { Cluster } from '../inventory/cluster.ts';
+import { type Cluster, firstNodeOf } from '../inventory/cluster.ts';
 import { pausePoints, type RolloutPause } from '../inventory/rollout-pauses.ts';
 import { type NodeSettings, settingsOf } from '../inventory/settings.ts';
 import { type K3sNodeView, k3sNode, nodeNameOf } from '../steps/node/node.ts';
+import { askRelease } from '../steps/node/questions.ts';
 import { nodeWait, reportWait } from '../steps/node/readiness.ts';
 import type {
   ClusterWave,
@@ -47,6 +47,8 @@ export interface ClusterWish {
   readonly atAnyTime: boolean;
   /** `fleet try`: new nodes start in one wave, and nothing waits for the reports of etcd's leader. */
   readonly joinsTogether?: boolean | undefined;
+  /** `fleet upgrade --upgrade-path`: the versions that follow in later runs. */
+  readonly laterVersions?: readonly string[] | undefined;
   readonly clock: () => Date;
 }
 
@@ -88,7 +90,8 @@ class ClusterWaveSource implements WaveSource {
     if (plan.verdict === 'refused') {
       return { verdict: 'stop', failed: out, error: refusal(plan), mayPass: plan.mayPass === true };
     }
-    const known = { desired, hosts, reboots: !hasStep(outlook.play, 'k3s_service') };
+    const { laterVersions } = this.wish;
+    const known = { desired, hosts, reboots: !hasStep(outlook.play, 'k3s_service'), laterVersions };
     // No wave needs the reports of etcd's leader, which take up to 15 s each. They are awaited once, so that kubectl shows them afterwards.
     const last = this.wish.joinsTogether === true ? undefined : plan.waves.at(-1);
     const voting = last?.gates.flatMap((gate) => (gate.kind === 'voter' ? gate.hosts : [])) ?? [];
@@ -112,6 +115,7 @@ class ClusterWaveSource implements WaveSource {
     const seen = hosts.get(name);
     if (seen === undefined) return true;
     if (seen.installedRole === undefined || alsoPlanned.has(failsIn ?? '')) return false;
+    if (this.cluster.servers.length === 0) return true;
     return this.#isServer(name) || [...hosts.values()].some(({ data }) => data !== 'none');
   }
 
@@ -120,9 +124,10 @@ class ClusterWaveSource implements WaveSource {
     const datastores = new Set([...hosts.values()].map(({ data }) => data));
     const desired = desiredCluster(this.cluster, this.fleet, {
       hostNames: this.#hostNames,
-      versions: await this.#versions(outlook),
+      versions: await this.#versions(outlook, hosts),
       hasEtcd: datastores.has('etcd'),
     });
+    if (desired.hasOutsideServers === true) return desired;
     const isBegun = [...datastores].some((data) => data !== 'none');
     const mayBeMember = (name: string): boolean =>
       nodes === undefined ? isBegun : nodes.some((node) => node.name === name);
@@ -149,9 +154,8 @@ class ClusterWaveSource implements WaveSource {
     );
   }
 
-  get #settings(): NodeSettings | undefined {
-    const [first] = this.cluster.servers;
-    return first === undefined ? undefined : settingsOf(first);
+  get #settings(): NodeSettings {
+    return settingsOf(firstNodeOf(this.cluster));
   }
 
   /** @param changesNodes false for plays that only reboot: maintenance windows and pauses do not apply to them */
@@ -159,9 +163,9 @@ class ClusterWaveSource implements WaveSource {
     const settings = this.#settings;
     const { atAnyTime, clock } = this.wish;
     return {
-      agentBatch: settings?.agentBatch ?? 1,
-      maxUnavailable: settings?.maxUnavailable ?? 1,
-      canary: settings?.canary ?? [],
+      agentBatch: settings.agentBatch,
+      maxUnavailable: settings.maxUnavailable,
+      canary: settings.canary,
       tolerateDown: this.wish.tolerateDown,
       forceBootstrap: this.wish.forceBootstrap,
       limit: this.wish.limit,
@@ -169,20 +173,27 @@ class ClusterWaveSource implements WaveSource {
       failed,
       done,
       ...(changesNodes && !atAnyTime
-        ? { maintenance: { windows: settings?.maintenanceWindows ?? [], now: clock() } }
+        ? { maintenance: { windows: settings.maintenanceWindows, now: clock() } }
         : {}),
-      ...(changesNodes ? { pauseAfter: pausePoints.filter((point) => settings?.pauseAfter[point]) } : {}),
+      ...(changesNodes ? { pauseAfter: pausePoints.filter((point) => settings.pauseAfter[point]) } : {}),
     };
   }
 
   /** The release that `k3s_version` means on each host; none if the play does not install k3s. */
-  async #versions(outlook: Outlook): Promise<ReadonlyMap<string, string>> {
+  async #versions(outlook: Outlook, seen: Observation['hosts']): Promise<ReadonlyMap<string, string>> {
     if (!hasStep(outlook.play, 'k3s_binary')) return new Map();
     const versions = await Promise.all(
       this.cluster.nodes.map(async (host) => {
-        const { k3sVersion, channelsUrl, airgapDir } = settingsOf(host);
-        const release = await outlook.control(wantedRelease(k3sVersion, channelsUrl, airgapDir));
-        return release === undefined ? [] : [[host.name, release.text] as const];
+        const { fact, correction } = askRelease(k3sNode(viewOf(host, this.fleet)));
+        const named = await outlook.control(fact);
+        if (named === undefined) return [];
+        if (correction === undefined) return [[host.name, named.text] as const];
+        const { hosts, fact: ofHost } = correction.question;
+        const asked = hosts.filter((name) => seen.has(name));
+        const answers = await Promise.all(
+          asked.map(async (name) => [name, await outlook.ask(name, ofHost)] as const),
+        );
+        return [[host.name, correction.corrected(named, new Map(answers)).text] as const];
       }),
     );
     return new Map(versions.flat());
@@ -190,7 +201,7 @@ class ClusterWaveSource implements WaveSource {
 
   /** @param reported servers whose etcd members must be reported after it */
   #wave({ gates, pause, held, ...wave }: ClusterWave, reported: readonly string[]): RolloutWave {
-    const length = pause && this.#settings?.pauseAfter[pause];
+    const length = pause && this.#settings.pauseAfter[pause];
     const after = pause === 'servers' ? 'the servers' : `the canary ${listed(wave.hosts)}`;
     // k3s starts its kubelet when /readyz is ok (`Kubelet` in pkg/executor/embed), and a new cluster has no other server to ask.
     const asked = wave.kind === 'bootstrap' ? gates.filter(({ kind }) => kind !== 'api') : gates;

@@ -36,6 +36,7 @@ export function desiredCluster(cluster: Cluster, fleet: Fleet, resolved: Resolve
       cluster.servers.map((host) => k3sNode(viewOf(host, fleet))),
       resolved,
     ),
+    ...(servers.length === 0 ? { hasOutsideServers: true } : {}),
   };
 }
 

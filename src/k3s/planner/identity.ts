@@ -44,7 +44,7 @@ function whyDataWouldBeLost(view: ClusterView): RefusedCluster | undefined {
     return refused(
       'DATASTORE_CHANGED',
       `${listed(hostsOf(embedded))} keep the cluster's data, and the inventory names a database elsewhere: it does not move there by itself`,
-      'Take the datastore endpoint out again; or reset these servers if their data may go.',
+      'Take the datastore endpoint out again. Another kind of datastore needs a new cluster.',
     );
   }
   const elsewhere = having('external').filter(({ desired }) => desired.holdsEtcd);
@@ -82,15 +82,15 @@ function anyAway(nodes: readonly NodeView[]): boolean {
 
 /** The last server cannot become an agent, and no new cluster begins while a host that does not answer may have one. */
 function whyNotBegun(view: ClusterView): RefusedCluster | undefined {
-  if (hasBegun(view)) return undefined;
   const steppingDown = view.agents.filter(isToStepDown);
-  if (steppingDown.length > 0) {
+  if (steppingDown.length > 0 && (!hasBegun(view) || view.servers.length === 0)) {
     return refused(
       'LAST_SERVER',
       `${listed(hostsOf(steppingDown))} hold the cluster, the inventory makes agents of them, and no other server that answers has joined`,
       'Leave them servers, run fleet up so that the new ones join, and make agents of them then.',
     );
   }
+  if (hasBegun(view)) return undefined;
   if (view.nodes !== undefined) {
     return refused(
       'CLUSTER_ELSEWHERE',
@@ -104,7 +104,7 @@ function whyNotBegun(view: ClusterView): RefusedCluster | undefined {
   const away = [...view.servers, ...view.agents.filter(({ inLimit }) => inLimit)].filter(
     ({ seen }) => seen === undefined,
   );
-  if (away.length === 0) return undefined;
+  if (away.length === 0) return isShared ? undefined : whyAgentsWouldBeLost(view);
   return refused(
     'CLUSTER_MAY_BE_AWAY',
     isShared
@@ -112,6 +112,17 @@ function whyNotBegun(view: ClusterView): RefusedCluster | undefined {
       : `no host that answers has a cluster, but ${listed(hostsOf(away))} may have one: a new one could be a second`,
     'Bring them back, or take them out of the inventory; --force-bootstrap if none of them ever was a server of it.',
     away[0]?.host,
+  );
+}
+
+/** A new cluster has another CA, so the agents could not join it, and nothing that runs on them would be in it. */
+function whyAgentsWouldBeLost({ joinedAgents, servers }: ClusterView): RefusedCluster | undefined {
+  if (joinedAgents.length === 0) return undefined;
+  return refused(
+    'CLUSTER_DATA_LOST',
+    `${listed(joinedAgents)} ${joinedAgents.length === 1 ? 'is an agent' : 'are agents'} of a cluster whose data no server has (${listed(hostsOf(servers))}): this would begin a second, empty cluster`,
+    'Bring the cluster back from a snapshot: fleet snapshot restore FILE. To give it up, with the local volumes of the agents: fleet reset, then fleet up.',
+    servers[0]?.host,
   );
 }
 

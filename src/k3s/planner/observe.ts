@@ -8,7 +8,7 @@ import { installedBinary } from '../facts/binary.ts';
 import { etcdUse, etcdVoters } from '../facts/etcd-history.ts';
 import { type InUse, inUse } from '../facts/in-use.ts';
 import { installation } from '../facts/installation.ts';
-import { type K3sNode, type K3sNodes, k3sNodes } from '../facts/nodes.ts';
+import { agentHasJoined, type K3sNode, type K3sNodes, k3sNodes, unreportedNode } from '../facts/nodes.ts';
 import { serverData } from '../facts/server-data.ts';
 import type { Cluster } from '../inventory/cluster.ts';
 import { caHashOf } from '../rules/membership.ts';
@@ -16,6 +16,7 @@ import { binaryPath, type Role } from '../rules/paths.ts';
 import { preparedHostName } from '../steps/host/preparation.ts';
 import { withOwnVote } from '../steps/node/cluster-nodes.ts';
 import { type K3sNodeView, k3sNode, nodeNameOf } from '../steps/node/node.ts';
+import { ownNodeOf } from '../steps/node/questions.ts';
 import { bringsItsOwnNetwork } from '../steps/node/readiness.ts';
 import type { ObservedCluster, ObservedHost, ObservedNode, PendingWork } from './cluster-plan.ts';
 
@@ -34,8 +35,10 @@ export function observedHosts({ nodes, servers }: Cluster, play: Play): readonly
 
 /** The facts that `observe` asks of a host. The steps of a k3s node ask them too, so they cost no extra trip. */
 export function questionsFor(host: Host, fleet: Fleet): readonly Fact<unknown>[] {
-  const { role, settings } = k3sNode(viewOf(host, fleet));
+  const node = k3sNode(viewOf(host, fleet));
+  const { role, settings } = node;
   const ofBoth = [hostName, inUse(role, settings.systemdDir), installation(role, settings.systemdDir)];
+  if (node.servers.length === 0) return [...ofBoth, ownNodeOf(node)];
   return role === 'agent' ? ofBoth : [...ofBoth, serverData(settings.k3sServerLocation), k3sNodes];
 }
 
@@ -48,7 +51,7 @@ export async function observe(cluster: Cluster, fleet: Fleet, outlook: Outlook):
     ),
   );
   const told = [...nodesBy].flatMap(([name, seen]) => (isTold(seen) ? [{ name, nodes: seen.nodes }] : []));
-  const nodes = told[0]?.nodes;
+  const nodes = cluster.servers.length === 0 ? await nodesOfAgents(cluster, fleet, outlook) : told[0]?.nodes;
   const seen = await Promise.all(
     observedHosts(cluster, outlook.play).map(async (host) => ({
       host,
@@ -64,16 +67,50 @@ export async function observe(cluster: Cluster, fleet: Fleet, outlook: Outlook):
       return [host && nodeNameOf(viewOfNode(host, fleet).node, hostNames.get(name) ?? name), name];
     }),
   );
+  const hosts = new Map(answering.map(({ host, observed }) => [host.name, observed]));
+  const hasData = cluster.servers.length === 0 || [...hosts.values()].some(({ data }) => data !== 'none');
   return {
-    hosts: new Map(answering.map(({ host, observed }) => [host.name, observed])),
+    hosts,
     nodes: nodes?.map((node) =>
       nodeOf(speaking.has(node.name) ? withOwnVote(node) : node, networkless(cluster, fleet, hostNames)),
     ),
     // Only a ready server can list the nodes, because that needs etcd's quorum. After a wave /readyz itself is asked.
     readyApis: told.map(({ name }) => name),
+    joinedAgents: hasData ? [] : await joinedAgents(cluster, fleet, outlook, hosts),
     hostNames,
     unreported: (nodes ?? []).flatMap((node) => (node.memberUnreported && speaking.get(node.name)) ?? []),
   };
+}
+
+/** Without servers each agent reads its own Node. An agent that cannot is not ready, and fleet has cordoned none. */
+async function nodesOfAgents(cluster: Cluster, fleet: Fleet, outlook: Outlook): Promise<readonly K3sNode[]> {
+  const nodes = observedHosts(cluster, outlook.play).map(async (host): Promise<readonly K3sNode[]> => {
+    const { node } = viewOfNode(host, fleet);
+    const [own, name, service] = await Promise.all([
+      outlook.ask(host.name, ownNodeOf(node)),
+      outlook.ask(host.name, hostName),
+      outlook.ask(host.name, inUse('agent', node.settings.systemdDir)),
+    ]);
+    if (isTold(own)) return own.nodes.map((one) => ({ ...one, cordonedByFleet: false }));
+    return service?.state === 'absent' ? [] : [unreportedNode(nodeNameOf(node, name?.inUse ?? host.name))];
+  });
+  return (await Promise.all(nodes)).flat();
+}
+
+/** Agents that `--limit` leaves out are asked too, because a second cluster would be begun beside them as well. */
+async function joinedAgents(
+  cluster: Cluster,
+  fleet: Fleet,
+  outlook: Outlook,
+  observed: ReadonlyMap<string, ObservedHost>,
+): Promise<readonly string[]> {
+  const joined = cluster.agents.map(async (host) => {
+    const own = observed.get(host.name);
+    if (own !== undefined && own.installedRole !== 'agent') return [];
+    const fact = agentHasJoined(viewOfNode(host, fleet).node.settings.k3sServerLocation);
+    return (await outlook.ask(host.name, fact)) === true ? [host.name] : [];
+  });
+  return (await Promise.all(joined)).flat();
 }
 
 interface NodeOf {
@@ -140,8 +177,8 @@ async function versionsOf(
   nodes: readonly K3sNode[] | undefined,
 ): Promise<Pick<ObservedHost, 'runningVersion' | 'lastVersion'>> {
   if (service.state === 'absent') return { runningVersion: undefined };
-  const known = nodes?.find(({ name }) => name === nodeName)?.version;
-  if (service.state === 'active' && known !== undefined && known !== '') return { runningVersion: known };
+  const known = nodes?.find(({ name }) => name === nodeName)?.version || undefined;
+  if (service.state === 'active' && known !== undefined) return { runningVersion: known };
   const onDisk = (await outlook.ask(host, installedBinary))?.version?.text;
   const runs = service.state === 'active' && !service.newerThanStart.includes(binaryPath);
   return { runningVersion: runs ? onDisk : undefined, lastVersion: known ?? onDisk };

@@ -76,7 +76,7 @@ function all(view: ClusterView): readonly NodeView[] {
 }
 
 function whyNotInventory(view: ClusterView): RefusedCluster | undefined {
-  if (view.servers.length === 0) {
+  if (view.servers.length === 0 && view.desired.hasOutsideServers !== true) {
     return refused('NO_SERVER', 'the cluster has no server', 'Put at least one host into the server group.');
   }
   const owners = new Map<string, string>();

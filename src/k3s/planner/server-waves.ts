@@ -205,7 +205,13 @@ function touch(
     const hindrance = whyNotStop(course.members, one.desired.nodeName);
     if (hindrance !== undefined) return quorumAtRisk(one, hindrance);
     const { kind, because } = reasonOf(one);
-    course.up(kind, [one], because, disruptionOf(view, course, one));
+    const isForgotten = view.nodes !== undefined && one.node === undefined && kind === 'restart';
+    course.up(
+      kind,
+      [one],
+      isForgotten ? 'its Node is gone from the cluster, and k3s registers only when it starts' : because,
+      disruptionOf(view, course, one),
+    );
   }
   return undefined;
 }
@@ -235,6 +241,6 @@ function disruptionOf(view: ClusterView, course: Course, one: NodeView): string 
   const others = [...course.apis].filter((host) => host !== one.host);
   const isNeeded = course.members.size === 2 && course.members.has(one.desired.nodeName);
   if (isNeeded) return `${apiAway} for some seconds: with two etcd members each is needed`;
-  if (others.length === 0 || view.servers.length === 1) return `${apiAway} for some seconds; pods run on`;
+  if (others.length === 0 || view.servers.length === 1) return `${apiAway} for some seconds`;
   return `the API of ${one.host} is away for some seconds; ${listed(others)} ${others.length === 1 ? 'serves' : 'serve'}`;
 }

@@ -136,7 +136,7 @@ function whyNotBack(agent: NodeView): RefusedCluster | undefined {
   return refused(
     'MINOR_DOWNGRADE',
     `${version.text} runs on ${agent.host}, and a node cannot go back to ${target.text}`,
-    `Keep the minor version, or reset ${agent.host} and let it join anew.`,
+    `Keep the minor version, or drain and remove the node (fleet remove ${agent.host}) and let fleet up add it again.`,
     agent.host,
   );
 }

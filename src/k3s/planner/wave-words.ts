@@ -1,4 +1,7 @@
-import type { RolloutWave } from '../../engine/waves.ts';
+import type { Danger } from '../../engine/danger.ts';
+import type { RolloutWave, WaveWords } from '../../engine/waves.ts';
+import { apiInterrupted } from '../rules/quorum.ts';
+import { compareVersions, parseVersion } from '../rules/version.ts';
 import type { ClusterWave, DesiredCluster, ObservedHost } from './cluster-plan.ts';
 import { apiAway } from './server-waves.ts';
 
@@ -7,22 +10,69 @@ interface Known {
   readonly hosts: ReadonlyMap<string, ObservedHost>;
   /** The play only reboots. */
   readonly reboots: boolean;
+  /** The versions that the same command installs after this one. */
+  readonly laterVersions?: readonly string[] | undefined;
 }
 
 /** What a short plan says of a wave. It is the same for waves that do the same, so that they can be told in one sentence. */
-export function wordsOf(wave: ClusterWave, known: Known): Pick<RolloutWave, 'what' | 'role' | 'interrupts'> {
+export function wordsOf(wave: ClusterWave, known: Known): WaveWords & Partial<Pick<RolloutWave, 'kind'>> {
   const isServer = ({ servers }: DesiredCluster): boolean =>
     servers.some(({ host }) => wave.hosts.includes(host));
   const role = isServer(known.desired) ? 'server' : 'agent';
   const interrupts = interruptionOf(wave, role);
-  return { what: workOf(wave, role, known), role, ...(interrupts === undefined ? {} : { interrupts }) };
+  const dangers = dangersOf(wave, known);
+  return {
+    what: workOf(wave, role, known),
+    role,
+    ...(isDowngrade(wave) ? { kind: 'downgrade' } : {}),
+    ...(interrupts === undefined ? {} : { interrupts }),
+    ...(dangers.length === 0 ? {} : { dangers }),
+  };
+}
+
+/** `v1.33.9+k3s1 → v1.33.10+k3s1`, for each pair of versions in a wave. */
+function versionChanges({ because }: ClusterWave): readonly string[] {
+  return because.match(/v\S+ → v[^\s;,]+/g) ?? [];
+}
+
+function isDowngrade(wave: ClusterWave): boolean {
+  const changes = wave.kind === 'upgrade' ? versionChanges(wave) : [];
+  return (
+    changes.length > 0 &&
+    changes.every((text) => {
+      const [from, to] = text.split(' → ').map((version) => parseVersion(version));
+      return from !== undefined && to !== undefined && compareVersions(from, to) > 0;
+    })
+  );
+}
+
+function dangersOf(
+  { kind, hosts, disruption }: ClusterWave,
+  { desired, laterVersions = [] }: Known,
+): readonly Danger[] {
+  const [host = ''] = hosts;
+  const dangers: Danger[] = [];
+  if (kind === 'bootstrap') {
+    const what =
+      desired.datastore === 'external'
+        ? `begin a new cluster on ${host}, unless the external database has one`
+        : `begin a new cluster on ${host}`;
+    dangers.push({ kind: 'creates', what, cluster: true });
+  }
+  if (disruption.startsWith(apiAway)) dangers.push(apiInterrupted(host));
+  if (kind === 'upgrade' && laterVersions.length > 0) {
+    const what = `drain and restart the nodes again for each later upgrade: ${laterVersions.join(', ')}`;
+    dangers.push({ kind: 'interrupts', what, cluster: true });
+  }
+  return dangers;
 }
 
 function workOf(
-  { kind, hosts, because }: ClusterWave,
+  wave: ClusterWave,
   role: 'server' | 'agent',
   { desired, hosts: seen, reboots }: Known,
 ): string {
+  const { kind, hosts } = wave;
   const [version] = [...desired.servers, ...desired.agents]
     .filter(({ host }) => hosts.includes(host))
     .flatMap(({ version = [] }) => version);
@@ -41,8 +91,9 @@ function workOf(
     case 'restart':
       return reboots ? 'reboot' : 'restart k3s';
     case 'upgrade': {
-      const steps = [...because.matchAll(/v\S+ → v[^\s;,]+/g)].map(([text]) => text);
-      return steps.length === 0 ? `upgrade to ${release}` : `upgrade k3s ${steps.join(', ')}`;
+      const steps = versionChanges(wave);
+      if (steps.length === 0) return `upgrade to ${release}`;
+      return `${isDowngrade(wave) ? 'downgrade' : 'upgrade'} k3s ${steps.join(', ')}`;
     }
     case 'convert':
       return `change the role to ${role}`;

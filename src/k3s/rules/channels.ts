@@ -1,5 +1,5 @@
 import { FleetError } from '../../core/errors.ts';
-import { type K3sVersion, mustParseVersion } from './version.ts';
+import { compareVersions, type K3sVersion, mustParseVersion } from './version.ts';
 
 /** The release that each channel points to. @see https://docs.k3s.io/upgrades/manual#release-channels */
 export type Channels = ReadonlyMap<string, string>;
@@ -34,4 +34,21 @@ export function releaseOn(channels: Channels, channel: string): K3sVersion {
     message: `there is no channel ${channel}`,
     fix: `Give an exact version, e.g. v1.33.4+k3s1, or one of the channels ${[...channels.keys()].slice(0, 8).join(', ')}.`,
   });
+}
+
+/**
+ * The release of a channel for one node. The channel server has answered with older releases before, so a node keeps a newer one, and a
+ * new node gets the release that all servers have reached.
+ * @param servers the installed releases of the servers that follow the same channel
+ */
+export function notOlder(
+  ofChannel: K3sVersion,
+  own: K3sVersion | undefined,
+  servers: readonly K3sVersion[],
+): K3sVersion {
+  const [oldestServer] = servers.toSorted(compareVersions);
+  return [own, oldestServer].reduce<K3sVersion>(
+    (newest, other) => (other !== undefined && compareVersions(other, newest) > 0 ? other : newest),
+    ofChannel,
+  );
 }

@@ -7,8 +7,14 @@ const desired = {
   agents: [{ host: 'a1', version: 'v1.36.3+k3s1' }],
 } as unknown as DesiredCluster;
 
-test.each<[string, Partial<ClusterWave>, string, string | undefined]>([
-  ['a first server', { kind: 'bootstrap' }, 'install k3s v1.36.3+k3s1', undefined],
+test.each<[string, Partial<ClusterWave>, string, string | undefined, string[]]>([
+  [
+    'a first server',
+    { kind: 'bootstrap' },
+    'install k3s v1.36.3+k3s1',
+    undefined,
+    ['begin a new cluster on s1'],
+  ],
   [
     'an upgrade',
     {
@@ -18,9 +24,29 @@ test.each<[string, Partial<ClusterWave>, string, string | undefined]>([
     },
     'upgrade k3s v1.35.6+k3s1 → v1.36.3+k3s1',
     'the API is away for some seconds',
+    ['restart s1: the API is away for some seconds'],
   ],
-])('a short plan names the work and the interruption of %s', (_, wave, what, interrupts) => {
+  [
+    'a downgrade',
+    { kind: 'upgrade', because: 'v1.36.10+k3s1 → v1.36.3+k3s1' },
+    'downgrade k3s v1.36.10+k3s1 → v1.36.3+k3s1',
+    'the API of each is away for some seconds, while the others serve',
+    [],
+  ],
+])('a short plan names the work and the interruption of %s', (_, wave, what, interrupts, dangers) => {
   const whole = { hosts: ['s1'], because: '', disruption: 'none', gates: [], ...wave } as ClusterWave;
   const words = wordsOf(whole, { desired, hosts: new Map(), reboots: false });
-  expect(words).toEqual({ what, role: 'server', ...(interrupts && { interrupts }) });
+  expect([words.what, words.role, words.interrupts]).toEqual([what, 'server', interrupts]);
+  expect(words.dangers?.map((danger) => danger.what) ?? []).toEqual(dangers);
+});
+
+test('the first of several upgrades names the later ones', () => {
+  const wave = { kind: 'upgrade', hosts: ['a1'], because: '', disruption: 'none', gates: [] } as const;
+  const { dangers } = wordsOf(wave, {
+    desired,
+    hosts: new Map(),
+    reboots: false,
+    laterVersions: ['v1.37.2+k3s1'],
+  });
+  expect(dangers).toMatchObject([{ kind: 'interrupts', what: expect.stringContaining('v1.37.2+k3s1') }]);
 });

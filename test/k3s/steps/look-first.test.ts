@@ -390,7 +390,20 @@ describe('the release of a channel', () => {
     const wanted = mustParseVersion(release);
     const installed = { machine: 'x86_64', version: undefined, broken: undefined };
     const data: ServerData = { datastore: 'none', token: undefined, running: false };
-    const plan = decided(k3sReleaseStep, { installed, staged: new Map(), wanted, airgap: [], data }, view);
+    const plan = decided(
+      k3sReleaseStep,
+      {
+        installed,
+        staged: new Map(),
+        wanted,
+        airgap: [],
+        data,
+        named: wanted,
+        first: new Map(),
+        apiVersions: new Map(),
+      },
+      view,
+    );
     expect([plan.verdict, 'warning' in plan ? plan.warning?.code : undefined]).toEqual(['unchanged', code]);
   });
 });

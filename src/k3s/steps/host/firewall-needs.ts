@@ -83,7 +83,11 @@ export function firewallNeeds(
     );
   const bySource = {
     clients,
-    nodes: addressesOf(node.cluster.nodes),
+    // Of a cluster that is managed elsewhere, the inventory knows only one more address.
+    nodes: sorted([
+      ...addressesOf(node.cluster.nodes),
+      ...(first === undefined ? endpointAddress(node) : []),
+    ]),
     servers: addressesOf(node.cluster.servers),
   };
   const isOpenToAll = node.role === 'server' && clients.includes('any');
@@ -95,7 +99,7 @@ export function firewallNeeds(
       says('flannel-backend')?.split('=')[0] ?? (says('vpn-auth') === undefined ? 'vxlan' : 'tailscale'),
     etcd: node.servers.length > 1 && !server.externalDatastore,
     embeddedRegistry: says('embedded-registry') === 'true',
-    severalNodes: node.cluster.nodes.length > 1,
+    severalNodes: node.cluster.nodes.length > 1 || first === undefined,
     hasMetallb: hasChart(clusterCharts(server), 'metallb'),
   });
   return {
@@ -108,6 +112,10 @@ export function firewallNeeds(
     services: services as readonly string[],
     unknown: [...new Set(unknown)].sort(),
   };
+}
+
+function endpointAddress({ settings: { apiEndpoint = '' } }: K3sNodeView): readonly string[] {
+  return isIP(apiEndpoint) === 0 ? [] : [normalNetwork(apiEndpoint) ?? apiEndpoint];
 }
 
 /** The networks in the notation of the firewalls, or the first word that is not a network. */

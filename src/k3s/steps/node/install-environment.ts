@@ -123,6 +123,7 @@ function wantedToken(
     return opens ? has.reveal() : forAgents.reveal();
   }
   if (live !== undefined) return keepForm(has, live);
+  if (node.servers.length === 0) return keepForm(has, given);
   return {
     refused: 'no server of the cluster has a token yet',
     fix: 'Install the servers first: run fleet up without --limit, or with the servers in it.',

@@ -1,5 +1,12 @@
 import { lines, type ShellScript, sh } from '../../../core/shell.ts';
-import { change, type Diff, type Plan, unchanged } from '../../../engine/step.ts';
+import {
+  change,
+  type Diff,
+  type Plan,
+  type Unchanged,
+  unchanged,
+  unchangedBut,
+} from '../../../engine/step.ts';
 import { type FoundMarks, type K3sNode, marksAnnotation } from '../../facts/nodes.ts';
 import { type NodeMarks, taintIdentity, taintText } from '../../rules/node-marks.ts';
 import { kubectl } from '../../rules/paths.ts';
@@ -26,6 +33,7 @@ export const k3sNodeLabelsStep = nodeStep<NodesSeen>({
     const wanted = node.settings.nodeMarks;
     const work = workFor(own.marks ?? none, wanted);
     if (work === undefined) return unchanged(`${name} has the wanted labels and taints`);
+    if (node.servers.length === 0) return withoutServer(name, work);
     return change(
       `${name} ${becauseOf(work)}`,
       [
@@ -44,6 +52,17 @@ export const k3sNodeLabelsStep = nodeStep<NodesSeen>({
     );
   },
 });
+
+/** A kubelet may change neither the taints of its Node nor most labels. */
+function withoutServer(name: string, work: Work): Unchanged {
+  if (Object.keys(work.labels).length + work.taints.length === 0)
+    return unchanged(`${name} has the wanted labels and taints`);
+  return unchangedBut('only a server can set labels and taints', {
+    code: 'NEEDS_SERVER',
+    message: `fleet cannot set node_labels and node_taints of ${name}, because the inventory has no server: ${shown(work)}`,
+    fix: 'Set them with kubectl label and kubectl taint. A new agent registers with node-label and node-taint of agent_config_yaml.',
+  });
+}
 
 /** The changes to a node, and its labels and taints afterwards. */
 interface Work {

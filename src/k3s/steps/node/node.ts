@@ -24,6 +24,8 @@ export {
 
 /** One host as a k3s node, as the inventory describes it. */
 export interface K3sNodeView {
+  /** The inventory name. */
+  readonly host: string;
   readonly role: Role;
   /** `k3sServerLocation` is the data folder that k3s uses, wherever the inventory sets it. */
   readonly settings: NodeSettings;
@@ -73,6 +75,7 @@ const nodeOfVariables = oncePer((_vars: HostView['vars'], host: HostView): K3sNo
   const node = { role, extraArgs, settings: written, own, config };
   return {
     ...node,
+    host: host.name,
     settings: withDataFolder(written, k3sSetting(node, 'data-dir') ?? defaultDataFolder),
     cluster,
     servers: cluster.servers.map(({ name }) => name),

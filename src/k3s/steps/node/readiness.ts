@@ -3,7 +3,14 @@ import { type Wait, waitUntil } from '../../../engine/action.ts';
 import { askEach, type Questions } from '../../../engine/fact.ts';
 import { type HostView, viewOf } from '../../../engine/step.ts';
 import { mayBeReady } from '../../facts/glances.ts';
-import { agentNode, type K3sNode, type K3sNodes, k3sNodes, nodeNamed } from '../../facts/nodes.ts';
+import {
+  agentNode,
+  type K3sNode,
+  type K3sNodes,
+  k3sNodes,
+  nodeNamed,
+  unreportedNode,
+} from '../../facts/nodes.ts';
 import { type OwnProcess, whyNotReady } from '../../facts/ready.ts';
 import { lastLogLines, type StartState, startState } from '../../facts/start.ts';
 import { withProcess } from '../../facts/with-process.ts';
@@ -151,14 +158,8 @@ export function withReadyNode(node: K3sNodeView, name: string, nodes: NodesBySer
       const others = known.filter((other) => other.name !== name);
       const isMember = holdsEtcd(node) && [before, ...others].some((other) => other?.etcdVoter !== undefined);
       const ready: K3sNode = {
-        name,
-        readyMessage: '',
-        version: '',
-        unschedulable: false,
-        cordonedByFleet: false,
-        drainedFor: undefined,
+        ...unreportedNode(name),
         controlPlane: node.role === 'server',
-        addresses: [],
         ...withoutReport(before),
         ready: true,
         etcdVoter: isMember ? true : before?.etcdVoter,

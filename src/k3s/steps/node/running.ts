@@ -8,9 +8,10 @@ import { ask } from '../../../engine/fact.ts';
 import { change, defineStep, type HostView, type Plan, refuse, unchanged } from '../../../engine/step.ts';
 import { type InUse, isStopped } from '../../facts/in-use.ts';
 import { startState } from '../../facts/start.ts';
-import { kubeconfigPath, runningUnit, unitName } from '../../rules/paths.ts';
-import { quorumOf } from '../../rules/quorum.ts';
-import { k3sNode, nodeNameOf } from './node.ts';
+import { killallPath, kubeconfigPath, runningUnit, unitName } from '../../rules/paths.ts';
+import { apiInterrupted, quorumOf } from '../../rules/quorum.ts';
+import { placesOf, sparedOn } from './k3s-places.ts';
+import { type K3sNodeView, k3sNode, nodeNameOf } from './node.ts';
 import { askService } from './questions.ts';
 import {
   askServers,
@@ -21,6 +22,7 @@ import {
   withReadyNode,
 } from './readiness.ts';
 import { startAction, startWait, whyNotRestart } from './service.ts';
+import { endPods } from './uninstall.ts';
 
 const args = Type.Object(
   {
@@ -43,7 +45,6 @@ interface Seen extends ServersNow {
 }
 
 const stopDeadlineMs = 180_000;
-const killallPath = '/usr/local/bin/k3s-killall.sh';
 
 /** Ansible's `service` would wait forever for an agent that is refused, and does not check the quorum. */
 export const k3sRunningStep = defineStep<typeof args, Seen>({
@@ -117,7 +118,7 @@ function stopped(
               danger: 'interrupts' as const,
               survives: true as const,
               deadlineMs: stopDeadlineMs,
-              script: sh`[ ! -x ${killallPath} ] || K3S_DATA_DIR=${k3sNode(host).settings.k3sServerLocation} ${killallPath}`,
+              script: endPods(placesOf(k3sNode(host)), sparedOn(k3sNode(host))),
             },
           ]
         : []),
@@ -166,6 +167,7 @@ function restarted(seen: Seen, host: HostView, unit: string): Plan<Seen> {
     ],
     {
       imperative: true,
+      dangers: runs && isOnlyApi(node) ? [apiInterrupted(host.name)] : [],
       // A server writes its kubeconfig when it starts, with the current certificates.
       touches: node.role === 'server' ? ['k3s:kubeconfig', ...touchesOfPath(kubeconfigPath)] : [],
       after: {
@@ -174,6 +176,11 @@ function restarted(seen: Seen, host: HostView, unit: string): Plan<Seen> {
       },
     },
   );
+}
+
+/** With two etcd members each is needed. */
+function isOnlyApi({ role, servers, externalDatastore }: K3sNodeView): boolean {
+  return role === 'server' && servers.length <= (externalDatastore ? 1 : 2);
 }
 
 /** Does not wait: without its database or the other servers k3s can take 90 s to end, and then systemd kills it. */

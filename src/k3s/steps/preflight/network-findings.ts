@@ -21,15 +21,16 @@ export function networkFindings(
 
 /**
  * Only if a server runs, since nothing answers before the first start. If `api_endpoint` is the address of a server,
- * that one must run.
+ * that one must run. Servers that are managed elsewhere must always answer.
  */
 function reachability(hosts: readonly PreflightHost[]): readonly Found[] {
   const servers = hosts.filter(({ role }) => role === 'server');
-  if (!servers.some(runs)) return [];
+  const isElsewhere = hosts.some(({ serverCount }) => serverCount === 0);
+  if (!isElsewhere && !servers.some(runs)) return [];
   return hosts.flatMap(({ host, api }) => {
     const server = servers.find((one) => one.host === api?.server);
     if (api?.state !== 'closed' || (server !== undefined && !runs(server))) return [];
-    const evidence = `it cannot reach ${api.url}, though a server runs`;
+    const evidence = `it cannot reach ${api.url}${isElsewhere ? '' : ', though a server runs'}`;
     if (server?.opensPorts === true && server.facts.firewalls.length > 0)
       return [
         mended(

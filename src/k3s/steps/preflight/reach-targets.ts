@@ -65,7 +65,7 @@ export function targetsOf(node: K3sNodeView, fleet: Fleet): ReachTargets {
 
 export function neededNamesOf(node: K3sNodeView, fleet: Fleet): readonly NeededName[] {
   const [first] = node.cluster.servers;
-  return first === undefined ? [] : neededNames(node, k3sNode(viewOf(first, fleet)));
+  return neededNames(node, first === undefined ? node : k3sNode(viewOf(first, fleet)));
 }
 
 /** What a new node must reach: all ports of the servers. */

@@ -2,7 +2,7 @@ import { Type } from '@sinclair/typebox';
 import { flag, optional } from '../../../ansible/steps/arguments.ts';
 import type { Danger } from '../../../engine/danger.ts';
 import { askEach } from '../../../engine/fact.ts';
-import { change, defineStep, type Notice, type Plan, unchanged } from '../../../engine/step.ts';
+import { change, defineStep, type Notice, type Plan, unchanged, unchangedBut } from '../../../engine/step.ts';
 import { type BarePod, barePods } from '../../facts/bare-pods.ts';
 import type { InUse } from '../../facts/in-use.ts';
 import type { K3sNode } from '../../facts/nodes.ts';
@@ -66,6 +66,7 @@ export const k3sDrainStep = defineStep<typeof args, Seen>({
     if (own === undefined) return unchanged(`the cluster has no node ${name}`);
     const kept = whyPodsStay(node, own, nodes, wanted);
     if (kept !== undefined) return unchanged(kept);
+    if (node.servers.length === 0) return unchangedBut('only a server can drain it', notDrained(name));
     const cordons = !own.unschedulable;
     const purpose = wanted?.text ?? forReboot;
     const lost = (seen.barePods.get(server) ?? []).filter((pod) => pod.node === name);
@@ -107,6 +108,14 @@ export function podsLost(node: string, pods: readonly BarePod[]): Danger {
   };
 }
 
+function notDrained(node: string): Notice {
+  return {
+    code: 'NEEDS_SERVER',
+    message: `fleet cannot drain ${node}, because the inventory has no server: its pods are not moved first`,
+    fix: `Drain it before, where the servers are managed: kubectl drain ${node} --ignore-daemonsets, and afterwards kubectl uncordon ${node}. drain: never turns this warning off.`,
+  };
+}
+
 function losesPods(node: string, pods: readonly BarePod[]): Notice {
   return {
     code: 'DRAIN_DELETES_PODS',
@@ -134,6 +143,7 @@ function whyPodsStay(
   const purpose = wanted?.text ?? forReboot;
   if (own.unschedulable && own.drainedFor === purpose) return `it has been drained for ${purpose}`;
   if (!own.ready) return `${own.name} is not Ready, so that its kubelet could not end the pods`;
+  if (node.servers.length === 0) return own.unschedulable ? 'it is cordoned' : undefined;
   if (!nodes.some((other) => other.name !== own.name && other.ready && !other.unschedulable))
     return 'no other node can take its pods';
   return undefined;

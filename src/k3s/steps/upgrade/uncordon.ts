@@ -15,6 +15,7 @@ export const k3sUncordonStep = nodeStep<NodesSeen>({
   plan(seen, node, host): Plan<NodesSeen> {
     const { name, server, own } = ownNode(node, host, seen);
     if (own === undefined) return unchanged(`no server reports the node ${name}`);
+    if (node.servers.length === 0) return unchanged('only a server can uncordon it');
     if (!own.cordonedByFleet && own.drainedFor === undefined)
       return unchanged(own.unschedulable ? 'somebody else cordoned it' : 'it accepts pods');
     return change(
