@@ -3,16 +3,19 @@ import type { Fact } from '../engine/fact.ts';
 import type { Host } from '../engine/fleet.ts';
 import { type InstalledBinary, installedBinary } from '../k3s/facts/binary.ts';
 import { certificateExpiry } from '../k3s/facts/certificates.ts';
+import type { FailedSnapshot } from '../k3s/facts/failed-snapshot.ts';
 import { type InUse, inUse } from '../k3s/facts/in-use.ts';
 import { movedMember } from '../k3s/facts/member-address.ts';
-import { type K3sNode, k3sNodes } from '../k3s/facts/nodes.ts';
+import { type K3sNode, type K3sNodes, k3sNodes } from '../k3s/facts/nodes.ts';
 import { whyNotReady } from '../k3s/facts/ready.ts';
 import { type ServerData, serverData } from '../k3s/facts/server-data.ts';
 import type { Role } from '../k3s/rules/paths.ts';
 import { withOwnVote } from '../k3s/steps/node/cluster-nodes.ts';
-import { k3sNode, nodeNameOf } from '../k3s/steps/node/node.ts';
+import { type K3sNodeView, k3sNode, nodeNameOf } from '../k3s/steps/node/node.ts';
+import { ownNodeOf } from '../k3s/steps/node/questions.ts';
 import { bringsItsOwnNetwork } from '../k3s/steps/node/readiness.ts';
 import { movedEvidence } from '../k3s/steps/preflight/moved-findings.ts';
+import { scheduleFailureOf } from '../k3s/steps/restore/schedule-failure.ts';
 import type { HostAnswers } from './ask-hosts.ts';
 import { type OpenedFleet, viewOf } from './open-fleet.ts';
 
@@ -49,7 +52,9 @@ export interface StatusQuestions {
   readonly service: Fact<InUse>;
   readonly certificates: ReturnType<typeof certificateExpiry>;
   readonly identity: typeof hostFacts;
-  readonly nodes: typeof k3sNodes | undefined;
+  /** For a server, and for an agent whose server is managed elsewhere. */
+  readonly nodes: Fact<K3sNodes> | undefined;
+  readonly snapshotFailure: Fact<FailedSnapshot | undefined> | undefined;
   readonly moved: ReturnType<typeof movedMember> | undefined;
   readonly data: Fact<ServerData> | undefined;
 }
@@ -61,7 +66,8 @@ export function statusQuestions(opened: OpenedFleet, host: Host, role: Role): St
     service: inUse(role, node.settings.systemdDir),
     certificates: certificateExpiry(node.settings.k3sServerLocation),
     identity: hostFacts,
-    nodes: role === 'server' ? k3sNodes : undefined,
+    nodes: role === 'server' ? k3sNodes : node.servers.length === 0 ? ownNodeOf(node) : undefined,
+    snapshotFailure: scheduleFailureOf(node),
     moved: role === 'server' ? movedMember(node.settings.k3sServerLocation) : undefined,
     data: role === 'server' ? serverData(node.settings.k3sServerLocation) : undefined,
   };
@@ -82,7 +88,7 @@ export function nodeStatus(about: {
   const view = k3sNode(viewOf(host, opened.fleet));
   const name = nodeNameOf(view, answer.of(hostFacts)?.hostname ?? host.name);
   const expiry = answer.of(asked.certificates);
-  const own = answer.of(k3sNodes);
+  const own = asked.nodes && answer.of(asked.nodes);
   const found = about.isElsewhere ? undefined : nodes?.find((one) => one.name === name);
   // While one etcd member is dead, the API can report that a healthy one does not vote.
   const node = found && own !== undefined && 'nodes' in own ? withOwnVote(found) : found;
@@ -94,9 +100,11 @@ export function nodeStatus(about: {
       ? `${movedEvidence(moved.from)} (fleet check says what to do)`
       : service === undefined || nodes === undefined
         ? undefined
-        : about.isElsewhere
-          ? 'it has a cluster of its own'
-          : whyNotReady(node, service, bringsItsOwnNetwork(view));
+        : role === 'agent' && runs && own !== undefined && 'unavailable' in own
+          ? `the API does not answer: ${own.unavailable}`
+          : about.isElsewhere
+            ? 'it has a cluster of its own'
+            : withNetworkHint(whyNotReady(node, service), view);
   return {
     host: host.name,
     node: name,
@@ -115,4 +123,10 @@ export function nodeStatus(about: {
       ? {}
       : { error: answer.failed.message, errorCode: answer.failed.code, fix: answer.failed.fix }),
   };
+}
+
+/** `up` does not wait for a network plugin that the user installs, but until then the node runs no pods. */
+function withNetworkHint(reason: string | undefined, node: K3sNodeView): string | undefined {
+  const lacksPlugin = bringsItsOwnNetwork(node) && /^NotReady: .*network/i.test(reason ?? '');
+  return lacksPlugin ? `no network plugin is installed (flannel-backend: none); ${reason}` : reason;
 }

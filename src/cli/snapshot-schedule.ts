@@ -1,4 +1,6 @@
+import type { FailedSnapshot } from '../k3s/facts/failed-snapshot.ts';
 import { snapshotSchedule } from '../k3s/facts/snapshot-schedule.ts';
+import { scheduleError, scheduleFailureOf } from '../k3s/steps/restore/schedule-failure.ts';
 import { k3sSetting, usesObjectStore } from '../k3s/steps/restore/snapshot-folder.ts';
 import { scheduleOf, sqliteNotStored } from '../k3s/steps/restore/snapshot-schedule.ts';
 import { accessTo } from './access.ts';
@@ -7,7 +9,7 @@ import { refuseWithoutSnapshots, type SeenServer, seenServers } from './cluster-
 import { type Cell, columnText } from './column-text.ts';
 import type { Invocation } from './command.ts';
 import { minute, tellFailed } from './commands/snapshot.ts';
-import type { ExitCode } from './exit-codes.ts';
+import { type ExitCode, exit } from './exit-codes.ts';
 import { type OpenedFleet, openFleet } from './open-fleet.ts';
 
 /** Every user of a node can read its flags, in the unit and in /proc. */
@@ -19,7 +21,7 @@ export async function tellSchedule(invocation: Invocation): Promise<ExitCode> {
   const opened = await openFleet(invocation, { needsCluster: true });
   const servers = await seenServers(invocation, opened);
   refuseWithoutSnapshots(servers);
-  const unscheduled = await serversWithoutTimer(invocation, opened, servers);
+  const { unscheduled, failures } = await scheduleStates(invocation, opened, servers);
   const rows = servers.map((server) => {
     const { host, node, data, snapshots } = server;
     const isSqlite = data?.datastore === 'sqlite';
@@ -35,6 +37,7 @@ export async function tellSchedule(invocation: Invocation): Promise<ExitCode> {
           ? (k3sSetting(node, 'etcd-s3-bucket') ?? k3sSetting(node, 'etcd-s3-config-secret') ?? 'yes')
           : undefined,
       last: scheduled.at(-1)?.at.toISOString(),
+      failed: failures.get(host.name),
       exposed: secretSettings.filter((name) =>
         node.extraArgs.some((arg) => arg === `--${name}` || arg.startsWith(`--${name}=`)),
       ),
@@ -49,7 +52,9 @@ export async function tellSchedule(invocation: Invocation): Promise<ExitCode> {
           row.host,
           row.cron ?? { text: 'switched off', paint: 'yellow' },
           String(row.keep),
-          row.last === undefined ? '-' : minute(new Date(row.last)),
+          row.failed === undefined
+            ? lastText(row.last)
+            : { text: `FAILED; last saved: ${lastText(row.last)}`, paint: 'red' },
           row.objectStore ?? '-',
           row.folder ?? '-',
         ]),
@@ -79,26 +84,47 @@ export async function tellSchedule(invocation: Invocation): Promise<ExitCode> {
       fix: 'Move them to server_config_yaml: fleet writes it to a file that only root can read.',
     });
   }
-  return tellFailed(invocation, servers);
+  if (failures.size > 0) console.errors([...failures].map(([host, failure]) => scheduleError(host, failure)));
+  const code = tellFailed(invocation, servers);
+  return failures.size > 0 ? exit.failed : code;
 }
 
-/** The servers on SQLite that `fleet up` has not given a schedule, although their settings want one. */
-async function serversWithoutTimer(
+function lastText(at: string | undefined): string {
+  return at === undefined ? '-' : minute(new Date(at));
+}
+
+interface ScheduleStates {
+  /** The servers on SQLite that `fleet up` has not given a schedule, although their settings want one. */
+  readonly unscheduled: readonly SeenServer[];
+  /** By inventory name. */
+  readonly failures: ReadonlyMap<string, FailedSnapshot>;
+}
+
+async function scheduleStates(
   invocation: Invocation,
   opened: OpenedFleet,
   servers: readonly SeenServer[],
-): Promise<readonly SeenServer[]> {
-  const onSqlite = servers.filter(
-    ({ node, data }) => data?.datastore === 'sqlite' && !scheduleOf(node, 'sqlite').isDisabled,
-  );
-  if (onSqlite.length === 0) return [];
-  const factFor = ({ node }: SeenServer) => snapshotSchedule(node.settings.systemdDir);
+): Promise<ScheduleStates> {
+  const asked = servers.flatMap((server) => {
+    const failure = server.failed === undefined ? scheduleFailureOf(server.node) : undefined;
+    const timer = snapshotSchedule(server.node.settings.systemdDir);
+    return failure === undefined ? [] : [{ name: server.host.name, server, failure, timer }];
+  });
   const answers = await askHosts(
     await accessTo(opened, invocation),
-    new Map(onSqlite.map((server) => [server.host.name, [factFor(server)]])),
+    new Map(asked.map(({ name, failure, timer }) => [name, [failure, timer]])),
     asRoot,
   );
-  return onSqlite.filter(
-    (server) => answers.find(({ host }) => host === server.host.name)?.of(factFor(server))?.script === '',
-  );
+  const answerOf = new Map(answers.map((answer) => [answer.host, answer]));
+  return {
+    unscheduled: asked.flatMap(({ name, server, timer }) =>
+      server.data?.datastore === 'sqlite' && answerOf.get(name)?.of(timer)?.script === '' ? [server] : [],
+    ),
+    failures: new Map(
+      asked.flatMap(({ name, failure }) => {
+        const failed = answerOf.get(name)?.of(failure);
+        return failed === undefined ? [] : [[name, failed] as const];
+      }),
+    ),
+  };
 }

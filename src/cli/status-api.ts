@@ -1,6 +1,6 @@
 import type { Fact } from '../engine/fact.ts';
 import { heldApiVips } from '../k3s/facts/api-vip.ts';
-import type { Cluster } from '../k3s/inventory/cluster.ts';
+import { type Cluster, firstNodeOf } from '../k3s/inventory/cluster.ts';
 import { settingsOf } from '../k3s/inventory/settings.ts';
 import { normalAddresses } from '../k3s/rules/cidr.ts';
 import {
@@ -45,9 +45,7 @@ export function apiAddress(
 ): ApiAddress {
   const cluster = opened.cluster();
   const { servers } = cluster;
-  const [first] = servers;
-  if (first === undefined) return { url: undefined, virtual: [] };
-  const node = k3sNode(viewOf(first, opened.fleet));
+  const node = k3sNode(viewOf(firstNodeOf(cluster), opened.fleet));
   const url = clientUrl(node);
   const reached = servers.filter((host) => settingsOf(host).kubeconfigServer === url);
   // Several have one address where something balances the load between them.

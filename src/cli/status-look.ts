@@ -1,4 +1,4 @@
-import type { FleetError } from '../core/errors.ts';
+import type { Fault, FleetError } from '../core/errors.ts';
 import type { Fact } from '../engine/fact.ts';
 import type { Host } from '../engine/fleet.ts';
 import { clusterServices } from '../k3s/facts/cluster-services.ts';
@@ -9,10 +9,12 @@ import { type NotRunning, podsNotRunning } from '../k3s/facts/pods.ts';
 import { type SeveralClusters, severalClusters } from '../k3s/rules/membership.ts';
 import type { Role } from '../k3s/rules/paths.ts';
 import { serversSeen } from '../k3s/steps/node/membership.ts';
+import { scheduleError } from '../k3s/steps/restore/schedule-failure.ts';
 import type { HostAnswers, HostAsker } from './ask-hosts.ts';
 import { type NodeStatus, nodeStatus, type StatusQuestions, statusQuestions } from './node-status.ts';
 import type { OpenedFleet } from './open-fleet.ts';
 import { type ApiAddress, apiAddress, vipQuestion } from './status-api.ts';
+import { quorumWarning } from './status-quorum.ts';
 
 /** What one look at a cluster has found. */
 export interface ClusterSeen {
@@ -23,6 +25,9 @@ export interface ClusterSeen {
   readonly strangers: readonly string[];
   readonly several: SeveralClusters | undefined;
   readonly failures: readonly FleetError[];
+  /** Of servers whose last scheduled snapshot has failed. */
+  readonly snapshotErrors?: readonly FleetError[];
+  readonly quorum?: Fault | undefined;
   readonly api: ApiAddress;
   /** `undefined` if no API has told. */
   readonly services: SeenServices | undefined;
@@ -73,8 +78,9 @@ export class ClusterLook {
     this.#vip = vipQuestion(cluster);
   }
 
+  /** Whether one of the hosts can ask the API. */
   get asksServer(): boolean {
-    return this.#asked.some(({ role }) => role === 'server');
+    return this.#asked.some(({ asked }) => asked.nodes !== undefined);
   }
 
   /** @param patienceMs see `HostAsker.ask` */
@@ -104,7 +110,8 @@ export class ClusterLook {
       ),
     );
     const ofCluster = answers.filter(({ host }) => several === undefined || several.largest.includes(host));
-    const found = ofCluster.map(nodesToldBy).find((nodes) => nodes !== undefined);
+    const found =
+      ofCluster.map(nodesToldBy).find((nodes) => nodes !== undefined) ?? this.#ownNodes(answersOf);
     const nodes = this.#asked.flatMap((one) => {
       const answer = answersOf.get(one.host.name);
       if (answer === undefined) return [];
@@ -119,9 +126,23 @@ export class ClusterLook {
       strangers: this.#isLimited ? [] : strangers(found, nodes),
       several,
       failures: answers.flatMap((answer) => answer.failed ?? []),
+      snapshotErrors: this.#asked.flatMap(({ host: { name }, asked: { snapshotFailure } }) => {
+        const failed = snapshotFailure && answersOf.get(name)?.of(snapshotFailure);
+        return failed === undefined ? [] : [scheduleError(name, failed)];
+      }),
+      quorum: found && quorumWarning(found, nodes),
       api: apiAddress(this.opened, this.#vip, ofCluster, this.#isLimited),
       ...servicesIn(told, unreadyNodes(found, nodes)),
     };
+  }
+
+  /** Agents of a server that is managed elsewhere may each read their own Node, and no other. */
+  #ownNodes(answers: ReadonlyMap<string, HostAnswers>): readonly K3sNode[] | undefined {
+    const read = this.#asked.flatMap(({ host, role, asked: { nodes } }) => {
+      const own = role === 'agent' ? nodes && answers.get(host.name)?.of(nodes) : undefined;
+      return own !== undefined && 'nodes' in own ? [own.nodes] : [];
+    });
+    return read.length === 0 ? undefined : read.flat();
   }
 
   #questionsFor({ role, asked }: Asked): readonly Fact<unknown>[] {

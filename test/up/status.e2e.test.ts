@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { kubectl, type Lab, startLab } from './lab.ts';
+import { clusterNodes, doorBefore, kubectl, type Lab, on, startLab } from './lab.ts';
 
 /** `fleet status` says whether people can use what they wanted the cluster for. */
 
@@ -91,4 +91,41 @@ test('--wait says what is missing, and ends when it is there', async () => {
   const ended = await waiting.ended;
   expect(ended.code, ended.stderr).toBe(0);
   expect(ended.stdout).toContain(`default/web: https://${lab.nodes.node('agent-1').address}\n`);
+});
+
+test('a scheduled snapshot that failed is an error, until one succeeds', async () => {
+  const directory = '/var/lib/rancher/k3s/server/db/snapshots';
+  const save = 'systemctl start fleet-k3s-snapshot.service';
+  await on(
+    lab,
+    'server-1',
+    `mkdir -p ${directory} && mount -t tmpfs -o size=4k none ${directory} && ! ${save}; journalctl --sync`,
+  );
+  const failure = /error\[SNAPSHOT_SCHEDULE_FAILED\].*failed at \d{4}-.*No space left on device/s;
+  expect((await lab.cli.run(['status'], { expect: 1 })).stderr).toMatch(failure);
+  expect((await lab.cli.run(['snapshot', 'schedule'], { expect: 1 })).stderr).toMatch(failure);
+  // As after a reboot.
+  await on(lab, 'server-1', 'systemctl reset-failed');
+  const { stdout } = await lab.cli.run(['status', '--output', 'json'], { expect: 1 });
+  expect(JSON.parse(stdout).errors).toMatchObject([{ code: 'SNAPSHOT_SCHEDULE_FAILED', host: 'server-1' }]);
+  await on(lab, 'server-1', `umount ${directory} && ${save} && journalctl --sync`);
+  await lab.cli.run(['snapshot', 'schedule'], { expect: 0 });
+});
+
+test('a node whose k3s is starting has no drift yet', async () => {
+  const door = await doorBefore(lab, 'agent-1', 'k3s-agent');
+  await on(lab, 'agent-1', 'systemctl stop k3s-agent && systemctl start --no-block k3s-agent');
+  const { stdout } = await lab.cli.run(['status'], { expect: 1 });
+  await door.open();
+  expect(stdout).toMatch(/^agent-1 .*not ready .*activating .*\?$/m);
+});
+
+test('nodes without a network plugin are not ready', async () => {
+  await using bare = await startLab({ servers: 1, vars: { server_config_yaml: 'flannel-backend: none\n' } });
+  await bare.cli.up();
+  expect(await clusterNodes(bare.cli)).toMatchObject({ 'server-1': { ready: false } });
+  const { stdout } = await bare.cli.run(['status', '--output', 'json'], { expect: 1 });
+  expect(JSON.parse(stdout).nodes).toMatchObject([
+    { ready: false, reason: expect.stringContaining('no network plugin') },
+  ]);
 });

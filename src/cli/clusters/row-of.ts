@@ -28,10 +28,12 @@ function toldByStatus({
   apiAnswers,
   nodes,
   missing: [missing],
+  errors: [error] = [],
 }: {
   readonly apiAnswers: boolean;
   readonly nodes: readonly NodeStatus[];
   readonly missing: readonly string[];
+  readonly errors?: readonly Fault[];
 }): Told {
   const versions = [...new Set(nodes.flatMap(({ running }) => running ?? []))];
   const drifts = nodes.flatMap(({ drift }) => drift ?? []);
@@ -42,7 +44,7 @@ function toldByStatus({
       .map(({ text }) => text),
     nodes: { ready: nodes.filter(({ ready }) => ready === true).length, all: nodes.length },
     ...(drifts.length === 0 ? {} : { drift: drifts.reduce((sum, steps) => sum + steps, 0) }),
-    fault: whyNotWell(nodes, apiAnswers) ?? (missing === undefined ? undefined : notWell(missing)),
+    fault: whyNotWell(nodes, apiAnswers) ?? error ?? (missing === undefined ? undefined : notWell(missing)),
   };
 }
 

@@ -8,6 +8,7 @@ import { clusterRun } from '../cluster-run.ts';
 import type { Invocation, RunCommand } from '../command.ts';
 import { quietPlan } from '../drive.ts';
 import { exit } from '../exit-codes.ts';
+import type { NodeStatus } from '../node-status.ts';
 import { type OpenedFleet, openFleet } from '../open-fleet.ts';
 import { ClusterLook, type ClusterSeen } from '../status-look.ts';
 import { missingIn } from '../status-missing.ts';
@@ -62,7 +63,7 @@ export const status: RunCommand = async (asInvoked) => {
       const [seen, drift] = await Promise.all([look.look(), driftOf(invocation, opened)]);
       show(invocation, opened.cluster().name, seen, drift);
       const areReady = seen.nodes.every(({ ready, error }) => ready === true && error === undefined);
-      return seen.apiAnswers && areReady ? exit.ok : exit.failed;
+      return seen.apiAnswers && areReady && errorsIn(seen).length === 0 ? exit.ok : exit.failed;
     }
     if (!look.asksServer)
       throw usageError({
@@ -74,13 +75,18 @@ export const status: RunCommand = async (asInvoked) => {
     const seen = await untilWell(look, { forMs }, (text) => console.note(text));
     const missing = missingIn(seen);
     show(invocation, opened.cluster().name, seen, await driftOf(invocation, opened));
-    if (missing.length === 0) return exit.ok;
+    if (missing.length === 0) return errorsIn(seen).length === 0 ? exit.ok : exit.failed;
     console.errors([notWell(missing, forMs)]);
     return exit.failed;
   } finally {
     await asker.close();
   }
 };
+
+/** What has failed besides the nodes. No wait would end it. */
+function errorsIn({ snapshotErrors = [] }: ClusterSeen): readonly FleetError[] {
+  return snapshotErrors;
+}
 
 function notWell(missing: readonly string[], forMs: number): FleetError {
   return new FleetError({
@@ -93,11 +99,17 @@ function notWell(missing: readonly string[], forMs: number): FleetError {
 function show(invocation: Invocation, cluster: string, seen: ClusterSeen, drift: Drift | undefined): void {
   const { console, settings } = invocation;
   const { apiAnswers, strangers, several, failures, services, servicesError, api } = seen;
+  const isStarting = ({ service }: NodeStatus): boolean => service === 'activating';
+  const isApiStarting = !apiAnswers && seen.nodes.some((one) => one.role === 'server' && isStarting(one));
+  // A plan takes a k3s that is still starting, and all that its API cannot list yet, for changes.
   const nodes = seen.nodes.map((one) =>
-    one.error === undefined ? { ...one, drift: drift?.changes.get(one.host) ?? (drift && 0) } : one,
+    one.error === undefined && !isStarting(one) && !isApiStarting
+      ? { ...one, drift: drift?.changes.get(one.host) ?? (drift && 0) }
+      : one,
   );
   const warnings: readonly Fault[] = [
     ...(several === undefined ? [] : [{ code: 'TWO_CLUSTERS', message: several.because, fix: several.fix }]),
+    ...(seen.quorum === undefined ? [] : [seen.quorum]),
     ...(drift?.warnings ?? []),
   ];
   if (settings.output === 'json') {
@@ -108,6 +120,7 @@ function show(invocation: Invocation, cluster: string, seen: ClusterSeen, drift:
       nodes,
       strangers,
       warnings,
+      errors: errorsIn(seen).map((error) => console.withoutSecrets(error.toFault())),
       api,
       charts,
       pods: pods && shownPods(pods).map(({ isStarting: _never, ...pod }) => pod),
@@ -127,7 +140,8 @@ function show(invocation: Invocation, cluster: string, seen: ClusterSeen, drift:
   for (const warning of warnings)
     if (services === undefined || warning.code !== toldByPods) console.warn(warning);
   for (const name of strangers) note(`${name} is in the cluster and not in the inventory.`);
-  if (failures.length > 0) console.errors(failures);
+  const errors = [...failures, ...errorsIn(seen)];
+  if (errors.length > 0) console.errors(errors);
 }
 
 interface Drift {

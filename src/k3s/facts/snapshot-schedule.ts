@@ -5,6 +5,8 @@ import { fleetFolder } from '../rules/paths.ts';
 /** Saves a snapshot of SQLite. systemd or cron runs it, because k3s has no schedule for SQLite. */
 export const scheduledScript = `${fleetFolder}/k3s-snapshot.sh`;
 export const scheduledUnit = 'fleet-k3s-snapshot';
+/** The stderr of cron's last run, if that failed. On a tmpfs, because a full disk is the usual cause. */
+export const cronErrorFile = `/run/${scheduledUnit}.error`;
 
 /** How the host saves snapshots of SQLite by itself. */
 export interface SnapshotSchedule {

@@ -16,6 +16,7 @@ import {
 } from '../../../engine/step.ts';
 import type { ServerData } from '../../facts/server-data.ts';
 import {
+  cronErrorFile,
   type SnapshotSchedule,
   scheduledScript,
   scheduledUnit,
@@ -147,7 +148,10 @@ ExecStart=/bin/sh ${scheduledScript}
 Nice=10
 `;
 
-const job = { name: 'fleet: snapshot of k3s', job: `/bin/sh ${scheduledScript}` };
+const job = {
+  name: 'fleet: snapshot of k3s',
+  job: `/bin/sh ${scheduledScript} 2> ${cronErrorFile} && rm -f ${cronErrorFile}`,
+};
 
 function wantedSchedule(
   now: SnapshotSchedule,
@@ -208,7 +212,12 @@ function actionsFor(wanted: SnapshotSchedule, { settings }: K3sNodeView): readon
 }
 
 function writeCrontab(text: string): Action {
-  return { kind: 'run', what: 'write the crontab of root', script: sh`printf %s ${text} | crontab -` };
+  return {
+    kind: 'run',
+    what: 'write the crontab of root',
+    danger: 'none',
+    script: sh`printf %s ${text} | crontab -`,
+  };
 }
 
 function without({ schedule }: Seen, { settings }: K3sNodeView): Plan<Seen> {
@@ -230,6 +239,7 @@ function without({ schedule }: Seen, { settings }: K3sNodeView): Plan<Seen> {
     [
       crontab === undefined ? stop : writeCrontab(crontab),
       { kind: 'remove', path: scheduledScript, danger: 'none' },
+      ...(crontab === undefined ? [] : [{ kind: 'remove', path: cronErrorFile, danger: 'none' } as const]),
     ],
     { after: { schedule: wanted } },
   );
