@@ -1,4 +1,5 @@
-# `fleet snapshot restore --back`: undoes a restore that failed before etcd was reset. `restore_target` is its server.
+# `fleet snapshot restore --back`: undoes a restore that failed before etcd was reset. `restore_target` is its server. With
+# `restore_lost` there was no cluster before, and a start of k3s would begin a new one.
 
 - name: Earlier databases
   hosts: "{{ server_group | default('server') }}"
@@ -23,6 +24,7 @@
   any_errors_fatal: true
   steps:
     - name: Use the cluster's token
+      when: not (restore_lost | default(false))
       k3s_token_held:
         from: "{{ restore_target }}"
 
@@ -32,6 +34,7 @@
   become: true
   steps:
     - name: Start stopped servers together
+      when: not (restore_lost | default(false))
       k3s_quorum:
 
 - name: Servers
@@ -41,8 +44,11 @@
   serial: 1
   steps:
     - name: Start or restart k3s
+      when: not (restore_lost | default(false))
       k3s_service:
     - name: Node is ready
+      when: not (restore_lost | default(false))
       k3s_ready:
     - name: Keep the working state for a rollback
+      when: not (restore_lost | default(false))
       k3s_keep:

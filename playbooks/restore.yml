@@ -1,12 +1,24 @@
 # `fleet snapshot restore`. Databases are moved aside and reported, never deleted. After an interruption the next run continues.
 # `restore_target` is the server that restores the snapshot, and `restore_stamp` is part of the names of moved databases.
-# `restore_sqlite` says that the cluster is a single server on SQLite, whose snapshots fleet restores itself.
+# `restore_sqlite` says that the cluster is a single server on SQLite, whose snapshots fleet restores itself. `restore_lost` says that no
+# server has data of the cluster, and `restore_installs` that the target has no k3s.
 
 - name: Snapshot before the restore
   hosts: "{{ restore_target }}"
   gather_facts: false
   become: true
   steps:
+    - name: Check the new server
+      when: restore_installs | default(false)
+      block:
+        - name: Check that the folder has the files for every node
+          k3s_airgap:
+            allow_reboot: "{{ allow_reboot | default(false) }}"
+          when: airgap_dir | default('', true) | string | length > 0
+        - name: Check the k3s release
+          k3s_release:
+        - name: Check the requirements of k3s
+          k3s_preflight:
     - name: Save a snapshot of the present state
       when: not restore_goes_on
       k3s_snapshot:
@@ -17,12 +29,36 @@
         snapshot: "{{ restore_snapshot }}"
         file: "{{ restore_file | default(omit) }}"
         stored: "{{ restore_stored }}"
+        empty: "{{ restore_lost | default(false) }}"
         stamp: "{{ restore_stamp }}"
     - name: Unpack and check the snapshot
       when: restore_sqlite
       k3s_restore_unpacked:
         snapshot: "{{ restore_snapshot }}"
         token: "{{ restore_token | default(omit) }}"
+    # k3s does not start before it has the snapshot: it would begin a new cluster, which the agents would find.
+    - name: Install k3s on the new server
+      when: restore_installs | default(false)
+      block:
+        - import: prereq.yml
+        - name: Stage the k3s release
+          k3s_stage:
+        - name: Container images
+          k3s_images:
+        - name: Private registries
+          k3s_registries:
+        - name: Own configuration
+          k3s_config:
+        - name: Membership in the cluster
+          k3s_membership:
+        - name: Activate k3s' SELinux policy
+          k3s_policy_boot:
+            allow_reboot: "{{ allow_reboot | default(false) }}"
+            reboot_timeout: "{{ reboot_timeout | default(600) }}"
+        - name: k3s binary
+          k3s_binary:
+        - name: Unit, environment and scripts
+          k3s_install:
 
 # All servers must be stopped before any database is changed.
 - name: Stop all servers
@@ -95,6 +131,24 @@
     - name: Keep the working state for a rollback
       k3s_keep:
 
+- name: Files that were lost with the server
+  hosts: "{{ restore_target }}"
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  steps:
+    - name: Write them again
+      when: restore_lost | default(false)
+      block:
+        - name: Share the virtual address
+          k3s_api_vip:
+        - name: Scheduled snapshots of SQLite
+          k3s_snapshot_schedule:
+        - name: Charts of the airgap folder
+          k3s_charts:
+        - name: Own manifests
+          k3s_manifests:
+
 # The Nodes of the agents in the snapshot can be outdated or missing.
 - name: Agents join the restored cluster
   hosts: "{{ agent_group | default('agent') }}"
@@ -103,6 +157,17 @@
   serial: 25%
   max_fail_percentage: 0
   steps:
+    - name: Find the new server
+      when: restore_lost | default(false)
+      block:
+        - name: Names of all nodes in /etc/hosts
+          k3s_hosts:
+        - name: Firewall
+          k3s_firewall:
+            api_clients: "{{ firewall_api_clients | default(['any']) }}"
+        - name: Use the address of the new server
+          k3s_restore_address:
+            target: "{{ restore_target }}"
     - name: Use the cluster's token
       k3s_token_held:
         from: "{{ restore_target }}"

@@ -105,6 +105,7 @@ export { k3sReleaseStep } from '../k3s/steps/preflight/release.ts';
 export { k3sRemovedApisStep } from '../k3s/steps/preflight/removed-apis.ts';
 export { k3sUpgradableStep } from '../k3s/steps/preflight/upgradable.ts';
 export { k3sUpgradePathStep } from '../k3s/steps/preflight/upgrade-path.ts';
+export { k3sRestoreAddressStep } from '../k3s/steps/restore/restore-address.ts';
 export { k3sRestoreAsideStep } from '../k3s/steps/restore/restore-aside.ts';
 export { k3sRestoreBackStep } from '../k3s/steps/restore/restore-back.ts';
 export { k3sRestoreBeginStep } from '../k3s/steps/restore/restore-begin.ts';

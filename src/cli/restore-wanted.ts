@@ -40,7 +40,7 @@ export function wantedRestore(
   const candidates =
     file === undefined && !stored
       ? servers.filter(({ snapshots }) => snapshots?.files.some(({ name }) => name === snapshot) === true)
-      : servers.filter(({ there }) => there?.args !== undefined);
+      : [...servers.filter(({ there }) => there?.args !== undefined), ...servers];
   const begun = servers.find(({ restore }) => restore?.pending?.snapshot === snapshot);
   const target = begun ?? candidates[0];
   if (target === undefined) {
@@ -48,13 +48,8 @@ export function wantedRestore(
     const near = nearest(snapshot, names);
     throw usageError({
       code: 'SNAPSHOT_UNKNOWN',
-      ...(file === undefined
-        ? {
-            message: `${JSON.stringify(given)} is no file here, and no server has a snapshot of that name`,
-            fix:
-              near === undefined ? 'See fleet snapshot ls.' : `Did you mean ${near}? See fleet snapshot ls.`,
-          }
-        : { message: 'no server has k3s installed to restore it on', fix: 'Install it: fleet up.' }),
+      message: `${JSON.stringify(given)} is no file here, and no server has a snapshot of that name`,
+      fix: near === undefined ? 'See fleet snapshot ls.' : `Did you mean ${near}? See fleet snapshot ls.`,
     });
   }
   const stamp = begun?.restore?.pending?.stamp ?? stampOf(now);

@@ -49,12 +49,13 @@ export async function sealToken(token: Secret, seal: Seal): Promise<string> {
 }
 
 /**
- * The token in a file that `sealToken` or age itself made.
+ * The token in a file that `sealToken` or age itself made, or in one that has nothing else, such as `server/token`.
  * @throws FleetError NO_PASSPHRASE, PASSPHRASE_WRONG or FILE_UNREADABLE
  */
 export async function openToken(path: string, { flags }: Invocation): Promise<Secret> {
   const { armor, Decrypter } = await import('age-encryption');
   const text = await readNamedFile(path);
+  if (/^\S+$/.test(text.trim())) return new Secret(text.trim());
   const decrypter = new Decrypter();
   const identity = flags.text('identity');
   if (identity === undefined)

@@ -42,9 +42,12 @@ export function refuseOtherDatastore(snapshot: string, { data, host, node }: See
     message: isOfSqlite
       ? `${oneLine(snapshot)} is a snapshot of SQLite, and ${host.name} uses etcd`
       : `${oneLine(snapshot)} is no snapshot of SQLite, which ${host.name} uses`,
-    fix: isOfSqlite
-      ? 'Restore it on a single server without cluster-init: fleet reset, take cluster-init out of server_config_yaml, fleet up, and restore. To return to etcd then, set cluster-init again and run fleet up.'
-      : 'Convert the server to etcd first: set `cluster-init: true` in server_config_yaml and run fleet up.',
+    fix:
+      data?.datastore === 'none'
+        ? 'Take cluster-init out of server_config_yaml and restore. To move to etcd afterwards, set it again and run fleet up.'
+        : isOfSqlite
+          ? 'Restore it on a single server without cluster-init: fleet reset, take cluster-init out of server_config_yaml, fleet up, and restore. To return to etcd then, set cluster-init again and run fleet up.'
+          : 'Convert the server to etcd first: set `cluster-init: true` in server_config_yaml and run fleet up.',
     blame: 'usage',
   });
 }

@@ -14,6 +14,7 @@ import type { Invocation } from './command.ts';
 import { confirmCluster } from './confirm-cluster.ts';
 import { driveApply, drivePlan } from './drive.ts';
 import { type ExitCode, exit } from './exit-codes.ts';
+import { areAllLost, survivingToken, tokenForEmptyServer } from './lost-server.ts';
 import type { OpenedFleet } from './open-fleet.ts';
 import { type RestoreWanted, wantedRestore } from './restore-wanted.ts';
 import { openToken, tokenSuffix } from './sealed-token.ts';
@@ -38,17 +39,31 @@ export async function restoreSnapshot(
   const servers = presentServers(opened, seen, gone);
   // Halfway through a restore a server has no database, as if it were external.
   if (servers.every(({ restore }) => restore?.pending === undefined)) refuseWithoutSnapshots(servers);
-  const blank = await hostsWithoutK3s(
+  const withoutK3s = await hostsWithoutK3s(
     invocation,
     opened,
     opened.cluster().nodes.filter(({ name }) => !gone.includes(name)),
   );
-  const remaining = withoutHosts(opened, [...gone, ...blank]);
-  if (flags.has('back')) return goBack(invocation, remaining, servers);
+  const isLost = areAllLost(servers);
+  if (flags.has('back')) {
+    const taking = servers
+      .filter(({ restore }) => restore?.pending !== undefined)
+      .map(({ host }) => host.name);
+    return goBack(
+      invocation,
+      withoutHosts(opened, [...gone, ...withoutK3s.filter((name) => !taking.includes(name))]),
+      servers,
+    );
+  }
   const wanted = wantedRestore(invocation.arguments[1], flags.has('s3'), servers, new Date());
+  const target = wanted.target.host.name;
+  const blank = withoutK3s.filter((name) => name !== target);
+  const remaining = withoutHosts(opened, [...gone, ...blank]);
   refuseOtherDatastore(wanted.snapshot, wanted.target);
   if (wanted.stored) refuseWithoutObjectStore(wanted.target);
-  const token = await tokenFor(invocation, wanted);
+  const token = isLost
+    ? tokenForEmptyServer(await tokenOfLost(invocation, opened, wanted), oneLine(wanted.snapshot), target)
+    : await tokenFor(invocation, wanted);
   if (token !== undefined) console.redactor.add(token);
   const note = noteFor(wanted.target, opened, token);
   const restore = await clusterRun(
@@ -57,7 +72,7 @@ export async function restoreSnapshot(
       command: 'snapshot',
       playbook: 'restore',
       vars: {
-        restore_target: wanted.target.host.name,
+        restore_target: target,
         restore_snapshot: wanted.snapshot,
         ...(wanted.file === undefined ? {} : { restore_file: wanted.file }),
         restore_stored: wanted.stored,
@@ -65,6 +80,10 @@ export async function restoreSnapshot(
         restore_stamp: wanted.stamp,
         restore_goes_on: wanted.goesOn,
         restore_gone: gone,
+        restore_lost: isLost,
+        restore_installs: wanted.target.there?.args === undefined,
+        // Servers that do not answer were named by --gone.
+        ...(isLost ? { force_bootstrap: true } : {}),
         restore_note: note,
         ...(token === undefined ? {} : { restore_token: token }),
       },
@@ -131,7 +150,7 @@ function presentServers(
     throw usage(
       'NO_SERVER',
       'no server is left to restore on',
-      'Put a new machine into the server group and run fleet up.',
+      'Put a new machine into the server group, and run this again.',
     );
   return servers;
 }
@@ -181,6 +200,22 @@ async function tokenFor(invocation: Invocation, wanted: RestoreWanted): Promise<
   return file === undefined ? undefined : tokenAt(wanted.target.oldTokens, file.at);
 }
 
+/** Nobody needs the passphrase of a sealed token while the inventory or an agent has a token. A wrong one does not open the snapshot. */
+async function tokenOfLost(
+  invocation: Invocation,
+  opened: OpenedFleet,
+  wanted: RestoreWanted,
+): Promise<Secret | undefined> {
+  const surviving = await survivingToken(invocation, opened, wanted.target);
+  try {
+    return (await tokenFor(invocation, wanted)) ?? surviving;
+  } catch (thrown) {
+    const isOptional = surviving !== undefined && invocation.flags.text('token') === undefined;
+    if (isOptional && thrown instanceof FleetError && thrown.code === 'NO_PASSPHRASE') return surviving;
+    throw thrown;
+  }
+}
+
 /** Undoes a restore that failed before it replaced any data. */
 async function goBack(
   invocation: Invocation,
@@ -193,14 +228,14 @@ async function goBack(
   if (
     target === undefined ||
     pending === undefined ||
-    (pending.phase === 'reset' && !isSqliteSnapshot(pending.snapshot))
+    (pending.phase === 'reset' && (!isSqliteSnapshot(pending.snapshot) || pending.isOnEmpty === true))
   ) {
     throw new FleetError({
       code: 'NOTHING_TO_TAKE_BACK',
       message:
         pending === undefined
           ? 'there is no interrupted restore'
-          : `${pending.snapshot} is restored already, and only the other servers are missing`,
+          : `${pending.snapshot} is restored already, and only the other nodes are missing`,
       fix:
         pending === undefined
           ? 'To undo a finished restore, restore the snapshot before-restore-… (fleet snapshot ls).'
@@ -212,7 +247,11 @@ async function goBack(
     {
       command: 'snapshot',
       playbook: 'restore-back',
-      vars: { restore_stamp: pending.stamp, restore_target: target.host.name },
+      vars: {
+        restore_stamp: pending.stamp,
+        restore_target: target.host.name,
+        restore_lost: pending.isOnEmpty === true,
+      },
     },
     opened,
   );

@@ -70,7 +70,7 @@ async function token(invocation: Invocation): Promise<ExitCode> {
   if (code !== exit.ok || settings.check) return code;
   if (note !== '') {
     console.note(
-      `The inventory still has the old token: put the one in ${note} (only you can read it) in its place, then delete that file. Until then fleet up refuses.`,
+      `The inventory still has the old token. Put the one in ${note} (only you can read it) in its place, then delete that file. Until then fleet up refuses.`,
     );
   }
   console.note(

@@ -9,6 +9,13 @@ export interface PendingRestore {
   readonly snapshot: string;
   /** `reset`: the etcd of this server has the data of the snapshot. */
   readonly phase: 'begun' | 'reset';
+  /** No server had data when it began, so that there is no cluster to go back to. */
+  readonly isOnEmpty?: true;
+}
+
+/** The lines of the marker. Older releases of fleet write and read only the first three. */
+export function markerLines({ stamp, snapshot, phase, isOnEmpty }: PendingRestore): readonly string[] {
+  return [stamp, snapshot, phase, ...(isOnEmpty === true ? ['empty'] : [])];
 }
 
 /** The state of restores on a server. */
@@ -64,14 +71,19 @@ done
 if [ -d ${nextDatabase(dataFolder)} ]; then echo unfinished; fi
 true`,
     parse: ({ stdout }) => {
-      const [stamp, snapshot, phase] = linesOf(stdout, 'marker');
+      const [stamp, snapshot, phase, empty] = linesOf(stdout, 'marker');
       const keptFolders = linesOf(stdout, 'kept');
       const isHalfMoved = /^unfinished$/m.test(stdout);
       return {
         pending:
           stamp === undefined || snapshot === undefined
             ? undefined
-            : { stamp, snapshot, phase: phase === 'reset' ? 'reset' : 'begun' },
+            : {
+                stamp,
+                snapshot,
+                phase: phase === 'reset' ? 'reset' : 'begun',
+                ...(empty === 'empty' ? { isOnEmpty: true } : {}),
+              },
         movedAside: isHalfMoved
           ? []
           : keptFolders.flatMap((folder) => /\/db-before-restore-([\d-]+)$/.exec(folder)?.[1] ?? []),

@@ -1,6 +1,6 @@
 import { Type } from '@sinclair/typebox';
 import { text } from '../../../ansible/steps/arguments.ts';
-import { sh } from '../../../core/shell.ts';
+import { type ShellScript, sh } from '../../../core/shell.ts';
 import { ask } from '../../../engine/fact.ts';
 import { change, defineStep, refuse, unchanged } from '../../../engine/step.ts';
 import { isStopped } from '../../facts/in-use.ts';
@@ -40,7 +40,7 @@ export const k3sRestoreBackStep = defineStep({
     const isMoved = seen.state.movedAside.includes(args.stamp);
     if (!isTarget && !isMoved && seen.state.isHalfMoved !== true)
       return unchanged('this restore moved nothing');
-    if (!isStopped(seen.service)) {
+    if (seen.service.state !== 'absent' && !isStopped(seen.service)) {
       return refuse(`k3s is ${seen.service.state}`, 'Stop the servers first: fleet stop --limit server.');
     }
     const aside = asideFolder(folder, args.stamp);
@@ -71,6 +71,7 @@ if [ -d "$aside" ]; then
   sync; mv "$aside" ${next}
 fi
 ${endMove(folder)}
+${seen.state.pending?.isOnEmpty === true ? emptyAgain(folder) : []}
 for name in ${[...rotationFiles]}; do
   from=${folder}/server/$name-before-restore-${args.stamp}
   if [ -e "$from" ]; then mv "$from" ${folder}/server/"$name"; fi
@@ -91,3 +92,9 @@ rm -f ${restoreMarker(folder)}; sync`,
     );
   },
 });
+
+/** All that the server has was made by the restore, and would look like a cluster to `fleet up`. */
+function emptyAgain(dataFolder: string): ShellScript {
+  return sh`for shared in ${[...sharedOfCluster]}; do server_kind "$shared"; delete_own "$kind" ${dataFolder}/server/"$shared"; done
+delete_own database ${dataFolder}/server/db`;
+}

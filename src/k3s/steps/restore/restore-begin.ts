@@ -1,13 +1,23 @@
 import { posix } from 'node:path';
 import { Type } from '@sinclair/typebox';
 import { flag, optional, text } from '../../../ansible/steps/arguments.ts';
+import { sh } from '../../../core/shell.ts';
 import type { Action } from '../../../engine/action.ts';
 import { ask, askControl } from '../../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../../engine/step.ts';
 import type { Installation } from '../../facts/installation.ts';
 import { type LocalSnapshot, localSnapshot, noLocalSnapshot } from '../../facts/local-snapshot.ts';
-import { type RestoreState, restoreMarker, restoreState } from '../../facts/restore-state.ts';
+import {
+  markerLines,
+  type PendingRestore,
+  type RestoreState,
+  restoreMarker,
+  restoreState,
+} from '../../facts/restore-state.ts';
 import { type SnapshotFolder, snapshotFolder } from '../../facts/snapshots.ts';
+import { writtenRecord } from '../../facts/written-files.ts';
+import { fleetFolder } from '../../rules/paths.ts';
+import { isSqliteSnapshot } from '../../rules/sqlite-snapshot.ts';
 import { k3sNode } from '../node/node.ts';
 import { askInstallation } from '../node/questions.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
@@ -20,6 +30,7 @@ const args = Type.Object(
     stored: optional(
       flag('Whether the snapshot is in the object store of the server’s config, instead of the folder.'),
     ),
+    empty: optional(flag('Whether no server has data of the cluster. k3s may then be installed afterwards.')),
     stamp: text('Identifies this restore and what it moves, `20261121-003000`.'),
   },
   { additionalProperties: false },
@@ -50,7 +61,7 @@ export const k3sRestoreBeginStep = defineStep<typeof args, Seen>({
   plan(seen, args, host): Plan<Seen> {
     const { k3sServerLocation } = k3sNode(host).settings;
     const { pending } = seen.state;
-    if (seen.there.args === undefined) {
+    if (seen.there.args === undefined && args.empty !== true) {
       return refuse('k3s is not installed', 'Install it: fleet up. Then restore.');
     }
     const found = seen.snapshots.files.find(({ name }) => name === args.snapshot);
@@ -61,27 +72,26 @@ export const k3sRestoreBeginStep = defineStep<typeof args, Seen>({
     if (isThere && pending?.stamp === args.stamp && pending.snapshot === args.snapshot) {
       return unchanged(`the restore of ${args.snapshot} has begun`);
     }
-    const write = rootFile(restoreMarker(k3sServerLocation), `${args.stamp}\n${args.snapshot}\nbegun\n`);
-    const actions: readonly [Action, ...Action[]] =
-      isThere || args.file === undefined
-        ? [write]
-        : [
-            makeFolder(seen.snapshots.folder, true),
-            {
-              kind: 'upload',
-              source: { from: 'file', path: args.file },
-              path: posix.join(seen.snapshots.folder, args.snapshot),
-              mode: '0600',
-              owner: 'root',
-              group: 'root',
-            },
-            write,
-          ];
-    return change(`${args.snapshot} is to be restored`, actions, {
+    const begun: PendingRestore = {
+      stamp: args.stamp,
+      snapshot: args.snapshot,
+      phase: 'begun',
+      ...(args.empty === true ? { isOnEmpty: true } : {}),
+    };
+    const write = rootFile(restoreMarker(k3sServerLocation), `${markerLines(begun).join('\n')}\n`);
+    const [first = write, ...rest] = [
+      // All users need the programs that k3s unpacks into its data directory.
+      ...(args.empty === true
+        ? [makeFolder(k3sServerLocation), makeFolder(`${k3sServerLocation}/server`, true)]
+        : []),
+      ...(isThere || args.file === undefined ? [] : upload(args.file, seen.snapshots.folder, args.snapshot)),
+      write,
+    ];
+    return change(`${args.snapshot} is to be restored`, [first, ...rest], {
       after: {
         state: {
           ...seen.state,
-          pending: { stamp: args.stamp, snapshot: args.snapshot, phase: 'begun' },
+          pending: begun,
         },
         snapshots: {
           ...seen.snapshots,
@@ -98,6 +108,28 @@ export const k3sRestoreBeginStep = defineStep<typeof args, Seen>({
     });
   },
 });
+
+/** A removal of k3s knows a snapshot by the time at the end of its name, or by fleet's record. */
+function upload(file: string, folder: string, name: string): readonly Action[] {
+  const path = posix.join(folder, name);
+  const record: Action = {
+    kind: 'run',
+    what: `record ${name} as a file of fleet`,
+    script: sh`mkdir -p ${fleetFolder} && umask 077 && sha256sum ${path} >> ${writtenRecord}`,
+  };
+  return [
+    makeFolder(folder, true),
+    {
+      kind: 'upload',
+      source: { from: 'file', path: file },
+      path,
+      mode: '0600',
+      owner: 'root',
+      group: 'root',
+    },
+    ...(/-\d{10}(?:\.zip)?$/.test(name) || isSqliteSnapshot(name) ? [] : [record]),
+  ];
+}
 
 /**
  * Compares the sizes. That is enough, because k3s checks the checksum in the snapshot, and the name contains its time

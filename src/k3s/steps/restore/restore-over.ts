@@ -13,9 +13,9 @@ export const k3sRestoreOverStep = nodeStep({
   plan(seen) {
     for (const [server, state] of seen.servers) {
       if (state?.pending?.phase !== 'begun') continue;
-      const { snapshot } = state.pending;
+      const { snapshot, isOnEmpty } = state.pending;
       return refuse(
-        `a restore of ${snapshot} was interrupted on ${server}, and the other servers have no database`,
+        `a restore of ${snapshot} was interrupted on ${server}, and ${isOnEmpty === true ? 'no server has a database' : 'the other servers have no database'}`,
         `Finish it: fleet snapshot restore ${snapshot}. Or undo it: fleet snapshot restore --back.`,
       );
     }

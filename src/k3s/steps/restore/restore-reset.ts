@@ -6,7 +6,13 @@ import { change, defineStep, type HostView, type Plan, refuse, unchanged } from 
 import { type InUse, isStopped } from '../../facts/in-use.ts';
 import type { Installation } from '../../facts/installation.ts';
 import { oldTokensFolder } from '../../facts/old-tokens.ts';
-import { type RestoreState, restoreMarker, restoreState, rotationFiles } from '../../facts/restore-state.ts';
+import {
+  markerLines,
+  type RestoreState,
+  restoreMarker,
+  restoreState,
+  rotationFiles,
+} from '../../facts/restore-state.ts';
 import type { ServerData } from '../../facts/server-data.ts';
 import { binaryPath, unitName } from '../../rules/paths.ts';
 import { k3sNode } from '../node/node.ts';
@@ -143,7 +149,7 @@ if [ "$code" = 0 ]; then
   for name in ${[...rotationFiles]}; do
     if [ -e ${folder}/"$name" ]; then mv ${folder}/"$name" ${folder}/"$name"-before-restore-${args.stamp}; fi
   done
-  printf '%s\n' ${args.stamp} ${args.snapshot} reset > ${marker}.new && sync && mv ${marker}.new ${marker} && rm -f "$log"
+  printf '%s\n' ${markerLines({ ...seen.state.pending, stamp: args.stamp, snapshot: args.snapshot, phase: 'reset' })} > ${marker}.new && sync && mv ${marker}.new ${marker} && rm -f "$log"
 else
   rm -f "$old"
   for database in ${folder}/db/etcd-old-*; do

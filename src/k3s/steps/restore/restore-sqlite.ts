@@ -9,6 +9,7 @@ import { change, defineStep, type Plan, refuse, unchanged } from '../../../engin
 import { type InUse, isStopped } from '../../facts/in-use.ts';
 import {
   asideFolder,
+  markerLines,
   type RestoreState,
   restoreMarker,
   restoreState,
@@ -168,7 +169,7 @@ ${setAsideFromServer(
 # k3s starts with this token, unless its settings have one.
 if [ ! -e "$aside/token" ] && [ -e "$server/token" ]; then cp -p "$server/token" "$aside/.fleet-token~"; mv "$aside/.fleet-token~" "$aside/token"; fi
 copy_own database "$work" "$server/db"
-printf '%s\n' ${args.stamp} ${args.snapshot} reset > ${marker}.new; sync; mv ${marker}.new ${marker}
+printf '%s\n' ${markerLines({ ...pending, snapshot: args.snapshot, phase: 'reset' })} > ${marker}.new; sync; mv ${marker}.new ${marker}
 rm -rf "$work"
 # A new machine had nothing to keep.
 rmdir "$aside" 2> /dev/null || true`,

@@ -1,5 +1,7 @@
 import { Type } from '@sinclair/typebox';
 import { text } from '../../../ansible/steps/arguments.ts';
+import { sh } from '../../../core/shell.ts';
+import type { Action } from '../../../engine/action.ts';
 import { ask, askOn } from '../../../engine/fact.ts';
 import { change, defineStep, type Plan, unchanged } from '../../../engine/step.ts';
 import { type InUse, isStopped } from '../../facts/in-use.ts';
@@ -39,6 +41,18 @@ export const k3sRestoreStoppedStep = defineStep<typeof args, Seen>({
     const unit = unitName(k3sNode(host).role);
     const { pending } = seen.target;
     if (seen.service.state === 'absent') return unchanged('k3s is not installed');
+    // `k3s_service` enables it again.
+    if (pending?.isOnEmpty === true && pending.phase === 'begun' && seen.service.enabled) {
+      const disable = disableAction(unit);
+      return change(
+        'after a reboot it would begin a new cluster',
+        isStopped(seen.service) ? [disable] : [disable, stopAction(unit)],
+        {
+          touches: ['k3s:server-data:*'],
+          after: { service: { ...seen.service, state: 'inactive', enabled: false } },
+        },
+      );
+    }
     if (isStopped(seen.service)) return unchanged(`${unit} is stopped`);
     const isPast = pending?.phase === 'reset';
     if (isPast && host.name === args.target) return unchanged('its database has been restored');
@@ -50,3 +64,12 @@ export const k3sRestoreStoppedStep = defineStep<typeof args, Seen>({
     });
   },
 });
+
+function disableAction(unit: string): Action {
+  return {
+    kind: 'run',
+    what: `disable ${unit} until it has the snapshot`,
+    danger: 'none',
+    script: sh`if [ -d /run/systemd/system ]; then systemctl disable --quiet ${unit}; else rc-update del ${unit} default > /dev/null; fi`,
+  };
+}
