@@ -28,7 +28,7 @@ export interface PlayOptions {
   readonly tags?: readonly string[];
   readonly skipTags?: readonly string[];
   /** The names of the only hosts that plays may choose. */
-  readonly limit?: ReadonlySet<string> | string;
+  readonly limit?: ReadonlySet<string>;
   /** Variables that describe the command line: `ansible_limit`, `ansible_diff_mode` … */
   readonly commandLine?: Readonly<Record<string, unknown>>;
   /** For `order: shuffle`: a number from 0 to 1. */

@@ -9,7 +9,7 @@ import { templateNow, type Words, wordValue } from './settings.ts';
 export interface HostChoice {
   readonly fleet: Fleet;
   /** The names of the only hosts that may be chosen. */
-  readonly limit?: ReadonlySet<string> | string;
+  readonly limit?: ReadonlySet<string>;
   /** For `order: shuffle`: a number from 0 to 1. */
   readonly random?: () => number;
   /** The variables of a `localhost` that is not in the inventory. */
@@ -26,8 +26,7 @@ export function hostsOf(
   const { fleet, limit } = choice;
   const where = words.get('hosts')?.node.place ?? { file: context.file };
   let hosts = selected(context, pattern, where, choice);
-  const kept = typeof limit === 'string' ? new Set(limit.split(',')) : limit;
-  if (kept !== undefined) hosts = hosts.filter((host) => kept.has(host.name));
+  if (limit !== undefined) hosts = hosts.filter((host) => limit.has(host.name));
   const order = String(templateNow(context, wordValue(words, 'order'), where) ?? 'inventory');
   if (order === 'shuffle') return shuffled(hosts, choice.random ?? Math.random);
   if (!/^(?:reverse_inventory|(?:reverse_)?sorted)$/.test(order)) return hosts;
