@@ -4,8 +4,11 @@ import { usageError } from '../../core/errors.ts';
 import { expandHome } from '../../core/local-system.ts';
 import type { ControlMachine } from '../jinja/control-machine.ts';
 import { TemplateError } from '../jinja/error.ts';
-import { isFolder, realPath, stateOf } from './control-machine.ts';
+import { entriesOf, isFolder, realPath, stateOf } from './control-machine.ts';
 import type { InventoryFiles } from './inventory-files.ts';
+
+/** Links can make a small directory endless. */
+const MOST_ENTRIES = 20_000;
 
 /**
  * Keeps an inventory that nobody has reviewed yet to its own project: it runs no program, and reads no file elsewhere and no
@@ -56,6 +59,33 @@ export class Confinement {
         return inner.matching(pattern).map(within);
       },
     };
+  }
+
+  /**
+   * Whether reading the first of these paths that exists would leave the project, also through a link in a directory. Nothing outside is
+   * touched, so that the answer does not reveal what exists there.
+   * @throws FleetError FILE_UNREADABLE for a directory with too many entries
+   */
+  leadsOutside(candidates: readonly string[]): boolean {
+    // With `..` after a link, the file that is read depends on who resolves the path.
+    if (candidates.some((path) => realPath(path) !== realPath(resolve(path)))) return true;
+    const found = candidates.find((path) => !this.#isInside(realPath(path)) || existsSync(path));
+    if (found === undefined) return false;
+    const paths = [found];
+    for (const path of paths) {
+      const real = realPath(path);
+      if (!this.#isInside(real) || stateOf(real).kind === 'other') return true;
+      if (isFolder(real))
+        for (const name of entriesOf(real))
+          if (name !== '.git' || stateOf(join(real, name)).isLink) paths.push(join(real, name));
+      if (paths.length > MOST_ENTRIES)
+        throw usageError({
+          code: 'FILE_UNREADABLE',
+          message: `${found} has more than ${MOST_ENTRIES} entries, or links in a loop`,
+          fix: 'Name the directory that has only the needed files.',
+        });
+    }
+    return false;
   }
 
   /** A path that a person named may be anywhere. In a project, no link leads out of it. */

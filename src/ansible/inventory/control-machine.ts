@@ -88,7 +88,8 @@ function statOf(ask: () => Stats): Stats | undefined {
 export function realPath(path: string): string {
   accesses += 1;
   try {
-    return realpathSync(path);
+    // Node's own implementation removes `..` before it follows links, and the system after.
+    return path.includes('..') ? realpathSync.native(path) : realpathSync(path);
   } catch {
     const above = dirname(path);
     return above === path ? path : join(realPath(above), path.slice(above.length).replace(/^\/+/, ''));

@@ -1,3 +1,5 @@
+import { inventoryLimits } from './inventory-limits.ts';
+
 /** The host names of one inventory entry, with its port if it has one. */
 export interface ExpandedHosts {
   readonly names: readonly string[];
@@ -9,8 +11,11 @@ export class HostRangeError extends Error {
   override readonly name = 'HostRangeError';
 }
 
-/** The most hosts of one entry; more are a mistake. */
-const MOST_HOSTS = 100_000;
+/** How many hosts an entry means, without expanding it. @throws HostRangeError for an invalid range */
+export function countHosts(pattern: string): number {
+  const host = splitPort(pattern)?.host ?? pattern;
+  return host.includes('[') ? countOf(partsOf(host)) : 1;
+}
 
 /**
  * Expands `node[01:20]`, `db[a:f]`, `n[1:9:2].[x:y].example`, `10.0.0.1:2222` and `[fd00::1]:22` as Ansible does.
@@ -66,24 +71,37 @@ export function splitPort(address: string): { host: string; port: number | undef
 
 const LETTERS = 'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ';
 
+/** The members of a range, or a text between ranges as its only member. */
+interface Members {
+  readonly count: number;
+  readonly at: (index: number) => string;
+}
+
 function expandRanges(text: string): readonly string[] {
-  let names: readonly string[] = [text];
-  while (names[0]?.includes('[') === true) {
-    names = names.flatMap(expandFirstRange);
-    if (names.length > MOST_HOSTS) throw new HostRangeError(`it means more than ${MOST_HOSTS} hosts`);
-  }
-  return names;
+  const parts = partsOf(text);
+  const { most } = inventoryLimits.hosts;
+  if (countOf(parts) > most) throw new HostRangeError(`it means more than ${most} hosts`);
+  return parts.reduce<readonly string[]>(
+    (heads, { count, at }) =>
+      heads.flatMap((head) => Array.from({ length: count }, (_, index) => head + at(index))),
+    [''],
+  );
 }
 
-function expandFirstRange(text: string): readonly string[] {
-  const open = text.indexOf('[');
-  const close = text.indexOf(']', open);
-  if (close < 0) throw new HostRangeError('a range is not closed by "]"');
-  const [head, range, tail] = [text.slice(0, open), text.slice(open + 1, close), text.slice(close + 1)];
-  return rangeMembers(range).map((member) => head + member + tail);
+function countOf(parts: readonly Members[]): number {
+  return parts.reduce((product, { count }) => product * count, 1);
 }
 
-function rangeMembers(range: string): readonly string[] {
+function partsOf(text: string): readonly Members[] {
+  if (text.length > LONGEST_NAME) throw new HostRangeError(`it has more than ${LONGEST_NAME} characters`);
+  return text.split(/\[([^\]]*)\]/).map((part, index) => {
+    if (index % 2 === 1) return rangeMembers(part);
+    if (part.includes('[')) throw new HostRangeError('a range is not closed by "]"');
+    return { count: 1, at: () => part };
+  });
+}
+
+function rangeMembers(range: string): Members {
   const bounds = range.split(':');
   const [from = '', to = '', by = '1'] = bounds;
   if (bounds.length !== 2 && bounds.length !== 3) {
@@ -96,7 +114,10 @@ function rangeMembers(range: string): readonly string[] {
   if (/^[a-zA-Z]$/.test(begin) && /^[a-zA-Z]$/.test(to)) {
     const [first, last] = [LETTERS.indexOf(begin), LETTERS.indexOf(to)];
     if (first > last) throw new HostRangeError(`"[${range}]" ends before it begins`);
-    return [...LETTERS.slice(first, last + 1)].filter((_letter, index) => index % step === 0);
+    return {
+      count: Math.floor((last - first) / step) + 1,
+      at: (index) => LETTERS.charAt(first + index * step),
+    };
   }
   if (!/^\d{1,15}$/.test(begin) || !/^\d{1,15}$/.test(to)) {
     throw new HostRangeError(`"[${range}]" is neither a range of numbers nor of single letters`);
@@ -107,8 +128,8 @@ function rangeMembers(range: string): readonly string[] {
   }
   const [first, last] = [Number(begin), Number(to)];
   if (first > last) throw new HostRangeError(`"[${range}]" ends before it begins`);
-  if ((last - first) / step >= MOST_HOSTS) throw new HostRangeError(`it means more than ${MOST_HOSTS} hosts`);
-  const members: string[] = [];
-  for (let number = first; number <= last; number += step) members.push(String(number).padStart(padded, '0'));
-  return members;
+  return {
+    count: Math.floor((last - first) / step) + 1,
+    at: (index) => String(first + index * step).padStart(padded, '0'),
+  };
 }

@@ -59,6 +59,7 @@ class IniReader {
       const indent = /^\s*/.exec(row)?.[0].length ?? 0;
       const line = row.trim();
       if (line !== '' && !line.startsWith('#') && !line.startsWith(';')) this.#line(line, offset + indent);
+      if (this.draft.isTooLarge) return;
       offset += row.length;
     }
     for (const [name, pending] of this.#pending) {

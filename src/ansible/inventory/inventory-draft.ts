@@ -1,8 +1,10 @@
 import { formatPlace, type Place } from '../../core/errors.ts';
 import { lookAlikeIn } from '../../core/look-alikes.ts';
+import { kept } from '../../core/once-per.ts';
 import { placeOf, type WrittenValue } from '../../engine/written-value.ts';
 import type { Findings } from './findings.ts';
-import { expandHostPattern, HostRangeError } from './host-pattern.ts';
+import { countHosts, expandHostPattern, HostRangeError } from './host-pattern.ts';
+import { InventorySize } from './inventory-limits.ts';
 
 /** A host while inventories are being read: later files may add to it. */
 export class DraftHost {
@@ -66,6 +68,37 @@ export class DraftGroup {
   }
 }
 
+/** The number of links that lead upwards from a group, which is the work of finding its ancestors. */
+function stepsUpFrom(group: DraftGroup): number {
+  return [...group.ancestors()].reduce((sum, { parents }) => sum + parents.size, group.parents.size);
+}
+
+/** The levels above a group by way of the first parents, which is enough to stop a long chain early. */
+function chainAbove({ parents: [first] }: DraftGroup): number {
+  return first === undefined ? 0 : 1 + chainAbove(first);
+}
+
+type WrittenVars = readonly (readonly [name: string, value: WrittenValue])[];
+
+/** What one file or program adds to an inventory, before later ones override it. */
+export interface Declarations {
+  readonly hosts: {
+    readonly group: DraftGroup;
+    readonly names: readonly string[];
+    readonly vars: WrittenVars;
+  }[];
+  readonly groupVars: (readonly [group: DraftGroup, name: string, value: WrittenValue])[];
+}
+
+/** A line of hosts that is counted, and not yet expanded. */
+interface HostEntry {
+  readonly group: DraftGroup;
+  readonly pattern: string;
+  readonly source: string;
+  readonly written: Omit<WrittenValue, 'value'>;
+  readonly vars: WrittenVars;
+}
+
 /**
  * The groups and hosts of all sources read so far. As in Ansible's InventoryData, `all` and `ungrouped` always exist, and a
  * name means the same group or host in all sources.
@@ -75,9 +108,25 @@ export class InventoryDraft {
   readonly hosts = new Map<string, DraftHost>();
   /** The source being read. */
   source = '';
+  /** By source. */
+  readonly declarations = new Map<string, Declarations>();
+  readonly #size: InventorySize;
+  /** Ranges are expanded only once all files are counted. */
+  readonly #entries: HostEntry[] = [];
+  readonly #counted = new Set<string>();
+  /** How many hosts each group names directly. */
+  readonly #hostCounts = new Map<DraftGroup, number>();
+  /** Groups that were visited in the search for loops. */
+  #visited = 0;
 
   constructor(readonly findings: Findings) {
+    this.#size = new InventorySize(findings);
     this.addGroup('all').addChild(this.addGroup('ungrouped'));
+  }
+
+  /** Whether a limit is exceeded, which is reported. Nothing more is added then. */
+  get isTooLarge(): boolean {
+    return this.#size.isExceeded;
   }
 
   addGroup(name: string, where?: Place): DraftGroup {
@@ -86,19 +135,36 @@ export class InventoryDraft {
     this.#checkName('group', name, where);
     const group = new DraftGroup(name, where);
     this.groups.set(name, group);
+    this.#size.add('groups', 1, where);
     return group;
   }
 
-  addHost(name: string, group: DraftGroup, where?: Place): DraftHost {
-    let host = this.hosts.get(name);
-    if (host === undefined) {
-      this.#checkName('host', name, where);
-      host = new DraftHost(name, this.source, where);
-      this.hosts.set(name, host);
-    }
+  /** Adds a host whose name is no pattern. */
+  addHost(name: string, group: DraftGroup, where?: Place): void {
+    if (!this.#count(name, 1, group, where)) return;
+    this.#expandEntries();
+    this.#put(name, group, this.source, where);
+    this.#declaredIn(this.source).hosts.push({ group, names: [name], vars: [] });
+  }
+
+  #put(name: string, group: DraftGroup, source: string, where: Place | undefined): DraftHost {
+    const host = kept(this.hosts, name, () => new DraftHost(name, source, where));
     group.hosts.add(host);
     host.groups.add(group);
     return host;
+  }
+
+  /** A pattern that is written again means the same hosts. @returns whether the limits hold */
+  #count(pattern: string, hosts: number, group: DraftGroup, where: Place | undefined): boolean {
+    const isNew = !this.#counted.has(pattern);
+    this.#counted.add(pattern);
+    if (isNew) this.#checkName('host', pattern, where);
+    this.#hostCounts.set(group, (this.#hostCounts.get(group) ?? 0) + hosts);
+    return this.#size.add('hosts', isNew ? hosts : 0, where) && this.#size.add('memberships', hosts, where);
+  }
+
+  #declaredIn(source: string): Declarations {
+    return kept(this.declarations, source, () => ({ hosts: [], groupVars: [] }));
   }
 
   /** Refuses names that look like another one: nothing would find them by what a person reads. */
@@ -119,21 +185,18 @@ export class InventoryDraft {
     group: DraftGroup,
     pattern: string,
     written: Omit<WrittenValue, 'value'>,
-    vars: readonly (readonly [string, WrittenValue])[] = [],
+    vars: WrittenVars = [],
   ): void {
+    if (this.isTooLarge) return;
     const where = placeOf({ ...written, value: undefined });
     for (const [variable, written] of vars) this.#checkName('variable', variable, placeOf(written));
     try {
-      const { names, port } = expandHostPattern(pattern);
-      for (const name of names) {
-        const isNew = !this.hosts.has(name);
-        const host = this.addHost(name, group, where);
-        if (port !== undefined && isNew) host.vars.set('ansible_port', { ...written, value: port });
-        for (const [variable, value] of vars) {
-          if (variable === 'ansible_host') this.#warnOfTwoAddresses(host, value);
-          host.vars.set(variable, value);
-        }
-      }
+      const count = countHosts(pattern);
+      if (
+        this.#count(pattern, count, group, where) &&
+        this.#size.add('variables', count * vars.length, where)
+      )
+        this.#entries.push({ group, pattern, source: this.source, written, vars });
     } catch (error) {
       if (!(error instanceof HostRangeError)) throw error;
       this.findings.error({
@@ -142,6 +205,23 @@ export class InventoryDraft {
         fix: 'Write a range as node[1:3], node[01:10:2] or db[a:c].',
         where,
       });
+    }
+  }
+
+  #expandEntries(): void {
+    for (const { group, pattern, source, written, vars } of this.#entries.splice(0)) {
+      const where = placeOf({ ...written, value: undefined });
+      const { names, port } = expandHostPattern(pattern);
+      this.#declaredIn(source).hosts.push({ group, names, vars });
+      for (const name of names) {
+        const isNew = !this.hosts.has(name);
+        const host = this.#put(name, group, source, where);
+        if (port !== undefined && isNew) host.vars.set('ansible_port', { ...written, value: port });
+        for (const [variable, value] of vars) {
+          if (variable === 'ansible_host') this.#warnOfTwoAddresses(host, value);
+          host.vars.set(variable, value);
+        }
+      }
     }
   }
 
@@ -161,7 +241,10 @@ export class InventoryDraft {
 
   /** Puts a group below another one. */
   addChild(parent: DraftGroup, child: DraftGroup, where: Place): void {
-    if (parent.addChild(child)) return;
+    if (this.isTooLarge) return;
+    if (!this.#size.allows('depth', chainAbove(parent), where)) return;
+    this.#visited += stepsUpFrom(parent);
+    if (!this.#size.allows('memberships', this.#visited, where) || parent.addChild(child)) return;
     this.findings.error({
       code: 'INVENTORY_GROUP_LOOP',
       message: `group "${child.name}" below "${parent.name}" makes a loop`,
@@ -175,6 +258,7 @@ export class InventoryDraft {
     this.#checkName('variable', name, placeOf(written));
     if (name !== 'ansible_group_priority') {
       group.vars.set(name, written);
+      this.#declaredIn(this.source).groupVars.push([group, name, written]);
       return;
     }
     const { value } = written;
@@ -198,6 +282,9 @@ export class InventoryDraft {
     for (const group of this.groups.values()) {
       if (group !== all && group.parents.size === 0) all.addChild(group);
     }
+    this.#measureDepths(all);
+    if (!this.#isWithinLimits()) return;
+    this.#expandEntries();
     for (const host of this.hosts.values()) {
       const elsewhere = [...host.groups].some((group) => group !== all && group !== ungrouped);
       if (elsewhere) {
@@ -208,7 +295,22 @@ export class InventoryDraft {
         host.groups.add(ungrouped);
       }
     }
-    this.#measureDepths(all);
+  }
+
+  /** Each group, and each of its hosts, is a member of all groups above it. */
+  #isWithinLimits(): boolean {
+    const groups = [...this.groups.values()];
+    return (
+      // The top level of a file does not count.
+      groups.every(({ depth, where }) => this.#size.allows('depth', depth - 1, where)) &&
+      groups.every((group) =>
+        this.#size.add(
+          'memberships',
+          stepsUpFrom(group) * (1 + (this.#hostCounts.get(group) ?? 0)),
+          group.where,
+        ),
+      )
+    );
   }
 
   /** A group's depth is the longest way down to it from `all`. */

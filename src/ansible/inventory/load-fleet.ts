@@ -88,6 +88,7 @@ export async function loadFleet(options: LoadOptions): Promise<LoadedFleet> {
     if (folder !== undefined) folders.push(folder);
   }
   draft.reconcile();
+  if (draft.isTooLarge) FleetErrors.throwIfAny(findings.errors);
   warnOfSharedNames(draft);
   const known = new Map<string, Promise<VarsOfFolder>>();
   /** The variables of a folder, which is read once even if it belongs to several inventories and to the playbook. */
@@ -115,6 +116,7 @@ export async function loadFleet(options: LoadOptions): Promise<LoadedFleet> {
     implied: options.implied ?? (() => undefined),
     playbookFolder,
     lookups: lookupsOf(control, [playbookFolder], reader.vault),
+    vault: reader.vault,
     control,
     askedPaths,
     warnings: findings.warnings,
@@ -180,6 +182,7 @@ async function readFile(
   reader: InventoryReader,
   isOther: (path: string, root: YamlNode) => boolean = () => false,
 ): Promise<void> {
+  if (draft.isTooLarge) return;
   draft.source = path;
   const refuseTerraform = (what: string): undefined =>
     draft.findings.error({

@@ -7,8 +7,9 @@ import type { Lookup } from '../jinja/scope.ts';
 import { selectHosts } from './host-selection.ts';
 import { type AsMeant, HostVariables, type Implied, type VariableWorld } from './host-variables.ts';
 import { HostVarsMap } from './host-vars-map.ts';
-import type { DraftGroup, DraftHost, InventoryDraft } from './inventory-draft.ts';
+import type { Declarations, DraftGroup, DraftHost, InventoryDraft } from './inventory-draft.ts';
 import type { VarLayer, VarsOfFolder } from './vars-files.ts';
+import type { Vault } from './vault.ts';
 
 /** What the folder of a playbook adds to an inventory. */
 interface PlaybookParts {
@@ -28,6 +29,7 @@ export interface FleetParts extends PlaybookParts {
   readonly extra: VarLayer;
   readonly asMeant: AsMeant;
   readonly implied: Implied;
+  readonly vault: Vault;
   /** The files of the control machine, as far as templates may check them. */
   readonly control: ControlMachine;
   /** Those that its templates have asked about. */
@@ -78,6 +80,16 @@ export class LoadedFleet implements Fleet {
   /** The folders of its inventories, whose group_vars and host_vars are read. */
   get folders(): readonly string[] {
     return this.parts.folders;
+  }
+
+  /** What each file or program has added, by its path. */
+  get declarations(): ReadonlyMap<string, Declarations> {
+    return this.parts.draft.declarations;
+  }
+
+  /** Has the passwords that the inventory was read with. */
+  get vault(): Vault {
+    return this.parts.vault;
   }
 
   /** Paths and patterns of files that the templates read so far have asked about. */

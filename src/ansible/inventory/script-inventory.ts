@@ -40,6 +40,7 @@ export async function readScriptAnswer(
   for (const [name, content] of Object.entries(data)) {
     if (name !== '_meta') readGroup(name, content, draft, program, refuse);
   }
+  if (draft.isTooLarge) return;
   const hostvars = isRecord(meta) && isRecord(meta.hostvars) ? meta.hostvars : undefined;
   for (const host of draft.hosts.values()) {
     if (host.source !== draft.source) continue;

@@ -1,11 +1,10 @@
 import { nearest } from '../../core/nearest.ts';
 import { YamlEntry, YamlNode } from '../jinja/yaml-node.ts';
 import type { DraftGroup, InventoryDraft } from './inventory-draft.ts';
+import { inventoryLimits } from './inventory-limits.ts';
 import { writtenValue } from './inventory-reader.ts';
 
 const SECTIONS = ['vars', 'children', 'hosts'];
-/** Deeper nesting of groups is a mistake. */
-const DEEPEST_GROUPS = 60;
 
 /** Reads a YAML inventory into the draft as Ansible's yaml plugin does. */
 export function readYamlInventory(root: YamlNode, draft: InventoryDraft): void {
@@ -76,7 +75,7 @@ class YamlInventoryReader {
           : 'Remove it.',
       );
     }
-    if (depth > DEEPEST_GROUPS) {
+    if (depth > inventoryLimits.depth.most) {
       return this.#error(
         keyNode,
         'INVENTORY_SHAPE',
