@@ -29,9 +29,18 @@ export function argumentFaults(
   const { flags, ignored } = readFlags(args);
   const faults = flags.flatMap((flag) => flagFault(flag, args, isKnown) ?? []);
   const last = flags.at(-1);
-  return ignored.length === 0 || faults.some(({ word }) => word === last?.at)
+  const isExplained =
+    last !== undefined && (faults.some(({ word }) => word === last.at) || isUnknownSwitch(last, isKnown));
+  return ignored.length === 0 || isExplained
     ? faults
     : [...faults, looseWord(ignored, args.length - ignored.length, last, args)];
+}
+
+function isUnknownSwitch(
+  { name, value, at, valueAt }: ReadFlag,
+  isKnown: (name: string) => boolean,
+): boolean {
+  return valueAt !== at && (value === '' || value.startsWith('-')) && !isKnown(name);
 }
 
 function flagFault(
@@ -60,6 +69,8 @@ function flagFault(
     );
   }
   if (secretKeys.has(name)) return undefined;
+  // A misspelt switch is an unknown flag, not one that lacks a value.
+  if (isUnknownSwitch({ name, value, at, valueAt }, isKnown)) return undefined;
   if (valueAt !== at) {
     if (valueAt >= args.length) return fault('has no value', `Write --${name}=VALUE, or remove it.`);
     if (value.startsWith('=')) {
