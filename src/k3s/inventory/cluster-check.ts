@@ -7,9 +7,11 @@ import { effectiveSetting } from '../rules/effective-setting.ts';
 import { whyNoEmbeddedRegistry } from '../rules/embedded-registry.ts';
 import { disagreements } from '../rules/known-flags.ts';
 import { type K3sVersion, parseVersion } from '../rules/version.ts';
+import { checkAddressForms, checkEndpointPort } from './address-check.ts';
 import { checkCharts } from './charts/known/check.ts';
 import { type Cluster, groupToSetIn } from './cluster.ts';
 import { checkNetworks } from './network-check.ts';
+import { checkNodeNames } from './node-name-check.ts';
 import { checkK3sSettings } from './settings-check.ts';
 import type { SharedFindings } from './shared-findings.ts';
 import { checkTechnoTim } from './techno-tim/check.ts';
@@ -30,6 +32,11 @@ export function checkCluster(
   checkServerCount(cluster, servers, findings);
   checkVersionSet(fleet, cluster, findings);
   for (const node of [...servers, ...agents]) checkSettings(node, findings);
+  // A run finds out whether an odd address works after all, and knows the names that come from the hosts too.
+  for (const node of [...servers, ...agents])
+    checkAddressForms(node, asksHosts ? 'warning' : 'error', findings);
+  if (!asksHosts) checkNodeNames([...servers, ...agents], findings);
+  checkEndpointPort(servers, findings);
   checkAgreement(cluster, servers, findings);
   checkNetworks(servers, agents, asksHosts, findings);
   for (const node of servers) checkManifestNames(node, findings);
@@ -149,7 +156,7 @@ function checkAgreement(cluster: Cluster, servers: readonly WrittenNode[], findi
   }
 }
 
-/** Checks only the names: the files need not exist yet. */
+/** Checks only the names: removing or stopping a cluster needs none of the files. */
 function checkManifestNames({ host, values, config, args }: WrittenNode, findings: SharedFindings): void {
   const paths = ifReadable(() => values.list('extra_manifests')) ?? [];
   const names = paths.map((path) => basename(path));

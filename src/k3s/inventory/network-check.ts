@@ -90,7 +90,9 @@ function checkApiVip(
 
 function checkFamilies(node: WrittenNode, settings: NetworkSettings, findings: SharedFindings): void {
   const own = nodeIpOf(node);
-  const missing = own === undefined ? '' : missingFamilies(settings, readAddresses(own));
+  // A malformed address is reported as such.
+  if (own === undefined || own.split(',').some((one) => isIP(one.trim()) === 0)) return;
+  const missing = missingFamilies(settings, readAddresses(own));
   if (missing === '') return;
   const fault = {
     code: 'K3S_NETWORK',

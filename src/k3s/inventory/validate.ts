@@ -1,12 +1,17 @@
 import type { VariableScope } from '../../ansible/inventory/variable-kinds.ts';
-import type { FleetError } from '../../core/errors.ts';
+import { type FleetError, usageError } from '../../core/errors.ts';
 import type { Fleet } from '../../engine/fleet.ts';
 import { type Cluster, clusterOf, clustersOf } from './cluster.ts';
 import { checkCluster } from './cluster-check.ts';
 import { checkHost } from './host-check.ts';
+import { mergedClusters } from './merged-clusters-check.ts';
 import { noCluster } from './no-cluster.ts';
 import { SharedFindings } from './shared-findings.ts';
 import { warnOfTypos } from './typo-check.ts';
+import { warnOfUnassigned } from './unassigned-check.ts';
+
+/** Four times what Kubernetes supports in one cluster. Checking a node takes much more memory than listing a host. */
+const maxNodes = 20_000;
 
 export interface ValidationResult {
   /** These stop a run. */
@@ -31,6 +36,25 @@ export function validateFleet(fleet: Fleet, options: ValidationOptions = {}): Va
   const findings = new SharedFindings();
   findings.warnings.push(...fleet.warnings);
   const clusters = findings.gather(() => chosenClusters(fleet, options)) ?? [];
+  const nodes = clusters.reduce((sum, cluster) => sum + cluster.nodes.length, 0);
+  if (nodes > maxNodes) {
+    const error = usageError({
+      code: 'INVENTORY_TOO_LARGE',
+      message: `the inventory has more than ${maxNodes.toLocaleString('en')} nodes`,
+      fix: 'Correct the ranges, or split the inventory into one for each cluster.',
+      where: clusters[0]?.nodes.at(-1)?.where,
+    });
+    return { errors: [error], warnings: [], unasked: [] };
+  }
+  for (const cluster of clusters) {
+    const merged = mergedClusters(fleet, cluster);
+    if (merged === undefined) continue;
+    // Other errors would only follow from this one.
+    if (options.needsCluster !== false) return { errors: [merged], warnings: [], unasked: [] };
+    findings.report('warning', merged);
+  }
+  if (options.needsCluster !== false)
+    for (const cluster of clusters) warnOfUnassigned(fleet, cluster, findings);
   const scopes = new Map<string, Set<VariableScope>>();
   for (const cluster of clusters) {
     for (const host of cluster.servers) addScope(scopes, host.name, 'server');
