@@ -1,5 +1,6 @@
 import { unreadCodes } from '../ansible/inventory/confinement.ts';
-import type { FleetError } from '../core/errors.ts';
+import { type FleetError, usageError } from '../core/errors.ts';
+import type { Fleet } from '../engine/fleet.ts';
 import type { ValidationResult } from '../k3s/inventory/validate.ts';
 
 /** Errors about something that is missing. It may be in a file that was not read. */
@@ -17,15 +18,25 @@ export interface Checked extends Pick<ValidationResult, 'errors' | 'warnings'> {
   readonly notChecked: readonly FleetError[];
 }
 
-/** @param read warnings from reading the inventory, among them those of files that were left out */
+/** The warnings of the fleet include those of files that were left out. An inventory of which nothing was read is not valid. */
 export function checkedOf(
   { errors, warnings }: Pick<ValidationResult, 'errors' | 'warnings'>,
-  read: readonly FleetError[],
+  { warnings: read, hosts, sources }: Pick<Fleet, 'warnings' | 'hosts' | 'sources'>,
 ): Checked {
   const isUnread = ({ code }: FleetError): boolean => unreadCodes.has(code);
   const lacksFiles = read.some(isUnread);
   const isUnsure = (error: FleetError): boolean =>
     isUnread(error) || (lacksFiles && ofMissing.has(error.code));
+  const unread = read.find(isUnread);
+  if (unread !== undefined && hosts.size === 0) {
+    const error = usageError({
+      code: 'NOTHING_CHECKED',
+      message: `no host of ${sources.join(', ')} was read, so nothing was checked: ${unread.message}`,
+      fix: unread.fix ?? '',
+      where: unread.where,
+    });
+    return { errors: [error], warnings: [], notChecked: read.filter(isUnread) };
+  }
   return {
     errors: errors.filter((error) => !isUnsure(error)),
     warnings: warnings.filter((warning) => !isUnread(warning)),

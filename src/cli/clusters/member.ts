@@ -1,4 +1,4 @@
-import type { FleetError, Place } from '../../core/errors.ts';
+import type { Fault, FleetError, Place } from '../../core/errors.ts';
 
 /** A cluster of a command over several. Thousands of them are kept, so it holds nothing of the loaded inventory. */
 export interface Member {
@@ -20,6 +20,8 @@ export interface Member {
   readonly changedFile?: string;
   /** Why nothing can be done to it. */
   readonly errors: readonly FleetError[];
+  /** What it has in common with other clusters, if they were compared: machines are errors, addresses and names warnings. */
+  readonly conflicts?: { readonly errors: readonly FleetError[]; readonly warnings: readonly Fault[] };
   /** The inventory could not be read: which clusters it has, and their labels, is unknown. */
   readonly isUnread?: true;
 }

@@ -7,7 +7,7 @@ import { driftOfAll } from '../drift/of-all.ts';
 import type { ExitCode } from '../exit-codes.ts';
 import { tellComparison } from '../git/comparison.ts';
 import { lookSince, touchedClusters } from '../git/since.ts';
-import { inventorySources } from '../open-fleet.ts';
+import { confined, inventorySources } from '../open-fleet.ts';
 import { refuseOtherPlan } from '../saved-plan/options.ts';
 import {
   type Approved,
@@ -54,11 +54,17 @@ export async function overClusters(
   const inventories = since?.left ?? named;
   const hasWaves = groups.includes('waves');
   const changes = groups.includes('run') && name !== 'plan' && !settings.check;
-  const file = hasWaves ? wavesFileOf(settings.waves, inventories) : undefined;
-  const waves = file === undefined ? oneWave : await readWaves(file);
+  const isValidate = name === 'validate';
+  const file = hasWaves || isValidate ? wavesFileOf(settings.waves, inventories) : undefined;
+  const written =
+    file === undefined
+      ? oneWave
+      : await readWaves(file, settings.noPrograms ? confined(named).files : undefined);
+  const waves = isValidate ? oneWave : written;
   const { extraVars, limit, tags, skipTags } = settings;
   const all = await readMembers(invocation, inventories, {
     checks: changes,
+    compares: ['validate', 'check', 'plan', 'up'].includes(name),
     ...(since === undefined ? {} : { changed: since.changed }),
     ...(file === undefined ? {} : { wavesFile: file }),
     tolerates: ['up', 'upgrade'].includes(name) ? [] : toleratedByExisting,
@@ -75,7 +81,11 @@ export async function overClusters(
   const { touched: chosen, comparison } = since
     ? touchedClusters(wanted, since, { ...settings, inventory: named })
     : { touched: wanted };
-  if (comparison !== undefined) tellComparison(invocation, comparison, name === 'validate');
+  if (comparison !== undefined) tellComparison(invocation, comparison, isValidate);
+  for (const warning of new Set(chosen.flatMap(({ conflicts }) => conflicts?.warnings ?? [])))
+    invocation.console.warn(warning);
+  // The labels of an inventory that was not read are unknown.
+  if (isValidate && all.length > 0 && !all.some(({ isUnread }) => isUnread)) inOrder(all, all, written);
   if (name === 'drift') return driftOfAll(invocation, { inventories, all, chosen });
   const [only] = chosen;
   // The command shows one cluster in full.
@@ -83,11 +93,10 @@ export async function overClusters(
   if (only !== undefined && only.name === settings.cluster && settings.output !== 'json' && !isForPlan)
     return run({ ...invocation, settings: settingsFor(settings, only) });
   refuseForOne(invocation);
-  const errors = errorsOf(chosen);
+  if (changes) FleetErrors.throwIfAny(errorsOf(chosen));
   // No inventory is wrong by itself if two share a machine.
-  const isShared = ({ code }: FleetError): boolean => code === 'MACHINE_TWICE';
-  if (changes) FleetErrors.throwIfAny(errors);
-  else if (name === 'validate') FleetErrors.throwIfAny(errors.filter(isShared));
+  else if (isValidate)
+    FleetErrors.throwIfAny([...new Set(chosen.flatMap(({ conflicts }) => conflicts?.errors ?? []))]);
   await typedPasswords(invocation);
   const work = {
     invocation,

@@ -3,8 +3,16 @@ import pLimit from 'p-limit';
 import { folderEntries, wavesFileNames } from '../../ansible/inventory/folder-entries.ts';
 import { type InventoryFiles, realFiles } from '../../ansible/inventory/inventory-files.ts';
 import type { LoadedFleet } from '../../ansible/inventory/loaded-fleet.ts';
-import { asFleetErrors, FleetError, FleetErrors, formatPlace, usageError } from '../../core/errors.ts';
+import {
+  asFleetErrors,
+  type Fault,
+  FleetError,
+  FleetErrors,
+  formatPlace,
+  usageError,
+} from '../../core/errors.ts';
 import { expandHome } from '../../core/local-system.ts';
+import { kept } from '../../core/once-per.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { SettingValues } from '../../engine/setting-values.ts';
 import { type Cluster, clustersOf } from '../../k3s/inventory/cluster.ts';
@@ -18,6 +26,7 @@ import { confined, loadInventory } from '../open-fleet.ts';
 import { forOne } from './for-one.ts';
 import { inputsOf } from './inputs.ts';
 import type { Member } from './member.ts';
+import { type Claim, claimsOf, sharedClaims } from './shared-addresses.ts';
 import { type Machine, Machines, machineOf } from './shared-machines.ts';
 
 /** Inventories that are loaded at the same time: some are programs that ask a server. */
@@ -29,6 +38,8 @@ export interface Reading {
   readonly checks: boolean;
   /** Codes of errors that a command for existing clusters accepts. */
   readonly tolerates: readonly string[];
+  /** Whether addresses and names are compared between the clusters. */
+  readonly compares?: boolean;
   /** The waves file that is followed, which is no inventory. */
   readonly wavesFile?: string;
   /** What else decides what is done to a cluster; absent if no record is kept. */
@@ -56,9 +67,19 @@ export async function readMembers(
     inventories.map((path) => limit(() => membersIn(invocation, path, reading))),
   );
   const known = new Machines();
-  const all = read.flat().map(({ machines, ...member }) => ({
+  const checked = read
+    .flat()
+    .map(({ machines, ...member }) => ({ member, twice: known.add(member.name, machines) }));
+  const warnings = new Map<string, Fault[]>();
+  for (const { clusters, warning } of sharedClaims(read.flat()))
+    for (const name of clusters) kept(warnings, name, () => []).push(warning);
+  const all = checked.map(({ member: { claims: _claims, ...member }, twice }) => ({
     ...member,
-    errors: [...member.errors, ...known.add(member.name, machines)],
+    errors: [...member.errors, ...twice],
+    conflicts: {
+      errors: [...twice, ...(known.ofEarlier.get(member.name) ?? [])],
+      warnings: warnings.get(member.name) ?? [],
+    },
   }));
   // A wrong path on the command line is no broken inventory.
   const errors = all.flatMap((member) => member.errors);
@@ -100,6 +121,7 @@ function withoutEnding(path: string): string {
 
 interface ReadMember extends Member {
   readonly machines: readonly Machine[];
+  readonly claims: readonly Claim[];
 }
 
 async function membersIn(
@@ -130,6 +152,7 @@ async function membersIn(
         ...(changedFile === undefined ? {} : { changedFile }),
         errors,
         machines,
+        claims: reading.compares === true ? structuredClone(claimsOf(cluster, inventory)) : [],
       };
       if (!isOnly) return { ...member, cluster: member.name };
       const hasContext = cluster.servers.some(({ vars }) => vars.has('cluster_context'));
@@ -146,6 +169,7 @@ async function membersIn(
         where: { file: inventory },
         errors,
         machines: [],
+        claims: [],
         isUnread: true,
       },
     ];

@@ -1,7 +1,9 @@
 import { type FleetError, formatPlace, type Place, usageError } from '../../core/errors.ts';
+import { kept } from '../../core/once-per.ts';
 import { connectionSettingsOf } from '../../engine/connection-settings.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { ifReadable } from '../../k3s/inventory/variable-fault.ts';
+import type { ConnectionSettings } from '../../ssh/read-settings.ts';
 
 /** A node, and what tells its machine from others. */
 export interface Machine {
@@ -20,15 +22,26 @@ export function machineOf(host: Host, inventory: string): readonly Machine[] {
     ansible_port: port = 22,
     ansible_connection: connection,
   } = settings;
-  const way = [settings.ansible_ssh_args, settings.ansible_ssh_common_args, settings.ansible_ssh_extra_args];
-  const key = connection === 'local' ? 'local' : JSON.stringify([address.toLowerCase(), port, ...way]);
+  const key =
+    connection === 'local' ? 'local' : JSON.stringify([address.toLowerCase(), port, ...wayOf(settings)]);
   const where = host.vars.where('ansible_host') ?? host.where ?? { file: inventory };
   return [{ host: host.name, address: connection === 'local' ? 'local' : address, key, where }];
+}
+
+function wayOf(settings: Partial<ConnectionSettings>): readonly unknown[] {
+  return [settings.ansible_ssh_args, settings.ansible_ssh_common_args, settings.ansible_ssh_extra_args];
+}
+
+/** The same for hosts that are reached in the same way, such as through one jump host. */
+export function routeTo(host: Host): string {
+  return JSON.stringify(wayOf(ifReadable(() => connectionSettingsOf(host)) ?? {}));
 }
 
 /** Finds copied inventories in which an address was forgotten: two clusters would take turns on one machine. */
 export class Machines {
   readonly #known = new Map<string, Machine & { readonly cluster: string }>();
+  /** The errors of `add`, by the cluster that had the machine first. */
+  readonly ofEarlier = new Map<string, FleetError[]>();
 
   /** @returns an error for each machine that another cluster has */
   add(cluster: string, machines: readonly Machine[]): readonly FleetError[] {
@@ -39,12 +52,14 @@ export class Machines {
         return [];
       }
       if (other.cluster === cluster) return [];
-      return usageError({
+      const error = usageError({
         code: 'MACHINE_TWICE',
         message: `${machine.host} of ${cluster} is the same machine as ${other.host} of ${other.cluster} (${formatPlace(other.where)}): ${machine.address}`,
         fix: 'Correct ansible_host in one of them: one machine can be only one node.',
         where: machine.where,
       });
+      kept(this.ofEarlier, other.cluster, () => []).push(error);
+      return error;
     });
   }
 }

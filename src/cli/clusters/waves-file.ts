@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path';
 import { type TSchema, Type } from '@sinclair/typebox';
 import { isFolder } from '../../ansible/inventory/control-machine.ts';
 import { wavesFileNames } from '../../ansible/inventory/folder-entries.ts';
+import type { InventoryFiles } from '../../ansible/inventory/inventory-files.ts';
 import { readYamlDocument } from '../../ansible/jinja/yaml-document.ts';
 import type { YamlNode } from '../../ansible/jinja/yaml-node.ts';
 import { shown } from '../../ansible/playbook/shown.ts';
@@ -90,12 +91,10 @@ const waveKeywords: Readonly<Record<string, Keyword>> = {
 
 const fileKeywords: Readonly<Record<string, Keyword>> = {
   at_once: {
-    schema: Type.Integer({
-      minimum: 1,
-      maximum: 1000,
-      default: AT_ONCE,
-      description: 'How many clusters are worked on at the same time.',
-    }),
+    schema: Type.Union(
+      [Type.Integer({ minimum: 1, maximum: 1000 }), Type.String({ pattern: '^(?:[1-9]\\d{0,2}|1000)$' })],
+      { default: AT_ONCE, description: 'How many clusters are worked on at the same time.' },
+    ),
     expects: 'a whole number from 1 to 1000',
   },
   stop_after: {
@@ -144,8 +143,12 @@ export function wavesFileOf(named: string | undefined, inventories: readonly str
     .find((path) => existsSync(path));
 }
 
-/** @throws FleetErrors with the places of all errors */
-export async function readWaves(path: string): Promise<Waves> {
+/**
+ * @param confined with `--no-programs`: refuses a link that leads out of the project
+ * @throws FleetErrors with the places of all errors
+ */
+export async function readWaves(path: string, confined?: InventoryFiles): Promise<Waves> {
+  await confined?.read(path);
   return parseWaves(await readNamedFile(path), path);
 }
 

@@ -1,19 +1,25 @@
-import { asFleetErrors, type FleetError, FleetErrors } from '../../core/errors.ts';
+import { Confinement } from '../../ansible/inventory/confinement.ts';
+import { asFleetErrors, type FleetError, FleetErrors, usageError } from '../../core/errors.ts';
 import type { Fleet } from '../../engine/fleet.ts';
-import { clustersOf } from '../../k3s/inventory/cluster.ts';
+import { type Cluster, clusterOf, clustersOf } from '../../k3s/inventory/cluster.ts';
 import { validateFleet } from '../../k3s/inventory/validate.ts';
 import { ifReadable } from '../../k3s/inventory/variable-fault.ts';
 import { faultView, sortFaults } from '../../ui/fault-view.ts';
 import { safeJson } from '../../ui/json.ts';
 import { count } from '../../ui/wording.ts';
+import type { Member } from '../clusters/member.ts';
+import { claimsOf, sharedClaims } from '../clusters/shared-addresses.ts';
+import { Machines, machineOf } from '../clusters/shared-machines.ts';
 import type { RunCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';
+import { checkLocalFiles } from '../local-files.ts';
 import { checkedOf } from '../not-checked.ts';
 import { loadInventory } from '../open-fleet.ts';
-import { noteVarsNearby } from '../vars-nearby.ts';
+import type { Settings } from '../settings.ts';
+import { noteVarsNearby, playbookFolder } from '../vars-nearby.ts';
 
-/** Reports all errors of the inventory at once, without connecting. */
-export const validate: RunCommand = async (invocation) => {
+/** Reports all errors of the inventory and of the files that it names at once, without connecting. */
+export const validate: RunCommand = async (invocation, member?: Member) => {
   const { settings, console } = invocation;
   const isJson = settings.output === 'json';
   const shown = (faults: readonly FleetError[]) => faults.map((one) => console.withoutSecrets(one.toFault()));
@@ -26,7 +32,30 @@ export const validate: RunCommand = async (invocation) => {
     });
     const { cluster } = settings;
     const found = validateFleet(fleet, cluster === undefined ? {} : { cluster });
-    const { errors, warnings, notChecked } = checkedOf(found, fleet.warnings);
+    const all = ifReadable(() => clustersOf(fleet)) ?? [];
+    const chosen = cluster === undefined ? all : (ifReadable(() => [clusterOf(fleet, cluster)]) ?? []);
+    const isRefused = found.errors.some(({ code }) =>
+      ['CLUSTERS_MERGED', 'INVENTORY_TOO_LARGE'].includes(code),
+    );
+    const files = await checkLocalFiles(fleet, isRefused ? [] : chosen, {
+      confinement: settings.noPrograms
+        ? new Confinement(projectPaths(fleet, settings), process.cwd())
+        : undefined,
+      decrypt: (text, where) => {
+        const opened = fleet.vault.decrypt(text, where);
+        console.redactor.add(opened);
+        return opened;
+      },
+    });
+    // With --all, the clusters of all inventories were compared before.
+    const conflicts = member?.conflicts ?? conflictsIn(cluster === undefined && !isRefused ? all : [], fleet);
+    const { errors, warnings, notChecked } = checkedOf(
+      {
+        errors: [...found.errors, ...files.errors, ...conflicts.errors],
+        warnings: [...found.warnings, ...files.warnings, ...conflicts.warnings.map((one) => usageError(one))],
+      },
+      fleet,
+    );
     doubts = warnings;
     unknown = [...notChecked, ...found.unasked];
     if (!isJson) for (const warning of warnings) console.warn(warning.toFault());
@@ -59,6 +88,29 @@ export const validate: RunCommand = async (invocation) => {
     return exit.usage;
   }
 };
+
+/** The paths of the command line, whose projects may be read. */
+function projectPaths({ sources }: Fleet, settings: Settings): readonly string[] {
+  return [...sources, ...[playbookFolder(settings, undefined) ?? []].flat()];
+}
+
+function conflictsIn(
+  clusters: readonly Cluster[],
+  { sources: [inventory = ''] }: Fleet,
+): NonNullable<Member['conflicts']> {
+  if (clusters.length < 2) return { errors: [], warnings: [] };
+  const machines = new Machines();
+  const claims = clusters.map((cluster) => ({ name: cluster.name, claims: claimsOf(cluster, inventory) }));
+  return {
+    errors: clusters.flatMap(({ name, nodes }) =>
+      machines.add(
+        name,
+        nodes.flatMap((host) => machineOf(host, inventory)),
+      ),
+    ),
+    warnings: sharedClaims(claims).map(({ warning }) => warning),
+  };
+}
 
 function summary(fleet: Fleet, unchecked: number): string {
   const clusters = (ifReadable(() => clustersOf(fleet)) ?? []).map(

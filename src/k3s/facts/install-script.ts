@@ -4,6 +4,7 @@ import { FleetError } from '../../core/errors.ts';
 import { runnableText } from '../../core/user-text.ts';
 import { fetchText } from '../../engine/download.ts';
 import type { ControlFact } from '../../engine/fact.ts';
+import { plainTextOf } from '../rules/local-text.ts';
 
 /** Larger than any install script so far, and small enough to send within a shell script. */
 const largestBytes = 1024 * 1024;
@@ -32,7 +33,7 @@ export function installScript(source: InstallScriptSource): ControlFact<string> 
 }
 
 async function readScript(path: string): Promise<string> {
-  return readFile(path, 'utf8').catch((cause) => {
+  const bytes = await readFile(path).catch((cause) => {
     throw new FleetError(
       {
         code: 'FILE_UNREADABLE',
@@ -43,6 +44,7 @@ async function readScript(path: string): Promise<string> {
       { cause },
     );
   });
+  return plainTextOf(bytes, path);
 }
 
 /** @throws FleetError INSTALL_SCRIPT_WRONG */

@@ -12,6 +12,7 @@ import {
   isRoot,
   rootReached,
 } from '../rules/authorities.ts';
+import { plainTextOf } from '../rules/local-text.ts';
 
 /** A certificate authority of the user. */
 interface OwnAuthority {
@@ -98,7 +99,10 @@ async function authorityIn(folder: string, name: AuthorityName): Promise<OwnAuth
 }
 
 function textOf(path: string): Promise<string | undefined> {
-  return readFile(path, 'utf8').catch(() => undefined);
+  return readFile(path).then(
+    (bytes) => plainTextOf(bytes, path),
+    () => undefined,
+  );
 }
 
 function faulty(folder: string, because: string, cause?: unknown): FleetError {

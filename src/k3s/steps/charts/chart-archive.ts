@@ -1,9 +1,11 @@
+import { isUtf8 } from 'node:buffer';
 import { crc32 } from 'node:zlib';
 import type { ControlFile } from '../../../ansible/facts/control-file.ts';
 import { FleetError } from '../../../core/errors.ts';
 import { tarEnd, tarHeader, tarPadding } from '../../../core/tar.ts';
 import type { Chart } from '../../inventory/charts/chart.ts';
 import { readGoYaml } from '../../rules/config-yaml.ts';
+import { yamlTextOf } from '../../rules/local-text.ts';
 import { type ChartFiles, unreadable } from './chart-files.ts';
 
 /** The API takes objects of up to 1.5 MB, and the archive is in one as base64. */
@@ -57,8 +59,9 @@ function folderOf(
       ? []
       : [{ name, file }],
   );
-  const about = files.find(({ name }) => name === 'Chart.yaml')?.file.bytes;
-  const { name, version } = { ...(readGoYaml(about?.toString('utf8') ?? '').value as object) } as {
+  const about = files.find(({ name }) => name === 'Chart.yaml')?.file;
+  const text = about?.bytes === undefined ? '' : yamlTextOf(about.bytes, about.path);
+  const { name, version } = { ...(readGoYaml(text).value as object) } as {
     readonly name?: unknown;
     readonly version?: unknown;
   };
@@ -73,9 +76,18 @@ function folderOf(
   if (size > largestBytes) throw tooLarge(chart, path, size);
   const all = files.map((one) => ({
     name: `${name}/${one.name}`,
-    bytes: one.file.bytes ?? Buffer.alloc(0),
+    bytes: bytesForHelm(one.name, one.file),
   }));
   return { base64: packed(all), version: version === undefined ? undefined : String(version) };
+}
+
+/** Helm reads YAML files only as UTF-8. All other files stay as they are, because any change of the archive is an upgrade. */
+function bytesForHelm(
+  name: string,
+  { bytes = Buffer.alloc(0), path }: { readonly bytes?: Buffer; readonly path: string },
+): Buffer {
+  if (!/^(?:Chart\.yaml|values\.yaml|(?:templates|crds)\/.*\.(?:ya?ml|tpl))$/.test(name)) return bytes;
+  return isUtf8(bytes) && !bytes.includes(0) ? bytes : Buffer.from(yamlTextOf(bytes, path));
 }
 
 function tooLarge(chart: Chart, path: string, bytes: number): FleetError {

@@ -1,4 +1,4 @@
-import { type ControlFile, controlFile } from '../../../ansible/facts/control-file.ts';
+import { type ControlFile, candidatesFor, controlFile } from '../../../ansible/facts/control-file.ts';
 import { FleetError } from '../../../core/errors.ts';
 import type { ControlFact } from '../../../engine/fact.ts';
 import type { HostView } from '../../../engine/step.ts';
@@ -7,15 +7,26 @@ import type { Chart } from '../../inventory/charts/chart.ts';
 /** Files and folders of this machine that charts name, by the path as it is written. */
 export type ChartFiles = ReadonlyMap<string, ControlFile>;
 
+type Searching = Pick<HostView, 'vars' | 'searchPath'>;
+
 /** A relative path means a file beside the inventory, or else one on the search path of the playbook. */
-export function chartFiles(
-  charts: readonly Chart[],
-  { vars, searchPath }: Pick<HostView, 'vars' | 'searchPath'>,
-): ControlFact<ChartFiles> {
+function placesOf({ vars, searchPath }: Searching): readonly string[] {
   const folder = vars.get('inventory_dir');
-  const places = [...(typeof folder === 'string' ? [folder] : []), ...searchPath];
+  return [...(typeof folder === 'string' ? [folder] : []), ...searchPath];
+}
+
+export function chartFile(path: string, host: Searching): ControlFact<ControlFile> {
+  return controlFile(path, placesOf(host), 'files');
+}
+
+/** Where `chartFile` searches, in order. */
+export function chartFileCandidates(path: string, host: Searching): readonly string[] {
+  return candidatesFor(path, placesOf(host), 'files');
+}
+
+export function chartFiles(charts: readonly Chart[], host: Searching): ControlFact<ChartFiles> {
   const facts = [...new Set(charts.filter(({ state }) => state === 'present').flatMap(pathsOf))].map(
-    (path) => [path, controlFile(path, places, 'files')] as const,
+    (path) => [path, chartFile(path, host)] as const,
   );
   return {
     key: `chart-files:${facts.map(([, { key }]) => key).join(' ')}`,
@@ -24,7 +35,7 @@ export function chartFiles(
   };
 }
 
-function pathsOf({ valuesFiles, source, access }: Chart): readonly string[] {
+export function pathsOf({ valuesFiles, source, access }: Chart): readonly string[] {
   return [...valuesFiles, ...(source.from === 'path' ? [source.path] : []), ...[access.caFile ?? []].flat()];
 }
 

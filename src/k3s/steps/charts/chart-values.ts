@@ -26,7 +26,8 @@ export function valuesOf(chart: Chart, files: ChartFiles, host: HostView): Value
   ].reduce(mergedValues);
 }
 
-function valuesIn(path: string, chart: Chart, files: ChartFiles, host: HostView): Values {
+/** The values in one of a chart's files. @throws FleetError CHART_VALUES, FILE_UNREADABLE */
+export function valuesIn(path: string, chart: Chart, files: ChartFiles, host: HostView): Values {
   const { bytes, path: found } = fileOf(path, chart, files);
   const vault = openedVault(bytes, host);
   const { value, findings, lines } = readGoYaml(

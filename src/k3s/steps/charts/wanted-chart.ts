@@ -5,7 +5,7 @@ import { chartIn, isRemote } from '../../facts/airgap-charts.ts';
 import { type AirgapFile, baseName } from '../../facts/airgap-folder.ts';
 import type { Chart } from '../../inventory/charts/chart.ts';
 import type { Values } from '../../inventory/charts/merged-values.ts';
-import { pemTextOf } from '../../rules/local-text.ts';
+import { plainTextOf } from '../../rules/local-text.ts';
 import { archiveOf, type ChartArchive, objectsArchive } from './chart-archive.ts';
 import { missingChart } from './chart-faults.ts';
 import { type ChartFiles, fileOf } from './chart-files.ts';
@@ -64,9 +64,9 @@ export function wantedChart(chart: Chart, { files, airgap }: ChartSources, host:
   };
 }
 
-function caTextOf(named: string, chart: Chart, files: ChartFiles): string {
+export function caTextOf(named: string, chart: Chart, files: ChartFiles): string {
   const { bytes, path } = fileOf(named, chart, files);
-  return pemTextOf(bytes, path);
+  return plainTextOf(bytes, path);
 }
 
 export function accessSecretName(chart: string): string {
