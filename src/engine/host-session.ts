@@ -1,7 +1,7 @@
 import pLimit, { type LimitFunction } from 'p-limit';
 import { FleetError } from '../core/errors.ts';
 import { kept } from '../core/once-per.ts';
-import type { ShellScript } from '../core/shell.ts';
+import { quote, type ShellScript } from '../core/shell.ts';
 import { whyFailed } from '../core/system-failure.ts';
 import type { Answer, BatchOptions, Become, Connection, Item, RunOptions, Shell } from '../ssh/connection.ts';
 import type { ActionClock, Stamp } from './action-clock.ts';
@@ -153,7 +153,7 @@ export class HostSession {
           code: 'FACT_UNREADABLE',
           message: `the answer to ${fact.key} makes no sense: ${reason}`,
           host: this.host,
-          fix: `See what the host answers: fleet facts --limit ${this.host} --output json`,
+          fix: `See what the host answers: fleet facts --limit ${quote(this.host)} --output json`,
         }),
       };
     }
