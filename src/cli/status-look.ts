@@ -4,15 +4,18 @@ import type { Host } from '../engine/fleet.ts';
 import { clusterServices } from '../k3s/facts/cluster-services.ts';
 import { type ServedAddress, servedAddresses } from '../k3s/facts/cluster-services-addresses.ts';
 import { type HelmChart, helmCharts } from '../k3s/facts/helm-charts.ts';
+import { type ManifestState, type ManifestStates, manifestStates } from '../k3s/facts/manifest-states.ts';
 import { type K3sNode, k3sNodes } from '../k3s/facts/nodes.ts';
 import { type NotRunning, podsNotRunning } from '../k3s/facts/pods.ts';
+import { firstNodeOf } from '../k3s/inventory/cluster.ts';
 import { type SeveralClusters, severalClusters } from '../k3s/rules/membership.ts';
 import type { Role } from '../k3s/rules/paths.ts';
+import { manifestsFolder } from '../k3s/steps/node/manifests-folder.ts';
 import { serversSeen } from '../k3s/steps/node/membership.ts';
 import { scheduleError } from '../k3s/steps/restore/schedule-failure.ts';
 import type { HostAnswers, HostAsker } from './ask-hosts.ts';
 import { type NodeStatus, nodeStatus, type StatusQuestions, statusQuestions } from './node-status.ts';
-import type { OpenedFleet } from './open-fleet.ts';
+import { type OpenedFleet, viewOf } from './open-fleet.ts';
 import { type ApiAddress, apiAddress, vipQuestion } from './status-api.ts';
 import { quorumWarning } from './status-quorum.ts';
 
@@ -44,6 +47,7 @@ export type SeenChart = Pick<
 /** What a cluster is there for. */
 export interface SeenServices {
   readonly charts: readonly SeenChart[];
+  readonly manifests?: readonly ManifestState[];
   /** Workloads of which not all pods run. */
   readonly pods: readonly NotRunning[];
   readonly addresses: readonly ServedAddress[];
@@ -94,7 +98,7 @@ export class ClusterLook {
         more: (answer) => {
           if (teller !== undefined || nodesToldBy(answer) === undefined) return [];
           teller = answer.host;
-          return [clusterServices, helmCharts];
+          return [clusterServices, helmCharts, this.#manifestsOf(answer.host)];
         },
       },
     );
@@ -132,7 +136,7 @@ export class ClusterLook {
       }),
       quorum: found && quorumWarning(found, nodes),
       api: apiAddress(this.opened, this.#vip, ofCluster, this.#isLimited),
-      ...servicesIn(told, unreadyNodes(found, nodes)),
+      ...servicesIn(told, told && this.#manifestsOf(told.host), unreadyNodes(found, nodes)),
     };
   }
 
@@ -143,6 +147,12 @@ export class ClusterLook {
       return own !== undefined && 'nodes' in own ? [own.nodes] : [];
     });
     return read.length === 0 ? undefined : read.flat();
+  }
+
+  #manifestsOf(server: string): Fact<ManifestStates> {
+    const { fleet } = this.opened;
+    const host = fleet.hosts.get(server) ?? firstNodeOf(this.opened.cluster());
+    return manifestStates(manifestsFolder(viewOf(host, fleet)));
   }
 
   #questionsFor({ role, asked }: Asked): readonly Fact<unknown>[] {
@@ -178,17 +188,22 @@ function unreadyNodes(
 
 function servicesIn(
   answer: HostAnswers | undefined,
+  manifestsFact: Fact<ManifestStates> | undefined,
   unready: ReadonlySet<string>,
 ): Pick<ClusterSeen, 'services' | 'servicesError'> {
-  if (answer === undefined) return { services: undefined };
+  if (answer === undefined || manifestsFact === undefined) return { services: undefined };
+  const manifests = answer.of(manifestsFact);
   const [services, charts] = [answer.of(clusterServices), answer.of(helmCharts)];
-  const error = answer.errorOf(clusterServices) ?? answer.errorOf(helmCharts);
-  if (services === undefined || charts === undefined)
+  const error =
+    answer.errorOf(clusterServices) ?? answer.errorOf(helmCharts) ?? answer.errorOf(manifestsFact);
+  if (services === undefined || charts === undefined || manifests === undefined)
     return { services: undefined, servicesError: error?.message ?? 'no answer' };
   if ('unavailable' in services) return { services: undefined, servicesError: services.unavailable };
   if ('unavailable' in charts) return { services: undefined, servicesError: charts.unavailable };
+  if ('unavailable' in manifests) return { services: undefined, servicesError: manifests.unavailable };
   return {
     services: {
+      manifests: manifests.manifests,
       charts: charts.charts.map(withoutValues),
       pods: podsNotRunning(services, unready),
       addresses: servedAddresses(services),

@@ -28,6 +28,11 @@ export function missingIn(seen: ClusterSeen): readonly string[] {
         ? []
         : `the chart ${name} ${inWords[state]}${reason === '' ? '' : `: ${short(reason)}`}`,
     ),
+    ...(services?.manifests ?? []).flatMap(({ name, state, reason }) =>
+      state === 'applied'
+        ? []
+        : `the manifest ${name} ${state === 'failed' ? `has failed: ${short(reason)}` : 'is not applied yet'}`,
+    ),
     ...podLines(services?.pods ?? []),
     ...(services?.addresses ?? []).flatMap(({ kind, namespace, name, addresses }) =>
       kind === 'Service' && addresses.length === 0

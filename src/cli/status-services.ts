@@ -1,10 +1,14 @@
+import { FleetError } from '../core/errors.ts';
 import type { ServedAddress } from '../k3s/facts/cluster-services-addresses.ts';
+import type { ManifestState } from '../k3s/facts/manifest-states.ts';
 import type { NotRunning } from '../k3s/facts/pods.ts';
+import { describedManifests, manifestFailure } from '../k3s/steps/airgap/applied-manifests.ts';
+import { willLast } from '../k3s/steps/charts/chart-faults.ts';
 import type { Palette, Style } from '../ui/color.ts';
 import { groupBy } from '../ui/grouping.ts';
 import { count, nameList, oneLine } from '../ui/wording.ts';
 import type { ApiAddress } from './status-api.ts';
-import type { ClusterSeen, SeenChart } from './status-look.ts';
+import type { ClusterSeen, SeenChart, SeenServices } from './status-look.ts';
 
 /** Of pods and addresses; the others are counted. */
 const mostLines = 10;
@@ -13,10 +17,11 @@ const longestReason = 160;
 
 /** What `fleet status` prints below the nodes: a few lines about what the cluster is there for. */
 export function servicesText({ api, services }: ClusterSeen, palette: Palette): string {
-  const { charts = [], pods = [], addresses = [] } = services ?? {};
+  const { charts = [], manifests = [], pods = [], addresses = [] } = services ?? {};
   return [
     ...section('API', apiLines(api, palette)),
     ...section('Charts', chartLines(charts, palette)),
+    ...section('Manifests', manifestLines(manifests, palette)),
     ...section('Pods', atMost(podLines(shownPods(pods), palette.red), 'workload')),
     ...section(
       'Addresses',
@@ -72,6 +77,36 @@ function chartLines(charts: readonly SeenChart[], palette: Palette): readonly st
     const paint = state === 'deployed' ? palette.green : state === 'failed' ? palette.red : palette.yellow;
     return `${oneLine(names)}: ${paint(state)}${reason === '' ? '' : `: ${short(reason)}`}`;
   });
+}
+
+/** Applied ones are left out. The reason for a failure is in its error. */
+function manifestLines(manifests: readonly ManifestState[], palette: Palette): readonly string[] {
+  return groupBy(
+    manifests.filter(({ state }) => state !== 'applied'),
+    ({ state }) => state,
+  ).map((alike) => {
+    const [{ state }] = alike;
+    const paint = state === 'failed' ? palette.red : palette.yellow;
+    return `${oneLine(nameList(alike.map(({ name }) => name)))}: ${paint(state)}`;
+  });
+}
+
+/** The manifests and charts that have failed, with the whole reason. */
+export function serviceErrors({ charts, manifests = [] }: SeenServices): readonly FleetError[] {
+  // In a new cluster, k3s' Traefik fails until its second chart is installed.
+  const isFailed = ({ state, owner, reason }: SeenChart): boolean =>
+    state === 'failed' &&
+    (owner !== 'k3s' || (willLast(reason) && !reason.includes('Required CRDs are missing')));
+  return [
+    ...manifests
+      .filter(({ state }) => state === 'failed')
+      .map((one) => manifestFailure(describedManifests([one]))),
+    ...charts.filter(isFailed).map(({ name, namespace, reason }) => ({
+      code: 'CHART_FAILED',
+      message: `Helm could not install ${name}: ${reason}`,
+      fix: `Correct the chart or its values, and run fleet up. Helm's log: kubectl logs -n ${namespace} job/helm-install-${name}`,
+    })),
+  ].map((fault) => new FleetError(fault));
 }
 
 /** A line for each workload, and one for all that only lack the same node. */

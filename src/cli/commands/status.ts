@@ -12,7 +12,7 @@ import type { NodeStatus } from '../node-status.ts';
 import { type OpenedFleet, openFleet } from '../open-fleet.ts';
 import { ClusterLook, type ClusterSeen } from '../status-look.ts';
 import { missingIn } from '../status-missing.ts';
-import { atMost, servicesText, shownPods } from '../status-services.ts';
+import { atMost, serviceErrors, servicesText, shownPods } from '../status-services.ts';
 import { statusTable } from '../status-table.ts';
 import { untilWell, usualWaitMs } from '../status-wait.ts';
 
@@ -83,9 +83,9 @@ export const status: RunCommand = async (asInvoked) => {
   }
 };
 
-/** What has failed besides the nodes. No wait would end it. */
-function errorsIn({ snapshotErrors = [] }: ClusterSeen): readonly FleetError[] {
-  return snapshotErrors;
+/** What has failed besides the nodes. */
+function errorsIn({ snapshotErrors = [], services }: ClusterSeen): readonly FleetError[] {
+  return [...snapshotErrors, ...(services === undefined ? [] : serviceErrors(services))];
 }
 
 function notWell(missing: readonly string[], forMs: number): FleetError {
@@ -113,7 +113,7 @@ function show(invocation: Invocation, cluster: string, seen: ClusterSeen, drift:
     ...(drift?.warnings ?? []),
   ];
   if (settings.output === 'json') {
-    const { charts, pods, addresses } = services ?? {};
+    const { charts, manifests, pods, addresses } = services ?? {};
     console.json({
       cluster,
       apiAnswers,
@@ -123,6 +123,7 @@ function show(invocation: Invocation, cluster: string, seen: ClusterSeen, drift:
       errors: errorsIn(seen).map((error) => console.withoutSecrets(error.toFault())),
       api,
       charts,
+      manifests,
       pods: pods && shownPods(pods).map(({ isStarting: _never, ...pod }) => pod),
       addresses,
       missing: missingIn(seen),

@@ -2,6 +2,7 @@ import { basename } from 'node:path';
 import { Type } from '@sinclair/typebox';
 import { type FileDigests, fileDigests } from '../../../ansible/facts/file-digests.ts';
 import { choice, optional } from '../../../ansible/steps/arguments.ts';
+import type { Fault } from '../../../core/errors.ts';
 import { oncePer } from '../../../core/once-per.ts';
 import { sh } from '../../../core/shell.ts';
 import { type Wait, waitUntil } from '../../../engine/action.ts';
@@ -83,11 +84,11 @@ export const k3sAppliedManifestsStep = defineStep<typeof args, Observed>({
     const unapplied = unappliedIn(states.manifests, desired);
     const hasFailed = unapplied.some(({ state }) => state === 'failed');
     if (unapplied.length === 0) return unchanged('k3s has applied all manifests');
-    if (isPlan && !hasFailed) return unchanged(described(unapplied));
+    if (isPlan && !hasFailed) return unchanged(describedManifests(unapplied));
     const paths = unapplied.map(({ name }) => `${manifestsFolder(host)}/${name}`);
     const applied = states.manifests.map(({ name }) => ({ name, state: 'applied', reason: '' }) as const);
     return change(
-      described(unapplied),
+      describedManifests(unapplied),
       [
         // k3s ignores a file whose time is unchanged, even if its Addon was deleted. And earlier failures no longer count.
         {
@@ -113,7 +114,15 @@ function unappliedIn(states: readonly ManifestState[], desired: LocalManifests):
   );
 }
 
-function described(states: readonly ManifestState[]): string {
+export function manifestFailure(message: string): Pick<Fault, 'code' | 'message' | 'fix'> {
+  return {
+    code: 'MANIFEST_FAILED',
+    message,
+    fix: 'Correct the manifest, or create the namespace or CustomResourceDefinition that it needs, and run fleet up. k3s tries again every 15 s: kubectl describe addons -n kube-system',
+  };
+}
+
+export function describedManifests(states: readonly ManifestState[]): string {
   return states
     .map(({ name, state, reason }) =>
       state === 'failed' ? `k3s cannot apply ${name}: ${reason}` : `k3s has not applied ${name} yet`,
@@ -150,17 +159,13 @@ function appliedWait(desired: LocalManifests, host: HostView): Wait {
     holds: (states) =>
       'unavailable' in states
         ? states.unavailable
-        : described(unappliedIn(states.manifests, desired)) || true,
+        : describedManifests(unappliedIn(states.manifests, desired)) || true,
     hopeless: (states) => {
       if ('unavailable' in states) return undefined;
       const failed = unappliedIn(states.manifests, desired).filter(({ state }) => state === 'failed');
-      return described(failed.filter(isFinal)) || undefined;
+      return describedManifests(failed.filter(isFinal)) || undefined;
     },
-    fault: (reason) => ({
-      code: 'MANIFEST_FAILED',
-      message: reason,
-      fix: 'Correct the manifest, or create the namespace or CustomResourceDefinition that it needs, and run the same command again. k3s tries again every 15 s: kubectl describe addons -n kube-system',
-    }),
+    fault: manifestFailure,
     deadlineMs: Math.max(settings.nodeReadyTimeoutS, minTimeoutS) * 1000,
   });
 }
