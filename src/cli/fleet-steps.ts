@@ -50,6 +50,7 @@ export { userStep } from '../ansible/steps/user.ts';
 export { waitForStep } from '../ansible/steps/wait-for.ts';
 export { waitForConnectionStep } from '../ansible/steps/wait-for-connection.ts';
 export { k3sAirgapStep } from '../k3s/steps/airgap/airgap.ts';
+export { k3sAppliedManifestsStep } from '../k3s/steps/airgap/applied-manifests.ts';
 export { k3sChartsStep } from '../k3s/steps/airgap/charts.ts';
 export { k3sImagesStep } from '../k3s/steps/airgap/images.ts';
 export { k3sManifestsStep } from '../k3s/steps/airgap/manifests.ts';
