@@ -158,7 +158,7 @@ export const logCauses: readonly LogCause[] = [
   {
     line: /(CA hash|certificate signed by unknown authority|x509|token CA hash does not match)/i,
     cause:
-      'the CA of the server is not the one in the token: the token or the address belongs to another cluster',
+      'the CA of the server is not the one in the token, so the token or the address belongs to another cluster',
     final: false,
     stays: true,
   },
@@ -171,7 +171,7 @@ export const logCauses: readonly LogCause[] = [
   {
     line: /Failed to validate connection to cluster/,
     cause:
-      'the API of the cluster does not answer or refuses the token: check api_endpoint, the firewall for its port, and the token',
+      'the API of the cluster does not answer or refuses the token; check api_endpoint, the firewall for its port, and the token',
     final: false,
   },
   {
