@@ -27,7 +27,7 @@ export async function driveConfirming(
  * @param warning shown before the question
  * @throws FleetError NOBODY_TO_ASK or WRONG_CLUSTER
  */
-export async function confirmCluster(
+async function confirmCluster(
   { settings, flags, console }: Invocation,
   clusterName: string,
   what: string,

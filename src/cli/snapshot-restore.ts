@@ -11,8 +11,8 @@ import { hostsWithoutK3s } from './blank-hosts.ts';
 import { clusterRun } from './cluster-run.ts';
 import { refuseWithoutSnapshots, type SeenServer, seenServers } from './cluster-servers.ts';
 import type { Invocation } from './command.ts';
-import { confirmCluster } from './confirm-cluster.ts';
-import { driveApply, drivePlan } from './drive.ts';
+import { driveConfirming } from './confirm-cluster.ts';
+import { drivePlan } from './drive.ts';
 import { type ExitCode, exit } from './exit-codes.ts';
 import { areAllLost, survivingToken, tokenForEmptyServer } from './lost-server.ts';
 import type { OpenedFleet } from './open-fleet.ts';
@@ -92,13 +92,14 @@ export async function restoreSnapshot(
   );
   const run = { ...restore, mayBeDown: gone };
   if (settings.check) return drivePlan(invocation, run);
-  await confirmCluster(
+  const code = await driveConfirming(
     invocation,
-    run.clusterName,
+    run,
     'fleet snapshot restore resets a whole cluster',
-    `This stops the servers and resets the cluster to ${oneLine(wanted.snapshot)} on ${wanted.target.host.name}: all later changes are undone. The current databases are kept aside.`,
+    isLost
+      ? `This restores ${oneLine(wanted.snapshot)} on ${target}, which has no data, and restarts the agents: all later changes are undone.`
+      : `This stops the servers and resets the cluster to ${oneLine(wanted.snapshot)} on ${wanted.target.host.name}: all later changes are undone. The current databases are kept aside.`,
   );
-  const code = await driveApply(invocation, run);
   if (code === exit.ok && settings.output === 'text') await tellKept(invocation, opened, gone, blank);
   if (code === exit.ok && note !== '') {
     console.note(
@@ -256,13 +257,12 @@ async function goBack(
     opened,
   );
   if (invocation.settings.check) return drivePlan(invocation, run);
-  await confirmCluster(
+  return driveConfirming(
     invocation,
-    run.clusterName,
+    run,
     'fleet snapshot restore --back starts the previous cluster again',
     `This puts the databases back that were moved aside for ${oneLine(pending.snapshot)}.`,
   );
-  return driveApply(invocation, run);
 }
 
 async function tellKept(

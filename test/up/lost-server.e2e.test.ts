@@ -2,6 +2,7 @@ import { rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { clusterNodes, kubectl, type Lab, on, startLab } from './lab.ts';
+import { onTerminal } from './terminal.ts';
 
 /** The only server is lost, and its agent lives. */
 
@@ -60,7 +61,13 @@ test('SQLite: a wrong token installs nothing, and the agent has the right one', 
     'agent-1',
     `sed -i 's,^K3S_URL=.*,K3S_URL=https://127.0.0.9:6443,' /etc/systemd/system/k3s-agent.service.env`,
   );
-  await lab.cli.run(['snapshot', 'restore', file, ...confirmed], { expect: 0 });
+  const { code, before, after } = await onTerminal(
+    lab.cli,
+    ['snapshot', 'restore', file],
+    () => 'k3s-ansible',
+  );
+  expect(code, before + after).toBe(0);
+  expect(before).toMatch(/! Reset the cluster to on-demand/);
   await expectTheOldCluster();
 });
 
@@ -71,7 +78,8 @@ test('etcd: a damaged file begins no cluster, also not at a boot, and the sealed
   const damaged = path.join(lab.cli.folder, 'damaged');
   await writeFile(damaged, 'no snapshot');
   await lab.cli.run(['snapshot', 'restore', damaged, ...confirmed], { expect: 1 });
-  await lab.cli.run(['snapshot', 'restore', '--back', ...confirmed], { expect: 0 });
+  const back = await onTerminal(lab.cli, ['snapshot', 'restore', '--back'], () => 'k3s-ansible');
+  expect(back.code, back.before + back.after).toBe(0);
   expect(await on(lab, 'server-1', 'systemctl is-enabled k3s; systemctl is-active k3s; true')).toBe(
     'disabled\ninactive',
   );

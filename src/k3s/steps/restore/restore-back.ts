@@ -52,7 +52,10 @@ export const k3sRestoreBackStep = defineStep({
       [
         {
           kind: 'run',
-          what: 'move the old database back',
+          what:
+            seen.state.pending?.isOnEmpty === true
+              ? 'delete what the restore has written'
+              : 'move the old database back',
           danger: 'removes',
           survives: true,
           deadlineMs: 900_000,

@@ -3,6 +3,7 @@ import { Type } from '@sinclair/typebox';
 import { flag, optional, text } from '../../../ansible/steps/arguments.ts';
 import { sh } from '../../../core/shell.ts';
 import type { Action } from '../../../engine/action.ts';
+import type { Danger } from '../../../engine/danger.ts';
 import { ask, askControl } from '../../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../../engine/step.ts';
 import type { Installation } from '../../facts/installation.ts';
@@ -88,6 +89,7 @@ export const k3sRestoreBeginStep = defineStep<typeof args, Seen>({
       write,
     ];
     return change(`${args.snapshot} is to be restored`, [first, ...rest], {
+      dangers: [laterChangesLost(args.snapshot)],
       after: {
         state: {
           ...seen.state,
@@ -108,6 +110,15 @@ export const k3sRestoreBeginStep = defineStep<typeof args, Seen>({
     });
   },
 });
+
+/** What a person must know of before a restore. The steps that replace the database name it too, because a restore can be resumed. */
+export function laterChangesLost(snapshot: string): Danger {
+  return {
+    kind: 'removes',
+    what: `reset the cluster to ${snapshot}: all later changes are lost`,
+    cluster: true,
+  };
+}
 
 /** A removal of k3s knows a snapshot by the time at the end of its name, or by fleet's record. */
 function upload(file: string, folder: string, name: string): readonly Action[] {

@@ -17,6 +17,7 @@ import type { ServerData } from '../../facts/server-data.ts';
 import { binaryPath, unitName } from '../../rules/paths.ts';
 import { k3sNode } from '../node/node.ts';
 import { askInstallation, askServersData, askService } from '../node/questions.ts';
+import { laterChangesLost } from './restore-begin.ts';
 import { snapshotFolderOf, usesObjectStore } from './snapshot-folder.ts';
 import { snapshotPath } from './snapshot-path.ts';
 
@@ -82,12 +83,14 @@ export const k3sRestoreResetStep = defineStep<typeof args, Seen>({
         {
           kind: 'run',
           what: `reset etcd to the snapshot ${args.snapshot}`,
+          danger: 'none',
           survives: true,
           deadlineMs: resetDeadlineMs,
           script: resetScript(seen, args, host),
         },
       ],
       {
+        dangers: [laterChangesLost(args.snapshot)],
         touches: [
           'k3s:server-data:*',
           'k3s:snapshots:*',

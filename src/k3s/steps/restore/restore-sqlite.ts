@@ -20,6 +20,7 @@ import { passwordOf } from '../../rules/membership.ts';
 import { unitName } from '../../rules/paths.ts';
 import { k3sNode } from '../node/node.ts';
 import { askServerData, askService } from '../node/questions.ts';
+import { laterChangesLost } from './restore-begin.ts';
 import { serverDataFunctions, setAsideFromServer } from './set-aside.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
 
@@ -153,7 +154,7 @@ export const k3sRestoreSqliteStep = defineStep<typeof restoreArgs, Seen>({
           survives: true,
           // After an interruption it runs again. What is in the way then was made by a k3s that started meanwhile: old files are in
           // `aside` completely, or not at all.
-          danger: 'removes',
+          danger: 'none',
           deadlineMs: 900_000,
           script: sh`${serverDataFunctions}
 set -e; umask 077
@@ -176,6 +177,7 @@ rmdir "$aside" 2> /dev/null || true`,
         },
       ],
       {
+        dangers: [laterChangesLost(args.snapshot)],
         touches: ['k3s:snapshots:*', 'file:*', 'content:*'],
         after: {
           state: {
