@@ -112,9 +112,10 @@ export function sharedClaims(
     const shared = claims.filter(({ kind }) => kind !== 'node');
     const indexOf = new Map(shared.map((claim, index) => [claim, index]));
     return claims.flatMap((claim): readonly SharedClaim[] => {
+      const end = indexOf.get(claim) ?? shared.length;
       const other = shared.find(
         (one, index) =>
-          index < (indexOf.get(claim) ?? shared.length) &&
+          index < end &&
           one.cluster !== claim.cluster &&
           (one.range === undefined || claim.range === undefined || rangesOverlap(one.range, claim.range)),
       );
