@@ -41,6 +41,10 @@
       k3s_helm_charts:
         state: checked
       run_once: true
+    - name: Check the manifests
+      k3s_applied_manifests:
+        state: checked
+      run_once: true
     - name: Check for an unfinished restore
       k3s_restore_over:
     - name: Check the name of the context in the kubeconfig
@@ -148,6 +152,9 @@
       k3s_helm_charts:
       run_once: true
       tags: charts
+    - name: Objects of own manifests
+      k3s_applied_manifests:
+      run_once: true
     # A warning names those that do not run. To wait for them, add `wait: true`.
     - name: Check k3s' own add-ons
       k3s_addons:
