@@ -42,6 +42,13 @@ const blockingBudgets = sh`${kubectl} get poddisruptionbudgets -A -o go-template
   done`;
 
 /**
+ * Longhorn makes and removes the budgets of its instance managers itself, so that more pods do not help.
+ * @see https://longhorn.io/docs/latest/maintenance/maintenance/#node-drain-policy-recommendations
+ */
+const longhornAdvice =
+  'Longhorn blocks the drain while this node has the last healthy replica of a volume, or an attached volume. Wait for rebuilds, give such volumes a second replica, or set node-drain-policy in Longhorn to block-for-eviction-if-contains-last-replica.';
+
+/**
  * Cordons the node and evicts its pods. After a failure the node takes pods again, and the last line says what to do.
  * @param purpose what the node is drained for: a release, `reboot` or `removal`
  */
@@ -68,6 +75,8 @@ printf '%s\n' "$said" | grep -iE 'error|cannot' | tail -n 3 >&2
 case $said in
 *'declare no controller'* | *'not managed by'*) fix='Nothing creates these pods again: delete them yourself, or set drain_force: true to lose them.' ;;
 *'local storage'*) fix='Eviction deletes their emptyDir volumes: move that data, or set drain_delete_emptydir: true.' ;;
+*'"instance-manager-'*'disruption budget'*) fix=${longhornAdvice}
+  ${blockingBudgets} ;;
 *'disruption budget'*) fix='Let the budget allow one more (another replica), or set drain: false for this host.'
   ${blockingBudgets} ;;
 *) fix='If a pod needs longer to end, raise drain_timeout; drain: false leaves the pods of this host alone.' ;;
