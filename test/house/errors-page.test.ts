@@ -5,7 +5,15 @@ import { commands } from '../../src/cli/commands.ts';
 import { type Flag, flagGroups } from '../../src/cli/flags.ts';
 
 /** Flags of other programs that errors speak of: an inventory script's, sops', kubectl's and git's. */
-const ofOthers = new Set(['--list', '--decrypt', '--kubeconfig', '--context', '--global', '--add']);
+const ofOthers = new Set([
+  '--list',
+  '--decrypt',
+  '--kubeconfig',
+  '--context',
+  '--ignore-daemonsets',
+  '--global',
+  '--add',
+]);
 const flags: readonly Flag[] = [
   ...Object.values(flagGroups).flat(),
   ...commands.flatMap((command) => command.flags ?? []),

@@ -136,7 +136,8 @@ export const operationCommands: readonly CatalogueEntry[] = [
       },
       {
         flags: '--token <path>',
-        description: 'restore: the encrypted token. Default: SNAPSHOT.token.age beside the file.',
+        description:
+          'restore: a file with the token, encrypted by `get` or plain. Default: SNAPSHOT.token.age beside the file.',
         completes: 'file',
       },
       {
