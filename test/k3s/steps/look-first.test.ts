@@ -34,6 +34,8 @@ interface Cluster {
   readonly release?: string;
   /** Whether fleet has written config.yaml. */
   readonly isWritten?: boolean;
+  /** Default: true. */
+  readonly hasJoined?: boolean;
 }
 
 const text = (config: object | undefined) => ({ text: config && stringify(config), sha256: undefined });
@@ -65,6 +67,8 @@ async function fixedSettings(found: Cluster): Promise<AnyPlan> {
     parts: [...(added === undefined ? [] : [{ name: '90-fleet.yaml', text: stringify(added) }]), ...parts],
     written,
     servers,
+    hasPassword: found.hasJoined ?? true,
+    keptConfig: undefined,
   };
   return decided(k3sFixedSettingsStep, seen, view);
 }
@@ -99,6 +103,10 @@ describe('settings that a cluster cannot change', () => {
     [
       'its data in the folder where it is',
       { vars: { k3s_server_location: '/data/k3s/' }, added: { 'data-dir': '/data/k3s' } },
+    ],
+    [
+      'another data directory, if k3s never started',
+      { vars: { k3s_server_location: '/data/k3s' }, hasJoined: false },
     ],
     [
       'the same folder, in flags and before in a file of the user',

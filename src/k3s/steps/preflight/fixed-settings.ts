@@ -3,6 +3,8 @@ import { ask } from '../../../engine/fact.ts';
 import { type HostView, type Plan, type Refuse, refuse, unchanged } from '../../../engine/step.ts';
 import { type InstalledBinary, installedBinary } from '../../facts/binary.ts';
 import type { Installation } from '../../facts/installation.ts';
+import { keptFleetConfig } from '../../facts/kept-config.ts';
+import { hasNodePassword } from '../../facts/node-password.ts';
 import type { ServerData } from '../../facts/server-data.ts';
 import { normalCidrs } from '../../rules/cidr.ts';
 import { clusterDnsOf, serviceNetwork } from '../../rules/cluster-dns.ts';
@@ -28,6 +30,8 @@ interface Seen extends ConfigFiles {
   readonly name: HostName;
   readonly there: Installation;
   readonly installed: InstalledBinary;
+  readonly hasPassword: boolean;
+  readonly keptConfig: string | undefined;
   readonly servers: ReadonlyMap<string, ServerData | undefined>;
 }
 
@@ -44,6 +48,8 @@ export const k3sFixedSettingsStep = nodeStep<Seen>({
     name: ask(hostName),
     there: askInstallation(node),
     installed: ask(installedBinary),
+    hasPassword: ask(hasNodePassword),
+    keptConfig: ask(keptFleetConfig),
     ...askConfigFiles(),
     servers: askServersData(node),
   }),
@@ -134,7 +140,9 @@ function whyNotSettings(node: K3sNodeView, host: HostView, seen: Seen): Refuse |
   const after = desiredSettings(node, seen);
   if (seen.there.args === undefined) return whyNotElsewhere(node, after);
   const before = installedSettings(seen.there, seen);
-  const moved = whyNotFolder(node, before) ?? whyNotElsewhere(node, after);
+  // A server that has never become a node, for example on a noexec mount, has no cluster to lose.
+  const hasRun = seen.hasPassword || seen.keptConfig !== undefined;
+  const moved = (hasRun ? whyNotFolder(node, before) : undefined) ?? whyNotElsewhere(node, after);
   if (moved !== undefined) return moved;
   const own = seen.servers.get(host.name);
   if (own === undefined || own.datastore === 'none') return undefined;
