@@ -40,11 +40,12 @@ export const logCauses: readonly LogCause[] = [
     final: true,
   },
   {
-    // Before the causes for an external database: k3s reports this too as "creating storage endpoint".
+    // Before the causes for an external database: k3s repeats this too after "Failed to ping database connection".
     line: /database disk image is malformed|file is (?:encrypted or is )?not a database|malformed database schema/,
     cause:
       'its SQLite database is damaged: fleet snapshot ls shows the snapshots, and fleet snapshot restore NAME restores one',
     final: true,
+    stays: true,
   },
   {
     line: /wal(?:pb)?: crc mismatch|snap: crc mismatch|failed to recover v3 backend from snapshot|failed to open database.*(?:invalid database|checksum error)/,
