@@ -49,7 +49,10 @@ describe('an approved run', () => {
   test('does not stop for a removal that it only expected from outdated facts', async () => {
     const where = await here({ old: '' });
     const old = join(where.folder, 'old');
-    const { run } = await opened(where, play(`- command: mv ${old} ${old}.moved\n${remove('old')}`));
+    const { run } = await opened(
+      where,
+      play(`- command: mv ${old} ${old}.moved\n  register: moved\n${remove('old')}`),
+    );
     expect((await run.apply(new Approval([]))).status).toBe('changed');
   });
 
