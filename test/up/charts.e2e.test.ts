@@ -19,6 +19,7 @@ metadata:
   labels: {tier: {{ quote .Values.tier }}}
 data: {motto: {{ quote .Values.motto }}, password: {{ quote .Values.password }}}
 `,
+  'templates/optional.yaml': '{{ if .Values.deep }}# {{ .Values.absent.field }}{{ end }}\n',
   'templates/data.yaml': `apiVersion: v1
 kind: PersistentVolumeClaim
 metadata: {name: data}
@@ -115,6 +116,17 @@ test('a failed upgrade loses nothing, tells the reason of Helm, and is repaired 
   expect(changed(await lab.cli.up())).toEqual(['server-1: Charts']);
   expect(await get('configmap settings -n shop -o jsonpath={.data.motto}')).toBe('third');
   expect(await get(uids)).toBe(before);
+});
+
+test('a template that cannot be rendered ends the run at once with the reason of Helm', async () => {
+  await wanted(web({ motto: 'third', deep: true }), rules);
+  const failed = await lab.cli.run(['up', '--yes', '--output', 'json', '--tags', 'charts'], { expect: 1 });
+  const reason = expect.stringContaining('nil pointer evaluating');
+  expect(faults(failed)).toMatchObject([{ code: 'CHART_FAILED', message: reason }]);
+  const status = await lab.cli.run(['status', '--output', 'json'], { expect: 1 });
+  expect(JSON.parse(status.stdout).errors).toMatchObject([{ code: 'CHART_FAILED', message: reason }]);
+  await wanted(web({ motto: 'third' }), rules);
+  await lab.cli.up();
 });
 
 test('what somebody has edited on the cluster is drift, and is corrected', async () => {

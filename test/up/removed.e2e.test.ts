@@ -51,7 +51,7 @@ test('a manifest beside the inventory is applied', async () => {
   await on(
     lab,
     'server-1',
-    `timeout 60 sh -c 'until ${kube} get pvc data; do sleep 0.5; done' && ${kube} create configmap by-hand
+    `${kube} get pvc data && ${kube} create configmap by-hand
 printf 'apiVersion: v1\\nkind: ConfigMap\\nmetadata: {name: own-file}\\n' > ${folder}/hand.yaml
 timeout 60 sh -c 'until ${kube} get configmap own-file; do sleep 0.5; done'`,
   );
@@ -65,15 +65,32 @@ timeout 60 sh -c 'until ${kube} get configmap own-file; do sleep 0.5; done'`,
   expect([...endedAs(again.events, 'changed'), ...warnings(again)]).toEqual([]);
 });
 
+test('a manifest that k3s cannot apply is an error with the reason of k3s, until it is corrected', async () => {
+  const file = path.join(lab.nodes.directory, 'manifests/app.yml');
+  await writeFile(
+    file,
+    `${manifest}---\n{"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "a", "namespace": "nowhere"}}\n`,
+  );
+  const failed = await lab.cli.run(['up', '--yes', '--output', 'json'], { expect: 1 });
+  const reason = expect.stringContaining('namespaces "nowhere" not found');
+  expect(ofKind(failed.events, 'task-finished').flatMap(({ error }) => error ?? [])).toMatchObject([
+    { code: 'MANIFEST_FAILED', message: reason },
+  ]);
+  const plan = await lab.cli.plan({ expect: 2 });
+  expect(
+    ofKind(plan.events, 'task-finished').filter(({ status }) => status === 'would-change'),
+  ).toMatchObject([{ because: reason }]);
+  const status = await lab.cli.run(['status', '--output', 'json'], { expect: 1 });
+  expect(JSON.parse(status.stdout).errors).toMatchObject([{ code: 'MANIFEST_FAILED', message: reason }]);
+  await writeFile(file, manifest);
+  await lab.cli.up();
+});
+
 test('a part that leaves the file is deleted by k3s, but not data', async () => {
   const file = path.join(lab.nodes.directory, 'manifests/app.yml');
   await writeFile(file, `${manifest.split('---')[0]}data: {a: b}\n`);
   expect(warnings(await lab.cli.up())).toEqual(['MANIFEST_DATA_KEPT']);
-  await on(
-    lab,
-    'server-1',
-    `timeout 60 sh -c 'until ${kube} get configmap greeting -o yaml | grep -q "a: b"; do sleep 0.5; done'`,
-  );
+  expect(await on(lab, 'server-1', `${kube} get configmap greeting -o yaml`)).toContain('a: b');
   expect(await objects()).toContain('persistentvolumeclaim/data');
   await writeFile(file, manifest);
   expect(warnings(await lab.cli.up())).toEqual([]);
