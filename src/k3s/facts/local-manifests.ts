@@ -4,6 +4,7 @@ import { candidatesFor } from '../../ansible/facts/control-file.ts';
 import { sha256Of } from '../../ansible/facts/file.ts';
 import { isFile, isFolder } from '../../ansible/inventory/control-machine.ts';
 import { FleetError, usageError } from '../../core/errors.ts';
+import { explainedError } from '../../core/look-alikes.ts';
 import { SourceText } from '../../core/source-text.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { withoutComments } from '../../core/user-text.ts';
@@ -63,14 +64,16 @@ export function airgapManifests(folder: string | undefined): ControlFact<LocalMa
 export function manifestErrors({ path, content }: LocalManifest): readonly FleetError[] {
   if (!isManifest(basename(path))) return [];
   const text = content.replace(/^\ufeff/, '');
-  return parseManifest(text).problems.map(({ because, offset }) =>
+  const source = new SourceText(path, text);
+  const errors = parseManifest(text).problems.map(({ because, offset }) =>
     usageError({
       code: 'MANIFEST_INVALID',
       message: `k3s could not apply the manifest ${basename(path)}: ${because}`,
       fix: 'Correct the file. Each document in it needs apiVersion, kind and metadata.name; templates are not filled in.',
-      where: new SourceText(path, text).place(offset),
+      where: source.place(offset),
     }),
   );
+  return errors.map((error) => explainedError(error, source));
 }
 
 /** k3s accepts a byte order mark before an object. It stays there, so that such a file on the servers does not count as changed. */

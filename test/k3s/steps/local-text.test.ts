@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { localManifests } from '../../../src/k3s/facts/local-manifests.ts';
+import { localManifests, manifestErrors } from '../../../src/k3s/facts/local-manifests.ts';
 import { settingsOf } from '../../../src/k3s/inventory/settings.ts';
 import { k3sAppliedManifestsStep } from '../../../src/k3s/steps/airgap/applied-manifests.ts';
 import { chartFiles } from '../../../src/k3s/steps/charts/chart-files.ts';
@@ -45,4 +45,12 @@ test('a run refuses a broken manifest before any change, unless the server has i
     decided(k3sAppliedManifestsStep, { local, airgap: [], digests }, host, { state: 'checked' });
   expect(() => plan(new Map())).toThrow('has no kind');
   expect(plan(new Map([['app.yaml', local[0]?.sha256]]))).toMatchObject({ verdict: 'unchanged' });
+});
+
+test('a no-break space in a manifest is named as the cause', async () => {
+  const path = saved('apiVersion: v1\nkind:\u00a0ConfigMap\nmetadata: {name: a}\n');
+  const local = await localManifests([path], (await nodesOf())('s1')).read();
+  expect(local.flatMap(manifestErrors)).toMatchObject([
+    { message: expect.stringContaining('no-break space') },
+  ]);
 });
