@@ -6,7 +6,9 @@ import type { FileKind } from '../rules/file-layout.ts';
 import {
   binaryPath,
   configFolder,
+  configPath,
   defaultDataFolder,
+  fleetConfigPath,
   fleetFolder,
   formerAgentUnit,
   killallPath,
@@ -48,7 +50,7 @@ export interface K3sTraces {
   readonly agentUninstaller: boolean;
   /** The files of k3s, and the top directories that have any. */
   readonly paths: readonly string[];
-  /** Where links lead to further files of k3s. */
+  /** Further places with files of k3s, to which links or the config files on the host lead. */
   readonly linked: readonly string[];
   /** The directories of the local volumes that go with k3s. */
   readonly volumes: readonly string[];
@@ -69,6 +71,12 @@ export const noTraces: K3sTraces = {
 
 /** A disk can have any number of files. */
 const namedPerDirectory = 20;
+
+/**
+ * Prints the data directory that the config files on the host name. The inventory may name another by now, as for a host that has moved to
+ * a group with other variables.
+ */
+export const configuredDataFolder: ShellScript = sh`cat ${configPath} ${fleetConfigPath} 2> /dev/null | sed -n ${String.raw`s/^data-dir: *["']\{0,1\}\(\/[^"'#]*[^"'# /]\).*/\1/p`} | tail -n 1`;
 
 /** In the order of their removal: the records and the binary are needed to continue one that was interrupted. */
 function topPaths(places: K3sPlaces): readonly (readonly [FileKind, string])[] {
@@ -116,7 +124,10 @@ kubelet=; if [ -z "$other_kubelet" ] && physical ${places.kubeletRoot ?? kubelet
 read_mounts "$kubelet"
 after_top() { :; }
 top() { walk "$1" "$2"; after_top "$2"; }
+configured=$(${configuredDataFolder})
+[ ! "$configured" -ef ${places.dataFolder} ] || configured=
 walk_all() {
+  [ -z "$configured" ] || top data_dir "$configured"
 ${lines(...topPaths(places).map(([kind, path]) => sh`  top ${kind} ${path}`))}
   for link in kubectl crictl ctr; do
     link=${posix.dirname(binaryPath)}/$link
@@ -171,7 +182,7 @@ on_kept() {
   fi
   report "kept $1" "$2"
 }
-after_top() { [ -z "$found" ] || report path "$1"; found=; }
+after_top() { [ -z "$found" ] || { report path "$1"; [ "$1" != "$configured" ] || report linked "$1"; }; found=; }
 walk_all
 ${lines(
   ...named.map(

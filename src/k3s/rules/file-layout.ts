@@ -53,6 +53,7 @@ export type DirectoryKind =
   | 'agent'
   | 'agent_etc'
   | 'containerd_etc'
+  | 'containerd_drop_ins'
   | 'kubelet_etc'
   | 'empty'
   | 'images'
@@ -119,7 +120,8 @@ export const fileLayout: Readonly<Record<DirectoryKind, Entries>> = {
     ['fleet-kubelet.conf.d', 'tree'],
   ],
   drop_ins: [
-    ['90-fleet.yaml', 'file'],
+    // The second one is on the machines of `fleet try`.
+    ['90-fleet.yaml 00-container.yaml', 'file'],
     ['*.yaml *.yml', 'config'],
   ],
   node: [
@@ -196,7 +198,10 @@ export const fileLayout: Readonly<Record<DirectoryKind, Entries>> = {
   containerd_etc: [
     ['config.toml', 'file'],
     ['certs.d', 'tree'],
+    ['config.toml.d config-v3.toml.d', 'containerd_drop_ins'],
   ],
+  // On the machines of `fleet try`.
+  containerd_drop_ins: [['container.toml', 'file']],
   kubelet_etc: [
     ['00-k3s-defaults.conf 10-cli-config.conf', 'file'],
     ['20-cli-config-dir', 'tree'],

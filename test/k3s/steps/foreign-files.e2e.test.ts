@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
 import type { K3sPlaces } from '../../../src/k3s/facts/traces.ts';
 import { absentActions, k3sLost } from '../../../src/k3s/steps/node/absent.ts';
+import { k3sOtherRoleStep } from '../../../src/k3s/steps/node/other-role.ts';
 import { k3sRollbackStep } from '../../../src/k3s/steps/upgrade/rollback.ts';
-import { nodesOf, scriptsIn } from '../rules/inventory-of.ts';
-import { running } from '../rules/seen-of.ts';
+import { decided, nodesOf, scriptsIn } from '../rules/inventory-of.ts';
+import { running, serverNode } from '../rules/seen-of.ts';
 import { install, onScratchHost, script, scriptsOf, tracesQuery } from './scratch-host.ts';
 
 const data = '/var/lib/rancher/k3s';
@@ -90,6 +91,35 @@ ln -s /mnt/ssd/k3s.db ${data}/server/db/state.db; ln -s /mnt/admin.yaml /etc/ran
   );
   expect(left).toEqual([`${data}/server/db/state.db`]);
   expect(plan).toMatch(/its data in .*\/mnt\/ssd\/k3s\.db.*\/mnt\/admin\.yaml, with/);
+});
+
+test('a data directory that only the config on the host still names', () => {
+  const { plan, left } = removed(
+    `put '/mnt/old disk/server/token' '/mnt/old disk/photo' /etc/rancher/k3s/config.yaml.d/90-fleet.yaml
+echo 'data-dir: /mnt/old disk' > /etc/rancher/k3s/config.yaml.d/90-fleet.yaml`,
+    files('/mnt'),
+  );
+  expect(left).toEqual(['/mnt/old disk/photo']);
+  expect(plan).toMatch(/its data in \S+ and \/mnt\/old disk, .*did not make: \/mnt\/old disk\/photo$/);
+});
+
+test("a server that becomes an agent keeps the user's settings where k3s does not read them", async () => {
+  const host = (await nodesOf({ servers: ['s1'], agents: ['a1'] }))('a1');
+  const query = tracesQuery({ dataFolder: data, systemdFolder: '/etc/systemd/system', formerRole: 'server' });
+  const setup = `${put}\n${install}\nput ${data}/server/token /etc/rancher/k3s/config.yaml.d/10-site.yaml`;
+  const seen = {
+    there: { otherRole: true },
+    service: running,
+    data: {},
+    traces: query.parse(onScratchHost(`${setup}\n${query.text}`)),
+    hostName: { inUse: 'a1' },
+    nodes: new Map([['s1', { nodes: [serverNode('s1')] }]]),
+  };
+  const plan = decided(k3sOtherRoleStep, seen, host);
+  const actions = scriptsOf(plan.verdict === 'change' ? plan.actions : []);
+  expect(onScratchHost(`${setup}\n{ ${actions}\n} >&2\n${files('/etc/rancher /var/lib')}`)).toBe(
+    '/etc/rancher/k3s/config.yaml.d/10-site.yaml.of-server\n',
+  );
 });
 
 test('a disk with very many files is named briefly', () => {

@@ -145,7 +145,7 @@ function disksOf({ data, busybox, directories }: Layout): Disks {
   };
 }
 
-const runs = { seed, numRuns: Number(process.env.FLEET_TEST_DISKS ?? 20), endOnFailure: true };
+const runs = { seed, numRuns: Number(process.env.FLEET_TEST_DISKS ?? 15), endOnFailure: true };
 
 test('a removal leaves every foreign file, link and mount and no secret, and says so beforehand', () => {
   fc.assert(

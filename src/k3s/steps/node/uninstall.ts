@@ -1,7 +1,7 @@
 import { type ShellScript, sh } from '../../../core/shell.ts';
 import type { Run } from '../../../engine/action.ts';
 import { deleteWhileWalking } from '../../facts/own-files.ts';
-import { type K3sPlaces, walkOfAllFiles } from '../../facts/traces.ts';
+import { configuredDataFolder, type K3sPlaces, walkOfAllFiles } from '../../facts/traces.ts';
 import { killallPath } from '../../rules/paths.ts';
 import { removePodNetwork } from './network-cleanup.ts';
 
@@ -39,9 +39,9 @@ run_harmless() { sed -E ${withoutDeletion} "$1" > "$work/script" && PATH=$work:$
 
 /** The script finds the containers by the path of their programs, which may or may not be resolved. */
 function runKillall(dataFolder: string): ShellScript {
-  return sh`[ ! -e ${killallPath} ] || for K3S_DATA_DIR in ${dataFolder} "$(readlink -f ${dataFolder})"; do
-  [ -z "$K3S_DATA_DIR" ] || [ "$K3S_DATA_DIR" = "$killed" ] || { export K3S_DATA_DIR; run_harmless ${killallPath}; }
-  killed=$K3S_DATA_DIR
+  return sh`[ ! -e ${killallPath} ] || for K3S_DATA_DIR in ${dataFolder} "$(${configuredDataFolder})" "$(readlink -f ${dataFolder})"; do
+  [ -n "$K3S_DATA_DIR" ] && [ "$K3S_DATA_DIR" != "$killed" ] || continue
+  export K3S_DATA_DIR; run_harmless ${killallPath}; killed=$K3S_DATA_DIR
 done`;
 }
 
