@@ -209,7 +209,7 @@ export const fileLayout: Readonly<Record<DirectoryKind, Entries>> = {
   // k3s creates the directory, and only users put files there.
   empty: [],
   images: [
-    ['.cache.json k3s-airgap-images*', 'file'],
+    ['.cache.json k3s-airgap-images* of-the-node-k3s-airgap-images*', 'file'],
     ['*', 'recorded'],
   ],
   containerd: [

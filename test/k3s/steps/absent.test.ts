@@ -24,7 +24,7 @@ test.each<[string, Partial<K3sTraces>, RegExp]>([
         { kind: 'mount', path: '/a' },
       ],
     },
-    /; delete the local volumes \/a\/pvc-1 and \/a\/pvc-2; keep what k3s did not make: \/a\/photos; the mount at \/a, without the files of k3s on it$/,
+    /; delete the local volumes \/a\/pvc-1 and \/a\/pvc-2; keep what k3s did not make: \/a\/photos; the mount at \/a \(but no file of k3s on it\)$/,
   ],
 ])('a plan that removes k3s says what is lost: %s', (_, traces, said) => {
   expect(k3sLost({ ...noTraces, ...traces }, data).what).toMatch(said);

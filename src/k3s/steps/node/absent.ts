@@ -58,8 +58,8 @@ const keptWords: Readonly<Record<KeptPath['kind'], (paths: string) => string>> =
   token: (paths) => `the token in ${paths}`,
   file: (paths) => `what k3s did not make: ${paths}`,
   more: (paths) => `more such files in ${paths}`,
-  link: (paths) => `the link at ${paths}, without the files of k3s behind it`,
-  mount: (paths) => `the mount at ${paths}, without the files of k3s on it`,
+  link: (paths) => `the link at ${paths} (but no file of k3s behind it)`,
+  mount: (paths) => `the mount at ${paths} (but no file of k3s on it)`,
 };
 
 /** One phrase for each kind of path that stays. */
