@@ -59,7 +59,10 @@ function entriesOf(host: HostView, { facts }: Seen, text: string): readonly stri
   const before = text.slice(text.indexOf(begin), text.indexOf(end)).split('\n');
   return k3sNode(host).cluster.nodes.flatMap((node) => {
     const written = addressOf(node);
-    const names = [...new Set([node.name, written])].filter((name) => isIP(name) === 0).join(' ');
+    // An inventory name with a blank or `#` would become other names there.
+    const names = [...new Set([node.name, written])]
+      .filter((name) => isIP(name) === 0 && !/[\s#]/.test(name))
+      .join(' ');
     const own = facts.get(node.name);
     const address = isIP(written) === 0 ? (own?.defaultIpv4 ?? own?.defaultIpv6)?.address : written;
     if (names === '') return [];
