@@ -159,7 +159,7 @@ export const logCauses: readonly LogCause[] = [
   {
     line: /(CA hash|certificate signed by unknown authority|x509|token CA hash does not match)/i,
     cause:
-      'the CA of the server is not the one in the token, so the token or the address belongs to another cluster',
+      'the CA of the server is not the one in the token; the token or the address belongs to another cluster',
     final: false,
     stays: true,
   },

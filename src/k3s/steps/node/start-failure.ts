@@ -12,9 +12,9 @@ export function startProgress({ state, ending, complaint }: StartState): string 
   return `it is ${state}${isLasting ? likely(complaint.text) : words}`;
 }
 
-/** The cause without its advice, which follows a colon. */
+/** The cause without its advice, which follows a colon or semicolon. */
 function likely(said: string): string | undefined {
-  const cause = causeOf(said)?.cause.split(':')[0];
+  const cause = causeOf(said)?.cause.split(/[:;]/)[0];
   return cause && ` (likely: ${cause})`;
 }
 
