@@ -321,7 +321,7 @@ describe('facts about this machine', () => {
     expect(reached.isNew && Object.fromEntries(reached.ways)).toEqual({
       'tcp 127.0.0.1 1': 'refused',
       'udp 127.0.0.1 1': 'refused',
-      'name localhost': 'open',
+      'name localhost': 'loopback',
       'tcp 127.0.0.2 2': 'refused',
       'udp 127.0.0.2 3': 'refused',
     });
