@@ -16,9 +16,13 @@ export const errorTexts: Readonly<Record<string, { readonly message?: string; re
     fix: 'Run the command that the error shows as the login user on the host, and allow it there.',
   },
   CERTIFICATE_ENDS: { message: 'Certificates of a node expire within 30 days, or have expired.' },
+  CHART_INVALID: { fix: 'Correct the file of the local chart that the error names.' },
   CHART_NOT_FOUND: {
     message: 'A Helm chart or its version is not in the repository.',
     fix: 'Check its name and version.',
+  },
+  CLUSTERS_OVERLAP: {
+    fix: 'Change the address or name in one of the clusters, unless they are in separate networks.',
   },
   CLUSTER_MAY_BE_AWAY: { message: 'No reachable server has a cluster, but an unreachable one may have it.' },
   CONNECTION_SETTING_INVALID: {
@@ -31,10 +35,15 @@ export const errorTexts: Readonly<Record<string, { readonly message?: string; re
   },
   DOWNLOAD_FAILED: { fix: 'Check the address, the network and HTTPS_PROXY.' },
   EXCESS_ARGUMENT: { fix: 'See `fleet help COMMAND`.' },
+  FILE_ABSENT: { fix: 'Correct the path, unless fleet runs on another machine.' },
   FILE_REFUSED: { fix: 'Free some space or change the permissions, then run the same command again.' },
   HOST_KEY_ACCEPTED: { fix: 'Compare its fingerprint with the one that the host shows.' },
   HOST_KEY_UNCHECKED: {
     fix: 'Use --host-key-checking accept-new, which adds unknown keys and refuses changed ones.',
+  },
+  HOST_SKIPPED: {
+    message: "A host is in the cluster's group, but is neither a server nor an agent.",
+    fix: 'Put it into one of these groups, or outside of the cluster.',
   },
   INVENTORY_NAME: { fix: 'Correct the name of the host or group in that line.' },
   INVENTORY_PROGRAM_ANSWER: {
@@ -46,11 +55,13 @@ export const errorTexts: Readonly<Record<string, { readonly message?: string; re
   },
   K3S_SETTING: { fix: 'Correct the word at that place; the error names what k3s takes.' },
   LEFT_OUT: { fix: 'Make the host reachable, then run the same command again.' },
+  MANIFEST_FAILED: { message: 'k3s cannot apply a manifest; the error has its reason.' },
   MINOR_SKIPPED: {
     message:
       'A server would skip a minor version, or join servers that are more than one minor version older.',
     fix: 'Upgrade one minor version at a time: fleet upgrade --upgrade-path auto.',
   },
+  NOTHING_CHECKED: { fix: 'Validate it where its programs may run and its vault can be opened.' },
   NOTHING_TO_TAKE_BACK: {
     message: 'No restore was interrupted, or the snapshot is already restored.',
     fix: 'Finish the restore, or restore the snapshot before-restore-….',
