@@ -29,6 +29,7 @@
         snapshot: "{{ restore_snapshot }}"
         file: "{{ restore_file | default(omit) }}"
         stored: "{{ restore_stored }}"
+        gone: "{{ restore_gone }}"
         empty: "{{ restore_lost | default(false) }}"
         stamp: "{{ restore_stamp }}"
     - name: Unpack and check the snapshot

@@ -86,6 +86,7 @@ test('etcd: a damaged file begins no cluster, also not at a boot, and the sealed
   await lab.cli.run(['snapshot', 'restore', file, ...confirmed], { env, expect: 0 });
   await expectTheOldCluster();
   // Once more, now that the server has data: the plan names all that the run does.
+  await rm(file);
   const again = await onTerminal(lab.cli, ['snapshot', 'restore', path.basename(file)], () => 'k3s-ansible');
   expect(again.code, again.before + again.after).toBe(0);
   await lab.cli.run(['reset', ...confirmed], { expect: 0 });

@@ -12,6 +12,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { dangersOf } from '../../../src/engine/danger.ts';
 import type { AnyStep, HostView } from '../../../src/engine/step.ts';
 import type { InUse } from '../../../src/k3s/facts/in-use.ts';
 import type { Installation } from '../../../src/k3s/facts/installation.ts';
@@ -20,12 +21,13 @@ import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
 import { k3sRestoreAsideStep } from '../../../src/k3s/steps/restore/restore-aside.ts';
 import { k3sRestoreBackStep } from '../../../src/k3s/steps/restore/restore-back.ts';
 import { k3sRestoreBeginStep } from '../../../src/k3s/steps/restore/restore-begin.ts';
+import { k3sRestoreEndStep } from '../../../src/k3s/steps/restore/restore-end.ts';
 import { k3sRestoreOverStep } from '../../../src/k3s/steps/restore/restore-over.ts';
 import { k3sRestoreResetStep } from '../../../src/k3s/steps/restore/restore-reset.ts';
 import { k3sRestoreStartedStep } from '../../../src/k3s/steps/restore/restore-started.ts';
 import { k3sRestoreStoppedStep } from '../../../src/k3s/steps/restore/restore-stopped.ts';
 import { type AnyPlan, type Nodes, nodesOf, scriptsIn } from '../rules/inventory-of.ts';
-import { running as active, member as running, stopped } from '../rules/seen-of.ts';
+import { running as active, member as running, serverNode, stopped } from '../rules/seen-of.ts';
 
 const stamp = '20261121-003000';
 const snapshot = 'nightly-s1-1';
@@ -313,6 +315,22 @@ describe('the beginning', () => {
       true,
       false,
     ]);
+  });
+
+  it('names all that the end of the restore deletes, although no API answers yet', async () => {
+    const gone = ['s3'];
+    const snapshots = { folder: '/snapshots', files: [{ name: snapshot, sizeBytes: 1, at: new Date(0) }] };
+    const plans = [
+      await planned(k3sRestoreBeginStep, { snapshot, stamp, gone }, { state: nothing, there, snapshots }),
+      await planned(
+        k3sRestoreEndStep,
+        { gone },
+        { state: at('reset'), nodes: { nodes: [serverNode('s3')] } },
+      ),
+    ];
+    const [first, last] = plans.map((plan) => (plan.verdict === 'change' ? dangersOf(plan) : []));
+    expect(last).toHaveLength(1);
+    expect(first).toEqual(expect.arrayContaining([...(last ?? [])]));
   });
 
   it('is not repeated after it has begun', async () => {

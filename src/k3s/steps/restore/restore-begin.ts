@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { Type } from '@sinclair/typebox';
-import { flag, optional, text } from '../../../ansible/steps/arguments.ts';
+import { flag, list, optional, text } from '../../../ansible/steps/arguments.ts';
 import { sh } from '../../../core/shell.ts';
 import type { Action } from '../../../engine/action.ts';
 import type { Danger } from '../../../engine/danger.ts';
@@ -22,6 +22,7 @@ import { isSqliteSnapshot } from '../../rules/sqlite-snapshot.ts';
 import { k3sNode } from '../node/node.ts';
 import { askInstallation } from '../node/questions.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
+import { goneNodesDeleted } from './restore-end.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
 
 const args = Type.Object(
@@ -32,6 +33,7 @@ const args = Type.Object(
       flag('Whether the snapshot is in the object store of the server’s config, instead of the folder.'),
     ),
     empty: optional(flag('Whether no server has data of the cluster. k3s may then be installed afterwards.')),
+    gone: optional(list('Hosts whose Nodes `k3s_restore_end` will delete. The plan names them.')),
     stamp: text('Identifies this restore and what it moves, `20261121-003000`.'),
   },
   { additionalProperties: false },
@@ -89,7 +91,7 @@ export const k3sRestoreBeginStep = defineStep<typeof args, Seen>({
       write,
     ];
     return change(`${args.snapshot} is to be restored`, [first, ...rest], {
-      dangers: [laterChangesLost(args.snapshot)],
+      dangers: [laterChangesLost(args.snapshot), ...goneNodesDeleted(args.gone)],
       after: {
         state: {
           ...seen.state,

@@ -1,6 +1,7 @@
 import { Type } from '@sinclair/typebox';
 import { list, optional } from '../../../ansible/steps/arguments.ts';
 import type { Action } from '../../../engine/action.ts';
+import type { Danger } from '../../../engine/danger.ts';
 import { ask } from '../../../engine/fact.ts';
 import { change, defineStep, refuse, unchanged, viewOf } from '../../../engine/step.ts';
 import { k3sNodes } from '../../facts/nodes.ts';
@@ -36,7 +37,9 @@ export const k3sRestoreEndStep = defineStep({
     const stale = seen.nodes.nodes.filter((node) =>
       gone.some((one) => isNodeOf(viewOf(one, host.fleet), node)),
     );
-    const deletions = stale.flatMap(({ name }): readonly Action[] => deleteNode(name, host.name));
+    const deletions = stale
+      .flatMap(({ name }): readonly Action[] => deleteNode(name, host.name))
+      .map((action): Action => (action.kind === 'run' ? { ...action, danger: 'none' } : action));
     if (deletions.length === 0 && seen.state.pending === undefined)
       return unchanged('no restore is under way');
     const remove: Action = {
@@ -50,7 +53,7 @@ export const k3sRestoreEndStep = defineStep({
         ? 'the restore is finished'
         : `machines that no longer exist: ${stale.map(({ name }) => name).join(', ')}`;
     return change(because, deletions.length === 0 ? [remove] : [first, ...rest, remove], {
-      ...(deletions.length === 0 ? { changesNothing: true } : {}),
+      ...(deletions.length === 0 ? { changesNothing: true } : { dangers: goneNodesDeleted(args.gone) }),
       after: {
         state: { ...seen.state, pending: undefined },
         nodes: { nodes: seen.nodes.nodes.filter((node) => !stale.includes(node)) },
@@ -58,3 +61,8 @@ export const k3sRestoreEndStep = defineStep({
     });
   },
 });
+
+/** By the names of the hosts, so that the plan can say it at the beginning, when no API knows their Nodes. */
+export function goneNodesDeleted(gone: readonly string[] = []): readonly Danger[] {
+  return gone.map((host) => ({ kind: 'removes', what: `delete the Node of ${host}`, cluster: true }));
+}
