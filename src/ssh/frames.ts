@@ -61,6 +61,12 @@ export class FrameSplitter {
     this.#held = rest.subarray(rest.length - kept);
   }
 
+  /** Passes on the delayed bytes, when no frame is expected any more. */
+  flush(): void {
+    this.#emit(this.#held);
+    this.#held = Buffer.alloc(0);
+  }
+
   /** How many of the last bytes could be the beginning of a nonce. */
   #possibleStart(bytes: Buffer): number {
     let at = Math.max(0, bytes.length - this.#nonce.length + 1);

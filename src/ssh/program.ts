@@ -81,7 +81,11 @@ function attach(
   };
   const heard = () =>
     maskPassword(prompt === undefined ? noise : noise.replaceAll(prompt, ''), options.become);
-  const patience = setTimeout(() => fail(startedNothing(opener, options.become, heard())), START_DEADLINE_MS);
+  const patience = setTimeout(() => {
+    stdout.flush();
+    stderr.flush();
+    fail(startedNothing(opener, options.become, heard()));
+  }, START_DEADLINE_MS);
   started.then(
     () => clearTimeout(patience),
     () => clearTimeout(patience),

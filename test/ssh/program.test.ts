@@ -81,6 +81,22 @@ test.each([
   await failed;
 });
 
+test('the last letter of a hanging login is reported, also if a frame could begin with it', async () => {
+  // The first digit of the nonce is random: of 200 logins some have this one.
+  for (let login = 0; login < 200; login += 1) {
+    const host = hostThatSays('Checking quota');
+    const program = await startProgram(host, {
+      become: sudo,
+      body: 'exec sh',
+      onStdout: () => {},
+      onStderr: () => {},
+    });
+    await host.heard;
+    await vi.advanceTimersByTimeAsync(60_000);
+    await expect(program.started).rejects.toThrow(/Checking quota$/);
+  }
+});
+
 test.each(['LDAP Password: ', 'Kennung für Verzeichnis: ', 'Senha do domínio: '])(
   'sudo gets the password also if a PAM module asks with its own prompt: %s',
   async (prompt) => {
