@@ -91,12 +91,15 @@ function manifestLines(manifests: readonly ManifestState[], palette: Palette): r
   });
 }
 
+/** Whether no other try of Helm can help. In a new cluster, k3s' Traefik fails until its second chart is installed. */
+export function hasFailedForGood({ state, reason }: SeenChart): boolean {
+  return state === 'failed' && willLast(reason) && !reason.includes('Required CRDs are missing');
+}
+
 /** The manifests and charts that have failed, with the whole reason. */
 export function serviceErrors({ charts, manifests = [] }: SeenServices): readonly FleetError[] {
-  // In a new cluster, k3s' Traefik fails until its second chart is installed.
-  const isFailed = ({ state, owner, reason }: SeenChart): boolean =>
-    state === 'failed' &&
-    (owner !== 'k3s' || (willLast(reason) && !reason.includes('Required CRDs are missing')));
+  const isFailed = (chart: SeenChart): boolean =>
+    chart.owner === 'k3s' ? hasFailedForGood(chart) : chart.state === 'failed';
   return [
     ...manifests
       .filter(({ state }) => state === 'failed')

@@ -3,6 +3,7 @@ import { formatDeadline } from '../ui/duration.ts';
 import { oneLine } from '../ui/wording.ts';
 import type { ClusterLook, ClusterSeen } from './status-look.ts';
 import { missingIn } from './status-missing.ts';
+import { hasFailedForGood } from './status-services.ts';
 
 export const usualWaitMs = 10 * 60_000;
 /** Between two looks. Each costs a server about a second of work. */
@@ -14,8 +15,14 @@ const mostTold = 3;
 /** What is missing is told again after this time. */
 const remindEveryMs = 60_000;
 
+/** Whether only a change of the inventory can make the cluster healthy. */
+export function isHopeless({ services }: ClusterSeen): boolean {
+  return services?.charts.some(hasFailedForGood) === true;
+}
+
 /**
- * Looks at a cluster until all of it is well, or until the time is over. What cannot start, as a pod without its image, is awaited too: it
+ * Looks at a cluster until all of it is well, the time is over, or a chart has failed for good.
+ * What cannot start, as a pod without its image, is awaited too: it
  * is told at once, and somebody may mend it.
  * @param tell gets what is missing, whenever that changes
  * @returns the last look
@@ -32,7 +39,7 @@ export async function untilWell(
     const missing = missingIn(seen);
     const now = performance.now();
     const leftMs = deadline - now;
-    if (missing.length === 0 || leftMs <= 0) return seen;
+    if (missing.length === 0 || leftMs <= 0 || isHopeless(seen)) return seen;
     const rest = missing.length - mostTold;
     const text = `${missing.slice(0, mostTold).map(oneLine).join('; ')}${rest > 0 ? `; and ${rest} more` : ''}`;
     if (text !== told.text || now - told.atMs >= remindEveryMs) {

@@ -139,6 +139,16 @@ describe('--wait', () => {
     ]);
   });
 
+  it.each([
+    ['executing "web/templates/a.yaml" at <.Values.a.b>: nil pointer evaluating interface {}.b', 1],
+    ['failed calling webhook "webhook.cert-manager.io"', 2],
+    ['execution error at (traefik/templates/validate.yaml): Required CRDs are missing', 2],
+  ])('for a chart that fails with %s it looks %i times', async (reason, times) => {
+    const looks = [seen({ charts: [chart('web', { state: 'failed', reason })] }), seen()];
+    await untilWell({ look: async () => looks.shift() ?? seen() }, { forMs: 60_000, everyMs: 1 }, () => {});
+    expect(2 - looks.length).toBe(times);
+  });
+
   it('gives up after its time with what is still missing', async () => {
     const last = await untilWell(
       { look: async () => seen({ pods: [stuck('web')] }) },

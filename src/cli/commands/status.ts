@@ -14,7 +14,7 @@ import { ClusterLook, type ClusterSeen } from '../status-look.ts';
 import { missingIn } from '../status-missing.ts';
 import { atMost, serviceErrors, servicesText, shownPods } from '../status-services.ts';
 import { statusTable } from '../status-table.ts';
-import { untilWell, usualWaitMs } from '../status-wait.ts';
+import { isHopeless, untilWell, usualWaitMs } from '../status-wait.ts';
 
 /** Long enough for one lost packet, whose repetition TCP sends after a second. */
 const DIAL_TIMEOUT_MS = 2_000;
@@ -76,7 +76,7 @@ export const status: RunCommand = async (asInvoked) => {
     const missing = missingIn(seen);
     show(invocation, opened.cluster().name, seen, await driftOf(invocation, opened));
     if (missing.length === 0) return errorsIn(seen).length === 0 ? exit.ok : exit.failed;
-    console.errors([notWell(missing, forMs)]);
+    if (!isHopeless(seen)) console.errors([notWell(missing, forMs)]);
     return exit.failed;
   } finally {
     await asker.close();
