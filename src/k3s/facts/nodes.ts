@@ -198,11 +198,6 @@ function ifJoined(dataFolder: string): ShellScript {
   return sh`[ -e ${kubeletKubeconfig(dataFolder)} ] || { echo 'no server has accepted this agent yet' >&2; exit 1; }`;
 }
 
-/** Whether a server has ever accepted this agent. */
-export function agentHasJoined(dataFolder: string): Fact<boolean> {
-  return { key: `k3s:joined:${dataFolder}`, sh: ifJoined(dataFolder), parse: ({ code }) => code === 0 };
-}
-
 /** The release of the API server, as an agent asks it; `undefined` if it does not answer. */
 export function apiServerVersion(dataFolder: string): Fact<K3sVersion | undefined> {
   return {

@@ -4,11 +4,12 @@ import type { Fleet, Host } from '../../engine/fleet.ts';
 import type { Play } from '../../engine/play.ts';
 import { viewOf } from '../../engine/step.ts';
 import type { Outlook, PreviewedHost } from '../../engine/waves.ts';
+import { agentCaChecksum } from '../facts/agent-ca.ts';
 import { installedBinary } from '../facts/binary.ts';
 import { etcdUse, etcdVoters } from '../facts/etcd-history.ts';
 import { type InUse, inUse } from '../facts/in-use.ts';
 import { installation } from '../facts/installation.ts';
-import { agentHasJoined, type K3sNode, type K3sNodes, k3sNodes, unreportedNode } from '../facts/nodes.ts';
+import { type K3sNode, type K3sNodes, k3sNodes, unreportedNode } from '../facts/nodes.ts';
 import { serverData } from '../facts/server-data.ts';
 import type { Cluster } from '../inventory/cluster.ts';
 import { caHashOf } from '../rules/membership.ts';
@@ -107,8 +108,8 @@ async function joinedAgents(
   const joined = cluster.agents.map(async (host) => {
     const own = observed.get(host.name);
     if (own !== undefined && own.installedRole !== 'agent') return [];
-    const fact = agentHasJoined(viewOfNode(host, fleet).node.settings.k3sServerLocation);
-    return (await outlook.ask(host.name, fact)) === true ? [host.name] : [];
+    const fact = agentCaChecksum(viewOfNode(host, fleet).node.settings.k3sServerLocation);
+    return (await outlook.ask(host.name, fact)) === undefined ? [] : [host.name];
   });
   return (await Promise.all(joined)).flat();
 }
