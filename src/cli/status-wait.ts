@@ -21,7 +21,7 @@ export function isHopeless({ services }: ClusterSeen): boolean {
 }
 
 /**
- * Looks at a cluster until all of it is well, the time is over, or a chart has failed for good.
+ * Looks at a cluster until it is healthy, the time is over, or a chart has failed for good.
  * What cannot start, as a pod without its image, is awaited too: it
  * is told at once, and somebody may mend it.
  * @param tell gets what is missing, whenever that changes

@@ -114,7 +114,7 @@ export type WaveKind =
   /** The only server's SQLite becomes etcd's first member. */
   | 'migrate'
   /**
-   * Servers with data that are stopped or not well yet, or stopped agents. They start together, because without a quorum none becomes ready alone.
+   * Servers with data that are stopped or not healthy yet, or stopped agents. They start together, because without a quorum none becomes ready alone.
    * All of their steps run, because a wrong config may have stopped them.
    */
   | 'start'
