@@ -80,7 +80,7 @@ test('up --all names a deletion before its question and in the result, and stops
   }
   await lab.write({ extra_manifests: manifests });
   await lab.cli.up();
-  await on(lab, 'server-1', `timeout 60 sh -c 'until ${kube} get configmap one two; do sleep 0.5; done'`);
+  await on(lab, 'server-1', `${kube} get configmap one two`);
   await lab.write({ extra_manifests: manifests.slice(1) });
   const done = await onTerminal(lab.cli, ['up', '--all'], () => 'y');
   expect(done.code, done.after).toBe(0);
@@ -104,6 +104,15 @@ test('up --all asks nothing if there is nothing to change', async () => {
   });
   const { code, before } = await onTerminal(lab.cli, ['up', '--all'], () => 'n');
   expect([code, before.includes('[y/N]')]).toEqual([0, false]);
+});
+
+test('a saved plan names its deletion before it runs, and in the result', async () => {
+  await lab.write({ node_labels: { rack: 'a' } });
+  const planned = await lab.cli.run(['plan', '--out', 'removal.plan'], { expect: 2 });
+  expect(dangers(planned.stdout).join('\n')).toMatch(/Delete .*two/);
+  const { stderr } = await lab.cli.run(['up', 'removal.plan'], { expect: 0 });
+  expect(dangers(stderr.slice(0, stderr.indexOf('Play:')))).toEqual(dangers(planned.stdout));
+  expect(dangers(result(stderr)).sort()).toEqual(dangers(planned.stdout).sort());
 });
 
 test('a stopped agent is started, not restarted', async () => {
