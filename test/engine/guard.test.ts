@@ -34,7 +34,8 @@ describe.each([['dash'], ['bash'], ['busybox', 'sh']])('a guard in %s', (program
     ],
     ['a script that fails', ':', cat, ':'],
     ['a script that exits', ':', () => printed('echo a; exit 3'), ':'],
-    ['a file that was only read', 'touch -a -d 2001-01-01 f', file('f'), 'touch -a -d 2002-01-01 f'],
+    // `touch -a` would also set the ctime. Under relatime, a read updates an atime that is this old.
+    ['a file that was only read', 'echo a > f; touch -a -d 2001-01-01 f', file('f'), 'cat f'],
     ['a directory with new entries', 'mkdir d; touch -d 2001-01-01 d', file('d'), 'mkdir d/e'],
     ['a link to such a directory', 'mkdir d; touch -d 2001-01-01 d; ln -s d l', file('l'), 'mkdir d/e'],
     ['the content of a binary file', `printf 'a\\0\\377' > f`, content, ':'],
