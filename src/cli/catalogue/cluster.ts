@@ -137,7 +137,7 @@ export const clusterCommands: readonly CatalogueEntry[] = [
     summary: 'Show nodes, drift, charts, pods that do not run, and addresses',
     details:
       'Drift is how many steps `fleet up` would change. Exit code 0: the API answers, every node is ready, and no manifest, chart or scheduled snapshot has failed. 1: there is a problem. ' +
-      'With --wait: 0 if all of it is well. ' +
+      'With --wait: 0 if all of it is healthy. ' +
       'As JSON: `nodes`, with the same fields, `strangers`, the cluster nodes that are missing from the inventory, `api`, `charts`, `manifests`, `pods`, ' +
       '`addresses`, `errors`, and `missing`, what --wait would wait for.',
     groups: lookingAtSeveral,

@@ -23,7 +23,7 @@ const args = Type.Object(
   { additionalProperties: false },
 );
 
-interface Seen extends LandingSite {
+interface Observed extends LandingSite {
   readonly kernel: Ipv6Forwarding;
   /** The sysctl files that set forwarding. */
   readonly settings: readonly SysctlSetting[];
@@ -40,7 +40,7 @@ const formerFile = '/etc/sysctl.d/90-fleet-k3s.conf';
  * with `accept_ra=2`. k3s switches forwarding on by itself if the cluster has IPv6 networks.
  * Source: `kernelSysctls` in pkg/agent/syssetup of k3s.
  */
-export const k3sIpv6ForwardingStep = defineStep<typeof args, Seen>({
+export const k3sIpv6ForwardingStep = defineStep<typeof args, Observed>({
   name: 'k3s_ipv6_forwarding',
   summary:
     'The host forwards IPv6 if the cluster has IPv6 networks, now and after a reboot. Interfaces that accepted router advertisements still do.',
@@ -51,23 +51,23 @@ export const k3sIpv6ForwardingStep = defineStep<typeof args, Seen>({
     settings: ask(sysctlSettings('net.ipv6.conf.all.forwarding')),
     ...siteQuestions(forwardingFile),
   }),
-  plan(seen, args, host): Plan<Seen> {
-    const { kernel } = seen;
+  plan(observed, args, host): Plan<Observed> {
+    const { kernel } = observed;
     const isNeeded =
       args.state !== 'absent' && kernel.isOn !== undefined && (needsIpv6(host) || kernel.isIpv6Only);
-    const listed = interfacesIn(seen.content.text ?? '');
-    const isByFleet = isSwitchedOnByFleet(seen.settings);
+    const listed = interfacesIn(observed.content.text ?? '');
+    const isByFleet = isSwitchedOnByFleet(observed.settings);
     // On a host that is a router by its own settings, `accept_ra=1` means that advertisements are ignored.
     const affected = kernel.interfaces
       .filter(({ acceptRa }) => acceptRa === 1)
       .filter(({ name, forwards }) => (forwards ? isByFleet || listed.includes(name) : isNeeded))
       .map(({ name }) => name);
-    const parts = new ChangeParts<Seen>();
+    const parts = new ChangeParts<Observed>();
     if (isNeeded) {
       const ignoring = kernel.interfaces.filter(({ acceptRa }) => acceptRa === 0).map(({ name }) => name);
       const accepting = [...new Set([...listed, ...affected])].filter((name) => !ignoring.includes(name));
       const content = contentFor(accepting.sort());
-      parts.join(landFile(seen, { path: forwardingFile, content, owner: 'root', group: 'root' }));
+      parts.join(landFile(observed, { path: forwardingFile, content, owner: 'root', group: 'root' }));
     }
     if (affected.length > 0) {
       const script = sh`for name in ${affected}; do echo 2 > "/proc/sys/net/ipv6/conf/$name/accept_ra" || exit 1; done`;
@@ -80,7 +80,7 @@ export const k3sIpv6ForwardingStep = defineStep<typeof args, Seen>({
       const script = sh`echo 1 > /proc/sys/net/ipv6/conf/all/forwarding`;
       parts.add('IPv6 is not forwarded', run('set net.ipv6.conf.all.forwarding to 1', script));
     }
-    if (!isNeeded && seen.file.self !== undefined) {
+    if (!isNeeded && observed.file.self !== undefined) {
       parts.add('IPv6 need not be forwarded', { kind: 'remove', path: forwardingFile, danger: 'none' });
       parts.after = { file: noFile, content: noContent };
     }

@@ -16,13 +16,13 @@ const args = Type.Object(
   { additionalProperties: false },
 );
 
-interface Seen {
+interface Observed {
   readonly there: Installation;
   readonly inUse: InUse;
 }
 
 /** The machine that replaces a lost server may have another address. Other changes of the inventory are left to `fleet up`. */
-export const k3sRestoreAddressStep = defineStep<typeof args, Seen>({
+export const k3sRestoreAddressStep = defineStep<typeof args, Observed>({
   name: 'k3s_restore_address',
   summary: 'The agent will start with an address at which the restored cluster answers.',
   args,
@@ -31,7 +31,7 @@ export const k3sRestoreAddressStep = defineStep<typeof args, Seen>({
     const node = k3sNode(host);
     return { there: askInstallation(node), inUse: askService(node) };
   },
-  plan({ there, inUse }, { target }, host): Plan<Seen> {
+  plan({ there, inUse }, { target }, host): Plan<Observed> {
     const current = joinedBy(there);
     if (current === undefined) return unchanged('its config file has the address of the cluster');
     const wanted = agentJoinUrl(k3sNode(host), host, current, target);
