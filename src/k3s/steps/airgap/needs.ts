@@ -1,5 +1,5 @@
 import type { HostFacts } from '../../../ansible/facts/host.ts';
-import type { Upload, UploadPace } from '../../../engine/action.ts';
+import type { Upload } from '../../../engine/action.ts';
 import { ask, askControl, type Questions } from '../../../engine/fact.ts';
 import type { HostView } from '../../../engine/step.ts';
 import { isBundlesOwn } from '../../facts/airgap-bundle.ts';
@@ -18,11 +18,11 @@ import { type InstalledBinary, installedBinary } from '../../facts/binary.ts';
 import { type ImageArchives, imageArchives } from '../../facts/images.ts';
 import type { FreeSpaceKiB } from '../../facts/preflight.ts';
 import type { SelinuxPolicy } from '../../facts/selinux-policy.ts';
-import type { NodeSettings } from '../../inventory/settings.ts';
 import { binaryName, type K3sArch, type K3sVersion } from '../../rules/version.ts';
 import { hasPolicyPackage, installerOf } from '../host/selinux-obstacles.ts';
-import { addressOf, type K3sNodeView } from '../node/node.ts';
+import type { K3sNodeView } from '../node/node.ts';
 import { askAirgapFolder, askRelease } from '../node/questions.ts';
+import { carriedBy } from '../node/upload-options.ts';
 import { packagesFor, transactionalFault } from './selinux.ts';
 
 /** A file of the folder with its sha256. */
@@ -53,21 +53,6 @@ export function airgapQuestions(node: K3sNodeView): Questions<AirgapSeen> {
 /** The folder from which k3s imports images when it starts. @see https://docs.k3s.io/installation/airgap */
 export function imagesFolderOf({ settings }: Pick<K3sNodeView, 'settings'>): string {
   return `${settings.k3sServerLocation}/agent/images`;
-}
-
-/** The limits of the inventory for uploads from this machine. */
-export function paceOf({ uploads, uploadRate }: NodeSettings): UploadPace {
-  return { atOnce: uploads, bytesPerSecond: uploadRate };
-}
-
-/** How large files reach a node: with the limits of the inventory, and from other nodes if that is allowed. */
-export function carriedBy(node: K3sNodeView, host: HostView): Pick<Upload, 'pace' | 'spread'> {
-  const { settings, cluster } = node;
-  if (settings.airgapSpread === 'off') return { pace: paceOf(settings) };
-  return {
-    pace: paceOf(settings),
-    spread: { address: addressOf(host), peers: cluster.servers.length + cluster.agents.length },
-  };
 }
 
 /** Sends a file of the folder to a folder of the node. */

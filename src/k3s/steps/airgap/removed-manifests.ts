@@ -19,11 +19,11 @@ import {
   isAddonOfK3s,
   isChangedAddon,
 } from '../../rules/addons.ts';
+import { objectsIn } from '../../rules/object-identities.ts';
 import { kubectl } from '../../rules/paths.ts';
 import { manifestsFolder } from '../node/manifests-folder.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
-import { objectsIn } from '../preflight/removed-apis.ts';
 import { dataKinds, type KeptObject, keptOf, shown } from './kept-data.ts';
 
 interface Seen {

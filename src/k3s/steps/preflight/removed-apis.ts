@@ -1,11 +1,11 @@
 import { basename } from 'node:path';
 import { Type } from '@sinclair/typebox';
-import { parseAllDocuments } from 'yaml';
 import { flag, optional } from '../../../ansible/steps/arguments.ts';
 import { askControl, askEach } from '../../../engine/fact.ts';
 import { defineStep, type Plan, refuse, unchanged, unchangedBut } from '../../../engine/step.ts';
 import { type DeprecatedRequest, deprecatedRequests } from '../../facts/deprecated-apis.ts';
 import { type LocalManifests, localManifests } from '../../facts/local-manifests.ts';
+import { objectsIn } from '../../rules/object-identities.ts';
 import { removedFor, replacementOf } from '../../rules/removed-apis.ts';
 import { type K3sVersion, parseVersion } from '../../rules/version.ts';
 import { k3sNode } from '../node/node.ts';
@@ -92,29 +92,4 @@ function askedFor(requests: Seen['requests'], wanted: K3sVersion): readonly stri
 
 function instead(replacement: string | undefined): string {
   return replacement === undefined ? 'no replacement' : `now ${replacement}`;
-}
-
-/** The objects in a manifest, including those in Lists. Invalid YAML is skipped, since k3s reports it. */
-export function objectsIn(manifest: string): readonly {
-  readonly apiVersion: string;
-  readonly kind: string;
-  readonly namespace: string;
-  readonly name: string;
-}[] {
-  const found = parseAllDocuments(manifest, { logLevel: 'silent' });
-  return [found].flat().flatMap((document) => {
-    const value: unknown = document.errors.length === 0 ? document.toJS() : undefined;
-    return itemsOf(value).map(({ apiVersion, kind, metadata }) => ({
-      apiVersion: String(apiVersion),
-      kind: String(kind),
-      namespace: String((metadata as { namespace?: unknown } | undefined)?.namespace ?? ''),
-      name: String((metadata as { name?: unknown } | undefined)?.name ?? ''),
-    }));
-  });
-}
-
-function itemsOf(value: unknown): readonly Readonly<Record<string, unknown>>[] {
-  if (value === null || typeof value !== 'object') return [];
-  const object = value as Readonly<Record<string, unknown>>;
-  return object.kind === 'List' && Array.isArray(object.items) ? object.items.flatMap(itemsOf) : [object];
 }

@@ -23,10 +23,10 @@ import {
   whyNotUpgrade,
 } from '../../rules/version.ts';
 import { versionFilter } from '../../rules/version-line.ts';
-import { carriedBy, paceOf } from '../airgap/needs.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askAirgapFolder, askRelease, askServerData, askService } from '../node/questions.ts';
+import { carriedBy, paceOf } from '../node/upload-options.ts';
 
 /** The installed and the wanted release, and the sources of the binary. */
 export interface BinarySeen {
