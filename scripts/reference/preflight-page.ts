@@ -1,9 +1,9 @@
-import { explanations } from '../../src/k3s/steps/preflight/explanations.ts';
+import { explanations } from '../../src/k3s/preflight/explanations.ts';
 import { fence, page, table } from './markdown.ts';
 
 /** docs/reference/preflight.md */
 export function preflightPage(): string {
-  return page('Checks before k3s starts', 'src/k3s/steps/preflight/explanations.ts', [
+  return page('Checks before k3s starts', 'src/k3s/preflight/explanations.ts', [
     '`fleet check` looks for known reasons why a cluster does not start, hangs or fails later. It changes nothing. `fleet up` makes the same checks before it changes anything: an error stops it. On nodes that already run k3s, errors count as warnings.',
     fence(
       [

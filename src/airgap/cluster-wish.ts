@@ -1,14 +1,14 @@
 import type { HostView } from '../engine/step.ts';
+import { imagesInArchive, isAmong } from '../k3s/airgap/facts/archived-images.ts';
+import { localHelm, ownArch } from '../k3s/airgap/facts/local-helm.ts';
+import { type ClusterNeeds, clusterNeeds } from '../k3s/airgap/wanted-images.ts';
+import { chartFiles, fileOf } from '../k3s/charts/chart-files.ts';
 import type { BundleFile } from '../k3s/facts/airgap-bundle.ts';
 import { isRemote, namedChart } from '../k3s/facts/airgap-charts.ts';
 import { airgapFolder } from '../k3s/facts/airgap-folder.ts';
-import { imagesInArchive, isAmong } from '../k3s/facts/archived-images.ts';
-import { localHelm, ownArch } from '../k3s/facts/local-helm.ts';
-import { airgapManifests, localManifests } from '../k3s/facts/local-manifests.ts';
 import type { Chart } from '../k3s/inventory/charts/chart.ts';
+import { airgapManifests, localManifests } from '../k3s/manifests/facts/local-manifests.ts';
 import { parseImageName } from '../k3s/rules/image-name.ts';
-import { type ClusterNeeds, clusterNeeds } from '../k3s/steps/airgap/wanted-images.ts';
-import { chartFiles, fileOf } from '../k3s/steps/charts/chart-files.ts';
 import type { ChartWish } from './charts.ts';
 import type { MoreImages } from './pull.ts';
 

@@ -1,6 +1,6 @@
 import type { Host } from '../engine/fleet.ts';
 import { installation } from '../k3s/facts/installation.ts';
-import { k3sNode } from '../k3s/steps/node/node.ts';
+import { k3sNode } from '../k3s/node/node.ts';
 import { accessTo } from './access.ts';
 import { askHosts, asRoot } from './ask-hosts.ts';
 import type { Invocation } from './command.ts';

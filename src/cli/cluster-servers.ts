@@ -4,20 +4,20 @@ import type { Host } from '../engine/fleet.ts';
 import { type CaRotation, caRotation } from '../k3s/facts/ca-rotation.ts';
 import { type Installation, installation } from '../k3s/facts/installation.ts';
 import { apiReady } from '../k3s/facts/nodes.ts';
-import { type OldToken, oldTokens } from '../k3s/facts/old-tokens.ts';
 import { type RestoreState, restoreState } from '../k3s/facts/restore-state.ts';
 import { type ServerData, serverData } from '../k3s/facts/server-data.ts';
+import { requireServer } from '../k3s/inventory/cluster.ts';
+import { type K3sNodeView, k3sNode } from '../k3s/node/node.ts';
+import { type TokenRotation, tokenRotation } from '../k3s/rotation/facts/token-rotation.ts';
+import { type OldToken, oldTokens } from '../k3s/snapshots/facts/old-tokens.ts';
 import {
   type SnapshotFolder,
   type StoredSnapshot,
   snapshotFolder,
   storedSnapshots,
-} from '../k3s/facts/snapshots.ts';
-import { type TokenRotation, tokenRotation } from '../k3s/facts/token-rotation.ts';
-import { requireServer } from '../k3s/inventory/cluster.ts';
-import { type K3sNodeView, k3sNode } from '../k3s/steps/node/node.ts';
-import { noSnapshots } from '../k3s/steps/restore/snapshot.ts';
-import { snapshotFolderOf } from '../k3s/steps/restore/snapshot-folder.ts';
+} from '../k3s/snapshots/facts/snapshots.ts';
+import { noSnapshots } from '../k3s/snapshots/snapshot.ts';
+import { snapshotFolderOf } from '../k3s/snapshots/snapshot-folder.ts';
 import { accessTo } from './access.ts';
 import { askHosts, asRoot } from './ask-hosts.ts';
 import type { Invocation } from './command.ts';

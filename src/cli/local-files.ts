@@ -9,20 +9,20 @@ import { whyFailed } from '../core/system-failure.ts';
 import type { Host } from '../engine/fleet.ts';
 import { SettingValues } from '../engine/setting-values.ts';
 import { type HostView, viewOf } from '../engine/step.ts';
+import { checkChartFile } from '../k3s/charts/chart-check.ts';
+import { chartFileCandidates, pathsOf } from '../k3s/charts/chart-files.ts';
 import { installScript } from '../k3s/facts/install-script.ts';
+import type { Cluster } from '../k3s/inventory/cluster.ts';
+import { SharedFindings } from '../k3s/inventory/shared-findings.ts';
+import { chartsOf } from '../k3s/inventory/techno-tim/merged-charts.ts';
+import { ifReadable } from '../k3s/inventory/variable-fault.ts';
 import {
   airgapManifests,
   localManifests,
   manifestCandidates,
   manifestErrors,
-} from '../k3s/facts/local-manifests.ts';
-import { ownAuthorities } from '../k3s/facts/own-authorities.ts';
-import type { Cluster } from '../k3s/inventory/cluster.ts';
-import { SharedFindings } from '../k3s/inventory/shared-findings.ts';
-import { chartsOf } from '../k3s/inventory/techno-tim/merged-charts.ts';
-import { ifReadable } from '../k3s/inventory/variable-fault.ts';
-import { checkChartFile } from '../k3s/steps/charts/chart-check.ts';
-import { chartFileCandidates, pathsOf } from '../k3s/steps/charts/chart-files.ts';
+} from '../k3s/manifests/facts/local-manifests.ts';
+import { ownAuthorities } from '../k3s/rotation/facts/own-authorities.ts';
 import type { Decrypt } from './vault-text.ts';
 
 /** A file or directory of this machine that a variable names. */

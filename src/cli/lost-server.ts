@@ -1,9 +1,9 @@
 import { usageError } from '../core/errors.ts';
 import { Secret } from '../core/secret.ts';
 import { installation } from '../k3s/facts/installation.ts';
+import { k3sNode } from '../k3s/node/node.ts';
+import { k3sSetting } from '../k3s/node/written-settings.ts';
 import { passwordOf } from '../k3s/rules/membership.ts';
-import { k3sNode } from '../k3s/steps/node/node.ts';
-import { k3sSetting } from '../k3s/steps/node/written-settings.ts';
 import { accessTo } from './access.ts';
 import { askHosts, asRoot } from './ask-hosts.ts';
 import type { SeenServer } from './cluster-servers.ts';

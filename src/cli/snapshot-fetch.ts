@@ -10,7 +10,7 @@ import type { ShellScript } from '../core/shell.ts';
 import type { HostSession } from '../engine/host-session.ts';
 import { saveFile } from '../engine/save.ts';
 import { Sessions } from '../engine/sessions.ts';
-import { tokenAt } from '../k3s/facts/old-tokens.ts';
+import { tokenAt } from '../k3s/snapshots/facts/old-tokens.ts';
 import { accessTo } from './access.ts';
 import { asRoot } from './ask-hosts.ts';
 import type { SeenServer } from './cluster-servers.ts';

@@ -1,8 +1,8 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 import { constants, gunzipSync } from 'node:zlib';
 import { FleetError } from '../core/errors.ts';
-import { isSqliteSnapshot, sqliteSuffix } from '../k3s/rules/sqlite-snapshot.ts';
-import { k3sSetting } from '../k3s/steps/restore/snapshot-folder.ts';
+import { isSqliteSnapshot, sqliteSuffix } from '../k3s/snapshots/rules/sqlite-snapshot.ts';
+import { k3sSetting } from '../k3s/snapshots/snapshot-folder.ts';
 import { oneLine } from '../ui/wording.ts';
 import type { SeenServer } from './cluster-servers.ts';
 

@@ -1,8 +1,8 @@
-import type { FailedSnapshot } from '../k3s/facts/failed-snapshot.ts';
-import { snapshotSchedule } from '../k3s/facts/snapshot-schedule.ts';
-import { scheduleError, scheduleFailureOf } from '../k3s/steps/restore/schedule-failure.ts';
-import { k3sSetting, usesObjectStore } from '../k3s/steps/restore/snapshot-folder.ts';
-import { scheduleOf, sqliteNotStored } from '../k3s/steps/restore/snapshot-schedule.ts';
+import type { FailedSnapshot } from '../k3s/snapshots/facts/failed-snapshot.ts';
+import { snapshotSchedule } from '../k3s/snapshots/facts/snapshot-schedule.ts';
+import { scheduleError, scheduleFailureOf } from '../k3s/snapshots/schedule-failure.ts';
+import { k3sSetting, usesObjectStore } from '../k3s/snapshots/snapshot-folder.ts';
+import { scheduleOf, sqliteNotStored } from '../k3s/snapshots/snapshot-schedule.ts';
 import { accessTo } from './access.ts';
 import { askHosts, asRoot } from './ask-hosts.ts';
 import { refuseWithoutSnapshots, type SeenServer, seenServers } from './cluster-servers.ts';

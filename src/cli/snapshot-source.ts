@@ -3,8 +3,7 @@ import { curlWord } from '../ansible/steps/download.ts';
 import { FleetError } from '../core/errors.ts';
 import { Secret } from '../core/secret.ts';
 import { type ShellScript, sh } from '../core/shell.ts';
-import { type S3Secret, s3Secret } from '../k3s/facts/s3-secret.ts';
-import type { StoredSnapshot } from '../k3s/facts/snapshots.ts';
+import { writtenSettings } from '../k3s/node/written-settings.ts';
 import { isSet } from '../k3s/rules/effective-setting.ts';
 import {
   type ObjectStore,
@@ -12,8 +11,9 @@ import {
   presignedUrl,
   settingsSecretOf,
 } from '../k3s/rules/object-store.ts';
-import { writtenSettings } from '../k3s/steps/node/written-settings.ts';
-import { k3sSetting } from '../k3s/steps/restore/snapshot-folder.ts';
+import type { StoredSnapshot } from '../k3s/snapshots/facts/snapshots.ts';
+import { k3sSetting } from '../k3s/snapshots/snapshot-folder.ts';
+import { type S3Secret, s3Secret } from '../k3s/status/facts/s3-secret.ts';
 import { accessTo } from './access.ts';
 import { askHosts, asRoot } from './ask-hosts.ts';
 import type { SeenServer } from './cluster-servers.ts';

@@ -1,16 +1,10 @@
 import type { Fact } from '../engine/fact.ts';
-import { heldApiVips } from '../k3s/facts/api-vip.ts';
+import { heldApiVips } from '../k3s/api-vip/facts/api-vip.ts';
 import { type Cluster, firstNodeOf } from '../k3s/inventory/cluster.ts';
 import { settingsOf } from '../k3s/inventory/settings.ts';
+import { addressOf, clientUrl, endpointPort, httpsUrl, virtualAddresses } from '../k3s/node/api-address.ts';
+import { k3sNode } from '../k3s/node/node.ts';
 import { normalAddresses } from '../k3s/rules/cidr.ts';
-import {
-  addressOf,
-  clientUrl,
-  endpointPort,
-  httpsUrl,
-  virtualAddresses,
-} from '../k3s/steps/node/api-address.ts';
-import { k3sNode } from '../k3s/steps/node/node.ts';
 import type { HostAnswers } from './ask-hosts.ts';
 import { type OpenedFleet, viewOf } from './open-fleet.ts';
 

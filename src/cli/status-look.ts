@@ -1,18 +1,22 @@
 import type { Fault, FleetError } from '../core/errors.ts';
 import type { Fact } from '../engine/fact.ts';
 import type { Host } from '../engine/fleet.ts';
+import { type HelmChart, helmCharts } from '../k3s/charts/facts/helm-charts.ts';
 import { clusterServices } from '../k3s/facts/cluster-services.ts';
-import { type ServedAddress, servedAddresses } from '../k3s/facts/cluster-services-addresses.ts';
-import { type HelmChart, helmCharts } from '../k3s/facts/helm-charts.ts';
-import { type ManifestState, type ManifestStates, manifestStates } from '../k3s/facts/manifest-states.ts';
 import { type K3sNode, k3sNodes } from '../k3s/facts/nodes.ts';
-import { type NotRunning, podsNotRunning } from '../k3s/facts/pods.ts';
 import { firstNodeOf } from '../k3s/inventory/cluster.ts';
+import {
+  type ManifestState,
+  type ManifestStates,
+  manifestStates,
+} from '../k3s/manifests/facts/manifest-states.ts';
+import { manifestsFolder } from '../k3s/node/manifests-folder.ts';
+import { serversSeen } from '../k3s/node/membership.ts';
 import { type SeveralClusters, severalClusters } from '../k3s/rules/membership.ts';
 import type { Role } from '../k3s/rules/paths.ts';
-import { manifestsFolder } from '../k3s/steps/node/manifests-folder.ts';
-import { serversSeen } from '../k3s/steps/node/membership.ts';
-import { scheduleError } from '../k3s/steps/restore/schedule-failure.ts';
+import { scheduleError } from '../k3s/snapshots/schedule-failure.ts';
+import { type ServedAddress, servedAddresses } from '../k3s/status/facts/cluster-services-addresses.ts';
+import { type NotRunning, podsNotRunning } from '../k3s/status/facts/pods.ts';
 import type { HostAnswers, HostAsker } from './ask-hosts.ts';
 import { type NodeStatus, nodeStatus, type StatusQuestions, statusQuestions } from './node-status.ts';
 import { type OpenedFleet, viewOf } from './open-fleet.ts';

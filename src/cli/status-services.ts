@@ -1,9 +1,9 @@
 import { FleetError } from '../core/errors.ts';
-import type { ServedAddress } from '../k3s/facts/cluster-services-addresses.ts';
-import type { ManifestState } from '../k3s/facts/manifest-states.ts';
-import type { NotRunning } from '../k3s/facts/pods.ts';
-import { describedManifests, manifestFailure } from '../k3s/steps/airgap/applied-manifests.ts';
-import { willLast } from '../k3s/steps/charts/chart-faults.ts';
+import { willLast } from '../k3s/charts/chart-faults.ts';
+import { describedManifests, manifestFailure } from '../k3s/manifests/applied-manifests.ts';
+import type { ManifestState } from '../k3s/manifests/facts/manifest-states.ts';
+import type { ServedAddress } from '../k3s/status/facts/cluster-services-addresses.ts';
+import type { NotRunning } from '../k3s/status/facts/pods.ts';
 import type { Palette, Style } from '../ui/color.ts';
 import { groupBy } from '../ui/grouping.ts';
 import { count, nameList, oneLine } from '../ui/wording.ts';

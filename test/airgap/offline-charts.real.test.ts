@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { stringify } from 'yaml';
-import { imagesInArchive } from '../../src/k3s/facts/archived-images.ts';
+import { imagesInArchive } from '../../src/k3s/airgap/facts/archived-images.ts';
 import { type K3sArtifacts, k3sArtifacts, realReleases, testedReleases } from '../fleet/k3s-artifacts.ts';
 import { makeCertificate, startReleaseServer } from '../fleet/release-server.ts';
 import { endedAs, ofKind } from '../up/fleet-cli.ts';

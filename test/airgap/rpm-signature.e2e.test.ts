@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { rpmSignature, signingKeys } from '../../src/airgap/rpm-signature.ts';
 import { lines, sh } from '../../src/core/shell.ts';
-import { isSigned } from '../../src/k3s/steps/airgap/selinux.ts';
+import { isSigned } from '../../src/k3s/airgap/selinux.ts';
 import { runCommand } from '../fleet/docker.ts';
 import { provideProgram } from '../fleet/machine.ts';
 

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { rpmTransaction } from '../../src/k3s/steps/airgap/selinux.ts';
+import { rpmTransaction } from '../../src/k3s/airgap/selinux.ts';
 import type { CommandResult } from '../fleet/docker.ts';
 import { type FakeFleet, startNodes } from '../fleet/nodes.ts';
 import { buildPolicyPackages, builtAt } from './policy-packages.ts';

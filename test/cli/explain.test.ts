@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { variableInfo } from '../../src/k3s/inventory/variables.ts';
-import { explanations } from '../../src/k3s/steps/preflight/explanations.ts';
+import { explanations } from '../../src/k3s/preflight/explanations.ts';
 import { fleet } from './run-fleet.ts';
 
 test.each(['maintenance_window', 'pause_after', 'server_config_yaml', 'token'])(

@@ -4,7 +4,7 @@ import type { ClusterSeen, SeenChart, SeenServices } from '../../src/cli/status-
 import { missingIn } from '../../src/cli/status-missing.ts';
 import { servicesText } from '../../src/cli/status-services.ts';
 import { untilWell } from '../../src/cli/status-wait.ts';
-import type { NotRunning } from '../../src/k3s/facts/pods.ts';
+import type { NotRunning } from '../../src/k3s/status/facts/pods.ts';
 import { createPalette } from '../../src/ui/color.ts';
 
 const chart = (name: string, more: Partial<SeenChart> = {}): SeenChart => ({

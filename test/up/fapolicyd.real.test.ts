@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import type { Finding } from '../../src/k3s/steps/preflight/finding.ts';
+import type { Finding } from '../../src/k3s/preflight/finding.ts';
 import { airgapFolder, defaultK3sVersion, k3sArtifacts } from '../fleet/k3s-artifacts.ts';
 import { startVirtualNode } from '../fleet/virtual-node.ts';
 import { FleetCli } from './fleet-cli.ts';

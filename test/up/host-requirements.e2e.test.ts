@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { Finding } from '../../src/k3s/steps/preflight/finding.ts';
+import type { Finding } from '../../src/k3s/preflight/finding.ts';
 import { endedAs } from './fleet-cli.ts';
 import { clusterNodes, type Lab, on, startLab, untilListening } from './lab.ts';
 

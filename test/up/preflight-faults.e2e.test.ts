@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { checks, type Finding } from '../../src/k3s/steps/preflight/finding.ts';
+import { checks, type Finding } from '../../src/k3s/preflight/finding.ts';
 import { type Lab, on, startLab, untilListening } from './lab.ts';
 
 /**

@@ -1,6 +1,6 @@
 import type { Fault } from '../../core/errors.ts';
+import type { Finding } from '../../k3s/preflight/finding.ts';
 import { compareVersions, parseVersion } from '../../k3s/rules/version.ts';
-import type { Finding } from '../../k3s/steps/preflight/finding.ts';
 import type { ClusterDrift } from '../../ui/cluster-drift.ts';
 import type { ClusterRow } from '../../ui/cluster-row.ts';
 import type { NodeStatus } from '../node-status.ts';

@@ -13,7 +13,7 @@ import { apiEndpointOf } from '../../k3s/inventory/settings.ts';
 import { chartsOf } from '../../k3s/inventory/techno-tim/merged-charts.ts';
 import { ifReadable } from '../../k3s/inventory/variable-fault.ts';
 import { variableInfo } from '../../k3s/inventory/variables.ts';
-import { isLoopback } from '../../k3s/steps/node/api-address.ts';
+import { isLoopback } from '../../k3s/node/api-address.ts';
 import { groupBy } from '../../ui/grouping.ts';
 import { routeTo } from './shared-machines.ts';
 

@@ -1,4 +1,4 @@
-import type { Finding } from '../../k3s/steps/preflight/finding.ts';
+import type { Finding } from '../../k3s/preflight/finding.ts';
 import type { ClusterRow } from '../../ui/cluster-row.ts';
 import { statePaints, stateWords } from '../../ui/clusters-states.ts';
 import type { Palette } from '../../ui/color.ts';

@@ -1,5 +1,5 @@
-import { type Expiry, nodeCertificates } from '../../k3s/facts/certificates.ts';
-import { k3sNode } from '../../k3s/steps/node/node.ts';
+import { k3sNode } from '../../k3s/node/node.ts';
+import { type Expiry, nodeCertificates } from '../../k3s/status/facts/certificates.ts';
 import { safeJson } from '../../ui/json.ts';
 import { accessTo } from '../access.ts';
 import { askHosts, asRoot } from '../ask-hosts.ts';

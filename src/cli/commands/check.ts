@@ -1,15 +1,15 @@
 import { hostFacts } from '../../ansible/facts/host.ts';
-import { parseVersion } from '../../k3s/rules/version.ts';
-import { k3sNode } from '../../k3s/steps/node/node.ts';
-import { askRelease } from '../../k3s/steps/node/questions.ts';
-import { preflight } from '../../k3s/steps/preflight/all-findings.ts';
-import { explained, type Finding } from '../../k3s/steps/preflight/finding.ts';
+import { k3sNode } from '../../k3s/node/node.ts';
+import { askRelease } from '../../k3s/node/questions.ts';
+import { preflight } from '../../k3s/preflight/all-findings.ts';
+import { explained, type Finding } from '../../k3s/preflight/finding.ts';
 import {
   fetchedFrom,
   type PreflightAnswers,
   preflightFacts,
   preflightHost,
-} from '../../k3s/steps/preflight/host-answers.ts';
+} from '../../k3s/preflight/host-answers.ts';
+import { parseVersion } from '../../k3s/rules/version.ts';
 import { accessTo } from '../access.ts';
 import { askHosts, asRoot, type HostAnswers } from '../ask-hosts.ts';
 import { type Cell, columnText } from '../column-text.ts';

@@ -1,9 +1,9 @@
 import { FleetError } from '../../core/errors.ts';
-import { serverKubeconfig } from '../../k3s/facts/kubeconfig.ts';
 import { requireServer } from '../../k3s/inventory/cluster.ts';
-import { entryFromK3s, mergeKubeconfig } from '../../k3s/rules/kubeconfig.ts';
-import { k3sKubeconfigStep } from '../../k3s/steps/node/kubeconfig.ts';
-import { clientUrl, k3sNode } from '../../k3s/steps/node/node.ts';
+import { serverKubeconfig } from '../../k3s/kubeconfig/facts/kubeconfig.ts';
+import { k3sKubeconfigStep } from '../../k3s/kubeconfig/kubeconfig.ts';
+import { entryFromK3s, mergeKubeconfig } from '../../k3s/kubeconfig/rules/kubeconfig.ts';
+import { clientUrl, k3sNode } from '../../k3s/node/node.ts';
 import { accessTo } from '../access.ts';
 import { askHosts, asRoot } from '../ask-hosts.ts';
 import type { Invocation, RunCommand } from '../command.ts';

@@ -4,7 +4,7 @@ import type { Host } from '../../engine/fleet.ts';
 import { type K3sNode, k3sNodes } from '../../k3s/facts/nodes.ts';
 import { type Cluster, requireServer } from '../../k3s/inventory/cluster.ts';
 import { settingsOf } from '../../k3s/inventory/settings.ts';
-import { addressOf, k3sNode, nodeNameOf } from '../../k3s/steps/node/node.ts';
+import { addressOf, k3sNode, nodeNameOf } from '../../k3s/node/node.ts';
 import { count, nameList, oneLine } from '../../ui/wording.ts';
 import { accessTo } from '../access.ts';
 import { askHosts, asRoot, type HostAnswers } from '../ask-hosts.ts';

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { FleetError } from '../../core/errors.ts';
-import { encryptionStatus } from '../../k3s/facts/encryption.ts';
-import { ownServerOf } from '../../k3s/steps/node/own-server.ts';
+import { ownServerOf } from '../../k3s/node/own-server.ts';
+import { encryptionStatus } from '../../k3s/rotation/facts/encryption.ts';
 import { accessTo } from '../access.ts';
 import { askHosts, asRoot } from '../ask-hosts.ts';
 import { type ClusterRun, clusterRun } from '../cluster-run.ts';

@@ -1,8 +1,8 @@
 import { FleetError } from '../../core/errors.ts';
-import { k3sSnapshotStep } from '../../k3s/steps/restore/snapshot.ts';
-import { k3sSnapshotAbsentStep } from '../../k3s/steps/restore/snapshot-absent.ts';
-import { commandsUseObjectStore, usesObjectStore } from '../../k3s/steps/restore/snapshot-folder.ts';
-import { sqliteNotStored } from '../../k3s/steps/restore/snapshot-schedule.ts';
+import { k3sSnapshotStep } from '../../k3s/snapshots/snapshot.ts';
+import { k3sSnapshotAbsentStep } from '../../k3s/snapshots/snapshot-absent.ts';
+import { commandsUseObjectStore, usesObjectStore } from '../../k3s/snapshots/snapshot-folder.ts';
+import { sqliteNotStored } from '../../k3s/snapshots/snapshot-schedule.ts';
 import { formatBytes } from '../../ui/wording.ts';
 import { refuseWithoutSnapshots, type SeenServer, seenServers, speaker } from '../cluster-servers.ts';
 import { columnText } from '../column-text.ts';

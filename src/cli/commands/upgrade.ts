@@ -5,6 +5,7 @@ import { releaseAt, wantedRelease } from '../../k3s/facts/release.ts';
 import { serverData } from '../../k3s/facts/server-data.ts';
 import { firstNodeOf } from '../../k3s/inventory/cluster.ts';
 import { settingsOf } from '../../k3s/inventory/settings.ts';
+import { k3sNode } from '../../k3s/node/node.ts';
 import { type UpgradePath, upgradePath } from '../../k3s/rules/upgrade-path.ts';
 import {
   compareVersions,
@@ -14,7 +15,6 @@ import {
   parseVersion,
   whyNotUpgrade,
 } from '../../k3s/rules/version.ts';
-import { k3sNode } from '../../k3s/steps/node/node.ts';
 import { accessTo } from '../access.ts';
 import { askHosts, asRoot } from '../ask-hosts.ts';
 import { clusterRun, siteVars } from '../cluster-run.ts';

@@ -5,9 +5,9 @@ import ssh2 from 'ssh2';
 import { readNamedFile } from '../../core/readable.ts';
 import { Secret } from '../../core/secret.ts';
 import { saveFile } from '../../engine/save.ts';
-import { kubeconfigFiles } from '../../k3s/facts/local-kubeconfig.ts';
-import { withoutCluster } from '../../k3s/rules/kubeconfig.ts';
-import { reachedThrough } from '../../k3s/rules/kubeconfig-clusters.ts';
+import { kubeconfigFiles } from '../../k3s/kubeconfig/facts/local-kubeconfig.ts';
+import { withoutCluster } from '../../k3s/kubeconfig/rules/kubeconfig.ts';
+import { reachedThrough } from '../../k3s/kubeconfig/rules/kubeconfig-clusters.ts';
 
 /** The files in the folder of a cluster. */
 export const clusterFiles = {

@@ -8,10 +8,10 @@ import {
   imagesIn,
 } from '../../k3s/facts/airgap-folder.ts';
 import { rememberImages } from '../../k3s/facts/images.ts';
+import { fileSource, stagedFrom } from '../../k3s/node/binary.ts';
 import { binaryPath, stagedFolder } from '../../k3s/rules/paths.ts';
 import type { K3sArch } from '../../k3s/rules/version.ts';
-import { fileSource, stagedFrom } from '../../k3s/steps/upgrade/binary.ts';
-import { beginToUnpack } from '../../k3s/steps/upgrade/unpack.ts';
+import { beginToUnpack } from '../../k3s/upgrade/unpack.ts';
 import type { Release } from './release.ts';
 
 /** Where machines see the folder of their release. */

@@ -18,9 +18,9 @@ import { apiReady } from '../facts/nodes.ts';
 import { type Cluster, firstNodeOf } from '../inventory/cluster.ts';
 import { pausePoints, type RolloutPause } from '../inventory/rollout-pauses.ts';
 import { type NodeSettings, settingsOf } from '../inventory/settings.ts';
-import { type K3sNodeView, k3sNode, nodeNameOf } from '../steps/node/node.ts';
-import { askRelease } from '../steps/node/questions.ts';
-import { nodeWait, reportWait } from '../steps/node/readiness.ts';
+import { type K3sNodeView, k3sNode, nodeNameOf } from '../node/node.ts';
+import { askRelease } from '../node/questions.ts';
+import { nodeWait, reportWait } from '../node/readiness.ts';
 import type {
   ClusterWave,
   DesiredCluster,

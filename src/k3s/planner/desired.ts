@@ -1,9 +1,9 @@
 import type { Fleet, Host } from '../../engine/fleet.ts';
 import { viewOf } from '../../engine/step.ts';
 import type { Cluster } from '../inventory/cluster.ts';
-import { type K3sNodeView, k3sNode, nodeNameOf } from '../steps/node/node.ts';
-import { holdsEtcd } from '../steps/node/readiness.ts';
-import { k3sSetting } from '../steps/node/written-settings.ts';
+import { type K3sNodeView, k3sNode, nodeNameOf } from '../node/node.ts';
+import { holdsEtcd } from '../node/readiness.ts';
+import { k3sSetting } from '../node/written-settings.ts';
 import type { Datastore, DesiredCluster, DesiredNode } from './cluster-plan.ts';
 
 /** What the inventory alone does not say, by inventory name. */

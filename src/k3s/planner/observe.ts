@@ -11,14 +11,14 @@ import { type InUse, inUse } from '../facts/in-use.ts';
 import { installation } from '../facts/installation.ts';
 import { type K3sNode, type K3sNodes, k3sNodes, unreportedNode } from '../facts/nodes.ts';
 import { serverData } from '../facts/server-data.ts';
+import { preparedHostName } from '../host/preparation.ts';
 import type { Cluster } from '../inventory/cluster.ts';
+import { withOwnVote } from '../node/cluster-nodes.ts';
+import { type K3sNodeView, k3sNode, nodeNameOf } from '../node/node.ts';
+import { ownNodeOf } from '../node/questions.ts';
+import { bringsItsOwnNetwork } from '../node/readiness.ts';
 import { caHashOf } from '../rules/membership.ts';
 import { binaryPath, type Role } from '../rules/paths.ts';
-import { preparedHostName } from '../steps/host/preparation.ts';
-import { withOwnVote } from '../steps/node/cluster-nodes.ts';
-import { type K3sNodeView, k3sNode, nodeNameOf } from '../steps/node/node.ts';
-import { ownNodeOf } from '../steps/node/questions.ts';
-import { bringsItsOwnNetwork } from '../steps/node/readiness.ts';
 import type { ObservedCluster, ObservedHost, ObservedNode, PendingWork } from './cluster-plan.ts';
 
 /** The cluster as it is, with the host names from `uname -n`. */

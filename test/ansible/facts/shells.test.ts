@@ -30,10 +30,7 @@ import { sysctlInUse } from '../../../src/ansible/facts/sysctl.ts';
 import { sysctlFiles, sysctlSettings } from '../../../src/ansible/facts/sysctl-files.ts';
 import { timeService } from '../../../src/ansible/facts/time-service.ts';
 import type { Fact } from '../../../src/engine/fact.ts';
-import { cgroupBoot } from '../../../src/k3s/facts/cgroup-boot.ts';
 import { k3sFirewalld, nodeAddresses, ufwFiltersIpv6 } from '../../../src/k3s/facts/firewall.ts';
-import { k3sNftables } from '../../../src/k3s/facts/nftables.ts';
-import { nodeRoutes } from '../../../src/k3s/facts/node-routes.ts';
 import {
   freeSpace,
   hostProxy,
@@ -41,7 +38,10 @@ import {
   otherKubernetes,
   readOnlySystem,
 } from '../../../src/k3s/facts/preflight.ts';
-import { type ReachTargets, reachOf } from '../../../src/k3s/facts/reach.ts';
+import { cgroupBoot } from '../../../src/k3s/host/facts/cgroup-boot.ts';
+import { k3sNftables } from '../../../src/k3s/host/facts/nftables.ts';
+import { nodeRoutes } from '../../../src/k3s/node/facts/node-routes.ts';
+import { type ReachTargets, reachOf } from '../../../src/k3s/preflight/facts/reach.ts';
 import { BatchReader } from '../../../src/ssh/batch-reader.ts';
 import type { Answer } from '../../../src/ssh/connection.ts';
 import { batchScript, newNonce } from '../../../src/ssh/frames.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { ansibleFactsOf } from '../../../src/ansible/facts/ansible-facts.ts';
+import { factsOf } from '../../k3s/preflight/checked-host.ts';
 import { nodesOf } from '../../k3s/rules/inventory-of.ts';
-import { factsOf } from '../../k3s/steps/checked-host.ts';
 
 async function rendered(template: string): Promise<unknown> {
   const facts = factsOf('s1');

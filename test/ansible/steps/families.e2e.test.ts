@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parseHostFacts } from '../../../src/ansible/facts/host.ts';
 import { systemUpgrades } from '../../../src/ansible/facts/system-upgrades.ts';
-import { k3sSelinuxStep } from '../../../src/k3s/steps/host/selinux.ts';
-import { systemUpgradeStep } from '../../../src/k3s/steps/host/system-upgrade.ts';
-import { k3sTimeSyncStep } from '../../../src/k3s/steps/host/time-sync.ts';
+import { k3sSelinuxStep } from '../../../src/k3s/host/selinux.ts';
+import { systemUpgradeStep } from '../../../src/k3s/host/system-upgrade.ts';
+import { k3sTimeSyncStep } from '../../../src/k3s/host/time-sync.ts';
 import { nodesOf } from '../../k3s/rules/inventory-of.ts';
 import { StepNode } from './on-node.ts';
 

@@ -4,7 +4,7 @@ import {
   type ServedObject,
   type ServedSpec,
 } from '../../../src/k3s/facts/cluster-services.ts';
-import { servedAddresses } from '../../../src/k3s/facts/cluster-services-addresses.ts';
+import { servedAddresses } from '../../../src/k3s/status/facts/cluster-services-addresses.ts';
 import { nowS, served, type Wanted } from './served-objects.ts';
 
 test('an API that does not answer has not said that there is nothing', () => {

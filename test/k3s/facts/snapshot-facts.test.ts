@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { Secret } from '../../../src/core/secret.ts';
 import type { Fact } from '../../../src/engine/fact.ts';
-import { nodeCertificates } from '../../../src/k3s/facts/certificates.ts';
-import { encryptionStatus } from '../../../src/k3s/facts/encryption.ts';
-import { oldTokens, tokenAt } from '../../../src/k3s/facts/old-tokens.ts';
 import { restoreMarker, restoreState } from '../../../src/k3s/facts/restore-state.ts';
 import { serverData } from '../../../src/k3s/facts/server-data.ts';
-import { snapshotFolder, storedSnapshots } from '../../../src/k3s/facts/snapshots.ts';
-import { rotationMarker, tokenRotation } from '../../../src/k3s/facts/token-rotation.ts';
+import { encryptionStatus } from '../../../src/k3s/rotation/facts/encryption.ts';
+import { rotationMarker, tokenRotation } from '../../../src/k3s/rotation/facts/token-rotation.ts';
+import { oldTokens, tokenAt } from '../../../src/k3s/snapshots/facts/old-tokens.ts';
+import { snapshotFolder, storedSnapshots } from '../../../src/k3s/snapshots/facts/snapshots.ts';
+import { nodeCertificates } from '../../../src/k3s/status/facts/certificates.ts';
 import { emptyFolder } from '../../cli/run-fleet.ts';
 
 const now = new Date('2026-11-21T00:30:00Z');

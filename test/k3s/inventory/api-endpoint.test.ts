@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { validateFleet } from '../../../src/k3s/inventory/validate.ts';
-import { listenPortOf } from '../../../src/k3s/steps/node/api-address.ts';
-import { certificateNames } from '../../../src/k3s/steps/node/certificate-names.ts';
-import { agentJoinUrl } from '../../../src/k3s/steps/node/join-url.ts';
-import { clientUrl, k3sNode } from '../../../src/k3s/steps/node/node.ts';
+import { listenPortOf } from '../../../src/k3s/node/api-address.ts';
+import { certificateNames } from '../../../src/k3s/node/certificate-names.ts';
+import { agentJoinUrl } from '../../../src/k3s/node/join-url.ts';
+import { clientUrl, k3sNode } from '../../../src/k3s/node/node.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
 
 describe('api_endpoint', () => {

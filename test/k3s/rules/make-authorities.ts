@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { authorityNames } from '../../../src/k3s/rules/authorities.ts';
+import { authorityNames } from '../../../src/k3s/rotation/rules/authorities.ts';
 import { provideProgram } from '../../fleet/machine.ts';
 
 const extensions = `[req]

@@ -1,0 +1,127 @@
+import { basename } from 'node:path';
+import { Type } from '@sinclair/typebox';
+import { hostFacts } from '../../ansible/facts/host.ts';
+import { flag, optional } from '../../ansible/steps/arguments.ts';
+import { quote } from '../../core/shell.ts';
+import { ask, askControl, askEach } from '../../engine/fact.ts';
+import { defineStep, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
+import { baseName, ignoredImagesIn, manifestsIn } from '../facts/airgap-folder.ts';
+import { installedBinary } from '../facts/binary.ts';
+import { playbookServices } from '../facts/playbook-services.ts';
+import { freeSpace } from '../facts/preflight.ts';
+import { selinuxPolicy } from '../host/facts/selinux-policy.ts';
+import { isOfTechnoTim } from '../inventory/techno-tim/values.ts';
+import { whyNotManifests } from '../manifests/manifests.ts';
+import { k3sNode } from '../node/node.ts';
+import { k3sSetting } from '../node/written-settings.ts';
+import { archOf } from '../rules/version.ts';
+import { needsOfCluster, shortcomings, withoutServed } from './cluster-needs.ts';
+import { airgapFaults, airgapQuestions, imagesFolderOf } from './needs.ts';
+
+const args = Type.Object(
+  { allow_reboot: optional(flag('Whether a node may be rebooted if it needs that. Default false.')) },
+  { additionalProperties: false },
+);
+
+/** Checks everything first, so that no run starts that cannot finish. */
+export const k3sAirgapStep = defineStep({
+  name: 'k3s_airgap',
+  summary:
+    'airgap_dir contains everything that this node needs, undamaged and for the right release, also the images that charts and manifests ask for, and the node has enough space. Checked before anything is sent.',
+  readsOnly: true,
+  args,
+  examples: ['- k3s_airgap:\n'],
+  look(_args, host) {
+    const node = k3sNode(host);
+    return {
+      ...airgapQuestions(node),
+      freeForImages: ask(freeSpace(imagesFolderOf(node))),
+      freeForBinary: ask(freeSpace('/usr/local/bin')),
+      selinux: ask(selinuxPolicy),
+      facts: ask(hostFacts),
+      needs: askControl(needsOfCluster(node, host)),
+      // Of a cluster that runs, nodes may have the images of manifests already.
+      servers: askEach(node.servers, installedBinary),
+      served: askEach(isOfTechnoTim(host.vars) ? node.servers : [], playbookServices),
+    };
+  },
+  plan(seen, args, host) {
+    const node = k3sNode(host);
+    const { airgapDir } = node.settings;
+    if (airgapDir === undefined) return unchanged('airgap_dir is not set');
+    const arch = archOf(seen.installed.machine);
+    if (arch === undefined) {
+      return refuse(
+        `k3s is not published for ${seen.installed.machine}`,
+        'Use an x86_64, aarch64 or armv7 host.',
+      );
+    }
+    const manifests = [
+      ...node.settings.extraManifests.map((path) => basename(path)),
+      ...manifestsIn(seen.folder).map(baseName),
+    ];
+    const refused = node.role === 'server' ? whyNotManifests(node, manifests) : undefined;
+    if (refused !== undefined) return refused;
+    const ignored = ignoredImagesIn(seen.folder, arch, seen.wanted.text);
+    if (ignored.length > 0) {
+      return refuse(
+        `k3s cannot import ${ignored.map(({ name }) => name).join(', ')} of airgap_dir: it reads .tar, and .tar compressed by zstd, gzip, bzip2 or lz4`,
+        ignored.every(({ name }) => name.endsWith('xz'))
+          ? `Unpack on this machine: xz -d ${ignored.map(({ path }) => quote(path)).join(' ')}`
+          : 'Unpack the archives on this machine to .tar files.',
+      );
+    }
+    const faults = airgapFaults({
+      folder: seen.folder,
+      inspection: seen.inspection,
+      release: seen.wanted,
+      arch,
+      installed: seen.installed.version,
+      archives: seen.archives,
+      imagesFolder: imagesFolderOf(node),
+      freeForImages: seen.freeForImages,
+      freeForBinary: seen.freeForBinary,
+      selinux: seen.selinux,
+      mayReboot: args.allow_reboot === true,
+      os: seen.facts.os,
+      packageManager: seen.facts.packageManager,
+      isServer: node.role === 'server',
+      hasOwnScript: node.settings.k3sInstallScript !== undefined,
+      hasRegistry:
+        node.settings.registriesConfigYaml !== undefined ||
+        k3sSetting(node, 'system-default-registry') !== undefined,
+    });
+    const runs = [...seen.servers.values()].some((binary) => binary?.version !== undefined);
+    const { lacks, doubts, unread } = shortcomings(
+      withoutServed(
+        seen.needs,
+        [...seen.served.values()].flatMap((names) => names ?? []),
+      ),
+      {
+        files: seen.folder,
+        arch,
+        release: seen.wanted.text,
+        registries: node.settings.registriesConfigYaml,
+        runs,
+        isServer: node.role === 'server',
+      },
+    );
+    const pull = `fleet airgap pull -i ${host.fleet.sources.map(quote).join(' -i ')} --out ${quote(airgapDir)}`;
+    if (faults.length + lacks.length > 0) {
+      return refuse(
+        `airgap_dir ${airgapDir} cannot serve ${host.name}: ${[...faults, ...lacks].join('; ')}`,
+        lacks.length > 0
+          ? `Fetch what the inventory needs, on a machine with internet access: ${pull}. If nodes get images from a registry, name its mirror or login in registries_config_yaml.`
+          : `Create the folder on a machine with internet access: fleet airgap pull --version ${seen.wanted.text} --arch ${arch} --out ${airgapDir}`,
+      );
+    }
+    const because = `airgap_dir contains everything that ${host.name} needs${unread === undefined ? '' : `, but ${unread}`}`;
+    // What the first server says is true for the others.
+    if (doubts.length === 0 || host.name !== node.servers[0]) return unchanged(because);
+    return unchangedBut(because, {
+      code: 'AIRGAP_IMAGES',
+      message: `airgap_dir ${airgapDir} may lack images: ${doubts.join('; ')}`,
+      fix: `If nodes cannot get them elsewhere, fetch them on a machine with internet access and Helm: ${pull}`,
+    });
+  },
+});

@@ -1,0 +1,172 @@
+import type { ControlFact } from '../../engine/fact.ts';
+import { type HostView, viewOf } from '../../engine/step.ts';
+import { type AirgapFile, airgapFolder, imagesIn } from '../facts/airgap-folder.ts';
+import { type AirgapInspection, airgapInspection } from '../facts/airgap-inspection.ts';
+import { isServed } from '../facts/playbook-services.ts';
+import { wantedRelease } from '../facts/release.ts';
+import { airgapManifests, localManifests } from '../manifests/facts/local-manifests.ts';
+import { type K3sNodeView, k3sNode } from '../node/node.ts';
+import { configOf } from '../rules/config-text.ts';
+import { parseImageName } from '../rules/image-name.ts';
+import type { K3sArch } from '../rules/version.ts';
+import { imagesInArchive, isAmong } from './facts/archived-images.ts';
+import { localHelm, ownArch } from './facts/local-helm.ts';
+import { isConfigured } from './rules/configured-registries.ts';
+import { type ClusterNeeds, chartWords, clusterNeeds, type WantedImage } from './wanted-images.ts';
+
+/** What the charts and manifests of a cluster need, and what the folder has of it. */
+export interface FolderNeeds extends ClusterNeeds {
+  /** The images in each archive, by the name of its file; none for an archive that cannot be read here. */
+  readonly archives: ReadonlyMap<string, ReadonlySet<string>>;
+}
+
+/** Reads the charts and manifests of the cluster's first server, which are those of all its servers. */
+export function needsOfCluster(node: K3sNodeView, host: HostView): ControlFact<FolderNeeds> {
+  const [name = host.name] = node.servers;
+  const { airgapDir } = node.settings;
+  return {
+    key: `airgap-needs:${name}:${airgapDir ?? ''}`,
+    lasts: 'until-local-action',
+    read: async () => {
+      const first = host.fleet.hosts.get(name);
+      const server =
+        first === undefined ? host : { ...host, ...viewOf(first, host.fleet), searchPath: host.searchPath };
+      const { charts, extraManifests, k3sVersion, channelsUrl } = k3sNode(server).settings;
+      const manifests = [
+        ...(await localManifests(extraManifests, server).read()),
+        ...(await airgapManifests(airgapDir).read()),
+      ];
+      if (airgapDir === undefined || charts.length + manifests.length === 0)
+        return { images: [], missingCharts: [], unknown: [], online: [], archives: new Map() };
+      const files = await airgapFolder(airgapDir).read();
+      const release = (await wantedRelease(k3sVersion, channelsUrl, airgapDir).read()).text;
+      const needs = await clusterNeeds({
+        charts,
+        manifests,
+        files,
+        release,
+        host: server,
+        helm: async () => localHelm(helmArchive(files, await airgapInspection(airgapDir).read(), release)),
+      });
+      const isAsked = needs.images.length + needs.unknown.length > 0;
+      return { ...needs, archives: isAsked ? await archivedImages(files, release) : new Map() };
+    },
+  };
+}
+
+/** The same without charts in whose place the cluster has something else. @param served see `playbookServices` */
+export function withoutServed(needs: FolderNeeds, served: readonly string[]): FolderNeeds {
+  const words = served.map(chartWords);
+  return {
+    ...needs,
+    images: needs.images.filter(({ by }) => !isServed(by, words)),
+    missingCharts: needs.missingCharts.filter(({ name }) => !isServed(name, served)),
+    unknown: needs.unknown.filter(({ by }) => !isServed(by, words)),
+  };
+}
+
+/** k3s' images for this machine, from which a program may be run because a published sum is right. */
+function helmArchive(
+  files: readonly AirgapFile[],
+  inspection: AirgapInspection,
+  release: string,
+): string | undefined {
+  const arch = ownArch();
+  if (arch === undefined) return undefined;
+  return imagesIn(files, arch, release).find(({ name }) => {
+    const found = inspection.files.get(name);
+    return (
+      name.includes('k3s-airgap-images-') && found?.published?.sha256 === found?.sha256 && found !== undefined
+    );
+  })?.path;
+}
+
+async function archivedImages(
+  files: readonly AirgapFile[],
+  release: string,
+): Promise<ReadonlyMap<string, ReadonlySet<string>>> {
+  const archives = (['amd64', 'arm64', 'arm'] as const).flatMap((arch) => imagesIn(files, arch, release));
+  const found = await Promise.all(
+    [...new Map(archives.map((file) => [file.name, file])).values()].map(async ({ name, path }) => {
+      const images = await imagesInArchive(path).catch(() => undefined);
+      return images === undefined ? [] : [[name, new Set(images)] as const];
+    }),
+  );
+  return new Map(found.flat());
+}
+
+/** A node, as far as images matter. */
+interface NodeImages {
+  readonly files: readonly AirgapFile[];
+  readonly arch: K3sArch;
+  readonly release: string;
+  /** The text of registries.yaml. */
+  readonly registries: string | undefined;
+}
+
+interface Shortcomings {
+  /** What is missing for sure. */
+  readonly lacks: readonly string[];
+  /** What may be missing, or may not be needed. */
+  readonly doubts: readonly string[];
+  /** What could not be compared. */
+  readonly unread: string | undefined;
+}
+
+/**
+ * What the folder lacks of the things that a node will ask for.
+ * @param node.runs whether the cluster runs already: then images that cannot be known are no reason for a warning
+ */
+export function shortcomings(
+  needs: FolderNeeds,
+  node: NodeImages & { readonly runs: boolean; readonly isServer: boolean },
+): Shortcomings {
+  const compared = missingImages(needs, node);
+  // The folder has them as far as somebody publishes them: their pods run on other nodes.
+  const isElsewhere = ({ name }: WantedImage): boolean =>
+    [...needs.archives.values()].some((names) => isAmong(names, parseImageName(name)));
+  const elsewhere = (compared ?? []).filter(isElsewhere);
+  const missing = (compared ?? []).filter((image) => !isElsewhere(image));
+  // Nodes may have got the images of manifests in other ways, and did so before fleet looked at them.
+  const isVital = ({ isSure, from }: WantedImage): boolean => isSure && from === 'chart';
+  const unknown = needs.unknown.map(({ by, because }) => `those of ${by} are not known: ${because}`);
+  // Where no archive can be read, nothing could be compared either.
+  const isNew = !node.runs && needs.archives.size > 0;
+  const unread = [
+    ...(compared === undefined ? ['fleet cannot read the names of its images'] : []),
+    ...inWords(elsewhere).map((words) => `${words}, which is not there for ${node.arch}`),
+    ...(isNew ? [] : unknown),
+  ];
+  return {
+    lacks: [
+      ...(node.isServer ? needs.missingCharts : []).map(({ shown }) => `${chartWords(shown)} is missing`),
+      ...inWords(missing.filter(isVital)).map((words) => `${words} for ${node.arch}`),
+    ],
+    doubts: [...inWords(missing.filter((image) => !isVital(image))), ...(isNew ? unknown : [])],
+    unread: unread.length === 0 ? undefined : unread.join('; '),
+  };
+}
+
+/** `undefined` if an archive cannot be read, because it may have the images. */
+function missingImages(
+  needs: FolderNeeds,
+  { files, arch, release, registries }: NodeImages,
+): readonly WantedImage[] | undefined {
+  if (needs.images.length === 0) return [];
+  const own = imagesIn(files, arch, release).map(({ name }) => needs.archives.get(name));
+  if (own.includes(undefined)) return undefined;
+  const there = new Set(own.flatMap((names) => [...(names ?? [])]));
+  const configured = configOf(registries);
+  return needs.images.filter(({ name }) => {
+    const image = parseImageName(name);
+    return !isAmong(there, image) && !isConfigured(configured, image);
+  });
+}
+
+/** For each chart and manifest: `the chart shop needs the images docker.io/shop/web:2, docker.io/shop/api:2`. */
+function inWords(images: readonly WantedImage[]): readonly string[] {
+  return [...new Set(images.map(({ by }) => by))].map((by) => {
+    const names = new Set(images.flatMap((image) => (image.by === by ? [image.name] : [])));
+    return `${by} needs the ${names.size === 1 ? 'image' : 'images'} ${[...names].join(', ')}`;
+  });
+}

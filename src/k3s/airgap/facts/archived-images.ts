@@ -1,0 +1,61 @@
+import { createReadStream } from 'node:fs';
+import { filesInTar, textOf } from '../../../core/tar.ts';
+import { unpacked } from '../../../core/unpacked.ts';
+import { readSize, textsIn } from '../../../engine/local-file.ts';
+import { type ImageName, imageText, parseImageName } from '../../rules/image-name.ts';
+
+/** As containerd and OCI tools write it. */
+interface Index {
+  readonly manifests?: readonly {
+    readonly digest?: string;
+    readonly annotations?: Readonly<Record<string, string>>;
+  }[];
+}
+
+/**
+ * The names by which pods find the images in an archive, also those with a digest. Kept until the archive changes.
+ * @throws Error if it cannot be read
+ */
+export function imagesInArchive(path: string): Promise<readonly string[]> {
+  return textsIn(path, 'images', async () => {
+    const names: string[] = [];
+    for await (const { name, content } of filesInArchive(path)) {
+      if (name === 'index.json') names.push(...namesInIndex(JSON.parse(await textOf(content)) as Index));
+      // Where both are there, this one is the last.
+      if (name !== 'manifest.json') continue;
+      const images = JSON.parse(await textOf(content)) as readonly { RepoTags?: readonly string[] | null }[];
+      names.push(...images.flatMap(({ RepoTags }) => RepoTags ?? []).flatMap(fullName));
+      break;
+    }
+    return [...new Set(names)].sort();
+  });
+}
+
+/** The files in an image archive, compressed or not. */
+export function filesInArchive(path: string): ReturnType<typeof filesInTar> {
+  return filesInTar(unpacked(createReadStream(path, { highWaterMark: readSize })));
+}
+
+function namesInIndex({ manifests = [] }: Index): readonly string[] {
+  return manifests.flatMap(({ digest, annotations }) => {
+    const name = annotations?.['io.containerd.image.name'];
+    if (name === undefined) return [];
+    return fullName(name).flatMap((full) =>
+      digest === undefined ? [full] : [full, imageText({ ...parseImageName(full), tag: undefined, digest })],
+    );
+  });
+}
+
+function fullName(name: string): readonly string[] {
+  try {
+    return [imageText(parseImageName(name))];
+  } catch {
+    // Old docker writes `<none>:<none>`.
+    return [];
+  }
+}
+
+/** Whether a pod with this image finds it among the names of archives. With a digest the tag does not matter. */
+export function isAmong(names: ReadonlySet<string>, image: ImageName): boolean {
+  return names.has(imageText(image.digest === undefined ? image : { ...image, tag: undefined }));
+}

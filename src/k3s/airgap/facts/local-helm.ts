@@ -1,0 +1,97 @@
+import { randomBytes } from 'node:crypto';
+import { constants } from 'node:fs';
+import { access, open, rm } from 'node:fs/promises';
+import { delimiter, join } from 'node:path';
+import { cacheFolder } from '../../../core/cache-folder.ts';
+import { programFile, replaceFile } from '../../../core/local-system.ts';
+import { makeFolder } from '../../../core/make-folder.ts';
+import { kept } from '../../../core/once-per.ts';
+import { filesInTar } from '../../../core/tar.ts';
+import { unpacked } from '../../../core/unpacked.ts';
+import { localFile, textsIn } from '../../../engine/local-file.ts';
+import { archOf, type K3sArch } from '../../rules/version.ts';
+import { filesInArchive } from './archived-images.ts';
+
+/** Where the image for k3s' Helm jobs has the program, since 2024. */
+const placeInImage = 'usr/bin/helm';
+const smallestLayerBytes = 1024 * 1024;
+
+/** The architecture for which a program of an image must be to run here; `undefined` on other systems than Linux. */
+export function ownArch(): K3sArch | undefined {
+  return process.platform === 'linux' ? archOf(process.arch === 'x64' ? 'amd64' : process.arch) : undefined;
+}
+
+/**
+ * A Helm that runs on this machine: an installed one, or that of k3s' own Helm jobs, which is in the images of every release.
+ * @param archive the path of k3s' images for `ownArch`, whose sum was checked
+ */
+export async function localHelm(archive: string | undefined): Promise<string | undefined> {
+  return (await installedHelm()) ?? (archive === undefined ? undefined : helmIn(archive));
+}
+
+async function installedHelm(): Promise<string | undefined> {
+  const folders = (process.env.PATH ?? '').split(delimiter).filter((folder) => folder !== '');
+  for (const folder of folders) {
+    const path = join(folder, programFile('helm'));
+    if (await isProgram(path)) return path;
+  }
+  return undefined;
+}
+
+function isProgram(path: string): Promise<boolean> {
+  return access(path, constants.X_OK).then(
+    () => true,
+    () => false,
+  );
+}
+
+const unpacking = new Map<string, Promise<string | undefined>>();
+
+/** Several charts may need the program at once: they share one unpacking. */
+function helmIn(archive: string): Promise<string | undefined> {
+  return kept(unpacking, archive, () => unpackedOnce(archive).finally(() => unpacking.delete(archive)));
+}
+
+async function unpackedOnce(archive: string): Promise<string | undefined> {
+  const path = join(cacheFolder(), 'programs', `helm-${(await localFile(archive)).sha256}`);
+  if (await isProgram(path)) return path;
+  // That an archive has none is remembered too, because reading it takes seconds.
+  const [found] = await textsIn(archive, 'helm', async () =>
+    (await unpack(archive, path)) ? ['there'] : [],
+  );
+  if (found === undefined) return undefined;
+  return (await isProgram(path)) || (await unpack(archive, path)) ? path : undefined;
+}
+
+async function unpack(archive: string, path: string): Promise<boolean> {
+  for await (const { sizeBytes, content } of filesInArchive(archive)) {
+    if (sizeBytes < smallestLayerBytes) continue;
+    try {
+      for await (const file of filesInTar(unpacked(content))) {
+        if (file.name !== placeInImage) continue;
+        await writeProgram(path, file.content);
+        return true;
+      }
+    } catch (error) {
+      // Not every large file of an image is a layer.
+      if (!(error instanceof Error) || !('code' in error) || error.code !== 'TAR_WRONG') throw error;
+    }
+  }
+  return false;
+}
+
+async function writeProgram(path: string, content: AsyncIterable<Buffer>): Promise<void> {
+  makeFolder(join(path, '..'), 0o700);
+  const temporary = `${path}.${randomBytes(6).toString('hex')}`;
+  try {
+    const handle = await open(temporary, 'w', 0o700);
+    try {
+      for await (const bytes of content) await handle.writeFile(bytes);
+    } finally {
+      await handle.close();
+    }
+    await replaceFile(temporary, path);
+  } finally {
+    await rm(temporary, { force: true });
+  }
+}

@@ -1,0 +1,75 @@
+import { sh } from '../../core/shell.ts';
+import type { Action } from '../../engine/action.ts';
+import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { baseName } from '../facts/airgap-folder.ts';
+import { type ImageArchive, keepImages, keptImages, rememberImages } from '../facts/images.ts';
+import { isRelease } from '../node/binary.ts';
+import { nodeStep } from '../node/node-step.ts';
+import { makeFolder } from '../node/root-files.ts';
+import { archOf } from '../rules/version.ts';
+import { type AirgapSeen, airgapQuestions, carried, imagesFolderOf, wantedImages } from './needs.ts';
+
+export const k3sImagesStep = nodeStep<AirgapSeen>({
+  name: 'k3s_images',
+  summary:
+    'The image archives of airgap_dir for the release and architecture of the host are in the folder from which k3s imports them. Those that fleet copied earlier and that are no longer in airgap_dir are removed; archives of others stay. fleet keeps the archives of the running release elsewhere until another release runs well.',
+  look: (node) => airgapQuestions(node),
+  plan(seen, node, host): Plan<AirgapSeen> {
+    if (node.settings.airgapDir === undefined) return unchanged('airgap_dir is not set');
+    const arch = archOf(seen.installed.machine);
+    if (arch === undefined)
+      return refuse(`k3s publishes no images for ${seen.installed.machine}`, 'Use another host.');
+    const images = wantedImages(seen.folder, seen.inspection, arch, seen.wanted.text);
+    const names = new Set(images.map(baseName));
+    const missing = images.filter((file) => seen.archives.get(baseName(file))?.sha256 !== file.sha256);
+    const outdated = [...seen.archives].flatMap(([name, { ours }]) =>
+      ours === true && !names.has(name) ? [name] : [],
+    );
+    if (missing.length === 0 && outdated.length === 0)
+      return unchanged(`${images.length} image archives are in place`);
+    const target = imagesFolderOf(node);
+    const sent = missing.map((file): [string, ImageArchive] => [
+      baseName(file),
+      { sizeBytes: file.sizeBytes, sha256: file.sha256, ours: true },
+    ]);
+    const after = new Map([...seen.archives, ...sent].filter(([name]) => !outdated.includes(name)));
+    const ours = [...after].flatMap(([name, { sha256, ours }]) => (ours === true ? [{ name, sha256 }] : []));
+    const runs = seen.installed.version?.text;
+    const isUpgrade = runs !== undefined && !isRelease(seen.installed, seen.wanted);
+    const given = [...seen.archives].flatMap(([name, { ours }]) =>
+      ours === true || names.has(name) ? [name] : [],
+    );
+    return change(
+      [
+        ...(missing.length === 0 ? [] : [`${missing.map(baseName).join(', ')} not there, or different`]),
+        ...(outdated.length === 0 ? [] : [`${outdated.join(', ')} no longer in airgap_dir`]),
+      ].join('; '),
+      [
+        makeFolder(target),
+        ...(isUpgrade && given.length > 0
+          ? [
+              {
+                kind: 'run',
+                what: `keep the archives of ${runs} until another release runs well`,
+                danger: 'none',
+                script: keepImages(target, runs, given),
+              } as const,
+            ]
+          : []),
+        ...missing.map((file) => carried(file, target, node, host)),
+        ...outdated.map((name): Action => ({ kind: 'remove', path: `${target}/${name}`, danger: 'none' })),
+        {
+          kind: 'run',
+          what: `record which archives are fleet's`,
+          danger: 'none',
+          // The upgrade was abandoned before the node's turn: the archives of the running release are back in place.
+          script:
+            runs === undefined || isUpgrade
+              ? rememberImages(target, ours)
+              : sh`${rememberImages(target, ours)} && rm -rf ${keptImages(target, runs)}`,
+        },
+      ],
+      { after: { archives: after } },
+    );
+  },
+});

@@ -1,0 +1,232 @@
+import type { HostFacts } from '../../ansible/facts/host.ts';
+import type { Upload } from '../../engine/action.ts';
+import { ask, askControl, type Questions } from '../../engine/fact.ts';
+import type { HostView } from '../../engine/step.ts';
+import { isBundlesOwn } from '../facts/airgap-bundle.ts';
+import {
+  type AirgapFile,
+  baseName,
+  binaryIn,
+  chartsIn,
+  hasReleaseImages,
+  imagesIn,
+  installScriptIn,
+  manifestsIn,
+} from '../facts/airgap-folder.ts';
+import { type AirgapInspection, airgapInspection, nothingInspected } from '../facts/airgap-inspection.ts';
+import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
+import { type ImageArchives, imageArchives } from '../facts/images.ts';
+import type { FreeSpaceKiB } from '../facts/preflight.ts';
+import type { SelinuxPolicy } from '../host/facts/selinux-policy.ts';
+import { hasPolicyPackage, installerOf } from '../host/selinux-obstacles.ts';
+import type { K3sNodeView } from '../node/node.ts';
+import { askAirgapFolder, askRelease } from '../node/questions.ts';
+import { carriedBy } from '../node/upload-options.ts';
+import { binaryName, type K3sArch, type K3sVersion } from '../rules/version.ts';
+import { packagesFor, transactionalFault } from './selinux.ts';
+
+/** A file of the folder with its sha256. */
+export interface CarriedFile extends AirgapFile {
+  readonly sha256: string;
+}
+
+/** The content of airgap_dir, and the files that a node already has. */
+export interface AirgapSeen {
+  readonly installed: InstalledBinary;
+  readonly wanted: K3sVersion;
+  readonly folder: readonly AirgapFile[];
+  readonly inspection: AirgapInspection;
+  readonly archives: ImageArchives;
+}
+
+export function airgapQuestions(node: K3sNodeView): Questions<AirgapSeen> {
+  const { airgapDir } = node.settings;
+  return {
+    installed: ask(installedBinary),
+    wanted: askRelease(node),
+    folder: askAirgapFolder(node),
+    inspection: askControl(airgapDir === undefined ? nothingInspected : airgapInspection(airgapDir)),
+    archives: ask(imageArchives(imagesFolderOf(node))),
+  };
+}
+
+/** The folder from which k3s imports images when it starts. @see https://docs.k3s.io/installation/airgap */
+export function imagesFolderOf({ settings }: Pick<K3sNodeView, 'settings'>): string {
+  return `${settings.k3sServerLocation}/agent/images`;
+}
+
+/** Sends a file of the folder to a folder of the node. */
+export function carried(file: CarriedFile, to: string, node: K3sNodeView, host: HostView): Upload {
+  return {
+    kind: 'upload',
+    source: { from: 'file', path: file.path, sha256: file.sha256 },
+    path: `${to}/${baseName(file)}`,
+    mode: '0644',
+    owner: 'root',
+    group: 'root',
+    ...carriedBy(node, host),
+  };
+}
+
+export function withSums(files: readonly AirgapFile[], inspection: AirgapInspection): readonly CarriedFile[] {
+  return files.map((file) => ({ ...file, sha256: inspection.files.get(file.name)?.sha256 ?? '' }));
+}
+
+/** The image archives that a node needs. */
+export function wantedImages(
+  folder: readonly AirgapFile[],
+  inspection: AirgapInspection,
+  arch: K3sArch,
+  release: string,
+): readonly CarriedFile[] {
+  return withSums(imagesIn(folder, arch, release), inspection);
+}
+
+/** What is known about the folder and one node before anything is sent. */
+export interface AirgapSituation {
+  readonly folder: readonly AirgapFile[];
+  readonly inspection: AirgapInspection;
+  readonly release: K3sVersion;
+  readonly arch: K3sArch;
+  /** The installed release. A node that already has the wanted one needs no binary. */
+  readonly installed: K3sVersion | undefined;
+  readonly archives: ImageArchives;
+  /** The target of the archives. */
+  readonly imagesFolder: string;
+  readonly freeForImages: FreeSpaceKiB;
+  readonly freeForBinary: FreeSpaceKiB;
+  readonly selinux: SelinuxPolicy;
+  /** Whether the node may reboot for changes that need it. */
+  readonly mayReboot: boolean;
+  readonly os: HostFacts['os'];
+  readonly packageManager?: HostFacts['packageManager'];
+  /** Only servers need charts and manifests. */
+  readonly isServer: boolean;
+  /** Whether the inventory names an install script. */
+  readonly hasOwnScript: boolean;
+  /** Whether images can come from a registry. */
+  readonly hasRegistry: boolean;
+}
+
+/** All reasons why the folder cannot serve this node, with the names of the files. */
+export function airgapFaults(situation: AirgapSituation): readonly string[] {
+  const { folder, inspection, release, arch } = situation;
+  const { bundle } = inspection;
+  if (bundle !== undefined && !bundle.versions.includes(release.text)) {
+    return [`it is a bundle for ${bundle.versions.join(', ')}, and k3s_version is ${release.text}`];
+  }
+  const script = installScriptIn(folder, release.text);
+  const images = wantedImages(folder, inspection, arch, release.text);
+  const needsBinary = situation.installed?.text !== release.text;
+  const binary = binaryIn(folder, arch, release.text);
+  const isNew = situation.installed === undefined;
+  const used = [
+    ...(needsBinary && binary !== undefined ? [binary] : []),
+    ...images,
+    ...(isNew && !situation.hasOwnScript && script !== undefined ? [script] : []),
+    ...(situation.isServer ? [...chartsIn(folder), ...manifestsIn(folder)] : []),
+    ...(needsPolicy(situation) ? policyFilesIn(folder) : []),
+  ];
+  const damaged = used.flatMap((file) => damageOf(file, inspection));
+  return [
+    ...(needsBinary && binary === undefined
+      ? [`${binaryName(arch)}, the binary for ${arch}, is missing`]
+      : []),
+    ...(needsBinary && binary !== undefined && damaged.length === 0
+      ? binaryFaults(binary, inspection, arch, release)
+      : []),
+    ...(!situation.hasRegistry &&
+    hasReleaseImages(folder, release.text) &&
+    !images.some((file) => baseName(file).startsWith('k3s-airgap-images-'))
+      ? [`k3s-airgap-images-${arch}.tar.zst, the images for ${arch}, is missing`]
+      : []),
+    ...(isNew && script === undefined && !situation.hasOwnScript
+      ? ['k3s-install.sh, the install script, is missing']
+      : []),
+    ...selinuxFaults(situation),
+    ...damaged,
+    ...spaceFaults(situation, needsBinary ? binary : undefined, images),
+  ];
+}
+
+function binaryFaults(
+  file: AirgapFile,
+  inspection: AirgapInspection,
+  arch: K3sArch,
+  release: K3sVersion,
+): readonly string[] {
+  const found = inspection.files.get(file.name);
+  if (found === undefined) return [];
+  if (found.machine === undefined) return [`${file.name} is not a program`];
+  if (found.machine !== arch && found.machine !== 'any') {
+    const machine = found.machine === 'other' ? 'another processor' : found.machine;
+    return [`${file.name} is a program for ${machine}, not for ${arch}`];
+  }
+  const named = found.releases ?? [];
+  if (named.length === 0 || named.includes(release.text)) return [];
+  return [`${file.name} is ${named.join(' or ')}, not ${release.text}`];
+}
+
+function damageOf(file: AirgapFile, { files, bundle }: AirgapInspection): readonly string[] {
+  const found = files.get(file.name);
+  if (found?.published !== undefined && found.published.sha256 !== found.sha256) {
+    return [
+      `${file.name} has sha256 ${found.sha256}, but ${found.published.by} says ${found.published.sha256}`,
+    ];
+  }
+  // Others may add files next to a bundle, but the folders of the bundle may only contain listed files.
+  const isForeign = bundle !== undefined && found?.published === undefined && isBundlesOwn(file.name);
+  return isForeign ? [`${file.name} is not in the list of the bundle`] : [];
+}
+
+/** Whether fleet would install the policy from the folder. */
+function needsPolicy(situation: AirgapSituation): boolean {
+  const { selinux } = situation;
+  if (selinux.mode === 'disabled' || selinux.installed.includes('k3s-selinux')) return false;
+  return hasPolicyPackage(situation) && installerOf(selinux, situation) !== 'rpm-ostree';
+}
+
+/** All policy packages, whatever system they are for: root installs them, so none may have been replaced. */
+function policyFilesIn(folder: readonly AirgapFile[]): readonly AirgapFile[] {
+  return folder.filter(({ name }) => name.startsWith('selinux/') || name.endsWith('.rpm'));
+}
+
+function selinuxFaults(situation: AirgapSituation): readonly string[] {
+  const { selinux, mayReboot, folder, os } = situation;
+  if (selinux.mode !== 'enforcing' || !needsPolicy(situation)) return [];
+  if (!packagesFor(folder, os).some((file) => baseName(file).startsWith('k3s-selinux-')))
+    return [`k3s-selinux-*.rpm for ${os.prettyName} is missing, which a node that enforces SELinux needs`];
+  return selinux.isTransactional === true && !mayReboot ? [transactionalFault] : [];
+}
+
+function spaceFaults(
+  situation: AirgapSituation,
+  binary: AirgapFile | undefined,
+  images: readonly CarriedFile[],
+): readonly string[] {
+  const { archives, inspection, freeForImages, freeForBinary, imagesFolder } = situation;
+  const missing = images.filter((file) => archives.get(baseName(file))?.sha256 !== file.sha256);
+  const packed = missing.reduce((sum, file) => sum + file.sizeBytes, 0);
+  const unpacked = missing.reduce(
+    (sum, file) => sum + (inspection.files.get(file.name)?.unpackedBytes ?? file.sizeBytes),
+    0,
+  );
+  return [
+    ...tooFull(
+      imagesFolder,
+      packed + unpacked,
+      freeForImages,
+      'the image archives and the images in them need',
+    ),
+    ...(binary === undefined ? [] : tooFull('/usr/local/bin', binary.sizeBytes, freeForBinary, 'k3s needs')),
+  ];
+}
+
+function tooFull(folder: string, bytes: number, free: FreeSpaceKiB, what: string): readonly string[] {
+  if (free === undefined || bytes <= free * 1024) return [];
+  return [`${what} ${mebibytes(bytes)} in ${folder}, and ${mebibytes(free * 1024)} are free`];
+}
+
+function mebibytes(bytes: number): string {
+  return `${(bytes / 1024 / 1024).toFixed(bytes < 10 * 1024 * 1024 ? 1 : 0)} MiB`;
+}

@@ -1,0 +1,34 @@
+import { Type } from '@sinclair/typebox';
+import { flag, optional, whole } from '../../ansible/steps/arguments.ts';
+import { ask } from '../../engine/fact.ts';
+import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
+import { selinuxPolicy } from '../host/facts/selinux-policy.ts';
+import { policyReboot, transactionalFault } from './selinux.ts';
+
+const args = Type.Object(
+  {
+    allow_reboot: optional(flag('Whether the host may be rebooted. Default false.')),
+    reboot_timeout: optional(whole('Seconds that the reboot may take. Default 600.', { minimum: 1 })),
+  },
+  { additionalProperties: false },
+);
+
+/** A separate step, so that nodes with k3s reboot one after the other. */
+export const k3sPolicyBootStep = defineStep({
+  name: 'k3s_policy_boot',
+  summary: "If k3s_airgap_selinux has installed k3s' SELinux policy for the next boot, the host is rebooted.",
+  args,
+  examples: ['- k3s_policy_boot: allow_reboot=true\n'],
+  look: () => ({ policy: ask(selinuxPolicy) }),
+  plan({ policy }, args) {
+    if (policy.isInNextBoot !== true) return unchanged('no policy waits for a reboot');
+    if (policy.mode === 'disabled') return unchanged('SELinux is off');
+    if (args.allow_reboot !== true)
+      return refuse(transactionalFault, 'Set allow_reboot: true, or reboot the host.');
+    const { isInNextBoot: _, ...rest } = policy;
+    return change("k3s' SELinux policy is installed for the next boot", [policyReboot(args.reboot_timeout)], {
+      after: { policy: { ...rest, installed: [...policy.installed, 'k3s-selinux'] } },
+      touches: 'everything',
+    });
+  },
+});

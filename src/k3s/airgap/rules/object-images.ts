@@ -1,0 +1,117 @@
+import { parseAllDocuments, parseDocument, stringify } from 'yaml';
+import { isSecretName } from '../../../core/secret-places.ts';
+import { imageText, parseImageName } from '../../rules/image-name.ts';
+
+/** An image that a Kubernetes object names. */
+export interface NamedImage {
+  /** The full name: `docker.io/library/busybox:1.36`. */
+  readonly name: string;
+  /** False if the text may also mean something else, or pods may never need it. */
+  readonly isSure: boolean;
+}
+
+export type KubernetesObject = Readonly<Record<string, unknown>>;
+
+/** Kinds that start no pods, and can be long. */
+const withoutImages = ['CustomResourceDefinition', 'Secret'];
+
+/**
+ * The objects of a manifest that can name images. Reading YAML takes a second for each megabyte, so documents without any word for an
+ * image are left out unread. Documents that are not valid are left to the API server.
+ */
+export function objectsIn(manifest: string): readonly KubernetesObject[] {
+  return manifest
+    .split(/^---(?=\s|$).*$/m)
+    .filter((text) => /image|HelmChart|[\w-]\.[a-z]+(:\d+)?\/[^\s]+[:@]/i.test(text))
+    .filter((text) => !withoutImages.includes(/^kind:\s*["']?(\w+)/m.exec(text)?.[1] ?? ''))
+    .flatMap((text) => parseAllDocuments(text, { logLevel: 'error' }))
+    .flatMap((document) => (document.errors.length > 0 ? [] : itemsOf(document.toJS())));
+}
+
+/** The members of a list, or the object itself. */
+function itemsOf(value: unknown): readonly KubernetesObject[] {
+  if (!isMapping(value)) return [];
+  return Array.isArray(value.items) ? value.items.flatMap(itemsOf) : [value];
+}
+
+/**
+ * The images that Kubernetes objects ask for: those of containers and custom resources, and those that operators are told of in
+ * arguments, environment variables and ConfigMaps.
+ */
+export function imagesOf(objects: readonly KubernetesObject[]): readonly NamedImage[] {
+  const found = objects.flatMap((object): readonly NamedImage[] => {
+    if (withoutImages.includes(String(object.kind))) return [];
+    if (object.kind === 'ConfigMap') return imagesInText(stringify(object.data ?? {}));
+    return imagesBelow(object.kind === 'HelmChartConfig' ? valuesIn(object) : object);
+  });
+  const sure = new Set(found.flatMap(({ name, isSure }) => (isSure ? [name] : [])));
+  return [...new Set(found.map(({ name }) => name))].sort().map((name) => ({ name, isSure: sure.has(name) }));
+}
+
+/** The values in a HelmChart or HelmChartConfig: written as text, and as YAML, which wins. */
+export function valuesIn({ spec }: KubernetesObject): readonly KubernetesObject[] {
+  const { valuesContent, values } = isMapping(spec) ? spec : {};
+  const written: unknown =
+    typeof valuesContent === 'string'
+      ? parseDocument(valuesContent, { logLevel: 'error' }).toJS()
+      : undefined;
+  return [written, values].filter(isMapping);
+}
+
+function imagesBelow(value: unknown): readonly NamedImage[] {
+  if (Array.isArray(value)) return value.flatMap(imagesBelow);
+  if (!isMapping(value)) return [];
+  const { image, command, args, env } = value;
+  const named = isMapping(image) ? (image.reference ?? assembled(image)) : image;
+  return [
+    ...(typeof named === 'string' ? imageNamed(named, true) : []),
+    ...inArguments([command, args].flat()),
+    ...(Array.isArray(env) ? env : []).flatMap((variable) =>
+      isMapping(variable) ? announced(String(variable.name), variable.value) : [],
+    ),
+    ...Object.values(value).flatMap(imagesBelow),
+  ];
+}
+
+/** Values of charts, and some custom resources, have an image in parts. One without a tag follows the version of its chart. */
+function assembled({ registry, repository, tag }: KubernetesObject): string | undefined {
+  if (typeof repository !== 'string' || !['string', 'number'].includes(typeof tag)) return undefined;
+  return `${typeof registry === 'string' && registry !== '' ? `${registry}/` : ''}${repository}:${String(tag)}`;
+}
+
+/** `--engine-image NAME`, `--acme-http01-solver-image=NAME`. */
+function inArguments(words: readonly unknown[]): readonly NamedImage[] {
+  return words.flatMap((word, index) => {
+    const [, flag, value] = /^(-[^=\s]*)=(.*)$/.exec(String(word)) ?? [];
+    return flag === undefined ? announced(String(words[index - 1] ?? ''), word) : announced(flag, value);
+  });
+}
+
+/** Lines of a ConfigMap, which often holds the YAML of pods. */
+function imagesInText(text: string): readonly NamedImage[] {
+  return [...text.matchAll(/^[\s"'-]*([\w.-]+)["']?\s*:\s*["']?([^\s"',]+)["']?,?\s*$/gm)].flatMap(
+    ([, name = '', value]) => announced(name, value).map((image) => ({ ...image, isSure: false })),
+  );
+}
+
+/** An image with its tag or digest, after a name that announces it. Without such a name it must also have its registry. */
+function announced(name: string, value: unknown): readonly NamedImage[] {
+  if (typeof value !== 'string' || isSecretName(name)) return [];
+  if (!/^[^\s:]+(?::\d+\/[^\s:]+)?(?::[^\s/]+|@sha256:\w+)$/.test(value)) return [];
+  if (/image/i.test(name)) return imageNamed(value, value.includes('/'));
+  return /^[\w-]+(\.[\w-]+)+(:\d+)?\//.test(value) ? imageNamed(value, false) : [];
+}
+
+/** None for texts such as `auto`, which a service mesh replaces. */
+function imageNamed(text: string, isSure: boolean): readonly NamedImage[] {
+  if (text === 'auto') return [];
+  try {
+    return [{ name: imageText(parseImageName(text)), isSure }];
+  } catch {
+    return [];
+  }
+}
+
+function isMapping(value: unknown): value is KubernetesObject {
+  return value !== null && typeof value === 'object' && !Array.isArray(value);
+}

@@ -1,0 +1,293 @@
+import { dirname } from 'node:path/posix';
+import { Type } from '@sinclair/typebox';
+import { inEnglish } from '../../ansible/facts/english.ts';
+import { type HostFacts, hostFacts } from '../../ansible/facts/host.ts';
+import { packageEffects } from '../../ansible/facts/package.ts';
+import { flag, optional, whole } from '../../ansible/steps/arguments.ts';
+import { untilPackagesAreFree } from '../../ansible/steps/package-scripts.ts';
+import { raw, type ShellScript, sh } from '../../core/shell.ts';
+import { scaled } from '../../core/timeout-factor.ts';
+import type { Action, Reboot } from '../../engine/action.ts';
+import { ask } from '../../engine/fact.ts';
+import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { type AirgapFile, baseName, selinuxFilesIn } from '../facts/airgap-folder.ts';
+import { type K3sTraces, k3sTraces } from '../facts/traces.ts';
+import { nextBootMark, type SelinuxPolicy, selinuxPolicy } from '../host/facts/selinux-policy.ts';
+import { hasPolicyPackage, readOnlyNotice, withoutPolicy } from '../host/selinux-obstacles.ts';
+import { k3sNode } from '../node/node.ts';
+import { askAirgapFolder } from '../node/questions.ts';
+import { binaryPath } from '../rules/paths.ts';
+import { type SystemNames, selinuxTarget } from '../rules/selinux-source.ts';
+
+const args = Type.Object(
+  {
+    allow_reboot: optional(
+      flag(
+        'If the root file system is read-only, installs the packages for the next boot and reboots the host. Default false: only reports what to do.',
+      ),
+    ),
+    reboot_timeout: optional(whole('Seconds that the reboot may take. Default 600.', { minimum: 1 })),
+  },
+  { additionalProperties: false },
+);
+
+interface Seen {
+  readonly policy: SelinuxPolicy;
+  readonly traces: Pick<K3sTraces, 'paths'>;
+  readonly facts: HostFacts;
+  readonly folder: readonly AirgapFile[];
+}
+
+/** On such systems new packages take effect after a reboot, which must be allowed. */
+export const transactionalFault =
+  "its root file system is read-only, so that k3s' SELinux policy needs a reboot, but allow_reboot is not set";
+const transactionalFix =
+  'Set allow_reboot: true. Or run transactional-update pkg install on the host with the packages of airgap_dir, and reboot.';
+
+/** On a tmpfs, only for the transaction. */
+const packagesFolder = '/run/fleet/airgap-rpms';
+/**
+ * A snapshot has its own /run and /tmp, but shares this folder with the host in all versions of transactional-update
+ * that have `--continue`.
+ */
+const snapshotPackagesFolder = '/var/cache/fleet-airgap-rpms';
+
+/** Uses rpm without a package manager, which would contact repositories. */
+export const k3sAirgapSelinuxStep = defineStep<typeof args, Seen>({
+  name: 'k3s_airgap_selinux',
+  summary:
+    "If SELinux is on, k3s' policy and its dependencies are installed from the RPM packages in airgap_dir, in one transaction that is tested first. Installed packages with a newer version stay. If the root file system is read-only, the packages are installed for the next boot: a host without k3s is rebooted at once, one with k3s by k3s_policy_boot when it is its turn.",
+  args,
+  examples: ['- k3s_airgap_selinux:\n', '- k3s_airgap_selinux: allow_reboot=true\n'],
+  look(_args, host) {
+    const node = k3sNode(host);
+    const { k3sServerLocation, systemdDir } = node.settings;
+    return {
+      policy: ask(selinuxPolicy),
+      traces: ask(k3sTraces({ dataFolder: k3sServerLocation, systemdFolder: systemdDir })),
+      facts: ask(hostFacts),
+      folder: askAirgapFolder(node),
+    };
+  },
+  plan(seen, args, host): Plan<Seen> {
+    const { policy, traces, facts, folder } = seen;
+    if (k3sNode(host).settings.airgapDir === undefined) return unchanged('airgap_dir is not set');
+    if (policy.mode === 'disabled') return unchanged('SELinux is off');
+    if (policy.installed.includes('k3s-selinux')) return unchanged("k3s' policy is installed");
+    if (!hasPolicyPackage(facts)) return unchanged('there is no SELinux policy of k3s for this system');
+    const obstacle = readOnlyNotice(policy, facts, { isOffline: true });
+    if (obstacle !== undefined) return withoutPolicy(policy, obstacle);
+    const packages = packagesFor(folder, facts.os);
+    if (!packages.some(isPolicy)) {
+      return policy.mode === 'permissive'
+        ? unchanged('SELinux is permissive, and airgap_dir has no k3s-selinux for this system')
+        : refuse(
+            `SELinux is enforcing, and airgap_dir has no k3s-selinux for ${facts.os.prettyName}`,
+            'Add k3s-selinux to airgap_dir, with container-selinux and selinux-policy if the node lacks them.',
+          );
+    }
+    if (policy.isTransactional !== true) {
+      return change(
+        `SELinux is ${policy.mode}, and k3s-selinux is not installed`,
+        installation(folder, packages, facts, packagesFolder, rpmTransaction(packagesFolder)),
+        {
+          diff: [{ subject: 'package k3s-selinux', before: undefined, after: 'installed' }],
+          after: { policy: { ...policy, installed: [...policy.installed, 'k3s-selinux'] } },
+          touches: packageEffects,
+        },
+      );
+    }
+    const runsK3s = traces.paths.includes(binaryPath);
+    if (policy.isInNextBoot === true && runsK3s)
+      return unchanged("k3s' policy is installed for the next boot; the host reboots when it is its turn");
+    if (args.allow_reboot !== true) {
+      if (policy.mode === 'enforcing') return refuse(transactionalFault, transactionalFix);
+      return unchanged(`SELinux is permissive, and ${transactionalFault}`);
+    }
+    const install =
+      policy.isInNextBoot === true
+        ? []
+        : installation(
+            folder,
+            packages,
+            facts,
+            snapshotPackagesFolder,
+            snapshotTransaction(snapshotPackagesFolder),
+          );
+    const [first, ...rest] = runsK3s ? install : [...install, policyReboot(args.reboot_timeout)];
+    if (first === undefined) return unchanged("k3s' policy is installed for the next boot");
+    return change(
+      policy.isInNextBoot === true
+        ? `SELinux is ${policy.mode}, and k3s-selinux is installed for the next boot`
+        : `SELinux is ${policy.mode}, k3s-selinux is not installed, and the root file system is read-only`,
+      [first, ...rest],
+      {
+        diff: [
+          {
+            subject: 'package k3s-selinux',
+            before: undefined,
+            after: runsK3s ? 'installed for the next boot' : 'installed',
+          },
+        ],
+        after: {
+          policy: runsK3s
+            ? { ...policy, isInNextBoot: true }
+            : { ...policy, installed: [...policy.installed, 'k3s-selinux'] },
+        },
+        touches: runsK3s ? packageEffects : 'everything',
+      },
+    );
+  },
+});
+
+/** The reboot that makes the policy take effect. */
+export function policyReboot(timeoutS = 600): Reboot {
+  return {
+    kind: 'reboot',
+    because: "k3s' SELinux policy is installed for the next boot",
+    deadlineMs: timeoutS * 1000,
+  };
+}
+
+/** Sends the packages and keys to a folder of the host, and installs them with a script. */
+function installation(
+  folder: readonly AirgapFile[],
+  packages: readonly AirgapFile[],
+  { os }: HostFacts,
+  to: string,
+  script: ShellScript,
+): [Action, ...Action[]] {
+  const keys = keysFor(folder, os);
+  const upload = (file: AirgapFile, name = baseName(file)): Action => ({
+    kind: 'upload',
+    source: { from: 'file', path: file.path },
+    path: `${to}/${name}`,
+    mode: '0600',
+    owner: 'root',
+    group: 'root',
+  });
+  const checked = keys.length > 0 ? 'signatures checked' : 'signatures not checked: airgap_dir has no key';
+  return [
+    {
+      kind: 'run',
+      what: `make ${to}`,
+      danger: 'none',
+      script: sh`umask 077; rm -rf ${to} && mkdir -p ${to}`,
+    },
+    ...packages.map((file) => upload(file)),
+    ...keys.map((file, index) => upload(file, `${index}.key`)),
+    {
+      kind: 'run',
+      what: `install ${packages.map(baseName).join(', ')} (${checked})`,
+      danger: 'none',
+      survives: true,
+      deadlineMs: 30 * 60_000,
+      script,
+    },
+  ];
+}
+
+/** The keys of a bundle for this system, and those directly in the folder. */
+function keysFor(folder: readonly AirgapFile[], os: SystemNames): readonly AirgapFile[] {
+  const shared = folder.filter(({ name }) => !name.includes('/'));
+  return [...selinuxFilesIn(folder, selinuxTarget(os)), ...shared].filter((file) =>
+    /^RPM-GPG-KEY|\.(asc|gpg)$/.test(baseName(file)),
+  );
+}
+
+/**
+ * The packages for this system: those of a bundle, else those whose release names match (`.el9`, `.fc40`, `.sle`) or
+ * are for any system. k3s' policy is built for few systems, so its own release name can differ from that of the others:
+ * Fedora takes the one for `el8`.
+ */
+export function packagesFor(folder: readonly AirgapFile[], os: SystemNames): readonly AirgapFile[] {
+  const { id, like, version } = os;
+  const major = version.split('.')[0] ?? '';
+  const isSuse = id.startsWith('sle') || id.startsWith('sl-') || id.includes('suse') || like.includes('suse');
+  const own = isSuse ? 'suse' : id === 'fedora' ? `fc${major}` : `el${major}`;
+  const target = selinuxTarget(os);
+  const chosen = selinuxFilesIn(folder, target).filter(({ name }) => name.endsWith('.rpm'));
+  if (chosen.length > 0) return chosen;
+  const packages = folder.filter(({ name }) => !name.includes('/') && name.endsWith('.rpm'));
+  const policies = packages.filter((file) => isPolicy(file) && releaseOf(file) === target);
+  return packages.filter((file) => {
+    if (isPolicy(file) && policies.length > 0) return policies.includes(file);
+    const release = releaseOf(file);
+    if (release === undefined) return true;
+    return isSuse ? /^(sle|suse)/.test(release) : release === own;
+  });
+}
+
+function isPolicy(file: AirgapFile): boolean {
+  return baseName(file).startsWith('k3s-selinux-');
+}
+
+/** The system in the release of a package: `k3s-selinux-1.6-1.el9.noarch.rpm` is for `el9`. */
+function releaseOf({ name }: AirgapFile): string | undefined {
+  return /\.(el\d+|fc\d+|sle\w*|suse\w*|coreos|microos)[._]/.exec(name)?.[1];
+}
+
+/**
+ * `is_signed KEYRING FILE`: whether a package has a good signature by a key of the keyring. `$said` is what rpm answers. The summary without
+ * -v differs between versions (`rsa sha1 (md5) pgp md5 OK`, `digests signatures OK`), and rpm also accepts packages without any signature.
+ */
+export const isSigned: ShellScript = raw(`is_signed() {
+  # Header V3 RSA/SHA256 Signature, key ID f4a80eb5: OK
+  said=$(rpmkeys --dbpath "$1" -v -K "$2" 2>&1) && printf '%s\\n' "$said" | grep -q 'ignature, key .*: OK$'
+}`);
+
+/**
+ * Installs the packages of a folder that are missing or older on the host, in one transaction that is tested first. If
+ * there are keys (`*.key`), each package must be signed by one of them or by a key of the distribution. The keys go to
+ * a separate keyring, so that the one of the host does not change.
+ */
+export function rpmTransaction(folder: string): ShellScript {
+  return sh`folder=${folder}; cd "$folder" || exit 1
+trap 'cd /; rm -rf "$folder"' EXIT; trap 'exit 1' HUP INT TERM
+${inEnglish}
+${isSigned}
+# The macros for policies on SUSE need this folder, which no package creates.
+mkdir -p /var/lib/rpm-state
+set -- *.key
+if [ -e "$1" ]; then
+  ring=$PWD/ring; mkdir -p "$ring" && rpmkeys --dbpath "$ring" --import "$@" || exit 1
+  # Packages of the distribution are signed with its own keys.
+  for own in /etc/pki/rpm-gpg/* /usr/lib/rpm/gnupg/keys/*; do if [ -f "$own" ]; then rpmkeys --dbpath "$ring" --import "$own" 2> /dev/null || :; fi; done
+  for file in *.rpm; do
+    is_signed "$ring" "$file" || { echo "not signed by a key of airgap_dir: $said" >&2; exit 1; }
+  done
+fi
+wanted=
+for file in *.rpm; do
+  if rpm -U --test --nodeps "$file" 2>&1 | grep -q 'already installed'; then echo "$file is there, or a newer one"
+  else wanted="$wanted ./$file"; fi
+done
+[ -n "$wanted" ] || exit 0
+${untilPackagesAreFree}
+set -f; set -- $wanted
+rpm -U --test "$@" && rpm -U "$@"`;
+}
+
+/**
+ * Installs the packages for the next boot. `--continue` adds to changes that already wait for a reboot instead of
+ * dropping them. `--no-selfupdate` and `run` (not `pkg install`) keep transactional-update from contacting
+ * repositories. The exit status of `run` differs between releases, so the new system itself prints that it has the
+ * package, in words that are not part of the script, because transactional-update prints that too.
+ * @see https://kubic.opensuse.org/documentation/man-pages/transactional-update.8.html
+ */
+export function snapshotTransaction(folder: string): ShellScript {
+  const inside = sh`( ${rpmTransaction(folder)}
+) && echo "it has $(rpm -q --qf '%{NAME}' k3s-selinux)."`;
+  return sh`trap 'rm -rf ${folder}' EXIT; trap 'exit 1' HUP INT TERM
+tries=0
+while :; do
+  said=$(transactional-update --non-interactive --quiet --no-selfupdate --continue run sh -c ${inside.text} 2>&1); status=$?
+  case $said in *"Couldn't get lock"*) ;; *) break ;; esac
+  # Another update is in progress, most likely the nightly one.
+  tries=$((tries + 1)); [ "$tries" -lt ${scaled(60)} ] || break; sleep 10
+done
+case $status,$said in
+  0,*'it has k3s-selinux.'*) mkdir -p ${dirname(nextBootMark)} && : > ${nextBootMark} ;;
+  *) printf '%s\n' "$said" | tail -n 20 >&2; exit 1 ;;
+esac`;
+}

@@ -1,0 +1,166 @@
+import { withSecretsAs } from '../../core/secret.ts';
+import type { HostView } from '../../engine/step.ts';
+import { type ChartFiles, chartFiles, unreadable } from '../charts/chart-files.ts';
+import { valuesOf } from '../charts/chart-values.ts';
+import { chartIn, isRemote, namedChart } from '../facts/airgap-charts.ts';
+import { type AirgapFile, baseName, chartsIn } from '../facts/airgap-folder.ts';
+import type { Chart } from '../inventory/charts/chart.ts';
+import { hasChart } from '../inventory/charts/known/has-chart.ts';
+import { mergedValues } from '../inventory/charts/merged-values.ts';
+import { type Rendering, renderedChart } from './facts/rendered-chart.ts';
+import {
+  imagesOf,
+  type KubernetesObject,
+  type NamedImage,
+  objectsIn,
+  valuesIn,
+} from './rules/object-images.ts';
+
+/** An image that a chart or manifest of a cluster asks for. */
+export interface WantedImage extends NamedImage {
+  /** `the chart shop`, `shop.yaml`. */
+  readonly by: string;
+  readonly from: 'chart' | 'manifest';
+}
+
+/** The name by which people read of a chart in the inventory. */
+export function chartWords(name: string): string {
+  return `the chart ${name}`;
+}
+
+/** What the charts and manifests of a cluster need besides k3s itself. */
+export interface ClusterNeeds {
+  readonly images: readonly WantedImage[];
+  /** Charts that the folder does not have, with their version: `shop 1.4.0`. */
+  readonly missingCharts: readonly { readonly name: string; readonly shown: string }[];
+  /** Charts whose images cannot be known, and why. */
+  readonly unknown: readonly { readonly by: string; readonly because: string }[];
+  /** Charts that a manifest has k3s install from the network of the nodes, with their address or name. */
+  readonly online: readonly { readonly by: string; readonly chart: string }[];
+}
+
+export interface NeedsSource {
+  readonly charts: readonly Chart[];
+  /** Manifests of the inventory and of the folder. */
+  readonly manifests: readonly { readonly path: string; readonly content: string }[];
+  /** The files of the airgap folder. */
+  readonly files: readonly AirgapFile[];
+  readonly release: string | undefined;
+  readonly host: HostView;
+  /** A Helm program; asked for if a chart has to be rendered. */
+  readonly helm: () => Promise<string | undefined>;
+}
+
+const nothing: ClusterNeeds = { images: [], missingCharts: [], unknown: [], online: [] };
+
+/** Finds the images that the cluster will ask for. @throws FleetError for files of the inventory that are not there */
+export async function clusterNeeds(source: NeedsSource): Promise<ClusterNeeds> {
+  const local = await chartFiles(source.charts, source.host).read();
+  const parts = await Promise.all([
+    ...source.charts
+      .filter(({ state }) => state === 'present')
+      .map((chart) => needsOfChart(chart, local, source)),
+    ...source.manifests.flatMap(({ path, content }) => {
+      const by = baseName({ name: path });
+      const objects = objectsIn(content);
+      return [
+        withImages(imagesOf(objects), by, 'manifest'),
+        ...objects
+          .filter(({ kind }) => kind === 'HelmChart')
+          .map((object) => needsOfHelmChart(object, by, source)),
+      ];
+    }),
+  ]);
+  return {
+    images: parts.flatMap(({ images }) => images),
+    missingCharts: parts.flatMap(({ missingCharts }) => missingCharts),
+    unknown: parts.flatMap(({ unknown }) => unknown),
+    online: parts.flatMap(({ online }) => online),
+  };
+}
+
+async function needsOfChart(chart: Chart, local: ChartFiles, source: NeedsSource): Promise<ClusterNeeds> {
+  const { name, namespace } = chart;
+  const by = chartWords(name);
+  if (chart.source.from === 'objects') {
+    const objects = withSecretsAs(chart.source.objects, (secret) => secret.plain);
+    return withImages(imagesOf(objects as readonly KubernetesObject[]), by, 'chart');
+  }
+  const path = isRemote(chart.source)
+    ? chartIn(source.files, chart.source)?.path
+    : pathOf(chart.source.path, chart, local);
+  if (path === undefined) return { ...nothing, missingCharts: [{ name, shown: shownChart(chart) }] };
+  const values = valuesOf(chart, local, source.host);
+  const needs = await rendered(
+    { path, name, namespace, values, release: source.release },
+    by,
+    'chart',
+    source,
+  );
+  if (!hasChart([chart], 'rancher')) return needs;
+  const version = /-v?(\d[^/]*)\.tgz$/.exec(path)?.[1] ?? 'VERSION';
+  const because = `Rancher installs more by itself, which it lists in https://github.com/rancher/rancher/releases/download/v${version}/rancher-images.txt`;
+  return { ...needs, unknown: [...needs.unknown, { by, because }] };
+}
+
+function pathOf(path: string, chart: Chart, files: ChartFiles): string {
+  const found = files.get(path);
+  if (found === undefined || found.kind === 'missing') throw unreadable(path, chart, found);
+  return found.path;
+}
+
+function shownChart({ name, source }: Chart): string {
+  if (source.from === 'address') return `${name} (${source.url})`;
+  if (!isRemote(source)) return name;
+  const wanted = namedChart(source);
+  const called = wanted.name === name ? name : `${name} (${wanted.name})`;
+  return wanted.version === undefined ? called : `${called} ${wanted.version}`;
+}
+
+/** An object in a manifest that makes k3s install a chart. The servers offer the charts of the folder at an address of their own. */
+async function needsOfHelmChart(
+  object: KubernetesObject,
+  by: string,
+  source: NeedsSource,
+): Promise<ClusterNeeds> {
+  const { spec = {}, metadata } = object as {
+    readonly spec?: Readonly<Partial<Record<'chart' | 'repo' | 'chartContent' | 'targetNamespace', unknown>>>;
+    readonly metadata?: { readonly name?: unknown };
+  };
+  const name = String(metadata?.name);
+  if (typeof spec.chartContent === 'string')
+    return {
+      ...nothing,
+      unknown: [{ by: `the chart ${name} in ${by}`, because: 'the manifest contains it' }],
+    };
+  const chart = String(spec.chart ?? '');
+  const [, file] = /^https:\/\/%\{KUBERNETES_API\}%\/static\/charts\/(.+)$/.exec(chart) ?? [];
+  if (file === undefined)
+    return { ...nothing, online: [{ by, chart: [spec.repo, chart].filter(Boolean).join(' ') }] };
+  const path = chartsIn(source.files).find((one) => baseName(one) === file)?.path;
+  // Otherwise it is a chart that k3s brings along.
+  if (path === undefined) return nothing;
+  const namespace = String(spec.targetNamespace ?? 'default');
+  const values = valuesIn(object).reduce(mergedValues, {});
+  return rendered({ path, name, namespace, values, release: source.release }, by, 'manifest', source);
+}
+
+async function rendered(
+  rendering: Rendering,
+  by: string,
+  from: WantedImage['from'],
+  { helm }: NeedsSource,
+): Promise<ClusterNeeds> {
+  const program = await helm();
+  const unknown = (because: string): ClusterNeeds => ({ ...nothing, unknown: [{ by, because }] });
+  if (program === undefined) return unknown('there is no Helm on this machine');
+  try {
+    return withImages(imagesOf(objectsIn(await renderedChart(program, rendering))), by, from);
+  } catch (error) {
+    return unknown(error instanceof Error ? error.message : String(error));
+  }
+}
+
+function withImages(images: readonly NamedImage[], by: string, from: WantedImage['from']): ClusterNeeds {
+  return { ...nothing, images: images.map((image) => ({ ...image, by, from })) };
+}

@@ -1,0 +1,265 @@
+import { isIP, isIPv6 } from 'node:net';
+import { Type } from '@sinclair/typebox';
+import { choice, optional } from '../../ansible/steps/arguments.ts';
+import { lines, sh } from '../../core/shell.ts';
+import type { Action } from '../../engine/action.ts';
+import { ask, askEach } from '../../engine/fact.ts';
+import {
+  change,
+  type Diff,
+  defineStep,
+  type HostView,
+  type Plan,
+  type Refuse,
+  refuse,
+  unchanged,
+  unchangedBut,
+} from '../../engine/step.ts';
+import {
+  servingUnit,
+  spareUnit,
+  unitFolder,
+  type VipService,
+  vipConfigPath,
+  vipLoadedMark,
+  vipService,
+  vipServiceLeft,
+} from '../facts/keepalived.ts';
+import { addressOf, type K3sNodeView, k3sNode } from '../node/node.ts';
+import { makeFolder, rootFile } from '../node/root-files.ts';
+import { normalAddresses } from '../rules/cidr.ts';
+import { carrierOf } from './carrier.ts';
+import { type VipNetwork, vipNetwork } from './facts/vip-network.ts';
+import {
+  addressesIn,
+  haveSameAddresses,
+  peersIn,
+  type VipInstance,
+  vipConfig,
+  vipUnits,
+} from './keepalived-files.ts';
+
+const args = Type.Object(
+  {
+    state: optional(
+      choice(
+        ['present', 'absent'],
+        'present (the default): as api_vip says; absent: the host takes no part.',
+      ),
+    ),
+  },
+  { additionalProperties: false },
+);
+
+interface Seen {
+  readonly own: VipService;
+  /** Of all servers that share the addresses. */
+  readonly networks: ReadonlyMap<string, VipNetwork | undefined>;
+}
+
+/**
+ * keepalived and not kube-vip: that needs a lease in the API, so that a cluster without a quorum has no address either, and a server whose
+ * API was stopped may keep it.
+ */
+export const k3sApiVipStep = defineStep<typeof args, Seen>({
+  name: 'k3s_api_vip',
+  summary:
+    'The servers share the virtual addresses in api_vip: keepalived gives them to a server whose API works. Other hosts take no part.',
+  args,
+  examples: ['- k3s_api_vip:\n', '- k3s_api_vip: {state: absent}\n'],
+  look(args, host) {
+    const node = k3sNode(host);
+    const takesPart = wantedOf(node, args.state).length > 0;
+    return {
+      own: ask(takesPart ? vipService : vipServiceLeft),
+      networks: askEach(takesPart ? node.servers : [], vipNetwork),
+    };
+  },
+  plan({ own, networks }, args, host): Plan<Seen> {
+    const node = k3sNode(host);
+    const addresses = wantedOf(node, args.state);
+    if (addresses.length === 0) return without(own);
+    const others = addresses.filter((address) =>
+      [...networks.values()].some((network) => network?.kubeVip.includes(address)),
+    );
+    if (others.length > 0) return managedByKubeVip(node, host, others);
+    const hindrance = hindranceOf(own);
+    if (hindrance !== undefined) return hindrance;
+    const instances: VipInstance[] = [];
+    for (const virtual of addresses) {
+      const carrier = carrierOf(virtual, networks.get(host.name)?.addresses ?? [], addressOf(host));
+      if (carrier === undefined)
+        return refuse(
+          `${host.name} has no address in the network of ${virtual}`,
+          'Choose a free address in a network that all servers share: fleet check says which.',
+        );
+      instances.push({
+        virtual,
+        interface: carrier.interface,
+        source: carrier.address,
+        peers: peersOf(node, host, virtual, networks, own.config),
+      });
+    }
+    return present(own, vipConfig(instances), addresses);
+  },
+});
+
+function wantedOf(
+  { role, settings }: K3sNodeView,
+  state: 'present' | 'absent' | undefined,
+): readonly string[] {
+  return role === 'server' && state !== 'absent' ? settings.apiVip.map(normalAddresses) : [];
+}
+
+/** Why keepalived cannot run here. `fleet check` has said so before. */
+function hindranceOf({ init, program }: VipService): Refuse | undefined {
+  if (init !== 'systemd')
+    return refuse(
+      'api_vip needs systemd, which ends keepalived together with k3s',
+      'Use servers with systemd, or a load balancer: api_endpoint.',
+    );
+  return program === ''
+    ? refuse('keepalived is not installed', 'Install the package keepalived, and run fleet up again.')
+    : undefined;
+}
+
+/** The addresses of the other servers. Of those that do not answer, the ones that were written before, or else that of the inventory. */
+function peersOf(
+  node: K3sNodeView,
+  host: HostView,
+  virtual: string,
+  networks: ReadonlyMap<string, VipNetwork | undefined>,
+  config: string,
+): readonly string[] {
+  const others = node.cluster.servers.filter(({ name }) => name !== host.name);
+  const known = others.flatMap((other) => {
+    const carrier = carrierOf(virtual, networks.get(other.name)?.addresses ?? [], addressOf(other));
+    return carrier === undefined ? [] : [carrier.address];
+  });
+  const silent = others.filter(({ name }) => networks.get(name) === undefined);
+  const before = peersIn(config, virtual).filter((peer) => !known.includes(peer));
+  const written = silent
+    .map((other) => addressOf(other))
+    .filter((address) => isIP(address) === (isIPv6(virtual) ? 6 : 4));
+  return [
+    ...new Set([...known, ...(before.length >= silent.length ? before : written).slice(0, silent.length)]),
+  ].sort();
+}
+
+function present(own: VipService, config: string, addresses: readonly string[]): Plan<Seen> {
+  const units = vipUnits(own.program);
+  const isSame = own.config === config && own.serving === units.serving && own.spare === units.spare;
+  if (isSame && own.enabled && own.running && !own.isStale)
+    return unchanged(`keepalived takes care of ${addresses.join(' and ')}`);
+  const reasons = [
+    ...(own.config === config
+      ? []
+      : [`${vipConfigPath} ${own.config === '' ? 'does not exist' : 'has other settings'}`]),
+    ...(own.serving === units.serving && own.spare === units.spare
+      ? []
+      : ['its units are missing or others']),
+    ...(isSame && !own.enabled ? ['keepalived does not start at boot'] : []),
+    ...(isSame && !own.running ? ['keepalived does not run'] : []),
+    ...(isSame && own.isStale ? ['keepalived has not read its settings'] : []),
+  ];
+  const keepsAddress = own.running && !own.isStale && haveSameAddresses(own.config, config);
+  const files = [
+    { path: vipConfigPath, before: own.config, after: config },
+    { path: `${unitFolder}/${servingUnit}`, before: own.serving, after: units.serving },
+    { path: `${unitFolder}/${spareUnit}`, before: own.spare, after: units.spare },
+  ].filter(({ before, after }) => before !== after);
+  return change(
+    reasons.join('; '),
+    [
+      makeFolder('/etc/keepalived'),
+      ...files.map(({ path, after }): Action => rootFile(path, after, '0644')),
+      keepsAddress ? reload : start,
+    ],
+    {
+      diff: files.map(
+        ({ path, before, after }): Diff => ({ subject: path, before: before || undefined, after }),
+      ),
+      after: { own: { ...own, config, ...units, enabled: true, running: true, isStale: false } },
+      touches: ['address:*', 'service:*'],
+    },
+  );
+}
+
+const start: Action = {
+  kind: 'run',
+  what: 'start keepalived for the virtual address',
+  script: sh`set -e
+systemctl daemon-reload
+systemctl enable --quiet ${servingUnit} ${spareUnit}
+if systemctl is-active --quiet k3s.service; then systemctl restart ${servingUnit}; else systemctl restart ${spareUnit}; fi
+touch ${vipLoadedMark}`,
+};
+
+/** The server that has the address keeps it. */
+const reload: Action = {
+  kind: 'run',
+  what: 'let keepalived read its settings',
+  script: sh`set -e
+systemctl daemon-reload
+systemctl enable --quiet ${servingUnit} ${spareUnit}
+for unit in ${servingUnit} ${spareUnit}; do if systemctl is-active --quiet "$unit"; then systemctl reload "$unit"; fi; done
+touch ${vipLoadedMark}`,
+};
+
+function without(own: VipService): Plan<Seen> {
+  const files = [
+    { path: vipConfigPath, before: own.config },
+    { path: `${unitFolder}/${servingUnit}`, before: own.serving },
+    { path: `${unitFolder}/${spareUnit}`, before: own.spare },
+  ].filter(({ before }) => before !== '');
+  if (files.length === 0) return unchanged('it takes no part in a virtual address');
+  const removeAddresses = lines(
+    ...addressesIn(own.config).map(
+      ({ address, device }) => sh`ip addr del ${address} dev ${device} 2> /dev/null`,
+    ),
+  );
+  return change(
+    'it takes part in a virtual address that it is not to have',
+    [
+      {
+        kind: 'run',
+        what: 'stop keepalived for the virtual address, and remove its files',
+        danger: 'none',
+        // The file of the second unit goes first, because the first unit starts the second when it ends. A keepalived that has just started
+        // misses the signal to end, is killed after five seconds, and leaves its address on the host.
+        script: sh`PATH=$PATH:/usr/sbin:/sbin
+systemctl disable --quiet ${servingUnit} ${spareUnit} 2> /dev/null
+rm -f ${`${unitFolder}/${spareUnit}`}
+systemctl daemon-reload
+systemctl stop ${servingUnit} ${spareUnit} 2> /dev/null
+${removeAddresses}
+rm -f ${[vipConfigPath, `${unitFolder}/${servingUnit}`, vipLoadedMark]}
+rmdir ${`${unitFolder}/k3s.service.wants`} 2> /dev/null
+systemctl daemon-reload
+systemctl reset-failed ${servingUnit} ${spareUnit} 2> /dev/null; true`,
+      },
+    ],
+    {
+      diff: files.map(({ path, before }): Diff => ({ subject: path, before, after: undefined })),
+      after: {
+        own: { ...own, config: '', serving: '', spare: '', enabled: false, running: false, isStale: false },
+      },
+      touches: ['address:*', 'service:*'],
+    },
+  );
+}
+
+/** Clusters of techno-tim's playbook have it. Two programs that manage one address would take it from each other. */
+function managedByKubeVip(
+  { servers }: K3sNodeView,
+  host: HostView,
+  addresses: readonly string[],
+): Plan<Seen> {
+  const because = `kube-vip manages ${addresses.join(' and ')}`;
+  if (host.name !== servers[0]) return unchanged(because);
+  return unchangedBut(because, {
+    code: 'API_VIP_KUBE_VIP',
+    message: `${because}, and fleet leaves it so`,
+    fix: 'It needs the API to move the address. To let fleet do it: remove its manifest from server/manifests on all servers, run kubectl delete daemonset -n kube-system kube-vip-ds, then fleet up.',
+  });
+}

@@ -1,0 +1,63 @@
+import { linesOf } from '../../../ansible/facts/answer-lines.ts';
+import { sh } from '../../../core/shell.ts';
+import { scaled } from '../../../core/timeout-factor.ts';
+import type { Fact } from '../../../engine/fact.ts';
+import { normalAddresses } from '../../rules/cidr.ts';
+
+/**
+ * Which of the virtual addresses of the API a host holds now. Another server may hold them a second later.
+ * @param addresses `apiVip` of the cluster
+ */
+export function heldApiVips(addresses: readonly string[]): Fact<readonly string[]> {
+  return {
+    key: `address:api-vip ${addresses.join(' ')}`,
+    sh: sh`ip -o addr show 2> /dev/null; true`,
+    parse: ({ stdout }) => parseHeldApiVips(addresses, stdout),
+    volatile: true,
+  };
+}
+
+/** The parser of `heldApiVips`. */
+export function parseHeldApiVips(addresses: readonly string[], stdout: string): readonly string[] {
+  // 2: eth0    inet 10.0.0.10/32 scope global eth0\       valid_lft forever preferred_lft forever
+  const own = new Set(
+    [...stdout.matchAll(/^\d+:\s+\S+\s+inet6?\s+([0-9a-fA-F.:]+)/gm)].map(([, address = '']) => address),
+  );
+  return addresses.filter((address) => own.has(normalAddresses(address)));
+}
+
+/**
+ * Which machine answers at a virtual address: `own` for the host itself, else the hardware address. An address that nobody has is missing.
+ * Takes a second for each of those, all at the same time.
+ * Source: a connection makes the kernel ask the network who has the address, whatever firewall is there; `ip neigh` has the answer.
+ * A neighbour that the kernel remembers, such as the router, is asked only after 5 s (DELAY), and given up 3 s later (PROBE): see
+ * arp(7). If it has accepted or refused the connection, that need not be awaited.
+ */
+export function answeringVips(addresses: readonly string[]): Fact<ReadonlyMap<string, string>> {
+  return {
+    key: `address:api-vip-answers ${addresses.join(' ')}`,
+    sh: sh`for address in ${addresses}; do
+  ( if [ -n "$(ip -o addr show to "$address" 2> /dev/null)" ]; then echo "answers $address own"; exit; fi
+    if command -v bash > /dev/null 2>&1; then timeout ${scaled(1)} bash -c 'exec 3<>"/dev/tcp/$0/6443"' "$address"
+    else timeout ${scaled(1)} nc "$address" 6443 < /dev/null; fi > /dev/null 2>&1
+    status=$?
+    for turn in $(seq ${scaled(10)}); do
+      entry=$(ip neigh show to "$address" 2> /dev/null)
+      case $status:$entry in
+      *REACHABLE* | [01]:*DELAY* | [01]:*PROBE*) echo "$entry" | sed -n "s/.* lladdr \\([^ ]*\\).*/answers $address \\1/p"; break ;;
+      *DELAY* | *PROBE*) sleep 1 ;;
+      *) break ;;
+      esac
+    done ) &
+done
+wait`,
+    parse: ({ stdout }) =>
+      new Map(
+        linesOf(stdout, 'answers').map((line): [string, string] => {
+          const [address = '', who = ''] = line.split(' ');
+          return [address, who];
+        }),
+      ),
+    volatile: true,
+  };
+}

@@ -1,0 +1,144 @@
+import { isIPv6 } from 'node:net';
+import { parseNetwork } from '../../ansible/jinja/ip.ts';
+import { spareUnit, vipConfigPath } from '../facts/keepalived.ts';
+
+/** One virtual address on one server. */
+export interface VipInstance {
+  readonly virtual: string;
+  readonly interface: string;
+  /** The server's own address in the same network. */
+  readonly source: string;
+  /** Those of the other servers. */
+  readonly peers: readonly string[];
+}
+
+/** Chooses the lines of the settings that begin with `@fleet_serving`. */
+const serving = 'fleet_serving';
+
+/**
+ * All servers that serve the API have the same priority: so the address moves only if its server fails, and not back when that returns. The
+ * messages go only to the other servers, because networks often drop multicast, and other routers may use the same number.
+ */
+export function vipConfig(instances: readonly VipInstance[]): string {
+  const blocks = instances.map(({ virtual, source, peers, interface: name }) => {
+    const is6 = isIPv6(virtual);
+    return `
+vrrp_instance fleet_api_${is6 ? 'ipv6' : 'ipv4'} {
+    state BACKUP
+    interface ${name}
+${is6 ? '    version 3\n' : ''}    virtual_router_id ${routerId(virtual)}
+    @${serving} priority 150
+    @^${serving} priority 50
+    advert_int 1
+    unicast_src_ip ${source}
+    unicast_peer {
+${peers.map((peer) => `        ${peer}\n`).join('')}    }
+    virtual_ipaddress {
+        ${virtual}/${is6 ? 128 : 32}
+    }
+${is6 ? '' : `    notify_master "/bin/sh -c '${deprecation(virtual, name)}'"\n`}}
+`;
+  });
+  return `# Written by fleet: the virtual address of the Kubernetes API (api_vip).
+global_defs {
+    # Repairs caches that missed the last move.
+    vrrp_garp_master_refresh 60
+    # A late message would make another server take the address.
+    vrrp_priority -10
+    script_user root
+    enable_script_security
+}
+${blocks.join('')}`;
+}
+
+/**
+ * Marks an IPv4 address as deprecated, as keepalived itself does only for IPv6. Otherwise flannel prefers it to a leased address for its
+ * tunnel, and the pods of the server are cut off when it moves.
+ *
+ * If keepalived has just given the address away, `change` creates it again. Only then does it get the scope, by which `flush` finds it.
+ * @see compareAddrs in pkg/ip/iface.go of https://github.com/flannel-io/flannel
+ */
+function deprecation(virtual: string, device: string): string {
+  return `ip address change ${virtual}/32 dev ${device} scope host preferred_lft 0; ip address flush dev ${device} to ${virtual}/32 scope host`;
+}
+
+/** From 1 to 255. */
+function routerId(virtual: string): number {
+  return Number((parseNetwork(virtual)?.value ?? 0n) % 255n) + 1;
+}
+
+/** Whether two settings put the same address on the same interface in the same way: then keepalived reads the new ones without giving it away. */
+export function haveSameAddresses(one: string, other: string): boolean {
+  const places = (text: string): string =>
+    text
+      .split('\n')
+      .filter((line) => /^ +(?:interface|virtual_router_id|unicast_src_ip|notify_master) |\/\d+$/.test(line))
+      .join();
+  return places(one) === places(other);
+}
+
+/** The virtual addresses in settings that were written before, each with its interface. */
+export function addressesIn(
+  config: string,
+): readonly { readonly address: string; readonly device: string }[] {
+  return config.split(/^vrrp_instance /m).flatMap((block) => {
+    const device = /^ +interface (\S+)$/m.exec(block)?.[1];
+    const address = /virtual_ipaddress \{\s+(\S+)/.exec(block)?.[1];
+    return device === undefined || address === undefined ? [] : [{ address, device }];
+  });
+}
+
+/** Whether settings that were written before have this virtual address. */
+export function hasVirtualAddress(config: string | undefined, virtual: string): boolean {
+  return addressesIn(config ?? '').some(({ address }) => address.startsWith(`${virtual}/`));
+}
+
+/** The addresses of the other servers in settings that were written before, by virtual address. */
+export function peersIn(config: string, virtual: string): readonly string[] {
+  const block = config.split(/^vrrp_instance /m).find((one) => one.includes(` ${virtual}/`));
+  const [, peers = ''] = /unicast_peer \{([^}]*)\}/.exec(block ?? '') ?? [];
+  return peers.split(/\s+/).filter((word) => word !== '');
+}
+
+/**
+ * While k3s serves the API, systemd runs keepalived with the high priority. It ends with k3s, and before a planned stop of k3s, which hands
+ * the address over at once. The second unit then takes part with the low priority.
+ */
+export function vipUnits(program: string): { readonly serving: string; readonly spare: string } {
+  const start = (id: string): string =>
+    `${program} --dont-fork --vrrp --use-file=${vipConfigPath} --config-id=${id} --pid=/run/fleet-api-vip.pid --vrrp_pid=/run/fleet-api-vip-vrrp.pid`;
+  const common = `ExecReload=/bin/kill -HUP $MAINPID
+Restart=always
+RestartSec=1
+`;
+  return {
+    serving: `# Written by fleet.
+[Unit]
+Description=Virtual address of the Kubernetes API, while k3s serves it here
+BindsTo=k3s.service
+After=k3s.service network-online.target
+StartLimitIntervalSec=0
+
+[Service]
+ExecStartPre=-/bin/sh -c 'systemctl stop ${spareUnit}'
+ExecStart=${start(serving)}
+ExecStopPost=-/bin/sh -c 'systemctl start --no-block ${spareUnit}'
+${common}
+[Install]
+WantedBy=k3s.service
+`,
+    spare: `# Written by fleet.
+[Unit]
+Description=Virtual address of the Kubernetes API, if no server serves it
+Wants=network-online.target
+After=network-online.target
+StartLimitIntervalSec=0
+
+[Service]
+ExecStart=${start('fleet_spare')}
+${common}
+[Install]
+WantedBy=multi-user.target
+`,
+  };
+}

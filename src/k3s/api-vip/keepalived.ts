@@ -1,0 +1,46 @@
+import { type PackageState, packages, packagesWhere } from '../../ansible/facts/package.ts';
+import { planPackages } from '../../ansible/steps/package-change.ts';
+import { sh } from '../../core/shell.ts';
+import { ask, type Questions } from '../../engine/fact.ts';
+import { type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { type VipService, vipService } from '../facts/keepalived.ts';
+import { nodeStep } from '../node/node-step.ts';
+import { normalAddresses } from '../rules/cidr.ts';
+import { type VipNetwork, vipNetwork } from './facts/vip-network.ts';
+
+interface Seen {
+  readonly own?: VipService;
+  readonly network?: VipNetwork;
+  readonly packages?: PackageState;
+}
+
+const lacksKeepalived = sh`! PATH=$PATH:/usr/sbin:/sbin command -v keepalived > /dev/null`;
+
+/** Before k3s is changed, so that a missing package stops the run while nothing has happened yet. */
+export const k3sKeepalivedStep = nodeStep<Seen>({
+  name: 'k3s_keepalived',
+  summary: 'keepalived is installed on servers that share a virtual address (api_vip).',
+  look(node): Questions<Seen> {
+    if (node.role !== 'server' || node.settings.apiVip.length === 0) return {};
+    return {
+      own: ask(vipService),
+      network: ask(vipNetwork),
+      packages: ask(packagesWhere(lacksKeepalived, packages(['keepalived'], undefined, false))),
+    };
+  },
+  plan({ own, network, packages: state }, { settings }): Plan<Seen> {
+    if (own === undefined || state === undefined) return unchanged('it takes no part in a virtual address');
+    if (settings.apiVip.some((address) => network?.kubeVip.includes(normalAddresses(address)) === true))
+      return unchanged('kube-vip manages the virtual address');
+    if (own.program !== '') return unchanged('keepalived is installed');
+    if (state.manager === undefined)
+      return refuse(
+        'api_vip needs keepalived, and the host has no package manager that fleet knows',
+        'Install keepalived by hand, and run fleet up again.',
+      );
+    const plan = planPackages({ packages: state }, { names: ['keepalived'], state: 'present' });
+    if (plan.verdict === 'unchanged')
+      return refuse('the package keepalived is installed, but its program is missing', 'Reinstall it.');
+    return plan.verdict === 'refuse' ? plan : { ...plan, because: `api_vip needs it: ${plan.because}` };
+  },
+});

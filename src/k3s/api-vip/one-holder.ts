@@ -1,0 +1,57 @@
+import { waitUntil } from '../../engine/action.ts';
+import { askEach } from '../../engine/fact.ts';
+import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { virtualAddresses } from '../node/api-address.ts';
+import { nodeStep } from '../node/node-step.ts';
+import { answeringVips, heldApiVips } from './facts/api-vip.ts';
+
+interface Seen {
+  readonly held: ReadonlyMap<string, readonly string[] | undefined>;
+}
+
+/** A new group of servers waits 4 s for an older one before one of them takes the address. */
+const electedWithinMs = 20_000;
+
+/** Runs on one host of the cluster: `run_once`. */
+export const k3sApiVipHeldStep = nodeStep<Seen>({
+  name: 'k3s_api_vip_held',
+  summary: 'Exactly one server has each virtual address of the API. Changes nothing.',
+  readsOnly: true,
+  examples: ['- k3s_api_vip_held:\n  run_once: true\n'],
+  look(node) {
+    const addresses = virtualAddresses(node.cluster);
+    return { held: askEach(addresses.length === 0 ? [] : node.servers, heldApiVips(addresses)) };
+  },
+  plan({ held }, node): Plan<Seen> {
+    const addresses = virtualAddresses(node.cluster);
+    if (addresses.length === 0) return unchanged('api_vip is not set');
+    const holders = addresses.map((address) => ({
+      address,
+      servers: [...held].flatMap(([name, own]) => (own?.includes(address) === true ? [name] : [])),
+    }));
+    const shared = holders.find(({ servers }) => servers.length > 1);
+    if (shared !== undefined)
+      return refuse(
+        `${shared.servers.join(' and ')} have ${shared.address} at the same time: VRRP does not pass between them`,
+        'Allow IP protocol 112 between the servers, in their firewalls and in the network, or set manage_firewall: true.',
+        'API_VIP_SHARED',
+      );
+    const free = holders.filter(({ servers }) => servers.length === 0).map(({ address }) => address);
+    if (free.length === 0)
+      return unchanged(holders.map(({ address, servers }) => `${servers[0]} has ${address}`).join(', '));
+    return change(
+      `no server has ${free.join(' and ')} yet`,
+      [
+        waitUntil({
+          what: `a server to take ${free.join(' and ')}`,
+          fact: answeringVips(free),
+          holds: (found) =>
+            free.every((address) => found.has(address)) ||
+            'none has it yet. If that lasts, journalctl -u "fleet-api-vip*" on the servers says why',
+          deadlineMs: electedWithinMs,
+        }),
+      ],
+      { changesNothing: true },
+    );
+  },
+});

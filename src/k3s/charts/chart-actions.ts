@@ -1,0 +1,243 @@
+import { lines, raw, type ShellScript, sh } from '../../core/shell.ts';
+import { scaled } from '../../core/timeout-factor.ts';
+import { jsonText } from '../../core/whole-number.ts';
+import { type Action, type Wait, waitUntil } from '../../engine/action.ts';
+import type { Chart } from '../inventory/charts/chart.ts';
+import { objectReady } from '../rules/object-readiness.ts';
+import { kubectl } from '../rules/paths.ts';
+import { installFault, keepsFailing, mayPass, willLast } from './chart-faults.ts';
+import { type NextSpec, policy, removedFields } from './chart-spec.ts';
+import { awaitedMark, chartMark, type HelmChart, jobLabel, unmanagedMark } from './facts/helm-charts.ts';
+import { chartsWrittenMark } from './facts/helm-holdings.ts';
+import { type HelmRun, helmRun } from './facts/helm-run.ts';
+import { helmWorkloads, troubledPods } from './facts/helm-workloads.ts';
+import { accessSecretName, type SecretData, type WantedChart } from './wanted-chart.ts';
+
+const inSystem = raw('-n kube-system');
+/** Stands in the text of a HelmChart for the job that there was before it. */
+const jobBefore = 'the job before';
+
+/** Has k3s bring a chart to its next state, or try again what has failed, and waits for it. */
+export function chartActions(
+  wanted: WantedChart,
+  next: NextSpec,
+  there: HelmChart | undefined,
+  isSame: boolean,
+): readonly Action[] {
+  const { chart } = wanted;
+  const { name } = chart;
+  return [
+    ...(there?.state === 'installing' ? [idleWait(chart)] : []),
+    {
+      kind: 'run',
+      what:
+        there === undefined
+          ? `install the chart ${name}`
+          : isSame
+            ? `try the chart ${name} again`
+            : `upgrade the chart ${name}`,
+      danger: 'none',
+      script: applying(wanted, next, there),
+      deadlineMs: 300_000,
+    },
+    ...waits(chart),
+  ];
+}
+
+/** Gives Helm another login for the next time. Nothing is upgraded for it. */
+export function loginAction(chart: string, access: SecretData): Action {
+  return {
+    kind: 'run',
+    what: `write the login for the repository of ${chart}`,
+    danger: 'none',
+    script: putSecret(accessSecretName(chart), chart, access),
+  };
+}
+
+/** Waits for what an earlier run has begun. */
+export function waits(chart: Chart): readonly Action[] {
+  return [installWait(chart), ...(chart.wait ? [runningWait(chart), noLongerAwaited(chart)] : [])];
+}
+
+/** Waits for the pods of a chart that is installed. */
+export function runningWaits(chart: Chart): readonly Action[] {
+  return [runningWait(chart), noLongerAwaited(chart)];
+}
+
+function applying(wanted: WantedChart, next: NextSpec, there: HelmChart | undefined): ShellScript {
+  const { chart, secretValues, access } = wanted;
+  const { name } = chart;
+  const { newSecret } = next;
+  const isAtRest = there === undefined || there.state === 'deployed';
+  const notes = {
+    [chartMark]: jobBefore,
+    [awaitedMark]: chart.wait ? 'yes' : null,
+    [unmanagedMark]: null,
+  };
+  const set = Object.fromEntries(
+    Object.entries(notes).filter(([, note]) => there !== undefined || note !== null),
+  );
+  const metadata = { labels: { [jobLabel]: name }, annotations: set };
+  const spec = { ...next.spec, ...policy };
+  const object =
+    there === undefined
+      ? {
+          apiVersion: 'helm.cattle.io/v1',
+          kind: 'HelmChart',
+          metadata: { ...metadata, name, namespace: 'kube-system' },
+          spec,
+        }
+      : { metadata, spec: { ...removedFields(spec, there), ...spec } };
+  const [before = '', after = ''] = jsonText(object).split(jobBefore);
+  const send = sh`printf '%s%s%s' ${before} "\${job:-none}" ${after}`;
+  const secrets = [
+    ...(newSecret === undefined || secretValues === undefined
+      ? []
+      : [putSecret(newSecret, name, secretValues)]),
+    ...(access === undefined ? [] : [putSecret(accessSecretName(name), name, access)]),
+  ];
+  return lines(
+    sh`mkdir -p /run/k3s && touch ${chartsWrittenMark} || exit 1`,
+    ...secrets,
+    isAtRest ? forgettingFailures(chart) : holding(chart),
+    sh`job=$(${kubectl} get jobs.batch ${`helm-install-${name}`} ${inSystem} --ignore-not-found -o jsonpath={.metadata.uid}) || exit 1`,
+    // Fields that this release of k3s does not know are left out.
+    there === undefined
+      ? sh`${send} | ${kubectl} create --validate=false -f - > /dev/null || exit 1`
+      : sh`${send} | ${kubectl} patch helmcharts.helm.cattle.io ${name} ${inSystem} --type=merge --patch-file=/dev/stdin > /dev/null || exit 1`,
+    ...(newSecret === undefined ? [] : [deletingOldSecrets(name, newSecret)]),
+  );
+}
+
+/**
+ * Helm goes on from the last good revision, or installs anew and takes over the objects that are there. Nothing is uninstalled.
+ * k3s does neither as long as the newest revision is a failed one.
+ */
+function forgettingFailures({ name, namespace }: Chart): ShellScript {
+  return sh`${kubectl} delete secrets -n ${namespace} -l ${`owner=helm,name=${name},status=failed`} --ignore-not-found > /dev/null || exit 1`;
+}
+
+/**
+ * Ends the job of a chart and forgets its failures, without k3s coming in between: a job that fails starts again by itself, and would go on
+ * with the old settings.
+ */
+function holding(chart: Chart): ShellScript {
+  const { name } = chart;
+  const inTime = sh`--ignore-not-found --timeout=${scaled(90)}s`;
+  return lines(
+    sh`${kubectl} annotate helmcharts.helm.cattle.io ${name} ${inSystem} --overwrite ${`${unmanagedMark}=fleet`} > /dev/null || exit 1
+${kubectl} delete jobs.batch ${`helm-install-${name}`} ${inSystem} ${inTime} > /dev/null || exit 1
+${kubectl} delete pods ${inSystem} -l ${`${jobLabel}=${name}`} ${inTime} > /dev/null || exit 1`,
+    forgettingFailures(chart),
+  );
+}
+
+/** Has k3s try the same again. */
+function tryingAgain(chart: Chart): ShellScript {
+  return lines(
+    holding(chart),
+    sh`${kubectl} annotate helmcharts.helm.cattle.io ${chart.name} ${inSystem} ${`${unmanagedMark}-`} > /dev/null`,
+  );
+}
+
+function putSecret(name: string, chart: string, data: SecretData): ShellScript {
+  const secret = {
+    apiVersion: 'v1',
+    kind: 'Secret',
+    metadata: { name, namespace: 'kube-system', labels: { [chartMark]: chart } },
+    data,
+  };
+  // `apply` would keep a second copy in an annotation.
+  return sh`verb=create; [ -z "$(${kubectl} get secret ${name} ${inSystem} --ignore-not-found -o name)" ] || verb=replace
+printf %s ${jsonText(secret)} | ${kubectl} "$verb" -f - > /dev/null || exit 1`;
+}
+
+function deletingOldSecrets(chart: string, current: string): ShellScript {
+  const others = `metadata.name!=${current},metadata.name!=${accessSecretName(chart)}`;
+  return sh`${kubectl} delete secrets ${inSystem} -l ${`${chartMark}=${chart}`} --field-selector ${others} > /dev/null`;
+}
+
+/** How long Helm may need besides its own timeout, for the image of its job and the chart. */
+const startsWithinS = 300;
+/** Between two tries, so that what a chart needs can start. */
+const retryEveryMs = 10_000;
+/** k3s makes no new job for a change that is none for Helm. */
+const beginsWithinMs = 60_000;
+
+function installWait(chart: Chart): Wait {
+  let retryAt = 0;
+  let since: number | undefined;
+  return waitUntil({
+    what: `Helm to install ${chart.name}`,
+    fact: helmRun(chart.name, chart.namespace),
+    holds: (run) => {
+      since ??= Date.now();
+      if ('unavailable' in run) return run.unavailable;
+      const isInstalled = run.isComplete && run.status === 'deployed';
+      if (isInstalled && (run.hasBegun || Date.now() - since > scaled(beginsWithinMs))) return true;
+      return courseOf(run);
+    },
+    hopeless: (run) => {
+      if ('unavailable' in run || !run.hasBegun || run.fault === '') return undefined;
+      const isOver = run.status === 'failed' && !mayPass(run.fault);
+      return isOver || willLast(run.fault) || keepsFailing(run) ? run.fault : undefined;
+    },
+    retry: (run) => {
+      if ('unavailable' in run || !run.hasBegun || run.status !== 'failed') return undefined;
+      const now = Date.now();
+      if (now < retryAt) return undefined;
+      retryAt = now + retryEveryMs;
+      return tryingAgain(chart);
+    },
+    fault: (reason) => installFault(chart, reason),
+    deadlineMs: (chart.timeoutS + startsWithinS) * 1000,
+  });
+}
+
+/** Helm is not interrupted, even if it works with old settings. */
+function idleWait(chart: Chart): Wait {
+  return waitUntil({
+    what: `Helm to end its work on ${chart.name}`,
+    fact: helmRun(chart.name, chart.namespace),
+    holds: (run) =>
+      'unavailable' in run
+        ? run.unavailable
+        : run.isComplete || run.fault !== '' || !run.status.startsWith('pending') || 'Helm is at work',
+    deadlineMs: (chart.timeoutS + startsWithinS) * 1000,
+  });
+}
+
+function courseOf(run: Exclude<HelmRun, { unavailable: string }>): string {
+  if (!run.hasBegun) return 'k3s has not begun';
+  if (run.fault !== '') return run.fault;
+  return run.status === '' ? 'its job starts' : 'Helm is at work';
+}
+
+function runningWait(chart: Chart): Wait {
+  return waitUntil({
+    what: `the pods of ${chart.name} to run`,
+    fact: helmWorkloads(chart.name, chart.namespace),
+    holds: (told) => {
+      if ('unavailable' in told) return told.unavailable;
+      const waiting = told.workloads.map((one) => objectReady(one)).find((one) => one !== true);
+      return waiting ?? true;
+    },
+    fault: (reason) => ({
+      code: 'CHART_NOT_RUNNING',
+      message: `Helm has installed ${chart.name}, but not all of its pods run after ${scaled(chart.timeoutS)} s: ${reason}`,
+      fix: `Look at them: kubectl describe pods -n ${chart.namespace}. If they only need longer, raise the timeout of the chart. Then run the same command again: it goes on waiting.`,
+    }),
+    evidence: troubledPods(chart.namespace),
+    deadlineMs: chart.timeoutS * 1000,
+  });
+}
+
+/** Until then later runs wait for the pods too. */
+function noLongerAwaited({ name }: Chart): Action {
+  return {
+    kind: 'run',
+    what: `note that ${name} runs`,
+    danger: 'none',
+    script: sh`${kubectl} annotate helmcharts.helm.cattle.io ${name} ${inSystem} ${`${awaitedMark}-`} > /dev/null`,
+  };
+}

@@ -1,0 +1,97 @@
+import { Readable } from 'node:stream';
+import { createGunzip } from 'node:zlib';
+import type { ControlFile } from '../../ansible/facts/control-file.ts';
+import { type FleetError, type Place, usageError } from '../../core/errors.ts';
+import { whyFailed } from '../../core/system-failure.ts';
+import type { HostView } from '../../engine/step.ts';
+import type { Chart } from '../inventory/charts/chart.ts';
+import { isDict } from '../inventory/charts/merged-values.ts';
+import { readGoYaml } from '../rules/config-yaml.ts';
+import { yamlTextOf } from '../rules/local-text.ts';
+import { archiveOf } from './chart-archive.ts';
+import { chartFile } from './chart-files.ts';
+import { valuesIn } from './chart-values.ts';
+import { caTextOf } from './wanted-chart.ts';
+
+/** Helm's own limit for an unpacked chart. */
+const maxUnpackedBytes = 100 * 1024 * 1024;
+
+/**
+ * Reads one file that a chart names as a run does, and checks what Helm would refuse when it loads a local chart. Templates are not
+ * rendered.
+ * @throws FleetError
+ */
+export async function checkChartFile(named: string, chart: Chart, host: HostView): Promise<void> {
+  const file = await chartFile(named, host).read();
+  const files = new Map([[named, file]]);
+  if (chart.valuesFiles.includes(named)) valuesIn(named, chart, files, host);
+  else if (named === chart.access.caFile) {
+    if (!caTextOf(named, chart, files).includes('-----BEGIN CERTIFICATE-----'))
+      throw invalid(
+        chart,
+        `its ca_file ${named} has no certificate`,
+        'Name a file with certificates in PEM.',
+      );
+  } else {
+    const { base64 } = archiveOf(named, chart, files);
+    if (file.kind === 'directory') checkDirectory(file, chart);
+    else await checkArchive(Buffer.from(base64, 'base64'), named, chart);
+  }
+}
+
+function checkDirectory({ entries }: Extract<ControlFile, { kind: 'directory' }>, chart: Chart): void {
+  const dictIn = (
+    name: string,
+  ): { readonly value: Readonly<Record<string, unknown>>; readonly where?: Place } => {
+    const { bytes, path } = entries.find((entry) => entry.name === name)?.file ?? {};
+    if (bytes === undefined || path === undefined) return { value: {} };
+    const { value, findings, lines } = readGoYaml(yamlTextOf(bytes, path));
+    const finding = findings.find(({ kind }) => kind === 'syntax');
+    const { line, col: column } = lines.linePos(finding?.offset ?? 0);
+    const where = { file: path, line, column };
+    const dict = value ?? {};
+    if (finding === undefined && isDict(dict)) return { value: dict, where };
+    const because = finding === undefined ? 'a dict' : `valid YAML: ${finding.message}`;
+    throw invalid(chart, `its ${name} is not ${because}`, 'Correct the file.', where);
+  };
+  const { value: metadata, where } = dictIn('Chart.yaml');
+  dictIn('values.yaml');
+  if (!/^v?\d+(?:\.\d+){0,2}(?:[-+][\w.+-]+)?$/.test(String(metadata.version)))
+    throw invalid(chart, 'its Chart.yaml has no valid version', 'Write for example version: 1.0.0.', where);
+  if (metadata.type === 'library')
+    throw invalid(chart, 'it is a library chart', 'Name a chart that uses it.', where);
+  const hasDependencies = Array.isArray(metadata.dependencies) && metadata.dependencies.length > 0;
+  if (hasDependencies && !entries.some(({ name }) => /^charts\/[^.]/.test(name)))
+    throw invalid(
+      chart,
+      'its dependencies are missing from its directory charts/',
+      'Run helm dependency build.',
+      where,
+    );
+}
+
+async function checkArchive(bytes: Buffer, named: string, chart: Chart): Promise<void> {
+  const fix = 'Name an archive of helm package, or the directory of the chart.';
+  const name = '/Chart.yaml\0';
+  let [size, tail, hasMetadata] = [0, '', false];
+  try {
+    for await (const piece of Readable.from([bytes]).pipe(createGunzip()) as AsyncIterable<Buffer>) {
+      size += piece.length;
+      if (size > maxUnpackedBytes) throw new Error('it unpacks to more than 100 MiB');
+      tail = tail.slice(-name.length) + piece.toString('latin1');
+      hasMetadata ||= tail.includes(name);
+    }
+  } catch (error) {
+    throw invalid(chart, `${named} is not a valid .tgz archive: ${whyFailed(error)}`, fix);
+  }
+  if (!hasMetadata) throw invalid(chart, `${named} contains no Chart.yaml`, fix);
+}
+
+function invalid({ name }: Chart, because: string, fix: string, where?: Place): FleetError {
+  return usageError({
+    code: 'CHART_INVALID',
+    message: `Helm could not load the chart ${name}: ${because}`,
+    fix,
+    where,
+  });
+}

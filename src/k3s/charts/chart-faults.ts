@@ -1,0 +1,63 @@
+import { type Fault, FleetError } from '../../core/errors.ts';
+import type { Chart } from '../inventory/charts/chart.ts';
+
+/** A chart that a cluster without internet cannot get. */
+export function missingChart(chart: Chart): FleetError {
+  const { source } = chart;
+  const version = 'version' in source && source.version !== undefined ? ` ${source.version}` : '';
+  return new FleetError({
+    code: 'AIRGAP_CHART',
+    message: `airgap_dir has no archive of the chart ${chart.name}${version}`,
+    fix: 'Fetch what the inventory needs, on a machine with internet: fleet airgap pull -i INVENTORY; or put the archive into the folder charts/.',
+    blame: 'usage',
+  });
+}
+
+/** What Helm could not do, in its own words, and what helps. */
+export function installFault(chart: Chart, reason: string): Pick<Fault, 'code' | 'message' | 'fix'> {
+  // FLEET_TIMEOUT_FACTOR does not apply to Helm's own timeout. The exception is kubectl's message when the API is unreachable.
+  const isTimeout = /timed out|deadline exceeded/i.test(reason) && !reason.startsWith('Unable to connect');
+  const longer = isTimeout
+    ? `If its pods only need longer, raise the timeout of the chart (now ${chart.timeoutS} s). `
+    : '';
+  return {
+    code: 'CHART_FAILED',
+    message: `Helm could not install ${chart.name}: ${reason}`,
+    fix: `${longer}Correct the chart in the inventory, or what the message names, and run the same command again: Helm goes on from the last revision that worked, and nothing is uninstalled. With kubectl delete helmchart ${chart.name} -n kube-system it begins anew, without its objects and their data.`,
+  };
+}
+
+/** Failures that end by themselves, or when something else has started. */
+const passing =
+  /failed calling webhook|no endpoints available|certificate signed by unknown authority|connection (?:refused|reset)|i\/o timeout|TLS handshake timeout|no such host|server misbehaving|unexpected EOF|network is unreachable|no route to host|50[0234] |Too Many Requests|etcdserver|currently unable|apiserver not ready|leader changed|the object has been modified/i;
+
+/** Failures of a chart or its values: they come again however often Helm tries. */
+const lasting =
+  /no chart version found|not found in \S+ (?:index|repository)|40[134] |manifest unknown|values don't meet|error (?:parsing|converting) YAML|is invalid:|is immutable|cannot be imported|missing in charts\/ directory|cannot load (?:Chart|values)\.yaml|UnsupportedVersion|has no deployed releases/i;
+
+/** Whether another try can help. */
+export function mayPass(fault: string): boolean {
+  return passing.test(fault);
+}
+
+/** Errors of a chart's templates. They may quote any text, so other words in them mean nothing. Only `lookup` asks the API. */
+const rendering =
+  /(?:parse|execution) error|executing "[^"]*" at <|render error|chart requires kubeVersion|library charts are not installable|validation: chart\.|Chart\.yaml file is missing|gzipped archive/i;
+
+/** The kubelet starts a failed container again at once, and then after 10 s and 20 s. */
+const enoughFailures = 4;
+
+/** Whether it is certain that no other try helps. */
+export function willLast(fault: string): boolean {
+  if (rendering.test(fault) && !fault.includes('error calling lookup')) return true;
+  return lasting.test(fault) && !passing.test(fault);
+}
+
+/** Whether an error of unknown kind has come so often that waiting is pointless. Another chart may still bring a missing kind. */
+export function keepsFailing(run: {
+  readonly fault: string;
+  readonly failures: number;
+  readonly areOthersBusy: boolean;
+}): boolean {
+  return run.failures >= enoughFailures && !run.areOthersBusy && !passing.test(run.fault);
+}

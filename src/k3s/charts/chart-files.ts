@@ -1,0 +1,65 @@
+import { type ControlFile, candidatesFor, controlFile } from '../../ansible/facts/control-file.ts';
+import { FleetError } from '../../core/errors.ts';
+import type { ControlFact } from '../../engine/fact.ts';
+import type { HostView } from '../../engine/step.ts';
+import type { Chart } from '../inventory/charts/chart.ts';
+
+/** Files and folders of this machine that charts name, by the path as it is written. */
+export type ChartFiles = ReadonlyMap<string, ControlFile>;
+
+type Searching = Pick<HostView, 'vars' | 'searchPath'>;
+
+/** A relative path means a file beside the inventory, or else one on the search path of the playbook. */
+function placesOf({ vars, searchPath }: Searching): readonly string[] {
+  const folder = vars.get('inventory_dir');
+  return [...(typeof folder === 'string' ? [folder] : []), ...searchPath];
+}
+
+export function chartFile(path: string, host: Searching): ControlFact<ControlFile> {
+  return controlFile(path, placesOf(host), 'files');
+}
+
+/** Where `chartFile` searches, in order. */
+export function chartFileCandidates(path: string, host: Searching): readonly string[] {
+  return candidatesFor(path, placesOf(host), 'files');
+}
+
+export function chartFiles(charts: readonly Chart[], host: Searching): ControlFact<ChartFiles> {
+  const facts = [...new Set(charts.filter(({ state }) => state === 'present').flatMap(pathsOf))].map(
+    (path) => [path, chartFile(path, host)] as const,
+  );
+  return {
+    key: `chart-files:${facts.map(([, { key }]) => key).join(' ')}`,
+    read: async () =>
+      new Map(await Promise.all(facts.map(async ([path, { read }]) => [path, await read()] as const))),
+  };
+}
+
+export function pathsOf({ valuesFiles, source, access }: Chart): readonly string[] {
+  return [...valuesFiles, ...(source.from === 'path' ? [source.path] : []), ...[access.caFile ?? []].flat()];
+}
+
+/** @throws FleetError FILE_UNREADABLE */
+export function fileOf(
+  path: string,
+  chart: Chart,
+  files: ChartFiles,
+): { readonly path: string; readonly bytes: Buffer } {
+  const file = files.get(path);
+  if (file?.kind === 'file' && file.bytes !== undefined) return { path: file.path, bytes: file.bytes };
+  throw unreadable(path, chart, file);
+}
+
+export function unreadable(path: string, chart: Chart, file: ControlFile | undefined): FleetError {
+  return new FleetError({
+    code: 'FILE_UNREADABLE',
+    message:
+      file?.kind === 'directory'
+        ? `the chart ${chart.name} names ${path}, which is a folder`
+        : file?.kind === 'file'
+          ? `the chart ${chart.name} names ${path}, which has more than 1 MiB`
+          : `the chart ${chart.name} names ${path}, which does not exist; searched ${file?.searched.join(', ')}`,
+    fix: 'Give a full path, or one relative to the inventory.',
+    blame: 'usage',
+  });
+}

@@ -1,0 +1,36 @@
+import { type Refuse, refuse } from '../../engine/step.ts';
+import type { Chart } from '../inventory/charts/chart.ts';
+import type { HelmChart } from './facts/helm-charts.ts';
+import type { WantedChart } from './wanted-chart.ts';
+
+export function taken({ name, owner }: HelmChart): Refuse {
+  return owner === 'k3s'
+    ? refuse(
+        `the cluster has a chart ${name}, which k3s itself installs`,
+        `Give your chart another name, or switch off the one of k3s: disable: [${name}]. To set its values, see docs/services.md.`,
+        'CHART_TAKEN',
+      )
+    : refuse(
+        `the cluster has a HelmChart ${name} that fleet has not written`,
+        `Give your chart another name; or hand it over to fleet, which then upgrades it to the settings of the inventory: kubectl annotate helmchart ${name} -n kube-system fleet.k3s/chart=adopted`,
+        'CHART_TAKEN',
+      );
+}
+
+/** Helm cannot move a release, and k3s would install a second one and forget the first. */
+export function moved({ name, namespace }: Chart, { targetNamespace }: HelmChart): Refuse {
+  return refuse(
+    `the chart ${name} is installed in the namespace ${targetNamespace}, and wanted in ${namespace}: Helm cannot move it`,
+    `Write namespace: ${targetNamespace}; or uninstall it first, with its data: {name: ${name}, state: absent}.`,
+    'CHART_MOVED',
+  );
+}
+
+export function secretsRefused(wanted: readonly WantedChart[]): Refuse {
+  const names = wanted.flatMap(({ chart, secretValues }) => (secretValues === undefined ? [] : [chart.name]));
+  return refuse(
+    `the values of ${names.join(', ')} contain secrets, which this release of k3s would show to everybody who may read HelmCharts`,
+    'Upgrade k3s: releases since April 2025 (v1.30.12, v1.31.8, v1.32.4 and all later ones) take them from a Secret. Or let the chart read a Secret that you have made.',
+    'CHART_SECRETS',
+  );
+}

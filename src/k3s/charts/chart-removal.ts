@@ -1,0 +1,96 @@
+import { sh } from '../../core/shell.ts';
+import { type Action, type Wait, waitUntil } from '../../engine/action.ts';
+import type { Danger } from '../../engine/danger.ts';
+import type { Notice } from '../../engine/step.ts';
+import { kubectl } from '../rules/paths.ts';
+import { chartMark, type HelmChart, jobLabel } from './facts/helm-charts.ts';
+import { helmRun } from './facts/helm-run.ts';
+
+/** Charts of fleet that are no longer wanted. */
+export interface Leaving {
+  /** In the order in which they are uninstalled. */
+  readonly removed: readonly HelmChart[];
+  /** Those that would take data with them. */
+  readonly kept: readonly HelmChart[];
+}
+
+/**
+ * @param absent names of charts that shall go with all that they have
+ * @param holdings volumes and definitions, by chart
+ */
+export function leaving(
+  left: readonly HelmChart[],
+  absent: ReadonlySet<string>,
+  holdings: ReadonlyMap<string, readonly string[]>,
+): Leaving {
+  const holds = (chart: HelmChart): boolean => !absent.has(chart.name) && holdings.has(chart.name);
+  const holders = left.filter(holds);
+  // `metallb-addresses` has the settings of `metallb`, and goes with it.
+  const isKept = (chart: HelmChart): boolean =>
+    !absent.has(chart.name) &&
+    (holds(chart) || holders.some(({ name }) => chart.name.startsWith(`${name}-`)));
+  return {
+    removed: left
+      .filter((chart) => !isKept(chart))
+      // What was installed later may need what was there before.
+      .toSorted((one, other) => (one.createdAt < other.createdAt ? 1 : -1)),
+    kept: left.filter(isKept),
+  };
+}
+
+export function removalActions(chart: HelmChart): readonly Action[] {
+  const { name } = chart;
+  return [
+    {
+      kind: 'run',
+      what: `uninstall the chart ${name}`,
+      danger: 'none',
+      // With the label, the wait below finds it.
+      script: sh`${kubectl} label helmcharts.helm.cattle.io ${name} -n kube-system --overwrite ${`${jobLabel}=${name}`} > /dev/null || exit 1
+${kubectl} delete helmcharts.helm.cattle.io ${name} -n kube-system --wait=false > /dev/null`,
+      deadlineMs: 60_000,
+    },
+    goneWait(chart),
+    {
+      kind: 'run',
+      what: `delete the Secrets of ${name}`,
+      danger: 'none',
+      script: sh`${kubectl} delete secrets -n kube-system -l ${`${chartMark}=${name}`} > /dev/null`,
+    },
+  ];
+}
+
+export function goneWait({ name, targetNamespace }: HelmChart): Wait {
+  return waitUntil({
+    what: `Helm to uninstall ${name}`,
+    fact: helmRun(name, targetNamespace),
+    holds: (run) =>
+      'unavailable' in run
+        ? run.unavailable
+        : !run.isThere || (run.fault === '' ? 'Helm is at work' : run.fault),
+    deadlineMs: 600_000,
+    fault: (reason) => ({
+      code: 'CHART_FAILED',
+      message: `Helm could not uninstall ${name} within 10 minutes: ${reason}`,
+      fix: `Look at its job: kubectl logs -n kube-system job/helm-delete-${name}. Then run the same command again.`,
+    }),
+  });
+}
+
+export function removalDanger({ name }: HelmChart, holdings: readonly string[]): Danger {
+  const data = holdings.length === 0 ? '' : `, also ${holdings.join(', ')}`;
+  return { kind: 'removes', what: `uninstall the chart ${name} with all its objects${data}`, cluster: true };
+}
+
+export function keptNotice(
+  kept: readonly HelmChart[],
+  holdings: ReadonlyMap<string, readonly string[]>,
+): Notice {
+  const said = kept.map(({ name }) => `${name} (${(holdings.get(name) ?? ['belongs to it']).join(', ')})`);
+  const entries = kept.map(({ name }) => `- {name: ${name}, state: absent}`);
+  return {
+    code: 'CHART_KEPT',
+    message: `${said.join(', ')} left the inventory, but stays, because its data would be deleted with it`,
+    fix: `To uninstall it with its data, write it as absent: ${entries.join(' ')}`,
+  };
+}

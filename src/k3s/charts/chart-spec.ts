@@ -1,0 +1,145 @@
+import { isDeepStrictEqual } from 'node:util';
+import { dumpYaml } from '../../ansible/jinja/yaml.ts';
+import { withSecretsAs } from '../../core/secret.ts';
+import type { Diff } from '../../engine/step.ts';
+import { isDict, mergedValues, type Values } from '../inventory/charts/merged-values.ts';
+import { readGoYaml } from '../rules/config-yaml.ts';
+import { objectsArchive } from './chart-archive.ts';
+import type { HelmChart } from './facts/helm-charts.ts';
+import { contentDigest, secretDigest, valuesKey, type WantedChart } from './wanted-chart.ts';
+
+type Spec = Readonly<Record<string, unknown>>;
+
+/**
+ * How k3s treats failures. No difference in it is worth a change, because each change of a HelmChart is a Helm upgrade.
+ *
+ * `reinstall`, the default, uninstalls a chart after a failed upgrade. `retry` (from v1.36.3 on) upgrades it every 16 s for ever, with all its
+ * hooks and whatever it generates anew. With `abort` k3s waits, and fleet has it try again.
+ */
+export const policy: Spec = { failurePolicy: 'abort', forceConflicts: true };
+
+/** Fields that are no reason for a change, some of which the cluster fills in by itself. */
+const policyFields = ['failurePolicy', 'forceConflicts', 'serverSide', 'driver', 'timeout'];
+
+/** Helm takes the old values where it is given none, so that a chart without values keeps an empty one once it had some. */
+const noValues = '{"global": {}}';
+
+/** A HelmChart as it shall be. */
+export interface NextSpec {
+  readonly spec: Spec;
+  /** The Secret with values that the spec names, if it must be written. */
+  readonly newSecret: string | undefined;
+}
+
+/** @param secrets their digests by name */
+export function nextSpec(
+  { chart, spec, openValues, secretValues }: WantedChart,
+  there: HelmChart | undefined,
+  secrets: ReadonlyMap<string, string>,
+): NextSpec {
+  const hasValues = there !== undefined && ('valuesContent' in there.spec || 'valuesSecrets' in there.spec);
+  const content = openValues ?? (hasValues && secretValues === undefined ? noValues : undefined);
+  const withValues = { ...spec, ...(content === undefined ? {} : { valuesContent: content }) };
+  if (secretValues === undefined) return { spec: withValues, newSecret: undefined };
+  const before = valuesSecretOf(there);
+  const isSame = before !== undefined && secrets.get(before) === secretDigest(secretValues);
+  // k3s upgrades a chart as soon as its Secret changes, so that new values are in a new Secret.
+  const number = Number(/-(\d+)$/.exec(before ?? '')?.[1] ?? 0) + 1;
+  const name = isSame ? before : `fleet-chart-${chart.name}-${number}`;
+  return {
+    spec: { ...withValues, valuesSecrets: [{ name, keys: [valuesKey] }] },
+    newSecret: isSame ? undefined : name,
+  };
+}
+
+function valuesSecretOf(there: HelmChart | undefined): string | undefined {
+  const [first] = [there?.spec.valuesSecrets].flat();
+  return isDict(first) && typeof first.name === 'string' ? first.name : undefined;
+}
+
+/** Whether a HelmChart says what it shall say, in whatever words. */
+export function isSameSpec(next: Spec, there: HelmChart): boolean {
+  return isDeepStrictEqual(comparable(withDigest(next)), comparable(there.spec));
+}
+
+/** The fields as `installedCharts` tells them. */
+export function withDigest(spec: Spec): Spec {
+  return typeof spec.chartContent === 'string'
+    ? { ...spec, chartContent: contentDigest(spec.chartContent) }
+    : spec;
+}
+
+function comparable(spec: Spec): Spec {
+  const fields = Object.entries(spec).filter(
+    ([key, value]) => !policyFields.includes(key) && !isEmpty(value),
+  );
+  return Object.fromEntries(
+    fields.map(([key, value]) => [
+      key,
+      key === 'valuesContent' ? (readGoYaml(String(value)).value ?? null) : value,
+    ]),
+  );
+}
+
+/** k3s takes these for missing fields. */
+function isEmpty(value: unknown): boolean {
+  if (value === false || value === '' || value === null || value === undefined) return true;
+  return typeof value === 'object' && Object.keys(value).length === 0;
+}
+
+/** The fields that a HelmChart has and shall not have, as a merge patch removes them. */
+export function removedFields(next: Spec, there: HelmChart): Spec {
+  const gone = Object.keys(there.spec).filter((key) => !(key in next) && !policyFields.includes(key));
+  return Object.fromEntries(gone.map((key) => [key, null]));
+}
+
+/** The difference between what is there and what is wanted, with secrets hidden. */
+export function specDiff(
+  wanted: WantedChart,
+  { spec, newSecret }: NextSpec,
+  there: HelmChart | undefined,
+): Diff {
+  const hidden = withSecretsAs(wanted.values, String) as Values;
+  const after = shown(withDigest(spec), hidden);
+  const subject = `chart ${wanted.chart.name}`;
+  if (there === undefined) return { subject, before: undefined, after };
+  const values = readGoYaml(String(there.spec.valuesContent ?? '')).value;
+  const open = isDict(values) ? values : {};
+  const hadSecret = valuesSecretOf(there) !== undefined;
+  // Secrets are never read from the cluster: both sides show the places of the wanted ones.
+  const before = shown(there.spec, hadSecret ? mergedValues(onlyHidden(hidden), open) : open);
+  const note = hadSecret && newSecret !== undefined ? '# secret values differ\n' : '';
+  return { subject, before, after: `${after}${note}` };
+}
+
+/** Only the places of secrets. */
+function onlyHidden(values: Values): Values {
+  return Object.fromEntries(
+    Object.entries(values).flatMap(([key, value]): readonly (readonly [string, unknown])[] => {
+      if (isDict(value)) {
+        const inner = onlyHidden(value);
+        return Object.keys(inner).length === 0 ? [] : [[key, inner]];
+      }
+      return JSON.stringify(value)?.includes('[secret]') === true ? [[key, value]] : [];
+    }),
+  );
+}
+
+function shown(spec: Spec, values: Values): string {
+  const { chart, repo, version, targetNamespace, chartContent, ...rest } = comparable(spec);
+  const isOfFleet = chartContent === contentDigest(objectsArchive.base64);
+  const fields = {
+    chart,
+    repository: repo,
+    version,
+    namespace: targetNamespace,
+    archive: chartContent === undefined || isOfFleet ? undefined : `sha256 ${String(chartContent)}`,
+    ...Object.fromEntries(Object.entries(rest).filter(([key]) => !ownFields.includes(key))),
+  };
+  const present = Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
+  const about = dumpYaml(present, { flow: 'block', sortKeys: false });
+  return Object.keys(values).length === 0 ? about : `${about}${dumpYaml({ values }, { flow: 'block' })}`;
+}
+
+/** Fields that say nothing of their own to a person. */
+const ownFields = ['valuesContent', 'valuesSecrets', 'createNamespace'];

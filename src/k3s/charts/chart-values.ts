@@ -1,0 +1,98 @@
+import { secretly, withSecretPlaces } from '../../ansible/jinja/secretly.ts';
+import { openedVault } from '../../ansible/steps/local-source.ts';
+import { FleetError } from '../../core/errors.ts';
+import { Secret, secretsIn, withSecretsRevealed } from '../../core/secret.ts';
+import { tidyText } from '../../core/user-text.ts';
+import type { HostView } from '../../engine/step.ts';
+import type { Chart, ChartCluster } from '../inventory/charts/chart.ts';
+import { isDict, mergedValues, type Values } from '../inventory/charts/merged-values.ts';
+import { clusterHolding } from '../inventory/cluster.ts';
+import { settingsOf } from '../inventory/settings.ts';
+import { writtenNode } from '../inventory/written-node.ts';
+import { readGoYaml } from '../rules/config-yaml.ts';
+import { yamlTextOf } from '../rules/local-text.ts';
+import { type ChartFiles, fileOf } from './chart-files.ts';
+
+/**
+ * The values of a chart: its files in order, and then what the inventory says. Objects of the inventory are values too, so that no text
+ * in them is taken for a template.
+ * @throws FleetError CHART_VALUES, FILE_UNREADABLE
+ */
+export function valuesOf(chart: Chart, files: ChartFiles, host: HostView): Values {
+  const { source } = chart;
+  const objects = source.from === 'objects' ? { objects: byIdentity(source.objects) } : {};
+  const values = [
+    chart.defaults ?? {},
+    ...chart.valuesFiles.map((path) => valuesIn(path, chart, files, host)),
+    chart.values,
+    objects,
+  ].reduce(mergedValues);
+  return mergedValues(chart.derivedDefaults?.(values, clusterOfCharts(host)) ?? {}, values);
+}
+
+function clusterOfCharts(host: HostView): ChartCluster {
+  const { servers = [], agents = [] } = clusterHolding(host.fleet, host.name) ?? {};
+  const { charts, airgapDir } = settingsOf(servers[0] ?? host);
+  return {
+    nodes: [
+      ...servers.map((server) => writtenNode(server, 'server')),
+      ...agents.map((agent) => writtenNode(agent, 'agent')),
+    ],
+    charts,
+    isAirgapped: airgapDir !== undefined,
+  };
+}
+
+/** The values in one of a chart's files. @throws FleetError CHART_VALUES, FILE_UNREADABLE */
+export function valuesIn(path: string, chart: Chart, files: ChartFiles, host: HostView): Values {
+  const { bytes, path: found } = fileOf(path, chart, files);
+  const vault = openedVault(bytes, host);
+  const { value, findings, lines } = readGoYaml(
+    vault === undefined ? yamlTextOf(bytes, found) : tidyText(vault.reveal()),
+  );
+  const [finding] = findings;
+  if (finding === undefined && (value === undefined || value === null)) return {};
+  if (finding === undefined && isDict(value))
+    return withSecretPlaces('values', vault === undefined ? value : secretly(value)) as Values;
+  const { line, col: column } = lines.linePos(finding?.offset ?? 0);
+  throw new FleetError({
+    code: 'CHART_VALUES',
+    message: `the values of the chart ${chart.name} are ${finding === undefined ? 'no dict' : `not YAML: ${finding.message}`}`,
+    fix: 'Write them as in a values.yaml of Helm, without templates.',
+    where: { file: found, ...(vault === undefined ? { line, column } : {}) },
+    blame: 'usage',
+  });
+}
+
+/** The order in which they stand does not matter to Helm, so that it is no change. */
+function byIdentity(objects: readonly Values[]): Values {
+  return Object.fromEntries(
+    objects.map((object, index) => {
+      const { namespace, name } = { ...(object.metadata as { namespace?: unknown; name?: unknown }) };
+      const identity = [object.kind, namespace, name ?? index].filter((part) => part !== undefined);
+      return [identity.join('/'), object];
+    }),
+  );
+}
+
+/** Values that anybody may see, and those that belong into a Secret. Helm merges them again. */
+export interface PartedValues {
+  readonly open: Values;
+  readonly secret: Values;
+}
+
+/** A list with a secret in it is secret as a whole, because Helm does not merge lists. */
+export function parted(values: Values): PartedValues {
+  const open: Record<string, unknown> = {};
+  const secret: Record<string, unknown> = {};
+  for (const [key, value] of Object.entries(values)) {
+    if (secretsIn(value).length === 0) open[key] = value;
+    else if (!isDict(value) || value instanceof Secret) secret[key] = withSecretsRevealed(value);
+    else {
+      const inner = parted(value);
+      if (Object.keys(inner.open).length > 0) open[key] = inner.open;
+      secret[key] = inner.secret;
+    }
+  }
+  return { open, secret };
+}

@@ -1,0 +1,143 @@
+import type { Action } from '../../engine/action.ts';
+import type { Danger } from '../../engine/danger.ts';
+import type { Diff, Refuse } from '../../engine/step.ts';
+import type { Chart } from '../inventory/charts/chart.ts';
+import { chosenVersion } from '../rules/chart-version.ts';
+import { chartActions, loginAction, runningWaits, waits } from './chart-actions.ts';
+import { moved, taken } from './chart-refusals.ts';
+import { goneWait, removalActions, removalDanger } from './chart-removal.ts';
+import { isSameSpec, type NextSpec, nextSpec, specDiff, withDigest } from './chart-spec.ts';
+import type { HelmChart, HelmCharts } from './facts/helm-charts.ts';
+import { allowPrivilegedPods, needsPrivilegedNamespace } from './pod-security.ts';
+import { accessSecretName, secretDigest, type WantedChart } from './wanted-chart.ts';
+
+export type KnownCharts = Exclude<HelmCharts, { unavailable: string }>;
+
+export const noCharts: KnownCharts = { charts: [], releases: new Map(), secrets: new Map() };
+
+/** What is to be done, chart by chart. */
+export class ChartWork {
+  readonly actions: Action[] = [];
+  readonly reasons: string[] = [];
+  readonly diffs: Diff[] = [];
+  readonly dangers: Danger[] = [];
+  /** The charts of the cluster after the actions. */
+  after: readonly HelmChart[];
+  readonly secrets: Map<string, string>;
+  readonly withSecurityLevel: Set<string>;
+  isOnlyWaiting = true;
+
+  constructor(
+    private readonly there: KnownCharts,
+    withSecurityLevel: readonly string[] = [],
+  ) {
+    this.withSecurityLevel = new Set(withSecurityLevel);
+    this.after = there.charts;
+    this.secrets = new Map(there.secrets);
+  }
+
+  remove(chart: HelmChart, holdings: readonly string[]): void {
+    this.actions.push(...removalActions(chart));
+    this.reasons.push(`${chart.name} is no longer wanted`);
+    this.dangers.push(removalDanger(chart, holdings));
+    this.after = this.after.filter((one) => one !== chart);
+    this.isOnlyWaiting = false;
+  }
+
+  /** @returns the reason if nothing may be done */
+  add(wanted: WantedChart): Refuse | undefined {
+    const { chart } = wanted;
+    const found = this.there.charts.find(
+      ({ name, namespace }) => name === chart.name && namespace === 'kube-system',
+    );
+    const there = found?.state === 'removing' ? undefined : found;
+    if (there !== undefined && there.owner !== 'fleet') return taken(there);
+    if (there !== undefined && there.targetNamespace !== chart.namespace) return moved(chart, there);
+    if (found?.state === 'removing') this.actions.push(goneWait(found));
+    this.#labelNamespace(chart);
+    const next = nextSpec(wanted, there, this.there.secrets);
+    if (there === undefined || !isSameSpec(next.spec, there)) {
+      const because = there === undefined ? 'not installed' : 'differs';
+      this.#change(wanted, next, there, chartActions(wanted, next, there, false), because);
+      this.diffs.push(specDiff(wanted, next, there));
+      this.#warn(chart, there, next);
+    } else if (there.state === 'failed') {
+      this.#change(wanted, next, there, chartActions(wanted, next, there, true), `failed: ${there.reason}`);
+    } else {
+      if (there.state === 'installing') this.#wait(chart, waits(chart), 'Helm is at work');
+      else if (there.isAwaited && chart.wait)
+        this.#wait(chart, runningWaits(chart), 'not all of its pods have run');
+      this.#login(wanted);
+    }
+    return undefined;
+  }
+
+  /** A level that somebody has chosen stays. */
+  #labelNamespace(chart: Chart): void {
+    if (!needsPrivilegedNamespace(chart) || this.withSecurityLevel.has(chart.namespace)) return;
+    this.actions.push(allowPrivilegedPods(chart.namespace));
+    this.reasons.push(`${chart.name}: its namespace has no Pod Security level`);
+    this.withSecurityLevel.add(chart.namespace);
+    this.isOnlyWaiting = false;
+  }
+
+  #wait({ name }: Chart, actions: readonly Action[], because: string): void {
+    this.actions.push(...actions);
+    this.reasons.push(`${name}: ${because}`);
+    this.after = this.after.map((one) =>
+      one.name === name ? { ...one, state: 'deployed', isAwaited: false } : one,
+    );
+  }
+
+  #login({ chart, access }: WantedChart): void {
+    const name = accessSecretName(chart.name);
+    if (access === undefined || this.secrets.get(name) === secretDigest(access)) return;
+    this.actions.push(loginAction(chart.name, access));
+    this.reasons.push(`${chart.name}: another login for its repository`);
+    this.secrets.set(name, secretDigest(access));
+    this.isOnlyWaiting = false;
+  }
+
+  #change(
+    { chart, secretValues, access }: WantedChart,
+    { spec, newSecret }: NextSpec,
+    there: HelmChart | undefined,
+    actions: readonly Action[],
+    because: string,
+  ): void {
+    this.isOnlyWaiting = false;
+    this.actions.push(...actions);
+    this.reasons.push(`${chart.name}: ${because}`);
+    if (newSecret !== undefined && secretValues !== undefined)
+      this.secrets.set(newSecret, secretDigest(secretValues));
+    if (access !== undefined) this.secrets.set(accessSecretName(chart.name), secretDigest(access));
+    const after: HelmChart = {
+      name: chart.name,
+      namespace: 'kube-system',
+      targetNamespace: chart.namespace,
+      chart: String(spec.chart ?? ''),
+      version: spec.version === undefined ? undefined : String(spec.version),
+      state: 'deployed',
+      reason: '',
+      owner: 'fleet',
+      isAwaited: false,
+      createdAt: there?.createdAt ?? '',
+      hasSucceeded: true,
+      spec: withDigest(spec),
+    };
+    this.after = [...this.after.filter(({ name }) => name !== chart.name), after];
+  }
+
+  #warn({ name, namespace }: Chart, there: HelmChart | undefined, { spec }: NextSpec): void {
+    const before = there?.version;
+    const after = String(spec.version ?? '');
+    if (before !== undefined && before !== after && chosenVersion([before, after], '*') === before)
+      this.dangers.push({ kind: 'downgrades', what: `${name} from ${before} to ${after}`, cluster: true });
+    if (there === undefined && this.there.releases.get(`${namespace} ${name}`)?.hasSucceeded === true)
+      this.dangers.push({
+        kind: 'interrupts',
+        what: `upgrade the release ${name} in ${namespace}, which somebody has installed with Helm, to the settings of the inventory`,
+        cluster: true,
+      });
+  }
+}

@@ -1,0 +1,256 @@
+import { linesOf } from '../../../ansible/facts/answer-lines.ts';
+import { raw, type ShellScript, sh } from '../../../core/shell.ts';
+import { scaled } from '../../../core/timeout-factor.ts';
+import type { Fact } from '../../../engine/fact.ts';
+import type { Answer } from '../../../ssh/connection.ts';
+import { lastError } from '../../facts/last-error.ts';
+import { isAddonOfK3s } from '../../rules/addons.ts';
+import { kubectl } from '../../rules/paths.ts';
+import { exitCodes, helmError } from './helm-job-log.ts';
+
+/** A HelmChart of the cluster, and how far k3s is with it. */
+export interface HelmChart {
+  readonly name: string;
+  /** Where the HelmChart object is. Those of fleet and of k3s are in kube-system. */
+  readonly namespace: string;
+  /** Where Helm installs it. */
+  readonly targetNamespace: string;
+  /** The name of the chart in its repository, or the address of its archive; empty for one that is in the object itself. */
+  readonly chart: string;
+  /** `undefined` if nothing tells it. */
+  readonly version: string | undefined;
+  readonly state: 'deployed' | 'installing' | 'failed' | 'removing';
+  /** What is wrong, in the words of Helm or Kubernetes; empty if nothing is. */
+  readonly reason: string;
+  /** Who wrote the object. */
+  readonly owner: 'fleet' | 'k3s' | 'others';
+  /** Whether fleet has not seen its pods run since it was changed, and shall. */
+  readonly isAwaited: boolean;
+  /** For the order in which charts were installed. */
+  readonly createdAt: string;
+  /** Whether a revision of its release was ever in use. */
+  readonly hasSucceeded: boolean;
+  /** Instead of `chartContent` its `contentDigest`. */
+  readonly spec: Readonly<Record<string, unknown>>;
+}
+
+/** The charts in the order of their names, or why the API did not tell. */
+export type HelmCharts =
+  | {
+      readonly charts: readonly HelmChart[];
+      /** Releases by namespace and name, with the status of the newest revision. Others than those of `charts` are Helm's own. */
+      readonly releases: ReadonlyMap<string, Release>;
+      /** The `secretDigest` of Secrets that fleet has written for charts, by name. */
+      readonly secrets: ReadonlyMap<string, string>;
+    }
+  | { readonly unavailable: string };
+
+export interface Release {
+  readonly status: string;
+  readonly revision: number;
+  readonly hasSucceeded: boolean;
+}
+
+/** Set on the HelmCharts that fleet writes, and as a label on their Secrets. */
+export const chartMark = 'fleet.k3s/chart';
+/** Set on those whose pods fleet still has to wait for. */
+export const awaitedMark = 'fleet.k3s/awaited';
+/** k3s deletes the job of a chart with this annotation, and does no more for it. Set by fleet during a repair, as `fleet`. */
+export const unmanagedMark = 'helmcharts.helm.cattle.io/unmanaged';
+/** Set by k3s on the jobs of a chart and their pods, and by fleet on its HelmCharts. */
+export const jobLabel = 'helmcharts.helm.cattle.io/chart';
+
+/** For a jsonpath. */
+export function tabbed(fields: readonly string[]): string {
+  return fields.join('{"\\t"}');
+}
+
+const chartFields = tabbed([
+  '{.metadata.namespace}',
+  '{.metadata.name}',
+  '{.spec.targetNamespace}',
+  '{.spec.chart}',
+  '{.spec.version}',
+  '{.metadata.creationTimestamp}',
+  '{.metadata.deletionTimestamp}',
+  '{.metadata.annotations.fleet\\.k3s/chart}',
+  '{.metadata.annotations.fleet\\.k3s/awaited}',
+  `{.metadata.annotations.${unmanagedMark.replaceAll('.', '\\.')}}`,
+  '{.metadata.annotations.objectset\\.rio\\.cattle\\.io/owner-name}',
+  '{.status.conditions[?(@.type=="Failed")].status}',
+  '{.status.conditions[?(@.type=="Failed")].message}',
+  '{.spec}',
+]);
+
+const podFields = tabbed([
+  '{.metadata.namespace}',
+  `{.metadata.labels.${jobLabel.replaceAll('.', '\\.')}}`,
+  '{.status.phase}',
+  '{.status.containerStatuses[*].restartCount}',
+  '{.status.containerStatuses[*].state.waiting.reason}',
+  '{.status.containerStatuses[*].state.waiting.message}',
+  exitCodes,
+  '{.metadata.name}',
+]);
+
+/** A jsonpath that prints a line for each object. */
+export function lined(word: string, fields: string): string {
+  return `{range .items[*]}${word} {""}${fields}{"\\n"}{end}`;
+}
+
+/**
+ * Defines `told NAMESPACE RELEASE REVISION`, which prints the description and the version of the chart from the beginning of a release.
+ * All else stays on the server, because values can be secret. @see https://pkg.go.dev/helm.sh/helm/v4/pkg/release/v1#Release
+ */
+export const releaseWords: ShellScript = sh`told() {
+  ${kubectl} get secret -n "$1" "sh.helm.release.v1.$2.v$3" --request-timeout=${scaled(10)}s -o 'jsonpath={.data.release}' < /dev/null 2> /dev/null |
+    base64 -d | base64 -d | { gzip -dc 2> /dev/null | head -c 200000; echo; } |
+    sed -nE 'h
+      s/^\\{"name":"[^"]*","info":\\{("[a-z_]+":"[^"]*",)*"description":"(([^"\\\\]|\\\\.)*)".*/because \\2/p
+      g
+      s/^.*"chart":\\{"metadata":\\{("[a-zA-Z]+":("([^"\\\\]|\\\\.)*"|\\[[^]]*\\]),)*"version":"([^"]*)".*/version \\4/p'
+}`;
+
+/** Prints a chart without its content, and then the sum of that. */
+const withoutContent = raw(`awk '{
+  if (match($0, /"chartContent":"[^"]*"/)) {
+    content = substr($0, RSTART + 16, RLENGTH - 17)
+    print substr($0, 1, RSTART + 15) substr($0, RSTART + RLENGTH - 1)
+    printf "content "; fflush()
+    print content | "sha256sum"; close("sha256sum")
+  } else print
+}'`);
+
+/** The newest revision of each release, and whether one was ever in use. For `kubectl get secrets -L name,status,version`. */
+export const newestReleases: ShellScript = raw(`awk '{
+  key = $1 " " $(NF - 2)
+  if ($NF + 0 > top[key] + 0) { top[key] = $NF; status[key] = $(NF - 1) }
+  if ($(NF - 1) == "deployed" || $(NF - 1) == "superseded") used[key] = "used"
+} END { for (key in top) print key, top[key], status[key], used[key] }'`);
+
+/**
+ * Prints the charts for `parseHelmCharts`. Later scripts can use `told`, `get`, and the variables `found` and `releases`.
+ */
+export const askCharts: ShellScript = sh`${releaseWords}
+${helmError}
+get() { ${kubectl} get "$@" --request-timeout=${scaled(10)}s; }
+found=$(get helmcharts.helm.cattle.io -A -o jsonpath=${lined('chart', chartFields)} 2>&1) || {
+  case $found in *"have a resource type"*) exit 0 ;; esac
+  printf '%s\\n' "$found" >&2; exit 1
+}
+releases=
+if [ -n "$found" ]; then
+printf '%s\\n' "$found" | ${withoutContent}
+{
+  pods=$(get pods -A -l ${jobLabel} -o jsonpath=${lined('pod', podFields)})
+  printf '%s\\n' "$pods"
+  printf '%s\\n' "$pods" | awk -F '\\t' '$3 != "Succeeded" && $7 ~ /[1-9]/ { print substr($1, 5), $8 }' | while read -r namespace pod; do
+    helm_error "$namespace" "$pod" | sed "s/^/log $namespace $pod /"
+  done
+} &
+secrets=
+case $found in *fleet-chart-*)
+  secrets=$(get secrets -n kube-system -l ${chartMark} -o 'jsonpath={range .items[*]}{.metadata.name} {.data}{"\\n"}{end}' | while read -r name data; do
+    echo "secret $name $(printf %s "$data" | sha256sum)"
+  done) ;;
+esac
+releases=$(get secrets -A -l owner=helm -L name,status,version --no-headers 2> /dev/null | ${newestReleases})
+wait
+[ -z "$secrets" ] || printf '%s\\n' "$secrets"
+without=$(printf '%s\\n' "$found" | awk -F '\\t' '$4 != "" && $4 !~ /\\.tgz$/ && $5 == "" { printf " %s ", $2 }')
+printf '%s\\n' "$releases" | while read -r namespace name revision status used; do
+  [ -n "$revision" ] || continue
+  echo "release $namespace $name $revision $status $used"
+  case "$status$without" in failed* | *" $name "*) told "$namespace" "$name" "$revision" | sed "s/^/of $namespace $name /" ;; esac
+done
+fi`;
+
+/** All HelmCharts with their releases. A cluster without k3s' Helm controller has none. */
+export const helmCharts: Fact<HelmCharts> = {
+  key: 'kubernetes:helm-charts',
+  sh: askCharts,
+  parse: parseHelmCharts,
+  volatile: true,
+};
+
+/** The parser of `helmCharts`. */
+export function parseHelmCharts(answer: Answer): HelmCharts {
+  const { stdout, code } = answer;
+  if (code !== 0) return { unavailable: lastError(answer) };
+  const contents = linesOf(stdout, 'content').map((line) => line.split(' ')[0]);
+  const releases = new Map<string, Release>(
+    linesOf(stdout, 'release').map((line) => {
+      const [namespace, name, revision, status = '', used] = line.split(' ');
+      return [
+        `${namespace} ${name}`,
+        { revision: Number(revision), status, hasSucceeded: used === 'used' },
+      ] as const;
+    }),
+  );
+  const pods = linesOf(stdout, 'pod').map((line) => line.split('\t'));
+  const charts = linesOf(stdout, 'chart').map((line): HelmChart => {
+    const [namespace = '', name = '', target, chart = '', version, createdAt = '', ...marks] =
+      line.split('\t');
+    const [deleted, owned, awaited, unmanaged, addon = '', failed, message = '', spec = '{}'] = marks;
+    const targetNamespace = target || namespace;
+    const key = `${targetNamespace} ${name}`;
+    const release = releases.get(key);
+    const told = linesOf(stdout, `of ${key}`);
+    const fault = (): string | undefined => {
+      if (unmanaged === 'fleet') return 'a run of fleet ended while it repaired it';
+      if (failed === 'True') return message;
+      if (release?.status === 'failed') return wordsOf(told, 'because') ?? 'Helm gives no reason';
+      const pod = pods.find((one) => one[0] === namespace && one[1] === name);
+      return linesOf(stdout, `log ${namespace} ${pod?.[7]}`).join('\n') || podFault(pod);
+    };
+    const reason = deleted === '' ? fault() : undefined;
+    const course = release?.status === 'deployed' ? 'deployed' : 'installing';
+    return {
+      name,
+      namespace,
+      targetNamespace,
+      chart,
+      version: version || (/-v?(\d[^/]*)\.tgz$/.exec(chart)?.[1] ?? wordsOf(told, 'version')),
+      state: deleted !== '' ? 'removing' : reason === undefined ? course : 'failed',
+      reason: reason ?? '',
+      owner: owned !== '' ? 'fleet' : isAddonOfK3s(addon, new Set()) ? 'k3s' : 'others',
+      isAwaited: awaited !== '',
+      createdAt,
+      hasSucceeded: release?.hasSucceeded === true,
+      spec: specIn(spec, contents),
+    };
+  });
+  const secrets = linesOf(stdout, 'secret').map((line) => {
+    const [name = '', digest = ''] = line.split(' ');
+    return [name, digest] as const;
+  });
+  return {
+    charts: charts.sort((one, other) => (one.name < other.name ? -1 : 1)),
+    releases,
+    secrets: new Map(secrets),
+  };
+}
+
+/** What keeps the pod in which Helm runs from ending well. */
+function podFault(pod: readonly string[] | undefined): string | undefined {
+  const [, , phase, restarts, waiting = '', message = ''] = pod ?? [];
+  const isStuck = Number(restarts ?? 0) > 0 || /BackOff|Err/.test(waiting);
+  return phase === 'Succeeded' || !isStuck ? undefined : message || waiting || 'Helm fails again and again';
+}
+
+/** A text that `told` has printed, which is escaped as in JSON. */
+export function wordsOf(told: readonly string[], word: string): string | undefined {
+  const [text] = linesOf(told.join('\n'), word);
+  if (text === undefined) return undefined;
+  try {
+    return String(JSON.parse(`"${text}"`)).trim();
+  } catch {
+    return text;
+  }
+}
+
+/** @param contents the sums of contents, in the order of the charts that have one; each chart takes its own */
+function specIn(text: string, contents: (string | undefined)[]): Readonly<Record<string, unknown>> {
+  const spec = JSON.parse(text) as Readonly<Record<string, unknown>>;
+  return 'chartContent' in spec ? { ...spec, chartContent: contents.shift() ?? '' } : spec;
+}

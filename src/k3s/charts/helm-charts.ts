@@ -1,0 +1,165 @@
+import { Type } from '@sinclair/typebox';
+import { choice, optional } from '../../ansible/steps/arguments.ts';
+import { secretsIn } from '../../core/secret.ts';
+import { ask, askControl } from '../../engine/fact.ts';
+import {
+  change,
+  defineStep,
+  type HostView,
+  type Plan,
+  refuse,
+  unchanged,
+  unchangedBut,
+} from '../../engine/step.ts';
+import type { AirgapFile } from '../facts/airgap-folder.ts';
+import { isServed, playbookServices } from '../facts/playbook-services.ts';
+import type { Chart } from '../inventory/charts/chart.ts';
+import { isOfTechnoTim } from '../inventory/techno-tim/values.ts';
+import { type K3sNodeView, k3sNode } from '../node/node.ts';
+import { askAirgapFolder } from '../node/questions.ts';
+import { k3sSetting } from '../node/written-settings.ts';
+import { type ChartFiles, chartFiles } from './chart-files.ts';
+import { secretsRefused, taken } from './chart-refusals.ts';
+import { keptNotice, leaving } from './chart-removal.ts';
+import { ChartWork, noCharts } from './chart-work.ts';
+import { type InstalledCharts, installedCharts } from './facts/helm-holdings.ts';
+import { needsPrivilegedNamespace } from './pod-security.ts';
+import { type WantedChart, wantedChart } from './wanted-chart.ts';
+
+const args = Type.Object(
+  {
+    state: optional(
+      choice(
+        ['present', 'checked'],
+        'With `checked` nothing is asked or changed on the cluster: the step fails if a chart or a file that it needs is missing or wrong. Default present.',
+      ),
+    ),
+  },
+  { additionalProperties: false },
+);
+
+interface Seen {
+  readonly installed: InstalledCharts;
+  readonly files: ChartFiles;
+  readonly folder: readonly AirgapFile[];
+  /** Charts for what techno-tim's playbook has installed: that stays as it is. */
+  readonly served: readonly string[];
+}
+
+/** Runs on one server of the cluster: `run_once`. k3s' Helm controller does the work. @see https://docs.k3s.io/add-ons/helm */
+export const k3sHelmChartsStep = defineStep<typeof args, Partial<Seen>>({
+  name: 'k3s_helm_charts',
+  summary:
+    'The Helm charts of the variable charts are installed, in their order. Charts that left it are uninstalled, except for those with volumes or custom resources. After a failed upgrade, nothing is uninstalled.',
+  args,
+  examples: [
+    '- k3s_helm_charts:\n  run_once: true\n',
+    '- k3s_helm_charts: {state: checked}\n  run_once: true\n',
+  ],
+  alters: ['installed'],
+  look(args, host) {
+    const server = firstServer(host);
+    const { charts } = server.settings;
+    const present = charts.filter(({ state }) => state === 'present');
+    const local = {
+      files: askControl(chartFiles(charts, host)),
+      folder: askAirgapFolder(server),
+      ...(isOfTechnoTim(host.vars) ? { served: ask(playbookServices) } : {}),
+    };
+    if (args.state === 'checked') return local;
+    const usesSecrets = present.some(hasSecrets);
+    return {
+      ...local,
+      installed: ask(
+        installedCharts(
+          `${server.settings.k3sServerLocation}/server`,
+          present.map(({ name }) => name),
+          usesSecrets,
+          present.some(needsPrivilegedNamespace),
+        ),
+      ),
+    };
+  },
+  plan({ installed, files = new Map(), folder = [], served = [] }, args, host): Plan<Partial<Seen>> {
+    const server = firstServer(host);
+    const charts = server.settings.charts.filter(({ name }) => !isServed(name, served));
+    const present = charts.filter(({ state }) => state === 'present');
+    const airgap = server.settings.airgapDir === undefined ? undefined : folder;
+    const wanted = present.map((chart) => wantedChart(chart, { files, airgap }, host));
+    const off = present.length > 0 && k3sSetting(server, 'disable-helm-controller') === 'true';
+    if (off)
+      return refuse(
+        'charts are wanted, but disable-helm-controller switches off the part of k3s that installs them',
+        'Remove disable-helm-controller from the settings of k3s, or the charts from the inventory.',
+        'CHARTS_OFF',
+      );
+    if (args.state === 'checked' || installed === undefined)
+      return unchanged(present.length === 0 ? 'no charts are wanted' : 'all that they need is there');
+    return planned(wanted, charts, installed, host);
+  },
+});
+
+/** Charts belong to the cluster, so one host says which. */
+function firstServer(host: HostView): K3sNodeView {
+  const node = k3sNode(host);
+  const [first] = node.servers;
+  return first === undefined ? node : node.peer(first);
+}
+
+function planned(
+  wanted: readonly WantedChart[],
+  charts: readonly Chart[],
+  installed: InstalledCharts,
+  host: HostView,
+): Plan<Partial<Seen>> {
+  const { found, holdings } = installed;
+  const isPlan = host.vars.get('ansible_check_mode') === true;
+  if ('unavailable' in found && !isPlan) {
+    return charts.length === 0
+      ? unchanged(`the API does not answer: ${found.unavailable}`)
+      : refuse(`cannot ask the cluster for its charts: ${found.unavailable}`, 'See fleet status.');
+  }
+  const there = 'unavailable' in found ? noCharts : found;
+  if (!installed.takesSecrets && wanted.some(({ secretValues }) => secretValues !== undefined))
+    return secretsRefused(wanted);
+  const work = new ChartWork(there, installed.withSecurityLevel);
+  const names = new Set(wanted.map(({ chart }) => chart.name));
+  const absent = new Set(charts.flatMap(({ state, name }) => (state === 'absent' ? [name] : [])));
+  const others = there.charts.filter(
+    ({ name, namespace }) => namespace === 'kube-system' && !names.has(name),
+  );
+  const foreign = others.find(({ name, owner }) => owner !== 'fleet' && absent.has(name));
+  if (foreign !== undefined) return taken(foreign);
+  const left = others.filter(({ owner }) => owner === 'fleet');
+  const { removed, kept } = leaving(left, absent, holdings);
+  for (const chart of removed) work.remove(chart, holdings.get(chart.name) ?? []);
+  for (const one of wanted) {
+    const refused = work.add(one);
+    if (refused !== undefined) return refused;
+  }
+  const warning = kept.length === 0 ? undefined : keptNotice(kept, holdings);
+  const [first, ...rest] = work.actions;
+  if (first === undefined) {
+    const because = wanted.length === 0 ? 'no charts are wanted' : 'all charts are installed';
+    return warning === undefined ? unchanged(because) : unchangedBut(because, warning);
+  }
+  return change(work.reasons.join('; '), [first, ...rest], {
+    diff: work.diffs,
+    dangers: work.dangers,
+    touches: ['kubernetes:*'],
+    ...(warning === undefined ? {} : { warning }),
+    ...(work.isOnlyWaiting ? { changesNothing: true as const } : {}),
+    after: {
+      installed: {
+        ...installed,
+        found: { ...there, charts: work.after, secrets: work.secrets },
+        withSecurityLevel: [...work.withSecurityLevel],
+      },
+    },
+  });
+}
+
+function hasSecrets({ values, valuesFiles, source }: Chart): boolean {
+  // What is in a file is known only later.
+  return valuesFiles.length > 0 || secretsIn([values, source]).length > 0;
+}

@@ -1,0 +1,62 @@
+import { Type } from '@sinclair/typebox';
+import { type AppArmor, appArmor, lacksAppArmorParser } from '../../ansible/facts/apparmor.ts';
+import {
+  type PackageManager,
+  type PackageState,
+  packages,
+  packagesWhere,
+} from '../../ansible/facts/package.ts';
+import { planPackages } from '../../ansible/steps/package-change.ts';
+import { ask } from '../../engine/fact.ts';
+import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
+
+/** The package that contains `apparmor_parser`. The RHEL family has none, because it uses SELinux. */
+const parserPackages: Readonly<Partial<Record<PackageManager, string>>> = {
+  apt: 'apparmor',
+  zypper: 'apparmor-parser',
+  pacman: 'apparmor',
+  apk: 'apparmor',
+};
+
+interface Seen {
+  readonly appArmor: AppArmor;
+  readonly packages: PackageState;
+}
+
+/** Debian 11 and SUSE enable AppArmor in the kernel without installing the parser: containers then fail to start. */
+export const k3sAppArmorStep = defineStep<ReturnType<typeof Type.Object>, Seen>({
+  name: 'k3s_apparmor',
+  summary: 'If AppArmor is enabled in the kernel, the parser that containers need is installed.',
+  args: Type.Object({}, { additionalProperties: false }),
+  examples: ['- k3s_apparmor:\n'],
+  look: () => ({
+    appArmor: ask(appArmor),
+    packages: ask(
+      packagesWhere(lacksAppArmorParser, packages(['apparmor', 'apparmor-parser'], undefined, false)),
+    ),
+  }),
+  plan(seen): Plan<Seen> {
+    if (!seen.appArmor.enabled)
+      return unchanged('AppArmor is off, or belongs to the machine outside of this container');
+    if (seen.appArmor.parser) return unchanged('AppArmor has its parser');
+    const { manager } = seen.packages;
+    const name = manager === undefined ? undefined : parserPackages[manager];
+    if (name === undefined) {
+      return refuse(
+        'AppArmor is enabled in the kernel, but apparmor_parser is missing',
+        'Install the package that contains apparmor_parser, or boot with apparmor=0.',
+      );
+    }
+    const plan = planPackages({ packages: seen.packages }, { names: [name], state: 'present' });
+    if (plan.verdict !== 'change') {
+      return plan.verdict === 'refuse'
+        ? plan
+        : refuse(`${name} is installed, but apparmor_parser is missing`, `Reinstall ${name} on the host.`);
+    }
+    return {
+      ...plan,
+      because: `AppArmor is enabled and its parser is missing: ${plan.because}`,
+      after: { ...plan.after, appArmor: { enabled: true, parser: true } },
+    };
+  },
+});

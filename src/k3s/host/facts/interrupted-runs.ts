@@ -1,0 +1,93 @@
+import { readdirSync } from 'node:fs';
+import { linesOf } from '../../../ansible/facts/answer-lines.ts';
+import { sh } from '../../../core/shell.ts';
+import { jobsFolder } from '../../../engine/action-script.ts';
+import type { ControlFact, Fact } from '../../../engine/fact.ts';
+import { lockFolder, machine, staleAfterSeconds } from '../../../engine/lock.ts';
+
+/** What interrupted runs left on a host. */
+export interface Leftovers {
+  readonly lock:
+    | {
+        /** The process and machine of the run. */
+        readonly owner: string;
+        /** Its last heartbeat is so old that the run must have ended. */
+        readonly isStale: boolean;
+      }
+    | undefined;
+  /** Folders of jobs that no longer run. */
+  readonly jobs: readonly string[];
+  /** Temporary files that were not renamed to their final names. */
+  readonly files: readonly string[];
+  /** Partial uploads, which a later run can resume. */
+  readonly parts: readonly string[];
+}
+
+/** Folders that fleet's own playbooks write to. Files that a user's own steps left in other folders are not found. */
+const folders = [
+  '/etc',
+  '/etc/modules-load.d',
+  '/etc/rancher/k3s',
+  '/etc/rancher/k3s/config.yaml.d',
+  '/etc/sudoers.d',
+  '/etc/sysctl.d',
+  '/usr/local/bin',
+];
+
+/** Reads a few folders without their subfolders, so it is fast enough for every run. */
+export function leftovers(dataFolder: string, systemdFolder: string): Fact<Leftovers> {
+  const searched = [
+    ...folders,
+    systemdFolder,
+    `${dataFolder}/agent/images`,
+    `${dataFolder}/server/manifests`,
+  ];
+  return {
+    key: `fleet:leftovers:${dataFolder}:${systemdFolder}`,
+    sh: sh`lock=${lockFolder}
+if [ -d "$lock" ]; then
+  beat=$(cat "$lock/beat" 2> /dev/null); beat=\${beat:-$(stat -c %Y "$lock" 2> /dev/null || date +%s)}
+  if [ $(($(date +%s) - beat)) -gt ${staleAfterSeconds} ]; then echo stale; else echo fresh; fi
+  echo "owner $(cat "$lock/owner" 2> /dev/null)"
+fi
+for job in ${jobsFolder}/*/; do
+  [ -d "$job" ] || continue
+  if [ ! -s "\${job}pid" ] || [ -f "\${job}code" ] || ! kill -0 "$(cat "\${job}pid")" 2> /dev/null; then echo "job \${job%/}"; fi
+done
+for folder in ${searched}; do
+  for file in "$folder"/.fleet-*~ "$folder"/.*.fleet-*~; do if [ -f "$file" ]; then echo "file $file"; fi; done
+  for file in "$folder"/.fleet-*.part; do if [ -f "$file" ]; then echo "part $file"; fi; done
+done
+true`,
+    parse: ({ stdout }) => {
+      const [owner] = linesOf(stdout, 'owner');
+      return {
+        lock: owner === undefined ? undefined : { owner, isStale: /^stale$/m.test(stdout) },
+        jobs: linesOf(stdout, 'job'),
+        files: linesOf(stdout, 'file'),
+        parts: linesOf(stdout, 'part'),
+      };
+    },
+  };
+}
+
+/** The processes on this machine, for locks that were taken here. */
+export interface RunsHere {
+  readonly machine: string;
+  readonly processes: ReadonlySet<number>;
+}
+
+/** Source: /proc. Without it, a lock only expires by its heartbeat. */
+export const runsHere: ControlFact<RunsHere> = {
+  key: 'runs-here',
+  read: async () => {
+    try {
+      return {
+        machine: machine(),
+        processes: new Set(readdirSync('/proc').map(Number).filter(Number.isInteger)),
+      };
+    } catch {
+      return { machine: '', processes: new Set() };
+    }
+  },
+};

@@ -1,0 +1,161 @@
+import { isIP, isIPv6 } from 'node:net';
+import type { Content } from '../../ansible/facts/file.ts';
+import { oncePer } from '../../core/once-per.ts';
+import type { Fleet, Host } from '../../engine/fleet.ts';
+import { type HostView, type Plan, viewOf } from '../../engine/step.ts';
+import { hasChart } from '../inventory/charts/known/has-chart.ts';
+import { keptPort, listenPortOf, virtualAddresses } from '../node/api-address.ts';
+import { clusterCharts } from '../node/cluster-charts.ts';
+import { addressOf, type K3sNodeView, k3sNode } from '../node/node.ts';
+import { k3sSetting } from '../node/written-settings.ts';
+import { normalAddresses } from '../rules/cidr.ts';
+import { defaultNetworks, normalNetwork, openingsOf, portText } from '../rules/network-needs.ts';
+
+/** What the firewall of one node must allow, with addresses instead of names. */
+export interface FirewallNeeds {
+  readonly openings: readonly ResolvedOpening[];
+  /** Servers that agree on who has a virtual address (`api_vip`), with VRRP: IP protocol 112, which has no ports. */
+  readonly vrrp: readonly string[];
+  /** The networks of pods and services. All traffic from them and all traffic to pods is allowed. */
+  readonly pods: readonly string[];
+  readonly services: readonly string[];
+  /** Nodes whose addresses are unknown. As long as there are any, no rule is removed. */
+  readonly unknown: readonly string[];
+}
+
+/** Ports and the addresses that may reach them; `any` for all. */
+export interface ResolvedOpening {
+  readonly what: string;
+  readonly group: 'clients' | 'nodes' | 'servers';
+  readonly sources: readonly string[];
+  readonly protocol: 'tcp' | 'udp';
+  readonly first: number;
+  readonly last: number;
+}
+
+/** The plan for one kind of firewall. */
+export type FirewallPart = Plan<never>;
+
+/**
+ * Combines the inventory with the addresses that the nodes reported.
+ * @param ports see `askKeptPorts`
+ */
+export function firewallNeeds(
+  node: K3sNodeView,
+  host: HostView,
+  apiClients: readonly string[] | undefined,
+  addresses: ReadonlyMap<string, readonly string[] | undefined>,
+  ports: ReadonlyMap<string, Content | undefined> = new Map(),
+): FirewallNeeds | { readonly because: string; readonly fix: string } {
+  const clients = networksOf(apiClients ?? ['any']);
+  if (typeof clients === 'string')
+    return {
+      because: `api_clients contains ${clients}, which is not an address`,
+      fix: 'Write addresses or networks: 10.0.0.0/8.',
+    };
+  // Settings of the whole cluster are those of its servers.
+  const first = node.cluster.servers[0];
+  const server = first === undefined ? node : k3sNode(viewOf(first, host.fleet));
+  const says = (key: string): string | undefined => k3sSetting(server, key);
+  const firstAddress = says('node-ip')?.split(',')[0] ?? (addresses.get(first?.name ?? '') ?? [])[0] ?? '';
+  const usual = defaultNetworks(isIPv6(firstAddress));
+  const pods = networksOf((says('cluster-cidr') ?? usual.pods).split(','));
+  const services = networksOf((says('service-cidr') ?? usual.services).split(','));
+  for (const wrong of [pods, services])
+    if (typeof wrong === 'string')
+      return {
+        because: `${wrong} in the CIDR of the cluster or its services is not a network`,
+        fix: 'Write it like 10.42.0.0/16.',
+      };
+  const unknown: string[] = [];
+  // They move from server to server.
+  const virtual = new Set(virtualAddresses(node.cluster).map(normalAddresses));
+  const addressesOf = (hosts: readonly Host[]): readonly string[] =>
+    sorted(
+      hosts.flatMap((each) => {
+        const asked = addresses.get(each.name);
+        if (asked === undefined || asked.length === 0) unknown.push(each.name);
+        return [
+          ...(asked ?? []).filter((address) => !virtual.has(address)),
+          ...writtenAddresses(each, host.fleet),
+        ];
+      }),
+    );
+  const bySource = {
+    clients,
+    // Of a cluster that is managed elsewhere, the inventory knows only one more address.
+    nodes: sorted([
+      ...addressesOf(node.cluster.nodes),
+      ...(first === undefined ? endpointAddress(node) : []),
+    ]),
+    servers: addressesOf(node.cluster.servers),
+  };
+  const isOpenToAll = node.role === 'server' && clients.includes('any');
+  const openings = openingsOf({
+    role: node.role,
+    apiPort: keptPort(ports, host.name) ?? listenPortOf(node.role === 'server' ? node : server),
+    // Options may follow: wireguard-native=….
+    flannelBackend:
+      says('flannel-backend')?.split('=')[0] ?? (says('vpn-auth') === undefined ? 'vxlan' : 'tailscale'),
+    etcd: node.servers.length > 1 && !server.externalDatastore,
+    embeddedRegistry: says('embedded-registry') === 'true',
+    severalNodes: node.cluster.nodes.length > 1 || first === undefined,
+    hasMetallb: hasChart(clusterCharts(server), 'metallb'),
+  });
+  return {
+    openings: openings
+      .map(({ from, ...opening }) => ({ ...opening, group: from, sources: bySource[from] }))
+      // Nodes need no rule of their own for a port that is open to all.
+      .filter(({ what, group }) => !(isOpenToAll && what === 'API' && group === 'nodes')),
+    vrrp: node.role === 'server' && node.servers.length > 1 && virtual.size > 0 ? bySource.servers : [],
+    pods: pods as readonly string[],
+    services: services as readonly string[],
+    unknown: [...new Set(unknown)].sort(),
+  };
+}
+
+function endpointAddress({ settings: { apiEndpoint = '' } }: K3sNodeView): readonly string[] {
+  return isIP(apiEndpoint) === 0 ? [] : [normalNetwork(apiEndpoint) ?? apiEndpoint];
+}
+
+/** The networks in the notation of the firewalls, or the first word that is not a network. */
+function networksOf(written: readonly string[]): readonly string[] | string {
+  const normal: string[] = [];
+  for (const word of written.map((one) => one.trim()).filter((one) => one !== '')) {
+    const network = word === 'any' ? 'any' : normalNetwork(word);
+    if (network === undefined) return word;
+    normal.push(network);
+  }
+  return normal.includes('any') ? ['any'] : sorted(normal);
+}
+
+function sorted(texts: readonly string[]): readonly string[] {
+  return [...new Set(texts)].sort();
+}
+
+/**
+ * The addresses of a node in the inventory, in case it cannot be asked or is behind NAT. Calculated once, because all
+ * other nodes need them.
+ */
+const writtenAddresses = oncePer((host: Host, fleet: Fleet): readonly string[] => {
+  const node = k3sNode(viewOf(host, fleet));
+  const words = [
+    k3sSetting(node, 'node-ip') ?? '',
+    k3sSetting(node, 'node-external-ip') ?? '',
+    addressOf(host),
+  ].flatMap((text) => text.split(','));
+  return words
+    .map((word) => word.trim())
+    .filter((word) => isIP(word) !== 0)
+    .map((word) => normalNetwork(word) ?? word);
+});
+
+/** For people, what is blocked of VRRP; nothing without a source. */
+export function vrrpText(sources: readonly string[]): readonly string[] {
+  return sources.length === 0 ? [] : [`IP protocol 112 (VRRP) from ${sources.join(', ')}`];
+}
+
+/** For people: `10250/tcp (kubelet)`. */
+export function openingText(opening: Pick<ResolvedOpening, 'what' | 'protocol' | 'first' | 'last'>): string {
+  return `${portText(opening)}/${opening.protocol} (${opening.what})`;
+}

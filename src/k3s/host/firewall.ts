@@ -1,0 +1,133 @@
+import { Type } from '@sinclair/typebox';
+import { type Content, contentOf } from '../../ansible/facts/file.ts';
+import { type UfwState, ufwState } from '../../ansible/facts/firewall.ts';
+import { choice, list, optional } from '../../ansible/steps/arguments.ts';
+import { ask, askEach, type Questions } from '../../engine/fact.ts';
+import { type Change, change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import {
+  type K3sFirewalld,
+  k3sFirewalld,
+  nodeAddresses,
+  ufwFiltersIpv6,
+  ufwKnowsVrrp,
+} from '../facts/firewall.ts';
+import { askKeptPorts, virtualAddresses } from '../node/api-address.ts';
+import { k3sNode } from '../node/node.ts';
+import { fleetConfigPath } from '../rules/paths.ts';
+import { type K3sNftables, k3sNftables } from './facts/nftables.ts';
+import { type FirewallPart, firewallNeeds } from './firewall-needs.ts';
+import { blockedByFirewalld, planFirewalld, planWithoutFirewalld } from './firewalld.ts';
+import { blockedByNftables, nftablesFilters, planNftables, planWithoutNftables } from './nftables.ts';
+import { blockedByUfw, planUfw, planWithoutUfw } from './ufw.ts';
+
+interface Seen {
+  readonly ufw?: UfwState;
+  readonly ufwIpv6?: boolean;
+  readonly ufwVrrp?: boolean;
+  readonly firewalld?: K3sFirewalld;
+  readonly nftables?: K3sNftables;
+  readonly addresses: ReadonlyMap<string, readonly string[] | undefined>;
+  readonly ports: ReadonlyMap<string, Content | undefined>;
+}
+
+const args = Type.Object(
+  {
+    state: optional(
+      choice(
+        ['present', 'absent'],
+        'present (the default): as manage_firewall says; absent: all rules of fleet are removed.',
+      ),
+    ),
+    api_clients: optional(
+      list('Addresses and networks that may reach the API, besides the nodes. Default any.'),
+    ),
+  },
+  { additionalProperties: false },
+);
+
+/** Rules of others are never changed. fleet's rules contain its name, so that they can be removed. */
+export const k3sFirewallStep = defineStep<typeof args, Seen>({
+  name: 'k3s_firewall',
+  summary:
+    'With `manage_firewall: true`, an active ufw, firewalld or nftables allows exactly what k3s needs on this node. With `check`, the plan reports what would be blocked.',
+  args,
+  examples: ['- k3s_firewall:\n', "- k3s_firewall:\n    api_clients: [10.0.0.0/8, 'fd00::/8']\n"],
+  look(args, host): Questions<Seen> {
+    const node = k3sNode(host);
+    const { settings, cluster } = node;
+    const firewalls = { ufw: ask(ufwState), firewalld: ask(k3sFirewalld), nftables: ask(k3sNftables) };
+    const nobody = { addresses: askEach([], nodeAddresses), ports: askEach([], contentOf(fleetConfigPath)) };
+    if (args.state === 'absent') return { ...firewalls, ...nobody };
+    if (settings.manageFirewall === false) return nobody;
+    const nodes = cluster.nodes.map(({ name }) => name);
+    return {
+      ...firewalls,
+      ufwIpv6: ask(ufwFiltersIpv6),
+      ...(virtualAddresses(cluster).length === 0 ? {} : { ufwVrrp: ask(ufwKnowsVrrp) }),
+      addresses: askEach(nodes, nodeAddresses),
+      ports: askKeptPorts(node),
+    };
+  },
+  plan(seen, args, host): Plan<Seen> {
+    const node = k3sNode(host);
+    const { ufw, firewalld, nftables } = seen;
+    if (args.state === 'absent') {
+      const parts = [
+        ...(ufw === undefined ? [] : [planWithoutUfw(ufw)]),
+        ...(firewalld === undefined ? [] : [planWithoutFirewalld(firewalld)]),
+        ...(nftables === undefined ? [] : [planWithoutNftables(nftables)]),
+      ];
+      return together(parts, 'no firewall has rules of fleet');
+    }
+    const { manageFirewall } = node.settings;
+    if (manageFirewall === false) return unchanged('manage_firewall is false');
+    const ufwIsOn = ufw?.active === true;
+    const firewalldIsOn = firewalld?.running === true;
+    const nftablesIsOn = nftables !== undefined && nftablesFilters(nftables);
+    if (!ufwIsOn && !firewalldIsOn && !nftablesIsOn)
+      return unchanged(`no firewall is active${dormant(ufw, firewalld)}`);
+    const needs = firewallNeeds(node, host, args.api_clients, seen.addresses, seen.ports);
+    if ('because' in needs) return refuse(needs.because, needs.fix);
+    const ipv6 = seen.ufwIpv6 !== false;
+    if (manageFirewall === 'check') {
+      return unchanged(
+        [
+          ...(ufwIsOn ? [report('ufw', blockedByUfw(ufw, needs, ipv6))] : []),
+          ...(firewalldIsOn ? [report('firewalld', blockedByFirewalld(firewalld, needs))] : []),
+          ...(nftablesIsOn ? [report('nftables', blockedByNftables(nftables, needs))] : []),
+        ].join('; '),
+      );
+    }
+    const parts = [
+      ...(ufwIsOn ? [planUfw(ufw, needs, ipv6, seen.ufwVrrp)] : []),
+      ...(firewalldIsOn ? [planFirewalld(firewalld, needs)] : []),
+      ...(nftablesIsOn ? [planNftables(nftables, needs)] : []),
+    ];
+    return together(parts, 'everything that k3s needs is allowed');
+  },
+});
+
+function dormant(ufw: UfwState | undefined, firewalld: K3sFirewalld | undefined): string {
+  const names = [...(ufw?.installed ? ['ufw'] : []), ...(firewalld?.installed === true ? ['firewalld'] : [])];
+  return names.length === 0 ? '' : ` (${names.join(' and ')}: installed, off)`;
+}
+
+function report(firewall: string, blocked: readonly string[]): string {
+  return blocked.length === 0
+    ? `${firewall} is active and allows what k3s needs`
+    : `warning: ${firewall} would block ${blocked.join(', ')} (manage_firewall is check: nothing is changed)`;
+}
+
+/** If a host has two firewalls, both must allow the same. */
+function together(parts: readonly FirewallPart[], idle: string): Plan<Seen> {
+  const refused = parts.find((part) => part.verdict === 'refuse');
+  if (refused !== undefined) return refused;
+  const changes = parts.filter((part): part is Change<never> => part.verdict === 'change');
+  const [first, ...rest] = changes.flatMap((part) => part.actions);
+  if (first === undefined) return unchanged(parts.map((part) => part.because).join('; ') || idle);
+  return change(changes.map((part) => part.because).join('; '), [first, ...rest], {
+    diff: changes.flatMap((part) => part.diff ?? []),
+    after: {},
+    touches: ['firewall:*', 'service:*', 'file:*', 'content:*'],
+  });
+}

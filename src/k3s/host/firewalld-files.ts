@@ -1,0 +1,106 @@
+import { isIPv6 } from 'node:net';
+import { firewalldFolder, type K3sFirewalld, ownPrefix } from '../facts/firewall.ts';
+import { portText } from '../rules/network-needs.ts';
+import type { FirewallNeeds } from './firewall-needs.ts';
+
+export const podsZone = `${ownPrefix}-pods`;
+export const nodesPolicy = `${ownPrefix}-nodes`;
+
+/** fleet's files for firewalld, and the entries that firewalld must report once it has loaded them. */
+export interface Wanted {
+  readonly files: ReadonlyMap<string, string>;
+  readonly ipsets: ReadonlyMap<string, ReadonlySet<string>>;
+  readonly zoneEntries: ReadonlySet<string>;
+  readonly policyEntries: ReadonlySet<string>;
+}
+
+export function wantedOf(needs: FirewallNeeds, elsewhere: ReadonlySet<string>): Wanted {
+  const networks = [...new Set([...needs.pods, ...needs.services])].filter(
+    (network) => !elsewhere.has(network),
+  );
+  const files = new Map<string, string>();
+  const ipsets = new Map<string, ReadonlySet<string>>();
+  const rules: string[] = [];
+  const entries = new Set<string>();
+  const allow = (group: string, sources: readonly string[], what: string): void => {
+    for (const family of ['ipv4', 'ipv6'] as const) {
+      const own = sources.filter((source) => isIPv6(source.split('/')[0] ?? '') === (family === 'ipv6'));
+      if (own.length === 0) continue;
+      const name = `${ownPrefix}-${group}-${family}`;
+      ipsets.set(name, new Set(own));
+      files.set(`${firewalldFolder}/ipsets/${name}.xml`, ipsetXml(family, own));
+      rules.push(`  <rule family="${family}"><source ipset="${name}"/><${what}/><accept/></rule>`);
+      entries.add(`rich rule family="${family}" source ipset="${name}" ${what} accept`);
+    }
+  };
+  for (const opening of needs.openings) {
+    const port = portText(opening);
+    if (opening.sources.includes('any')) {
+      rules.push(`  <port port="${port}" protocol="${opening.protocol}"/>`);
+      entries.add(`port ${port}/${opening.protocol}`);
+      continue;
+    }
+    allow(opening.group, opening.sources, `port port="${port}" protocol="${opening.protocol}"`);
+  }
+  allow('servers', needs.vrrp, 'protocol value="vrrp"');
+  if (networks.length > 0) {
+    files.set(
+      `${firewalldFolder}/zones/${podsZone}.xml`,
+      xml([
+        '<zone target="ACCEPT">',
+        `  <short>${podsZone}</short>`,
+        '  <description>Written by fleet: the networks of the pods and services of k3s.</description>',
+        ...networks.map((network) => `  <source address="${network}"/>`),
+        '</zone>',
+      ]),
+    );
+  }
+  files.set(
+    `${firewalldFolder}/policies/${nodesPolicy}.xml`,
+    xml([
+      '<policy priority="-100" target="CONTINUE">',
+      `  <short>${nodesPolicy}</short>`,
+      '  <description>Written by fleet: the ports that k3s needs.</description>',
+      '  <ingress-zone name="ANY"/>',
+      '  <egress-zone name="HOST"/>',
+      ...rules,
+      '</policy>',
+    ]),
+  );
+  return {
+    files,
+    ipsets,
+    zoneEntries: new Set(networks.map((network) => `source ${network}`)),
+    policyEntries: entries,
+  };
+}
+
+/** Keeps the addresses in an ipset as long as a node cannot be asked for its own. */
+export function withUnknown(wanted: Wanted, firewalld: K3sFirewalld, needs: FirewallNeeds): Wanted {
+  if (needs.unknown.length === 0) return wanted;
+  const files = new Map(wanted.files);
+  const ipsets = new Map(wanted.ipsets);
+  for (const [name, sources] of wanted.ipsets) {
+    const path = `${firewalldFolder}/ipsets/${name}.xml`;
+    const before = [...(firewalld.files.get(path) ?? '').matchAll(/<entry>([^<]+)<\/entry>/g)].map(
+      ([, entry = '']) => entry,
+    );
+    const all = [...new Set([...sources, ...before])].sort();
+    ipsets.set(name, new Set(all));
+    files.set(path, ipsetXml(name.endsWith('ipv6') ? 'ipv6' : 'ipv4', all));
+  }
+  return { ...wanted, files, ipsets };
+}
+
+function ipsetXml(family: 'ipv4' | 'ipv6', sources: readonly string[]): string {
+  return xml([
+    '<ipset type="hash:net">',
+    ...(family === 'ipv6' ? ['  <option name="family" value="inet6"/>'] : []),
+    ...sources.map((source) => `  <entry>${source}</entry>`),
+    '</ipset>',
+  ]);
+}
+
+function xml(rows: readonly string[]): string {
+  return `${['<?xml version="1.0" encoding="utf-8"?>', ...rows].join('\n')}\n`;
+}

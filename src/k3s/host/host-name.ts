@@ -1,0 +1,54 @@
+import { Type } from '@sinclair/typebox';
+import { type HostName, hostName } from '../../ansible/facts/host-name.ts';
+import { text } from '../../ansible/steps/arguments.ts';
+import { hostnameStep } from '../../ansible/steps/hostname.ts';
+import { ask, type Questions } from '../../engine/fact.ts';
+import { defineStep, type Plan, type Refuse, refuse, unchanged } from '../../engine/step.ts';
+import type { InUse } from '../facts/in-use.ts';
+import { type K3sNodeView, k3sNode, nodeNameOf } from '../node/node.ts';
+import { askService } from '../node/questions.ts';
+import { nodeNameProblem } from '../rules/node-name.ts';
+
+const args = Type.Object(
+  { name: text('The new host name. Empty: the host keeps its name.') },
+  { additionalProperties: false },
+);
+
+interface Seen {
+  readonly name?: HostName;
+  readonly service?: InUse;
+}
+
+/** Kubernetes identifies a node by its name: a renamed host would join as another node. */
+export const k3sHostNameStep = defineStep<typeof args, Seen>({
+  name: 'k3s_host_name',
+  summary: 'The host has this name. Refused if the host is already a node with another name.',
+  args,
+  freeForm: 'name',
+  examples: ['- k3s_host_name: name="{{ inventory_hostname }}"\n'],
+  look(args, host): Questions<Seen> {
+    if (args.name === '') return {};
+    const node = k3sNode(host);
+    return { name: ask(hostName), service: askService(node) };
+  },
+  plan(seen, args, host): Plan<Seen> {
+    const { name, service } = seen;
+    if (name === undefined || service === undefined) return unchanged('hostname is not set');
+    const node = k3sNode(host);
+    const { inUse: before } = name;
+    const hindrance = service.state === 'absent' ? undefined : whyNotRename(node, before, args.name);
+    if (hindrance !== undefined) return hindrance;
+    return hostnameStep.plan({ name }, { name: args.name }, host) as Plan<Seen>;
+  },
+});
+
+/** Why a host that is a node cannot be renamed; `undefined` if its node keeps its name. */
+export function whyNotRename(node: K3sNodeView, before: string, after: string): Refuse | undefined {
+  const name = nodeNameOf(node, before);
+  // Kubernetes has never registered a node with an invalid name.
+  if (name === nodeNameOf(node, after) || nodeNameProblem(name) !== undefined) return undefined;
+  return refuse(
+    `it is already the node ${name} and would join as another one if it were called ${after}`,
+    `Remove hostname from the inventory, or set node-name: ${name} in its config. To rename the node, take it out with fleet remove first.`,
+  );
+}

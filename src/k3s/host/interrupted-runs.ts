@@ -1,0 +1,75 @@
+import { type Static, Type } from '@sinclair/typebox';
+import { flag, optional } from '../../ansible/steps/arguments.ts';
+import { sh } from '../../core/shell.ts';
+import type { Action } from '../../engine/action.ts';
+import { ask, askControl } from '../../engine/fact.ts';
+import { lockFolder, runOf } from '../../engine/lock.ts';
+import { change, defineStep, unchanged } from '../../engine/step.ts';
+import { k3sNode } from '../node/node.ts';
+import { type Leftovers, leftovers, type RunsHere, runsHere } from './facts/interrupted-runs.ts';
+
+const args = Type.Object(
+  {
+    parts: optional(
+      flag(
+        'Whether partial uploads are removed too. By default they stay, since a later run can continue them.',
+      ),
+    ),
+  },
+  { additionalProperties: false },
+);
+
+/** Must be the first step of a run: after the first change on a host, the lock is that of this run. */
+export const leftoversStep = defineStep({
+  name: 'leftovers',
+  summary: 'Removes what interrupted runs left: their locks, finished jobs and temporary files.',
+  args,
+  examples: ['- leftovers:\n', '- leftovers: {parts: true}\n'],
+  look(_args, host) {
+    const { k3sServerLocation, systemdDir } = k3sNode(host).settings;
+    return { left: ask(leftovers(k3sServerLocation, systemdDir)), here: askControl(runsHere) };
+  },
+  plan({ left, here }, args, host) {
+    const dead = left.lock !== undefined && isDead(left.lock, here) ? left.lock : undefined;
+    if (left.lock !== undefined && dead === undefined) return unchanged('another run is working here');
+    const paths = wanted(left, args);
+    const actions: Action[] = [
+      ...(dead === undefined
+        ? []
+        : [
+            // The run takes over the lock itself before its first change, and releases it at the end.
+            {
+              kind: 'run' as const,
+              what: `release the lock of a run that has ended: ${dead.owner}`,
+              danger: 'none' as const,
+              script: sh`rm -rf ${lockFolder}.stale.*`,
+            },
+          ]),
+      ...left.jobs.map((path): Action => ({ kind: 'remove', path, recursive: true, danger: 'none' })),
+      ...paths.map((path): Action => ({ kind: 'remove', path, danger: 'none' })),
+    ];
+    const [first, ...rest] = actions;
+    if (first === undefined) return unchanged('earlier runs left nothing');
+    const found = [
+      ...(dead === undefined ? [] : [`the lock of ${dead.owner}`]),
+      ...(left.jobs.length === 0 ? [] : [`${left.jobs.length} finished jobs`]),
+      ...paths,
+    ];
+    return change(`an interrupted run left ${found.join(', ')} on ${host.name}`, [first, ...rest], {
+      after: {
+        left: { lock: undefined, jobs: [], files: [], parts: args.parts === true ? [] : left.parts },
+      },
+    });
+  },
+});
+
+function wanted(left: Leftovers, args: Static<typeof leftoversStep.args>): readonly string[] {
+  return args.parts === true ? [...left.files, ...left.parts] : left.files;
+}
+
+function isDead(lock: NonNullable<Leftovers['lock']>, here: RunsHere): boolean {
+  const run = runOf(lock.owner);
+  return (
+    lock.isStale || (run !== undefined && run.machine === here.machine && !here.processes.has(run.process))
+  );
+}

@@ -1,0 +1,87 @@
+import {
+  laterSetting,
+  type SysctlFiles,
+  type SysctlSetting,
+  sysctlFiles,
+  sysctlSettings,
+} from '../../ansible/facts/sysctl-files.ts';
+import { ChangeParts } from '../../ansible/steps/change-parts.ts';
+import { type LandingSite, landFile, siteQuestions } from '../../ansible/steps/landed-file.ts';
+import { run } from '../../ansible/steps/run-action.ts';
+import { sh } from '../../core/shell.ts';
+import { ask } from '../../engine/fact.ts';
+import { type Notice, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
+import { needsIpv6 } from '../node/cluster-networks.ts';
+import { nodeStep } from '../node/node-step.ts';
+import { hinderedByIpv6, type Ipv6Switches, ipv6Switches, ipv6Unneeded } from './facts/ipv6-switches.ts';
+
+interface Seen extends LandingSite {
+  readonly switches: Ipv6Switches | undefined;
+  readonly files: SysctlFiles;
+  /** What sysctl files say of new interfaces and of all; only if the cluster has IPv6 networks. */
+  readonly forNew?: readonly SysctlSetting[];
+  readonly forAll?: readonly SysctlSetting[];
+}
+
+/** Its name comes after those of other files, because one that switches IPv6 off for `all` does that for new interfaces too. */
+export const ipv6SysctlFile = '/etc/sysctl.d/zz-fleet-k3s-ipv6.conf';
+
+const content = `# Written by fleet: the cluster has IPv6 networks, and k3s gives its interfaces addresses in them.
+net.ipv6.conf.default.disable_ipv6=0
+net.ipv6.conf.lo.disable_ipv6=0
+`;
+
+export const withoutIpv6 = {
+  because: 'its kernel runs without IPv6 (ipv6.disable=1), and the cluster has IPv6 networks',
+  fix: 'Remove ipv6.disable=1 from the kernel command line (GRUB_CMDLINE_LINUX in /etc/default/grub, then update-grub) and reboot. Or remove the IPv6 networks from cluster_cidr and service_cidr.',
+};
+
+/** Other interfaces stay as they are: an administrator may have a reason to keep IPv6 off there. */
+export const k3sIpv6Step = nodeStep<Seen>({
+  name: 'k3s_ipv6',
+  summary:
+    'If the cluster has IPv6 networks, the interfaces that k3s adds can have IPv6 addresses, now and after a reboot.',
+  look: (_node, host) => ({
+    switches: ask<Ipv6Switches | undefined>(needsIpv6(host) ? ipv6Switches : ipv6Unneeded),
+    files: ask(sysctlFiles),
+    ...(needsIpv6(host)
+      ? {
+          forNew: ask(sysctlSettings('net.ipv6.conf.default.disable_ipv6')),
+          forAll: ask(sysctlSettings('net.ipv6.conf.all.disable_ipv6')),
+        }
+      : {}),
+    ...siteQuestions(ipv6SysctlFile),
+  }),
+  plan(seen): Plan<Seen> {
+    const { switches } = seen;
+    if (switches === undefined) return unchanged('the cluster has no IPv6 networks');
+    if (!switches.inKernel) return refuse(withoutIpv6.because, withoutIpv6.fix);
+    const off = hinderedByIpv6(switches);
+    if (off.length === 0 && seen.file.self === undefined) return unchanged('IPv6 is on');
+    const parts = new ChangeParts<Seen>();
+    parts.join(landFile(seen, { path: ipv6SysctlFile, content, owner: 'root', group: 'root' }));
+    if (off.length > 0) {
+      const script = sh`for name in ${off}; do echo 0 > "/proc/sys/net/ipv6/conf/$name/disable_ipv6" || exit 1; done`;
+      parts.add(`IPv6 is off for ${off.join(', ')}`, run(`switch on IPv6 for ${off.join(', ')}`, script));
+      const left = switches.off.filter((name) => !off.includes(name));
+      parts.after = { ...parts.after, switches: { ...switches, off: left } };
+    }
+    const warning = replacedAtBoot(seen);
+    return parts.plan(warning === undefined ? unchanged('IPv6 is on') : unchangedBut('IPv6 is on', warning), {
+      warning,
+      after: parts.after,
+      touches: ['sysctl:*', 'file:*', 'content:*', 'digest:*'],
+    });
+  },
+});
+
+function replacedAtBoot({ files, forNew = [], forAll = [] }: Seen): Notice | undefined {
+  const later = laterSetting(files, [...forNew, ...forAll], ipv6SysctlFile, '0');
+  return later === undefined
+    ? undefined
+    : {
+        code: 'SYSCTL_REPLACED_AT_BOOT',
+        message: `IPv6 is on only until the next boot, because ${later.path} then switches it off, after ${ipv6SysctlFile}`,
+        fix: `Remove the line with disable_ipv6 from ${later.path}.`,
+      };
+}

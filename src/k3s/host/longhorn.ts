@@ -1,0 +1,144 @@
+import { Type } from '@sinclair/typebox';
+import { type Content, contentOf } from '../../ansible/facts/file.ts';
+import { type KernelModuleState, kernelModule } from '../../ansible/facts/kernel-module.ts';
+import {
+  type PackageManager,
+  type PackageState,
+  packageEffects,
+  packages,
+} from '../../ansible/facts/package.ts';
+import { type ServiceState, service } from '../../ansible/facts/service.ts';
+import { planPackages, unknownManager } from '../../ansible/steps/package-change.ts';
+import { lines, sh } from '../../core/shell.ts';
+import type { Action } from '../../engine/action.ts';
+import { ask, type Questions } from '../../engine/fact.ts';
+import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { hasChart } from '../inventory/charts/known/has-chart.ts';
+import { clusterCharts } from '../node/cluster-charts.ts';
+import { k3sNode } from '../node/node.ts';
+import { makeFolder, rootFile } from '../node/root-files.ts';
+
+interface Seen {
+  readonly packages: PackageState;
+  readonly iscsi: KernelModuleState;
+  readonly iscsid: ServiceState;
+  readonly multipath: ServiceState;
+  readonly rule: Content;
+  readonly bootScript: Content;
+}
+
+/** iSCSI for all volumes, NFS for those that several pods write, cryptsetup for encrypted ones. */
+const needed: Readonly<Record<PackageManager, readonly string[]>> = {
+  apt: ['open-iscsi', 'nfs-common', 'cryptsetup'],
+  dnf: ['iscsi-initiator-utils', 'nfs-utils', 'cryptsetup'],
+  yum: ['iscsi-initiator-utils', 'nfs-utils', 'cryptsetup'],
+  zypper: ['open-iscsi', 'nfs-client', 'cryptsetup'],
+  pacman: ['open-iscsi', 'nfs-utils', 'cryptsetup'],
+  // Longhorn also runs these programs on the host, which other systems always have.
+  apk: ['open-iscsi', 'nfs-utils', 'cryptsetup', 'bash', 'curl', 'findmnt', 'blkid', 'lsblk'],
+};
+
+const rulePath = '/etc/multipath/conf.d/fleet-longhorn.conf';
+
+/** The disks of its volumes call themselves so, as those of every tgt do. */
+const rule = `# Written by fleet: multipathd would take the disks of Longhorn's volumes, which could not be mounted then.
+blacklist {
+    device {
+        vendor "IET"
+        product "VIRTUAL-DISK"
+    }
+}
+`;
+
+const bootScriptPath = '/etc/local.d/fleet-longhorn.start';
+
+/** For Alpine: systemd shares all mounts by itself, OpenRC does not. */
+const bootScript = `#!/bin/sh
+# Written by fleet: the pods of Longhorn start only if they can share mounts with the host.
+mount --make-rshared /
+`;
+
+/** @see https://longhorn.io/docs/latest/deploy/install/#installation-requirements */
+export const k3sLonghornStep = defineStep<ReturnType<typeof Type.Object>, Partial<Seen>>({
+  name: 'k3s_longhorn',
+  summary:
+    "If the charts of the cluster contain longhorn, the host can mount its volumes: iSCSI, NFS and cryptsetup are installed, iscsid runs, and multipathd leaves Longhorn's disks alone. Alpine also gets bash, curl, findmnt, blkid, lsblk and a shared root mount.",
+  args: Type.Object({}, { additionalProperties: false }),
+  examples: ['- k3s_longhorn:\n'],
+  look: (_args, host): Questions<Partial<Seen>> =>
+    hasChart(clusterCharts(k3sNode(host)), 'longhorn')
+      ? {
+          packages: ask(packages([...new Set(Object.values(needed).flat())], undefined, false)),
+          iscsi: ask(kernelModule('iscsi_tcp')),
+          iscsid: ask(service('iscsid')),
+          multipath: ask(service('multipathd')),
+          rule: ask(contentOf(rulePath)),
+          bootScript: ask(contentOf(bootScriptPath)),
+        }
+      : {},
+  plan(found, _args, host): Plan<Partial<Seen>> {
+    if (!hasChart(clusterCharts(k3sNode(host)), 'longhorn')) return unchanged('the cluster has no Longhorn');
+    const seen = found as Seen;
+    const { manager } = seen.packages;
+    if (seen.iscsi === 'missing') return withoutIscsi;
+    if (manager === undefined) return unknownManager;
+    const installed = planPackages(seen, { names: needed[manager], state: 'present' });
+    if (installed.verdict === 'refuse') return installed;
+    const installs = installed.verdict === 'change';
+    const starts = installs || seen.iscsid.active !== 'active';
+    const usesMultipath = seen.multipath.active === 'active';
+    const rules = usesMultipath && seen.rule.text !== rule;
+    const shares = manager === 'apk' && seen.bootScript.text !== bootScript;
+    const [first, ...rest]: readonly Action[] = [
+      ...(installs ? installed.actions : []),
+      ...(starts ? [startIscsid] : []),
+      ...(rules
+        ? [makeFolder('/etc/multipath/conf.d', false), rootFile(rulePath, rule, '0644'), reload]
+        : []),
+      // The file comes last, because it marks the other actions as done.
+      ...(shares
+        ? [shareMounts, makeFolder('/etc/local.d', false), rootFile(bootScriptPath, bootScript, '0755')]
+        : []),
+    ];
+    if (first === undefined) return unchanged('the host can mount volumes of Longhorn');
+    const reasons = [
+      ...(installs ? [installed.because] : starts ? ['iscsid does not run'] : []),
+      ...(rules ? ["multipathd would take Longhorn's disks"] : []),
+      ...(shares ? ['/ is not a shared mount after a boot'] : []),
+    ];
+    return change(`Longhorn needs it: ${reasons.join('; ')}`, [first, ...rest], {
+      diff: [
+        ...(installs ? [installed.diff ?? []].flat() : []),
+        ...(rules ? [{ subject: rulePath, before: seen.rule.text, after: rule }] : []),
+        ...(shares ? [{ subject: bootScriptPath, before: seen.bootScript.text, after: bootScript }] : []),
+      ],
+      touches: [...packageEffects, `content:${rulePath}`, `content:${bootScriptPath}`],
+    });
+  },
+});
+
+export const withoutIscsi = refuse(
+  'the kernel has no iscsi_tcp, so that Longhorn could not mount a volume',
+  'Install the package with more modules for this kernel (on Ubuntu linux-modules-extra-$(uname -r)) or the usual kernel in place of one for clouds, and reboot. Or remove longhorn from charts.',
+);
+
+const startIscsid: Action = {
+  kind: 'run',
+  what: 'start iscsid, now and at boot',
+  script: lines(
+    sh`if [ -d /run/systemd/system ]; then systemctl enable -q --now iscsid.service`,
+    sh`else rc-update add iscsid default >/dev/null && rc-service iscsid start; fi`,
+  ),
+};
+
+const shareMounts: Action = {
+  kind: 'run',
+  what: 'make / a shared mount, and run /etc/local.d at boot',
+  script: sh`mount --make-rshared / && rc-update add local default >/dev/null`,
+};
+
+const reload: Action = {
+  kind: 'run',
+  what: 'let multipathd read its configuration',
+  script: sh`multipathd reconfigure >/dev/null`,
+};

@@ -1,0 +1,38 @@
+import type { Host } from '../../engine/fleet.ts';
+import { SettingValues } from '../../engine/setting-values.ts';
+import type { InUse } from '../facts/in-use.ts';
+import type { K3sNodeView } from '../node/node.ts';
+import { whyNotRename } from './host-name.ts';
+
+/** What the inventory lets `prereq.yml` change on a host. Checks before it must judge the host as it will be then. */
+export interface Preparation {
+  /** The new host name. */
+  readonly hostname: string | undefined;
+  readonly timeSync: boolean;
+  readonly allowReboot: boolean;
+}
+
+export function preparationOf(host: Pick<Host, 'name' | 'vars'>): Preparation {
+  const values = new SettingValues(host as Host);
+  return {
+    hostname: values.text('hostname')?.trim(),
+    timeSync: values.flag('time_sync') === true,
+    allowReboot: values.flag('allow_reboot') === true,
+  };
+}
+
+/**
+ * The host name that a host has once it is prepared. A host that is a node already keeps its name if another one would make it
+ * another node: `k3s_host_name` refuses to change that.
+ */
+export function preparedHostName(
+  host: Pick<Host, 'name' | 'vars'>,
+  node: K3sNodeView,
+  nameNow: string,
+  service: Pick<InUse, 'state'> | undefined,
+): string {
+  const { hostname } = preparationOf(host);
+  if (hostname === undefined) return nameNow;
+  const isNode = service !== undefined && service.state !== 'absent';
+  return isNode && whyNotRename(node, nameNow, hostname) !== undefined ? nameNow : hostname;
+}

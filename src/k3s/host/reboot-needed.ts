@@ -1,0 +1,29 @@
+import { Type } from '@sinclair/typebox';
+import { type RebootReasons, rebootReasons } from '../../ansible/facts/reboot-needed.ts';
+import { ask } from '../../engine/fact.ts';
+import { defineStep, unchanged } from '../../engine/step.ts';
+
+const args = Type.Object({}, { additionalProperties: false });
+
+interface Seen {
+  readonly reasons: RebootReasons;
+}
+
+export const rebootNeededStep = defineStep<typeof args, Seen>({
+  name: 'reboot_needed',
+  summary:
+    'Finds out whether the host waits for a reboot: for a new kernel, because its package manager asks for it, or because fleet has upgraded packages. `register` gets `needed` and `because`. Changes nothing.',
+  args,
+  examples: [
+    '- reboot_needed:\n  register: pending\n- reboot:\n    msg: "{{ pending.because }}"\n  when: pending.needed\n',
+  ],
+  readsOnly: true,
+  look: () => ({ reasons: ask(rebootReasons) }),
+  plan({ reasons }) {
+    const because = reasons.join('; ');
+    return unchanged(because === '' ? 'it waits for no reboot' : because, {
+      needed: reasons.length > 0,
+      because,
+    });
+  },
+});

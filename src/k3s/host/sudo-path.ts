@@ -1,0 +1,72 @@
+import { Type } from '@sinclair/typebox';
+import { sudoPath, sudoPathFile } from '../../ansible/facts/sudo-path.ts';
+import { choice, optional } from '../../ansible/steps/arguments.ts';
+import { landFile, siteQuestions } from '../../ansible/steps/landed-file.ts';
+import { ask } from '../../engine/fact.ts';
+import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
+
+const args = Type.Object(
+  {
+    state: optional(
+      choice(
+        ['present', 'absent'],
+        "present (the default): sudo finds them; absent: fleet's file is removed.",
+      ),
+    ),
+  },
+  { additionalProperties: false },
+);
+
+const folder = '/usr/local/bin';
+
+/** In the RHEL family sudo's path lacks /usr/local/bin, which contains k3s and kubectl. */
+export const k3sSudoPathStep = defineStep({
+  name: 'k3s_sudo_path',
+  summary:
+    'sudo finds commands in /usr/local/bin. fleet writes this to a file of its own, checked by visudo.',
+  args,
+  examples: ['- k3s_sudo_path:\n'],
+  look: () => ({ path: ask(sudoPath), ...siteQuestions(sudoPathFile) }),
+  plan(seen, args) {
+    const { folders, readsFolder, isSetLater, exceptions } = seen.path;
+    const isNeeded =
+      args.state !== 'absent' && folders !== undefined && !folders.includes(folder) && !isSetLater;
+    if (!isNeeded) {
+      if (seen.file.self === undefined)
+        return unchanged(
+          folders === undefined
+            ? 'sudo keeps the PATH of the user'
+            : isSetLater
+              ? `sudo's path is set after fleet's file`
+              : `sudo's path needs no change`,
+        );
+      return change(
+        'the path that fleet wrote for sudo is no longer needed',
+        [{ kind: 'remove', path: sudoPathFile, danger: 'none' }],
+        {
+          diff: [{ subject: sudoPathFile, before: seen.content.text, after: undefined }],
+          touches: ['file:*', 'content:*', 'digest:*'],
+        },
+      );
+    }
+    if (!readsFolder) {
+      return refuse(
+        `sudo's secure_path lacks ${folder}, and /etc/sudoers does not include /etc/sudoers.d`,
+        `Add ${folder} to secure_path in /etc/sudoers with visudo.`,
+      );
+    }
+    const path = [...folders, folder].join(':');
+    const settings = [
+      `Defaults secure_path = ${/^[\w/:.-]+$/.test(path) ? path : `"${path}"`}`,
+      ...exceptions,
+    ];
+    return landFile(seen, {
+      path: sudoPathFile,
+      content: `# Written by fleet: k3s and kubectl are in ${folder}.\n${settings.join('\n')}\n`,
+      mode: '0440',
+      owner: 'root',
+      group: 'root',
+      validate: 'visudo -cf %s',
+    });
+  },
+});

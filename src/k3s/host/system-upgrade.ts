@@ -1,0 +1,112 @@
+import { dirname } from 'node:path';
+import { Type } from '@sinclair/typebox';
+import {
+  packagesUpgraded,
+  packagesUpgradedMark,
+  type RebootReasons,
+  rebootReasons,
+} from '../../ansible/facts/reboot-needed.ts';
+import { type SystemUpgrades, systemUpgrades } from '../../ansible/facts/system-upgrades.ts';
+import { flag, optional, whole } from '../../ansible/steps/arguments.ts';
+import { repositoriesSkipped } from '../../ansible/steps/package-change.ts';
+import { waitForPackages } from '../../ansible/steps/package-wait.ts';
+import { allUpToDate, upgradeAllScripts } from '../../ansible/steps/upgrade-all.ts';
+import { sh } from '../../core/shell.ts';
+import type { Action } from '../../engine/action.ts';
+import { ask, type Questions } from '../../engine/fact.ts';
+import { change, defineStep, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
+import { type K3sTraces, k3sTraces } from '../facts/traces.ts';
+import { k3sNode } from '../node/node.ts';
+import { binaryPath } from '../rules/paths.ts';
+
+const args = Type.Object(
+  {
+    wanted: optional(flag('Whether the step does anything. Default true.')),
+    nodes: optional(
+      flag(
+        'Whether hosts with k3s are upgraded too. Default false, because all of them would reboot at once.',
+      ),
+    ),
+    reboot: optional(
+      flag(
+        'Whether the host is rebooted afterwards. Default true. With false, the step `reboot_needed` tells that it waits for a reboot.',
+      ),
+    ),
+    reboot_timeout: optional(whole('Seconds that the reboot may take. Default 600.', { minimum: 1 })),
+  },
+  { additionalProperties: false },
+);
+
+interface Seen {
+  readonly upgrades?: SystemUpgrades;
+  readonly traces?: Pick<K3sTraces, 'paths'>;
+  readonly reboot?: RebootReasons;
+}
+
+export const systemUpgradeStep = defineStep<typeof args, Seen>({
+  name: 'system_upgrade',
+  summary:
+    'All packages have the newest version in the package lists of the host, and the host has been rebooted since, because running programs use the old ones until then.',
+  args,
+  examples: ['- system_upgrade:\n', '- system_upgrade:\n    nodes: true\n'],
+  look(args, host): Questions<Seen> {
+    if (args.wanted === false) return {};
+    const { k3sServerLocation, systemdDir } = k3sNode(host).settings;
+    return {
+      upgrades: ask(systemUpgrades),
+      traces: ask(k3sTraces({ dataFolder: k3sServerLocation, systemdFolder: systemdDir })),
+      reboot: ask(rebootReasons),
+    };
+  },
+  plan(seen, args): Plan<Seen> {
+    const { upgrades, traces, reboot: reasons = [] } = seen;
+    if (upgrades === undefined || traces === undefined) return unchanged('system_upgrade is false');
+    const { manager, packages, skipped } = upgrades;
+    if (manager === undefined)
+      return refuse(
+        'the host has no package manager that fleet knows',
+        'Upgrade it by hand, and remove system_upgrade.',
+      );
+    const isHeldBack = args.nodes !== true && traces.paths.includes(binaryPath);
+    const reboots = args.reboot !== false;
+    // An earlier run ended between the upgrade and the reboot.
+    const isUnfinished = reboots && !isHeldBack && reasons.includes(packagesUpgraded);
+    if (packages.length === 0 && !isUnfinished)
+      return skipped === undefined
+        ? allUpToDate
+        : unchangedBut(allUpToDate.because, repositoriesSkipped(skipped));
+    const many = `${packages.length} ${packages.length === 1 ? 'package' : 'packages'}`;
+    if (isHeldBack) {
+      return unchangedBut(`${many} could be upgraded, but the host runs k3s`, {
+        code: 'SYSTEM_UPGRADE_WAITS',
+        message: `${many} could be upgraded (${packages.slice(0, 5).join(', ')}${packages.length > 5 ? ' …' : ''})`,
+        fix: 'fleet play system-upgrade.yml upgrades nodes one after the other.',
+      });
+    }
+    const upgrade: Action = {
+      kind: 'run',
+      what: `upgrade ${many}`,
+      script: sh`mkdir -p ${dirname(packagesUpgradedMark)} && : > ${packagesUpgradedMark}
+${upgradeAllScripts[manager]}`,
+      survives: true,
+      deadlineMs: 2 * 60 * 60_000,
+    };
+    const reboot: Action = {
+      kind: 'reboot',
+      because: 'its packages were upgraded',
+      deadlineMs: (args.reboot_timeout ?? 600) * 1000,
+    };
+    const because = packages.length === 0 ? packagesUpgraded : `${many} can be upgraded`;
+    const [first = reboot, ...rest]: readonly Action[] = [
+      ...(packages.length === 0 ? [] : [...waitForPackages(upgrades.lock), upgrade]),
+      ...(reboots ? [reboot] : []),
+    ];
+    return change(because, [first, ...rest], {
+      diff: [
+        { subject: 'packages to upgrade', before: packages.map((name) => `${name}\n`).join(''), after: '' },
+      ],
+      touches: 'everything',
+      after: { upgrades: { manager, packages: [] }, reboot: reboots ? [] : [packagesUpgraded] },
+    });
+  },
+});

@@ -1,0 +1,162 @@
+import { Type } from '@sinclair/typebox';
+import {
+  type PackageManager,
+  type PackageState,
+  packageEffects,
+  packages,
+} from '../../ansible/facts/package.ts';
+import { type TimeService, timeService } from '../../ansible/facts/time-service.ts';
+import { flag, optional } from '../../ansible/steps/arguments.ts';
+import { planPackages } from '../../ansible/steps/package-change.ts';
+import { lines, sh } from '../../core/shell.ts';
+import { type Action, waitUntil } from '../../engine/action.ts';
+import { ask, askEach, type Questions } from '../../engine/fact.ts';
+import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { clockReading } from '../facts/clock-reading.ts';
+import { agreedTime, type ClockReading, clockError, differenceText } from '../rules/agreed-time.ts';
+import { companions } from './companions.ts';
+
+const args = Type.Object(
+  { wanted: optional(flag('Whether the step does anything. Default true.')) },
+  { additionalProperties: false },
+);
+
+interface Seen {
+  readonly time?: TimeService;
+  readonly packages?: PackageState;
+  /** Of the nodes in the play. */
+  readonly clocks: ReadonlyMap<string, ClockReading | undefined>;
+}
+
+/** A service that was just started asks its time servers at once. */
+const setWithinMs = 60_000;
+
+/** The usual package of each package manager, and the service in it. */
+const usual: Readonly<Record<PackageManager, { readonly package: string; readonly service: string }>> = {
+  apt: { package: 'systemd-timesyncd', service: 'systemd-timesyncd' },
+  dnf: { package: 'chrony', service: 'chronyd' },
+  yum: { package: 'chrony', service: 'chronyd' },
+  zypper: { package: 'chrony', service: 'chronyd' },
+  // On Arch it is part of systemd.
+  pacman: { package: 'systemd', service: 'systemd-timesyncd' },
+  apk: { package: 'chrony', service: 'chronyd' },
+};
+
+/** Certificates and etcd need synchronous clocks. A service that already runs is kept. */
+export const k3sTimeSyncStep = defineStep<typeof args, Seen>({
+  name: 'k3s_time_sync',
+  summary:
+    'A time service runs, and the clock agrees with those of the other nodes. If there is no service, the usual one of the system is installed and started. If the clock is wrong, the service is restarted, which lets it set the clock at once.',
+  args,
+  examples: ['- k3s_time_sync:\n'],
+  look(args, host): Questions<Seen> {
+    if (args.wanted === false) return { clocks: askEach([], clockReading) };
+    const names = [...new Set(Object.values(usual).map((each) => each.package))];
+    return {
+      time: ask(timeService),
+      packages: ask(packages(names, undefined, false)),
+      clocks: askEach(
+        companions(host).map(({ name }) => name),
+        clockReading,
+      ),
+    };
+  },
+  plan(seen, _args, host): Plan<Seen> {
+    const { time, packages: state, clocks = new Map() } = seen;
+    if (time === undefined || state === undefined) return unchanged('time_sync is false');
+    if (time.guest) return unchanged('its clock is set by the machine that it runs on');
+    const wrong = wrongClock(clocks, host.name);
+    const untilRight = wrong === undefined ? [] : [waitForClock(host.name, wrong.rightS)];
+    const after = {
+      clocks:
+        wrong === undefined
+          ? clocks
+          : new Map(clocks).set(host.name, { fromS: wrong.rightS, toS: wrong.rightS }),
+    };
+    const [active] = time.active;
+    if (active !== undefined) {
+      if (wrong === undefined) return unchanged(`${active} runs`);
+      return change(
+        `its clock is ${differenceText(wrong.offsetS)}, though ${active} runs`,
+        [restartOf(active), ...untilRight],
+        { after, touches: ['service:*'] },
+      );
+    }
+    const [installed] = time.installed;
+    if (installed !== undefined) {
+      return change(`${installed} does not run`, [startOf(installed), ...untilRight], {
+        after: { ...after, time: { ...time, active: [installed] } },
+        touches: ['service:*'],
+      });
+    }
+    const { manager } = state;
+    if (manager === undefined) {
+      return refuse(
+        'no time service runs, and the host has no package manager that fleet knows',
+        'Install chrony or another time service by hand.',
+      );
+    }
+    const { package: name, service } = usual[manager];
+    const plan = planPackages({ packages: state }, { names: [name], state: 'present' });
+    if (plan.verdict === 'refuse') return plan;
+    const [first, ...rest] = [
+      ...(plan.verdict === 'change' ? plan.actions : []),
+      startOf(service),
+      ...untilRight,
+    ];
+    if (first === undefined) return unchanged('a time service runs');
+    return change('no time service is installed', [first, ...rest], {
+      ...(plan.verdict === 'change' && plan.diff !== undefined ? { diff: plan.diff } : {}),
+      touches: packageEffects,
+    });
+  },
+});
+
+/** How far the clock of a host is off, and the right time; `undefined` for a right clock. */
+function wrongClock(
+  clocks: ReadonlyMap<string, ClockReading | undefined>,
+  name: string,
+): { readonly offsetS: number; readonly rightS: number } | undefined {
+  const known = [...clocks.values()].flatMap((clock) => clock ?? []);
+  const own = clocks.get(name);
+  // Nobody can tell whether a single node or this machine is right.
+  if (own === undefined || known.length < 2) return undefined;
+  const rightS = agreedTime(known);
+  const offsetS = clockError(own, rightS);
+  return offsetS === undefined ? undefined : { offsetS, rightS };
+}
+
+/** A time service may also know better than the other nodes: then it agrees with the machine that runs fleet. */
+function waitForClock(name: string, rightS: number): Action {
+  return waitUntil({
+    what: `the clock of ${name} to be set`,
+    fact: clockReading,
+    holds: (clock) => {
+      const offsetS = clockError(clock, rightS);
+      if (offsetS === undefined || clockError(clock, 0) === undefined) return true;
+      return `it is still ${differenceText(offsetS)}. The time service must reach its servers (123/udp)`;
+    },
+    deadlineMs: setWithinMs,
+    everyMs: 1000,
+  });
+}
+
+/** After its start a time service sets a clock that is far off. Later it would only make it run faster or slower. */
+function restartOf(service: string): Action {
+  return {
+    kind: 'run',
+    what: `restart ${service}`,
+    script: sh`if [ -d /run/systemd/system ]; then systemctl restart ${`${service}.service`}; else rc-service ${service} restart; fi`,
+  };
+}
+
+function startOf(service: string): Action {
+  return {
+    kind: 'run',
+    what: `start ${service}, now and at boot`,
+    script: lines(
+      sh`if [ -d /run/systemd/system ]; then systemctl enable -q --now ${`${service}.service`}`,
+      sh`else rc-update add ${service} default >/dev/null && rc-service ${service} start; fi`,
+    ),
+  };
+}

@@ -1,0 +1,29 @@
+import { Type } from '@sinclair/typebox';
+import { type Timezone, timezone } from '../../ansible/facts/clock.ts';
+import { text } from '../../ansible/steps/arguments.ts';
+import { timezoneStep } from '../../ansible/steps/timezone.ts';
+import { ask, type Questions } from '../../engine/fact.ts';
+import { defineStep, type Plan, unchanged } from '../../engine/step.ts';
+
+const args = Type.Object(
+  { name: text('The time zone, for example Europe/Berlin. Empty: the host keeps its own.') },
+  { additionalProperties: false },
+);
+
+interface Seen {
+  readonly zone?: Timezone;
+}
+
+/** The step `timezone` for an optional setting. */
+export const k3sTimeZoneStep = defineStep<typeof args, Seen>({
+  name: 'k3s_time_zone',
+  summary: 'The host has this time zone.',
+  args,
+  freeForm: 'name',
+  examples: ['- k3s_time_zone: name="{{ timezone | default(\'\') }}"\n'],
+  look: (args): Questions<Seen> => (args.name === '' ? {} : { zone: ask(timezone(args.name)) }),
+  plan({ zone }, args, host): Plan<Seen> {
+    if (zone === undefined) return unchanged('timezone is not set');
+    return timezoneStep.plan({ zone }, { name: args.name }, host) as Plan<Seen>;
+  },
+});

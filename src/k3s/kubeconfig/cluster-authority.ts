@@ -1,0 +1,23 @@
+import { askEach } from '../../engine/fact.ts';
+import { unchanged } from '../../engine/step.ts';
+import { nodeStep } from '../node/node-step.ts';
+import { serverKubeconfig } from './facts/kubeconfig.ts';
+import { authorityOf } from './rules/kubeconfig.ts';
+
+/** `k3s_kubeconfig` needs it to recognize the context of a cluster that has been removed by then. */
+export const k3sClusterAuthorityStep = nodeStep({
+  name: 'k3s_cluster_authority',
+  summary:
+    'Reads the certificate of the authority that identifies the cluster in kubeconfigs. `register` keeps it as `authority`. Changes nothing.',
+  examples: ['- k3s_cluster_authority:\n  register: cluster\n  run_once: true\n'],
+  readsOnly: true,
+  look: (node) => ({ kubeconfigs: askEach(node.servers, serverKubeconfig) }),
+  plan({ kubeconfigs }) {
+    const [authority] = [...kubeconfigs.values()].flatMap((text) =>
+      text === undefined ? [] : (authorityOf(text.reveal(), 'default') ?? []),
+    );
+    return authority === undefined
+      ? unchanged('no server has a kubeconfig')
+      : unchanged('a server has a kubeconfig', { authority });
+  },
+});

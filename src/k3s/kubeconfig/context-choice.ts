@@ -1,0 +1,107 @@
+import type { HostView } from '../../engine/step.ts';
+import { contextNames } from '../inventory/own-names.ts';
+import {
+  clientUrl,
+  endpointPort,
+  endpointUrl,
+  httpsUrl,
+  listenPortOf,
+  serverAddresses,
+} from '../node/api-address.ts';
+import type { K3sNodeView } from '../node/node.ts';
+import { type LocalKubeconfig, localOf } from './facts/local-kubeconfig.ts';
+import { authorityOf, hasEntry } from './rules/kubeconfig.ts';
+import { type ReachedCluster, reachedThrough } from './rules/kubeconfig-clusters.ts';
+
+/** What a kubeconfig can know a cluster by. */
+export interface Identity {
+  /** The names that its context can have, the best one first. */
+  readonly names: readonly string[];
+  /** Its CAs in base64. */
+  readonly authorities: readonly string[];
+  /** `HOST:PORT` of its API. */
+  readonly addresses: ReadonlySet<string>;
+}
+
+export function identityOf(node: K3sNodeView, host: HostView, authorities: readonly string[]): Identity {
+  const { cluster, peer, settings, servers } = node;
+  const ports = new Set([endpointPort(node), ...servers.map((server) => listenPortOf(peer(server)))]);
+  const own = serverAddresses(node).flatMap((address) => [...ports].map((port) => httpsUrl(address, port)));
+  return {
+    names: contextNames(host.fleet, cluster, settings.clusterContext),
+    authorities,
+    addresses: new Set([clientUrl(node), endpointUrl(node), ...own].map(hostAndPort)),
+  };
+}
+
+export interface Choice {
+  /** `undefined` if other clusters have all names. */
+  readonly name: string | undefined;
+  /** The file to which the context belongs. */
+  readonly local: LocalKubeconfig;
+  /** The other cluster that has the best name. */
+  readonly taken: ReachedCluster | undefined;
+}
+
+/**
+ * The name under which a cluster is in the kubeconfig, or can be added to it without a change to the way to another cluster. Other
+ * clusters are known by their CA. But a cluster that was installed anew has a new one too: so an entry with one of this cluster's own
+ * addresses is taken for its own, from before.
+ */
+export function chooseContext(all: LocalKubeconfig, identity: Identity): Choice {
+  const found = identity.names.map((name, index) => {
+    const local = localOf(name, all);
+    const reached = reachedThrough(local.text?.reveal() ?? '', name);
+    const other = reached.find((one) => !hasAuthority(one, identity) && !isAtAddress(one, identity));
+    return { name, local, other, rank: other !== undefined ? 0 : rankOf(reached, identity, index === 0) };
+  });
+  const [best] = found.toSorted((one, two) => two.rank - one.rank);
+  if (best === undefined) throw new Error('a cluster has at least one name');
+  const { name, local, rank } = best;
+  return { name: rank === 0 ? undefined : name, local, taken: found[0]?.other };
+}
+
+/**
+ * How well a name suits that no other cluster has. A context that the user made for this cluster may have one of the lesser names: it
+ * is left alone while the best name is free, unless it looks like one that fleet wrote.
+ */
+function rankOf(reached: readonly ReachedCluster[], identity: Identity, isBest: boolean): number {
+  const isOwn = reached.some((one) => hasAuthority(one, identity));
+  if (isBest) return isOwn ? 6 : reached.length > 0 ? 4 : 3;
+  if (isOwn && reached.every((one) => isAtAddress(one, identity))) return 5;
+  return reached.length > 0 ? 2 : 1;
+}
+
+/** A context in the kubeconfig that has one of the names of a cluster. */
+export interface ContextThere {
+  readonly name: string;
+  readonly path: string;
+  readonly authority: string | undefined;
+  readonly isAtOwnAddress: boolean;
+}
+
+export function contextsThere(all: LocalKubeconfig, identity: Identity): readonly ContextThere[] {
+  return identity.names.flatMap((name) => {
+    const { path, text } = localOf(name, all);
+    if (text === undefined || !hasEntry(text.reveal(), name)) return [];
+    const isAtOwnAddress = reachedThrough(text.reveal(), name).some((one) => isAtAddress(one, identity));
+    return { name, path, authority: authorityOf(text.reveal(), name), isAtOwnAddress };
+  });
+}
+
+function hasAuthority({ authority }: ReachedCluster, { authorities }: Identity): boolean {
+  return authority !== undefined && authorities.includes(authority);
+}
+
+function isAtAddress({ server }: ReachedCluster, { addresses }: Identity): boolean {
+  return server !== undefined && addresses.has(hostAndPort(server));
+}
+
+function hostAndPort(url: string): string {
+  try {
+    const { host, port, protocol } = new URL(url);
+    return port === '' ? `${host}:${protocol === 'http:' ? 80 : 443}` : host;
+  } catch {
+    return url;
+  }
+}

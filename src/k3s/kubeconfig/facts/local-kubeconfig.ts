@@ -1,0 +1,99 @@
+import { readFile } from 'node:fs/promises';
+import { delimiter, join, resolve } from 'node:path';
+import { FleetError } from '../../../core/errors.ts';
+import { expandHome, homeFolder } from '../../../core/local-system.ts';
+import { Secret } from '../../../core/secret.ts';
+import { whyFailed } from '../../../core/system-failure.ts';
+import { decodeWhole, NotText } from '../../../core/user-text.ts';
+import type { ControlFact } from '../../../engine/fact.ts';
+import { hasEntry } from '../rules/kubeconfig.ts';
+import { wholeKubeconfig } from '../rules/whole-kubeconfig.ts';
+
+interface KubeconfigFile {
+  readonly path: string;
+  /** `undefined` if there is no such file yet. */
+  readonly text: Secret | undefined;
+}
+
+/** The file on the control node to which a context belongs. */
+export interface LocalKubeconfig extends KubeconfigFile {
+  /** Another of the files that kubectl reads has a current context. */
+  readonly currentElsewhere?: true;
+  /** All files that kubectl reads, if there are several. */
+  readonly files?: readonly KubeconfigFile[];
+}
+
+/**
+ * The files that kubectl reads on this machine, the most important first: the setting, or else KUBECONFIG, or else ~/.kube/config.
+ * @see https://kubernetes.io/docs/concepts/configuration/organize-cluster-access-kubeconfig/
+ */
+export function kubeconfigFiles(
+  setting: string | undefined,
+  env: string | undefined = process.env.KUBECONFIG,
+): readonly string[] {
+  if (setting !== undefined) return [resolve(expandHome(setting))];
+  const files = (env ?? '').split(delimiter).filter((file) => file !== '');
+  return files.length === 0
+    ? [join(homeFolder(), '.kube', 'config')]
+    : [...new Set(files.map((file) => resolve(file)))];
+}
+
+export function localKubeconfig(files: readonly string[], context: string): ControlFact<LocalKubeconfig> {
+  return {
+    key: `local-kubeconfig:${context} ${files.join(delimiter)}`,
+    read: async () =>
+      fileOf(context, await Promise.all(files.map(async (path) => ({ path, text: await textOf(path) })))),
+  };
+}
+
+/** The file of another context. */
+export function localOf(context: string, { files, path, text, ...more }: LocalKubeconfig): LocalKubeconfig {
+  return files === undefined ? { path, text, ...more } : fileOf(context, files);
+}
+
+/** The same files after one of them was saved. */
+export function withSaved(local: LocalKubeconfig, path: string, text: Secret | undefined): LocalKubeconfig {
+  const files = local.files?.map((file) => (file.path === path ? { path, text } : file));
+  return { ...local, ...(local.path === path ? { text } : {}), ...(files === undefined ? {} : { files }) };
+}
+
+/**
+ * Finds the file as kubectl does: the first one with entries of the context, or else the first that exists, or else the last.
+ * Source: `ModifyConfig` and `GetDefaultFilename` in tools/clientcmd of client-go.
+ */
+function fileOf(context: string, files: readonly KubeconfigFile[]): LocalKubeconfig {
+  const [only, another] = files;
+  // A kubeconfig of a thousand clusters takes long to read.
+  if (only !== undefined && another === undefined) return only;
+  const chosen =
+    files.find(({ text }) => text !== undefined && hasEntry(text.reveal(), context)) ??
+    files.find(({ text }) => text !== undefined) ??
+    files.at(-1);
+  if (chosen === undefined) throw new Error('no file was named');
+  const currentElsewhere = files.some((one) => one !== chosen && hasCurrent(one.text));
+  return { ...chosen, ...(currentElsewhere ? { currentElsewhere } : {}), files };
+}
+
+function hasCurrent(text: Secret | undefined): boolean {
+  return text !== undefined && wholeKubeconfig(text.reveal()).current !== '';
+}
+
+async function textOf(path: string): Promise<Secret | undefined> {
+  try {
+    return new Secret(decodeWhole(await readFile(path)));
+  } catch (cause) {
+    if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    throw new FleetError(
+      {
+        code: 'FILE_UNREADABLE',
+        message: `cannot read ${path}: ${cause instanceof NotText ? `it is ${cause.message}` : whyFailed(cause)}`,
+        where: { file: path },
+        fix:
+          cause instanceof NotText
+            ? cause.fix
+            : 'Check the file and its permissions, or set kubeconfig to another path.',
+      },
+      { cause },
+    );
+  }
+}

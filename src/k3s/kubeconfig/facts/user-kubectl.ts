@@ -1,0 +1,41 @@
+import { sh } from '../../../core/shell.ts';
+import type { Fact } from '../../../engine/fact.ts';
+
+/** The kubectl settings of a user on a server. */
+export interface UserKubectl {
+  readonly group: string;
+  readonly home: string;
+  /** Of ~/.kube/config; empty if there is none. */
+  readonly configSha256: string;
+  /** ~/.kube/config has a cluster that is not the one of this server. */
+  readonly hasOtherClusters?: true;
+  /** The text of ~/.bashrc. */
+  readonly profile: string;
+}
+
+/** `undefined` if there is no such user. Source: `getent passwd`, or else /etc/passwd. */
+export function userKubectl(name: string): Fact<UserKubectl | undefined> {
+  return {
+    key: `user-kubectl:${name}`,
+    sh: sh`name=${name}; entry=$(getent passwd "$name" 2> /dev/null || grep "^$name:" /etc/passwd) || exit 0
+home=$(echo "$entry" | cut -d: -f6); id -gn "$name"; echo "$home"
+if [ -e "$home/.kube/config" ]; then
+  sum=$(sha256sum < "$home/.kube/config"); others=
+  if grep -E '^[ -]*server:' "$home/.kube/config" | grep -Eqv '//(127\\.0\\.0\\.1|\\[::1\\]):'; then others=others; fi
+  echo "\${sum%% *} $others"
+else echo; fi
+cat "$home/.bashrc" 2> /dev/null; true`,
+    parse: ({ stdout }) => {
+      const [group = '', home, config = '', ...profile] = stdout.split('\n');
+      if (home === undefined || home === '') return undefined;
+      const [configSha256 = '', others] = config.split(' ');
+      return {
+        group,
+        home,
+        configSha256,
+        ...(others === 'others' ? { hasOtherClusters: true } : {}),
+        profile: profile.join('\n'),
+      };
+    },
+  };
+}

@@ -1,0 +1,237 @@
+import { Type } from '@sinclair/typebox';
+import { choice, optional, text } from '../../ansible/steps/arguments.ts';
+import { FleetError, usageError } from '../../core/errors.ts';
+import { Secret } from '../../core/secret.ts';
+import { quote } from '../../core/shell.ts';
+import { whyFailed } from '../../core/system-failure.ts';
+import type { Save } from '../../engine/action.ts';
+import { askControl, askEach } from '../../engine/fact.ts';
+import {
+  change,
+  defineStep,
+  type HostView,
+  type Notice,
+  type Plan,
+  refuse,
+  unchanged,
+  unchangedBut,
+} from '../../engine/step.ts';
+import { clientUrl, k3sNode } from '../node/node.ts';
+import {
+  type Choice,
+  type ContextThere,
+  chooseContext,
+  contextsThere,
+  identityOf,
+} from './context-choice.ts';
+import { serverKubeconfig } from './facts/kubeconfig.ts';
+import {
+  kubeconfigFiles,
+  type LocalKubeconfig,
+  localKubeconfig,
+  localOf,
+  withSaved,
+} from './facts/local-kubeconfig.ts';
+import {
+  authorityOf,
+  describes,
+  entryFromK3s,
+  hasEntry,
+  mergeKubeconfig,
+  withoutCluster,
+} from './rules/kubeconfig.ts';
+import type { ReachedCluster } from './rules/kubeconfig-clusters.ts';
+
+interface Seen {
+  readonly remote: ReadonlyMap<string, Secret | undefined>;
+  readonly local: LocalKubeconfig;
+}
+
+const args = Type.Object(
+  {
+    state: optional(
+      choice(
+        ['present', 'absent', 'free'],
+        'Whether the file contains the cluster. With `absent`, fleet asks the servers whether the context is theirs; once k3s is removed, `authority` must say so. With `free` nothing is changed, and the step fails if the name belongs to another cluster. Default present.',
+      ),
+    ),
+    authority: optional(
+      text('With state: absent, what k3s_cluster_authority read before k3s was removed. May be empty.'),
+    ),
+  },
+  { additionalProperties: false },
+);
+
+export const k3sKubeconfigStep = defineStep<typeof args, Seen>({
+  name: 'k3s_kubeconfig',
+  writesLocally: true,
+  summary:
+    'The kubeconfig on the control node contains the cluster under the name cluster_context, with the address api_vip or api_endpoint. The rest of the file stays as it is.',
+  args,
+  examples: ['- k3s_kubeconfig:\n  run_once: true\n'],
+  look(_args, host) {
+    const node = k3sNode(host);
+    return {
+      remote: askEach(node.servers, serverKubeconfig),
+      local: askControl(
+        localKubeconfig(kubeconfigFiles(node.settings.kubeconfig), node.settings.clusterContext),
+      ),
+    };
+  },
+  plan(seen, args, host): Plan<Seen> {
+    if (args.state === 'absent') return withoutContext(seen, host, args.authority ?? '');
+    const node = k3sNode(host);
+    const url = clientUrl(node);
+    const identity = identityOf(node, host, authoritiesIn([...seen.remote.values()]));
+    const chosen = chooseContext(seen.local, identity);
+    if (chosen.name === undefined) return refuse(...contextTaken(chosen, url));
+    if (args.state === 'free') return unchanged(`no other cluster has the context ${chosen.name}`);
+    const remote = [...seen.remote.values()].find((one) => one !== undefined);
+    if (remote === undefined) {
+      return refuse('no server has a kubeconfig yet', 'Install the servers first: fleet up.');
+    }
+    const entry = entryFromK3s(remote.reveal(), node.settings.clusterContext, url);
+    if (entry === undefined) {
+      return refuse(
+        'the kubeconfig of the server contains no cluster',
+        'Check /etc/rancher/k3s/k3s.yaml on the servers.',
+      );
+    }
+    const { name, taken } = chosen;
+    const { path, text, currentElsewhere } = chosen.local;
+    const mayBeCurrent = currentElsewhere !== true;
+    if (describes(text?.reveal(), { ...entry, name }, mayBeCurrent))
+      return unchanged(`${path} has the context ${name}`);
+    const merged = (now: Secret | undefined): Secret => {
+      // Another run may have added its cluster since. Then the step decides anew.
+      const still = chooseContext(withSaved(seen.local, path, now), identity);
+      if (still.name !== name) {
+        const [message, fix, code] = contextTaken(still, url);
+        throw new FleetError({ code: still.name === undefined ? code : 'CHANGED_MEANWHILE', message, fix });
+      }
+      try {
+        return new Secret(mergeKubeconfig(now?.reveal(), { ...entry, name }, mayBeCurrent));
+      } catch (thrown) {
+        throw usageError({
+          code: 'KUBECONFIG_FAULT',
+          message: `kubectl cannot use ${path}: ${whyFailed(thrown)}`,
+          where: { file: path },
+          fix: 'Correct or move the file, or set kubeconfig to another path; then run fleet kubeconfig.',
+          cause: thrown,
+        });
+      }
+    };
+    try {
+      return change(
+        whatIsMissing(chosen.local, name, authoritiesIn([remote])),
+        [{ kind: 'save', path, content: merged, mode: '0600', backup: true }],
+        {
+          diff: [{ subject: path, before: undefined, after: `context ${name} at ${url}\n` }],
+          after: { local: withSaved(seen.local, path, merged(text)) },
+          ...(taken === undefined || hasEntry(text?.reveal() ?? '', name)
+            ? {}
+            : { warning: calledOtherwise(path, name, taken) }),
+        },
+      );
+    } catch (thrown) {
+      if (!(thrown instanceof FleetError)) throw thrown;
+      return refuse(thrown.message, thrown.fix ?? '', thrown.code);
+    }
+  },
+});
+
+function whatIsMissing(
+  { path, text }: LocalKubeconfig,
+  name: string,
+  authorities: readonly string[],
+): string {
+  if (text === undefined) return `${path} does not exist`;
+  const authority = authorityOf(text.reveal(), name);
+  return authority === undefined || authorities.includes(authority)
+    ? `${path} has no context ${name}, or one with other values`
+    : `the context ${name} in ${path} has another CA, from an earlier installation or before a rotation`;
+}
+
+/** Why a cluster cannot be added, what to do, and the code of the error. */
+function contextTaken({ local, taken }: Choice, url: string): [because: string, fix: string, code: string] {
+  const { context = '', server = 'an unknown address' } = taken ?? {};
+  return [
+    `the context ${context} in ${local.path} belongs to another cluster, at ${server}; this one is at ${url}`,
+    `Set cluster_context to another name. If the other cluster is gone: kubectl config delete-context ${quote(context)} --kubeconfig ${quote(local.path)}`,
+    'CONTEXT_TAKEN',
+  ];
+}
+
+function calledOtherwise(path: string, name: string, { context, server }: ReachedCluster): Notice {
+  return {
+    code: 'CONTEXT_NAMED',
+    message: `the context ${context} in ${path} belongs to another cluster, at ${server ?? 'an unknown address'}, so that of this one is called ${name}`,
+    fix: `kubectl --kubeconfig ${quote(path)} --context ${quote(name)} get nodes. To choose the name, set cluster_context.`,
+  };
+}
+
+/**
+ * Keeps contexts of the same names that belong to other clusters, and that of this cluster as long as one of its servers stays.
+ */
+function withoutContext(seen: Seen, host: HostView, knownAuthority: string): Plan<Seen> {
+  const node = k3sNode(host);
+  const { clusterContext } = node.settings;
+  const authorities = [
+    ...(knownAuthority === '' ? [] : [knownAuthority]),
+    ...authoritiesIn([...seen.remote.values()]),
+  ];
+  const identity = identityOf(node, host, authorities);
+  const there = contextsThere(seen.local, identity);
+  const [first] = there;
+  if (first === undefined) return unchanged(`${seen.local.path} has no context ${clusterContext}`);
+  const staying = node.servers.filter((server) => !isInPlay(host, server));
+  if (staying.length > 0) return unchanged(`the cluster continues on ${staying.join(', ')}`);
+  if (authorities.length === 0) {
+    const { name, path } = there.find(({ isAtOwnAddress }) => isAtOwnAddress) ?? first;
+    return unchangedBut('no server can confirm that the context is of this cluster', {
+      code: 'CONTEXT_LEFT',
+      message: `${path} still has a context ${name}. fleet kept it, because no server has a kubeconfig any more that shows whether it belongs to this cluster`,
+      fix: `If it does: kubectl config delete-context ${name}`,
+    });
+  }
+  const [own, ...more] = there.filter(
+    ({ name, authority, isAtOwnAddress }) =>
+      (name === clusterContext || isAtOwnAddress) &&
+      authority !== undefined &&
+      authorities.includes(authority),
+  );
+  if (own === undefined)
+    return unchanged(`the context ${first.name} in ${first.path} belongs to another cluster`);
+  const removal = ({ name, path }: ContextThere): Save => ({
+    kind: 'save',
+    path,
+    content: (now) => new Secret(withoutCluster(now?.reveal() ?? '', name) ?? now?.reveal() ?? ''),
+    mode: '0600',
+    backup: true,
+  });
+  return change(`${own.path} has the context ${own.name}`, [removal(own), ...more.map(removal)], {
+    diff: [own, ...more].map(({ name, path }) => ({
+      subject: path,
+      before: `context ${name}\n`,
+      after: undefined,
+    })),
+    after: {
+      local: [own, ...more].reduce((local, { name, path }) => {
+        const text = localOf(name, local).text?.reveal() ?? '';
+        return withSaved(local, path, new Secret(withoutCluster(text, name) ?? text));
+      }, seen.local),
+    },
+  });
+}
+
+function authoritiesIn(kubeconfigs: readonly (Secret | undefined)[]): readonly string[] {
+  return kubeconfigs.flatMap((text) =>
+    text === undefined ? [] : (authorityOf(text.reveal(), 'default') ?? []),
+  );
+}
+
+/** Whether the play includes a host: `--limit` excludes some. */
+function isInPlay(host: HostView, name: string): boolean {
+  const names = host.vars.get('ansible_play_hosts_all');
+  return !Array.isArray(names) || names.includes(name);
+}

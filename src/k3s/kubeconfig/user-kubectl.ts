@@ -1,0 +1,148 @@
+import { posix } from 'node:path';
+import { Type } from '@sinclair/typebox';
+import { sha256Of, touchesOfPath } from '../../ansible/facts/file.ts';
+import { choice, optional } from '../../ansible/steps/arguments.ts';
+import type { Secret } from '../../core/secret.ts';
+import { sh } from '../../core/shell.ts';
+import { changedMeanwhile } from '../../engine/action.ts';
+import { ask } from '../../engine/fact.ts';
+import { change, defineStep, type Plan, unchanged } from '../../engine/step.ts';
+import type { InUse } from '../facts/in-use.ts';
+import { k3sNode, loginName } from '../node/node.ts';
+import { askService } from '../node/questions.ts';
+import { serverKubeconfig } from './facts/kubeconfig.ts';
+import { type UserKubectl, userKubectl } from './facts/user-kubectl.ts';
+
+interface Seen {
+  readonly user: UserKubectl | undefined;
+  readonly kubeconfig: Secret | undefined;
+  /**
+   * k3s writes the kubeconfig when it starts. If a plan cannot predict the start, it cannot predict the file either.
+   */
+  readonly service: InUse;
+}
+
+const args = Type.Object(
+  { state: optional(choice(['present', 'absent'], 'Whether the user can use kubectl. Default present.')) },
+  { additionalProperties: false },
+);
+
+const exportLine = 'export KUBECONFIG=~/.kube/config';
+
+/**
+ * Like user_kubectl of k3s-ansible, but without its completion line in .bashrc, which starts kubectl for each ssh
+ * command.
+ */
+export const k3sUserKubectlStep = defineStep<typeof args, Seen>({
+  name: 'k3s_user_kubectl',
+  summary:
+    'The login user of a server can use kubectl there, with a copy of the kubeconfig in ~/.kube/config.',
+  args,
+  examples: ['- k3s_user_kubectl:\n', '- k3s_user_kubectl: {state: absent}\n'],
+  look(_args, host) {
+    const node = k3sNode(host);
+    return {
+      user: ask(userKubectl(loginName(host))),
+      kubeconfig: ask(serverKubeconfig),
+      service: askService(node),
+    };
+  },
+  plan(seen, args, host): Plan<Seen> {
+    const { role, settings } = k3sNode(host);
+    const name = loginName(host);
+    const { user, kubeconfig } = seen;
+    const isAbsent = args.state === 'absent';
+    if (role !== 'server' || (!settings.userKubectl && !isAbsent)) return unchanged('user_kubectl is off');
+    if (name === 'root') return unchanged('root needs no copy');
+    if (user === undefined) return unchanged(`there is no user ${name}`);
+    if (isAbsent) return withoutCopy(user, kubeconfig, name);
+    if (kubeconfig === undefined) return unchanged('the server has no kubeconfig yet');
+    const wanted = sha256Of(kubeconfig.reveal());
+    const config = posix.join(user.home, '.kube', 'config');
+    const profile = posix.join(user.home, '.bashrc');
+    const rightConfig = user.configSha256 === wanted;
+    const rightProfile = user.profile.split('\n').includes(exportLine);
+    if (rightConfig && rightProfile) return unchanged(`${name} can use kubectl`);
+    const owned = { owner: name, group: user.group } as const;
+    const text = `${user.profile === '' || user.profile.endsWith('\n') ? user.profile : `${user.profile}\n`}${exportLine}\n`;
+    return change(
+      rightConfig ? `${profile} does not set KUBECONFIG` : `${config} is not the server's kubeconfig`,
+      [
+        {
+          kind: 'run',
+          what: `make ${posix.dirname(config)}`,
+          script: sh`[ -d ${posix.dirname(config)} ] || install -d -m 0700 -o ${name} -g ${user.group} ${posix.dirname(config)}`,
+        },
+        ...(rightConfig
+          ? []
+          : [
+              {
+                kind: 'write' as const,
+                path: config,
+                content: kubeconfig,
+                mode: '0600',
+                ...owned,
+                backup: user.hasOtherClusters === true,
+              },
+            ]),
+        ...(rightProfile
+          ? []
+          : [{ kind: 'write' as const, path: profile, content: text, mode: '0644', ...owned }]),
+      ],
+      {
+        touches: [...touchesOfPath(config), ...touchesOfPath(profile)],
+        after: { user: { group: user.group, home: user.home, configSha256: wanted, profile: text } },
+      },
+    );
+  },
+});
+
+/**
+ * Removes only the copy of the server's kubeconfig and the line in .bashrc. This must happen before k3s is removed,
+ * because the copy is recognized by the server's file.
+ */
+function withoutCopy(user: UserKubectl, kubeconfig: Secret | undefined, name: string): Plan<Seen> {
+  const config = posix.join(user.home, '.kube', 'config');
+  const profile = posix.join(user.home, '.bashrc');
+  if (user.configSha256 === '') return unchanged(`${name} has no kubeconfig`);
+  if (kubeconfig === undefined || user.configSha256 !== sha256Of(kubeconfig.reveal()))
+    return unchanged(`${config} is not a copy of the server's kubeconfig`);
+  const lines = user.profile.split('\n');
+  const kept = lines.filter((line) => line !== exportLine).join('\n');
+  return change(
+    `${config} is a copy of the kubeconfig of this server`,
+    [
+      {
+        kind: 'run',
+        what: `remove ${config}`,
+        danger: 'none',
+        checksFirst: true,
+        script: sh`[ ! -e ${config} ] || { sum=$(sha256sum < ${config}) && [ "\${sum%% *}" = ${user.configSha256} ]; } || exit ${changedMeanwhile}
+rm -f ${config}`,
+      },
+      {
+        kind: 'run',
+        what: `remove ${posix.dirname(config)} if it is empty`,
+        script: sh`rmdir ${posix.dirname(config)} 2> /dev/null; true`,
+      },
+      ...(kept === user.profile
+        ? []
+        : [
+            kept === ''
+              ? { kind: 'remove' as const, path: profile, danger: 'none' as const }
+              : {
+                  kind: 'write' as const,
+                  path: profile,
+                  content: kept,
+                  mode: '0644',
+                  owner: name,
+                  group: user.group,
+                },
+          ]),
+    ],
+    {
+      touches: [...touchesOfPath(config), ...touchesOfPath(profile)],
+      after: { user: { ...user, configSha256: '', profile: kept } },
+    },
+  );
+}

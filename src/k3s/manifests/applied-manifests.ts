@@ -1,0 +1,172 @@
+import { basename } from 'node:path';
+import { Type } from '@sinclair/typebox';
+import { type FileDigests, fileDigests } from '../../ansible/facts/file-digests.ts';
+import { choice, optional } from '../../ansible/steps/arguments.ts';
+import type { Fault } from '../../core/errors.ts';
+import { oncePer } from '../../core/once-per.ts';
+import { sh } from '../../core/shell.ts';
+import { scaled } from '../../core/timeout-factor.ts';
+import { type Wait, waitUntil } from '../../engine/action.ts';
+import { ask, askControl } from '../../engine/fact.ts';
+import { change, defineStep, type HostView, type Plan, unchanged } from '../../engine/step.ts';
+import { manifestsFolder } from '../node/manifests-folder.ts';
+import { k3sNode } from '../node/node.ts';
+import { disabledComponents } from '../rules/addons.ts';
+import {
+  airgapManifests,
+  type LocalManifest,
+  type LocalManifests,
+  localManifests,
+  manifestErrors,
+} from './facts/local-manifests.ts';
+import { type ManifestState, type ManifestStates, manifestStates } from './facts/manifest-states.ts';
+import { failureGraceS } from './rules/manifest-failures.ts';
+import { parseManifest } from './rules/manifest-objects.ts';
+
+const args = Type.Object(
+  {
+    state: optional(
+      choice(
+        ['applied', 'checked'],
+        'With `checked` the cluster is not asked: the step fails if k3s could not parse a manifest that is new or changed. Default applied.',
+      ),
+    ),
+  },
+  { additionalProperties: false },
+);
+
+interface Observed {
+  readonly local?: LocalManifests;
+  readonly airgap?: LocalManifests;
+  readonly digests?: FileDigests;
+  readonly states?: ManifestStates;
+}
+
+/** Runs on one server of the cluster, after the charts, whose namespaces and kinds a manifest may need: `run_once`. */
+export const k3sAppliedManifestsStep = defineStep<typeof args, Observed>({
+  name: 'k3s_applied_manifests',
+  summary:
+    "k3s has applied the manifests that `k3s_manifests` wrote. Waits for that, at most node_ready_timeout, and fails with k3s' own reason.",
+  args,
+  examples: [
+    '- k3s_applied_manifests:\n  run_once: true\n',
+    '- k3s_applied_manifests: {state: checked}\n  run_once: true\n',
+  ],
+  look({ state }, host) {
+    const { role, settings } = k3sNode(host);
+    if (role !== 'server' || (settings.extraManifests.length === 0 && settings.airgapDir === undefined))
+      return {};
+    const directory = manifestsFolder(host);
+    return {
+      local: askControl(localManifests(settings.extraManifests, host)),
+      airgap: askControl(airgapManifests(settings.airgapDir)),
+      ...(state === 'checked'
+        ? { digests: ask(fileDigests(directory)) }
+        : { states: ask(manifestStates(directory)) }),
+    };
+  },
+  plan({ local = [], airgap = [], digests, states }, _args, host): Plan<Observed> {
+    const desired = [...local, ...airgap];
+    if (desired.length === 0) return unchanged('there are no extra manifests');
+    if (states === undefined) {
+      // For a file that is in place already, k3s' verdict counts.
+      const changed = desired.filter(({ path, sha256 }) => digests?.get(basename(path)) !== sha256);
+      const [error] = changed.flatMap(manifestErrors);
+      if (error !== undefined) throw error;
+      return unchanged('k3s can parse the manifests');
+    }
+    const isPlan = host.vars.get('ansible_check_mode') === true;
+    if ('unavailable' in states) {
+      const because = `the API does not answer: ${states.unavailable}`;
+      return isPlan
+        ? unchanged(because)
+        : change(because, [appliedWait(desired, host)], { changesNothing: true });
+    }
+    const unapplied = unappliedIn(states.manifests, desired);
+    const hasFailed = unapplied.some(({ state }) => state === 'failed');
+    if (unapplied.length === 0) return unchanged('k3s has applied all manifests');
+    if (isPlan && !hasFailed) return unchanged(describedManifests(unapplied));
+    const paths = unapplied.map(({ name }) => `${manifestsFolder(host)}/${name}`);
+    const applied = states.manifests.map(({ name }) => ({ name, state: 'applied', reason: '' }) as const);
+    return change(
+      describedManifests(unapplied),
+      [
+        // k3s ignores a file whose time is unchanged, even if its Addon was deleted. And earlier failures no longer count.
+        {
+          kind: 'run',
+          what: `have k3s apply ${unapplied.map(({ name }) => name).join(', ')}`,
+          danger: 'none',
+          script: sh`touch -c ${paths}`,
+        },
+        appliedWait(desired, host),
+      ],
+      {
+        touches: ['kubernetes:*'],
+        after: { states: { manifests: applied } },
+        ...(hasFailed ? {} : { changesNothing: true as const }),
+      },
+    );
+  },
+});
+
+function unappliedIn(states: readonly ManifestState[], desired: LocalManifests): readonly ManifestState[] {
+  return states.filter(
+    ({ name, state }) => state !== 'applied' && desired.some(({ path }) => basename(path) === name),
+  );
+}
+
+export function manifestFailure(message: string): Pick<Fault, 'code' | 'message' | 'fix'> {
+  return {
+    code: 'MANIFEST_FAILED',
+    message,
+    fix: 'Correct the manifest, or create the namespace or CustomResourceDefinition that it needs, and run fleet up. k3s tries again every 15 s: kubectl describe addons -n kube-system',
+  };
+}
+
+export function describedManifests(states: readonly ManifestState[]): string {
+  return states
+    .map(({ name, state, reason }) =>
+      state === 'failed' ? `k3s cannot apply ${name}: ${reason}` : `k3s has not applied ${name} yet`,
+    )
+    .join('; ');
+}
+
+/** k3s needs up to 15 s to notice a file, however short node_ready_timeout is. */
+const minTimeoutS = 60;
+
+const objectsOf = oncePer(({ content }: LocalManifest) => parseManifest(content).objects);
+
+function appliedWait(desired: LocalManifests, host: HostView): Wait {
+  const { settings, config, extraArgs } = k3sNode(host);
+  const failingSince = new Map<string, number>();
+  const isFinal = ({ name, reason }: ManifestState): boolean => {
+    const since = failingSince.get(name) ?? Date.now();
+    failingSince.set(name, since);
+    const own = desired.filter(({ path }) => basename(path) === name);
+    const graceS = failureGraceS(
+      reason,
+      own.flatMap((one) => objectsOf(one)),
+      {
+        others: desired.filter((one) => !own.includes(one)).flatMap((one) => objectsOf(one)),
+        hasCharts: settings.charts.length > 0,
+        hasTraefik: !disabledComponents(config, extraArgs).has('traefik'),
+      },
+    );
+    return Date.now() - since >= scaled(graceS * 1000);
+  };
+  return waitUntil({
+    what: 'k3s to apply the manifests',
+    fact: manifestStates(manifestsFolder(host)),
+    holds: (states) =>
+      'unavailable' in states
+        ? states.unavailable
+        : describedManifests(unappliedIn(states.manifests, desired)) || true,
+    hopeless: (states) => {
+      if ('unavailable' in states) return undefined;
+      const failed = unappliedIn(states.manifests, desired).filter(({ state }) => state === 'failed');
+      return describedManifests(failed.filter(isFinal)) || undefined;
+    },
+    fault: manifestFailure,
+    deadlineMs: Math.max(settings.nodeReadyTimeoutS, minTimeoutS) * 1000,
+  });
+}

@@ -1,0 +1,140 @@
+import { linesOf } from '../../../ansible/facts/answer-lines.ts';
+import { sh } from '../../../core/shell.ts';
+import { scaled } from '../../../core/timeout-factor.ts';
+import type { Fact } from '../../../engine/fact.ts';
+import type { Answer } from '../../../ssh/connection.ts';
+import { lined, tabbed } from '../../charts/facts/helm-charts.ts';
+import { secondsOf } from '../../facts/cluster-services.ts';
+import { lastError } from '../../facts/last-error.ts';
+import { addonOf, isManifest, packagedFiles } from '../../rules/addons.ts';
+import { kubectl } from '../../rules/paths.ts';
+
+/** A file in `server/manifests`, and how far k3s' deploy controller is with it. */
+export interface ManifestState {
+  /** The file name. */
+  readonly name: string;
+  readonly state: 'applied' | 'pending' | 'failed';
+  /** k3s' own reason for a failure; empty otherwise. */
+  readonly reason: string;
+}
+
+export type ManifestStates =
+  | { readonly manifests: readonly ManifestState[] }
+  | { readonly unavailable: string };
+
+/** k3s reads the directory every 15 s, and logs a failure again each time. An older log line is about a failure that has ended. */
+const recentS = 40;
+/** A file that k3s has neither applied nor refused within this time will not be applied. */
+const overdueS = 120;
+
+const addonFields = tabbed(['{.metadata.name}', '{.spec.checksum}']);
+const eventFields = tabbed(['{.involvedObject.name}', '{.reason}', '{.lastTimestamp}', '{.message}']);
+
+/**
+ * The manifests of a server, except those of k3s itself and skipped ones. k3s writes a file's checksum to its Addon once all objects are
+ * applied. The reason for a failure comes from the log, and from events only if the log has none: Kubernetes throttles the events of an
+ * object that fails for some minutes. Without manifests the API is not asked.
+ * @param directory `server/manifests`
+ * @see https://github.com/k3s-io/k3s/blob/master/pkg/deploy/controller.go
+ */
+export function manifestStates(directory: string): Fact<ManifestStates> {
+  return {
+    key: `kubernetes:manifest-states:${directory}`,
+    sh: sh`found=
+for path in ${directory}/*; do
+  name=\${path##*/}
+  case ${` ${packagedFiles.join(' ')} `} in *" $name "*) continue ;; esac
+  [ -f "$path" ] && [ ! -e "$path.skip" ] || continue
+  sum=$(sha256sum < "$path"); found=yes
+  printf 'file %s\\t%s\\t%s\\n' "$name" "\${sum%% *}" "$(stat -L -c %Y "$path")"
+done
+[ -n "$found" ] || exit 0
+now=$(date +%s); echo "now $now"
+{ if [ -d /run/systemd/system ]; then journalctl -u k3s.service --since "@$((now - ${recentS}))" -o cat --no-pager; else tail -n 2000 /var/log/k3s.log; fi; } 2> /dev/null |
+  grep -F -e 'Failed to process config' -e AppliedManifest | tail -n 100 | sed 's/^/log /'
+get() { ${kubectl} get "$@" -n kube-system --request-timeout=${scaled(10)}s; }
+get addons.k3s.cattle.io -o jsonpath=${lined('addon', addonFields)} || exit 1
+get events --field-selector involvedObject.kind=Addon -o jsonpath=${lined('event', eventFields)}`,
+    parse: (answer) => parseManifestStates(answer, directory),
+    volatile: true,
+  };
+}
+
+/** One attempt of k3s to apply a file. Times are in seconds since 1970, by the server's clock. */
+interface Attempt {
+  readonly atS: number;
+  /** `undefined` after a success. */
+  readonly failure: string | undefined;
+}
+
+function parseManifestStates(answer: Answer, directory: string): ManifestStates {
+  if (answer.code !== 0) return { unavailable: lastError(answer) };
+  const rows = (word: string): readonly string[][] =>
+    linesOf(answer.stdout, word).map((line) => line.split('\t'));
+  const nowS = Number(linesOf(answer.stdout, 'now')[0]);
+  const checksums = new Map(rows('addon').map(([addon, checksum]) => [addon, checksum]));
+  const files = rows('file').filter(([name = '']) => isManifest(name));
+  const manifests = files.map(([name = '', sha256, modified]): ManifestState => {
+    const modifiedS = Number(modified);
+    const logged = loggedFailure(linesOf(answer.stdout, 'log'), `${directory}/${name}`);
+    const event = lastEvent(rows('event'), addonOf(name));
+    const isCurrent = logged !== undefined && logged.atS > modifiedS && nowS - logged.atS <= recentS;
+    const failed = (reason: string): ManifestState => ({
+      name,
+      state: 'failed',
+      reason: withoutContent(reason),
+    });
+    // After a start k3s applies unchanged files again, which can fail too.
+    if (checksums.get(addonOf(name)) === sha256) {
+      const isRepaired = event?.failure === undefined && (event?.atS ?? 0) >= (logged?.atS ?? 0);
+      return isCurrent && !isRepaired ? failed(logged.failure) : { name, state: 'applied', reason: '' };
+    }
+    if (isCurrent) return failed(logged.failure);
+    if (event?.failure !== undefined && event.atS > modifiedS) return failed(event.failure);
+    return nowS - modifiedS > overdueS
+      ? failed('its Addon has another checksum than the file, and k3s reports no error')
+      : { name, state: 'pending', reason: '' };
+  });
+  return { manifests };
+}
+
+/** The last attempt in the log, if it failed. One line has the errors of all files. */
+function loggedFailure(
+  log: readonly string[],
+  path: string,
+): (Attempt & { readonly failure: string }) | undefined {
+  const prefix = `failed to process ${path}: `;
+  const line = log.findLast(
+    (one) => one.includes(prefix) || one.includes(`Applied manifest at \\"${path}\\"`),
+  );
+  const [, time, quoted] = /time="([^"]+)".*? msg=("(?:[^"\\]|\\.)*")/.exec(line ?? '') ?? [];
+  const [, rest] = unquoted(quoted ?? '""').split(prefix);
+  const [failure] = rest?.split(/(?:\n|, )failed to (?:process|delete) \//) ?? [];
+  return failure === undefined ? undefined : { atS: secondsOf(time) ?? 0, failure };
+}
+
+/** Go's quoting has more escapes than JSON. */
+function unquoted(text: string): string {
+  return text
+    .slice(1, -1)
+    .replace(/\\(["\\nt])/g, (_all, letter: string) => ({ n: '\n', t: ' ' })[letter] ?? letter);
+}
+
+function lastEvent(events: readonly string[][], addon: string): Attempt | undefined {
+  return events
+    .filter(([name, reason = '']) => name === addon && /^AppliedManifest$|Failed$/.test(reason))
+    .map(([, reason, time, message = '']) => ({
+      atS: secondsOf(time) ?? 0,
+      failure: reason === 'AppliedManifest' ? undefined : message.replace(/^.*? at ".*?" failed: /, ''),
+    }))
+    .sort(
+      (one, other) =>
+        one.atS - other.atS || Number(one.failure === undefined) - Number(other.failure === undefined),
+    )
+    .at(-1);
+}
+
+/** Kubernetes quotes a whole document that has no kind, and it may be a Secret. */
+function withoutContent(reason: string): string {
+  return reason.replace(/( is missing) in '.*/s, '$1');
+}

@@ -1,0 +1,193 @@
+import { linesOf } from '../../../ansible/facts/answer-lines.ts';
+import { raw, sh } from '../../../core/shell.ts';
+import { scaled } from '../../../core/timeout-factor.ts';
+import type { Fact } from '../../../engine/fact.ts';
+import { lastError } from '../../facts/last-error.ts';
+import { writtenRecord } from '../../facts/written-files.ts';
+import { packagedFiles } from '../../rules/addons.ts';
+import { kubectl } from '../../rules/paths.ts';
+
+/** An object of the cluster, with what says whose it is. */
+export interface OwnedObject {
+  readonly apiVersion: string;
+  readonly kind: string;
+  /** Empty for objects without one. */
+  readonly namespace: string;
+  readonly name: string;
+  readonly uid: string;
+  /** The add-on of k3s that applied it, which has the name of the manifest up to the first dot; empty for other objects. */
+  readonly addon: string;
+  /** The uids of the objects that it belongs to. It is deleted with the last of them. */
+  readonly owners: readonly string[];
+  /** The Helm release that it was installed with; empty without one. */
+  readonly release: string;
+}
+
+/** A manifest on one server. `edited`: it is there, with another content than fleet gave it. */
+export interface RemovedFile {
+  readonly name: string;
+  readonly state: 'gone' | 'there' | 'edited';
+}
+
+export interface PackagedObject extends Pick<OwnedObject, 'kind' | 'name'> {
+  /** The path below `server/manifests`. */
+  readonly file: string;
+}
+
+/** What remains of manifests that fleet wrote and that are no longer wanted. */
+export interface RemovedAddons {
+  readonly files: readonly RemovedFile[];
+  readonly objects: readonly OwnedObject[];
+  readonly claims: readonly OwnedObject[];
+  /** By namespace, for the namespaces in `objects`. */
+  readonly contents: ReadonlyMap<string, readonly OwnedObject[]>;
+  /** By name of the definition, for the definitions in `objects`. */
+  readonly instances: ReadonlyMap<string, readonly OwnedObject[]>;
+  /** Objects in the manifests of k3s itself. A user's manifest may have taken them over. */
+  readonly packaged: readonly PackagedObject[];
+  /** Why the API did not answer. */
+  readonly unavailable?: string;
+}
+
+const fields = [
+  '{.apiVersion}',
+  '{.kind}',
+  '{.metadata.namespace}',
+  '{.metadata.name}',
+  '{.metadata.uid}',
+  '{.metadata.annotations.objectset\\.rio\\.cattle\\.io/owner-gvk}',
+  '{.metadata.annotations.objectset\\.rio\\.cattle\\.io/owner-name}',
+  '{.metadata.ownerReferences[*].uid}',
+  '{.metadata.annotations.meta\\.helm\\.sh/release-name}',
+  '{.metadata.deletionTimestamp}',
+].join('{"\\t"}');
+const objectLines = `{range .items[*]}${fields}{"\\n"}{end}`;
+const kindLines =
+  '{range .items[*]}{.metadata.name}{" "}{.metadata.annotations.addon\\.k3s\\.cattle\\.io/gvks}{"\\n"}{end}';
+
+const protectedKinds = raw('PersistentVolumeClaim PersistentVolume Namespace CustomResourceDefinition');
+
+/**
+ * Asks the API only if the record of this server has manifests that are not wanted. k3s notes in each Addon which kinds it applied, and
+ * in each object which Addon it belongs to; it deletes neither when the file is removed.
+ * @param folder `server/manifests`
+ * @param wanted file names
+ */
+export function removedAddons(folder: string, wanted: readonly string[]): Fact<RemovedAddons> {
+  return {
+    key: `k3s:removed-addons:${folder}:${wanted.join(':')}`,
+    sh: sh`[ -r ${writtenRecord} ] || exit 0
+addons=; last=
+while read -r _ path; do
+  case $path in ${folder}/*) ;; *) continue ;; esac
+  file=\${path#${folder}/}
+  for one in ${wanted}; do [ "$file" != "$one" ] || continue 2; done
+  [ "$file" != "$last" ] || continue
+  last=$file; addons="$addons \${file%%.*} "
+  if [ ! -f "$path" ]; then echo "gone $file"; continue; fi
+  sum=$(sha256sum < "$path")
+  if grep -qxF "\${sum%% *}  $path" ${writtenRecord}; then echo "there $file"; else echo "edited $file"; fi
+done < ${writtenRecord}
+[ -n "$addons" ] || exit 0
+get() { ${kubectl} get "$@" --ignore-not-found --request-timeout=${scaled(10)}s; }
+found=
+list() {
+  list_as=$1; shift
+  said=$(get "$@" -o jsonpath=${objectLines} 2>&1) || { printf '%s\\n' "$said" >&2; return 1; }
+  found="$found$said
+"
+  [ -z "$said" ] || printf '%s\\n' "$said" | while read -r line; do printf '%s %s\\n' "$list_as" "$line"; done
+}
+kinds=$(get addons.k3s.cattle.io -n kube-system -o jsonpath=${kindLines}) || exit 1
+kinds=$(printf '%s\\n' "$kinds" | while read -r addon of; do
+  case $addons in *" $addon "*) printf '%s\\n' "$of" | tr ';' '\\n' ;; esac
+done | sed -n 's|^\\([^/]*\\)/\\([^,]*\\), Kind=\\(.*\\)$|\\3.\\2.\\1|p' | sort -u)
+# An add-on keeps protected objects of kinds that are no longer in its file.
+kinds="$kinds ${protectedKinds}"
+if ! list object "$(printf '%s' "$kinds" | tr -s ' \\n' ,)" -A -l objectset.rio.cattle.io/hash 2> /dev/null; then
+  # A kind whose definition was deleted has no objects any more.
+  for kind in $kinds; do
+    list object "$kind" -A -l objectset.rio.cattle.io/hash 2> /dev/null && continue
+    case $said in *"have a resource type"*) ;; *) printf '%s\\n' "$said" >&2; exit 1 ;; esac
+  done
+fi
+# Those of the add-ons that are not being deleted.
+named() {
+  printf '%s' "$found" | awk -F '\\t' -v kind="$1" -v addons="$addons" '$2 == kind && $10 == "" && index(addons, " " $7 " ") { print $4 }' | sort -u
+}
+list claim persistentvolumeclaims -A || exit 1
+for file in ${packagedFiles}; do
+  [ ! -f ${folder}/"$file" ] || awk -v file="$file" '/^kind:/ { kind = $2 } /^metadata:/ { inside = 1; next }
+    /^[^ ]/ { inside = 0 } inside && /^  name:/ { print "packaged", file, kind, $2; inside = 0 }' ${folder}/"$file"
+done
+spaces=$(named Namespace)
+if [ -n "$spaces" ]; then
+  inside=$(${kubectl} api-resources --namespaced --verbs=list -o name --request-timeout=${scaled(10)}s 2> /dev/null | grep -v -e '^events' -e '\\.metrics\\.k8s\\.io$' | tr '\\n' ,)
+  for namespace in $spaces; do list "in $namespace" "\${inside%,}" -n "$namespace" || exit 1; done
+fi
+for definition in $(named CustomResourceDefinition); do
+  list "of $definition" "$definition" -A || exit 1
+done
+true`,
+    parse: (answer) => {
+      const removed = parseRemoved(answer.stdout);
+      return answer.code === 0 ? removed : { ...removed, unavailable: lastError(answer) };
+    },
+    volatile: true,
+  };
+}
+
+function parseRemoved(stdout: string): RemovedAddons {
+  return {
+    files: (['gone', 'there', 'edited'] as const).flatMap((state) =>
+      linesOf(stdout, state).map((name) => ({ name, state })),
+    ),
+    objects: linesOf(stdout, 'object').flatMap(objectIn),
+    claims: linesOf(stdout, 'claim').flatMap(objectIn),
+    contents: grouped(linesOf(stdout, 'in')),
+    instances: grouped(linesOf(stdout, 'of')),
+    packaged: linesOf(stdout, 'packaged').map((line) => {
+      const [file = '', kind = '', name = ''] = line.split(' ');
+      return { file, kind, name: name.replace(/^(["'])(.*)\1$/, '$2') };
+    }),
+  };
+}
+
+function grouped(lines: readonly string[]): ReadonlyMap<string, readonly OwnedObject[]> {
+  const groups = new Map<string, readonly OwnedObject[]>();
+  for (const line of lines) {
+    const end = line.indexOf(' ');
+    const group = line.slice(0, end);
+    groups.set(group, [...(groups.get(group) ?? []), ...objectIn(line.slice(end + 1))]);
+  }
+  return groups;
+}
+
+/** Nothing for an object that is being deleted. */
+function objectIn(line: string): readonly OwnedObject[] {
+  const [
+    apiVersion = '',
+    kind = '',
+    namespace = '',
+    name = '',
+    uid = '',
+    owner = '',
+    addon = '',
+    owners = '',
+    release = '',
+    deleted = '',
+  ] = line.split('\t');
+  if (name === '' || deleted !== '') return [];
+  return [
+    {
+      apiVersion,
+      kind,
+      namespace,
+      name,
+      uid,
+      addon: owner.endsWith('Kind=Addon') ? addon : '',
+      owners: owners.split(' ').filter((one) => one !== ''),
+      release,
+    },
+  ];
+}

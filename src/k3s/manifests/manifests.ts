@@ -1,0 +1,244 @@
+import { createHash } from 'node:crypto';
+import { basename } from 'node:path';
+import { sha256Of } from '../../ansible/facts/file.ts';
+import { type FileDigests, fileDigests } from '../../ansible/facts/file-digests.ts';
+import { sh } from '../../core/shell.ts';
+import type { Action } from '../../engine/action.ts';
+import { ask, askControl } from '../../engine/fact.ts';
+import { change, type HostView, type Notice, type Refuse, refuse, unchanged } from '../../engine/step.ts';
+import { isWritten, type WrittenFiles, withWritten, writtenFiles } from '../facts/written-files.ts';
+import { manifestsFolder } from '../node/manifests-folder.ts';
+import type { K3sNodeView } from '../node/node.ts';
+import { nodeStep } from '../node/node-step.ts';
+import { makeFolder, rootFile } from '../node/root-files.ts';
+import { recordWritten } from '../node/written-record.ts';
+import {
+  addonOf,
+  changedAddon,
+  disabledComponents,
+  isAddonOfK3s,
+  isChangedAddon,
+  isManifest,
+  isPackaged,
+  manifestFault,
+} from '../rules/addons.ts';
+import { kubectl } from '../rules/paths.ts';
+import { airgapManifests, type LocalManifests, localManifests } from './facts/local-manifests.ts';
+import { privateFiles } from './facts/private-files.ts';
+import { dataKinds } from './kept-data.ts';
+
+interface Seen {
+  readonly local: LocalManifests;
+  readonly airgap: LocalManifests;
+  readonly there: FileDigests;
+  readonly written: WrittenFiles;
+  readonly secluded: ReadonlySet<string>;
+}
+
+/**
+ * Written to every server, so that none is lost with the first one. @see
+ * https://docs.k3s.io/installation/packaged-components
+ */
+export const k3sManifestsStep = nodeStep<Seen>({
+  name: 'k3s_manifests',
+  summary:
+    'The files of extra_manifests and the manifests of airgap_dir are in server/manifests. k3s applies them whenever they change. Files that fleet wrote earlier and that are no longer wanted are removed, and `k3s_removed_manifests` deletes their objects.',
+  look: ({ settings }, host) => ({
+    local: askControl(localManifests(settings.extraManifests, host)),
+    airgap: askControl(airgapManifests(settings.airgapDir)),
+    there: ask(fileDigests(manifestsFolder(host))),
+    written: ask(writtenFiles),
+    secluded: ask(privateFiles(manifestsFolder(host))),
+  }),
+  plan(seen, node, host) {
+    const folder = manifestsFolder(host);
+    if (node.role !== 'server') return unchanged('only servers apply manifests');
+    const wanted = [...seen.local, ...seen.airgap];
+    const names = wanted.map(({ path }) => basename(path));
+    const refused = whyNotManifests(node, names);
+    if (refused !== undefined) return refused;
+    const old = oldFiles(seen, names, node, host);
+    const wrong = wanted.filter(({ path, sha256 }) => seen.there.get(basename(path)) !== sha256);
+    const ours = wanted.map(({ path, sha256 }) => ({ path: `${folder}/${basename(path)}`, sha256 }));
+    const unrecorded = ours.filter(({ path, sha256 }) => !isWritten(seen.written, path, sha256));
+    const edited = wrong.map(({ path }) => basename(path)).filter((name) => seen.there.has(name));
+    const changed = [...new Set(edited.map(addonOf))];
+    const marks = changed.map((addon) => ({
+      path: `${folder}/${changedAddon(addon)}`,
+      sha256: sha256Of(addon),
+    }));
+    const written = withWritten(seen.written, [...unrecorded, ...marks], old.forgotten);
+    const more = old.warning === undefined ? {} : { warning: old.warning };
+    const record =
+      unrecorded.length + old.forgotten.length === 0
+        ? []
+        : [makeFolder(folder, true), ...recordWritten(written)];
+    const gone = [...old.removed, ...old.setAside];
+    if (wrong.length + gone.length === 0) {
+      const because =
+        names.length === 0
+          ? 'there are no extra manifests for this node'
+          : `${names.join(', ')} are in place`;
+      const [first, ...rest] = record;
+      return first === undefined
+        ? { ...unchanged(because), ...more }
+        : change(`${because}; fleet records them as its own`, [first, ...rest], {
+            ...more,
+            changesNothing: true,
+            after: { written },
+          });
+    }
+    const reasons = [
+      ...(wrong.length === 0
+        ? []
+        : [`${wrong.map(({ path }) => basename(path)).join(', ')} not there, or different`]),
+      ...(old.removed.length === 0 ? [] : [`${old.removed.join(', ')} no longer in the inventory`]),
+      ...old.setAside.map(
+        (name) => `${name}, written by an earlier release, conflicts with ${rivalOf(name)}`,
+      ),
+    ];
+    const there = new Map([...seen.there].filter(([name]) => !gone.includes(name)));
+    for (const name of old.setAside) there.set(`${name}.skip`, seen.there.get(name) ?? '');
+    for (const { path, sha256 } of wrong) there.set(basename(path), sha256);
+    return change(
+      reasons.join('; '),
+      [
+        makeFolder(folder, true),
+        ...record.slice(1),
+        ...keepingData(changed),
+        ...wrong.map(({ path, content }) => rootFile(`${folder}/${basename(path)}`, content)),
+        ...old.removed.map((name): Action => ({ kind: 'remove', path: `${folder}/${name}` })),
+        ...old.setAside.map((name) => settingAside(folder, name)),
+        ...applyingAgain(folder, old.contested),
+      ],
+      {
+        ...more,
+        dangers: edited.map((name) => ({
+          kind: 'removes',
+          what: `delete the objects that ${name} no longer contains, except those with data`,
+          cluster: true,
+        })),
+        replaces: edited.map((name) => seen.there.get(name)).join(' '),
+        after: { there, written },
+      },
+    );
+  },
+});
+
+/** Refuses manifests that would break components of k3s or each other. */
+export function whyNotManifests(node: K3sNodeView, fileNames: readonly string[]): Refuse | undefined {
+  const fault = manifestFault(fileNames, disabledComponents(node.config, node.extraArgs));
+  return fault && refuse(fault.message, fault.fix, fault.code);
+}
+
+interface OldFiles {
+  /** Files of fleet that are no longer wanted. */
+  readonly removed: readonly string[];
+  /** Files of earlier releases, which kept no record, that replace an add-on of k3s or of the inventory. */
+  readonly setAside: readonly string[];
+  /** Paths in the record whose add-on another file has now, so that k3s deletes what is not in that file. */
+  readonly forgotten: readonly string[];
+  /** Add-ons that lose one of their files and keep another one. */
+  readonly contested: readonly string[];
+  readonly warning: Notice | undefined;
+}
+
+function oldFiles(
+  { there, written, secluded, local, airgap }: Seen,
+  wanted: readonly string[],
+  node: K3sNodeView,
+  host: HostView,
+): OldFiles {
+  const folder = manifestsFolder(host);
+  const disabled = disabledComponents(node.config, node.extraArgs);
+  const addons = new Set(wanted.map(addonOf));
+  const stale = [...written.keys()].flatMap((path) =>
+    path.startsWith(`${folder}/`) && !wanted.includes(basename(path)) && !isChangedAddon(basename(path))
+      ? [basename(path)]
+      : [],
+  );
+  const removed = stale.filter((name) => isWritten(written, `${folder}/${name}`, there.get(name)));
+  const sums = new Set([...local, ...airgap].map(({ sha256 }) => sha256));
+  const setAside: string[] = [];
+  let warning: Notice | undefined;
+  for (const [name, sha256] of there) {
+    if (wanted.includes(name) || removed.includes(name) || isPackaged(name) || !isManifest(name)) continue;
+    const refused = whyNotManifests(node, [...wanted, name]);
+    if (refused === undefined) {
+      if (stale.includes(name)) warning ??= editedNotice(folder, name, host);
+    } else if (secluded.has(name) || sums.has(sha256)) setAside.push(name);
+    else warning ??= conflictNotice(folder, name, refused, host);
+  }
+  const isContested = (name: string): boolean =>
+    addons.has(addonOf(name)) || isAddonOfK3s(addonOf(name), disabled);
+  return {
+    removed,
+    setAside,
+    forgotten: stale
+      .filter((name) => (removed.includes(name) || !there.has(name)) && isContested(name))
+      .map((name) => `${folder}/${name}`),
+    contested: [...new Set([...removed, ...setAside].filter(isContested).map(addonOf))],
+    warning,
+  };
+}
+
+const namesTemplate = '{range .items[*]}{.kind} {.metadata.name} {.metadata.namespace}{"\\n"}{end}';
+
+/** k3s deletes the objects that a changed file no longer contains, unless they have this label: a volume, a whole namespace. */
+function keepingData(addons: readonly string[]): readonly Action[] {
+  return addons.map((addon) => ({
+    kind: 'run',
+    what: `protect data of ${addon}`,
+    danger: 'none',
+    deadlineMs: 60_000,
+    script: sh`found=$(${kubectl} get ${dataKinds.join(',')} -A -l ${`objectset.rio.cattle.io/hash=${ownerHash(addon)}`} -o jsonpath=${namesTemplate}) || exit 1
+printf '%s\\n' "$found" | while read -r kind name namespace; do
+  [ -z "$kind" ] || ${kubectl} label "$kind" "$name" \${namespace:+-n "$namespace"} objectset.rio.cattle.io/prune=false --overwrite > /dev/null || exit 1
+done`,
+  }));
+}
+
+/** With this label k3s finds the objects of an add-on. */
+function ownerHash(addon: string): string {
+  return createHash('sha1').update(`k3s.cattle.io/v1, Kind=Addon${addon}kube-system`).digest('hex');
+}
+
+function conflictNotice(folder: string, name: string, { because }: Refuse, host: HostView): Notice {
+  return {
+    code: 'MANIFEST_NAME',
+    message: `${folder} of ${host.name} contains a file that is not in the inventory: ${because}`,
+    fix: `Delete ${folder}/${name} on every server, then run fleet restart: k3s applies the remaining files again.`,
+  };
+}
+
+function editedNotice(folder: string, name: string, host: HostView): Notice {
+  return {
+    code: 'MANIFEST_LEFT',
+    message: `${name} left the inventory, but somebody has changed ${folder}/${name} on ${host.name}, so fleet does not remove it`,
+    fix: `Add it to extra_manifests, or delete its objects and the file: k3s kubectl delete -f ${folder}/${name}; rm ${folder}/${name}`,
+  };
+}
+
+/** k3s ignores a file beside which there is one with `.skip` after its name. The content is kept for its owner. */
+function settingAside(folder: string, name: string): Action {
+  const path = `${folder}/${name}`;
+  return { kind: 'run', what: `rename ${path} to ${name}.skip`, script: sh`mv -f ${path} ${`${path}.skip`}` };
+}
+
+/** k3s applies a file again if its time has changed and another file was applied under the same name since. */
+function applyingAgain(folder: string, addons: readonly string[]): readonly Action[] {
+  if (addons.length === 0) return [];
+  return [
+    {
+      kind: 'run',
+      what: `have k3s apply the remaining file of ${addons.join(', ')} again`,
+      script: sh`for addon in ${addons}; do
+  for file in ${folder}/"$addon".* ${folder}/*/"$addon".*; do [ ! -f "$file" ] || touch "$file"; done
+done`,
+    },
+  ];
+}
+
+function rivalOf(name: string): string {
+  return `another ${addonOf(name)}`;
+}

@@ -1,0 +1,84 @@
+import { anything, dictionary, flag, optional, text, whole } from '../../ansible/steps/arguments.ts';
+import { type Wait, waitUntil } from '../../engine/action.ts';
+import type { Fact } from '../../engine/fact.ts';
+import { objectReady, type WantedCondition } from '../rules/object-readiness.ts';
+import type { FoundObjects } from './facts/kubernetes.ts';
+
+export const usualWaitSeconds = 120;
+
+const ignored = 'Ignored: kubectl on the server has its own access.';
+
+/** The arguments that `kubectl` and `k8s_info` share. */
+export const waiting = {
+  wait: optional(flag('Waits until the objects are ready: replicas available, pods Ready, jobs complete.')),
+  wait_timeout: optional(whole(`Seconds to wait. Default ${usualWaitSeconds}.`, { minimum: 1 })),
+  wait_condition: optional(
+    dictionary('Waits for this condition instead: {type: Progressing, status: "True"}.'),
+  ),
+  server: optional(
+    text(
+      'The server on which kubectl runs. Default: this host if it is a server, else the first server of its cluster.',
+    ),
+  ),
+  wait_sleep: optional(whole('Seconds between two checks while waiting. Default 1.', { minimum: 1 })),
+  kubeconfig: optional(anything(ignored)),
+  context: optional(anything(ignored)),
+  host: optional(anything(ignored)),
+  api_key: optional(anything(ignored)),
+  ca_cert: optional(anything(ignored, { aliases: ['ssl_ca_cert'] })),
+  client_cert: optional(anything(ignored, { aliases: ['cert_file'] })),
+  client_key: optional(anything(ignored, { aliases: ['key_file'] })),
+  validate_certs: optional(anything(ignored, { aliases: ['verify_ssl'] })),
+};
+
+interface Waiting {
+  readonly wait?: boolean;
+  readonly wait_timeout?: number;
+  readonly wait_sleep?: number;
+  readonly wait_condition?: Readonly<Record<string, unknown>>;
+}
+
+export type KnownObjects = Extract<FoundObjects, { objects: unknown }>;
+
+/** Why the found objects are not ready, if the arguments say that they must be. */
+export function notReadyYet(found: KnownObjects, args: Waiting): string | undefined {
+  return args.wait === true ? firstNotReady(found, conditionOf(args)) : undefined;
+}
+
+/** @param missing why to wait while no object is found; without it, no object is success */
+export function objectsWait(
+  what: string,
+  fact: Fact<FoundObjects>,
+  host: string,
+  args: Waiting,
+  missing?: string,
+): Wait {
+  return waitUntil({
+    what,
+    fact,
+    host,
+    holds: (found) => {
+      if ('unavailable' in found) return found.unavailable;
+      if (found.objects.length === 0 && missing !== undefined) return missing;
+      return firstNotReady(found, conditionOf(args)) ?? true;
+    },
+    deadlineMs: (args.wait_timeout ?? usualWaitSeconds) * 1000,
+    everyMs: (args.wait_sleep ?? 1) * 1000,
+  });
+}
+
+function conditionOf(args: {
+  readonly wait_condition?: Readonly<Record<string, unknown>>;
+}): WantedCondition | undefined {
+  const { type, status } = args.wait_condition ?? {};
+  if (type === undefined) return undefined;
+  // YAML reads True as a boolean.
+  const word = typeof status === 'boolean' ? (status ? 'True' : 'False') : status;
+  return { type: String(type), ...(word === undefined ? {} : { status: String(word) }) };
+}
+
+function firstNotReady(found: KnownObjects, wanted: WantedCondition | undefined): string | undefined {
+  return found.objects
+    .map((object) => objectReady(object, wanted))
+    .find((answer): answer is string => answer !== true);
+}

@@ -1,0 +1,294 @@
+import { basename } from 'node:path';
+import { type ShellScript, sh } from '../../core/shell.ts';
+import { type Action, changedMeanwhile } from '../../engine/action.ts';
+import { askControl, askEach } from '../../engine/fact.ts';
+import { change, type HostView, type Notice, unchanged, unchangedBut } from '../../engine/step.ts';
+import { forgetWritten } from '../facts/written-files.ts';
+import { manifestsFolder } from '../node/manifests-folder.ts';
+import type { K3sNodeView } from '../node/node.ts';
+import { nodeStep } from '../node/node-step.ts';
+import { addonOf, changedAddon, disabledComponents, isAddonOfK3s, isChangedAddon } from '../rules/addons.ts';
+import { objectsIn } from '../rules/object-identities.ts';
+import { kubectl } from '../rules/paths.ts';
+import { kubectlOnObjects } from './facts/kubernetes.ts';
+import { airgapManifests, type LocalManifests, localManifests } from './facts/local-manifests.ts';
+import {
+  type OwnedObject,
+  type PackagedObject,
+  type RemovedAddons,
+  removedAddons,
+} from './facts/removed-addons.ts';
+import { dataKinds, type KeptObject, keptOf, shown } from './kept-data.ts';
+
+interface Seen {
+  readonly local: LocalManifests;
+  readonly airgap: LocalManifests;
+  /** By server; `undefined` for one that does not answer. */
+  readonly removed: ReadonlyMap<string, RemovedAddons | undefined>;
+}
+
+const nothing: RemovedAddons = {
+  files: [],
+  objects: [],
+  claims: [],
+  contents: new Map(),
+  instances: new Map(),
+  packaged: [],
+};
+
+/** Runs on one server of the cluster, after `k3s_manifests` has removed the files from all: `run_once`. */
+export const k3sRemovedManifestsStep = nodeStep<Seen>({
+  name: 'k3s_removed_manifests',
+  summary:
+    'The objects of manifests that fleet wrote earlier, and that have left the inventory, are deleted. Objects with data (volumes, namespaces with other content, definitions with objects of others) stay, and a warning names them.',
+  examples: ['- k3s_removed_manifests:\n  run_once: true\n'],
+  look: (node, host) => ({
+    local: askControl(localManifests(node.settings.extraManifests, host)),
+    airgap: askControl(airgapManifests(node.settings.airgapDir)),
+    removed: askEach(
+      node.servers,
+      removedAddons(
+        manifestsFolder(host),
+        node.settings.extraManifests.map((path) => basename(path)),
+      ),
+    ),
+  }),
+  plan(seen, node, host) {
+    const { files, changed } = removedFiles(seen, node);
+    if (files.length + changed.length === 0) return unchanged('no manifest has left the inventory');
+    const names = [...files, ...changed.map((addon) => `a part of ${addon}`)].join(', ');
+    const missed = serversLeftOut(seen, host, files);
+    if (missed.length > 0) {
+      return unchangedBut('some servers were left out', {
+        code: 'MANIFEST_LEFT',
+        message: `${names} left the inventory, but the file is still on ${missed.join(', ')}: its objects stay until it is removed there`,
+        fix: 'Run fleet up without --limit.',
+      });
+    }
+    const answers = [...seen.removed.values()].filter((one) => one !== undefined);
+    const silent = answers.find(({ unavailable }) => unavailable !== undefined)?.unavailable;
+    if (silent !== undefined) {
+      return unchangedBut('the API does not answer', {
+        code: 'MANIFEST_LEFT',
+        message: `${names} left the inventory, and it is not known which objects remain: ${silent}`,
+        fix: 'Run fleet up again when the API answers (fleet status).',
+      });
+    }
+    const all = merged(answers);
+    const addons = new Set(files.map(addonOf));
+    const wanted = new Set(
+      [...seen.local, ...seen.airgap].flatMap(({ content }) => objectsIn(content)).map(identityOf),
+    );
+    // A wanted manifest has the object too, such as a renamed file: k3s gives it to that add-on within seconds.
+    const objects = all.objects.filter(
+      (one) =>
+        (addons.has(one.addon) || (changed.includes(one.addon) && isDataKind(one.kind))) &&
+        !wanted.has(identityOf(one)),
+    );
+    const kept = keptOf(objects, all);
+    const isKept = new Set(kept.map(({ object }) => object.uid));
+    const rest = objects.filter(({ uid }) => !isKept.has(uid));
+    const returned = all.packaged.filter((own) => rest.some((one) => isSame(own, one)));
+    const deleted = rest.filter((one) => !returned.some((own) => isSame(own, one)));
+    const isFinished = (addon: string): boolean => !kept.some(({ object }) => object.addon === addon);
+    const finished = [...addons].filter(isFinished);
+    const forgotten = [
+      ...files.filter((name) => isFinished(addonOf(name))),
+      ...[...addons, ...changed].filter(isFinished).map(changedAddon),
+    ];
+    const warning = kept.length === 0 ? undefined : keptNotice(kept);
+    const reset = deleted.length === 0 ? [] : [...addons].filter((addon) => !isFinished(addon));
+    const [first, ...more] = [
+      ...returning(returned, host),
+      ...deletion(deleted, finished),
+      ...forgettingContent(reset),
+      ...forgetting(seen, forgotten, host),
+    ];
+    if (first === undefined) {
+      const because = 'only objects with data remain of earlier manifests';
+      return warning === undefined ? unchanged(because) : unchangedBut(because, warning);
+    }
+    const after = new Map([...seen.removed].map(([server, told]) => [server, told && nothing] as const));
+    return change(
+      deleted.length === 0
+        ? `${names} left the inventory, and nothing remains of it`
+        : `${names} left the inventory, and ${shown(deleted)} remain${deleted.length === 1 ? 's' : ''}`,
+      [first, ...more],
+      {
+        ...(deleted.length + returned.length === 0 ? { changesNothing: true as const } : {}),
+        // k3s needs some seconds to take its objects back.
+        ...(returned.length > 0 ? { imperative: true as const } : {}),
+        ...(warning === undefined ? {} : { warning }),
+        dangers:
+          deleted.length === 0 ? [] : [{ kind: 'removes', what: `delete ${shown(deleted)}`, cluster: true }],
+        diff: deleted.length === 0 ? [] : [{ subject: 'objects', before: listed(deleted), after: undefined }],
+        touches: ['kubernetes:*'],
+        after: { removed: after },
+      },
+    );
+  },
+});
+
+/** Whether an object has the name of one that k3s itself applies, all of which are in kube-system or without a namespace. */
+function isSame(own: PackagedObject, { kind, namespace, name }: OwnedObject): boolean {
+  return own.kind === kind && own.name === name && (namespace === '' || namespace === 'kube-system');
+}
+
+/** Has k3s apply its own manifests again, which restores objects that a manifest of the user had taken over. */
+function returning(objects: readonly PackagedObject[], host: HostView): readonly Action[] {
+  return [...new Set(objects.map(({ file }) => file))].map((file) => {
+    const addon = addonOf(basename(file));
+    return {
+      kind: 'run',
+      what: `have k3s restore its own ${addon}`,
+      script: sh`${withoutChecksum(addon)} && touch ${`${manifestsFolder(host)}/${file}`}`,
+    };
+  });
+}
+
+interface Removed {
+  /** Removed manifests whose add-on is on no server any more. */
+  readonly files: readonly string[];
+  /** Add-ons whose file was changed. k3s itself deletes what it no longer contains, except for protected objects. */
+  readonly changed: readonly string[];
+}
+
+function removedFiles({ local, airgap, removed }: Seen, node: K3sNodeView): Removed {
+  const wanted = [...local, ...airgap].map(({ path }) => basename(path));
+  const disabled = disabledComponents(node.config, node.extraArgs);
+  const inUse = new Set(wanted.map(addonOf));
+  const files = [...removed.values()].flatMap((told) => told?.files ?? []);
+  for (const { name, state } of files) if (state === 'edited') inUse.add(addonOf(name));
+  const names = [...new Set(files.map(({ name }) => name))];
+  const isUsed = (name: string): boolean => inUse.has(addonOf(name)) || isAddonOfK3s(addonOf(name), disabled);
+  return {
+    files: names.filter((name) => !isChangedAddon(name) && !isUsed(name)),
+    changed: names.filter((name) => isChangedAddon(name) && isUsed(name)).map(addonOf),
+  };
+}
+
+function isDataKind(kind: string): boolean {
+  return dataKinds.includes(`${kind.toLowerCase()}s`);
+}
+
+/** Servers that are not in this play and still have one of the files: k3s would apply it again at its next start. */
+function serversLeftOut({ removed }: Seen, host: HostView, names: readonly string[]): readonly string[] {
+  const inPlay = host.vars.get('ansible_play_hosts_all');
+  if (!Array.isArray(inPlay)) return [];
+  return [...removed].flatMap(([server, told]) =>
+    !inPlay.includes(server) &&
+    told?.files.some(({ name, state }) => state !== 'gone' && names.includes(name)) === true
+      ? [server]
+      : [],
+  );
+}
+
+/** Without the version of the API, which may have changed. An object without a namespace is in `default`, or has none. */
+function identityOf({ kind, namespace, name }: Pick<OwnedObject, 'kind' | 'namespace' | 'name'>): string {
+  return `${kind} ${namespace === 'default' ? '' : namespace} ${name}`;
+}
+
+function merged(answers: readonly RemovedAddons[]): RemovedAddons {
+  const unique = (objects: readonly OwnedObject[]): readonly OwnedObject[] => [
+    ...new Map(objects.map((object) => [object.uid, object])).values(),
+  ];
+  return {
+    files: [],
+    objects: unique(answers.flatMap(({ objects }) => objects)),
+    claims: unique(answers.flatMap(({ claims }) => claims)),
+    contents: new Map(answers.flatMap(({ contents }) => [...contents])),
+    instances: new Map(answers.flatMap(({ instances }) => [...instances])),
+    packaged: answers.flatMap(({ packaged }) => packaged),
+  };
+}
+
+/** Definitions and namespaces go last, because their objects go with them. */
+const lastKinds = ['CustomResourceDefinition', 'Namespace'];
+
+function deletion(objects: readonly OwnedObject[], addons: readonly string[]): readonly Action[] {
+  const owned = objects
+    .toSorted((a, b) => lastKinds.indexOf(a.kind) - lastKinds.indexOf(b.kind))
+    .map(({ apiVersion, kind, namespace, name }) => ({
+      apiVersion,
+      kind,
+      metadata: namespace === '' ? { name } : { namespace, name },
+    }));
+  const items = [
+    ...owned,
+    ...addons.map((name) => ({
+      apiVersion: 'k3s.cattle.io/v1',
+      kind: 'Addon',
+      metadata: { namespace: 'kube-system', name },
+    })),
+  ];
+  if (items.length === 0) return [];
+  const listOf = (all: readonly object[]) => ({
+    objects: { text: JSON.stringify({ apiVersion: 'v1', kind: 'List', items: all }) },
+  });
+  const uids = objects.map(({ uid }) => uid);
+  const present = kubectlOnObjects(
+    ['get', '--ignore-not-found', '--no-headers', '-o', 'custom-columns=uid:.metadata.uid'],
+    listOf(owned),
+  );
+  return [
+    {
+      kind: 'run',
+      what: objects.length === 0 ? `delete the add-on ${addons.join(', ')}` : `delete ${shown(objects)}`,
+      danger: 'none',
+      checksFirst: true,
+      // An object that somebody has made anew under the same name is not the one of the manifest.
+      script: sh`${objects.length === 0 ? sh`present=` : sh`present=$(${present}) || exit 1`}
+for uid in $present; do case ${` ${uids.join(' ')} `} in *" $uid "*) ;; *) exit ${changedMeanwhile} ;; esac; done
+${kubectlOnObjects(['delete', '--ignore-not-found', '--wait=false'], listOf(items))}`,
+      deadlineMs: 120_000,
+    },
+  ];
+}
+
+function forgettingContent(addons: readonly string[]): readonly Action[] {
+  return addons.map((addon) => ({
+    kind: 'run',
+    what: `mark the add-on ${addon} as changed`,
+    script: withoutChecksum(addon),
+  }));
+}
+
+/** k3s skips a file with the content that its add-on had last: without this, it would not apply the file again. */
+function withoutChecksum(addon: string): ShellScript {
+  const patch = JSON.stringify({ spec: { checksum: '' } });
+  return sh`${kubectl} patch addons.k3s.cattle.io ${addon} -n kube-system --type=merge -p ${patch} > /dev/null`;
+}
+
+/** On every server that has a record of them. */
+function forgetting({ removed }: Seen, names: readonly string[], host: HostView): readonly Action[] {
+  return [...removed].flatMap(([server, told]) => {
+    const known = (told?.files ?? []).map(({ name }) => name).filter((name) => names.includes(name));
+    if (known.length === 0) return [];
+    return [
+      {
+        kind: 'run' as const,
+        what: `forget ${known.join(', ')}`,
+        host: server === host.name ? undefined : server,
+        script: forgetWritten(known.map((name) => `${manifestsFolder(host)}/${name}`)),
+      },
+    ];
+  });
+}
+
+function listed(objects: readonly OwnedObject[]): string {
+  return objects.map((object) => `${shown([object])}\n`).join('');
+}
+
+function keptNotice(kept: readonly KeptObject[]): Notice {
+  const addons = [...new Set(kept.map(({ object }) => object.addon))].join(', ');
+  const commands = kept.map(({ object: { kind, namespace, name } }) =>
+    ['kubectl delete', kind.toLowerCase(), ...(namespace === '' ? [] : ['-n', namespace]), name].join(' '),
+  );
+  return {
+    code: 'MANIFEST_DATA_KEPT',
+    message: `objects of ${addons} left the inventory, but fleet deletes no data: ${kept
+      .map(({ object, because }) => `${shown([object])} ${because}`)
+      .join('; ')}`,
+    fix: `If nobody needs them: ${commands.join('; ')}`,
+  };
+}

@@ -1,0 +1,98 @@
+import { readGoYaml } from '../../rules/config-yaml.ts';
+
+/** An object of a manifest. Texts that it does not have are empty. */
+export interface ManifestObject {
+  readonly apiVersion: string;
+  readonly kind: string;
+  readonly namespace: string;
+  readonly name: string;
+  readonly spec: Fields;
+}
+
+/** Why k3s cannot parse or apply a manifest, whatever the cluster has. Never quotes values, which may be secret. */
+export interface ManifestProblem {
+  readonly because: string;
+  /** In characters from 0. */
+  readonly offset: number;
+}
+
+export interface ParsedManifest {
+  readonly objects: readonly ManifestObject[];
+  readonly problems: readonly ManifestProblem[];
+}
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** Parses a manifest as k3s' deploy controller does: it splits the text at `---` lines, and needs an object or a list in each part. */
+export function parseManifest(text: string): ParsedManifest {
+  const objects: ManifestObject[] = [];
+  const problems: ManifestProblem[] = [];
+  let start = 0;
+  for (const part of text.split(/(?<=^|\n)(?=---)/)) {
+    // Blanks keep the offsets.
+    const document = part.replace(/^---[ \t]*(?:#.*)?(?=\r?\n|$)/, (line) => ' '.repeat(line.length));
+    const first = document.search(/^[ \t]*[^\s#]/m);
+    if (first >= 0) {
+      const parsed = parseDocument(document, first);
+      objects.push(...parsed.objects);
+      problems.push(...parsed.problems.map(({ because, offset }) => ({ because, offset: start + offset })));
+    }
+    start += part.length;
+  }
+  return { objects, problems };
+}
+
+function parseDocument(document: string, first: number): ParsedManifest {
+  const refused = (because: string, offset = first): ParsedManifest => ({
+    objects: [],
+    problems: [{ because, offset }],
+  });
+  if (document.startsWith('$ANSIBLE_VAULT;'))
+    return refused('it is encrypted, and fleet copies manifests as they are');
+  const { value, findings } = readGoYaml(document);
+  const [finding] = findings.filter(({ kind }) => kind === 'syntax');
+  if (finding !== undefined) return refused(`it is not valid YAML: ${finding.message}`, finding.offset);
+  if (!isFields(value)) return refused('this document is not a Kubernetes object');
+  const isList =
+    Array.isArray(value.items) || (/List$/.test(textOf(value.kind)) && value.metadata === undefined);
+  if (textOf(value.kind) === '') return refused('this object has no kind');
+  // The items of a typed list inherit its type.
+  const inherited = { apiVersion: value.apiVersion, kind: textOf(value.kind).replace(/List$/, '') };
+  const items = isList
+    ? [value.items ?? []].flat().map((item) => ({ ...inherited, ...fieldsOf(item) }))
+    : [value];
+  const because = items.map(whyIncomplete).find((one) => one !== undefined);
+  return because === undefined ? { objects: items.map(objectOf), problems: [] } : refused(because);
+}
+
+function whyIncomplete({ apiVersion, kind, metadata }: Fields): string | undefined {
+  if (textOf(kind) === '') return 'an item of this list has no kind';
+  if (textOf(apiVersion) === '') return `this ${textOf(kind)} has no apiVersion`;
+  const { name, generateName } = fieldsOf(metadata);
+  return name === undefined && generateName === undefined
+    ? `this ${textOf(kind)} has no metadata.name`
+    : undefined;
+}
+
+function objectOf({ apiVersion, kind, metadata, spec }: Fields): ManifestObject {
+  const { namespace, name } = fieldsOf(metadata);
+  return {
+    apiVersion: textOf(apiVersion),
+    kind: textOf(kind),
+    namespace: textOf(namespace),
+    name: textOf(name),
+    spec: fieldsOf(spec),
+  };
+}
+
+function isFields(value: unknown): value is Fields {
+  return value !== null && typeof value === 'object' && !Array.isArray(value);
+}
+
+function fieldsOf(value: unknown): Fields {
+  return isFields(value) ? value : {};
+}
+
+function textOf(value: unknown): string {
+  return typeof value === 'string' ? value : '';
+}

@@ -1,0 +1,61 @@
+import type { AddonPod, AddonPods } from './facts/addon-pods.ts';
+
+/** An enabled add-on of k3s that does not run. */
+export interface AddonFault {
+  readonly addon: string;
+  readonly because: string;
+  readonly pod?: AddonPod;
+}
+
+/** A pod that waits for an image or crashes so long after its creation is taken for one that cannot start. */
+const stuckAfterS = 45;
+/** The same for a pod that is only slow. */
+const lateAfterS = 600;
+
+/** In characters: containerd repeats the whole chain of an error. */
+const longestDetail = 100;
+
+/** @param withoutCharts nobody in the cluster installs HelmCharts, as Traefik is one */
+export function addonFaults(seen: AddonPods, withoutCharts: boolean): readonly AddonFault[] {
+  if (seen.kind !== 'seen') return [];
+  return seen.enabled.flatMap((addon) => {
+    const fault = faultOf(addon, seen, withoutCharts);
+    return fault === undefined ? [] : [{ addon, ...fault }];
+  });
+}
+
+function faultOf(
+  addon: string,
+  { deployments, charts, pods }: Extract<AddonPods, { kind: 'seen' }>,
+  withoutCharts: boolean,
+): Omit<AddonFault, 'addon'> | undefined {
+  const deployment = deployments.get(addon);
+  // The settings of a chart can give its Deployment another name or kind, so that only its own pods count.
+  const isChart = charts.has(addon);
+  if (isChart && withoutCharts) return undefined;
+  if (!isChart) {
+    if (deployment === undefined) return { because: 'it is not installed yet' };
+    if (deployment.available >= deployment.wanted) return undefined;
+  }
+  if (isChart && charts.get(addon) === false) return { because: 'its chart is not installed yet' };
+  const its = pods.filter(
+    ({ name }) => name.startsWith(`${addon}-`) || name.startsWith(`helm-install-${addon}-`),
+  );
+  const pod = its.find(({ isReady, phase }) => !isReady && phase !== 'Succeeded' && phase !== 'Failed');
+  if (pod !== undefined) return { because: reasonOf(pod), pod };
+  return isChart ? undefined : { because: 'it has no pod that runs' };
+}
+
+function reasonOf({ name, reason, phase, message }: AddonPod): string {
+  const [first = ''] = message.split('\n');
+  const detail =
+    first === '' ? '' : `: ${first.length > longestDetail ? `${first.slice(0, longestDetail)}…` : first}`;
+  return `pod ${name} is ${reason === '' ? phase : reason}${detail}`;
+}
+
+/** Whether waiting makes sense. */
+export function mayRecover({ pod }: AddonFault): boolean {
+  if (pod === undefined) return true;
+  const isStuck = pod.reason !== '' && pod.reason !== 'ContainerCreating' && pod.reason !== 'PodInitializing';
+  return pod.ageS < (isStuck ? stuckAfterS : lateAfterS);
+}

@@ -1,0 +1,166 @@
+import { isIPv6 } from 'node:net';
+import { type Content, contentOf } from '../../ansible/facts/file.ts';
+import { FleetError } from '../../core/errors.ts';
+import { commaParts } from '../../core/words.ts';
+import { loginAndAddress } from '../../engine/connection-settings.ts';
+import { askEach } from '../../engine/fact.ts';
+import type { Host } from '../../engine/fleet.ts';
+import type { Cluster } from '../inventory/cluster.ts';
+import { type NodeSettings, settingsOf } from '../inventory/settings.ts';
+import { normalAddresses } from '../rules/cidr.ts';
+import { configOf } from '../rules/config-text.ts';
+import { fleetConfigPath } from '../rules/paths.ts';
+import type { K3sNodeView } from './node.ts';
+import { k3sSetting } from './written-settings.ts';
+
+/** The port on which k3s serves its API by itself. */
+const usualPort = 6443;
+
+/**
+ * The address at which other nodes reach a host: `ansible_host`, else its inventory name. Where fleet logs in through a port of this
+ * machine (of Docker, Vagrant or a tunnel), that is a loopback address, and the others know the host by `node_ip`.
+ */
+export function addressOf(host: Pick<Host, 'name' | 'vars'>): string {
+  const written = host.vars.get('ansible_host');
+  const { address } = loginAndAddress(typeof written === 'string' && written !== '' ? written : host.name);
+  return (isLoopback(address) ? nodeIpsOf(host)[0] : undefined) ?? address;
+}
+
+/** Whether an address or name means the machine that uses it. */
+export function isLoopback(address: string): boolean {
+  return /^(?:127\.[\d.]+|::1|localhost)$/i.test(address);
+}
+
+function nodeIpsOf({ vars }: Pick<Host, 'vars'>): readonly string[] {
+  const written = vars.has('node_ip') ? vars.get('node_ip') : undefined;
+  return [written ?? []].flat().flatMap((one) => commaParts(String(one)));
+}
+
+/** `https://HOST:PORT`, with the brackets that an IPv6 address needs. */
+export function httpsUrl(address: string, port: number): string {
+  return `https://${isIPv6(address) ? `[${address}]` : address}:${port}`;
+}
+
+/** The virtual addresses of the API, which the servers of a cluster share. Clients use them, and no node does. */
+export function virtualAddresses({ servers }: Cluster): readonly string[] {
+  const [first] = servers;
+  return first === undefined ? [] : settingsOf(first).apiVip;
+}
+
+/** `api_endpoint`, unless that is the virtual address: nodes join while no server has it yet. */
+export function balancedEndpoint(
+  { apiEndpoint }: Pick<NodeSettings, 'apiEndpoint'>,
+  cluster: Cluster,
+): string | undefined {
+  const isVirtual =
+    apiEndpoint !== undefined &&
+    virtualAddresses(cluster).some((one) => normalAddresses(one) === normalAddresses(apiEndpoint));
+  return isVirtual ? undefined : apiEndpoint;
+}
+
+/**
+ * The port on which servers listen because of `api_port`, if there is one. As in k3s-ansible, `api_port` is the port of `api_endpoint`. So
+ * it says where servers listen only if that address is a server's own, and nothing about the servers behind a load balancer.
+ */
+export function listenPortFrom(settings: NodeSettings, cluster: Cluster): number | undefined {
+  const { apiPort } = settings;
+  if (apiPort === usualPort) return undefined;
+  const endpoint = balancedEndpoint(settings, cluster);
+  return endpoint === undefined || serverAt(endpoint, cluster) !== undefined ? apiPort : undefined;
+}
+
+/** The server that has an address or a name itself. */
+function serverAt(address: string, { servers }: Cluster): Host | undefined {
+  const wanted = address.toLowerCase();
+  return servers.find((host) =>
+    [host.name, addressOf(host), ...nodeIpsOf(host)].some((one) => one.toLowerCase() === wanted),
+  );
+}
+
+/** The port on which a server serves the API. */
+export function listenPortOf(server: K3sNodeView): number {
+  return Number(k3sSetting(server, 'https-listen-port') ?? usualPort);
+}
+
+/** The address of the API for new nodes: `api_endpoint`, or else the first server. */
+export function endpointUrl(node: K3sNodeView): string {
+  const endpoint = balancedEndpoint(node.settings, node.cluster);
+  return httpsUrl(endpoint ?? addressOf(firstServer(node)), endpointPort(node));
+}
+
+/**
+ * The address of the API for kubectl: `kubeconfig_server`, or `api_vip`, unless `api_endpoint` is a load balancer. k3s-ansible's
+ * inventories set `api_endpoint` to the first server, which is no better than the virtual address.
+ */
+export function clientUrl(node: K3sNodeView): string {
+  const { cluster, settings, peer } = node;
+  if (settings.kubeconfigServer !== undefined) return settings.kubeconfigServer;
+  const [virtual] = virtualAddresses(cluster);
+  const endpoint = balancedEndpoint(settings, cluster);
+  const isBalanced = endpoint !== undefined && serverAt(endpoint, cluster) === undefined;
+  if (virtual === undefined || isBalanced) return endpointUrl(node);
+  return httpsUrl(normalAddresses(virtual), listenPortOf(peer(firstServer(node).name)));
+}
+
+export function endpointPort({ settings, cluster, peer }: K3sNodeView): number {
+  const { apiPort, hasApiPort } = settings;
+  if (hasApiPort) return apiPort;
+  const endpoint = balancedEndpoint(settings, cluster);
+  const server = endpoint === undefined ? cluster.servers[0] : serverAt(endpoint, cluster);
+  return server === undefined ? apiPort : listenPortOf(peer(server.name));
+}
+
+/** The address at which nodes join through one server. */
+export function serverUrl(node: K3sNodeView, server: string): string {
+  const host = node.cluster.servers.find(({ name }) => name === server) ?? firstServer(node);
+  const there = node.peer(host.name);
+  return httpsUrl(addressOf(host), Number(k3sSetting(there, 'supervisor-port') ?? listenPortOf(there)));
+}
+
+/** The servers' addresses from the inventory. */
+export function serverAddresses(node: K3sNodeView): readonly string[] {
+  return node.cluster.servers.map((server) => addressOf(server));
+}
+
+function firstServer(node: K3sNodeView): Host {
+  const [first] = node.cluster.servers;
+  if (first !== undefined) return first;
+  throw new FleetError({
+    code: 'NO_SERVER',
+    message: 'the cluster has no server',
+    fix: 'Put at least one host into the server group.',
+    blame: 'usage',
+  });
+}
+
+/**
+ * Whether servers can listen on a port that the inventory does not tell: earlier releases of fleet made all servers listen on `api_port`,
+ * also those behind a load balancer, and they stay there.
+ */
+export function mayHaveKeptPort({ settings, cluster, peer, servers }: K3sNodeView): boolean {
+  const [first] = servers;
+  const endpoint = balancedEndpoint(settings, cluster);
+  if (endpoint === undefined || first === undefined || serverAt(endpoint, cluster) !== undefined)
+    return false;
+  return k3sSetting(peer(first), 'https-listen-port') === undefined;
+}
+
+/** Asks the servers for fleet's part of their configuration, if a port in it can matter. */
+export function askKeptPorts(node: K3sNodeView) {
+  return askEach(mayHaveKeptPort(node) ? node.servers : [], contentOf(fleetConfigPath));
+}
+
+/**
+ * The port on which an earlier release of fleet made a server listen. A new server listens where the others do.
+ * @param written fleet's part of the configuration of each server
+ */
+export function keptPort(
+  written: ReadonlyMap<string, Content | undefined>,
+  server: string,
+): number | undefined {
+  const own = written.get(server)?.text;
+  const texts = own === undefined ? [...written.values()].map((content) => content?.text) : [own];
+  return texts
+    .map((text) => configOf(text)['https-listen-port'])
+    .find((port): port is number => typeof port === 'number');
+}

@@ -1,0 +1,219 @@
+import { sha256Of } from '../../ansible/facts/file.ts';
+import { type ShellScript, sh } from '../../core/shell.ts';
+import { scaled } from '../../core/timeout-factor.ts';
+import type { Action } from '../../engine/action.ts';
+import { ask } from '../../engine/fact.ts';
+import { change, type HostView, type Refuse, refuse, unchanged } from '../../engine/step.ts';
+import { type AirgapFile, binaryIn } from '../facts/airgap-folder.ts';
+import {
+  type InstalledBinary,
+  installedBinary,
+  type StagedBinaries,
+  stagedBinaries,
+} from '../facts/binary.ts';
+import { withNewer } from '../facts/in-use.ts';
+import type { ServerData } from '../facts/server-data.ts';
+import { binaryPath, stagedFolder } from '../rules/paths.ts';
+import {
+  archOf,
+  binaryName,
+  compareVersions,
+  type K3sArch,
+  type K3sVersion,
+  whyNotUpgrade,
+} from '../rules/version.ts';
+import { versionFilter } from '../rules/version-line.ts';
+import { type K3sNodeView, k3sNode } from './node.ts';
+import { nodeStep } from './node-step.ts';
+import { askAirgapFolder, askRelease, askServerData, askService } from './questions.ts';
+import { carriedBy, paceOf } from './upload-options.ts';
+
+/** The installed and the wanted release, and the sources of the binary. */
+export interface BinarySeen {
+  readonly installed: InstalledBinary;
+  readonly staged: StagedBinaries;
+  readonly wanted: K3sVersion;
+  readonly airgap: readonly AirgapFile[];
+  readonly data: ServerData;
+}
+
+/** A rename replaces the file, so that a running k3s continues with the old one until its restart. */
+export const k3sBinaryStep = nodeStep({
+  name: 'k3s_binary',
+  onlyFiles: true,
+  summary:
+    '/usr/local/bin/k3s is the release in k3s_version for the architecture of the host. It is verified with the published sha256, or comes from airgap_dir.',
+  look: (node, _host) => ({ ...binaryQuestions(node), inUse: askService(node) }),
+  plan(seen, _node, host) {
+    const { installed, wanted } = seen;
+    if (isRelease(installed, wanted)) return unchanged(`${wanted.text} is installed`);
+    const fetch = binaryAction(host, seen, binaryPath);
+    if ('verdict' in fetch) return fetch;
+    const waiting = stagedPath(fetch, seen);
+    const action = isStaged(waiting, seen) ? swap(waiting) : fetch;
+    return change(becauseOf(installed, wanted), [action], {
+      diff: [{ subject: binaryPath, before: installed.version?.text, after: wanted.text }],
+      ...(installed.version !== undefined && compareVersions(installed.version, wanted) > 0
+        ? {
+            dangers: [
+              {
+                kind: 'downgrades',
+                what: `replace k3s ${installed.version.text} with the older ${wanted.text}`,
+              },
+            ],
+          }
+        : {}),
+      after: {
+        installed: { machine: installed.machine, version: wanted },
+        staged: new Map(),
+        inUse: withNewer(seen.inUse, binaryPath),
+      },
+    });
+  },
+});
+
+/**
+ * Uses a rename, and a new timestamp that shows that k3s must restart. A rename keeps the SELinux label of the old
+ * path, with which k3s would run in the wrong domain.
+ * @see https://github.com/k3s-io/k3s-selinux (k3s.fc: container_runtime_exec_t)
+ */
+function swap(waiting: string): Action {
+  return {
+    kind: 'run',
+    what: `replace ${binaryPath} with the staged binary`,
+    danger: 'none',
+    script: sh`touch ${waiting} && mv -f ${waiting} ${binaryPath} && rm -rf ${stagedFolder} || exit 1
+if [ -e /sys/fs/selinux/enforce ] && command -v restorecon > /dev/null 2>&1; then restorecon ${binaryPath}; fi`,
+  };
+}
+
+/** The path of a staged binary depends on its source, because files with the same version may differ. */
+export function stagedPath(fetch: Action, seen: BinarySeen): string {
+  return stagedFrom(sourceOf(fetch, seen));
+}
+
+/** @param source as `fileSource` or an address names it */
+export function stagedFrom(source: string): string {
+  return `${stagedFolder}/${sha256Of(source).slice(0, 16)}`;
+}
+
+export function fileSource({ path, sizeBytes }: Pick<AirgapFile, 'path' | 'sizeBytes'>): string {
+  return `${path} ${sizeBytes}`;
+}
+
+function sourceOf(fetch: Action, { airgap }: BinarySeen): string {
+  if (fetch.kind === 'run') return fetch.what;
+  if (fetch.kind !== 'upload') return '';
+  const { source } = fetch;
+  if (source.from === 'release') return source.url;
+  return fileSource(airgap.find(({ path }) => path === source.path) ?? { path: source.path, sizeBytes: 0 });
+}
+
+export function isStaged(waiting: string, { staged, wanted }: BinarySeen): boolean {
+  const version = staged.get(waiting.slice(stagedFolder.length + 1));
+  return version !== undefined && compareVersions(version, wanted) === 0;
+}
+
+export function binaryQuestions(node: K3sNodeView) {
+  return {
+    installed: ask(installedBinary),
+    staged: ask(stagedBinaries),
+    wanted: askRelease(node),
+    airgap: askAirgapFolder(node),
+    data: askServerData(node),
+  };
+}
+
+export function isRelease({ version }: InstalledBinary, wanted: K3sVersion): boolean {
+  return version !== undefined && compareVersions(version, wanted) === 0;
+}
+
+/** Refuses a release that a server with data cannot run. */
+export function whyNotRelease(host: HostView, { installed, wanted, data }: BinarySeen): Refuse | undefined {
+  const isMember = k3sNode(host).role === 'server' && data.datastore !== 'none';
+  const hindrance =
+    isMember && installed.version !== undefined ? whyNotUpgrade(installed.version, wanted) : undefined;
+  return hindrance && refuse(hindrance.because, hindrance.fix);
+}
+
+/** The action that brings the wanted binary to a path on the host, or a refusal. */
+export function binaryAction(host: HostView, seen: BinarySeen, path: string): Action | Refuse {
+  const { installed } = seen;
+  const arch = archOf(installed.machine);
+  if (arch === undefined) {
+    return refuse(
+      `k3s publishes no binary for ${installed.machine}`,
+      'Use an x86_64, aarch64 or armv7 host.',
+    );
+  }
+  const hindrance = whyNotRelease(host, seen);
+  if (hindrance !== undefined) return hindrance;
+  const action = fetchAction(host, seen, arch, path);
+  return typeof action === 'string'
+    ? refuse(action, 'Add the file to airgap_dir, or remove airgap_dir to download it.')
+    : action;
+}
+
+function becauseOf(installed: InstalledBinary, wanted: K3sVersion): string {
+  if (installed.version !== undefined)
+    return `${installed.version.text} is installed, ${wanted.text} is wanted`;
+  return installed.broken === undefined
+    ? `k3s is not installed, ${wanted.text} is wanted`
+    : `the installed k3s does not run (${installed.broken})`;
+}
+
+/** The action, or which file is missing. */
+function fetchAction(host: HostView, seen: BinarySeen, arch: K3sArch, path: string): Action | string {
+  const node = k3sNode(host);
+  const { settings } = node;
+  const placed = { path, mode: '0755', owner: 'root', group: 'root' } as const;
+  if (settings.airgapDir !== undefined) {
+    const file = binaryIn(seen.airgap, arch, seen.wanted.text);
+    if (file === undefined) return `airgap_dir ${settings.airgapDir} contains no k3s binary for ${arch}`;
+    return {
+      kind: 'upload',
+      source: { from: 'file', path: file.path },
+      ...placed,
+      ...carriedBy(node, host),
+      validate: (staged) => isReleaseScript(staged, seen.wanted),
+    };
+  }
+  const base = `${settings.artifactUrl.replace(/\/+$/, '')}/${encodeURIComponent(seen.wanted.text)}`;
+  const url = `${base}/${binaryName(arch)}`;
+  const sums = { url: `${base}/sha256sum-${arch}.txt`, name: binaryName(arch) };
+  if (settings.binarySource === 'node') return downloadOnNode(url, sums, path, settings.downloadTimeoutS);
+  return { kind: 'upload', source: { from: 'release', url, sums }, ...placed, pace: paceOf(settings) };
+}
+
+/** The file in the folder may be another release than its name says, so the program itself must print its version. */
+function isReleaseScript(staged: string, wanted: K3sVersion): ShellScript {
+  return sh`said=$(${staged} --version 2>&1) || { echo "it does not run: $said"; exit 1; }
+[ "$(printf '%s\\n' "$said" | ${versionFilter})" = ${wanted.text} ] || { echo ${`it is not ${wanted.text}`}", it says $said"; exit 1; }`;
+}
+
+/** For hosts with a fast connection: they download the binary and verify it with the published checksums. */
+function downloadOnNode(
+  url: string,
+  sums: { readonly url: string; readonly name: string },
+  path: string,
+  timeoutS: number,
+): Action {
+  return {
+    kind: 'run',
+    what: `fetch ${url} on the host and verify it`,
+    danger: 'none',
+    survives: true,
+    deadlineMs: timeoutS * 1000,
+    script: sh`set -e; umask 077
+temporary=${`${path}.fleet-download~`}; trap 'rm -f "$temporary" "$temporary.sums"' EXIT
+fetch() { if command -v curl > /dev/null; then curl -fsSL --retry 4 --connect-timeout ${scaled(15)} -o "$2" "$1"; else wget -q -T ${scaled(60)} -O "$2" "$1"; fi; }
+fetch ${sums.url} "$temporary.sums"
+sum=$(awk -v name=${sums.name} '$2 == name || $2 == "*" name { print $1 }' "$temporary.sums")
+[ -n "$sum" ] || { echo ${`${sums.url} holds no sha256 for ${sums.name}`} >&2; exit 1; }
+fetch ${url} "$temporary"
+if command -v openssl > /dev/null; then got=$(openssl dgst -sha256 -r "$temporary"); else got=$(sha256sum "$temporary"); fi
+[ "\${got%% *}" = "$sum" ] || { echo ${`${url} has another sha256 than published`}": \${got%% *}" >&2; exit 1; }
+chown root:root "$temporary"; chmod 0755 "$temporary"; sync "$temporary" 2> /dev/null || sync
+mv -f "$temporary" ${path}`,
+  };
+}

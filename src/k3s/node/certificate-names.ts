@@ -1,0 +1,60 @@
+import { commaParts } from '../../core/words.ts';
+import type { HostView } from '../../engine/step.ts';
+import { isLoopback } from './api-address.ts';
+import type { NodeRoutes } from './facts/node-routes.ts';
+import { addressOf, type K3sNodeView } from './node.ts';
+import { k3sSetting } from './written-settings.ts';
+
+/**
+ * What `tls-san` needs: the endpoint, the virtual addresses, the addresses in the inventory and in the kubeconfig, and the user's names.
+ * k3s itself adds the addresses of the node, so that a server which was installed without this setting, by k3s-ansible or by hand, is
+ * not restarted for them.
+ * @param chosen the settings of the node's address that fleet writes
+ * @param onDisk what fleet has written before
+ */
+export function certificateNames(
+  node: K3sNodeView,
+  host: HostView,
+  {
+    isInstalled,
+    routes,
+    chosen,
+    onDisk,
+  }: {
+    readonly isInstalled: boolean;
+    readonly routes: NodeRoutes;
+    readonly chosen: Readonly<Record<string, unknown>>;
+    readonly onDisk: Readonly<Record<string, unknown>>;
+  },
+): readonly string[] {
+  const { apiEndpoint, apiVip, kubeconfigServer, optTlsSan } = node.settings;
+  // k3s itself adds the loopback addresses.
+  const forClients = kubeconfigServer === undefined ? '' : hostIn(kubeconfigServer);
+  const address = addressOf(host);
+  const written = commaParts(k3sSetting(node, 'tls-san') ?? '');
+  const [only, ...others] = routes.candidates;
+  const own = [
+    k3sSetting(node, 'node-ip') ??
+      chosen['node-ip'] ??
+      (routes.usual ?? (others.length === 0 ? only : undefined))?.address,
+    k3sSetting(node, 'node-external-ip'),
+  ];
+  const isAdded = own.flatMap((addresses) => String(addresses ?? '').split(',')).includes(address);
+  const isWritten = [onDisk['tls-san'], onDisk['tls-san+']].flat().includes(address);
+  const isNeeded = !isInstalled || isWritten || !isAdded;
+  return [
+    ...new Set([
+      ...(apiEndpoint === undefined || apiEndpoint === address ? [] : [apiEndpoint]),
+      // techno-tim's playbook writes it to the arguments.
+      ...apiVip.filter((one) => !written.includes(one)),
+      ...(isNeeded ? [address] : []),
+      ...(forClients === '' || isLoopback(forClients) ? [] : [forClients]),
+      ...optTlsSan,
+    ]),
+  ];
+}
+
+/** The host of an address, an IPv6 address without brackets. */
+function hostIn(url: string): string {
+  return new URL(url).hostname.replace(/^\[|\]$/g, '');
+}

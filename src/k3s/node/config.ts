@@ -1,0 +1,25 @@
+import { refuse } from '../../engine/step.ts';
+import { configPath } from '../rules/paths.ts';
+import { settingFaults } from '../rules/setting-faults.ts';
+import { nodeStep } from './node-step.ts';
+import { ownedFileQuestions, ownFile } from './owned-file.ts';
+import { askRelease } from './questions.ts';
+import { writtenForK3s } from './written-settings.ts';
+
+/** config.yaml belongs to the user: fleet writes exactly what the inventory says, and removes only what it wrote itself. */
+export const k3sConfigStep = nodeStep({
+  name: 'k3s_config',
+  onlyFiles: true,
+  summary:
+    '/etc/rancher/k3s/config.yaml contains server_config_yaml or agent_config_yaml. If neither is set, a file that fleet wrote earlier is removed, and any other one stays.',
+  look: (node) => ({
+    ...ownedFileQuestions(configPath, node),
+    wanted: askRelease(node),
+  }),
+  plan(seen, node) {
+    const { role, configText } = node;
+    const fault = settingFaults(writtenForK3s(node), seen.wanted).find(({ isFatal }) => isFatal);
+    if (fault !== undefined) return refuse(`${fault.setting} ${fault.because}`, fault.fix, 'K3S_SETTING');
+    return ownFile(seen, { path: configPath, text: configText, variable: `${role}_config_yaml` });
+  },
+});

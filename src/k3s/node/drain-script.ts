@@ -1,0 +1,88 @@
+import { type ShellScript, sh } from '../../core/shell.ts';
+import { scaled } from '../../core/timeout-factor.ts';
+import { cordonAnnotation, drainAnnotation } from '../facts/nodes.ts';
+import { kubectl } from '../rules/paths.ts';
+import type { K3sNodeView } from './node.ts';
+
+/**
+ * Sets the cordon and its mark in one request. If a run ended between two requests, fleet could not recognize its own
+ * cordon.
+ */
+function marks(annotations: Readonly<Record<string, string | null>>, unschedulable?: true | null): string {
+  return JSON.stringify({
+    metadata: { annotations },
+    ...(unschedulable === undefined ? {} : { spec: { unschedulable } }),
+  });
+}
+
+/** Removes the marks of a drain, and the cordon if fleet set it. */
+export function uncordonScript(name: string, cordonedByFleet: boolean): ShellScript {
+  const patch = marks(
+    { [cordonAnnotation]: null, [drainAnnotation]: null },
+    cordonedByFleet ? null : undefined,
+  );
+  return sh`${kubectl} patch node ${name} --type=merge -p ${patch}`;
+}
+
+/** Prints each budget as `NAMESPACE NAME ALLOWED SELECTOR`, with the selector in the syntax of kubectl's -l. */
+const budgets = `{{range .items}}{{.metadata.namespace}} {{.metadata.name}} {{.status.disruptionsAllowed}} \
+{{with .spec.selector}}{{range $key, $value := .matchLabels}}{{$key}}={{$value}},{{end}}\
+{{range .matchExpressions}}\
+{{if eq .operator "In"}}{{.key}} in ({{range $i, $value := .values}}{{if $i}},{{end}}{{$value}}{{end}}),{{end}}\
+{{if eq .operator "NotIn"}}{{.key}} notin ({{range $i, $value := .values}}{{if $i}},{{end}}{{$value}}{{end}}),{{end}}\
+{{if eq .operator "Exists"}}{{.key}},{{end}}\
+{{if eq .operator "DoesNotExist"}}!{{.key}},{{end}}\
+{{end}}{{end}}{{"\\n"}}{{end}}`;
+
+/** Reports which budget protects which pod, because kubectl names only the pod. */
+const blockingBudgets = sh`${kubectl} get poddisruptionbudgets -A -o go-template=${budgets} 2> /dev/null | while read -r space budget allowed selector; do
+    [ "$allowed" = 0 ] || continue
+    ${kubectl} get pods -n "$space" -l "\${selector%,}" --field-selector "spec.nodeName=$node" -o name 2> /dev/null | while read -r pod; do
+      echo "the PodDisruptionBudget $space/$budget lets no pod go now, and holds \${pod#pod/} on $node" >&2
+    done
+  done`;
+
+/**
+ * Longhorn makes and removes the budgets of its instance managers itself, so that more pods do not help.
+ * @see https://longhorn.io/docs/latest/maintenance/maintenance/#node-drain-policy-recommendations
+ */
+const longhornAdvice =
+  'Longhorn blocks the drain while this node has the last healthy replica of a volume, or an attached volume. Wait for rebuilds, give such volumes a second replica, or set node-drain-policy in Longhorn to block-for-eviction-if-contains-last-replica.';
+
+/**
+ * Cordons the node and evicts its pods. After a failure the node takes pods again, and the last line says what to do.
+ * @param purpose what the node is drained for: a release, `reboot` or `removal`
+ */
+export function drainScript(
+  { settings }: Pick<K3sNodeView, 'settings'>,
+  name: string,
+  purpose: string,
+  cordons: boolean,
+): ShellScript {
+  const flags = [
+    '--ignore-daemonsets',
+    `--timeout=${scaled(settings.drainTimeoutS)}s`,
+    ...(settings.drainDeleteEmptyDir ? ['--delete-emptydir-data'] : []),
+    ...(settings.drainForce ? ['--force'] : []),
+  ];
+  const cordon = marks({ [cordonAnnotation]: 'fleet' }, true);
+  return sh`node=${name}
+${cordons ? sh`${kubectl} patch node "$node" --type=merge -p ${cordon} > /dev/null || exit 1` : sh`:`}
+if said=$(${kubectl} drain "$node" ${flags} 2>&1); then
+  ${kubectl} annotate node "$node" --overwrite ${`${drainAnnotation}=${purpose}`} > /dev/null
+  exit
+fi
+printf '%s\n' "$said" | grep -iE 'error|cannot' | tail -n 3 >&2
+case $said in
+*'declare no controller'* | *'not managed by'*) fix='Nothing creates these pods again: delete them yourself, or set drain_force: true to lose them.' ;;
+*'local storage'*) fix='Eviction deletes their emptyDir volumes: move that data, or set drain_delete_emptydir: true.' ;;
+*'"instance-manager-'*'disruption budget'*) fix=${longhornAdvice}
+  ${blockingBudgets} ;;
+*'disruption budget'*) fix='Let the budget allow one more (another replica), or set drain: false for this host.'
+  ${blockingBudgets} ;;
+*) fix='If a pod needs longer to end, raise drain_timeout; drain: false leaves the pods of this host alone.' ;;
+esac
+${cordons ? sh`if ${uncordonScript(name, true)} > /dev/null 2>&1; then echo "$node takes pods again; nothing else was changed" >&2; else echo "$node stays cordoned: no API took that back; run again" >&2; fi` : sh`echo "$node stays cordoned, as it was before" >&2`}
+echo "$fix" >&2
+exit 1`;
+}

@@ -1,0 +1,63 @@
+import { sh } from '../../core/shell.ts';
+import { type Action, changedMeanwhile } from '../../engine/action.ts';
+import { ask } from '../../engine/fact.ts';
+import { change, type Plan, unchanged } from '../../engine/step.ts';
+import { type EtcdUse, etcdUse } from '../facts/etcd-history.ts';
+import type { InUse } from '../facts/in-use.ts';
+import { sharedOfCluster } from '../facts/restore-state.ts';
+import type { ServerData } from '../facts/server-data.ts';
+import { unitName } from '../rules/paths.ts';
+import { nodeStep } from './node-step.ts';
+import { askServerData, askService } from './questions.ts';
+import { stopAction } from './running.ts';
+import { serverDataFunctions, setAsideFromServer } from './set-aside.ts';
+
+interface Seen {
+  readonly use: EtcdUse;
+  readonly service: InUse;
+  readonly data: ServerData;
+}
+
+/**
+ * If the very first start of a server fails, for example because of an unknown flag of the API server, k3s may leave an etcd without the
+ * authorities of the cluster. It then refuses every later start ("no bootstrap data found in datastore"), also with the right settings.
+ */
+export const k3sEmptyEtcdStep = nodeStep<Seen>({
+  name: 'k3s_empty_etcd',
+  summary:
+    'The server has no etcd database that a failed first start left without a cluster. It is moved to server/db/etcd-old-TIME, so that k3s can begin again.',
+  look: (node) => ({
+    use: ask(etcdUse(node.settings.k3sServerLocation)),
+    service: askService(node),
+    data: askServerData(node),
+  }),
+  plan(seen, node): Plan<Seen> {
+    if (node.role === 'agent' || seen.use !== 'empty') return unchanged('there is none');
+    const folder = `${node.settings.k3sServerLocation}/server`;
+    const move: Action = {
+      kind: 'run',
+      what: `move ${folder}/db/etcd aside`,
+      danger: 'none',
+      checksFirst: true,
+      // The database is moved last: until then, an interrupted run is continued.
+      script: sh`[ "$(${etcdUse(node.settings.k3sServerLocation).sh})" = empty ] || exit ${changedMeanwhile}
+${serverDataFunctions}
+set -e; umask 077
+aside=${folder}/db/etcd-old-$(date +%s); mkdir "$aside"
+${setAsideFromServer(node.settings.k3sServerLocation, sharedOfCluster)}
+set_aside etcd ${folder}/db/etcd "$aside/etcd"; sync`,
+    };
+    return change(
+      'its first start failed before there was a cluster',
+      seen.service.state === 'absent' ? [move] : [stopAction(unitName(node.role)), move],
+      {
+        touches: ['k3s:authorities:*', 'file:*', 'content:*'],
+        after: {
+          use: 'none',
+          service: seen.service.state === 'absent' ? seen.service : { ...seen.service, state: 'inactive' },
+          data: { datastore: 'none', token: undefined, running: false },
+        },
+      },
+    );
+  },
+});

@@ -1,0 +1,39 @@
+import type { K3sNode } from '../../facts/nodes.ts';
+import type { ProcessStart } from '../../facts/process-start.ts';
+
+/** k3s on a host, as `inUse` and `startState` describe it. */
+export interface OwnProcess {
+  readonly state: string;
+  readonly started?: ProcessStart | undefined;
+}
+
+/**
+ * The one definition of a ready node: its k3s runs, and since it started the kubelet has reported the node as Ready. `undefined` if all of
+ * that holds. The release in such a report is that of the running process, so that an upgrade needs no other check.
+ *
+ * The API shows a node as Ready for 40 s after its k3s has ended, also across a restart. A kubelet always sends its status when it starts,
+ * and then every five minutes if nothing changes; the Lease that it renews every 10 s says nothing about Ready. The time in the status is
+ * the clock of the node's host, and so is the start of the process, so that clocks that differ between hosts do not matter.
+ * @param process k3s on the node's own host; without it, only what the API says counts
+ * @param withoutNetwork a node without flannel is not Ready until another network plugin is installed: its report is enough
+ * @see https://kubernetes.io/docs/reference/node/node-status/#heartbeats
+ */
+export function whyNotReady(
+  found: K3sNode | undefined,
+  process: OwnProcess | undefined,
+  withoutNetwork = false,
+): string | undefined {
+  if (process !== undefined && process.state !== 'active') return `its k3s is ${process.state}`;
+  if (found === undefined) return 'it is not registered';
+  const started = process?.started;
+  if (started !== undefined && isOlder(found, started)) return 'it has not reported since k3s started';
+  if (!found.ready && !withoutNetwork) return `NotReady${found.readyMessage && `: ${found.readyMessage}`}`;
+  return undefined;
+}
+
+/** Whether the last report came from an earlier process. After a reboot the boot ids differ, even if the clock has lost its time. */
+function isOlder({ reported }: K3sNode, started: ProcessStart): boolean {
+  if (reported === undefined) return false;
+  if (reported.bootId !== '' && started.bootId !== '' && reported.bootId !== started.bootId) return true;
+  return reported.at < started.at;
+}

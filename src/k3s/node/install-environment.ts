@@ -1,0 +1,154 @@
+import type { Secret } from '../../core/secret.ts';
+import type { HostView } from '../../engine/step.ts';
+import type { Installation } from '../facts/installation.ts';
+import type { ServerData } from '../facts/server-data.ts';
+import { effectiveSetting } from '../rules/effective-setting.ts';
+import { isKeptByInstallScript, splitAssignment } from '../rules/env-file.ts';
+import { passwordOf } from '../rules/membership.ts';
+import { agentJoinUrl } from './join-url.ts';
+import type { K3sNodeView } from './node.ts';
+
+interface Seen {
+  readonly there: Installation;
+  readonly servers: ReadonlyMap<string, ServerData | undefined>;
+}
+
+type WantedEnv =
+  | { readonly variables: ReadonlyMap<string, string> }
+  | { readonly refused: string; readonly fix: string };
+
+/** The environment variables of k3s: how it joins, its token, and those of the user. */
+export function wantedEnv(node: K3sNodeView, host: HostView, seen: Seen): WantedEnv {
+  const token = wantedToken(node, host, seen);
+  if (typeof token === 'object' && 'refused' in token) return token;
+  const variables = new Map<string, string>();
+  if (token !== undefined) variables.set('K3S_TOKEN', token);
+  if (node.role === 'agent') {
+    const running = [...seen.servers].find(([, server]) => server?.running === true)?.[0];
+    variables.set('K3S_URL', agentJoinUrl(node, host, joinedBy(seen.there), running));
+  }
+  for (const [name, value] of Object.entries(node.settings.extraInstallEnvs)) {
+    if (isKeptByInstallScript(name)) variables.set(name, value);
+  }
+  for (const assignment of node.settings.extraServiceEnvs) {
+    const pair = splitAssignment(assignment);
+    if (pair === undefined) {
+      return {
+        // The text after the name may be a password.
+        refused: `extra_service_envs contains ${JSON.stringify(assignment.split('=')[0])}, which is not NAME=value`,
+        fix: 'Write each entry as NAME=value.',
+      };
+    }
+    variables.set(...pair);
+  }
+  return { variables };
+}
+
+/** Lists the inventory's own variables in the environment file, so that those that leave the inventory are removed there. */
+const ownNames = 'FLEET_VARIABLES';
+
+/**
+ * The variables of the environment file: the wanted ones, and those that the user or the install script wrote there.
+ * @param hasData whether the node has data of a cluster. Without it fleet alone decides which cluster the node joins.
+ */
+export function completeEnv(
+  wanted: ReadonlyMap<string, string>,
+  there: ReadonlyMap<string, Secret>,
+  hasData: boolean,
+): ReadonlyMap<string, string> {
+  const leaving = new Set([ownNames, ...(there.get(ownNames)?.reveal().split(' ') ?? [])]);
+  if (!hasData) for (const name of ['K3S_URL', 'K3S_CLUSTER_INIT']) leaving.add(name);
+  const kept = [...there]
+    .filter(([name]) => !leaving.has(name) && !wanted.has(name))
+    .map(([name, value]) => [name, value.reveal()] as const);
+  // Every node needs a token, and every agent an address, so these never leave.
+  const own = [...wanted.keys()].filter((name) => name !== 'K3S_TOKEN' && name !== 'K3S_URL');
+  return new Map([
+    ...kept,
+    ...wanted,
+    ...(own.length === 0 ? [] : [[ownNames, own.sort().join(' ')] as const]),
+  ]);
+}
+
+/** The names of the variables that differ. fleet's list of its own ones is no reason to restart k3s. */
+export function differingVariables(
+  wanted: ReadonlyMap<string, string>,
+  there: ReadonlyMap<string, Secret>,
+): readonly string[] {
+  const names = new Set([...wanted.keys(), ...there.keys()]);
+  names.delete(ownNames);
+  return [...names].filter((name) => wanted.get(name) !== there.get(name)?.reveal()).sort();
+}
+
+/**
+ * The token of a running cluster is never replaced. Agents and joining servers get it with its CA hash, so that they
+ * cannot join another cluster that answers at the same address.
+ */
+function wantedToken(
+  node: K3sNodeView,
+  host: HostView,
+  seen: Seen,
+): string | undefined | { readonly refused: string; readonly fix: string } {
+  const live = [...seen.servers.values()].find((server) => server?.token !== undefined)?.token;
+  const { token, isTokenForNew } = node.settings;
+  const given = isTokenForNew && live !== undefined ? undefined : token;
+  if (live !== undefined && given !== undefined && passwordOf(live) !== passwordOf(given)) {
+    return {
+      refused: 'the token in the inventory is not the one that the cluster has',
+      fix: 'Write the cluster’s own token there, or remove it: fleet reads the current one. To replace the token of the cluster, run fleet rotate token, which then says what to write into the inventory.',
+    };
+  }
+  const different = serversOfAnotherToken(seen.servers);
+  if (different.length > 0) {
+    return {
+      refused: `${different.join(' and ')} have different tokens: a rotation was interrupted`,
+      fix: 'Finish it: fleet rotate token.',
+    };
+  }
+  const has = seen.there.env.get('K3S_TOKEN');
+  const own = seen.servers.get(host.name);
+  if (node.role === 'server') {
+    if (own?.datastore !== 'none') return keepForm(has, given ?? has);
+    if (live !== undefined) return live.reveal();
+    // A CA that does not exist yet has no hash: k3s accepts only the short form. @see
+    // https://docs.k3s.io/cli/token#server
+    return given === undefined ? has?.reveal() : passwordOf(given);
+  }
+  const forAgents = [...seen.servers.values()].find((server) => server?.agentToken !== undefined)?.agentToken;
+  // If agents have a token of their own, new agents do not get that of the servers. An agent that already has the
+  // servers' token keeps it.
+  if (live !== undefined && forAgents !== undefined) {
+    const opens =
+      has !== undefined && [live, forAgents].some((token) => passwordOf(token) === passwordOf(has));
+    return opens ? has.reveal() : forAgents.reveal();
+  }
+  if (live !== undefined) return keepForm(has, live);
+  if (node.servers.length === 0) return keepForm(has, given);
+  return {
+    refused: 'no server of the cluster has a token yet',
+    fix: 'Install the servers first: run fleet up without --limit, or with the servers in it.',
+  };
+}
+
+/** The servers with a database, if their tokens differ: then only some of them know about a rotation. */
+function serversOfAnotherToken(servers: Seen['servers']): readonly string[] {
+  const known = [...servers].flatMap(([name, data]) =>
+    data?.token === undefined || data.datastore === 'none'
+      ? []
+      : [{ name, password: passwordOf(data.token) }],
+  );
+  return new Set(known.map(({ password }) => password)).size > 1 ? known.map(({ name }) => name) : [];
+}
+
+/** The current form of the token, if it opens the same cluster: rewriting it would cost a restart. */
+function keepForm(has: Secret | undefined, wanted: Secret | undefined): string | undefined {
+  if (has !== undefined && wanted !== undefined && passwordOf(has) === passwordOf(wanted))
+    return has.reveal();
+  return wanted?.reveal();
+}
+
+/** The address at which the node has found its cluster so far, whoever installed it. */
+export function joinedBy({ env, args = [] }: Installation): string | undefined {
+  const variables = new Map([...env].map(([name, value]) => [name, value.reveal()]));
+  return effectiveSetting('server', { args: args.slice(1), env: variables, configs: [] });
+}

@@ -1,0 +1,289 @@
+import { dirname } from 'node:path/posix';
+import { Secret } from '../../core/secret.ts';
+import { raw, type ShellScript, sh } from '../../core/shell.ts';
+import type { Action } from '../../engine/action.ts';
+import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { type AirgapFile, installScriptIn } from '../facts/airgap-folder.ts';
+import { type InUse, withNewer } from '../facts/in-use.ts';
+import { installScript } from '../facts/install-script.ts';
+import type { Installation } from '../facts/installation.ts';
+import type { ServerData } from '../facts/server-data.ts';
+import { officialInstallUrl } from '../inventory/download-variables.ts';
+import { argsWithoutSecrets, escapedForUnit } from '../rules/command-line.ts';
+import { renderEnvFile } from '../rules/env-file.ts';
+import { configPath, formerAgentUnit, unitName } from '../rules/paths.ts';
+import { type ReadFlags, readFlags } from '../rules/read-flags.ts';
+import { completeEnv, differingVariables, joinedBy, wantedEnv } from './install-environment.ts';
+import type { K3sNodeView } from './node.ts';
+import { nodeStep } from './node-step.ts';
+import { askAirgapFolder, askInstallation, askServersData, askService } from './questions.ts';
+import { rootFile } from './root-files.ts';
+
+interface Seen {
+  readonly there: Installation;
+  readonly inUse: InUse;
+  readonly servers: ReadonlyMap<string, ServerData | undefined>;
+  readonly airgap: readonly AirgapFile[];
+}
+
+/** On a tmpfs, in the folder that the lock of the run created. */
+const scriptPath = '/run/fleet/k3s-install.sh';
+
+/**
+ * The official install script restarts the service whenever it runs, even if it changes nothing. So fleet runs it only
+ * if something differs that the script decides, and without starting k3s.
+ * @see https://docs.k3s.io/reference/env-variables
+ */
+export const k3sInstallStep = nodeStep<Seen>({
+  name: 'k3s_install',
+  onlyFiles: true,
+  summary:
+    'The official install script has created the unit (or init script), its environment file, the symlinks and the uninstall script of k3s, with the arguments and variables of the inventory.',
+  alters: ['there', 'inUse'],
+  look: (node) => ({
+    there: askInstallation(node),
+    inUse: askService(node),
+    servers: askServersData(node),
+    airgap: askAirgapFolder(node),
+  }),
+  plan(seen, node, host): Plan<Seen> {
+    const { there } = seen;
+    if (there.manager === 'none') {
+      return refuse(
+        'the host runs neither systemd nor OpenRC',
+        'k3s needs a service manager: boot the host with one of them.',
+      );
+    }
+    if (there.otherRole) {
+      const other = node.role === 'server' ? 'agent' : 'server';
+      return refuse(
+        `the host is a k3s ${other}, but the inventory lists it with the ${node.role}s`,
+        'Run fleet up, which changes the role of a host. In a custom playbook, put the step k3s_other_role before this one.',
+      );
+    }
+    const env = wantedEnv(node, host, seen);
+    if ('refused' in env) return refuse(env.refused, env.fix);
+    const script = scriptSource(node, seen);
+    if (script === undefined) {
+      return refuse(
+        `airgap_dir ${node.settings.airgapDir} contains no k3s-install.sh`,
+        'Save the install script (https://get.k3s.io) there as k3s-install.sh, or set k3s_install_script to its path.',
+      );
+    }
+    const own = seen.servers.get(host.name);
+    const hasData = node.role === 'agent' || (own !== undefined && own.datastore !== 'none');
+    const complete = completeEnv(env.variables, there.env, hasData);
+    const otherConfig = env.variables.has('K3S_CONFIG_FILE') ? undefined : complete.get('K3S_CONFIG_FILE');
+    if (otherConfig !== undefined && otherConfig !== configPath) {
+      return refuse(
+        `K3S_CONFIG_FILE in ${there.envPath} makes k3s read ${otherConfig} instead of ${configPath}, where fleet writes`,
+        `Move its settings to ${node.role}_config_yaml, and remove the variable from ${there.envPath}.`,
+      );
+    }
+    return planInstallation(node, { ...seen, hasData }, env.variables, complete, script);
+  },
+});
+
+/**
+ * Whether the unit has the wanted arguments. k3s-ansible also writes there how the node joins, and its data folder. On a node with data
+ * these decide nothing, or the same as what fleet would write elsewhere, and rewriting the unit would cost a restart.
+ * @param joins the address at which an agent is to join
+ */
+function hasArguments(
+  there: Installation,
+  wanted: readonly string[],
+  { role, settings }: K3sNodeView,
+  hasData: boolean,
+  joins: string | undefined,
+): boolean {
+  const { args } = there;
+  if (args === undefined || sameList(args, wanted)) return args !== undefined;
+  if (!hasData || (role === 'agent' && joinedBy(there) !== joins)) return false;
+  const [has, wants] = [args, wanted].map((words) => readFlags(words.slice(1)));
+  const decides = ({ name, value }: { readonly name: string; readonly value: string }): boolean =>
+    name !== 'cluster-init' &&
+    name !== 'server' &&
+    (name !== 'data-dir' || value !== settings.k3sServerLocation);
+  const shown = (flags: ReadFlags['flags'] = []) => flags.map(({ name, value }) => `${name}=${value}`);
+  return (
+    wants?.flags.every(decides) === true &&
+    sameList(shown(has?.flags.filter(decides)), shown(wants.flags)) &&
+    sameList(has?.ignored ?? [], wants.ignored)
+  );
+}
+
+/**
+ * The file that the inventory names, else the one in the airgap folder, else the official address. With airgap_dir
+ * nothing is downloaded.
+ */
+function scriptSource({ settings }: K3sNodeView, seen: Seen): string | undefined {
+  const inFolder = installScriptIn(seen.airgap, settings.k3sVersion);
+  const sources = [settings.k3sInstallScript, inFolder?.path, settings.k3sInstallUrl];
+  return sources.find(
+    (from) => from !== undefined && (settings.airgapDir === undefined || !/^https?:/.test(from)),
+  );
+}
+
+function planInstallation(
+  node: K3sNodeView,
+  seen: Seen & { readonly hasData: boolean },
+  env: ReadonlyMap<string, string>,
+  complete: ReadonlyMap<string, string>,
+  script: string,
+): Plan<Seen> {
+  const { there } = seen;
+  // The install script joins consecutive blanks into one.
+  const args = [node.role, ...node.extraArgs.map((arg) => arg.replace(/\s+/g, ' '))];
+  const [joined, joins] = [joinedBy(there), env.get('K3S_URL')];
+  const isSame = hasArguments(there, args, node, seen.hasData, joins);
+  const reasons = [
+    ...(there.args === undefined ? [`${unitName(node.role)} is not installed`] : []),
+    ...(there.hasFormerUnit === true ? [`its unit is ${formerAgentUnit}`] : []),
+    ...(there.args !== undefined && !isSame ? ['its arguments differ'] : []),
+    ...(there.args !== undefined && !there.uninstaller ? ['the uninstall script is missing'] : []),
+  ];
+  // An agent may have the same address in its arguments.
+  const wrongEnv = differingVariables(complete, there.env).filter(
+    (name) => name !== 'K3S_URL' || joined !== joins,
+  );
+  const envReasons = [
+    ...(there.args !== undefined && wrongEnv.length > 0
+      ? [`${wrongEnv.join(', ')} in its environment file differs`]
+      : []),
+    ...(there.envMode !== undefined && there.envMode !== '0600'
+      ? [`its environment file has mode ${there.envMode}`]
+      : []),
+  ];
+  const because = [...reasons, ...envReasons].join('; ');
+  if (because === '')
+    return unchanged(`${unitName(node.role)} is installed with these arguments and variables`);
+  const writeEnv = rootFile(there.envPath, new Secret(renderEnvFile(complete)));
+  return change(
+    because,
+    reasons.length > 0
+      ? [
+          ...installActions(node, there, env, args, script),
+          writeEnv,
+          ...(there.hasFormerUnit === true ? [removeFormerUnit] : []),
+        ]
+      : [writeEnv],
+    {
+      diff: [
+        ...(!isSame
+          ? [
+              {
+                subject: `arguments of ${unitName(node.role)}`,
+                before: there.args === undefined ? undefined : shownArgs(there.args),
+                after: shownArgs(args),
+              },
+            ]
+          : []),
+        ...(joined !== undefined && joins !== undefined && joined !== joins
+          ? [
+              {
+                subject: `address at which ${unitName(node.role)} finds the cluster`,
+                before: joined,
+                after: joins,
+              },
+            ]
+          : []),
+      ],
+      touches: ['service:*', 'file:*'],
+      after: {
+        there: {
+          ...there,
+          args,
+          env: new Map([...complete].map(([name, value]) => [name, new Secret(value)])),
+          envMode: '0600',
+          uninstaller: true,
+          hasFormerUnit: false,
+        },
+        inUse:
+          seen.inUse.state === 'absent'
+            ? { ...seen.inUse, state: 'inactive', enabled: true }
+            : withNewer(seen.inUse, there.envPath),
+      },
+    },
+  );
+}
+
+/**
+ * Ends k3s under its former unit, so that the usual one can start it. Pods continue to run. The unit goes last: as long as it is there, an
+ * interrupted run is repeated.
+ */
+const removeFormerUnit: Action = {
+  kind: 'run',
+  what: `stop k3s, and remove ${formerAgentUnit}`,
+  survives: true,
+  deadlineMs: 180_000,
+  script: sh`unit=${formerAgentUnit}; usual=${`${dirname(formerAgentUnit)}/${unitName('agent')}.service`}
+systemctl disable --quiet --now k3s-node.service
+[ ! -d "$unit.d" ] || [ -e "$usual.d" ] || mv "$unit.d" "$usual.d"
+rm -f "$unit" && systemctl daemon-reload`,
+};
+
+function installActions(
+  { settings }: K3sNodeView,
+  { manager }: Installation,
+  env: ReadonlyMap<string, string>,
+  args: readonly string[],
+  from: string,
+): readonly [Action, ...Action[]] {
+  const variables: Record<string, string> = {
+    ...(settings.airgapDir === undefined ? {} : { INSTALL_K3S_SKIP_SELINUX_RPM: 'true' }),
+    ...settings.extraInstallEnvs,
+    ...Object.fromEntries(env),
+    // These come last, so that variables of the user cannot change which files the script creates or let it start k3s.
+    INSTALL_K3S_SKIP_DOWNLOAD: 'true',
+    INSTALL_K3S_SKIP_START: 'true',
+    INSTALL_K3S_BIN_DIR: '/usr/local/bin',
+    INSTALL_K3S_SYSTEMD_DIR: settings.systemdDir,
+    INSTALL_K3S_NAME: '',
+    INSTALL_K3S_EXEC: '',
+    // k3s' own script has systemd read all units anew three times, which takes seconds on a busy host. Here `systemctl` only writes its
+    // links. See https://systemd.io/ENVIRONMENT/. A changed script may start services of its own.
+    ...(hasOfficialScript(settings) ? { SYSTEMD_OFFLINE: '1' } : {}),
+  };
+  const written = manager === 'systemd' ? args.map(escapedForUnit) : args;
+  // k3s' own script calculates the sum of the whole binary, which takes a second on a small machine, to decide whether it restarts k3s.
+  // fleet decides that itself, and has verified the binary.
+  const runScript = hasOfficialScript(settings)
+    ? sh`sh -c ${`sha256sum() { :; }; . ${scriptPath}`} ${scriptPath}`
+    : sh`sh ${scriptPath}`;
+  return [
+    rootFile(scriptPath, { fact: installScript({ from, sha256: settings.k3sInstallSha256 }) }, '0700'),
+    {
+      kind: 'run',
+      what: `run the k3s install script: ${shownArgs(args)}`,
+      danger: 'none',
+      survives: true,
+      deadlineMs: 900_000,
+      script: sh`${exportAll(variables)}
+${runScript} ${written}; code=$?; rm -f ${scriptPath}
+unset SYSTEMD_OFFLINE
+[ ! -d /run/systemd/system ] || systemctl daemon-reload
+exit "$code"`,
+    },
+  ];
+}
+
+function hasOfficialScript({ k3sInstallScript, k3sInstallUrl }: K3sNodeView['settings']): boolean {
+  return k3sInstallScript === undefined && k3sInstallUrl === officialInstallUrl;
+}
+
+function exportAll(variables: Readonly<Record<string, string>>): ShellScript {
+  return raw(
+    Object.entries(variables)
+      .filter(([name]) => /^[A-Za-z_][A-Za-z0-9_]*$/.test(name))
+      .map(([name, value]) => sh`export ${raw(name)}=${value}`.text)
+      .join('\n'),
+  );
+}
+
+function shownArgs(args: readonly string[]): string {
+  return argsWithoutSecrets(args).join(' ');
+}
+
+function sameList(a: readonly string[], b: readonly string[]): boolean {
+  return a.length === b.length && a.every((item, index) => item === b[index]);
+}

@@ -1,0 +1,39 @@
+import type { K3sPlaces, KeptPath } from '../facts/traces.ts';
+import { settingValues } from '../rules/effective-setting.ts';
+import { configPath, registriesPath } from '../rules/paths.ts';
+import type { K3sNodeView } from './node.ts';
+import type { Spared } from './uninstall.ts';
+import { k3sSetting, writtenSettings } from './written-settings.ts';
+
+/** Where the settings of a node make k3s keep files. */
+export function placesOf(node: K3sNodeView): K3sPlaces {
+  const { settings, configText } = node;
+  const server = node.role === 'server' || node.servers[0] === undefined ? node : node.peer(node.servers[0]);
+  const named: readonly (readonly [KeptPath['kind'], string | undefined])[] = [
+    // The servers decide this path for all nodes.
+    [
+      'storage',
+      k3sSetting(server, 'default-local-storage-path') ?? `${server.settings.k3sServerLocation}/storage`,
+    ],
+    ['snapshots', k3sSetting(node, 'etcd-snapshot-dir')],
+    ['token', k3sSetting(node, 'token-file')],
+    ['token', k3sSetting(node, 'agent-token-file')],
+  ];
+  return {
+    dataFolder: settings.k3sServerLocation,
+    systemdFolder: settings.systemdDir,
+    kubeletRoot: settingValues('kubelet-arg', writtenSettings(node))
+      .flatMap((argument) => /^(?:--)?root-dir=(\/.*?)\/*$/.exec(argument)?.[1] ?? [])
+      .at(-1),
+    configFiles: [
+      ...(configText?.trim() ? [configPath] : []),
+      ...(settings.registriesConfigYaml === undefined ? [] : [registriesPath]),
+    ],
+    named: named.flatMap(([kind, path]) => (path === undefined ? [] : [{ kind, path }])),
+  };
+}
+
+/** k3s advertises routes in Tailscale only with `vpn-auth`. */
+export function sparedOn(node: K3sNodeView): Spared {
+  return { tailscale: (k3sSetting(node, 'vpn-auth') ?? k3sSetting(node, 'vpn-auth-file')) === undefined };
+}

@@ -1,0 +1,151 @@
+import { touchesOfPath } from '../../ansible/facts/file.ts';
+import { type HostFacts, hostFacts } from '../../ansible/facts/host.ts';
+import { sysctlPath } from '../../ansible/facts/sysctl.ts';
+import {
+  laterSetting,
+  type SysctlFiles,
+  type SysctlSetting,
+  sysctlFiles,
+  sysctlSettings,
+} from '../../ansible/facts/sysctl-files.ts';
+import { ChangeParts } from '../../ansible/steps/change-parts.ts';
+import { type LandingSite, landFile, siteQuestions } from '../../ansible/steps/landed-file.ts';
+import { run } from '../../ansible/steps/run-action.ts';
+import { sh } from '../../core/shell.ts';
+import { ask } from '../../engine/fact.ts';
+import { change, type Notice, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
+import { type DifferingParameter, differingKernelParameters } from '../facts/kubelet-host.ts';
+import {
+  type KernelParameter,
+  kubeletKernelParameters,
+  protectsKernelDefaults,
+} from '../rules/kubelet-kernel.ts';
+import { askConfigFiles, type ConfigFiles, desiredSettings } from './host-settings.ts';
+import { nodeStep } from './node-step.ts';
+
+interface Observed extends LandingSite, ConfigFiles {
+  readonly facts: HostFacts;
+  readonly differing: readonly DifferingParameter[];
+  readonly files: SysctlFiles;
+  /** The lines of sysctl files that set a parameter. */
+  readonly [parameter: `lines:${string}`]: readonly SysctlSetting[];
+}
+
+/** Its name comes after those of other files, because the kubelet does not start with any other value. */
+export const kubeletSysctlFile = '/etc/sysctl.d/zz-fleet-k3s-kubelet.conf';
+
+const content = `# Written by fleet: with protect-kernel-defaults the kubelet starts only with these values.
+${kubeletKernelParameters.map(({ name, value }) => `${name}=${value}\n`).join('')}`;
+
+/** @see https://docs.k3s.io/security/hardening-guide#set-kernel-parameters */
+export const k3sKubeletKernelStep = nodeStep<Observed>({
+  name: 'k3s_kubelet_kernel',
+  summary:
+    'With `protect-kernel-defaults`, the kernel parameters have the values that the kubelet needs, now and after a reboot. A container keeps those of its host.',
+  look: () => ({
+    ...askConfigFiles(),
+    ...siteQuestions(kubeletSysctlFile),
+    facts: ask(hostFacts),
+    differing: ask(differingKernelParameters),
+    files: ask(sysctlFiles),
+    ...Object.fromEntries(
+      kubeletKernelParameters.map(({ name }) => [`lines:${name}`, ask(sysctlSettings(name))]),
+    ),
+  }),
+  plan(observed, node): Plan<Observed> {
+    if (!protectsKernelDefaults(desiredSettings(node, observed))) return withoutFile(observed);
+    const { differing, facts, file } = observed;
+    // k3s_preflight reports these.
+    if (unsettableParameters(differing, facts).length > 0)
+      return unchanged('the kernel parameters cannot be set on this host');
+    const survivesBoot =
+      isContainer(facts) || kubeletKernelParameters.every((one) => isSetAtBoot(one, observed));
+    const parts = new ChangeParts<Observed>();
+    if (differing.length > 0 || !survivesBoot || file.self !== undefined)
+      parts.join(
+        landFile(observed, {
+          path: kubeletSysctlFile,
+          content,
+          owner: 'root',
+          group: 'root',
+          makeParents: true,
+        }),
+      );
+    for (const { name, current, desired } of differing) {
+      parts.add(
+        `${name} is ${current}, not ${desired}`,
+        run(`set ${name} to ${desired}`, sh`echo ${desired} > ${sysctlPath(name)}`),
+      );
+      parts.diff.push({ subject: `sysctl ${name}`, before: current, after: desired });
+    }
+    const warning = replacedAtBoot(observed);
+    const because = "the kernel parameters have the kubelet's values";
+    return parts.plan(warning === undefined ? unchanged(because) : unchangedBut(because, warning), {
+      warning,
+      after: { ...parts.after, differing: [] },
+      touches: touchesOfPath(kubeletSysctlFile),
+    });
+  },
+});
+
+/** The running kernel keeps the values, which the kubelet would set anyway. */
+function withoutFile({ file, content: current }: Observed): Plan<Observed> {
+  if (file.self === undefined) return unchanged('protect-kernel-defaults is not set');
+  return change(
+    'protect-kernel-defaults is no longer set',
+    [{ kind: 'remove', path: kubeletSysctlFile, danger: 'none' }],
+    {
+      diff: [{ subject: kubeletSysctlFile, before: current.text, after: undefined }],
+      touches: touchesOfPath(kubeletSysctlFile),
+    },
+  );
+}
+
+/** WSL is a virtual machine with a kernel of its own. */
+function isContainer({ container }: Pick<HostFacts, 'container'>): boolean {
+  return container !== '' && container !== 'wsl';
+}
+
+/** fleet sets no parameter of a kernel that a container shares with its host, which is not in the inventory. */
+export function unsettableParameters(
+  differing: readonly DifferingParameter[],
+  facts: Pick<HostFacts, 'container'>,
+): readonly DifferingParameter[] {
+  return differing.filter(({ isWritable, isOfKernel }) => !isWritable || (isOfKernel && isContainer(facts)));
+}
+
+/** `vm.overcommit_memory=1 (it is 0), kernel.panic=10 (it is 0)`. */
+export function parametersText(parameters: readonly DifferingParameter[]): string {
+  return parameters.map(({ name, current, desired }) => `${name}=${desired} (it is ${current})`).join(', ');
+}
+
+export function setOnContainerHost(parameters: readonly DifferingParameter[]): string {
+  const assignments = parameters.map(({ name, desired }) => `${name}=${desired}`).join(' ');
+  return `A container shares these with its host: run sysctl -w ${assignments} there, and add them to a file in its /etc/sysctl.d.`;
+}
+
+function linesFor({ name }: KernelParameter, observed: Observed): readonly SysctlSetting[] {
+  return observed[`lines:${name}`] ?? [];
+}
+
+function isSetAtBoot(parameter: KernelParameter, observed: Observed): boolean {
+  const lines = linesFor(parameter, observed);
+  const last = observed.files.flatMap(({ path }) => lines.filter((line) => line.path === path)).at(-1);
+  return (last?.value ?? parameter.kernelDefault) === parameter.value;
+}
+
+function replacedAtBoot(observed: Observed): Notice | undefined {
+  const [notice] = kubeletKernelParameters.flatMap((parameter): readonly Notice[] => {
+    const { name, value } = parameter;
+    const later = laterSetting(observed.files, linesFor(parameter, observed), kubeletSysctlFile, value);
+    if (later === undefined) return [];
+    return [
+      {
+        code: 'SYSCTL_REPLACED_AT_BOOT',
+        message: `k3s will not start after the next boot, because ${later.path} then sets ${name} to ${later.value}, and the kubelet needs ${value}`,
+        fix: `Remove the line from ${later.path}.`,
+      },
+    ];
+  });
+  return notice;
+}

@@ -1,0 +1,140 @@
+import { posix } from 'node:path';
+import { Type } from '@sinclair/typebox';
+import { type Content, contentOf, touchesOfPath } from '../../ansible/facts/file.ts';
+import { type HostFacts, hostFacts } from '../../ansible/facts/host.ts';
+import { flag, optional } from '../../ansible/steps/arguments.ts';
+import { type LandingSite, landFile, siteQuestions } from '../../ansible/steps/landed-file.ts';
+import type { Action } from '../../engine/action.ts';
+import { ask, type Questions } from '../../engine/fact.ts';
+import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { settingValues } from '../rules/effective-setting.ts';
+import { configFolder, fleetConfigPath } from '../rules/paths.ts';
+import { kubeletCopies } from './facts/kubelet-copies.ts';
+import { type K3sNodeView, k3sNode } from './node.ts';
+import { makeFolder, rootFile } from './root-files.ts';
+import { writtenSettings } from './written-settings.ts';
+
+/** The kubelet configuration that `config.yaml.d/90-fleet.yaml` refers to if pods may swap. */
+export const kubeletSwapPath = posix.join(configFolder, 'fleet-kubelet.yaml');
+/** The same in a folder, beside a kubelet configuration of the user. */
+const swapFolder = posix.join(configFolder, 'fleet-kubelet.conf.d');
+
+const banner =
+  '# Written by fleet (swap: limited): burstable pods may swap in proportion to the memory that they ask for.';
+const content = `${banner}
+apiVersion: kubelet.config.k8s.io/v1beta1
+kind: KubeletConfiguration
+failSwapOn: false
+memorySwap:
+  swapBehavior: LimitedSwap
+`;
+
+interface SwapConfig {
+  readonly path: string;
+  /** For `kubelet-arg`. */
+  readonly argument: string;
+}
+
+/**
+ * Of several `config=` k3s uses only the last, and the same holds for `config-dir=`, but both together count. `undefined` if the user
+ * has both.
+ */
+export function kubeletSwapConfig(node: K3sNodeView): SwapConfig | undefined {
+  const own = kubeletArguments(node);
+  if (!own.some((argument) => argument.startsWith('config=')))
+    return { path: kubeletSwapPath, argument: `config=${kubeletSwapPath}` };
+  if (own.some((argument) => argument.startsWith('config-dir='))) return undefined;
+  return { path: posix.join(swapFolder, 'swap.conf'), argument: `config-dir=${swapFolder}` };
+}
+
+function kubeletArguments(node: K3sNodeView): readonly string[] {
+  return settingValues('kubelet-arg', writtenSettings(node)).map((one) => one.replace(/^--/, ''));
+}
+
+/** Writes the configuration again, after all of /etc/rancher/k3s was removed. */
+export function kubeletSwapFile(node: K3sNodeView): readonly Action[] {
+  const wanted = node.settings.swapLimited ? kubeletSwapConfig(node) : undefined;
+  return wanted === undefined
+    ? []
+    : [makeFolder(posix.dirname(wanted.path)), rootFile(wanted.path, content, '0644')];
+}
+
+const args = Type.Object(
+  { wanted: optional(flag('Whether the step does anything. Default true.')) },
+  { additionalProperties: false },
+);
+
+type Seen = LandingSite & {
+  readonly facts: HostFacts;
+  /** fleet's part of k3s' configuration. */
+  readonly config: Content;
+  readonly copies: readonly string[];
+};
+
+/** @see https://kubernetes.io/docs/concepts/cluster-administration/swap-memory-management/ */
+export const k3sKubeletSwapStep = defineStep<typeof args, Partial<Seen>>({
+  name: 'k3s_kubelet_swap',
+  summary:
+    "With `swap: limited` there is a kubelet configuration that lets burstable pods swap. Otherwise there is none, also no copy of k3s, as soon as k3s' configuration does not refer to it: until then `register` gets `removed_later`.",
+  args,
+  examples: ['- k3s_kubelet_swap:\n'],
+  look(args, host): Questions<Partial<Seen>> {
+    if (args.wanted === false) return {};
+    const node = k3sNode(host);
+    return {
+      facts: ask(hostFacts),
+      config: ask(contentOf(fleetConfigPath)),
+      copies: ask(kubeletCopies(node.settings.k3sServerLocation, banner)),
+      ...siteQuestions(kubeletSwapConfig(node)?.path ?? kubeletSwapPath),
+    };
+  },
+  plan(found, args, host): Plan<Partial<Seen>> {
+    if (args.wanted === false) return unchanged('no settings for swap are left');
+    const seen = found as Seen;
+    const node = k3sNode(host);
+    const wanted = kubeletSwapConfig(node);
+    if (!node.settings.swapLimited) return planWithout(seen, wanted?.path ?? kubeletSwapPath);
+    if (seen.facts.cgroupVersion === 1) {
+      return refuse(
+        'swap: limited needs cgroup v2, and the host has v1',
+        'Boot it with systemd.unified_cgroup_hierarchy=1, or set swap: off.',
+      );
+    }
+    if (wanted === undefined) {
+      return refuse(
+        'swap: limited needs a kubelet configuration of its own, but kubelet-arg already has both config and config-dir',
+        'Add memorySwap: {swapBehavior: LimitedSwap} to your kubelet configuration, and set swap: keep.',
+      );
+    }
+    return landFile(seen, {
+      path: wanted.path,
+      content,
+      mode: '0644',
+      owner: 'root',
+      group: 'root',
+      makeParents: true,
+    });
+  },
+});
+
+/** k3s does not start without a file that its configuration names, so the file stays until that has changed. */
+function planWithout({ file, content: found, config, copies = [] }: Seen, path: string): Plan<Seen> {
+  const isUsed = config?.text?.includes(path) === true;
+  const unused = [...copies, ...(file.self === undefined || isUsed ? [] : [path])];
+  const [first, ...rest] = unused.map((each): Action => ({ kind: 'remove', path: each, danger: 'none' }));
+  if (first === undefined)
+    return unchanged(
+      isUsed ? `k3s' configuration still refers to ${path}, which is removed later` : 'swap is not limited',
+      { removed_later: isUsed },
+    );
+  return change('swap is no longer limited', [first, ...rest], {
+    diff: unused.map((subject) => ({
+      subject,
+      before: subject === path ? found.text : content,
+      after: undefined,
+    })),
+    after: { copies: [] },
+    result: () => ({ removed_later: isUsed }),
+    touches: unused.flatMap((each) => touchesOfPath(each)),
+  });
+}

@@ -1,0 +1,170 @@
+import { isIPv4 } from 'node:net';
+import { stringify } from 'yaml';
+import { type Content, contentOf } from '../../ansible/facts/file.ts';
+import { type Iptables, iptables, repeatsRules } from '../../ansible/facts/iptables.ts';
+import { type SelinuxState, selinuxState } from '../../ansible/facts/selinux.ts';
+import { siteQuestions } from '../../ansible/steps/landed-file.ts';
+import { ask, askEach } from '../../engine/fact.ts';
+import { type HostView, refuse, unchanged } from '../../engine/step.ts';
+import { keptFleetConfig } from '../facts/kept-config.ts';
+import type { ServerData } from '../facts/server-data.ts';
+import { configOf } from '../rules/config-text.ts';
+import { caHashOf, type Membership, membershipOf, type ServerSeen } from '../rules/membership.ts';
+import { fleetConfigPath } from '../rules/paths.ts';
+import { askKeptPorts, keptPort } from './api-address.ts';
+import { certificateNames } from './certificate-names.ts';
+import { needsIpv6 } from './cluster-networks.ts';
+import { type ConfigFileSeen, landConfigFile } from './config-file.ts';
+import { nodeRoutes } from './facts/node-routes.ts';
+import { serverJoinUrl } from './join-url.ts';
+import { kubeletSwapConfig } from './kubelet-swap.ts';
+import { addressOf, type K3sNodeView, k3sNode } from './node.ts';
+import { type AddressFacts, addressing } from './node-address.ts';
+import { nodeStep } from './node-step.ts';
+import { askServersData, askService } from './questions.ts';
+import { isSetByUser, replacedComponents } from './written-settings.ts';
+
+interface Seen extends ConfigFileSeen, AddressFacts {
+  readonly selinux: SelinuxState;
+  readonly servers: ReadonlyMap<string, ServerData | undefined>;
+  readonly ports: ReadonlyMap<string, Content | undefined>;
+  readonly iptables: Iptables;
+}
+
+const banner = '# Written by fleet: what the inventory says of this node beside its own config.yaml.\n';
+
+/** fleet writes its settings to a file of its own, so that config.yaml stays exactly as the user wrote it. */
+export const k3sMembershipStep = nodeStep<Seen>({
+  name: 'k3s_membership',
+  onlyFiles: true,
+  summary:
+    'config.yaml.d/90-fleet.yaml contains how the node joins its cluster (or starts it, or shares its database), where its data is, the names in its certificate, and that ServiceLB is off where the cluster has MetalLB.',
+  alters: ['file', 'content', 'parent', 'inUse'],
+  // A service that is not installed does not need a restart.
+  outcome: ({ inUse: service }) => (service?.state === 'absent' ? { inUse: service } : {}),
+  look: (node, host) => ({
+    ...siteQuestions(fleetConfigPath),
+    inUse: askService(node),
+    selinux: ask(selinuxState),
+    servers: askServersData(node, node.role === 'agent' ? [] : node.servers),
+    ports: node.role === 'agent' ? askEach([], contentOf(fleetConfigPath)) : askKeptPorts(node),
+    iptables: ask(iptables),
+    routes: ask(nodeRoutes(otherAddresses(host))),
+    keptConfig: ask(keptFleetConfig),
+  }),
+  plan(seen, node, host) {
+    const membership: Membership =
+      node.role === 'agent'
+        ? { kind: 'single' }
+        : membershipOf(
+            host.name,
+            serversSeen(seen.servers),
+            node.externalDatastore,
+            node.settings.forceBootstrap,
+          );
+    if (membership.kind === 'refused') return refuse(membership.because, membership.fix);
+    const onDisk = configOf(seen.content.text);
+    const address = addressing(node, seen, onDisk, needsIpv6(host));
+    if ('unclear' in address) return refuse(address.unclear, address.fix);
+    const wanted = {
+      ...fleetConfig(node, host, membership, onDisk, seen, address.config),
+      ...address.config,
+      ...kindness(node, seen),
+    };
+    if (Object.keys(wanted).length === 0 && seen.file.self === undefined)
+      return unchanged('there is nothing to add');
+    const plan = landConfigFile<Seen>(seen, {
+      path: fleetConfigPath,
+      content: `${banner}${stringify(wanted)}`,
+    });
+    if (plan.verdict !== 'change' || !('because' in membership)) return plan;
+    return { ...plan, because: `${plan.because}; ${membership.because}` };
+  },
+});
+
+/** The servers' data in the form in which their membership is decided. */
+export function serversSeen(
+  servers: ReadonlyMap<string, ServerData | undefined>,
+): Map<string, ServerSeen | undefined> {
+  return new Map(
+    [...servers].map(([name, data]) => [
+      name,
+      data && { ...data, caHash: data.token === undefined ? undefined : caHashOf(data.token) },
+    ]),
+  );
+}
+
+/** The addresses of the other servers; for a single server, those of its agents. */
+function otherAddresses(host: HostView): readonly string[] {
+  const { cluster } = k3sNode(host);
+  const servers = cluster.servers.filter(({ name }) => name !== host.name);
+  const others =
+    servers.length > 0 ? servers : cluster.agents.filter(({ name }) => name !== host.name).slice(0, 5);
+  return others.map((other) => addressOf(other)).filter((address) => isIPv4(address));
+}
+
+/** Settings that replace a faulty iptables of the host, and that let pods swap. */
+function kindness(node: K3sNodeView, seen: Seen): Readonly<Record<string, unknown>> {
+  const swap = node.settings.swapLimited ? kubeletSwapConfig(node)?.argument : undefined;
+  return {
+    ...(repeatsRules(seen.iptables) && !isSetByUser(node, 'prefer-bundled-bin')
+      ? { 'prefer-bundled-bin': true }
+      : {}),
+    ...(swap === undefined
+      ? {}
+      : { [isSetByUser(node, 'kubelet-arg') ? 'kubelet-arg+' : 'kubelet-arg']: [swap] }),
+  };
+}
+
+/** Leaves out what the user has set in config.yaml or as flags. */
+function fleetConfig(
+  node: K3sNodeView,
+  host: HostView,
+  membership: Membership,
+  onDisk: Readonly<Record<string, unknown>>,
+  { selinux, inUse, routes, ports }: Seen,
+  chosen: Readonly<Record<string, unknown>>,
+): Record<string, unknown> {
+  const { own, role } = node;
+  const says = (key: string): boolean => isSetByUser(node, key);
+  const wanted: Record<string, unknown> = {};
+  const add = (key: string, value: unknown = own[key]): void => {
+    if (value !== undefined && !says(key)) wanted[key] = value;
+  };
+  add('data-dir');
+  // If SELinux is enforcing, containerd must label the containers. @see https://docs.k3s.io/advanced#selinux-support
+  if (selinux.inUse === 'enforcing' && !says('selinux')) wanted.selinux = true;
+  if (role === 'agent') return wanted;
+  add('https-listen-port', own['https-listen-port'] ?? keptPort(ports, host.name));
+  for (const key of ['cluster-cidr', 'service-cidr', 'embedded-registry']) add(key);
+  const replaced = replacedComponents(node, onDisk);
+  if (replaced.length > 0) wanted[says('disable') ? 'disable+' : 'disable'] = replaced;
+  const isInstalled = inUse.state !== 'absent';
+  const names = certificateNames(node, host, { isInstalled, routes, chosen, onDisk });
+  if (names.length > 0) wanted[says('tls-san') ? 'tls-san+' : 'tls-san'] = names;
+  return { ...wanted, ...joining(node, host, membership, onDisk, says) };
+}
+
+function joining(
+  node: K3sNodeView,
+  host: HostView,
+  membership: Membership,
+  onDisk: Readonly<Record<string, unknown>>,
+  says: (key: string) => boolean,
+): Record<string, unknown> {
+  switch (membership.kind) {
+    case 'init':
+      return says('cluster-init') ? {} : { 'cluster-init': true };
+    case 'join':
+      return says('server') ? {} : { server: serverJoinUrl(node, host, membership.through) };
+    case 'member': {
+      // k3s reads neither of the two once it has data. They stay, so that the file does not change.
+      const kept = ['cluster-init', 'server'].filter((key) => key in onDisk);
+      return Object.fromEntries(kept.map((key) => [key, onDisk[key]]));
+    }
+    case 'single':
+    case 'external':
+    case 'refused':
+      return {};
+  }
+}

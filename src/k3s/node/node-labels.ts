@@ -1,0 +1,163 @@
+import { lines, type ShellScript, sh } from '../../core/shell.ts';
+import { change, type Diff, type Plan, type Unchanged, unchanged, unchangedBut } from '../../engine/step.ts';
+import { type FoundMarks, type K3sNode, marksAnnotation } from '../facts/nodes.ts';
+import { type NodeMarks, taintIdentity, taintText } from '../rules/node-marks.ts';
+import { kubectl } from '../rules/paths.ts';
+import { withNode } from './cluster-nodes.ts';
+import { nodeStep } from './node-step.ts';
+import { type NodesSeen, ownNode } from './own-node.ts';
+import { askNodes } from './questions.ts';
+
+const none: FoundMarks = { labels: {}, taints: [], byFleet: { labels: [], taints: [] } };
+
+/**
+ * Uses the API, because k3s reads `--node-label` only when a node registers, and cannot set `node-role.kubernetes.io/…`
+ * with it. An annotation records what fleet has set, so that labels of others are never removed.
+ */
+export const k3sNodeLabelsStep = nodeStep<NodesSeen>({
+  name: 'k3s_node_labels',
+  summary:
+    'The node has the labels and taints of node_labels and node_taints. Those that fleet set earlier and that are no longer in the inventory are removed.',
+  alters: ['nodes'],
+  look: (node) => askNodes(node),
+  plan(seen, node, host): Plan<NodesSeen> {
+    const { name, server, own } = ownNode(node, host, seen);
+    if (own === undefined) return unchanged(`no server reports the node ${name}`);
+    const wanted = node.settings.nodeMarks;
+    const work = workFor(own.marks ?? none, wanted);
+    if (work === undefined) return unchanged(`${name} has the wanted labels and taints`);
+    if (node.servers.length === 0) return withoutServer(name, work);
+    return change(
+      `${name} ${becauseOf(work)}`,
+      [
+        {
+          kind: 'run',
+          what: `mark ${name}: ${shown(work)}`,
+          host: server === host.name ? undefined : server,
+          deadlineMs: 60_000,
+          script: scriptFor(name, work),
+        },
+      ],
+      {
+        diff: diffOf(name, own.marks ?? none, work),
+        after: { nodes: withNode(seen.nodes, marked(own, work)) },
+      },
+    );
+  },
+});
+
+/** A kubelet may change neither the taints of its Node nor most labels. */
+function withoutServer(name: string, work: Work): Unchanged {
+  if (Object.keys(work.labels).length + work.taints.length === 0)
+    return unchanged(`${name} has the wanted labels and taints`);
+  return unchangedBut('only a server can set labels and taints', {
+    code: 'NEEDS_SERVER',
+    message: `fleet cannot set node_labels and node_taints of ${name}, because the inventory has no server: ${shown(work)}`,
+    fix: 'Set them with kubectl label and kubectl taint. A new agent registers with node-label and node-taint of agent_config_yaml.',
+  });
+}
+
+/** The changes to a node, and its labels and taints afterwards. */
+interface Work {
+  readonly labels: Readonly<Record<string, string | null>>;
+  /** In the syntax of `kubectl taint`: a minus at the end removes one. */
+  readonly taints: readonly string[];
+  readonly outcome: FoundMarks;
+  /** What the annotation contains while taints change: also those that are being removed. */
+  readonly meanwhile: FoundMarks['byFleet'];
+}
+
+function workFor(found: FoundMarks, wanted: NodeMarks): Work | undefined {
+  const wantedTaints = new Map(wanted.taints.map((taint) => [taintIdentity(taint), taint]));
+  const foundTaints = new Map(found.taints.map((taint) => [taintIdentity(taint), taint]));
+  const stale = {
+    labels: found.byFleet.labels.filter((key) => !(key in wanted.labels) && key in found.labels),
+    taints: found.byFleet.taints.filter((taint) => !wantedTaints.has(taint) && foundTaints.has(taint)),
+  };
+  const missing = {
+    labels: Object.entries(wanted.labels).filter(([key, value]) => found.labels[key] !== value),
+    taints: wanted.taints.filter((taint) => foundTaints.get(taintIdentity(taint))?.value !== taint.value),
+  };
+  const byFleet = { labels: Object.keys(wanted.labels).sort(), taints: [...wantedTaints.keys()].sort() };
+  const labels = {
+    ...Object.fromEntries(stale.labels.map((key) => [key, null])),
+    ...Object.fromEntries(missing.labels),
+  };
+  const taints = [...missing.taints.map(taintText), ...stale.taints.map((taint) => `${taint}-`)];
+  const isRemembered = memoryText(byFleet) === memoryText(found.byFleet);
+  if (Object.keys(labels).length === 0 && taints.length === 0 && isRemembered) return undefined;
+  for (const taint of stale.taints) foundTaints.delete(taint);
+  const kept = Object.entries(found.labels).filter(([key]) => !stale.labels.includes(key));
+  return {
+    labels,
+    taints,
+    outcome: {
+      labels: { ...Object.fromEntries(kept), ...wanted.labels },
+      taints: [...new Map([...foundTaints, ...wantedTaints]).values()],
+      byFleet,
+    },
+    meanwhile: { labels: byFleet.labels, taints: [...new Set([...byFleet.taints, ...stale.taints])].sort() },
+  };
+}
+
+function becauseOf({ labels, taints }: Work): string {
+  const change = Object.keys(labels).length + taints.length;
+  return change === 0
+    ? 'already has them; fleet records them as its own'
+    : 'has other labels or taints than the inventory';
+}
+
+function shown({ labels, taints }: Work): string {
+  const words = Object.entries(labels).map(([key, value]) =>
+    value === null ? `${key}-` : `${key}=${value}`,
+  );
+  return [...words, ...taints].join(', ') || 'record what is there';
+}
+
+/**
+ * The annotation is written together with the labels and before the taints, so that an interrupted run leaves nothing
+ * unrecorded.
+ */
+function scriptFor(name: string, { labels, taints, meanwhile, outcome }: Work): ShellScript {
+  const remember = (what: FoundMarks['byFleet'], set: Work['labels']): ShellScript => {
+    const text = memoryText(what);
+    const patch = {
+      metadata: { labels: set, annotations: { [marksAnnotation]: text === '' ? null : text } },
+    };
+    return sh`${kubectl} patch node ${name} --type=merge -p ${JSON.stringify(patch)} > /dev/null`;
+  };
+  return lines(
+    sh`set -e`,
+    remember(meanwhile, labels),
+    ...(taints.length === 0 ? [] : [sh`${kubectl} taint node ${name} ${taints} --overwrite > /dev/null`]),
+    ...(memoryText(meanwhile) === memoryText(outcome.byFleet) ? [] : [remember(outcome.byFleet, {})]),
+  );
+}
+
+/** Empty if there is nothing to record: then the annotation is removed. */
+function memoryText({ labels, taints }: FoundMarks['byFleet']): string {
+  return labels.length + taints.length === 0 ? '' : JSON.stringify({ labels, taints });
+}
+
+function marked(node: K3sNode, { outcome }: Work): K3sNode {
+  return { ...node, marks: outcome };
+}
+
+/** Only the changes, because a node has many other labels. */
+function diffOf(name: string, before: FoundMarks, { labels, outcome }: Work): readonly Diff[] {
+  const labelsOf = (marks: FoundMarks): string[] =>
+    Object.keys(labels)
+      .sort()
+      .flatMap((key) => (key in marks.labels ? [`${key}=${marks.labels[key]}`] : []));
+  const taintsOf = (marks: FoundMarks): string[] => marks.taints.map(taintText).sort();
+  return [
+    compared(`labels of ${name}`, labelsOf(before), labelsOf(outcome)),
+    compared(`taints of ${name}`, taintsOf(before), taintsOf(outcome)),
+  ].filter(({ before: was, after: is }) => was !== is);
+}
+
+function compared(subject: string, before: readonly string[], after: readonly string[]): Diff {
+  const textOf = (texts: readonly string[]): string | undefined =>
+    texts.length === 0 ? undefined : `${texts.join('\n')}\n`;
+  return { subject, before: textOf(before), after: textOf(after) };
+}

@@ -1,0 +1,120 @@
+import { sh } from '../../core/shell.ts';
+import { type Action, changedMeanwhile, waitUntil } from '../../engine/action.ts';
+import { type K3sNode, type K3sNodes, k3sNodes, type SeenObject } from '../facts/nodes.ts';
+import { kubectl } from '../rules/paths.ts';
+import { quorumOf } from '../rules/quorum.ts';
+import type { ServerAnswer } from './cluster-nodes.ts';
+import { drainScript } from './drain-script.ts';
+import type { K3sNodeView } from './node.ts';
+
+const removalDeadlineMs = 180_000;
+
+/** Why the cluster cannot lose this node: it would have no server or no quorum. */
+export function removalHindrance(name: string, nodes: readonly K3sNode[]): string | undefined {
+  const leaving = nodes.find((node) => node.name === name);
+  if (leaving === undefined || !leaving.controlPlane) return undefined;
+  const others = nodes.filter((node) => node.controlPlane && node.name !== name);
+  if (others.length === 0) return `${name} is the last server of its cluster`;
+  if (leaving.etcdVoter === undefined) {
+    return others.some((node) => node.ready) ? undefined : `no server except ${name} is ready`;
+  }
+  const members = nodes.filter((node) => node.etcdVoter !== undefined && node.name !== name);
+  const well = members.filter(votes);
+  const quorum = quorumOf(members.length);
+  if (well.length >= quorum) return undefined;
+  const away = members.filter((node) => !votes(node)).map((node) => node.name);
+  return `without ${name} ${well.length} of ${members.length} etcd members would vote, ${quorum} are needed${away.length === 0 ? '' : ` (not well: ${away.join(', ')})`}`;
+}
+
+/** Whether etcd keeps its quorum while this member is stopped but not yet removed. */
+export function mayStopFirst(name: string, nodes: readonly K3sNode[]): boolean {
+  const members = nodes.filter((node) => node.etcdVoter !== undefined);
+  if (!members.some((node) => node.name === name)) return true;
+  const others = members.filter((node) => node.name !== name && votes(node));
+  return others.length >= quorumOf(members.length);
+}
+
+function votes(node: K3sNode): boolean {
+  return node.ready && node.etcdVoter === true;
+}
+
+/**
+ * Evicts the pods of a node before its removal, if its kubelet works, another node can take them, and `drain` is not
+ * off.
+ */
+export function drainBefore(
+  view: Pick<K3sNodeView, 'settings'>,
+  name: string,
+  { server, nodes }: ServerAnswer,
+): readonly Action[] {
+  const leaving = nodes.find((node) => node.name === name);
+  const canTake = nodes.some((node) => node.name !== name && node.ready && !node.unschedulable);
+  if (leaving?.ready !== true || !canTake || view.settings.drain === 'never') return [];
+  return [
+    {
+      kind: 'run',
+      what: `drain ${name}`,
+      danger: 'interrupts',
+      host: server,
+      deadlineMs: (view.settings.drainTimeoutS + 60) * 1000,
+      script: drainScript(view, name, 'removal', !leaving.unschedulable),
+    },
+  ];
+}
+
+/**
+ * Deletes a Node through a server, with the password that would prevent another machine of that name from joining. A
+ * finalizer of k3s keeps the Node until its etcd member is removed. One that has joined anew since it was seen is another object, and
+ * stays.
+ * @param seen with a `version`, the Node must not have changed at all
+ * @see https://docs.k3s.io/architecture#how-agent-node-registration-works
+ */
+export function deleteNode(
+  name: string,
+  server: string,
+  seen: Partial<SeenObject> = {},
+): readonly [Action, ...Action[]] {
+  const secret = `${name}.node-password.k3s`;
+  return [
+    {
+      kind: 'run',
+      what: `delete the node ${name} and its node password`,
+      host: server,
+      deadlineMs: removalDeadlineMs,
+      checksFirst: true,
+      // k3s deletes the password together with the Node. This removes one whose Node was deleted earlier.
+      script: sh`delete() {
+  said=$(printf '{"apiVersion":"v1","kind":"DeleteOptions","preconditions":%s}' "$2" | ${kubectl} delete --raw "$1" -f - 2>&1) && return
+  case $said in
+    *'(NotFound)'*) ;;
+    *'(Conflict)'*) printf '%s\\n' "$said" >&2; exit ${changedMeanwhile} ;;
+    *) printf '%s\\n' "$said" >&2; exit 1 ;;
+  esac
+}
+password=$(${kubectl} get secret ${secret} -n kube-system --ignore-not-found -o 'jsonpath={.metadata.uid}') || exit 1
+delete ${`/api/v1/nodes/${name}`} ${preconditions(seen)}
+[ -z "$password" ] || delete ${`/api/v1/namespaces/kube-system/secrets/${secret}`} '{"uid":"'"$password"'"}'`,
+    },
+    waitUntil({
+      what: `the cluster to remove ${name}`,
+      fact: k3sNodes,
+      host: server,
+      holds: (now) => isForgotten(now, name),
+      deadlineMs: removalDeadlineMs,
+    }),
+  ];
+}
+
+/** Which Node object a server has described, for `deleteNode`. It may have changed since. */
+export function sameNode(name: string, { nodes }: Pick<ServerAnswer, 'nodes'>): Partial<SeenObject> {
+  return { uid: nodes.find((node) => node.name === name)?.object?.uid };
+}
+
+function preconditions({ uid, version }: Partial<SeenObject>): string {
+  return JSON.stringify({ uid, resourceVersion: version });
+}
+
+function isForgotten(told: K3sNodes, name: string): true | string {
+  if ('unavailable' in told) return `the API does not answer: ${told.unavailable}`;
+  return !told.nodes.some((node) => node.name === name) || 'it still exists';
+}

@@ -1,0 +1,133 @@
+import { FleetError } from '../../core/errors.ts';
+import { oncePer } from '../../core/once-per.ts';
+import { splitWords } from '../../core/words.ts';
+import { connectionSettingsOf } from '../../engine/connection-settings.ts';
+import type { Host } from '../../engine/fleet.ts';
+import { type HostView, viewOf } from '../../engine/step.ts';
+import { type Cluster, clusterHolding } from '../inventory/cluster.ts';
+import { type NodeSettings, settingsOf } from '../inventory/settings.ts';
+import { unescapedFromUnit, withHostName } from '../rules/command-line.ts';
+import { configOf } from '../rules/config-text.ts';
+import { effectiveSetting, isSet } from '../rules/effective-setting.ts';
+import { defaultDataFolder, type Role } from '../rules/paths.ts';
+import { listenPortFrom } from './api-address.ts';
+import { k3sSetting, ownConfig, writtenSettings } from './written-settings.ts';
+
+export {
+  addressOf,
+  clientUrl,
+  endpointUrl,
+  httpsUrl,
+  serverAddresses,
+  serverUrl,
+} from './api-address.ts';
+
+/** One host as a k3s node, as the inventory describes it. */
+export interface K3sNodeView {
+  /** The inventory name. */
+  readonly host: string;
+  readonly role: Role;
+  /** `k3sServerLocation` is the data folder that k3s uses, wherever the inventory sets it. */
+  readonly settings: NodeSettings;
+  /** What fleet's own variables say, in k3s' words, except for what the user says in arguments or config.yaml. */
+  readonly own: Readonly<Record<string, unknown>>;
+  readonly cluster: Cluster;
+  /** Inventory names of the servers, in order. */
+  readonly servers: readonly string[];
+  /** The user's arguments for `k3s server` or `k3s agent`. */
+  readonly extraArgs: readonly string[];
+  /** The user's config file as text, and the mapping in it. */
+  readonly configText: string | undefined;
+  readonly config: Readonly<Record<string, unknown>>;
+  /** The servers share an external database: there is no etcd and no first server. */
+  readonly externalDatastore: boolean;
+  /** Another node of the cluster, by its inventory name. */
+  readonly peer: (name: string) => K3sNodeView;
+}
+
+/** @throws FleetError NOT_A_K3S_NODE for a host in neither the server nor the agent group */
+export function k3sNode(host: HostView): K3sNodeView {
+  return nodeOfVariables(host.vars, host);
+}
+
+/** Once for the variables of a host, because all steps ask for it, and other nodes too. */
+const nodeOfVariables = oncePer((_vars: HostView['vars'], host: HostView): K3sNodeView => {
+  const cluster = clusterHolding(host.fleet, host.name);
+  const isServer = cluster?.servers.some(({ name }) => name === host.name) === true;
+  const isAgent = cluster?.agents.some(({ name }) => name === host.name) === true;
+  if (cluster === undefined || (!isServer && !isAgent)) {
+    throw new FleetError({
+      code: 'NOT_A_K3S_NODE',
+      message: `${host.name} is in neither the server nor the agent group of a cluster`,
+      fix: 'Put the host into the group server or agent of the inventory.',
+      blame: 'usage',
+    });
+  }
+  const written = settingsOf(host);
+  const role: Role = isServer ? 'server' : 'agent';
+  const extraArgs = wordsOf(role === 'server' ? written.extraServerArgs : written.extraAgentArgs, host.name);
+  const configText = role === 'server' ? written.serverConfigYaml : written.agentConfigYaml;
+  const config = configOf(configText);
+  const said = ownConfig(role, written, role === 'server' ? listenPortFrom(written, cluster) : undefined);
+  const own = Object.fromEntries(
+    Object.entries(said).filter(([key]) => !isSet(key, { args: extraArgs, configs: [config] })),
+  );
+  const node = { role, extraArgs, settings: written, own, config };
+  return {
+    ...node,
+    host: host.name,
+    settings: withDataFolder(written, k3sSetting(node, 'data-dir') ?? defaultDataFolder),
+    cluster,
+    servers: cluster.servers.map(({ name }) => name),
+    configText,
+    externalDatastore: written.useExternalDatabase || k3sSetting(node, 'datastore-endpoint') !== undefined,
+    peer: (name) => {
+      const other = host.fleet.hosts.get(name);
+      return other === undefined || name === host.name ? k3sNode(host) : k3sNode(viewOf(other, host.fleet));
+    },
+  };
+});
+
+/** The version is a getter that can throw, so the properties are copied as they are. */
+function withDataFolder(settings: NodeSettings, folder: string): NodeSettings {
+  const value = folder.replace(/(.)\/+$/, '$1');
+  return value === settings.k3sServerLocation
+    ? settings
+    : Object.freeze(
+        Object.create(null, {
+          ...Object.getOwnPropertyDescriptors(settings),
+          k3sServerLocation: { value, enumerable: true },
+        }) as NodeSettings,
+      );
+}
+
+function wordsOf(args: string, host: string): readonly string[] {
+  const words = splitWords(args, 'sh');
+  // k3s-ansible writes them to the unit unchanged, so that inventories contain `%%40` for `%40`.
+  if (words !== undefined) return words.map(unescapedFromUnit);
+  throw new FleetError({
+    code: 'ARGS_QUOTES',
+    message: 'the extra flags of k3s contain a quote that is not closed',
+    host,
+    fix: 'Close the quote in extra_server_args or extra_agent_args.',
+    blame: 'usage',
+  });
+}
+
+/** The name of the node in Kubernetes: `node-name` if it is set, else the host name. */
+export function nodeNameOf(node: K3sNodeView, hostName: string): string {
+  const written = writtenSettings(node);
+  const args = written.args.map((arg) => withHostName(arg, hostName));
+  return (effectiveSetting('node-name', { ...written, args }) ?? hostName).toLowerCase();
+}
+
+/** The option for k3s commands that names the data folder of the node; none for the default folder. */
+export function dataFolderOption({ settings }: K3sNodeView): readonly string[] {
+  const folder = settings.k3sServerLocation;
+  return folder === defaultDataFolder ? [] : ['--data-dir', folder];
+}
+
+/** The user who logs in to a host: kubectl keeps its files in the home of this user. */
+export function loginName(host: Pick<Host, 'name' | 'vars'>): string {
+  return connectionSettingsOf(host).ansible_user ?? 'root';
+}

@@ -1,0 +1,30 @@
+import type { HostName } from '../../ansible/facts/host-name.ts';
+import type { HostView } from '../../engine/step.ts';
+import { type K3sNode, type K3sNodes, nodeNamed } from '../facts/nodes.ts';
+import type { NodesByServer } from './cluster-nodes.ts';
+import { type K3sNodeView, nodeNameOf } from './node.ts';
+import { serverToAsk } from './readiness.ts';
+
+/** The answers to `askNodes`. */
+export interface NodesSeen {
+  readonly hostName: HostName;
+  readonly nodes: NodesByServer;
+}
+
+/** A host as a node of its cluster. */
+interface OwnNode {
+  /** Its name in Kubernetes. */
+  readonly name: string;
+  /** The host whose API describes it. */
+  readonly server: string;
+  readonly answer: K3sNodes | undefined;
+  /** `undefined` if the API does not answer or does not know the node. */
+  readonly own: K3sNode | undefined;
+}
+
+export function ownNode(node: K3sNodeView, host: HostView, { hostName, nodes }: NodesSeen): OwnNode {
+  const name = nodeNameOf(node, hostName.inUse);
+  const server = serverToAsk(node, host.name, nodes);
+  const answer = nodes.get(server);
+  return { name, server, answer, own: nodeNamed(answer, name) };
+}

@@ -1,0 +1,89 @@
+import { noContent, noFile, sha256Of, touchesOfPath } from '../../ansible/facts/file.ts';
+import { siteQuestions } from '../../ansible/steps/landed-file.ts';
+import { sh } from '../../core/shell.ts';
+import { ask } from '../../engine/fact.ts';
+import { type Change, change, type Plan, type Unchanged, unchanged } from '../../engine/step.ts';
+import { withNewer } from '../facts/in-use.ts';
+import { configPartsFolder } from '../facts/kept.ts';
+import { isWritten, type WrittenFiles, withWritten, writtenFiles } from '../facts/written-files.ts';
+import { withoutSecrets } from '../rules/config-text.ts';
+import { type ConfigFileSeen, landConfigFile } from './config-file.ts';
+import type { K3sNodeView } from './node.ts';
+import { askService } from './questions.ts';
+import { recordWritten } from './written-record.ts';
+
+/** A config file with a variable of its own, such as registries.yaml, and the record of the files that fleet wrote. */
+export interface OwnedFileSeen extends ConfigFileSeen {
+  readonly written: WrittenFiles;
+}
+
+export function ownedFileQuestions(path: string, node: K3sNodeView) {
+  return { ...siteQuestions(path), inUse: askService(node), written: ask(writtenFiles) };
+}
+
+/**
+ * Plans that a config file has the text of an inventory variable. Without a text, the file is removed if fleet wrote it; the file of
+ * somebody else stays.
+ * @param variable for the reason: `registries_config_yaml`
+ */
+export function ownFile<Seen extends OwnedFileSeen>(
+  seen: Seen,
+  {
+    path,
+    text,
+    variable,
+  }: { readonly path: string; readonly text: string | undefined; readonly variable: string },
+): Plan<Seen> {
+  if (text === undefined || text.trim() === '') return withoutText(seen, path, variable);
+  const content = text.endsWith('\n') ? text : `${text}\n`;
+  const landed = landConfigFile<Seen>(seen, { path, content });
+  if (landed.verdict === 'refuse') return landed;
+  const sha256 = sha256Of(content);
+  if (isWritten(seen.written, path, sha256)) return landed;
+  const written = withWritten(seen.written, [{ path, sha256 }]);
+  if (landed.verdict === 'unchanged') {
+    return change(`${landed.because}; fleet records it as its own`, recordWritten(written), {
+      changesNothing: true,
+      after: { written } as Partial<Seen>,
+    });
+  }
+  // Recorded first, so that an interrupted run leaves no file that fleet does not know.
+  return {
+    ...landed,
+    actions: [...recordWritten(written), ...landed.actions],
+    after: { ...landed.after, written } as Partial<Seen>,
+  };
+}
+
+function withoutText<Seen extends OwnedFileSeen>(
+  seen: Seen,
+  path: string,
+  variable: string,
+): Change<Seen> | Unchanged {
+  const { file, content, written, inUse } = seen;
+  if (file.self === undefined) return unchanged(`${variable} is not set`);
+  if (!isWritten(written, path, content.sha256))
+    return unchanged(`${variable} is not set, and fleet has not written ${path}`);
+  return change(
+    `${variable} is no longer set, and fleet has written ${path}`,
+    [
+      {
+        kind: 'run',
+        what: `remove ${path}`,
+        // k3s must restart, which is decided by files that are newer than its start: here the folder, touched first.
+        script: sh`mkdir -p ${configPartsFolder} && touch ${configPartsFolder} && rm -f ${path}`,
+      },
+    ],
+    {
+      diff: [
+        {
+          subject: path,
+          before: content.text === undefined ? undefined : withoutSecrets(content.text),
+          after: undefined,
+        },
+      ],
+      touches: touchesOfPath(path),
+      after: { file: noFile, content: noContent, inUse: withNewer(inUse, path) } as Partial<Seen>,
+    },
+  );
+}

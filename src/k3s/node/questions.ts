@@ -1,0 +1,90 @@
+import { hostName } from '../../ansible/facts/host-name.ts';
+import { kept } from '../../core/once-per.ts';
+import {
+  ask,
+  askControl,
+  askCorrected,
+  askEach,
+  type ControlFact,
+  type ControlQuestion,
+  type Fact,
+} from '../../engine/fact.ts';
+import { airgapFolder, noAirgapFolder } from '../facts/airgap-folder.ts';
+import { installedBinary } from '../facts/binary.ts';
+import { inUse } from '../facts/in-use.ts';
+import { installation } from '../facts/installation.ts';
+import { agentNode, hostNameMark, type K3sNodes, k3sNodes } from '../facts/nodes.ts';
+import { wantedRelease } from '../facts/release.ts';
+import { serverData } from '../facts/server-data.ts';
+import { notOlder } from '../rules/channels.ts';
+import { isChannel, type K3sVersion } from '../rules/version.ts';
+import { type K3sNodeView, nodeNameOf } from './node.ts';
+
+/** The questions that several steps ask about a node, its servers and its release. */
+
+export function askService({ role, settings }: K3sNodeView) {
+  return ask(inUse(role, settings.systemdDir));
+}
+
+export function askInstallation({ role, settings }: K3sNodeView) {
+  return ask(installation(role, settings.systemdDir));
+}
+
+export function askServerData({ settings }: K3sNodeView) {
+  return ask(serverData(settings.k3sServerLocation));
+}
+
+/** @param among default: all servers of the cluster */
+export function askServersData(node: K3sNodeView, among: readonly string[] = node.servers) {
+  return askEach(among, inDataFolder(node, serverData));
+}
+
+/** A fact about files in the data folder of k3s, for each server: an agent can have its data elsewhere. */
+export function inDataFolder<Value>(
+  { peer }: K3sNodeView,
+  fact: (dataFolder: string) => Fact<Value>,
+): (server: string) => Fact<Value> {
+  const byFolder = new Map<string, Fact<Value>>();
+  return (server) => {
+    const folder = peer(server).settings.k3sServerLocation;
+    return kept(byFolder, folder, () => fact(folder));
+  };
+}
+
+/** The release that `k3s_version` names, whatever the nodes run. */
+export function namedRelease({ settings }: K3sNodeView): ControlFact<K3sVersion> {
+  return wantedRelease(settings.k3sVersion, settings.channelsUrl, settings.airgapDir);
+}
+
+/** The release that the node is to run. A channel never leads back: see `notOlder`. */
+export function askRelease(node: K3sNodeView): ControlQuestion<K3sVersion> {
+  const { host, servers, settings, peer } = node;
+  if (!isChannel(settings.k3sVersion)) return askControl(namedRelease(node));
+  const alike = servers.filter((name) => peer(name).settings.k3sVersion === settings.k3sVersion);
+  return askCorrected(
+    namedRelease(node),
+    [[...new Set([host, ...alike])], installedBinary],
+    (named, installed) =>
+      notOlder(
+        named,
+        installed.get(host)?.version,
+        alike.flatMap((name) => installed.get(name)?.version ?? []),
+      ),
+  );
+}
+
+export function askAirgapFolder({ settings: { airgapDir } }: K3sNodeView) {
+  return askControl(airgapDir === undefined ? noAirgapFolder : airgapFolder(airgapDir));
+}
+
+/** The Node of an agent, as its kubelet may read it. */
+export function ownNodeOf(node: K3sNodeView): Fact<K3sNodes> {
+  return agentNode(node.settings.k3sServerLocation, nodeNameOf(node, hostNameMark));
+}
+
+/** Which node of the cluster the host is, and what each server says about all nodes. Without servers, the agent says it of its own Node. */
+export function askNodes(node: K3sNodeView) {
+  const { servers, host } = node;
+  const nodes = servers.length === 0 ? askEach([host], ownNodeOf(node)) : askEach(servers, k3sNodes);
+  return { hostName: ask(hostName), nodes };
+}

@@ -1,0 +1,49 @@
+import { change, unchanged } from '../../engine/step.ts';
+import { isStopped } from '../facts/in-use.ts';
+import type { ServerData } from '../facts/server-data.ts';
+import { unitName } from '../rules/paths.ts';
+import { quorumOf } from '../rules/quorum.ts';
+import { nodeStep } from './node-step.ts';
+import { askServersData, askService } from './questions.ts';
+import { startAction } from './service.ts';
+
+/**
+ * After a power cut one of three members alone never becomes ready, so that servers cannot be started one after the
+ * other. Without a quorum, all stopped members are started before fleet waits for any.
+ * @see https://github.com/PyratLabs/ansible-role-k3s/issues/152
+ */
+export const k3sQuorumStep = nodeStep({
+  name: 'k3s_quorum',
+  summary:
+    'If too few servers run for an etcd quorum, this stopped member is started without waiting for it.',
+  look: (node) => ({
+    service: askService(node),
+    servers: askServersData(node),
+  }),
+  plan(seen, { role }, host) {
+    const members = [...seen.servers.values()].filter((server) => server?.datastore === 'etcd');
+    const running = members.filter((server) => server?.running === true).length;
+    const quorum = quorumOf(members.length);
+    if (members.length < 2 || running >= quorum) return unchanged('etcd has its quorum');
+    if (seen.servers.get(host.name)?.datastore !== 'etcd') return unchanged('it is not an etcd member yet');
+    if (!isStopped(seen.service)) {
+      return unchanged(`${unitName(role)} is ${seen.service.state}`);
+    }
+    return change(
+      `${running} of ${members.length} etcd members run, ${quorum} are needed`,
+      [startAction(unitName(role), false)],
+      {
+        after: {
+          service: { ...seen.service, state: 'activating' },
+          servers: new Map(
+            [...seen.servers].map(([name, data]) => [name, started(data, name === host.name)]),
+          ),
+        },
+      },
+    );
+  },
+});
+
+function started(data: ServerData | undefined, isOwn: boolean): ServerData | undefined {
+  return isOwn && data !== undefined ? { ...data, running: true } : data;
+}

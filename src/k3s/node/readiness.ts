@@ -1,0 +1,176 @@
+import { type HostName, hostName as hostNameOf } from '../../ansible/facts/host-name.ts';
+import { type Wait, waitUntil } from '../../engine/action.ts';
+import { askEach, type Questions } from '../../engine/fact.ts';
+import { type HostView, viewOf } from '../../engine/step.ts';
+import {
+  agentNode,
+  type K3sNode,
+  type K3sNodes,
+  k3sNodes,
+  nodeNamed,
+  unreportedNode,
+} from '../facts/nodes.ts';
+import { lastLogLines, type StartState, startState } from '../facts/start.ts';
+import { answeringServer, answerWithVotes, type NodesByServer, withOwnVote } from './cluster-nodes.ts';
+import { mayBeReady } from './facts/glances.ts';
+import { type OwnProcess, whyNotReady } from './facts/ready.ts';
+import { withProcess } from './facts/with-process.ts';
+import { type K3sNodeView, k3sNode, nodeNameOf } from './node.ts';
+import { brief, startProgress, whyItNeverStarts } from './start-failure.ts';
+import { k3sSetting } from './written-settings.ts';
+
+/** The nodes as each server reports them, and the state of k3s on the servers. */
+export interface ServersNow {
+  readonly nodes: NodesByServer;
+  readonly names: ReadonlyMap<string, HostName | undefined>;
+  readonly services: ReadonlyMap<string, StartState | undefined>;
+}
+
+export function askServers({ servers }: K3sNodeView): Questions<ServersNow> {
+  return {
+    nodes: askEach(servers, k3sNodes),
+    names: askEach(servers, hostNameOf),
+    services: askEach(servers, startState('server')),
+  };
+}
+
+/** The nodes as a server reports them. A server whose own host says otherwise is not ready. */
+export function nodesNow(seen: ServersNow, host: HostView): readonly K3sNode[] | undefined {
+  const processes = new Map(
+    [...seen.services].map(([server, service]) => [nodeNameOn(seen, host, server), service]),
+  );
+  return answerWithVotes(host, seen.nodes)?.nodes.map((node) => {
+    const process = processes.get(node.name);
+    const isReady = process === undefined || whyNotReady(node, process) === undefined;
+    return isReady ? node : { ...node, ready: false };
+  });
+}
+
+/** The Kubernetes name of another server. */
+export function nodeNameOn({ names }: ServersNow, host: HostView, server: string): string {
+  const other = host.fleet.hosts.get(server);
+  const view = k3sNode(other === undefined ? host : viewOf(other, host.fleet));
+  return nodeNameOf(view, names.get(server)?.inUse ?? server);
+}
+
+/**
+ * `true`, or why a node is not ready. The etcd member of a server must vote, which Ready does not include. Without
+ * flannel a registered node is enough, because another network plugin may be installed later.
+ * @param process k3s on the node's host; with it, the node must have reported since k3s started
+ */
+export function nodeIsReady(
+  node: K3sNodeView,
+  name: string,
+  seen: K3sNodes | undefined,
+  mustVote = false,
+  process?: OwnProcess,
+): true | string {
+  if (seen === undefined) return 'no server answers';
+  if ('unavailable' in seen) return `the API does not answer: ${brief(seen.unavailable)}`;
+  const found = seen.nodes.find((candidate) => candidate.name === name);
+  const why = whyNotReady(found, process, bringsItsOwnNetwork(node));
+  if (why !== undefined || found === undefined) return why ?? '';
+  const isMember = mustVote || (seen.nodes.some((other) => other.etcdVoter !== undefined) && holdsEtcd(node));
+  if (node.role === 'server' && withOwnVote(found).etcdVoter === false)
+    return 'its etcd member does not vote yet';
+  // A new node is Ready before its etcd member is reported.
+  if (isMember && found.etcdVoter === undefined) return 'its etcd member is not reported yet';
+  return true;
+}
+
+/** Whether a server has an etcd member if its cluster uses etcd. */
+export function holdsEtcd(node: K3sNodeView): boolean {
+  return node.role === 'server' && k3sSetting(node, 'disable-etcd') !== 'true';
+}
+
+/**
+ * Without flannel a node is NotReady until another network plugin is installed, possibly after this run. Servers tell agents whether there is
+ * flannel.
+ */
+export function bringsItsOwnNetwork(node: K3sNodeView): boolean {
+  const [first] = node.servers;
+  const server = node.role === 'server' || first === undefined ? node : node.peer(first);
+  return k3sSetting(server, 'flannel-backend') === 'none';
+}
+
+/** The server whose API is asked: for a server itself, for an agent the first one that answers. */
+export function serverToAsk(node: K3sNodeView, self: string, nodes: NodesByServer): string {
+  if (node.role === 'server') return self;
+  return answeringServer(nodes)?.server ?? node.servers[0] ?? self;
+}
+
+/**
+ * What to wait for after a start: the node in the cluster. The host itself is asked, and on a server its own API, so that this works too.
+ * @param _self not used; steps still pass it
+ * @param _nodes not used; steps still pass it
+ */
+export function readinessWaits(
+  node: K3sNodeView,
+  _self: string,
+  hostName: string,
+  _nodes?: NodesByServer,
+): readonly [Wait, ...Wait[]] {
+  return [nodeWait(node, nodeNameOf(node, hostName))];
+}
+
+/**
+ * Waits until a node is ready, as its own host sees it.
+ * @param mustVote whether its etcd member must be reported, even if no other one is
+ */
+export function nodeWait(node: K3sNodeView, name: string, mustVote = false): Wait {
+  const { role, settings } = node;
+  return waitUntil({
+    what: `${name} to be Ready${role === 'server' ? ' and, with etcd, a voter' : ''}`,
+    fact: withProcess(role, role === 'server' ? k3sNodes : agentNode(settings.k3sServerLocation, name)),
+    holds: ({ value, process }) =>
+      process.ending === undefined
+        ? nodeIsReady(node, name, value, mustVote, process)
+        : startProgress(process),
+    glance: mayBeReady(role),
+    tells: role === 'server' ? { fact: k3sNodes, from: ({ value }) => value } : undefined,
+    // k3s on this host may end again and again.
+    hopeless: (now, first) => whyItNeverStarts(now.process, first.process),
+    deadlineMs: settings.nodeReadyTimeoutS * 1000,
+    evidence: lastLogLines(role),
+  });
+}
+
+/** Waits until the Node of a server says whether its etcd member votes, so that others can see it too. */
+export function reportWait({ settings }: K3sNodeView, name: string): Wait {
+  return waitUntil({
+    what: `the leader of etcd to report the member of ${name}`,
+    fact: k3sNodes,
+    holds: (told) => {
+      if ('unavailable' in told) return `the API does not answer: ${brief(told.unavailable)}`;
+      const found = nodeNamed(told, name);
+      return (found?.etcdVoter !== undefined && found.memberUnreported !== true) || 'it does so every 15 s';
+    },
+    deadlineMs: settings.nodeReadyTimeoutS * 1000,
+  });
+}
+
+/** The answers after this node has become ready, for the steps that follow in a plan. */
+export function withReadyNode(node: K3sNodeView, name: string, nodes: NodesByServer): NodesByServer {
+  return new Map(
+    [...nodes].map(([server, seen]): [string, K3sNodes | undefined] => {
+      const known = seen !== undefined && 'nodes' in seen ? seen.nodes : [];
+      const before = known.find((other) => other.name === name);
+      const others = known.filter((other) => other.name !== name);
+      const isMember = holdsEtcd(node) && [before, ...others].some((other) => other?.etcdVoter !== undefined);
+      const ready: K3sNode = {
+        ...unreportedNode(name),
+        controlPlane: node.role === 'server',
+        ...withoutReport(before),
+        ready: true,
+        etcdVoter: isMember ? true : before?.etcdVoter,
+      };
+      return [server, { nodes: [...others, ready] }];
+    }),
+  );
+}
+
+/** The last report of a node that is expected to become ready is outdated. */
+function withoutReport(node: K3sNode | undefined): Partial<K3sNode> {
+  const { reported: _reported, ...rest } = node ?? ({} as Partial<K3sNode>);
+  return rest;
+}

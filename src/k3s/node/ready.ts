@@ -1,0 +1,38 @@
+import { change, type Plan, unchanged } from '../../engine/step.ts';
+import type { InUse } from '../facts/in-use.ts';
+import { k3sNode, nodeNameOf } from './node.ts';
+import { nodeStep } from './node-step.ts';
+import { type NodesSeen, ownNode } from './own-node.ts';
+import { askNodes, askService } from './questions.ts';
+import { nodeIsReady, readinessWaits, withReadyNode } from './readiness.ts';
+
+interface Seen extends NodesSeen {
+  readonly service: InUse;
+}
+
+export const k3sReadyStep = nodeStep<Seen>({
+  name: 'k3s_ready',
+  summary:
+    'Waits until k3s runs, the node has been Ready since k3s started and, on a server with etcd, its member votes.',
+  readsOnly: true,
+  alters: ['nodes'],
+  outcome: ({ nodes, hostName }, _args, host) => {
+    if (nodes === undefined || hostName === undefined) return {};
+    const node = k3sNode(host);
+    return { nodes: withReadyNode(node, nodeNameOf(node, hostName.inUse), nodes) };
+  },
+  look: (node) => ({ service: askService(node), ...askNodes(node) }),
+  plan(seen, node, host): Plan<Seen> {
+    if (seen.service.state === 'absent') return unchanged('k3s is not installed');
+    const { name, answer } = ownNode(node, host, seen);
+    const ready = nodeIsReady(node, name, answer, false, seen.service);
+    if (ready === true) return unchanged(`${name} is Ready`);
+    return change(ready, readinessWaits(node, host.name, seen.hostName.inUse, seen.nodes), {
+      changesNothing: true,
+      after: {
+        service: { ...seen.service, state: 'active' },
+        nodes: withReadyNode(node, name, seen.nodes),
+      },
+    });
+  },
+});

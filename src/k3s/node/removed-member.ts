@@ -1,0 +1,66 @@
+import { type Action, waitUntil } from '../../engine/action.ts';
+import { change, type Plan, unchanged } from '../../engine/step.ts';
+import { type InUse, isStopped } from '../facts/in-use.ts';
+import { type ServerData, serverData } from '../facts/server-data.ts';
+import { lastLogLines, type StartState } from '../facts/start.ts';
+import { unitName } from '../rules/paths.ts';
+import { answeringServer } from './cluster-nodes.ts';
+import { withProcess } from './facts/with-process.ts';
+import { nodeNameOf } from './node.ts';
+import { nodeStep } from './node-step.ts';
+import type { NodesSeen } from './own-node.ts';
+import { askNodes, askServerData, askService } from './questions.ts';
+import { startAction } from './service.ts';
+import { startProgress, whyItNeverStarts } from './start-failure.ts';
+
+interface Seen extends NodesSeen {
+  readonly service: InUse;
+  readonly data: ServerData;
+}
+
+/**
+ * Deleting the Node of a server removes its etcd member. A k3s that was stopped meanwhile hears of it from the other members after its next
+ * start, and then waits for its etcd for ever. One that runs on without an API has missed the message, and needs a restart to hear it.
+ */
+export const k3sRemovedMemberStep = nodeStep<Seen>({
+  name: 'k3s_removed_member',
+  summary:
+    'A server whose Node was deleted while k3s was stopped or cut off knows whether its etcd member was removed too. If so, the next steps let it join again.',
+  look: (node) => ({ service: askService(node), data: askServerData(node), ...askNodes(node) }),
+  plan(seen, node, host): Plan<Seen> {
+    const { service, data } = seen;
+    const name = nodeNameOf(node, seen.hostName.inUse);
+    const starts = isStopped(service);
+    const restarts = service.state === 'active' && answeringServer(seen.nodes, [host.name]) === undefined;
+    const isUnsure = starts || restarts || service.state === 'activating';
+    if (node.role === 'agent' || data.datastore !== 'etcd' || !isUnsure)
+      return unchanged('it is no etcd member that is stopped, starting or without an API');
+    const others = node.servers.filter((server) => server !== host.name);
+    const answer = answeringServer(seen.nodes, others);
+    if (answer === undefined) return unchanged('no other server answers');
+    if (answer.nodes.some((one) => one.name === name)) return unchanged(`the cluster has the node ${name}`);
+    const unit = unitName(node.role);
+    const isOld = ({ invocation }: StartState): boolean => restarts && invocation === service.invocation;
+    const hears: Action = waitUntil({
+      what: `${unit} to start, or to hear that its etcd member was removed`,
+      fact: withProcess(node.role, serverData(node.settings.k3sServerLocation)),
+      holds: ({ process, value }) =>
+        value.left === true || (process.state === 'active' && !isOld(process)) || startProgress(process),
+      hopeless: (now, first) =>
+        isOld(now.process) ? undefined : whyItNeverStarts(now.process, first.process),
+      deadlineMs: node.settings.k3sStartTimeoutS * 1000,
+      evidence: lastLogLines(node.role),
+    });
+    return change(
+      'its Node was deleted, and k3s does not know whether its etcd member was removed',
+      starts || restarts ? [startAction(unit, restarts), hears] : [hears],
+      {
+        touches: ['k3s:server-data:*'],
+        after: {
+          service: { ...service, state: 'activating' },
+          data: { ...data, datastore: 'none', running: true, left: true },
+        },
+      },
+    );
+  },
+});

@@ -1,0 +1,19 @@
+import { sh } from '../../core/shell.ts';
+import type { Run, Write } from '../../engine/action.ts';
+
+/**
+ * Writes a file that belongs to root.
+ * @param mode default: only root can read it
+ */
+export function rootFile(path: string, content: Write['content'], mode = '0600'): Write {
+  return { kind: 'write', path, content, mode, owner: 'root', group: 'root' };
+}
+
+/** Creates a folder with its parents. If it is private, only root can open those that are new. */
+export function makeFolder(path: string, isPrivate = false): Run {
+  return {
+    kind: 'run',
+    what: `make ${path}`,
+    script: isPrivate ? sh`umask 077; mkdir -p ${path}` : sh`mkdir -p ${path}`,
+  };
+}

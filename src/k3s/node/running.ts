@@ -1,0 +1,210 @@
+import { type Static, Type } from '@sinclair/typebox';
+import { touchesOfPath } from '../../ansible/facts/file.ts';
+import { type HostName, hostName } from '../../ansible/facts/host-name.ts';
+import { choice, flag, optional } from '../../ansible/steps/arguments.ts';
+import { sh } from '../../core/shell.ts';
+import { type Action, waitUntil } from '../../engine/action.ts';
+import { ask } from '../../engine/fact.ts';
+import { change, defineStep, type HostView, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { type InUse, isStopped } from '../facts/in-use.ts';
+import { startState } from '../facts/start.ts';
+import { killallPath, kubeconfigPath, runningUnit, unitName } from '../rules/paths.ts';
+import { apiInterrupted, quorumOf } from '../rules/quorum.ts';
+import { placesOf, sparedOn } from './k3s-places.ts';
+import { type K3sNodeView, k3sNode, nodeNameOf } from './node.ts';
+import { askService } from './questions.ts';
+import {
+  askServers,
+  nodeNameOn,
+  nodesNow,
+  readinessWaits,
+  type ServersNow,
+  withReadyNode,
+} from './readiness.ts';
+import { startAction, startWait, whyNotRestart } from './service.ts';
+import { endPods } from './uninstall.ts';
+
+const args = Type.Object(
+  {
+    state: choice(
+      ['started', 'stopped', 'restarted'],
+      '`started`: starts k3s without waiting for it, since a server needs the others to become ready. `restarted`: restarts k3s and waits until the node is ready. `stopped`: stops k3s until it is started or the host boots.',
+    ),
+    pods: optional(
+      flag(
+        'With `stopped`: whether the containers of its pods are ended too. Otherwise they continue to run without k3s.',
+      ),
+    ),
+  },
+  { additionalProperties: false },
+);
+
+interface Seen extends ServersNow {
+  readonly hostName: HostName;
+  readonly service: InUse;
+}
+
+const stopDeadlineMs = 180_000;
+
+/** Ansible's `service` would wait forever for an agent that is refused, and does not check the quorum. */
+export const k3sRunningStep = defineStep<typeof args, Seen>({
+  name: 'k3s_running',
+  summary: 'Starts, stops or restarts k3s. Refused if etcd would lose its quorum unintentionally.',
+  args,
+  examples: ['- k3s_running: {state: stopped}\n', '- k3s_running: {state: restarted}\n'],
+  look(_args, host) {
+    const node = k3sNode(host);
+    return {
+      hostName: ask(hostName),
+      service: askService(node),
+      ...askServers(node),
+    };
+  },
+  plan(seen, args, host): Plan<Seen> {
+    const { role } = k3sNode(host);
+    const unit = unitName(role);
+    if (seen.service.state === 'absent') {
+      return args.state === 'stopped'
+        ? unchanged('k3s is not installed')
+        : refuse(`the unit ${unit} is not installed`, 'Install it: fleet up.');
+    }
+    switch (args.state) {
+      case 'started':
+        return started(seen, unit);
+      case 'stopped':
+        return stopped(seen, args, host, unit);
+      case 'restarted':
+        return restarted(seen, host, unit);
+    }
+  },
+});
+
+function started({ service }: Seen, unit: string): Plan<Seen> {
+  if (service.state === 'active' || service.state === 'activating') {
+    return unchanged(`${unit} is ${service.state}`);
+  }
+  return change(`${unit} is ${service.state}`, [startAction(unit, false)], {
+    after: { service: { ...service, state: 'activating' } },
+  });
+}
+
+function stopped(
+  seen: Seen,
+  args: Static<typeof k3sRunningStep.args>,
+  host: HostView,
+  unit: string,
+): Plan<Seen> {
+  const { service } = seen;
+  if (isStopped(service)) return unchanged(`${unit} is ${service.state}`);
+  const hindrance = stopHindrance(seen, host);
+  if (hindrance !== undefined) {
+    return refuse(hindrance, 'Stop all servers (fleet stop without --limit), or fewer of them.');
+  }
+  return change(
+    `${unit} is ${service.state}`,
+    [
+      stopRequest(unit),
+      waitUntil({
+        what: `${unit} to stop`,
+        fact: startState(k3sNode(host).role),
+        holds: (now) => now.state === 'inactive' || now.state === 'failed' || `it is ${now.state}`,
+        deadlineMs: stopDeadlineMs,
+      }),
+      ...(args.pods === true
+        ? [
+            {
+              kind: 'run' as const,
+              what: `run ${killallPath}`,
+              danger: 'interrupts' as const,
+              survives: true as const,
+              deadlineMs: stopDeadlineMs,
+              script: endPods(placesOf(k3sNode(host)), sparedOn(k3sNode(host))),
+            },
+          ]
+        : []),
+    ],
+    { after: { service: { ...service, state: 'inactive' } } },
+  );
+}
+
+/** Stopping only some servers must not break the cluster. Stopping all of them is allowed. */
+function stopHindrance(seen: Seen, host: HostView): string | undefined {
+  const node = k3sNode(host);
+  const stopping = stoppedWith(host);
+  if (node.role !== 'server' || stopping.length === node.servers.length) return undefined;
+  const members = (nodesNow(seen, host) ?? []).filter(({ etcdVoter }) => etcdVoter !== undefined);
+  const names = new Set(stopping.map((server) => nodeNameOn(seen, host, server)));
+  const staying = members.filter(
+    ({ name, ready, etcdVoter }) => ready && etcdVoter === true && !names.has(name),
+  );
+  const quorum = quorumOf(members.length);
+  if (members.length === 0 || staying.length >= quorum) return undefined;
+  return `stopping ${stopping.join(', ')} would leave ${staying.length} of ${members.length} etcd members, ${quorum} are needed`;
+}
+
+/** The servers that this play stops, including this one. */
+function stoppedWith(host: HostView): readonly string[] {
+  const inPlay = host.vars.get('ansible_play_hosts_all');
+  const { role, servers } = k3sNode(host);
+  return role === 'server' && Array.isArray(inPlay)
+    ? servers.filter((server) => inPlay.includes(server))
+    : [];
+}
+
+function restarted(seen: Seen, host: HostView, unit: string): Plan<Seen> {
+  const node = k3sNode(host);
+  const { service } = seen;
+  const runs = !isStopped(service);
+  const name = nodeNameOf(node, seen.hostName.inUse);
+  const refused = runs ? whyNotRestart(node, name, nodesNow(seen, host)) : undefined;
+  if (refused !== undefined) return refused;
+  return change(
+    runs ? 'a restart was requested' : `${unit} is ${service.state}`,
+    [
+      startAction(unit, runs),
+      startWait(node, service),
+      ...readinessWaits(node, host.name, seen.hostName.inUse, seen.nodes),
+    ],
+    {
+      imperative: true,
+      dangers: runs && isOnlyApi(node) ? [apiInterrupted(host.name)] : [],
+      // A server writes its kubeconfig when it starts, with the current certificates.
+      touches: node.role === 'server' ? ['k3s:kubeconfig', ...touchesOfPath(kubeconfigPath)] : [],
+      after: {
+        service: { ...service, state: 'active', newerThanStart: [] },
+        nodes: withReadyNode(node, name, seen.nodes),
+      },
+    },
+  );
+}
+
+/** With two etcd members each is needed. */
+function isOnlyApi({ role, servers, externalDatastore }: K3sNodeView): boolean {
+  return role === 'server' && servers.length <= (externalDatastore ? 1 : 2);
+}
+
+/** Does not wait: without its database or the other servers k3s can take 90 s to end, and then systemd kills it. */
+function stopRequest(unit: string): Action {
+  const { found, name } = runningUnit(unit);
+  return {
+    kind: 'run',
+    what: `stop ${unit}`,
+    danger: 'interrupts',
+    deadlineMs: stopDeadlineMs,
+    script: sh`${found}
+if [ -d /run/systemd/system ]; then systemctl stop --no-block ${name}; else rc-service ${unit} stop; fi`,
+  };
+}
+
+/** Waits until the service has stopped, which systemd limits in time. */
+export function stopAction(unit: string): Action {
+  const { found, name } = runningUnit(unit);
+  return {
+    kind: 'run',
+    what: `stop ${unit}`,
+    danger: 'interrupts',
+    deadlineMs: stopDeadlineMs,
+    script: sh`${found}
+if [ -d /run/systemd/system ]; then systemctl stop ${name}; else rc-service ${unit} stop; fi`,
+  };
+}

@@ -1,0 +1,232 @@
+import { touchesOfPath } from '../../ansible/facts/file.ts';
+import { sh } from '../../core/shell.ts';
+import { scaled } from '../../core/timeout-factor.ts';
+import { type Action, waitUntil } from '../../engine/action.ts';
+import { change, type HostView, type Plan, type Refuse, refuse, unchanged } from '../../engine/step.ts';
+import { etcdUse } from '../facts/etcd-history.ts';
+import type { InUse } from '../facts/in-use.ts';
+import type { K3sNode } from '../facts/nodes.ts';
+import type { ServerData } from '../facts/server-data.ts';
+import { lastLogLines, type StartState, startState } from '../facts/start.ts';
+import { kubeconfigPath, runningUnit, unitName } from '../rules/paths.ts';
+import { quorumOf } from '../rules/quorum.ts';
+import { answerWithVotes } from './cluster-nodes.ts';
+import { isPastStart } from './facts/glances.ts';
+import { addressOf, type K3sNodeView, k3sNode, nodeNameOf } from './node.ts';
+import { nodeStep } from './node-step.ts';
+import type { NodesSeen } from './own-node.ts';
+import { askNodes, askServerData, askService } from './questions.ts';
+import { readinessWaits, serverToAsk, withReadyNode } from './readiness.ts';
+import { startProgress, whyItNeverStarts } from './start-failure.ts';
+
+interface Seen extends NodesSeen {
+  readonly service: InUse;
+  readonly data: ServerData;
+}
+
+/**
+ * Restarts k3s if it does not run with the files on disk. The start does not block: the unit is `Type=notify` without a
+ * time-out, so that `systemctl start` would hang forever for an agent that is refused.
+ */
+export const k3sServiceStep = nodeStep<Seen>({
+  name: 'k3s_service',
+  summary:
+    'k3s is enabled and runs with the binary, config, arguments and variables on disk. After a start the step waits until the node is Ready and, on a server with etcd, until its member votes.',
+  alters: ['service', 'data', 'nodes'],
+  outcome: ({ nodes, hostName: called }, _args, host) => {
+    if (nodes === undefined || called === undefined) return {};
+    const node = k3sNode(host);
+    return { nodes: withReadyNode(node, nodeNameOf(node, called.inUse), nodes) };
+  },
+  look: (node) => ({
+    service: askService(node),
+    data: askServerData(node),
+    ...askNodes(node),
+  }),
+  plan(seen, node, host): Plan<Seen> {
+    const { service } = seen;
+    const unit = unitName(node.role);
+    const name = nodeNameOf(node, seen.hostName.inUse);
+    if (service.state === 'absent') {
+      return refuse(`the unit ${unit} is not installed`, 'Put the step k3s_install before this one.');
+    }
+    const stale = service.newerThanStart;
+    const runs = service.state === 'active';
+    const forgotten = runs && (seen.data.left === true || isForgotten(node, host, name, seen));
+    if (runs && stale.length === 0 && service.enabled && !forgotten)
+      return unchanged(`${unit} runs with the files on disk`);
+    const actions: Action[] = service.enabled ? [] : [enableAction(unit)];
+    const starts = !runs || stale.length > 0 || forgotten;
+    if (runs && starts) {
+      const answer = answerWithVotes(host, seen.nodes, [host.name]);
+      const refused = whyNotRestart(node, name, answer?.nodes);
+      if (refused !== undefined) return refused;
+    }
+    const startsAnew = stale.length > 0 || seen.data.left === true;
+    if (starts)
+      actions.push(
+        ...(seen.data.left === true ? [markAction(node)] : []),
+        startAction(unit, runs || (hangs(service) && startsAnew)),
+        startWait(node, service, hangs(service) && !startsAnew),
+        ...readinessWaits(node, host.name, seen.hostName.inUse, seen.nodes),
+      );
+    const [first, ...rest] = actions;
+    if (first === undefined) return unchanged(`${unit} runs`);
+    return change(becauseOf(seen.service, unit, forgotten), [first, ...rest], {
+      ...(node.role === 'server' ? { touches: alteredByServer(node, seen.data) } : {}),
+      after: {
+        service: {
+          ...service,
+          state: 'active',
+          enabled: true,
+          newerThanStart: [],
+        },
+        nodes: withReadyNode(node, name, seen.nodes),
+        ...(seen.data.left === true ? { data: joinedAgain(seen.data) } : {}),
+      },
+    });
+  },
+});
+
+/** Marks data of a removed etcd member as k3s does, which then puts them aside at its next start and joins again. */
+function markAction({ settings: { k3sServerLocation: folder } }: K3sNodeView): Action {
+  return {
+    kind: 'run',
+    what: 'mark the data of the removed etcd member',
+    script: sh`umask 077; : >> ${`${folder}/server/db/etcd/tombstone`}`,
+  };
+}
+
+function joinedAgain({ left: _left, ...data }: ServerData): ServerData {
+  return { ...data, datastore: 'etcd' };
+}
+
+/** Any start of a server may be the first one of its etcd. The rest it creates when it starts for the first time. */
+function alteredByServer(
+  { settings: { k3sServerLocation: folder } }: K3sNodeView,
+  data: ServerData,
+): readonly string[] {
+  const ofEtcd = etcdUse(folder).key;
+  if (data.datastore !== 'none') return [ofEtcd];
+  return [
+    ofEtcd,
+    'k3s:server-data:*',
+    'k3s:kubeconfig',
+    ...touchesOfPath(kubeconfigPath),
+    `file:${folder}/*`,
+    `content:${folder}/*`,
+  ];
+}
+
+/**
+ * Whether its Node was deleted while k3s ran: a kubelet registers only when it starts. This also holds for a server whose etcd member
+ * still votes, or has joined again by itself while the Node was being deleted.
+ */
+function isForgotten(node: K3sNodeView, host: HostView, name: string, { data, nodes }: Seen): boolean {
+  const told = nodes.get(serverToAsk(node, host.name, nodes));
+  if (told === undefined || 'unavailable' in told) return false;
+  // The host was renamed. A restart would give its etcd member a second Node, and deleting either would remove the member.
+  if (data.datastore === 'etcd' && told.nodes.some((one) => one.addresses.includes(addressOf(host))))
+    return false;
+  // If the API does not answer, a plan knows only the nodes that it expects; the API itself can have none.
+  const isWhole = told.nodes.length === 0 || told.nodes.some(({ marks }) => marks !== undefined);
+  return isWhole && !told.nodes.some((one) => one.name === name);
+}
+
+function becauseOf(service: InUse, unit: string, forgotten: boolean): string {
+  const reasons = [
+    ...(forgotten ? ['its Node was deleted, and k3s registers only when it starts'] : []),
+    ...(service.enabled ? [] : ['it is not enabled at boot']),
+    ...(service.state === 'active' ? [] : [`it is ${service.state}`]),
+    ...((service.state === 'active' || hangs(service)) && service.newerThanStart.length > 0
+      ? [`${service.newerThanStart.join(', ')} changed after it started`]
+      : []),
+  ];
+  return `${unit}: ${reasons.join('; ')}`;
+}
+
+/** A refused agent keeps trying with its old settings. `start` would change nothing: it needs a restart. */
+function hangs(service: InUse): boolean {
+  return service.state === 'activating';
+}
+
+function enableAction(unit: string): Action {
+  const { found, name } = runningUnit(unit);
+  return {
+    kind: 'run',
+    what: `enable ${unit} at boot`,
+    script: sh`${found}
+if [ -d /run/systemd/system ]; then systemctl daemon-reload && systemctl enable --quiet ${name}; else rc-update add ${unit} default > /dev/null; fi`,
+  };
+}
+
+/**
+ * Starts or restarts without waiting. `daemon-reload` makes systemd use the unit on disk; it reads all units anew, which takes long on a busy
+ * host. `reset-failed` clears a start limit.
+ */
+export function startAction(unit: string, running: boolean): Action {
+  const { found, name } = runningUnit(unit);
+  const verb = running ? 'restart' : 'start';
+  return {
+    kind: 'run',
+    what: `${verb} ${unit}`,
+    script: sh`${found}
+if [ -d /run/systemd/system ]; then
+  [ "$(systemctl show -p NeedDaemonReload --value ${name})" = no ] || systemctl daemon-reload
+  systemctl reset-failed ${name} 2> /dev/null; systemctl ${verb} --no-block ${name}
+  # On a busy host systemd may queue the start: wait until it has begun.
+  for turn in $(seq ${scaled(10)}); do [ "$(systemctl show -p ActiveState --value ${name})" = inactive ] || break; sleep 0.2 2> /dev/null || sleep 1; done
+else rc-service ${unit} ${verb}; fi`,
+  };
+}
+
+/**
+ * Waits until the service is active with a new process.
+ * @param continues a start that had begun before may go on: it has read the files on disk
+ */
+export function startWait(node: K3sNodeView, before: InUse, continues = false): Action {
+  // After a restart was requested, the old process and its log may still be there for a while.
+  const isOld = (now: StartState) => now.invocation === before.invocation;
+  return waitUntil({
+    what: `${unitName(node.role)} to start`,
+    fact: startState(node.role),
+    holds: (now) =>
+      (now.state === 'active' && now.ending === undefined && (continues || !isOld(now))) ||
+      startProgress(now),
+    glance: isPastStart(node.role),
+    hopeless: (now, first) =>
+      isOld(now) && now.restarts === first.restarts ? undefined : whyItNeverStarts(now, first),
+    deadlineMs: node.settings.k3sStartTimeoutS * 1000,
+    evidence: lastLogLines(node.role),
+  });
+}
+
+/** Refuses to restart a server if etcd would lose its quorum meanwhile. */
+export function whyNotRestart(
+  { role }: K3sNodeView,
+  name: string,
+  nodes: readonly K3sNode[] | undefined,
+): Refuse | undefined {
+  const hindrance = role === 'server' ? quorumHindrance(name, nodes) : undefined;
+  if (hindrance === undefined) return undefined;
+  return refuse(hindrance, 'Bring the other servers back first; fleet restarts one server at a time.');
+}
+
+/**
+ * Why etcd would lose its quorum if this server stopped now. With one or two servers that is unavoidable, and without a
+ * quorum a restart does no harm.
+ */
+function quorumHindrance(name: string, nodes: readonly K3sNode[] | undefined): string | undefined {
+  if (nodes === undefined) return undefined;
+  const members = nodes.filter((node) => node.etcdVoter !== undefined);
+  // A server whose API answers is a member, also without a Node.
+  const count = members.length + (nodes.some((node) => node.name === name) ? 0 : 1);
+  if (count < 3) return undefined;
+  const others = members.filter((node) => node.name !== name && node.ready && node.etcdVoter === true);
+  const quorum = quorumOf(count);
+  if (others.length >= quorum) return undefined;
+  const away = members
+    .filter((node) => node.name !== name && !others.includes(node))
+    .map((node) => node.name);
+  return `restarting ${name} would leave ${others.length} of ${count} etcd members, ${quorum} are needed (not ready: ${away.join(', ')})`;
+}

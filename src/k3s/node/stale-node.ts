@@ -1,0 +1,59 @@
+import { ask } from '../../engine/fact.ts';
+import { change, refuse, unchanged } from '../../engine/step.ts';
+import { etcdUse } from '../facts/etcd-history.ts';
+import { hasNodePassword, notJoinedYet } from '../facts/node-password.ts';
+import { answeringServer, withoutNode } from './cluster-nodes.ts';
+import { addressOf, nodeNameOf } from './node.ts';
+import { deleteNode } from './node-removal.ts';
+import { nodeStep } from './node-step.ts';
+import { askNodes, askServerData } from './questions.ts';
+
+/**
+ * k3s refuses a reinstalled machine that returns under its old name while its Node, its node password or its etcd
+ * member exist. Deleting the Node of a server also removes its member. A k3s whose first join failed goes on trying, and may succeed at
+ * any moment: its new Node must stay.
+ * @see https://docs.k3s.io/architecture#how-agent-node-registration-works
+ */
+export const k3sStaleNodeStep = nodeStep({
+  name: 'k3s_stale_node',
+  summary:
+    'Before a wiped or replaced host joins, its old Node, node password and etcd member are removed from the cluster.',
+  alters: ['nodes'],
+  look: (node) => ({
+    ...askNodes(node),
+    data: askServerData(node),
+    etcd: ask(etcdUse(node.settings.k3sServerLocation)),
+    hasPassword: ask(hasNodePassword),
+  }),
+  plan(seen, node, host) {
+    const name = nodeNameOf(node, seen.hostName.inUse);
+    // A start that was refused leaves a password, and a name for the etcd member that could not join.
+    const hasNoData =
+      seen.data.datastore === 'none' || (seen.data.datastore === 'etcd' && seen.etcd === 'none');
+    const isFresh = !seen.hasPassword || (node.role === 'server' && hasNoData && !node.externalDatastore);
+    if (!isFresh) return unchanged(`${name} has not been reinstalled`);
+    const answer = answeringServer(seen.nodes);
+    if (answer === undefined) return unchanged('no server answers yet');
+    const known = answer.nodes.find((one) => one.name === name);
+    if (known === undefined) return unchanged(`the cluster has no node ${name}`);
+    if (known.ready && !known.addresses.includes(addressOf(host))) {
+      return refuse(
+        `the cluster has a Ready node called ${name} at ${known.addresses.join(', ')}, which is not this host`,
+        'Give this host another name (node-name in its config, or its host name). If that node is this host before it was wiped, wait until it is NotReady.',
+      );
+    }
+    return change(
+      `${name} was reinstalled, and the cluster still has its old Node`,
+      [
+        {
+          kind: 'run',
+          what: `check that ${name} has not joined meanwhile`,
+          checksFirst: true,
+          script: notJoinedYet(seen.hasPassword ? node.settings.k3sServerLocation : undefined),
+        },
+        ...deleteNode(name, answer.server, known.object),
+      ],
+      { after: { nodes: withoutNode(seen.nodes, name) } },
+    );
+  },
+});

@@ -1,0 +1,65 @@
+import { isSame, type StartState } from '../facts/start.ts';
+import { causeOf, type LogCause } from '../rules/log-causes.ts';
+
+/** What a start waits for, as one short sentence. */
+export function startProgress({ state, ending, complaint }: StartState): string {
+  if (state === 'deactivating') return `it is ${state}`;
+  if (ending !== undefined && ending !== '') return `it ended${likely(ending) ?? `: ${brief(ending)}`}`;
+  if (complaint === undefined) return `it is ${state}`;
+  const isLasting = causeOf(complaint.text)?.stays === true;
+  // Of another complaint its beginning is enough: k3s adds the errors that led to it, which mostly pass.
+  const words = `: ${brief(complaint.text.split(': ')[0] ?? '')}`;
+  return `it is ${state}${isLasting ? likely(complaint.text) : words}`;
+}
+
+/** The cause without its advice, which follows a colon or semicolon. */
+function likely(said: string): string | undefined {
+  const cause = causeOf(said)?.cause.split(/[:;]/)[0];
+  return cause && ` (likely: ${cause})`;
+}
+
+/** The beginning of a message, for a line that is shown while waiting. */
+export function brief(text: string): string {
+  return text.length > 100 ? `${text.slice(0, 100)}…` : text;
+}
+
+/**
+ * Why k3s will not start however long it is waited for; `undefined` while it still may.
+ * @param first the first answer of the wait: earlier ends may have had a cause that this run has mended
+ */
+export function whyItNeverStarts(now: StartState, first: StartState): string | undefined {
+  // A k3s that is stopped for a restart may have had its reason to end, too.
+  if (now.state === 'deactivating') return undefined;
+  // systemd counts from 0 again after a start by hand.
+  const restarts = now.restarts < first.restarts ? now.restarts : now.restarts - first.restarts;
+  const earlier = restarts > 0 ? (now.earlier ?? []).slice(-restarts) : [];
+  const endings = [...earlier, ...(now.ending === undefined ? [] : [now.ending])];
+  const last = endings.at(-1);
+  if (now.state === 'failed') return `it ended${because(last ?? now.lastLog)}`;
+  if (last !== undefined) {
+    const alike = endings.length - 1 - endings.findLastIndex((one) => !isSame(one, last));
+    return alike >= endsToBelieve(causeOf(last)) || endings.length >= mostEnds
+      ? `it ended${because(last)}`
+      : undefined;
+  }
+  const { complaint } = now;
+  if (complaint === undefined || causeOf(complaint.text)?.stays !== true) return undefined;
+  return complaint.times >= repeatsToBelieve ? `it repeats${because(complaint.text)}` : undefined;
+}
+
+/** systemd waits 5 s between two starts. */
+function endsToBelieve(cause: LogCause | undefined): number {
+  if (cause?.final === true) return 1;
+  return cause?.passes === true ? 5 : 2;
+}
+
+/** For a k3s that ends for another reason each time. */
+const mostEnds = 8;
+
+/** k3s tries again every 2 to 10 s. A server that is starting can refuse it a few times. */
+const repeatsToBelieve = 5;
+
+function because(said: string): string {
+  const cause = causeOf(said);
+  return `: ${said}${cause === undefined ? '' : ` (likely: ${cause.cause})`}`;
+}

@@ -1,0 +1,141 @@
+import { type ShellScript, sh } from '../../core/shell.ts';
+import type { Run } from '../../engine/action.ts';
+import { deleteWhileWalking } from '../facts/own-files.ts';
+import { configuredDataFolder, type K3sPlaces, walkOfAllFiles } from '../facts/traces.ts';
+import { killallPath } from '../rules/paths.ts';
+import { removePodNetwork } from './network-cleanup.ts';
+
+const longRun = { kind: 'run', danger: 'none', survives: true, deadlineMs: 600_000 } as const;
+
+/** What k3s' scripts may not touch on this host. */
+export interface Spared {
+  /** The host becomes a node again, and on a read-only system the SELinux policy would come back only with a reboot. */
+  readonly policy?: boolean;
+  /** The routes that the host advertises in Tailscale are not those of k3s. */
+  readonly tailscale?: boolean;
+}
+
+/**
+ * k3s' scripts delete whole directories with all that is mounted or linked there, and every link named kubectl. So they run with `true` in
+ * the place of `rm` and `umount`, except where they delete their own files by name. The uninstall script does not call the other one.
+ * See "Other programs" in docs/architecture.md.
+ */
+const withoutDeletion = [
+  `s,^[[:space:]]*${killallPath},true,`,
+  String.raw`/rm -f [^ ]*\/(init\.d\/k3s|(rancher-)?k3s[-.])[^ \/]*[ ;}]*$/!s/(^|[[:space:];&|({'"\/])(rm|umount) /\1true /g`,
+].flatMap((expression) => ['-e', expression]);
+
+/** Defines `run_harmless SCRIPT`. The programs that it is not to run are links, because the temporary directory may be noexec. */
+function harmlessRunner({ policy = false, tailscale = false }: Spared): ShellScript {
+  const idle = [
+    ...(policy ? ['yum', 'dnf', 'zypper', 'rpm-ostree', 'transactional-update'] : []),
+    ...(tailscale ? ['tailscale'] : []),
+  ];
+  return sh`work=$(mktemp -d) || exit 1
+trap 'rm -rf "$work"' EXIT; trap 'exit 1' HUP INT TERM
+for program in ${idle}; do ln -s /bin/true "$work/$program" || exit 1; done
+run_harmless() { sed -E ${withoutDeletion} "$1" > "$work/script" && PATH=$work:$PATH sh "$work/script"; }`;
+}
+
+/** The script finds the containers by the path of their programs, which may or may not be resolved. */
+function runKillall(dataFolder: string): ShellScript {
+  return sh`[ ! -e ${killallPath} ] || for K3S_DATA_DIR in ${dataFolder} "$(${configuredDataFolder})" "$(readlink -f ${dataFolder})"; do
+  [ -n "$K3S_DATA_DIR" ] && [ "$K3S_DATA_DIR" != "$killed" ] || continue
+  export K3S_DATA_DIR; run_harmless ${killallPath}; killed=$K3S_DATA_DIR
+done`;
+}
+
+/**
+ * Ends k3s and its pods, and removes their network. That of Cilium must go first, or the host can lose its own; and once more afterwards,
+ * because a plugin that still runs repairs it.
+ */
+export function endWithScript(dataFolder: string, spared: Spared): Run {
+  return {
+    ...longRun,
+    what: `run ${killallPath}, and remove the devices and rules of the pod network`,
+    script: sh`${harmlessRunner(spared)}
+remove_network() {
+${removePodNetwork}
+}
+remove_network
+${runKillall(dataFolder)}
+remove_network; true`,
+  };
+}
+
+const stopUnits = sh`for unit in k3s k3s-agent k3s-node; do
+  [ ! -e "/etc/systemd/system/$unit.service" ] || systemctl disable --quiet --now "$unit.service"
+done`;
+
+/** For k3s that was installed without its install script, as by techno-tim's playbook. */
+export const endWithoutScript: Run = {
+  ...longRun,
+  what: 'end k3s and its pods, and remove the devices and rules of the pod network',
+  script: sh`${stopUnits}
+# Where the host itself is a pod, its own processes look the same.
+grep -qs kubepods /proc/self/cgroup || for group in $(grep -l 'kubepods\\|/k3s\\.service\\|/k3s-agent\\.service\\|/k3s-node\\.service' /proc/[0-9]*/cgroup 2> /dev/null); do
+  pid=\${group%/cgroup}; kill -9 "\${pid#/proc/}" 2> /dev/null
+done
+ip netns list 2> /dev/null | sed -n 's/^\\(cni-[^ ]*\\).*/\\1/p' | while read -r name; do ip netns delete "$name"; done
+${removePodNetwork}; true`,
+};
+
+/** For a host whose pods and pod network are those of another Kubernetes. */
+export const endOnlyK3s: Run = { ...longRun, what: 'stop k3s', script: sh`${stopUnits}; true` };
+
+/** Runs k3s' uninstall script, which removes the service and the SELinux policy. */
+export function runUninstallScript(script: string, spared: Spared): Run {
+  return {
+    ...longRun,
+    what: `run ${script}`,
+    script: sh`${harmlessRunner(spared)}
+run_harmless ${script}; code=$?
+[ ! -e ${script} ] || exit "$code"`,
+  };
+}
+
+/**
+ * Unmounts what pods and containerd left. Lazily, because that neither fails nor waits if a volume is in use or its server is away: the
+ * path no longer leads to the data, and that is what matters before a deletion.
+ */
+const unmountVolumes = sh`on_directory() { :; }
+on_own() {
+  [ "$3" = runtime ] && has_mounts "$1" || return 0
+  printf %s "$mounts" | sort -r | while IFS= read -r mount; do
+    case $mount in "$1"/*) umount -l "$mount" 2> /dev/null ;; esac
+  done
+  return 0
+}
+walk_all; read_mounts "$kubelet"`;
+
+/** Deletes the files of k3s and fleet. It decides as `k3sTraces` does, but after k3s has stopped writing. */
+export function deleteFiles(places: K3sPlaces, paths: readonly string[]): Run {
+  return {
+    ...longRun,
+    what: `remove the files of k3s: ${paths.join(', ')}`,
+    script: sh`${walkOfAllFiles(places)}
+${unmountVolumes}
+# The mount of the kubelet's directory onto itself can hide earlier mounts.
+self_mounts "$kubelet" | while IFS= read -r mount; do umount -l "$mount" || exit 1; done || exit 1
+walk_all; read_mounts
+on_own() {
+  [ "$3" = runtime ] && has_mounts "$1" || return 0
+  echo "cannot unmount what is mounted in $1, and deletes nothing: $(printf %s "$mounts" | grep -F "$1/" | head -n 3)" >&2; exit 1
+}
+walk_all
+${deleteWhileWalking}
+unmounted=yes
+after_top() { [ -z "$failed" ] || exit 1; }
+walk_all`,
+  };
+}
+
+/** Ends the pods of a stopped k3s, unmounts their volumes and frees their addresses. */
+export function endPods(places: K3sPlaces, spared: Spared): ShellScript {
+  return sh`${harmlessRunner(spared)}
+${runKillall(places.dataFolder)}
+${walkOfAllFiles(places)}
+${unmountVolumes}
+${deleteWhileWalking}
+walk cni /var/lib/cni`;
+}

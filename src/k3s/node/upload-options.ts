@@ -1,0 +1,19 @@
+import type { Upload, UploadPace } from '../../engine/action.ts';
+import type { HostView } from '../../engine/step.ts';
+import type { NodeSettings } from '../inventory/settings.ts';
+import { addressOf, type K3sNodeView } from './node.ts';
+
+/** The limits of the inventory for uploads from this machine. */
+export function paceOf({ uploads, uploadRate }: NodeSettings): UploadPace {
+  return { atOnce: uploads, bytesPerSecond: uploadRate };
+}
+
+/** How large files reach a node: with the limits of the inventory, and from other nodes if that is allowed. */
+export function carriedBy(node: K3sNodeView, host: HostView): Pick<Upload, 'pace' | 'spread'> {
+  const { settings, cluster } = node;
+  if (settings.airgapSpread === 'off') return { pace: paceOf(settings) };
+  return {
+    pace: paceOf(settings),
+    spread: { address: addressOf(host), peers: cluster.servers.length + cluster.agents.length },
+  };
+}

@@ -1,0 +1,73 @@
+import { agreedTime, type ClockReading, clockError, differenceText } from '../rules/agreed-time.ts';
+import { error, type Found, mended, type PreflightHost, warning } from './finding.ts';
+
+/** Clocks that differ, and hosts on which nothing sets the clock. */
+export function clockFindings(hosts: readonly PreflightHost[]): readonly Found[] {
+  return [...wrongClocks(hosts), ...hosts.flatMap(withoutTimeService)];
+}
+
+function wrongClocks(hosts: readonly PreflightHost[]): readonly Found[] {
+  if (hosts.length < 2) return [];
+  const readings = readingsOf(hosts);
+  const rightS = agreedTime([...readings.values()]);
+  return hosts.flatMap((seen) => {
+    const { host, time, preparation } = seen;
+    const reading = readings.get(seen);
+    const offsetS = reading && clockError(reading, rightS);
+    if (offsetS === undefined) return [];
+    const evidence = `its clock is about ${differenceText(offsetS)}${offsetS > 0 ? ' of' : ''} the others`;
+    if (time?.guest === true)
+      return [
+        error(
+          'clock',
+          host,
+          evidence,
+          'Its clock is that of the machine that it runs on: run a time service there. Certificates and etcd need synchronous clocks.',
+        ),
+      ];
+    if (preparation?.timeSync === true)
+      return [
+        mended('clock', host, evidence, 'it lets a time service set the clock, and waits for it (time_sync)'),
+      ];
+    return [
+      error(
+        'clock',
+        host,
+        evidence,
+        'Set time_sync: true, and fleet up lets a time service set it. Or run one yourself (systemd-timesyncd, chrony): certificates and etcd need synchronous clocks.',
+      ),
+    ];
+  });
+}
+
+/** Without a reading, the clock in the facts of a host is compared with the median, and was read at some time while all were asked. */
+function readingsOf(hosts: readonly PreflightHost[]): ReadonlyMap<PreflightHost, ClockReading> {
+  const sorted = hosts.map(({ facts }) => facts.clockS).toSorted((one, other) => one - other);
+  const middle = sorted[Math.floor((sorted.length - 1) / 2)] ?? 0;
+  const slowestS = Math.max(...hosts.map(({ askedMs }) => askedMs)) / 1000;
+  return new Map(
+    hosts.map((host) => {
+      const aheadS = host.facts.clockS - middle;
+      return [host, host.clock ?? { fromS: aheadS - slowestS, toS: aheadS + slowestS }];
+    }),
+  );
+}
+
+function withoutTimeService({ host, time, preparation }: PreflightHost): readonly Found[] {
+  if (time === undefined || time.guest || time.active.length > 0) return [];
+  const evidence = 'no time service runs';
+  if (preparation?.timeSync === true) {
+    const [installed] = time.installed;
+    return [
+      mended(
+        'time-sync',
+        host,
+        evidence,
+        `it ${installed === undefined ? 'installs one' : `starts ${installed}`} (time_sync)`,
+      ),
+    ];
+  }
+  return [
+    warning('time-sync', host, evidence, 'Set time_sync: true, or start one (chrony, systemd-timesyncd).'),
+  ];
+}

@@ -1,0 +1,71 @@
+import { type PortState, tcpPort } from '../../ansible/facts/port.ts';
+import { ask, type Questions } from '../../engine/fact.ts';
+import { type HostView, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
+import { k3sNode } from '../node/node.ts';
+import { nodeStep } from '../node/node-step.ts';
+import { k3sSetting } from '../node/written-settings.ts';
+import { flagValue } from '../rules/command-line.ts';
+import { type DatastoreEndpoint, datastoreEndpoint } from './rules/datastore-endpoint.ts';
+
+type Seen = Readonly<Record<string, PortState>>;
+
+const connectTimeoutS = 3;
+
+/**
+ * k3s exits and restarts forever if its database does not answer, so this is checked before any change. Only k3s itself
+ * can check the login, when it starts.
+ */
+export const k3sDatastoreStep = nodeStep<Seen>({
+  name: 'k3s_datastore',
+  summary:
+    'The server can reach the database of datastore-endpoint, or one of several addresses. Changes nothing.',
+  readsOnly: true,
+  look(_node, host): Questions<Seen> {
+    const targets = endpointOf(host)?.targets ?? [];
+    return Object.fromEntries(
+      targets.map(({ address, port }) => [
+        `${address}:${port}`,
+        ask(tcpPort(address, port, connectTimeoutS)),
+      ]),
+    );
+  },
+  plan(seen, node, host): Plan<Seen> {
+    const said = saidOf(host);
+    if (said === undefined) return unchanged('it uses no external database');
+    const endpoint = datastoreEndpoint(said);
+    if (endpoint === undefined) {
+      return refuse(
+        'datastore-endpoint has a form that k3s does not know',
+        'Write it as postgres://USER:PASSWORD@HOST:5432/DATABASE, mysql://USER:PASSWORD@tcp(HOST:3306)/DATABASE, or https://HOST:2379,https://HOST:2379 for etcd.',
+        'DATASTORE_ENDPOINT',
+      );
+    }
+    const states = Object.values(seen);
+    if (states.length === 0) return unchanged(`${endpoint.shown} is on the host itself`);
+    if (states.every((state) => state === 'closed')) {
+      return refuse(
+        `the database ${endpoint.shown} cannot be reached from ${host.name}`,
+        'Start the database, or check its address, the name resolution of the host, and the firewalls in between.',
+        'DATASTORE_UNREACHABLE',
+      );
+    }
+    const written = flagValue(node.extraArgs, '--datastore-endpoint');
+    if (written === undefined || !written.includes('@')) return unchanged(`${endpoint.shown} answers`);
+    return unchangedBut(`${endpoint.shown} answers`, {
+      code: 'PASSWORD_IN_ARGUMENTS',
+      message: `extra_server_args contains the password of ${endpoint.shown}: every user of the node can read the command line of k3s`,
+      fix: 'Move datastore-endpoint to server_config_yaml, which only root can read on the node.',
+    });
+  },
+});
+
+/** Contains a password: never show it. */
+function saidOf(host: HostView): string | undefined {
+  const node = k3sNode(host);
+  return node.role === 'agent' ? undefined : k3sSetting(node, 'datastore-endpoint');
+}
+
+function endpointOf(host: HostView): DatastoreEndpoint | undefined {
+  const said = saidOf(host);
+  return said === undefined ? undefined : datastoreEndpoint(said);
+}

@@ -1,0 +1,195 @@
+import type { HostFacts } from '../../ansible/facts/host.ts';
+import type { Iptables } from '../../ansible/facts/iptables.ts';
+import type { KernelModuleState } from '../../ansible/facts/kernel-module.ts';
+import type { PortState } from '../../ansible/facts/port.ts';
+import type { TimeService } from '../../ansible/facts/time-service.ts';
+import type { InUse } from '../facts/in-use.ts';
+import type { DifferingParameter, KubeletInContainer } from '../facts/kubelet-host.ts';
+import type { FreeSpaceKiB, HostProxy, Listener, OtherKubernetes } from '../facts/preflight.ts';
+import type { CgroupBoot } from '../host/facts/cgroup-boot.ts';
+import type { Ipv6Switches } from '../host/facts/ipv6-switches.ts';
+import type { SelinuxPolicy } from '../host/facts/selinux-policy.ts';
+import type { ResolvedOpening } from '../host/firewall-needs.ts';
+import type { Preparation } from '../host/preparation.ts';
+import type { Chart } from '../inventory/charts/chart.ts';
+import type { ClockReading } from '../rules/agreed-time.ts';
+import type { NetworkSettings } from '../rules/network-settings.ts';
+import type { Taint } from '../rules/node-marks.ts';
+import type { Role } from '../rules/paths.ts';
+import type { K3sVersion } from '../rules/version.ts';
+import type { VipAnswers } from './api-vip-findings.ts';
+import { explanations } from './explanations.ts';
+import type { MovedMember } from './facts/member-address.ts';
+import type { Reached } from './facts/reach.ts';
+import type { UnmetRequirements } from './facts/requirements.ts';
+import type { RouteInto } from './facts/routes-into.ts';
+import type { SecurityRules } from './facts/security-rules.ts';
+import type { HostSetup } from './host-setup.ts';
+import type { NeededName } from './needed-names.ts';
+
+export type Check = keyof typeof explanations;
+
+/** The names of all checks, as findings have them. */
+export const checks = Object.keys(explanations) as readonly Check[];
+
+/** A reason why k3s would not start, would hang or would fail later. */
+export interface Finding {
+  /** An `error` stops `fleet up`, a `warning` does not. */
+  readonly severity: 'error' | 'warning';
+  readonly check: Check;
+  readonly host: string;
+  readonly evidence: string;
+  readonly fix: string;
+  /** `fleet up` removes the cause itself when it prepares the host. Always a warning. */
+  readonly isMended?: true;
+  /** The section of the reference page: `docs/reference/preflight.md#mtu`. */
+  readonly docs: string;
+}
+
+/** A finding before it points to its explanation. */
+export type Found = Omit<Finding, 'docs'>;
+
+export function error(check: Check, host: string, evidence: string, fix: string): Found {
+  return { severity: 'error', check, host, evidence, fix };
+}
+
+export function warning(check: Check, host: string, evidence: string, fix: string): Found {
+  return { severity: 'warning', check, host, evidence, fix };
+}
+
+/**
+ * A fault that `fleet up` removes when it prepares the host, because the inventory lets it.
+ * @param how a clause: `it starts chronyd (time_sync)`
+ */
+export function mended(check: Check, host: string, evidence: string, how: string): Found {
+  return {
+    ...warning(check, host, evidence, `Nothing to do: fleet up will mend this: ${how}.`),
+    isMended: true,
+  };
+}
+
+/** Adds where the check is explained: the command to the text, the page for programs. */
+export function explained(found: Found): Finding {
+  return {
+    ...found,
+    fix: `${found.fix} More: fleet explain ${found.check}.`,
+    docs: `docs/reference/preflight.md#${found.check}`,
+  };
+}
+
+/** What one host answered, and its part of the inventory. */
+export interface PreflightHost {
+  readonly host: string;
+  readonly role: Role;
+  /** The name of the node in Kubernetes, as long as the host is not prepared. */
+  readonly nodeName: string;
+  /** The name that it has after that; missing if it stays the same. */
+  readonly preparedName?: string | undefined;
+  /** Where the later name comes from: the host itself, `hostname` in the inventory, or `node-name` for k3s. */
+  readonly nameFrom?: 'host' | 'hostname' | 'node-name';
+  /** What the inventory lets `fleet up` do before it installs k3s. */
+  readonly preparation?: Preparation;
+  /** Missing cgroup controllers, and how they can be enabled. */
+  readonly boot?: CgroupBoot | undefined;
+  readonly clock?: ClockReading | undefined;
+  /** Its etcd member is known at an address that the host does not have. */
+  readonly moved?: MovedMember | undefined;
+  /** How many servers the inventory has. */
+  readonly serverCount?: number;
+  /** The release that the inventory wants; `undefined` if the channel did not answer. */
+  readonly release?: K3sVersion | undefined;
+  /** The release that is on its disk. */
+  readonly installed?: K3sVersion | undefined;
+  /** Whether the inventory or the host lets the kubelet start on cgroup v1. */
+  readonly allowsCgroupV1?: boolean | undefined;
+  /** Whether kube-proxy writes nftables rules. */
+  readonly usesNftables?: boolean;
+  readonly facts: HostFacts;
+  readonly service: InUse | undefined;
+  readonly freeKiB: FreeSpaceKiB;
+  readonly listeners: readonly Listener[];
+  readonly openings: readonly ResolvedOpening[];
+  /** The address of the API, and whether it answers. Only for agents. */
+  readonly api:
+    | {
+        readonly url: string;
+        readonly state: PortState;
+        /** The server of this cluster that has the address. */
+        readonly server?: string | undefined;
+      }
+    | undefined;
+  /** How long connecting and asking took. The clock was read at some time in between. */
+  readonly askedMs: number;
+  readonly others: OtherKubernetes | undefined;
+  readonly time: TimeService | undefined;
+  readonly iptables: Iptables;
+  /** The user's setting of `prefer-bundled-bin`. */
+  readonly prefersBundled: boolean | undefined;
+  readonly proxy: HostProxy | undefined;
+  readonly isReadOnly: boolean | undefined;
+  readonly policy?: SelinuxPolicy | undefined;
+  readonly security?: SecurityRules | undefined;
+  /** What a host without k3s can reach. */
+  readonly reached: Reached | undefined;
+  /** The targets in `reached`, by `tcp 10.0.0.1 6443` or `path 10.0.0.1`. */
+  readonly ways: ReadonlyMap<string, Way>;
+  /** The names that k3s on this node must resolve. Missing: each that was tested. */
+  readonly names?: ReadonlyMap<string, NeededName>;
+  /** The addresses of the nodes and the networks of pods and services, which must not go through a proxy. */
+  readonly unproxied: readonly string[];
+  /** The networks of its cluster. For a server, its own config.yaml counts too. */
+  readonly networks?: NetworkSettings;
+  /** Its addresses for k3s, if the inventory sets them. */
+  readonly nodeIps?: readonly string[];
+  /** Routes to the networks of pods and services. */
+  readonly routes?: readonly RouteInto[] | undefined;
+  /** Where IPv6 is off; only if the cluster has IPv6 networks. */
+  readonly ipv6?: Ipv6Switches | undefined;
+  /** The charts that its cluster shall have. */
+  readonly charts?: readonly Chart[];
+  /** The taints that the inventory gives to its node. */
+  readonly taints?: readonly Taint[];
+  /** Whether its kernel has iSCSI; only if Longhorn is among the charts. */
+  readonly iscsi?: KernelModuleState | undefined;
+  /** Variables of the k3s service in the inventory, as `NAME=value`. */
+  readonly environment: readonly string[];
+  /** The hosts in the addresses of this cluster. */
+  readonly endpoints: readonly string[];
+  /** The virtual addresses of the API, as written; for every node those of its servers. */
+  readonly apiVip?: readonly string[];
+  readonly vip?: VipAnswers | undefined;
+  /** The address in the inventory. */
+  readonly address?: string;
+  /** The only address at which its k3s serves the API. */
+  readonly bindAddress?: string | undefined;
+  /** Whether the inventory has a folder for hosts without internet. */
+  readonly isOffline?: boolean;
+  /** Whether fleet will open the ports itself. */
+  readonly opensPorts: boolean;
+  /** Its k3s settings, from the inventory and from its own config files. */
+  readonly setup?: HostSetup;
+  readonly unmet?: UnmetRequirements | undefined;
+  readonly kernelParameters?: readonly DifferingParameter[] | undefined;
+  readonly inContainer?: KubeletInContainer | undefined;
+  /** Identifies the cluster that the node has joined. */
+  readonly caChecksum?: string | undefined;
+  /** The DNS servers of systemd-resolved. */
+  readonly resolvedUpstreams?: readonly string[] | undefined;
+}
+
+/** The target of a connection test. */
+export interface Way {
+  readonly what: string;
+  /** The inventory name of the target; `undefined` if it is not in the inventory. */
+  readonly host: string | undefined;
+}
+
+/** Whether its k3s runs. */
+export function runs(host: PreflightHost | undefined): boolean {
+  return host?.service?.state === 'active';
+}
+
+/** Whether k3s is not installed on the host. */
+export function isFresh({ service }: PreflightHost): boolean {
+  return service === undefined || service.state === 'absent';
+}

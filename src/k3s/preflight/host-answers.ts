@@ -1,0 +1,320 @@
+import { type Content, contentOf } from '../../ansible/facts/file.ts';
+import { hostFacts } from '../../ansible/facts/host.ts';
+import { iptables } from '../../ansible/facts/iptables.ts';
+import { type PortState, tcpPort } from '../../ansible/facts/port.ts';
+import { timeService } from '../../ansible/facts/time-service.ts';
+import { oncePer } from '../../core/once-per.ts';
+import { commaParts } from '../../core/words.ts';
+import type { ControlFact, Fact } from '../../engine/fact.ts';
+import type { Fleet, Host } from '../../engine/fleet.ts';
+import { type HostView, viewOf } from '../../engine/step.ts';
+import { answeringVips } from '../api-vip/facts/api-vip.ts';
+import { vipNetwork } from '../api-vip/facts/vip-network.ts';
+import { agentCaChecksum } from '../facts/agent-ca.ts';
+import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
+import { clockReading } from '../facts/clock-reading.ts';
+import { type ConfigPart, configParts } from '../facts/config-parts.ts';
+import { type InUse, inUse } from '../facts/in-use.ts';
+import { type Installation, installation } from '../facts/installation.ts';
+import { vipService, vipUnneeded } from '../facts/keepalived.ts';
+import { differingKernelParameters, kubeletInContainer } from '../facts/kubelet-host.ts';
+import { freeSpace, hostProxy, listeners, otherKubernetes, readOnlySystem } from '../facts/preflight.ts';
+import { type WrittenFiles, writtenFiles } from '../facts/written-files.ts';
+import { cgroupBoot } from '../host/facts/cgroup-boot.ts';
+import { ipv6Switches, ipv6Unneeded } from '../host/facts/ipv6-switches.ts';
+import { selinuxPolicy } from '../host/facts/selinux-policy.ts';
+import { preparationOf, preparedHostName } from '../host/preparation.ts';
+import { labelsAndTaints } from '../inventory/charts/known/scheduling.ts';
+import { writtenNode } from '../inventory/written-node.ts';
+import { endpointPort, virtualAddresses } from '../node/api-address.ts';
+import { clusterCharts, iscsiFor } from '../node/cluster-charts.ts';
+import { clusterNetworks, needsIpv6, networkTexts } from '../node/cluster-networks.ts';
+import { addressOf, endpointUrl, type K3sNodeView, k3sNode, nodeNameOf } from '../node/node.ts';
+import { k3sSetting } from '../node/written-settings.ts';
+import { normalAddresses } from '../rules/cidr.ts';
+import { componentFlags } from '../rules/component-settings.ts';
+import { configPath } from '../rules/paths.ts';
+import type { K3sVersion } from '../rules/version.ts';
+import type { VipAnswers } from './api-vip-findings.ts';
+import { allowsCgroupV1 } from './facts/cgroup-v1.ts';
+import { movedMember } from './facts/member-address.ts';
+import { resolvedUpstreams } from './facts/pod-resolver.ts';
+import { reachOf } from './facts/reach.ts';
+import { unmetRequirements } from './facts/requirements.ts';
+import { routesInto } from './facts/routes-into.ts';
+import { securityRules } from './facts/security-rules.ts';
+import { type SourceReached, sourcesReached } from './facts/sources.ts';
+import type { PreflightHost, Way } from './finding.ts';
+import { hostSetup } from './host-setup.ts';
+import {
+  apiOf,
+  circleWaysOf,
+  environmentOf,
+  ipAddressesOf,
+  neededNamesOf,
+  needsOf,
+  targetsOf,
+  waysOf,
+} from './reach-targets.ts';
+import { nodeDirectories } from './rules/node-directories.ts';
+import { cgroupV1Argument } from './rules/release-needs.ts';
+
+type Told =
+  | 'facts'
+  | 'listeners'
+  | 'freeKiB'
+  | 'others'
+  | 'time'
+  | 'iptables'
+  | 'proxy'
+  | 'isReadOnly'
+  | 'policy'
+  | 'security'
+  | 'reached'
+  | 'boot'
+  | 'clock'
+  | 'routes'
+  | 'allowsCgroupV1'
+  | 'moved'
+  | 'ipv6'
+  | 'iscsi'
+  | 'unmet'
+  | 'kernelParameters'
+  | 'inContainer'
+  | 'caChecksum'
+  | 'resolvedUpstreams';
+
+/** What one node answered; `undefined` for questions without an answer. */
+export type PreflightAnswers = { readonly [Name in Told]: PreflightHost[Name] | undefined } & {
+  readonly server: InUse | undefined;
+  readonly agent: InUse | undefined;
+  readonly apiPort: PortState | undefined;
+  /** Of /etc/rancher/k3s/config.yaml. */
+  readonly config: Content | undefined;
+  readonly parts: readonly ConfigPart[] | undefined;
+  readonly written: WrittenFiles | undefined;
+  readonly installation: Installation | undefined;
+  readonly binary: InstalledBinary | undefined;
+  readonly vipService: VipAnswers['service'] | undefined;
+  readonly vipNetwork: VipAnswers['network'] | undefined;
+  readonly vipAnswering: VipAnswers['answering'] | undefined;
+};
+
+/** The questions to each node. Except for `OwnFacts` they are the same for all, so that the answers can be compared. */
+export type PreflightFacts = {
+  readonly [Name in keyof PreflightAnswers]: Fact<PreflightAnswers[Name]>;
+};
+
+/** The questions that depend on the settings of the node that is asked. */
+export type OwnFacts = Pick<
+  PreflightFacts,
+  'installation' | 'unmet' | 'inContainer' | 'caChecksum' | 'security'
+>;
+
+/** Calculated once, because every node asks for those of all nodes. */
+export function ownFacts(name: string, fleet: Fleet): OwnFacts {
+  const host = fleet.hosts.get(name);
+  if (host === undefined) throw new Error(`${name} is not in the inventory`);
+  return ownFactsOf(host, fleet);
+}
+
+const ownFactsOf = oncePer((host: Host, fleet: Fleet): OwnFacts => {
+  const node = k3sNode(viewOf(host, fleet));
+  const { role, settings } = node;
+  const { desired, requirements } = hostSetup(node);
+  const kubelet = componentFlags('kubelet-arg', desired);
+  return {
+    installation: installation(role, settings.systemdDir),
+    unmet: unmetRequirements(requirements, desired.env.get('PATH')),
+    inContainer: kubeletInContainer(role, [
+      `${settings.k3sServerLocation}/agent/etc/kubelet.conf.d`,
+      ...['config', 'config-dir']
+        .flatMap((flag) => kubelet.get(flag) ?? [])
+        .filter((path) => path.startsWith('/')),
+    ]),
+    security: securityRules(nodeDirectories(desired, settings.k3sServerLocation)),
+    caChecksum: agentCaChecksum(settings.k3sServerLocation),
+  };
+});
+
+const connectTimeoutS = 2;
+
+/** The questions for the cluster of a node. */
+export function preflightFacts(host: HostView): PreflightFacts {
+  const node = k3sNode(host);
+  const { settings } = node;
+  const virtual = virtualAddresses(node.cluster).map(normalAddresses);
+  return {
+    facts: hostFacts,
+    listeners,
+    freeKiB: freeSpace(settings.k3sServerLocation),
+    server: inUse('server', settings.systemdDir),
+    agent: inUse('agent', settings.systemdDir),
+    others: otherKubernetes,
+    time: timeService,
+    iptables,
+    proxy: hostProxy,
+    isReadOnly: readOnlySystem,
+    policy: selinuxPolicy,
+    boot: cgroupBoot,
+    clock: clockReading,
+    binary: installedBinary,
+    iscsi: iscsiFor(node),
+    allowsCgroupV1: allowsCgroupV1(settings.k3sServerLocation),
+    moved: movedMember(settings.k3sServerLocation),
+    apiPort: tcpPort(apiOf(node).address, endpointPort(node), connectTimeoutS),
+    reached: reachOf(targetsOf(node, host.fleet)),
+    config: contentOf(configPath),
+    parts: configParts,
+    written: writtenFiles,
+    kernelParameters: differingKernelParameters,
+    resolvedUpstreams,
+    ...ownFacts(host.name, host.fleet),
+    routes: routesInto(networkTexts(host)),
+    ipv6: needsIpv6(host) ? ipv6Switches : ipv6Unneeded,
+    vipService: virtual.length === 0 ? vipUnneeded : vipService,
+    vipNetwork: virtual.length === 0 ? vipUnneeded : vipNetwork,
+    vipAnswering: virtual.length === 0 ? vipUnneeded : answeringVips(virtual),
+  };
+}
+
+/** The addresses from which this machine downloads k3s for the nodes, and whether it reaches them. */
+export function fetchedFrom(host: HostView): ControlFact<readonly SourceReached[]> {
+  const { settings } = k3sNode(host);
+  const urls = [
+    ...(settings.binarySource === 'control' ? [settings.artifactUrl] : []),
+    ...(settings.k3sInstallScript === undefined ? [settings.k3sInstallUrl] : []),
+  ].filter((url) => /^https?:/.test(url) && URL.canParse(url));
+  return sourcesReached(settings.airgapDir === undefined ? [...new Set(urls)] : []);
+}
+
+/**
+ * The answers of a node together with its part of the inventory; `undefined` if the node did not answer.
+ * @param wanted the release to which k3s_version leads
+ */
+export function preflightHost(
+  host: Host,
+  fleet: Fleet,
+  {
+    facts,
+    server,
+    agent,
+    apiPort,
+    config,
+    parts,
+    written,
+    installation: installed,
+    binary,
+    listeners = [],
+    ...answers
+  }: PreflightAnswers,
+  askedMs: number,
+  wanted?: K3sVersion,
+): PreflightHost | undefined {
+  if (facts === undefined) return undefined;
+  const node = k3sNode(viewOf(host, fleet));
+  const service = serviceOf(node, server, agent);
+  return {
+    ...answers,
+    ...writtenOf(host, fleet),
+    vip: vipOf(answers),
+    ...namesOf(host, node, facts.hostname, service),
+    networks: clusterNetworks(node, fleet, config?.text, facts),
+    charts: clusterCharts(node),
+    taints: labelsAndTaints(writtenNode(host, node.role)).taints,
+    setup: hostSetup(node, config && parts && written && { config, parts, written }, installed),
+    release: wanted,
+    installed: binary?.version,
+    allowsCgroupV1:
+      answers.allowsCgroupV1 === true || k3sSetting(node, 'kubelet-arg')?.includes(cgroupV1Argument) === true,
+    usesNftables: k3sSetting(node, 'kube-proxy-arg')?.includes('proxy-mode=nftables') === true,
+    facts,
+    service,
+    listeners,
+    api:
+      node.role === 'server' || apiPort === undefined
+        ? undefined
+        : { url: endpointUrl(node), state: apiPort, server: apiOf(node).server },
+    askedMs,
+  };
+}
+
+function vipOf({
+  vipService: service,
+  vipNetwork: network,
+  vipAnswering: answering,
+}: Partial<PreflightAnswers>): VipAnswers | undefined {
+  return service && network && answering && { service, network, answering };
+}
+
+function namesOf(
+  host: Host,
+  node: K3sNodeView,
+  nameNow: string,
+  service: InUse | undefined,
+): Pick<PreflightHost, 'nodeName' | 'preparedName' | 'nameFrom'> {
+  const later = preparedHostName(host, node, nameNow, service);
+  const isConfigured = nodeNameOf(node, 'one') === nodeNameOf(node, 'other');
+  return {
+    nodeName: nodeNameOf(node, nameNow),
+    preparedName: nodeNameOf(node, later),
+    nameFrom: isConfigured ? 'node-name' : later === preparationOf(host).hostname ? 'hostname' : 'host',
+  };
+}
+
+/** The service of the node's role, or that of the other role if only that one runs: the used ports are then its own. */
+function serviceOf(
+  { role }: K3sNodeView,
+  server: InUse | undefined,
+  agent: InUse | undefined,
+): InUse | undefined {
+  const [own, other] = role === 'server' ? [server, agent] : [agent, server];
+  return other?.state === 'active' && own?.state !== 'active' ? other : own;
+}
+
+/** The part of the inventory that concerns one node. */
+const writtenOf = oncePer((host: Host, fleet: Fleet) => {
+  const node = k3sNode(viewOf(host, fleet));
+  const { settings, cluster, role } = node;
+  const { openings, pods, services } = needsOf(host, fleet);
+  const prefersBundled = k3sSetting(node, 'prefer-bundled-bin');
+  return {
+    host: host.name,
+    role,
+    openings,
+    ways: new Map([
+      ...[...waysOf(node, fleet), ...circleWaysOf(node, fleet)]
+        .filter(({ from }) => from === 'nodes' || role === 'server')
+        .map(({ protocol, address, port, what, host: there }): [string, Way] => [
+          `${protocol} ${address} ${port}`,
+          { what, host: there },
+        ]),
+      ...cluster.servers.map((server): [string, Way] => [
+        `path ${addressOf(server)}`,
+        { what: 'packets', host: server.name },
+      ]),
+    ]),
+    names: new Map(
+      neededNamesOf(node, fleet)
+        .filter(({ from }) => from === 'nodes' || from === role)
+        .map((one) => [one.name, one]),
+    ),
+    unproxied: [...pods, ...services, ...ipAddressesOf(cluster.nodes)],
+    environment: environmentOf(settings),
+    serverCount: cluster.servers.length,
+    endpoints: [
+      ...(settings.apiEndpoint === undefined ? [] : [settings.apiEndpoint]),
+      ...cluster.servers.flatMap((server) => [addressOf(server), server.name]),
+      '127.0.0.1',
+      'localhost',
+    ],
+    preparation: preparationOf(host),
+    apiVip: virtualAddresses(cluster),
+    address: addressOf(host),
+    bindAddress: role === 'server' ? k3sSetting(node, 'bind-address') : undefined,
+    isOffline: settings.airgapDir !== undefined,
+    opensPorts: settings.manageFirewall === true,
+    nodeIps: commaParts(k3sSetting(node, 'node-ip') ?? settings.nodeIp ?? ''),
+    prefersBundled: prefersBundled === undefined ? undefined : prefersBundled === 'true',
+  };
+});

@@ -1,0 +1,78 @@
+import type { Installation } from '../facts/installation.ts';
+import { balancedEndpoint, endpointPort, serverAddresses } from '../node/api-address.ts';
+import { type ConfigFiles, desiredSettings, installedSettings } from '../node/host-settings.ts';
+import type { K3sNodeView } from '../node/node.ts';
+import { replacedComponents, writtenSettings } from '../node/written-settings.ts';
+import { effectiveSetting, type SettingSources } from '../rules/effective-setting.ts';
+import { registriesPath } from '../rules/paths.ts';
+import { hostRequirements, isPath, type Requirement } from './rules/host-requirements.ts';
+
+/** The k3s settings of a host, and what they require of it. */
+export interface HostSetup {
+  /** The settings after `fleet up`. */
+  readonly desired: SettingSources;
+  /** The settings on its disk; `undefined` if k3s is not installed. */
+  readonly installed: SettingSources | undefined;
+  readonly requirements: readonly Requirement[];
+  readonly installedRequirements: readonly Requirement[];
+  /** The settings of a server in the inventory; `undefined` if the servers are managed elsewhere. */
+  readonly ofServer: SettingSources | undefined;
+  /** The components that fleet disables because a chart replaces them. */
+  readonly replaced: readonly string[];
+  readonly hasEtcd: boolean;
+  /** The host names through which it may join the cluster, with the port of the API. */
+  readonly joinsThrough: { readonly names: readonly string[]; readonly port: number };
+}
+
+/** @param files without them, only the inventory counts */
+export function hostSetup(node: K3sNodeView, files?: ConfigFiles, installation?: Installation): HostSetup {
+  const { role, settings, servers } = node;
+  const desired = files === undefined ? writtenSettings(node) : desiredSettings(node, files);
+  const installed = files && installation?.args && installedSettings(installation, files);
+  const first = servers[0] === undefined ? undefined : node.peer(servers[0]);
+  const ofServer = role === 'server' ? desired : first && writtenSettings(first);
+  const hasEtcd =
+    role === 'server' &&
+    !node.externalDatastore &&
+    (servers.length > 1 || effectiveSetting('cluster-init', desired) === 'true');
+  const requirementsOf = (sources: SettingSources): readonly Requirement[] =>
+    hostRequirements({
+      role,
+      sources,
+      hasEtcd,
+      flannelBackend: ofServer && effectiveSetting('flannel-backend', ofServer),
+      registries: settings.registriesConfigYaml,
+    });
+  const writtenByFleet = filesOfFleet(node);
+  return {
+    desired,
+    installed,
+    requirements: requirementsOf(desired).filter(
+      ({ kind, name }) => !isPath(kind) || !writtenByFleet.includes(name),
+    ),
+    installedRequirements: installed === undefined ? [] : requirementsOf(installed),
+    ofServer,
+    replaced: first === undefined ? [] : replacedComponents(first, {}),
+    hasEtcd,
+    joinsThrough: { names: joinNames(node), port: endpointPort(node) },
+  };
+}
+
+/** The files that fleet writes before k3s starts, and that a setting can name. */
+function filesOfFleet(node: K3sNodeView): readonly string[] {
+  const { registriesConfigYaml = '', embeddedRegistry } = node.settings;
+  return registriesConfigYaml.trim() !== '' || embeddedRegistry ? [registriesPath] : [];
+}
+
+/** An agent uses `api_endpoint` if there is one. A server may also join through any other server. */
+function joinNames(node: K3sNodeView): readonly string[] {
+  const endpoint = balancedEndpoint(node.settings, node.cluster);
+  const addresses = serverAddresses(node);
+  if (node.role === 'agent') return endpoint === undefined ? addresses : [endpoint];
+  const own = node.servers.findIndex((name) => node.peer(name) === node);
+  // The first server begins the cluster.
+  if (own <= 0) return [];
+  return [...(endpoint === undefined ? [] : [endpoint]), ...addresses].filter(
+    (name) => name !== addresses[own],
+  );
+}

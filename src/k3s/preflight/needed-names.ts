@@ -1,0 +1,64 @@
+import { isIP } from 'node:net';
+import { addressOf, type K3sNodeView } from '../node/node.ts';
+import { k3sSetting } from '../node/written-settings.ts';
+import { configOf } from '../rules/config-text.ts';
+import type { Role } from '../rules/paths.ts';
+import { datastoreEndpoint } from './rules/datastore-endpoint.ts';
+
+/** A name that k3s on a node must resolve. */
+export interface NeededName {
+  readonly name: string;
+  readonly what: string;
+  /** Whether k3s cannot start or join without it. */
+  readonly isVital: boolean;
+  /** Only servers ask for it. */
+  readonly from: Role | 'nodes';
+}
+
+/** @param server a server of its cluster, because agents do not have all settings */
+export function neededNames(node: K3sNodeView, server: K3sNodeView): readonly NeededName[] {
+  const { settings, cluster } = node;
+  const all: readonly NeededName[] = [
+    ...[settings.apiEndpoint ?? '', ...cluster.servers.map((one) => addressOf(one))].map(
+      (name): NeededName => ({ name, what: 'a server', isVital: true, from: 'nodes' }),
+    ),
+    ...(datastoreEndpoint(k3sSetting(server, 'datastore-endpoint') ?? '')?.targets ?? []).map(
+      ({ address }): NeededName => ({ name: address, what: 'the database', isVital: true, from: 'server' }),
+    ),
+    {
+      name: hostIn(k3sSetting(server, 'etcd-s3-endpoint')),
+      what: 'the object store of snapshots',
+      isVital: false,
+      from: 'server',
+    },
+    ...registryHosts(node).map(
+      (name): NeededName => ({ name, what: 'a registry', isVital: false, from: 'nodes' }),
+    ),
+  ];
+  return all.filter(
+    ({ name }, index) =>
+      /^[\w.-]+$/.test(name) &&
+      isIP(name) === 0 &&
+      name !== 'localhost' &&
+      all.findIndex((other) => other.name === name) === index,
+  );
+}
+
+function registryHosts(node: K3sNodeView): readonly string[] {
+  const { mirrors, configs } = configOf(node.settings.registriesConfigYaml);
+  const endpoints = Object.values(mapping(mirrors)).flatMap((mirror) => [mapping(mirror).endpoint].flat());
+  return [k3sSetting(node, 'system-default-registry'), ...endpoints, ...Object.keys(mapping(configs))].map(
+    hostIn,
+  );
+}
+
+function mapping(value: unknown): Readonly<Record<string, unknown>> {
+  return value !== null && typeof value === 'object' && !Array.isArray(value)
+    ? (value as Readonly<Record<string, unknown>>)
+    : {};
+}
+
+/** The host of `https://registry.lan:5000/v2` or `registry.lan:5000`; empty for anything else. */
+function hostIn(address: unknown): string {
+  return /^(?:https?:\/\/)?([\w.-]+)(?::\d+)?(?:\/.*)?$/i.exec(String(address ?? ''))?.[1] ?? '';
+}

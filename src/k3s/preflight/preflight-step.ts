@@ -1,0 +1,113 @@
+import { scaled } from '../../core/timeout-factor.ts';
+import { askControl, askEach, type EachQuestion, type Questions } from '../../engine/fact.ts';
+import type { Host } from '../../engine/fleet.ts';
+import { type HostView, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
+import { companions } from '../host/companions.ts';
+import { nodeStep } from '../node/node-step.ts';
+import { askRelease } from '../node/questions.ts';
+import { type K3sVersion, parseVersion } from '../rules/version.ts';
+import { preflight } from './all-findings.ts';
+import type { SourceReached } from './facts/sources.ts';
+import type { Finding } from './finding.ts';
+import {
+  fetchedFrom,
+  type OwnFacts,
+  ownFacts,
+  type PreflightAnswers,
+  preflightFacts,
+  preflightHost,
+} from './host-answers.ts';
+
+/** The answers by the names of the nodes. */
+type Answers = { readonly [Name in keyof PreflightAnswers]: ReadonlyMap<string, unknown> };
+type Seen = Answers & { readonly sources: readonly SourceReached[]; readonly release: K3sVersion };
+
+/** The time that a busy small board may take to answer. A run does not measure it. */
+const slowAnswerMs = scaled(8000);
+
+/**
+ * Runs in a play of its own with `max_fail_percentage: 0`, so that an error on one node stops the run before any
+ * change. Its questions are sent with those of the other steps.
+ */
+export const k3sPreflightStep = nodeStep<Seen>({
+  name: 'k3s_preflight',
+  summary: '`fleet check` would find no error on the node. All nodes of the play are compared.',
+  readsOnly: true,
+  look(node, host): Questions<Seen> {
+    const names = companions(host).map(({ name }) => name);
+    const own = ownFacts(host.name, host.fleet);
+    const questions = Object.fromEntries(
+      Object.entries(preflightFacts(host)).map(([name, fact]) => [
+        name,
+        askEach<unknown>(
+          names,
+          name in own ? (other) => ownFacts(other, host.fleet)[name as keyof OwnFacts] : fact,
+        ),
+      ]),
+    ) as { readonly [Name in keyof Answers]: EachQuestion<ReadonlyMap<string, unknown>> };
+    return { ...questions, sources: askControl(fetchedFrom(host)), release: askRelease(node) };
+  },
+  plan(seen, _node, host): Plan<Seen> {
+    const all = findingsOf(seen, host).filter((finding) => finding.host === host.name);
+    const own = all.filter(({ isMended }) => isMended !== true);
+    const errors = own.filter(({ severity }) => severity === 'error');
+    if (errors.length > 0) return refuse(evidenceOf(errors), fixesOf(errors));
+    if (own.length === 0) {
+      const mended = all.map(({ check }) => check).join(', ');
+      return unchanged(
+        mended === ''
+          ? 'the checks found nothing'
+          : `the checks found only what preparing the host mends: ${mended}`,
+      );
+    }
+    return unchangedBut('the checks found no error', {
+      code: 'PREFLIGHT',
+      message: evidenceOf(own),
+      fix: fixesOf(own),
+    });
+  },
+});
+
+interface Judgement {
+  readonly seen: readonly unknown[];
+  readonly findings: readonly Finding[];
+}
+
+/** By the first node of each cluster. */
+const judgements = new WeakMap<Host, Judgement>();
+
+/** The findings for the whole cluster. They are calculated once for all nodes, as long as the answers are the same. */
+function findingsOf({ sources, release: next, ...answers }: Seen, host: HostView): readonly Finding[] {
+  // `fleet upgrade` may go through other releases first.
+  const target = parseVersion(String(host.vars.get('upgrade_target') ?? ''));
+  const release = target ?? next;
+  const nodes = companions(host);
+  const [first] = nodes;
+  if (first === undefined) return [];
+  const seen = [
+    sources,
+    release,
+    ...nodes.flatMap((node) => [node, ...Object.values(answers).map((of) => of.get(node.name))]),
+  ];
+  const last = judgements.get(first);
+  if (last?.seen.length === seen.length && last.seen.every((one, index) => one === seen[index]))
+    return last.findings;
+  const hosts = nodes.flatMap((node) => {
+    const own = Object.entries(answers).map(([question, of]) => [question, of.get(node.name)]);
+    return (
+      preflightHost(node, host.fleet, Object.fromEntries(own) as PreflightAnswers, slowAnswerMs, release) ??
+      []
+    );
+  });
+  const findings = preflight(hosts, sources);
+  judgements.set(first, { seen, findings });
+  return findings;
+}
+
+function evidenceOf(findings: readonly Finding[]): string {
+  return findings.map(({ evidence }) => evidence).join('; ');
+}
+
+function fixesOf(findings: readonly Finding[]): string {
+  return [...new Set(findings.map(({ fix }) => fix))].join(' ');
+}

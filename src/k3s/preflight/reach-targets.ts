@@ -1,0 +1,129 @@
+import { isIP } from 'node:net';
+import { oncePer } from '../../core/once-per.ts';
+import type { Fleet, Host } from '../../engine/fleet.ts';
+import { viewOf } from '../../engine/step.ts';
+import { type FirewallNeeds, firewallNeeds, type ResolvedOpening } from '../host/firewall-needs.ts';
+import { balancedEndpoint, mayHaveKeptPort } from '../node/api-address.ts';
+import { addressOf, type K3sNodeView, k3sNode } from '../node/node.ts';
+import type { ReachTargets } from './facts/reach.ts';
+import type { Way } from './finding.ts';
+import { type NeededName, neededNames } from './needed-names.ts';
+
+export function ipAddressesOf(hosts: readonly Host[]): readonly string[] {
+  return hosts.map((host) => addressOf(host)).filter((address) => isIP(address) !== 0);
+}
+
+export function environmentOf(settings: K3sNodeView['settings']): readonly string[] {
+  return [
+    ...Object.entries(settings.extraInstallEnvs).map(([name, value]) => `${name}=${value}`),
+    ...settings.extraServiceEnvs,
+  ];
+}
+
+export function apiOf({ settings, cluster }: K3sNodeView): {
+  readonly address: string;
+  readonly server: string | undefined;
+} {
+  const [first] = cluster.servers;
+  const address =
+    balancedEndpoint(settings, cluster) ?? (first === undefined ? '127.0.0.1' : addressOf(first));
+  return {
+    address,
+    server: cluster.servers.find((server) => addressOf(server) === address || server.name === address)?.name,
+  };
+}
+
+interface Target extends Way {
+  readonly protocol: 'tcp' | 'udp';
+  readonly address: string;
+  readonly port: number;
+  /** Only servers use etcd. */
+  readonly from: 'nodes' | 'servers';
+}
+
+export function targetsOf(node: K3sNodeView, fleet: Fleet): ReachTargets {
+  const { settings, cluster } = node;
+  const targets = waysOf(node, fleet);
+  const servers = cluster.servers.map((server) => addressOf(server));
+  const addresses = ipAddressesOf(cluster.nodes);
+  const ports = circleWaysOf(node, fleet).map(({ protocol, port }) => `${protocol} ${port}`);
+  const end = ({ address, port }: Target) => ({ address, port });
+  // `hosts_entries` adds these before the host needs them.
+  const listed = new Set(
+    settings.hostsEntries ? cluster.nodes.flatMap((one) => [one.name, addressOf(one)]) : [],
+  );
+  return {
+    tcp: targets.filter(({ protocol }) => protocol === 'tcp').map(end),
+    udp: targets.filter(({ protocol }) => protocol === 'udp').map(end),
+    paths: cluster.nodes.length > 1 ? servers : [],
+    names: neededNamesOf(node, fleet).flatMap(({ name }) => (listed.has(name) ? [] : [name])),
+    // With airgap_dir, fleet contacts nothing outside of the inventory.
+    resolvConf: settings.airgapDir === undefined ? '/etc/resolv.conf' : '/dev/null',
+    circle: { addresses: addresses.length > 1 ? addresses : [], skip: servers, ports: [...new Set(ports)] },
+  };
+}
+
+export function neededNamesOf(node: K3sNodeView, fleet: Fleet): readonly NeededName[] {
+  const [first] = node.cluster.servers;
+  return neededNames(node, first === undefined ? node : k3sNode(viewOf(first, fleet)));
+}
+
+/** What a new node must reach: all ports of the servers. */
+export function waysOf(node: K3sNodeView, fleet: Fleet): readonly Target[] {
+  const { servers } = node.cluster;
+  const [first] = servers;
+  if (first === undefined) return [];
+  const isPortKnown = node.settings.apiPort === 6443 || !mayHaveKeptPort(node);
+  const openings = needsOf(first, fleet).openings.filter(({ what }) => isPortKnown || what !== 'API');
+  return [
+    ...servers.flatMap((each) => openings.flatMap((opening) => portsOf(opening, each))),
+    ...outside(node),
+  ];
+}
+
+/** The ports that agents open for other nodes: the kubelet and the pod network. Each node tests the next one. */
+export function circleWaysOf({ cluster: { agents } }: K3sNodeView, fleet: Fleet): readonly Target[] {
+  const [first] = agents;
+  if (first === undefined) return [];
+  const openings = needsOf(first, fleet).openings.filter(({ group }) => group === 'nodes');
+  return agents.flatMap((each) => openings.flatMap((opening) => portsOf(opening, each)));
+}
+
+/** Calculated once, because every node needs those of the first server and the first agent. */
+export const needsOf = oncePer(
+  (host: Host, fleet: Fleet): Pick<FirewallNeeds, 'openings' | 'pods' | 'services'> => {
+    const view = viewOf(host, fleet);
+    const needs = firewallNeeds(k3sNode(view), view, undefined, new Map());
+    return 'because' in needs ? { openings: [], pods: [], services: [] } : needs;
+  },
+);
+
+function portsOf({ what, group, protocol, first, last }: ResolvedOpening, on: Host): readonly Target[] {
+  return Array.from({ length: last - first + 1 }, (_, index) => ({
+    what,
+    host: on.name,
+    protocol,
+    address: addressOf(on),
+    port: first + index,
+    from: group === 'servers' ? 'servers' : 'nodes',
+  }));
+}
+
+/** The download address, if nodes fetch k3s themselves. */
+function outside({ settings }: K3sNodeView): readonly Target[] {
+  const hasProxy = environmentOf(settings).some((one) => /^https?_proxy=/i.test(one));
+  if (settings.airgapDir !== undefined || settings.binarySource !== 'node' || hasProxy) return [];
+  if (!URL.canParse(settings.artifactUrl)) return [];
+  const { hostname, port, protocol } = new URL(settings.artifactUrl);
+  const usual = protocol === 'http:' ? 80 : 443;
+  return [
+    {
+      what: 'artifact_url, with binary_source: node',
+      host: undefined,
+      protocol: 'tcp',
+      address: hostname.replace(/^\[|\]$/g, ''),
+      port: port === '' ? usual : Number(port),
+      from: 'nodes',
+    },
+  ];
+}

@@ -1,0 +1,117 @@
+import { askControl, askEach, type Questions } from '../../engine/fact.ts';
+import {
+  type HostView,
+  type Notice,
+  type Plan,
+  type Refuse,
+  refuse,
+  type Unchanged,
+  unchanged,
+  unchangedBut,
+} from '../../engine/step.ts';
+import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
+import { apiServerVersion } from '../facts/nodes.ts';
+import { companions } from '../host/companions.ts';
+import { type BinarySeen, binaryQuestions, isRelease, whyNotRelease } from '../node/binary.ts';
+import { k3sNode } from '../node/node.ts';
+import { nodeStep } from '../node/node-step.ts';
+import { namedRelease } from '../node/questions.ts';
+import { writtenForK3s } from '../node/written-settings.ts';
+import { whyNoEmbeddedRegistry } from '../rules/embedded-registry.ts';
+import { settingFaults } from '../rules/setting-faults.ts';
+import { warningOfNewer } from '../rules/supported-releases.ts';
+import { compareVersions, isChannel, type K3sVersion } from '../rules/version.ts';
+
+interface Seen extends BinarySeen {
+  /** What `k3s_version` names, whatever the nodes run. */
+  readonly named: K3sVersion;
+  /** Only for a channel: the binary of the play's first node. */
+  readonly first: ReadonlyMap<string, InstalledBinary | undefined>;
+  /** Only if the servers are managed elsewhere: their release, as this agent and the play's first one read it. */
+  readonly apiVersions: ReadonlyMap<string, K3sVersion | undefined>;
+}
+
+/** Checks all hosts before any change. k3s_binary would also refuse, but only after other hosts have changed. */
+export const k3sReleaseStep = nodeStep<Seen>({
+  name: 'k3s_release',
+  summary:
+    'The release in k3s_version can follow the installed one (servers can neither skip a minor version nor go back to one) and supports the settings of the inventory. Warns if a channel leads to a release that is newer than fleet knows, or older than the installed one. Changes nothing.',
+  readsOnly: true,
+  look(node, host): Questions<Seen> {
+    const { servers, settings, peer } = node;
+    const first = companions(host)[0]?.name ?? host.name;
+    const apiOf = (agent: string) => apiServerVersion(peer(agent).settings.k3sServerLocation);
+    return {
+      ...binaryQuestions(node),
+      named: askControl(namedRelease(node)),
+      first: askEach(isChannel(settings.k3sVersion) ? [first] : [], installedBinary),
+      apiVersions: askEach(servers.length === 0 ? [...new Set([host.name, first])] : [], apiOf),
+    };
+  },
+  plan(seen, node, host): Plan<Seen> {
+    const { installed, wanted } = seen;
+    const { embeddedRegistry, registriesConfigYaml } = node.settings;
+    const hindrance = embeddedRegistry ? whyNoEmbeddedRegistry(wanted, registriesConfigYaml) : undefined;
+    if (hindrance !== undefined) return refuse(`embedded_registry ${hindrance.because}`, hindrance.fix);
+    const fault = settingFaults(writtenForK3s(node), wanted).find(({ isFatal }) => isFatal);
+    if (fault !== undefined) return refuse(`${fault.setting} ${fault.because}`, fault.fix, 'K3S_SETTING');
+    if (isRelease(installed, wanted)) return allowed(`${wanted.text} is installed`, host, seen);
+    return (
+      whyNotRelease(host, seen) ??
+      newerThanServer(seen) ??
+      allowed(`${wanted.text} can be installed`, host, seen)
+    );
+  },
+});
+
+/** @see https://kubernetes.io/releases/version-skew-policy/#kubelet */
+function newerThanServer({ wanted, apiVersions }: Seen): Refuse | undefined {
+  const server = [...apiVersions.values()].find((version) => version !== undefined);
+  if (server === undefined || wanted.minor <= server.minor) return undefined;
+  return refuse(
+    `the agent would run ${wanted.text} while its server runs ${server.text}: an agent is never newer than a server`,
+    `Have the servers upgraded first, or set k3s_version: ${server.text}.`,
+    'AGENT_NEWER',
+  );
+}
+
+function allowed(because: string, host: HostView, seen: Seen): Unchanged {
+  const doubt = channelBehind(host, seen) ?? doubtAbout(host, seen.wanted);
+  return doubt === undefined ? unchanged(because) : unchangedBut(because, doubt);
+}
+
+/** Reported by the first node, and by those that keep another release than that one. */
+function channelBehind(host: HostView, { named, wanted, first }: Seen): Notice | undefined {
+  if (compareVersions(named, wanted) === 0) return undefined;
+  const isReported = [...first].some(
+    ([name, binary]) => name !== host.name && binary?.version?.text === wanted.text,
+  );
+  if (isReported) return undefined;
+  return {
+    code: 'CHANNEL_BEHIND',
+    message: `k3s_version: ${k3sNode(host).settings.k3sVersion} means ${named.text} now, which is older than the installed ${wanted.text}: the nodes stay on ${wanted.text}`,
+    fix: `Nothing needs to be done. To downgrade within a minor version, write an exact version such as k3s_version: ${named.text}.`,
+  };
+}
+
+/**
+ * Warnings about the release of a channel, which is known only now. A release that is written out was checked with the
+ * inventory.
+ */
+function doubtAbout(host: HostView, wanted: K3sVersion): Notice | undefined {
+  const node = k3sNode(host);
+  const { servers, settings } = node;
+  if (!isChannel(settings.k3sVersion)) return undefined;
+  // Reported once for the whole cluster.
+  const newer = servers[0] === host.name ? warningOfNewer(wanted) : undefined;
+  const unknown = settingFaults(writtenForK3s(node), wanted)
+    .filter(({ isFatal }) => !isFatal)
+    .map(({ setting, because, fix }) => ({ code: 'K3S_SETTING', message: `${setting} ${because}`, fix }));
+  const [first, ...more] = [...(newer === undefined ? [] : [newer]), ...unknown];
+  if (first === undefined) return undefined;
+  return {
+    code: first.code,
+    message: [first, ...more].map(({ message }) => message).join('; '),
+    fix: [first, ...more].map(({ fix }) => fix).join(' '),
+  };
+}

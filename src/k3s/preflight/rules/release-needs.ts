@@ -1,0 +1,26 @@
+import { isBeforeMinor, type K3sVersion } from '../../rules/version.ts';
+
+/**
+ * What a release needs of its node. Known here, so that a node is told of it before it gets the release.
+ * Sources: `FailCgroupV1` in pkg/kubelet/apis/config, `NFTablesKubeProxyKernelVersion` in pkg/util/kernel of Kubernetes.
+ */
+
+/** Since this minor version the kubelet ends on a host with cgroup v1, unless `fail-cgroupv1` is false. */
+const withoutCgroupV1 = 'v1.35';
+
+/** The argument that lets the kubelet start on cgroup v1 all the same. */
+export const cgroupV1Argument = 'fail-cgroupv1=false';
+
+export function refusesCgroupV1(release: K3sVersion): boolean {
+  return !isBeforeMinor(release, withoutCgroupV1);
+}
+
+/** The oldest kernel for `proxy-mode=nftables` of kube-proxy. */
+export const nftablesKernel = '5.13';
+
+/** @param release of a kernel, as `uname -r` prints it: `5.4.0-200-generic` */
+export function isOlderKernel(release: string, than: string): boolean {
+  const [major = 0, minor = 0] = release.split('.').map((part) => Number.parseInt(part, 10));
+  const [wantedMajor = 0, wantedMinor = 0] = than.split('.').map(Number);
+  return major < wantedMajor || (major === wantedMajor && minor < wantedMinor);
+}

@@ -1,0 +1,50 @@
+import { quote } from '../../core/shell.ts';
+import { hasPolicyPackage, noPolicyNotice, readOnlyNotice } from '../host/selinux-obstacles.ts';
+import type { SecurityRules } from './facts/security-rules.ts';
+import { error, type Found, type PreflightHost, warning } from './finding.ts';
+import type { NodeDirectory } from './rules/node-directories.ts';
+
+/** Whether a host that enforces SELinux can get k3s' policy, and whether that policy labels its directories. */
+export function selinuxFindings({
+  host,
+  facts,
+  policy,
+  isOffline = false,
+  security,
+}: PreflightHost): readonly Found[] {
+  if (facts.selinux !== 'enforcing') return [];
+  const isInstalled = policy?.installed.includes('k3s-selinux') === true;
+  if (!isInstalled && !hasPolicyPackage(facts)) {
+    const { message, fix = '' } = noPolicyNotice({ mode: facts.selinux }, facts);
+    return [warning('selinux', host, message, fix)];
+  }
+  const obstacle =
+    policy === undefined || isInstalled ? undefined : readOnlyNotice(policy, facts, { isOffline });
+  const unlabelled = security?.directories.filter((one) => !isLabelled(one, security)) ?? [];
+  return [
+    ...(obstacle === undefined ? [] : [error('selinux', host, obstacle.message, obstacle.fix ?? '')]),
+    ...unlabelled.map(({ path, defaultPath }) =>
+      warning(
+        'selinux',
+        host,
+        `SELinux is enforcing, and its policy labels ${defaultPath} but not ${path}: containers may be denied access`,
+        `On the host, once k3s-selinux is installed: semanage fcontext -a -e ${defaultPath} ${quote(path)} && mkdir -p ${quote(path)} && restorecon -R ${quote(path)}.`,
+      ),
+    ),
+  ];
+}
+
+function isLabelled(
+  { path, defaultPath }: NodeDirectory,
+  { equivalences, localContexts }: SecurityRules,
+): boolean {
+  const aliases = equivalences
+    .filter(([alias]) => `${path}/`.startsWith(`${alias}/`))
+    .map(([alias, original]) => `${original}${path.slice(alias.length)}`);
+  // What the administrator's own contexts allow is not judged.
+  const hasOwnContext = localContexts.some((pattern) => {
+    const start = pattern.replaceAll('\\', '').replace(/\/?[(*].*|\/?\.\*.*/, '');
+    return start !== '' && (`${path}/`.startsWith(`${start}/`) || start.startsWith(`${path}/`));
+  });
+  return hasOwnContext || [path, ...aliases].includes(defaultPath);
+}

@@ -1,0 +1,95 @@
+import { posix } from 'node:path';
+import { listed } from '../../core/words.ts';
+import type { Action } from '../../engine/action.ts';
+import type { Danger } from '../../engine/danger.ts';
+import { ask } from '../../engine/fact.ts';
+import { change, unchanged } from '../../engine/step.ts';
+import { type K3sPlaces, type K3sTraces, type KeptPath, k3sTraces, noTraces } from '../facts/traces.ts';
+import { placesOf, sparedOn } from '../node/k3s-places.ts';
+import { nodeStep } from '../node/node-step.ts';
+import {
+  deleteFiles,
+  endOnlyK3s,
+  endWithoutScript,
+  endWithScript,
+  runUninstallScript,
+  type Spared,
+} from '../node/uninstall.ts';
+import { defaultDataFolder, uninstallPath } from '../rules/paths.ts';
+
+export const k3sAbsentStep = nodeStep({
+  name: 'k3s_absent',
+  summary:
+    'k3s, its data, its configuration and its pod network are removed from the host. Files of others, links and mount points stay.',
+  look: (node) => ({ traces: ask(k3sTraces(placesOf(node))) }),
+  plan({ traces }, node) {
+    const places = placesOf(node);
+    const [first, ...rest] = absentActions(traces, places, sparedOn(node));
+    if (first === undefined) return unchanged('k3s is not installed here');
+    return change(`k3s has files in ${traces.paths.join(', ')}`, [first, ...rest], {
+      dangers: [k3sLost(traces, places.dataFolder)],
+      touches: 'everything',
+      after: { traces: { ...noTraces, kept: traces.kept } },
+    });
+  },
+});
+
+/** What a person must know of before k3s is removed: what goes, and what stays. */
+export function k3sLost(traces: K3sTraces, dataFolder: string): Danger {
+  const { paths, linked, volumes, kept } = traces;
+  const top = dataFolder === defaultDataFolder ? posix.dirname(dataFolder) : dataFolder;
+  const removal =
+    uninstallers(traces).length > 0 || paths.includes(top)
+      ? `remove k3s and its data in ${listed([dataFolder, ...linked])}, with any database, keys and snapshots there`
+      : `remove what is left of k3s${linked.length === 0 ? '' : `, also in ${listed(linked)}`}`;
+  const parts = [
+    removal,
+    ...(volumes.length === 0
+      ? []
+      : [`delete the local volume${volumes.length === 1 ? '' : 's'} ${listed(volumes)}`]),
+    ...(kept.length === 0 ? [] : [`keep ${keptPhrases(kept).join('; ')}`]),
+  ];
+  return { kind: 'removes', what: parts.join('; ') };
+}
+
+const keptWords: Readonly<Record<KeptPath['kind'], (paths: string) => string>> = {
+  storage: (paths) => `the local volumes in ${paths}`,
+  snapshots: (paths) => `the snapshots in ${paths}`,
+  token: (paths) => `the token in ${paths}`,
+  file: (paths) => `what k3s did not make: ${paths}`,
+  more: (paths) => `more such files in ${paths}`,
+  link: (paths) => `the link at ${paths} (but no file of k3s behind it)`,
+  mount: (paths) => `the mount at ${paths} (but no file of k3s on it)`,
+};
+
+/** One phrase for each kind of path that stays. */
+export function keptPhrases(kept: readonly KeptPath[]): readonly string[] {
+  return Object.entries(keptWords).flatMap(([kind, words]) => {
+    const paths = kept.filter((one) => one.kind === kind).map(({ path }) => path);
+    return paths.length === 0 ? [] : [words(listed(paths))];
+  });
+}
+
+function uninstallers({ serverUninstaller, agentUninstaller }: K3sTraces): readonly string[] {
+  return [
+    ...(serverUninstaller ? [uninstallPath('server')] : []),
+    ...(agentUninstaller ? [uninstallPath('agent')] : []),
+  ];
+}
+
+/** The actions that remove k3s; none if there is nothing to remove. Their dangers are those of `k3sLost`. */
+export function absentActions(traces: K3sTraces, places: K3sPlaces, spared: Spared = {}): readonly Action[] {
+  if (traces.paths.length === 0) return [];
+  return [
+    ...endActions(traces, places, spared),
+    ...uninstallers(traces).map((script) => runUninstallScript(script, spared)),
+    deleteFiles(places, traces.paths),
+  ];
+}
+
+function endActions(traces: K3sTraces, { dataFolder }: K3sPlaces, spared: Spared): readonly Action[] {
+  const hasScripts = uninstallers(traces).length > 0;
+  if (!hasScripts && !traces.paths.some((path) => path.endsWith('.service'))) return [];
+  if (traces.hasOtherKubelet) return [endOnlyK3s];
+  return [hasScripts ? endWithScript(dataFolder, spared) : endWithoutScript];
+}

@@ -1,0 +1,155 @@
+import { Type } from '@sinclair/typebox';
+import { type HostName, hostName } from '../../ansible/facts/host-name.ts';
+import { list, optional, text } from '../../ansible/steps/arguments.ts';
+import { sh } from '../../core/shell.ts';
+import type { Action } from '../../engine/action.ts';
+import { ask, askEach } from '../../engine/fact.ts';
+import {
+  change,
+  defineStep,
+  type HostView,
+  type Notice,
+  type Plan,
+  refuse,
+  unchanged,
+  viewOf,
+} from '../../engine/step.ts';
+import { type BarePod, barePods } from '../facts/bare-pods.ts';
+import { type InUse, isStopped } from '../facts/in-use.ts';
+import { type K3sNode, k3sNodes } from '../facts/nodes.ts';
+import { answerWithVotes, isNodeOf, type NodesByServer, withoutNode } from '../node/cluster-nodes.ts';
+import { k3sNode, nodeNameOf } from '../node/node.ts';
+import { deleteNode, drainBefore, mayStopFirst, removalHindrance, sameNode } from '../node/node-removal.ts';
+import { askService } from '../node/questions.ts';
+import { stopAction } from '../node/running.ts';
+import { leavingDropIn, unitName } from '../rules/paths.ts';
+import { quorumOf } from '../rules/quorum.ts';
+import { podsLost } from '../upgrade/drain.ts';
+
+const args = Type.Object(
+  {
+    node: optional(
+      text(
+        'The Kubernetes name of a node whose machine is gone. The step then runs on a server that stays. Default: the node of this host.',
+      ),
+    ),
+    through: optional(
+      list('The servers to use, if some are known not to answer. Default: all servers of the cluster.'),
+    ),
+  },
+  { additionalProperties: false },
+);
+
+interface Seen {
+  readonly hostName: HostName;
+  readonly service: InUse;
+  readonly nodes: NodesByServer;
+  readonly barePods: ReadonlyMap<string, readonly BarePod[] | undefined>;
+}
+
+/**
+ * Uninstalling before the Node is deleted would leave a dead member that counts for the quorum. k3s is stopped first if
+ * the quorum allows it, because a removed server joins again when it starts.
+ */
+export const k3sNodeAbsentStep = defineStep<typeof args, Seen>({
+  name: 'k3s_node_absent',
+  summary:
+    'The cluster has no Node, etcd member or node password of this host. Refused if the cluster would lose its last server or its quorum.',
+  args,
+  examples: ['- k3s_node_absent:\n', '- k3s_node_absent: {node: agent-7}\n'],
+  look(args, host) {
+    const node = k3sNode(host);
+    return {
+      hostName: ask(hostName),
+      service: askService(node),
+      nodes: askEach(args.through ?? node.servers, k3sNodes),
+      barePods: askEach(args.through ?? node.servers, barePods),
+    };
+  },
+  plan(seen, args, host): Plan<Seen> {
+    const node = k3sNode(host);
+    const own = nodeNameOf(node, seen.hostName.inUse);
+    const name = args.node ?? own;
+    const isOwn = name === own;
+    const staying = node.servers.filter((server) => !(isOwn && server === host.name));
+    if (staying.length === 0) {
+      return refuse(`${name} is the last server of its cluster`, 'fleet reset removes a whole cluster.');
+    }
+    const answering = answerWithVotes(host, seen.nodes, staying);
+    if (answering === undefined) {
+      return refuse(
+        `none of the remaining servers answers, so ${name} cannot be removed from the cluster`,
+        'Start the servers first: fleet start.',
+      );
+    }
+    if (!answering.nodes.some((known) => known.name === name)) {
+      return unchanged(`the cluster has no node ${name}`);
+    }
+    const hindrance = removalHindrance(name, answering.nodes);
+    if (hindrance !== undefined) {
+      return refuse(
+        hindrance,
+        'Bring the other servers back first (fleet status shows them); fleet reset removes a whole cluster.',
+      );
+    }
+    const [deletion, ...rest] = deleteNode(name, answering.server, sameNode(name, answering));
+    const mayStop = mayStopFirst(name, answering.nodes);
+    const quieting = isOwn ? quieted(host, seen.service, mayStop) : [];
+    // Its host did not answer. The API calls a node Ready for 40 s after it died, and a drain would wait for its pods in vain.
+    const isDead =
+      !isOwn &&
+      answering.nodes.some(
+        (known) =>
+          known.name === name && node.cluster.nodes.some((one) => isNodeOf(viewOf(one, host.fleet), known)),
+      );
+    const draining = isDead ? [] : drainBefore(node, name, answering);
+    // Without drain_force a drain stops at such a pod, before anything is lost.
+    const isKept = draining.length > 0 && !node.settings.drainForce;
+    const lost = (isKept ? [] : (seen.barePods.get(answering.server) ?? [])).filter(
+      (pod) => pod.node === name,
+    );
+    const [first = deletion, ...others] = [...draining, ...quieting, deletion];
+    return change(becauseOf(name, answering.nodes), [first, ...others, ...rest], {
+      ...(lost.length === 0 ? {} : { warning: losesPods(name, lost), dangers: [podsLost(name, lost)] }),
+      after: {
+        service: mayStop && quieting.length > 0 ? { ...seen.service, state: 'inactive' } : seen.service,
+        nodes: withoutNode(seen.nodes, name),
+      },
+      ...(mayStop ? {} : { touches: ['k3s:traces:*'] }),
+    });
+  },
+});
+
+function losesPods(node: string, pods: readonly BarePod[]): Notice {
+  return {
+    code: 'REMOVAL_DELETES_PODS',
+    message: `removing ${node} deletes ${pods.map(({ name }) => name).join(', ')} for good: no controller creates them again`,
+    fix: 'Give them a Deployment or another controller first.',
+  };
+}
+
+/** The reason, with the effect on the quorum. */
+function becauseOf(name: string, nodes: readonly K3sNode[]): string {
+  const members = nodes.filter((node) => node.etcdVoter !== undefined);
+  const left = members.length - 1;
+  if (left === 0 || !members.some((node) => node.name === name)) return `${name} is a node of the cluster`;
+  const spare = left - quorumOf(left);
+  const staying = left === 1 ? 'one etcd member remains' : `${left} etcd members remain`;
+  return `${name} is a node of the cluster; ${staying}, of which ${spare === 0 ? 'none' : spare} may fail`;
+}
+
+/** Stops k3s on the node. If its vote is needed for its own removal, only prevents a restart afterwards. */
+function quieted(host: HostView, service: InUse, mayStop: boolean): readonly Action[] {
+  const unit = unitName(k3sNode(host).role);
+  if (service.state === 'absent' || isStopped(service)) return [];
+  if (mayStop) return [stopAction(unit)];
+  return [
+    {
+      kind: 'run',
+      what: `keep ${unit} from restarting after it has been removed from the cluster`,
+      script: sh`if [ -d /run/systemd/system ]; then
+  mkdir -p "$(dirname ${leavingDropIn})" && printf '[Service]\nRestart=no\n' > ${leavingDropIn} && systemctl daemon-reload
+fi`,
+    },
+  ];
+}

@@ -1,0 +1,121 @@
+import { hostName } from '../../ansible/facts/host-name.ts';
+import { sh } from '../../core/shell.ts';
+import type { Action } from '../../engine/action.ts';
+import { ask, askEach } from '../../engine/fact.ts';
+import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { type InUse, inUse } from '../facts/in-use.ts';
+import type { Installation } from '../facts/installation.ts';
+import { configPartsFolder } from '../facts/kept.ts';
+import { k3sNodes } from '../facts/nodes.ts';
+import type { ServerData } from '../facts/server-data.ts';
+import { type K3sPlaces, type K3sTraces, k3sTraces, noTraces } from '../facts/traces.ts';
+import { answerWithVotes, withoutNode } from '../node/cluster-nodes.ts';
+import { placesOf, sparedOn } from '../node/k3s-places.ts';
+import { kubeletSwapFile } from '../node/kubelet-swap.ts';
+import { type K3sNodeView, nodeNameOf } from '../node/node.ts';
+import { deleteNode, drainBefore, mayStopFirst, removalHindrance, sameNode } from '../node/node-removal.ts';
+import { nodeStep } from '../node/node-step.ts';
+import type { NodesSeen } from '../node/own-node.ts';
+import { askInstallation, askServerData } from '../node/questions.ts';
+import { stopAction } from '../node/running.ts';
+import { configPath, unitName } from '../rules/paths.ts';
+import { absentActions, k3sLost } from './absent.ts';
+
+interface Seen extends NodesSeen {
+  readonly there: Installation;
+  readonly service: InUse;
+  readonly data: ServerData;
+  readonly traces: K3sTraces;
+}
+
+/**
+ * A host that was moved to the other group of the inventory leaves the cluster before it joins again in its new role.
+ */
+export const k3sOtherRoleStep = nodeStep<Seen>({
+  name: 'k3s_other_role',
+  summary:
+    'The host is not a k3s node in its former role. If it was one, it is drained, its Node (and etcd member) is deleted, and k3s is uninstalled. Refused if the cluster would lose its last server or its quorum.',
+  look: (node, host) => ({
+    there: askInstallation(node),
+    service: ask(inUse(node.role === 'server' ? 'agent' : 'server', node.settings.systemdDir)),
+    data: askServerData(node),
+    traces: ask(k3sTraces(formerPlaces(node))),
+    hostName: ask(hostName),
+    nodes: askEach(
+      node.servers.filter((server) => server !== host.name),
+      k3sNodes,
+    ),
+  }),
+  plan(seen, node, host): Plan<Seen> {
+    if (!seen.there.otherRole)
+      return unchanged(`it is not a k3s ${node.role === 'server' ? 'agent' : 'server'}`);
+    const becomes = node.role === 'server' ? 'a server' : 'an agent';
+    const was = node.role === 'server' ? 'agent' : 'server';
+    const name = nodeNameOf(node, seen.hostName.inUse);
+    const answering = answerWithVotes(
+      host,
+      seen.nodes,
+      node.servers.filter((server) => server !== host.name),
+    );
+    if (answering === undefined) {
+      return refuse(
+        `${host.name} is a k3s ${was} and is to become ${becomes}, but no other server answers that could remove it from its cluster first`,
+        'Start another server of the inventory first (see fleet status), or move the host back to its old group.',
+      );
+    }
+    const hindrance = was === 'server' ? removalHindrance(name, answering.nodes) : undefined;
+    if (hindrance !== undefined) {
+      return refuse(
+        `${host.name} is a server and is to become an agent, but ${hindrance}`,
+        'Bring the other servers back first, or add a server. Until then move the host back to its old group.',
+      );
+    }
+    const isKnown = answering.nodes.some((one) => one.name === name);
+    const stops = seen.service.state === 'active' && mayStopFirst(name, answering.nodes);
+    const leaving: readonly Action[] = isKnown
+      ? [
+          ...drainBefore(node, name, answering),
+          ...(stops ? [stopAction(unitName(was))] : []),
+          ...deleteNode(name, answering.server, sameNode(name, answering)),
+        ]
+      : [];
+    const { traces } = seen;
+    const [first, ...rest] = [
+      ...leaving,
+      ...absentActions(traces, formerPlaces(node), { ...sparedOn(node), policy: true }),
+      ...(was === 'server' ? disableServerConfig(traces) : []),
+      // The host was prepared for its new role before, and fleet's files in /etc/rancher/k3s have just been removed.
+      ...kubeletSwapFile(node),
+    ];
+    if (first === undefined) return unchanged(`nothing is left of the ${was}`);
+    return change(`it is a k3s ${was} and is to become ${becomes}`, [first, ...rest], {
+      dangers: [k3sLost(traces, node.settings.k3sServerLocation)],
+      touches: 'everything',
+      after: {
+        there: { ...seen.there, otherRole: false },
+        service: { ...seen.service, state: 'absent', invocation: '', newerThanStart: [] },
+        data: { ...seen.data, datastore: 'none', token: undefined, running: false },
+        traces: noTraces,
+        nodes: withoutNode(seen.nodes, name),
+      },
+    });
+  },
+});
+
+function formerPlaces(node: K3sNodeView): K3sPlaces {
+  return { ...placesOf(node), formerRole: node.role === 'server' ? 'agent' : 'server' };
+}
+
+/** An agent ends at a setting that only servers know, and k3s reads no file with another ending. */
+function disableServerConfig({ kept }: K3sTraces): readonly Action[] {
+  return kept
+    .filter(({ kind, path }) => kind === 'file' && /\/config\.yaml(?:\.d\/[^/]+\.ya?ml)?$/.test(path))
+    .map(({ path }) => ({
+      kind: 'run',
+      what: `rename ${path} to ${path}.of-server`,
+      danger: 'none',
+      script: sh`for read in ${configPath} ${configPartsFolder}/*; do
+  [ ! "$read" -ef ${path} ] || mv -n "$read" "$read.of-server" || exit 1
+done`,
+    }));
+}

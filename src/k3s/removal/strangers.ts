@@ -1,0 +1,139 @@
+import { Type } from '@sinclair/typebox';
+import { type HostName, hostName } from '../../ansible/facts/host-name.ts';
+import { flag, optional } from '../../ansible/steps/arguments.ts';
+import type { Action } from '../../engine/action.ts';
+import { askEach } from '../../engine/fact.ts';
+import {
+  change,
+  defineStep,
+  type HostView,
+  type Plan,
+  refuse,
+  unchanged,
+  unchangedBut,
+  viewOf,
+} from '../../engine/step.ts';
+import { k3sNodes } from '../facts/nodes.ts';
+import {
+  answerWithVotes,
+  type NodesByServer,
+  type ServerAnswer,
+  withoutNode,
+} from '../node/cluster-nodes.ts';
+import { k3sNode, nodeNameOf } from '../node/node.ts';
+import { deleteNode, drainBefore, removalHindrance, sameNode } from '../node/node-removal.ts';
+
+const args = Type.Object(
+  {
+    prune: optional(
+      flag(
+        'Whether these nodes are drained and removed instead of only reported. k3s stays installed on them.',
+      ),
+    ),
+  },
+  { additionalProperties: false },
+);
+
+interface Seen {
+  readonly nodes: NodesByServer;
+  readonly hostNames: ReadonlyMap<string, HostName | undefined>;
+}
+
+/** Runs on one server of the cluster: `run_once`. */
+export const k3sStrangersStep = defineStep<typeof args, Seen>({
+  name: 'k3s_strangers',
+  summary:
+    'Reports cluster nodes that are missing from the inventory, or removes them with their etcd members.',
+  args,
+  examples: ['- k3s_strangers:\n  run_once: true\n', '- k3s_strangers: {prune: true}\n  run_once: true\n'],
+  alters: ['nodes'],
+  look(_args, host) {
+    const { cluster, servers } = k3sNode(host);
+    const isWhole = hostsLeftOut(host).length === 0;
+    return {
+      nodes: askEach(servers, k3sNodes),
+      // With --limit, fleet connects to no other hosts.
+      hostNames: askEach(isWhole ? cluster.nodes.map(({ name }) => name) : [], hostName),
+    };
+  },
+  plan(seen, args, host): Plan<Seen> {
+    const view = k3sNode(host);
+    const isPruning = args.prune === true;
+    if (hostsLeftOut(host).length > 0) {
+      return isPruning
+        ? refuse('only part of the cluster is selected', 'Leave out --limit.')
+        : unchanged('only part of the cluster is selected');
+    }
+    const answering = answerWithVotes(host, seen.nodes, view.servers);
+    if (answering === undefined) return unchanged('no server answers yet');
+    const silent = view.cluster.nodes.filter(({ name }) => seen.hostNames.get(name) === undefined);
+    if (silent.length > 0) {
+      const names = silent.map(({ name }) => name).join(', ');
+      return isPruning
+        ? refuse(
+            `${names} did not answer, so their node names are unknown`,
+            'Bring them back, or remove the nodes by name: fleet remove --gone NODE',
+          )
+        : unchanged(`${names} did not answer, so their node names are unknown`);
+    }
+    const known = new Set(
+      view.cluster.nodes.map((one) =>
+        nodeNameOf(k3sNode(asView(host, one.name)), seen.hostNames.get(one.name)?.inUse ?? one.name),
+      ),
+    );
+    const strangers = answering.nodes.map(({ name }) => name).filter((name) => !known.has(name));
+    if (strangers.length === 0) return unchanged('all nodes are in the inventory');
+    const shown = strangers.join(', ');
+    if (!isPruning) {
+      return unchangedBut(`${shown} are missing from the inventory`, {
+        code: 'NODE_NOT_IN_INVENTORY',
+        message: `the cluster has ${strangers.length === 1 ? 'a node' : 'nodes'} that the inventory does not contain: ${shown}`,
+        fix: 'Add the host to the inventory, or remove the node: fleet up --prune, or fleet remove --gone NODE.',
+      });
+    }
+    return removed(strangers, seen, answering, view);
+  },
+});
+
+/** Nodes that are not Ready are removed first, which is safer for etcd. Each removal must leave a quorum. */
+function removed(
+  strangers: readonly string[],
+  seen: Seen,
+  answering: ServerAnswer,
+  view: Parameters<typeof drainBefore>[0],
+): Plan<Seen> {
+  const { server } = answering;
+  let { nodes } = answering;
+  let told = seen.nodes;
+  const isReady = (name: string): boolean => nodes.some((node) => node.name === name && node.ready);
+  const actions: Action[] = [];
+  for (const name of strangers.toSorted((a, b) => Number(isReady(a)) - Number(isReady(b)))) {
+    const hindrance = removalHindrance(name, nodes);
+    if (hindrance !== undefined) {
+      return refuse(hindrance, 'Bring the other servers back first (fleet status shows them).');
+    }
+    actions.push(
+      ...drainBefore(view, name, { server, nodes }),
+      ...deleteNode(name, server, sameNode(name, answering)),
+    );
+    nodes = nodes.filter((node) => node.name !== name);
+    told = withoutNode(told, name);
+  }
+  const [first, ...rest] = actions;
+  if (first === undefined) return unchanged('all nodes are in the inventory');
+  return change(`missing from the inventory: ${strangers.join(', ')}`, [first, ...rest], {
+    after: { nodes: told },
+  });
+}
+
+/** Hosts of the cluster that the play does not include. */
+function hostsLeftOut(host: HostView): readonly string[] {
+  const inPlay = host.vars.get('ansible_play_hosts_all');
+  const names = k3sNode(host).cluster.nodes.map(({ name }) => name);
+  return Array.isArray(inPlay) ? names.filter((name) => !inPlay.includes(name)) : [];
+}
+
+function asView(host: HostView, name: string): HostView {
+  const other = host.fleet.hosts.get(name);
+  return other === undefined ? host : viewOf(other, host.fleet);
+}

@@ -1,0 +1,85 @@
+import { candidatesFor } from '../../ansible/facts/control-file.ts';
+import { ask, askControl, askEach, type ControlFact } from '../../engine/fact.ts';
+import { change, unchanged, unchangedBut } from '../../engine/step.ts';
+import { serverData } from '../facts/server-data.ts';
+import { serversSeen } from '../node/membership.ts';
+import { nodeStep } from '../node/node-step.ts';
+import { makeFolder, rootFile } from '../node/root-files.ts';
+import { membershipOf } from '../rules/membership.ts';
+import { type ServerAuthorities, serverAuthorities } from './facts/authorities.ts';
+import { noOwnAuthorities, type OwnAuthorities, ownAuthorities } from './facts/own-authorities.ts';
+import { ownAuthoritiesWritten } from './own-authorities.ts';
+
+/**
+ * When the first server of a cluster starts for the first time, k3s uses the authorities in `server/tls` instead of
+ * creating its own. The other servers get them from the datastore.
+ * @see https://docs.k3s.io/cli/certificate#using-custom-ca-certificates
+ */
+export const k3sAuthoritiesStep = nodeStep({
+  name: 'k3s_authorities',
+  summary:
+    'A new cluster starts with the certificate authorities of ca_dir. An existing one keeps its own; the step warns if they differ.',
+  alters: ['there'],
+  look({ settings, role, servers }, host) {
+    const { caDir, k3sServerLocation } = settings;
+    const concerns = caDir !== undefined && role === 'server';
+    return {
+      servers: askEach(concerns ? servers : [], serverData(k3sServerLocation)),
+      there: concerns ? ask(serverAuthorities(k3sServerLocation)) : askControl(notAsked),
+      own: concerns
+        ? askControl(ownAuthorities(candidatesFor(caDir, host.searchPath, 'files')))
+        : askControl(noOwnAuthorities),
+    };
+  },
+  plan({ servers, there, own }, node, host) {
+    if (own === undefined || there === undefined) return unchanged('ca_dir is not set, or this is an agent');
+    const differ = [...own.authorities]
+      .filter(
+        ([name, { bundle }]) =>
+          there.authorities.get(name)?.bundle[0]?.fingerprint256 !== bundle[0]?.fingerprint256,
+      )
+      .map(([name]) => name);
+    const holder = [...servers].find(([, data]) => data !== undefined && data.datastore !== 'none')?.[0];
+    if (holder !== undefined) {
+      if (holder !== host.name || differ.length === 0)
+        return unchanged('the cluster has its authorities already');
+      return unchangedBut('the cluster has its authorities already', {
+        code: 'CA_DIFFERS',
+        message: `${differ.join(', ')} of the cluster differ from those in ca_dir, which are only used for a new cluster`,
+        fix: `To replace those of the cluster: fleet rotate ca --path ${own.folder}. To keep them, remove ca_dir.`,
+      });
+    }
+    const { kind } = membershipOf(
+      host.name,
+      serversSeen(servers),
+      node.externalDatastore,
+      node.settings.forceBootstrap,
+    );
+    if (kind !== 'init' && kind !== 'single' && kind !== 'external')
+      return unchanged('it gets them from the first server');
+    if (differ.length === 0) return unchanged('they are in place');
+    const folder = `${node.settings.k3sServerLocation}/server/tls`;
+    const service = own.serviceKey;
+    return change(
+      'the new cluster is to use the authorities of ca_dir',
+      [
+        // Everybody may open the data folder of k3s, but only root the folders in it, as k3s creates them.
+        makeFolder(node.settings.k3sServerLocation),
+        ...ownAuthoritiesWritten(own, folder),
+        ...(service === undefined ? [] : [rootFile(`${folder}/service.key`, service)]),
+      ],
+      { after: { there: asBrought(own, there) } },
+    );
+  },
+});
+
+const notAsked: ControlFact<undefined> = { key: 'authorities:', read: async () => undefined };
+
+function asBrought(own: OwnAuthorities, { openssl }: ServerAuthorities): ServerAuthorities {
+  return {
+    openssl,
+    authorities: new Map(
+      [...own.authorities].map(([name, { text, bundle }]) => [name, { text, bundle, keys: 1 }]),
+    ),
+  };
+}

@@ -1,0 +1,91 @@
+import { Type } from '@sinclair/typebox';
+import { optional, text } from '../../ansible/steps/arguments.ts';
+import { ask, askControl } from '../../engine/fact.ts';
+import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { type CaRotation, caRotation } from '../facts/ca-rotation.ts';
+import { k3sNode } from '../node/node.ts';
+import { type ServerAuthorities, serverAuthorities } from './facts/authorities.ts';
+import { noOwnAuthorities, type OwnAuthorities, ownAuthorities } from './facts/own-authorities.ts';
+import { rootReached } from './rules/authorities.ts';
+
+const args = Type.Object(
+  {
+    path: optional(
+      text('A folder of this machine with the new authorities. Default: the server creates them.'),
+    ),
+  },
+  { additionalProperties: false },
+);
+
+interface Seen {
+  readonly rotation: CaRotation;
+  readonly server: ServerAuthorities;
+  readonly own: OwnAuthorities | undefined;
+}
+
+/**
+ * k3s writes only to its log why it refuses authorities, so fleet checks them before the snapshot.
+ * @see https://docs.k3s.io/cli/certificate#rotating-custom-ca-certificates
+ */
+export const k3sCaRotatableStep = defineStep<typeof args, Seen>({
+  name: 'k3s_ca_rotatable',
+  summary:
+    'The certificate authorities of the cluster can be replaced: those in `path` lead to the current roots, or this server can sign new ones with the keys of these roots. Changes nothing.',
+  readsOnly: true,
+  args,
+  examples: ['- k3s_ca_rotatable:\n', '- k3s_ca_rotatable: {path: /home/me/ca}\n'],
+  look({ path }, host) {
+    const { k3sServerLocation } = k3sNode(host).settings;
+    return {
+      rotation: ask(caRotation(k3sServerLocation)),
+      server: ask(serverAuthorities(k3sServerLocation)),
+      own: askControl(path === undefined ? noOwnAuthorities : ownAuthorities([path])),
+    };
+  },
+  plan({ rotation, server, own }, _args, host): Plan<Seen> {
+    if (rotation === 'loaded') return unchanged('an interrupted rotation will continue with its authorities');
+    return own === undefined ? madeOnServer(server, host.name) : brought(server, own);
+  },
+});
+
+function madeOnServer({ authorities, openssl }: ServerAuthorities, host: string): Plan<Seen> {
+  // k3s creates a single self-signed certificate. fleet adds a root above it, and stores its key too.
+  const keyless = [...authorities].filter(([, { bundle, keys }]) => bundle.length > 1 && keys < 2);
+  if (keyless.length > 0) {
+    return refuse(
+      `the key of the root above ${keyless.map(([name]) => name).join(', ')} is not on ${host}: the authorities of the cluster were created elsewhere, and new ones can only be signed with that key`,
+      'Create new authorities below the same root or below one of its intermediates, and name their folder: fleet rotate ca --path FOLDER. See docs/certificates.md#your-own-authorities.',
+      'CA_BROUGHT',
+    );
+  }
+  if (openssl) return unchanged('the server can sign new ones with its roots');
+  return refuse(
+    `openssl is not installed on ${host}, which needs it to create the authorities`,
+    'Install it there, or provide authorities that were created elsewhere: fleet rotate ca --path FOLDER.',
+  );
+}
+
+function brought({ authorities }: ServerAuthorities, own: OwnAuthorities): Plan<Seen> {
+  const isTheSame = [...own.authorities].every(
+    ([name, { bundle }]) => authorities.get(name)?.bundle[0]?.fingerprint256 === bundle[0]?.fingerprint256,
+  );
+  if (isTheSame)
+    return refuse(
+      `the cluster already has the authorities of ${own.folder}`,
+      'There is nothing to do. If a node does not use them yet: fleet restart.',
+      'CA_IN_USE',
+    );
+  for (const [name, { bundle }] of own.authorities) {
+    const today = authorities.get(name)?.bundle ?? [];
+    if (bundle.length > 1 && rootReached(bundle, today) !== undefined) continue;
+    const roots = today.slice(-1).map(({ subject }) => subject.replaceAll('\n', ', '));
+    return refuse(
+      bundle.length === 1
+        ? `${name}.crt in ${own.folder} is a single certificate, but k3s needs the whole chain up to the root`
+        : `${name}.crt in ${own.folder} does not lead to the current root of the cluster (${roots.join('') || 'there is none'})`,
+      'Sign the new authorities below that root, or sign the new root with it, and add all certificates of the chain to the file. Otherwise no node, pod or kubeconfig could connect any more: see docs/certificates.md#your-own-authorities.',
+      'CA_NOT_TRUSTED',
+    );
+  }
+  return unchanged(`the authorities in ${own.folder} lead to the current roots of the cluster`);
+}

@@ -1,0 +1,179 @@
+import { Type } from '@sinclair/typebox';
+import { optional, text } from '../../ansible/steps/arguments.ts';
+import { type ShellScript, sh } from '../../core/shell.ts';
+import type { Action } from '../../engine/action.ts';
+import { ask, askControl } from '../../engine/fact.ts';
+import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { type CaRotation, caRotation, caRotationFolder } from '../facts/ca-rotation.ts';
+import type { InUse } from '../facts/in-use.ts';
+import { type K3sNodeView, k3sNode } from '../node/node.ts';
+import { ownServerOf } from '../node/own-server.ts';
+import { askService } from '../node/questions.ts';
+import { rootFile } from '../node/root-files.ts';
+import { ownServerCommand } from '../rules/own-server.ts';
+import { noOwnAuthorities, type OwnAuthorities, ownAuthorities } from './facts/own-authorities.ts';
+import { ownAuthoritiesWritten } from './own-authorities.ts';
+import { tokenHashOf } from './rules/authorities.ts';
+
+const args = Type.Object(
+  {
+    path: optional(
+      text(
+        'A folder of this machine with the new authorities, named as k3s documents. Default: the server creates them.',
+      ),
+    ),
+  },
+  { additionalProperties: false },
+);
+
+interface Seen {
+  readonly service: InUse;
+  readonly rotation: CaRotation;
+  readonly own: OwnAuthorities | undefined;
+}
+
+/** As in the example of k3s. Authorities that k3s itself creates are valid for ten years. */
+const validDays = 7300;
+
+/**
+ * As k3s documents: a new root that is self-signed and also signed by the old root, and below it the authority that
+ * signs certificates. Clients that trust the old root accept the new certificates until the old root expires. The keys
+ * are created on the server. They leave it only in the datastore, where k3s encrypts them.
+ * @see https://docs.k3s.io/cli/certificate#rotating-self-signed-ca-certificates
+ */
+export const k3sCaRotationStep = defineStep<typeof args, Seen>({
+  name: 'k3s_ca_rotation',
+  summary:
+    'The datastore of the cluster contains new certificate authorities, signed by the old ones or taken from `path`. Servers use them after a restart, and `server/token` of this server contains the hash of the new one. Until `k3s_ca_rotation_end` the step creates no others.',
+  args,
+  examples: ['- k3s_ca_rotation:\n', '- k3s_ca_rotation: {path: /home/me/ca}\n'],
+  look({ path }, host) {
+    const node = k3sNode(host);
+    return {
+      service: askService(node),
+      rotation: ask(caRotation(node.settings.k3sServerLocation)),
+      own: askControl(path === undefined ? noOwnAuthorities : ownAuthorities([path])),
+    };
+  },
+  plan({ service, rotation, own }, _args, host): Plan<Seen> {
+    const node = k3sNode(host);
+    const folder = node.settings.k3sServerLocation;
+    if (rotation === 'loaded')
+      return unchanged('the new authorities are in the datastore, and nodes are getting them');
+    if (service.state !== 'active')
+      return refuse(`k3s does not run on ${host.name}`, 'Start the servers first: fleet start.');
+    const make: Action = {
+      kind: 'run',
+      what: 'create new authorities, signed by the old ones',
+      danger: 'none',
+      survives: true,
+      deadlineMs: 120_000,
+      script: madeScript(folder),
+    };
+    const load = {
+      kind: 'run',
+      what: 'let k3s check them and write them to the datastore',
+      survives: true,
+      deadlineMs: 120_000,
+      script: loadedScript(node),
+    } as const satisfies Action;
+    if (own !== undefined) {
+      return change(
+        `the cluster is to use the authorities of ${own.folder}`,
+        [...stagedAnew(own, folder), load],
+        { touches: ['k3s:server-data:*', 'k3s:authorities:*'], after: { rotation: 'loaded' } },
+      );
+    }
+    return change(
+      rotation === 'made'
+        ? 'the new authorities exist, but are not in the datastore yet'
+        : 'new authorities were requested',
+      rotation === 'made' ? [load] : [make, load],
+      { touches: ['k3s:server-data:*'], after: { rotation: 'loaded' } },
+    );
+  },
+});
+
+/**
+ * Removes files of earlier attempts, which k3s would also read. The new ones are not marked as `made`, so that a later
+ * run without the folder does not use authorities that k3s has refused.
+ */
+function stagedAnew(own: OwnAuthorities, folder: string): readonly [Action, ...Action[]] {
+  const staged = caRotationFolder(folder);
+  const service = `${folder}/server/tls/service.key`;
+  const root = own.authorities.get('server-ca')?.root;
+  return [
+    { kind: 'remove', path: staged, recursive: true, danger: 'none' },
+    ...ownAuthoritiesWritten(own, `${staged}/tls`),
+    // It signs the tokens of service accounts, which this rotation does not change.
+    {
+      kind: 'run',
+      what: 'keep the key of service accounts',
+      script: sh`umask 077; if [ -r ${service} ]; then cp ${service} ${`${staged}/tls/service.key`}; fi`,
+    },
+    rootFile(`${staged}/root.sha256`, `${root === undefined ? '' : tokenHashOf(root)}\n`),
+  ];
+}
+
+/** Uses plain openssl commands, because its CA database would need a folder of its own. */
+function madeScript(folder: string): ShellScript {
+  const staged = caRotationFolder(folder);
+  return sh`umask 077; set -e
+command -v openssl > /dev/null || { echo 'openssl is not installed' >&2; exit 1; }
+rm -rf ${staged}; mkdir -p ${`${staged}/tls/etcd`} ${`${staged}/work/etcd`}
+cd ${`${staged}/work`}
+cat > extensions <<'END'
+[req]
+distinguished_name = name
+[name]
+[authority]
+subjectKeyIdentifier = hash
+authorityKeyIdentifier = keyid:always
+basicConstraints = critical, CA:true
+keyUsage = critical, digitalSignature, keyEncipherment, keyCertSign
+END
+now=$(date +%s)
+# A single certificate is its own root. In a longer bundle the second one is the root.
+first() { sed -n '1,/-----END /p' "$1"; }
+second() { awk '/-----BEGIN /{n++} n==2' "$1"; }
+sign() { openssl x509 -req -sha256 -days ${String(validDays)} -set_serial "0x$(openssl rand -hex 8)" -extfile extensions -extensions authority "$@"; }
+for type in server-ca client-ca request-header-ca etcd/peer-ca etcd/server-ca; do
+  was=${`${folder}/server/tls`}/$type
+  [ -r "$was.crt" ] && [ -r "$was.key" ] || { echo "$was.crt or its key is not there" >&2; exit 1; }
+  if [ "$(grep -c 'BEGIN CERTIFICATE' "$was.crt")" -gt 1 ]; then
+    second "$was.crt" > "$type-old.pem"; second "$was.key" > "$type-old.key"
+  else first "$was.crt" > "$type-old.pem"; cat "$was.key" > "$type-old.key"; fi
+  openssl x509 -in "$type-old.pem" -noout -pubkey > old.pub
+  openssl pkey -in "$type-old.key" -pubout 2> /dev/null | cmp -s - old.pub ||
+    { echo "the root of $was.crt has no key here: its authorities were not made by k3s, and are rotated by hand" >&2; exit 1; }
+  name=k3s-$(echo "$type" | tr / -)
+  openssl ecparam -name prime256v1 -genkey -noout -out "$type-root.key"
+  openssl req -x509 -new -sha256 -days ${String(validDays)} -subj "/CN=$name-root@$now" -key "$type-root.key" -config extensions -extensions authority -out "$type-root.pem"
+  openssl req -new -subj "/CN=$name-root@$now" -key "$type-root.key" -config extensions > request
+  sign -in request -CA "$type-old.pem" -CAkey "$type-old.key" -out "$type-crossed.pem"
+  openssl ecparam -name prime256v1 -genkey -noout -out "$type.key"
+  openssl req -new -subj "/CN=$name@$now" -key "$type.key" -config extensions > request
+  sign -in request -CA "$type-root.pem" -CAkey "$type-root.key" -out "$type.pem"
+  cat "$type.pem" "$type-root.pem" "$type-crossed.pem" "$type-old.pem" > "../tls/$type.crt"
+  cat "$type.key" "$type-root.key" > "../tls/$type.key"
+done
+# It signs the tokens of service accounts, which this rotation does not change.
+if [ -r ${`${folder}/server/tls/service.key`} ]; then cp ${`${folder}/server/tls/service.key`} ../tls/service.key; fi
+openssl x509 -in server-ca-root.pem -outform DER | sha256sum | cut -d ' ' -f 1 > ../root.sha256
+cd ..; rm -rf work; touch made; sync`;
+}
+
+/**
+ * Writes the hash of the new root to the token, as k3s does at its next start, so that this node can use it in that
+ * start.
+ */
+function loadedScript(node: K3sNodeView): ShellScript {
+  const folder = node.settings.k3sServerLocation;
+  const staged = caRotationFolder(folder);
+  const token = `${folder}/server/token`;
+  return sh`umask 077; set -e
+${ownServerCommand(ownServerOf(node), 'certificate', 'rotate-ca', `--path=${staged}`)}
+sed "s/^K10[0-9a-f]*::/K10$(cat ${`${staged}/root.sha256`})::/" ${token} > ${`${token}.fleet-new`}
+mv ${`${token}.fleet-new`} ${token}
+touch ${`${staged}/loaded`}; sync`;
+}

@@ -1,0 +1,59 @@
+import { hostName } from '../../ansible/facts/host-name.ts';
+import { sh } from '../../core/shell.ts';
+import { ask } from '../../engine/fact.ts';
+import { change, refuse } from '../../engine/step.ts';
+import { dataFolderOption, nodeNameOf } from '../node/node.ts';
+import { nodeStep } from '../node/node-step.ts';
+import { askService } from '../node/questions.ts';
+import { askServers, nodesNow, readinessWaits, withReadyNode } from '../node/readiness.ts';
+import { startWait, whyNotRestart } from '../node/service.ts';
+import { binaryPath, runningUnit, unitName } from '../rules/paths.ts';
+
+/**
+ * k3s must be stopped while its certificates are removed, and creates new ones when it starts. One script does all of
+ * it and survives a lost connection, so that no node stays stopped.
+ * @see https://docs.k3s.io/cli/certificate#rotating-client-and-server-certificates
+ */
+export const k3sCertificatesStep = nodeStep({
+  name: 'k3s_certificates',
+  summary:
+    'k3s runs with new certificates and keys, and keeps the old ones in server/tls-TIME. The step waits until the node is Ready and, on a server with etcd, until its member votes.',
+  look: (node) => ({
+    hostName: ask(hostName),
+    service: askService(node),
+    ...askServers(node),
+  }),
+  plan(seen, node, host) {
+    const unit = unitName(node.role);
+    const name = nodeNameOf(node, seen.hostName.inUse);
+    const there = runningUnit(unit);
+    if (seen.service.state !== 'active') {
+      return refuse(`${unit} is ${seen.service.state}`, 'Start the cluster first: fleet start.');
+    }
+    const refused = whyNotRestart(node, name, nodesNow(seen, host));
+    if (refused !== undefined) return refused;
+    return change(
+      'new certificates were requested',
+      [
+        {
+          kind: 'run',
+          what: `stop ${unit}, move its certificates aside, start ${unit}`,
+          survives: true,
+          deadlineMs: 300_000,
+          script: sh`${there.found}
+if [ -d /run/systemd/system ]; then systemctl stop ${there.name}; else rc-service ${unit} stop; fi
+${binaryPath} certificate rotate ${dataFolderOption(node)}; code=$?
+if [ -d /run/systemd/system ]; then systemctl reset-failed ${there.name} 2> /dev/null; systemctl start --no-block ${there.name}; else rc-service ${unit} start; fi
+exit "$code"`,
+        },
+        startWait(node, seen.service),
+        ...readinessWaits(node, host.name, seen.hostName.inUse, seen.nodes),
+      ],
+      {
+        imperative: true,
+        touches: ['k3s:certificates:*', 'k3s:first-certificate:*', 'k3s:kubeconfig', 'file:*', 'content:*'],
+        after: { nodes: withReadyNode(node, name, seen.nodes) },
+      },
+    );
+  },
+});

@@ -1,0 +1,77 @@
+import { type ShellScript, sh } from '../../core/shell.ts';
+import { waitUntil } from '../../engine/action.ts';
+import { change, unchanged } from '../../engine/step.ts';
+import { lastLogLines } from '../facts/start.ts';
+import { nodeStep } from '../node/node-step.ts';
+import { ownServerOf } from '../node/own-server.ts';
+import { type OwnServer, ownServerCommand } from '../rules/own-server.ts';
+import { unitName } from '../rules/paths.ts';
+import {
+  type EncryptionSeen,
+  encryptionQuestions,
+  isUnencrypted,
+  whyNotKeys,
+} from './encryption-rotatable.ts';
+import { encryptionStatus } from './facts/encryption.ts';
+
+/** k3s encrypts five Secrets a second, so two hours are enough for 36,000. */
+const reencryptionDeadlineMs = 2 * 60 * 60 * 1000;
+
+export const k3sEncryptionKeysStep = nodeStep<EncryptionSeen>({
+  name: 'k3s_encryption_keys',
+  summary:
+    'All Secrets are encrypted with a new key. Afterwards the servers must be restarted, this one first. No new rotation begins until that has been done.',
+  look: encryptionQuestions,
+  plan(seen, node) {
+    const hindrance = whyNotKeys(seen, node);
+    if (hindrance !== undefined) return hindrance;
+    const server = ownServerOf(node);
+    const stage = 'unavailable' in seen.status ? '' : seen.status.stage;
+    const wait = waitUntil({
+      what: 'all Secrets to be encrypted with the new key',
+      fact: encryptionStatus(server),
+      holds: (now) =>
+        'unavailable' in now
+          ? now.unavailable
+          : now.stage === 'reencrypt_finished' || `its stage is ${now.stage}`,
+      deadlineMs: reencryptionDeadlineMs,
+      everyMs: 2000,
+      evidence: lastLogLines('server'),
+    });
+    if (stage === 'reencrypt_request' || stage === 'reencrypt_active')
+      return change(`the stage of an earlier rotation is ${stage}`, [wait], { imperative: true });
+    if (stage === 'reencrypt_finished' && !('unavailable' in seen.status) && !seen.status.hashesMatch)
+      return unchanged('the keys were rotated, and the servers need a restart');
+    return change(
+      isUnencrypted(seen.status) ? 'Secrets are not encrypted yet' : 'a new key was requested',
+      [
+        {
+          kind: 'run',
+          what: 'create a new key and encrypt all Secrets with it',
+          survives: true,
+          deadlineMs: 180_000,
+          script: rotationScript(server),
+        },
+        wait,
+      ],
+      { imperative: true, touches: ['k3s:encryption:*'] },
+    );
+  },
+});
+
+/**
+ * k3s encrypts within the request. Its client gives up after 90 seconds, but the server continues. For other errors the client has
+ * only a number, and the reason is in the log of the server.
+ */
+function rotationScript(server: OwnServer): ShellScript {
+  const unit = unitName('server');
+  return sh`said=$( ${ownServerCommand(server, 'secrets-encrypt', 'rotate-keys')} 2>&1) && exit 0
+case $said in
+  *'deadline exceeded'* | *'Client.Timeout'* | *'timeout awaiting response'*) echo 'k3s continues without its client'; exit 0 ;;
+esac
+printf '%s\\n' "$said" >&2
+id=$(printf '%s\\n' "$said" | sed -n 's/.*error ID \\([0-9][0-9]*\\).*/\\1/p')
+[ -z "$id" ] || { journalctl -u ${unit} -n 2000 -o cat --no-pager 2> /dev/null || tail -n 2000 ${`/var/log/${unit}.log`}; } |
+  sed -n "s/.*error ID $id: \\([^\\"]*\\).*/its log says: \\1/p" | head -n 1 >&2
+exit 1`;
+}

@@ -1,0 +1,81 @@
+import { ask } from '../../engine/fact.ts';
+import { type Refuse, refuse, unchanged } from '../../engine/step.ts';
+import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
+import type { K3sNodeView } from '../node/node.ts';
+import { nodeStep } from '../node/node-step.ts';
+import { ownServerOf } from '../node/own-server.ts';
+import { k3sSetting } from '../node/written-settings.ts';
+import {
+  beginsEncryptionLater,
+  rotatesInOneStep,
+  rotatesInOneStepSince,
+  upgradeForEncryption,
+} from '../rules/encryption-releases.ts';
+import { type EncryptionStatus, encryptionStatus } from './facts/encryption.ts';
+
+export interface EncryptionSeen {
+  readonly status: EncryptionStatus;
+  readonly installed: InstalledBinary;
+}
+
+export function encryptionQuestions(node: K3sNodeView) {
+  return { status: ask(encryptionStatus(ownServerOf(node))), installed: ask(installedBinary) };
+}
+
+/** Whether the cluster has never encrypted Secrets, although it may have been set up for it. */
+export function isUnencrypted(status: EncryptionStatus): boolean {
+  return 'unavailable' in status ? status.needsRestart : !status.enabled && !status.hasKeys;
+}
+
+/** Checked before the snapshot, so that nothing is saved for a rotation that cannot begin. */
+export const k3sEncryptionRotatableStep = nodeStep<EncryptionSeen>({
+  name: 'k3s_encryption_rotatable',
+  summary:
+    'The key for encrypting Secrets can be replaced, or the cluster can begin to encrypt them. Changes nothing.',
+  readsOnly: true,
+  look: encryptionQuestions,
+  plan: (seen, node) => whyNotKeys(seen, node) ?? unchanged('a new key can be created'),
+});
+
+export function whyNotKeys({ status, installed }: EncryptionSeen, node: K3sNodeView): Refuse | undefined {
+  const { version } = installed;
+  if (version !== undefined && !rotatesInOneStep(version)) {
+    return refuse(
+      `${version.text} cannot rotate keys in one step`,
+      `Upgrade to ${rotatesInOneStepSince} or later first.`,
+    );
+  }
+  if (isUnencrypted(status)) {
+    if (version !== undefined && !beginsEncryptionLater(version)) {
+      return refuse(
+        `Secrets are not encrypted in this cluster, and ${version.text} cannot begin it later`,
+        upgradeForEncryption,
+        'NOT_ENCRYPTED',
+      );
+    }
+    if (k3sSetting(node, 'secrets-encryption') === 'true') return undefined;
+    return refuse(
+      'Secrets are not encrypted in this cluster, and the inventory does not ask for it',
+      'To begin, write `secrets-encryption: true` into server_config_yaml of all servers, then run fleet rotate encryption-keys.',
+      'NOT_ENCRYPTED',
+    );
+  }
+  if ('unavailable' in status)
+    return refuse(`k3s does not report its encryption status: ${status.unavailable}`, 'See fleet status.');
+  if (!status.enabled) {
+    return refuse(
+      'the encryption of Secrets was disabled by hand',
+      'Enable it again as described at https://docs.k3s.io/cli/secrets-encrypt.',
+    );
+  }
+  const isManual =
+    status.stage === 'prepare' ||
+    status.stage === 'rotate' ||
+    (status.stage === 'start' && !status.hashesMatch);
+  return isManual
+    ? refuse(
+        `a rotation was begun by hand, and its stage is ${status.stage}`,
+        'Finish it as described at https://docs.k3s.io/cli/secrets-encrypt.',
+      )
+    : undefined;
+}

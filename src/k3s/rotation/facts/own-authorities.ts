@@ -1,0 +1,119 @@
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { FleetError } from '../../../core/errors.ts';
+import { Secret } from '../../../core/secret.ts';
+import type { ControlFact } from '../../../engine/fact.ts';
+import { plainTextOf } from '../../rules/local-text.ts';
+import {
+  type AuthorityName,
+  authorityNames,
+  type Bundle,
+  certificateTexts,
+  isRoot,
+  rootReached,
+} from '../rules/authorities.ts';
+
+/** A certificate authority of the user. */
+interface OwnAuthority {
+  /** The text of its file. */
+  readonly text: string;
+  /** Includes its root. */
+  readonly bundle: Bundle;
+  readonly root: X509Certificate;
+  readonly key: Secret;
+}
+
+/** Checked authorities on the control node: the keys match the certificates, and none has expired. */
+export interface OwnAuthorities {
+  /** Has the same files as `server/tls`. */
+  readonly folder: string;
+  readonly authorities: ReadonlyMap<AuthorityName, OwnAuthority>;
+  /** Signs the tokens of service accounts. Without it k3s generates one. */
+  readonly serviceKey: Secret | undefined;
+}
+
+/** The example script of k3s writes to `server/tls` below its folder. */
+const below = ['', 'tls', 'server/tls'];
+
+/**
+ * Reads authorities in the form that k3s documents for custom ones.
+ * @param candidates possible paths of the folder, best first
+ * @throws FleetError CA_FOLDER if a file is missing or wrong
+ * @see https://docs.k3s.io/cli/certificate#using-custom-ca-certificates
+ */
+export function ownAuthorities(candidates: readonly string[]): ControlFact<OwnAuthorities> {
+  return {
+    key: `own-authorities:${candidates.join(':')}`,
+    read: async () => {
+      const places = candidates.flatMap((folder) => below.map((part) => join(folder, part)));
+      for (const folder of places) {
+        if ((await textOf(join(folder, 'server-ca.crt'))) === undefined) continue;
+        const read = authorityNames.map(async (name) => [name, await authorityIn(folder, name)] as const);
+        const authorities = new Map(await Promise.all(read));
+        const service = await textOf(join(folder, 'service.key'));
+        return { folder, authorities, serviceKey: service === undefined ? undefined : new Secret(service) };
+      }
+      throw faulty(candidates[0] ?? '', `server-ca.crt was not found in ${places.join(', ')}`);
+    },
+  };
+}
+
+/** Used if there are none. */
+export const noOwnAuthorities: ControlFact<undefined> = {
+  key: 'own-authorities:',
+  read: async () => undefined,
+};
+
+async function authorityIn(folder: string, name: AuthorityName): Promise<OwnAuthority> {
+  const [text, key] = [await textOf(join(folder, `${name}.crt`)), await textOf(join(folder, `${name}.key`))];
+  if (text === undefined || key === undefined)
+    throw faulty(folder, `${name}.${text === undefined ? 'crt' : 'key'} is missing`);
+  let bundle: Bundle;
+  try {
+    bundle = certificateTexts(text).map((each) => new X509Certificate(each));
+  } catch (cause) {
+    throw faulty(folder, `${name}.crt is not a list of certificates in PEM`, cause);
+  }
+  const [authority] = bundle;
+  if (authority === undefined) throw faulty(folder, `${name}.crt has no certificate`);
+  if (!authority.ca)
+    throw faulty(folder, `the first certificate in ${name}.crt is not a certificate authority`);
+  try {
+    if (!authority.checkPrivateKey(createPrivateKey(key)))
+      throw faulty(folder, `${name}.key is not the key of the first certificate in ${name}.crt`);
+  } catch (cause) {
+    if (cause instanceof FleetError) throw cause;
+    throw faulty(folder, `${name}.key is not a private key, or it has a passphrase`);
+  }
+  const root = rootReached(bundle, bundle.filter(isRoot));
+  if (root === undefined)
+    throw faulty(
+      folder,
+      `${name}.crt has no root certificate, or one between the first and the root is missing`,
+    );
+  const expired = bundle.find(({ validTo }) => new Date(validTo).getTime() < Date.now());
+  if (expired !== undefined)
+    throw faulty(folder, `a certificate in ${name}.crt expired at ${expired.validTo}`);
+  return { text, bundle, root, key: new Secret(key) };
+}
+
+function textOf(path: string): Promise<string | undefined> {
+  return readFile(path).then(
+    (bytes) => plainTextOf(bytes, path),
+    () => undefined,
+  );
+}
+
+function faulty(folder: string, because: string, cause?: unknown): FleetError {
+  return new FleetError(
+    {
+      code: 'CA_FOLDER',
+      message: `the authorities in ${folder} cannot be used: ${because}`,
+      where: { file: folder },
+      fix: 'Put server-ca, client-ca, request-header-ca, etcd/peer-ca and etcd/server-ca there, each as .crt (with its issuers, up to the root) and .key: docs/certificates.md#your-own-authorities.',
+      blame: 'usage',
+    },
+    { cause },
+  );
+}

@@ -1,0 +1,153 @@
+import { Type } from '@sinclair/typebox';
+import { type Content, contentOf } from '../../ansible/facts/file.ts';
+import { optional, secretText, text } from '../../ansible/steps/arguments.ts';
+import { reveal, Secret } from '../../core/secret.ts';
+import { ask, askOn } from '../../engine/fact.ts';
+import { change, defineStep, type HostView, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { type InUse, withNewer } from '../facts/in-use.ts';
+import type { Installation } from '../facts/installation.ts';
+import { type ServerData, serverData } from '../facts/server-data.ts';
+import { type K3sNodeView, k3sNode } from '../node/node.ts';
+import { askInstallation, askService, inDataFolder } from '../node/questions.ts';
+import { rootFile } from '../node/root-files.ts';
+import { k3sSetting } from '../node/written-settings.ts';
+import { type WrittenToken, writtenTokens } from '../node/written-token.ts';
+import { renderEnvFile } from '../rules/env-file.ts';
+import { caHashOf, passwordOf } from '../rules/membership.ts';
+import { configPath, unitName } from '../rules/paths.ts';
+import { tokenFile } from './facts/token-file.ts';
+
+const args = Type.Object(
+  {
+    from: text('The server whose cluster this node joins, with the current token.'),
+    token: optional(
+      secretText('The token itself, if no server has it yet: that of the snapshot that is being restored.'),
+    ),
+  },
+  { additionalProperties: false },
+);
+
+interface Seen {
+  readonly there: Installation;
+  readonly inUse: InUse;
+  readonly source: ServerData;
+  readonly file: Secret | undefined;
+  readonly config: Content;
+}
+
+/** Where k3s reads its token when it starts. @see https://docs.k3s.io/cli/token#token-types */
+type Place =
+  | { readonly kind: 'env' }
+  | { readonly kind: 'file'; readonly path: string }
+  /** Written by the user, so that fleet does not change it. */
+  | ({ readonly kind: 'written' } & WrittenToken);
+
+const nowhere = '/nonexistent/fleet-token-file';
+
+/** Does not change the token of the cluster, but gives the node the current one. */
+export const k3sTokenHeldStep = defineStep<typeof args, Seen>({
+  name: 'k3s_token_held',
+  summary:
+    'The node will start with the current token of the cluster, from its environment file or from the file in `token-file`. An agent may have the cluster’s agent-token instead.',
+  args,
+  examples: ['- k3s_token_held: {from: server-1}\n'],
+  look(args, host) {
+    const node = k3sNode(host);
+    const place = placeOf(node);
+    return {
+      there: askInstallation(node),
+      inUse: askService(node),
+      source: askOn(args.from, inDataFolder(node, serverData)(args.from)),
+      file: ask(tokenFile(place.kind === 'file' ? place.path : nowhere)),
+      config: ask(contentOf(configPath)),
+    };
+  },
+  plan(seen, args, host): Plan<Seen> {
+    const node = k3sNode(host);
+    if (seen.there.args === undefined) return unchanged('k3s is not installed');
+    const server = args.token === undefined ? seen.source.token : new Secret(reveal(args.token));
+    if (server === undefined) {
+      return refuse(`${args.from} has no token`, 'Start that server first: fleet start.');
+    }
+    const opening =
+      node.role === 'agent' && seen.source.agentToken !== undefined ? [seen.source.agentToken] : [];
+    const wanted = opening[0] ?? server;
+    const place = placeOf(node, seen.config.text);
+    const has = held(place, seen);
+    if (has !== undefined && [server, ...opening].some((token) => opensTheSame(has, token))) {
+      return unchanged('it has the current token');
+    }
+    if (place.kind === 'written') {
+      return refuse(
+        `its token is in ${place.where}, which fleet does not change`,
+        `Move the token from ${place.where} to the variable \`token\`, run fleet up once, and try again.`,
+      );
+    }
+    // Without a setting, a server uses the token in its data folder, which is up to date here.
+    if (has === undefined && node.role === 'server' && host.name === args.from && args.token === undefined) {
+      return unchanged('the token in its data folder is up to date');
+    }
+    return planWrite(seen, node, host, place, wanted);
+  },
+});
+
+function planWrite(
+  seen: Seen,
+  node: K3sNodeView,
+  host: HostView,
+  place: Exclude<Place, { kind: 'written' }>,
+  wanted: Secret,
+): Plan<Seen> {
+  const { there } = seen;
+  if (place.kind === 'file') {
+    const write = rootFile(place.path, new Secret(`${wanted.reveal()}\n`));
+    return change(`${place.path} contains another token`, [write], {
+      touches: ['file:*', 'content:*'],
+      after: { file: wanted, inUse: withNewer(seen.inUse, place.path) },
+    });
+  }
+  const env = new Map([...there.env].map(([name, value]) => [name, value.reveal()]));
+  env.set('K3S_TOKEN', wanted.reveal());
+  return change(
+    `${unitName(node.role)} on ${host.name} would start with ${there.env.has('K3S_TOKEN') ? 'another' : 'no'} token`,
+    [rootFile(there.envPath, new Secret(renderEnvFile(env)))],
+    {
+      touches: ['file:*', 'content:*'],
+      after: {
+        there: {
+          ...there,
+          env: new Map([...env].map(([name, value]) => [name, new Secret(value)])),
+          envMode: '0600',
+        },
+        inUse: withNewer(seen.inUse, there.envPath),
+      },
+    },
+  );
+}
+
+/** k3s prefers the file of `token-file` to every other token. */
+function placeOf(node: K3sNodeView, configOnDisk?: string): Place {
+  const file = k3sSetting(node, 'token-file');
+  if (file !== undefined) return { kind: 'file', path: file };
+  const [written] = writtenTokens(node, configOnDisk);
+  return written === undefined ? { kind: 'env' } : { kind: 'written', ...written };
+}
+
+function held(place: Place, seen: Seen): Secret | undefined {
+  switch (place.kind) {
+    case 'env':
+      return seen.there.env.get('K3S_TOKEN');
+    case 'file':
+      return seen.file;
+    case 'written':
+      return place.token;
+  }
+}
+
+/** Whether two tokens open the same cluster: their passwords are the same, and the CA hashes too if both have one. */
+function opensTheSame(has: Secret, wanted: Secret): boolean {
+  const [mine, theirs] = [caHashOf(has), caHashOf(wanted)];
+  return (
+    passwordOf(has) === passwordOf(wanted) && (mine === undefined || theirs === undefined || mine === theirs)
+  );
+}

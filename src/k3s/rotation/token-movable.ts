@@ -1,0 +1,57 @@
+import { Type } from '@sinclair/typebox';
+import { contentOf } from '../../ansible/facts/file.ts';
+import { flag, optional, text } from '../../ansible/steps/arguments.ts';
+import { ask, askOn } from '../../engine/fact.ts';
+import { defineStep, refuse, unchanged } from '../../engine/step.ts';
+import { serverData } from '../facts/server-data.ts';
+import { k3sNode } from '../node/node.ts';
+import { inDataFolder } from '../node/questions.ts';
+import { writtenTokens } from '../node/written-token.ts';
+import { caHashOf, passwordOf } from '../rules/membership.ts';
+import { configPath } from '../rules/paths.ts';
+import { tokenRotation } from './facts/token-rotation.ts';
+
+const args = Type.Object(
+  {
+    from: text('The server that creates the new token, or has created it.'),
+    full: optional(
+      flag(
+        'Whether only tokens with a CA hash are refused, because new authorities change only that part. Default: false.',
+      ),
+    ),
+  },
+  { additionalProperties: false },
+);
+
+/** Checked before a new token is created, because the node could not start again with the old one. */
+export const k3sTokenMovableStep = defineStep({
+  name: 'k3s_token_movable',
+  summary:
+    'The token of the node is in a place that fleet can write to, or is already the new one. Changes nothing.',
+  readsOnly: true,
+  args,
+  examples: ['- k3s_token_movable: {from: server-1}\n'],
+  look({ from }, host) {
+    const node = k3sNode(host);
+    return {
+      config: ask(contentOf(configPath)),
+      source: askOn(from, inDataFolder(node, serverData)(from)),
+      rotation: askOn(from, inDataFolder(node, tokenRotation)(from)),
+    };
+  },
+  plan(seen, { full }, host) {
+    const { token } = seen.source;
+    const isMade = seen.rotation === 'rotated' && token !== undefined;
+    const held = writtenTokens(k3sNode(host), seen.config.text).filter(
+      (one) =>
+        (!isMade || passwordOf(one.token) !== passwordOf(token)) &&
+        (full !== true || caHashOf(one.token) !== undefined),
+    );
+    const places = held.map(({ where }) => where).join(' and ');
+    if (places === '') return unchanged('its token is in a place that fleet can write to');
+    return refuse(
+      `its token is in ${places}, which fleet does not change`,
+      `Move the token from ${places} to the variable \`token\`, run fleet up once, and try again.`,
+    );
+  },
+});

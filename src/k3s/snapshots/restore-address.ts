@@ -1,0 +1,53 @@
+import { Type } from '@sinclair/typebox';
+import { text } from '../../ansible/steps/arguments.ts';
+import { Secret } from '../../core/secret.ts';
+import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { type InUse, withNewer } from '../facts/in-use.ts';
+import type { Installation } from '../facts/installation.ts';
+import { joinedBy } from '../node/install-environment.ts';
+import { agentJoinUrl } from '../node/join-url.ts';
+import { k3sNode } from '../node/node.ts';
+import { askInstallation, askService } from '../node/questions.ts';
+import { rootFile } from '../node/root-files.ts';
+import { renderEnvFile } from '../rules/env-file.ts';
+
+const args = Type.Object(
+  { target: text('The server on which the snapshot was restored.') },
+  { additionalProperties: false },
+);
+
+interface Observed {
+  readonly there: Installation;
+  readonly inUse: InUse;
+}
+
+/** The machine that replaces a lost server may have another address. Other changes of the inventory are left to `fleet up`. */
+export const k3sRestoreAddressStep = defineStep<typeof args, Observed>({
+  name: 'k3s_restore_address',
+  summary: 'The agent will start with an address at which the restored cluster answers.',
+  args,
+  examples: ['- k3s_restore_address: {target: server-1}\n'],
+  look(_args, host) {
+    const node = k3sNode(host);
+    return { there: askInstallation(node), inUse: askService(node) };
+  },
+  plan({ there, inUse }, { target }, host): Plan<Observed> {
+    const current = joinedBy(there);
+    if (current === undefined) return unchanged('its config file has the address of the cluster');
+    const wanted = agentJoinUrl(k3sNode(host), host, current, target);
+    if (current === wanted) return unchanged(`it finds the cluster at ${wanted}`);
+    if (there.env.get('K3S_URL')?.reveal() !== current) {
+      return refuse(
+        `its unit has the address ${current} among its arguments, and the cluster is now at ${wanted}`,
+        'Run fleet up, which rewrites the unit. Then run the same restore again to finish it.',
+      );
+    }
+    const env = new Map([...there.env, ['K3S_URL', new Secret(wanted)]]);
+    const content = renderEnvFile(new Map([...env].map(([name, value]) => [name, value.reveal()])));
+    return change(`the cluster is now at ${wanted}`, [rootFile(there.envPath, new Secret(content))], {
+      diff: [{ subject: 'address at which k3s-agent finds the cluster', before: current, after: wanted }],
+      touches: ['file:*', 'content:*'],
+      after: { there: { ...there, env, envMode: '0600' }, inUse: withNewer(inUse, there.envPath) },
+    });
+  },
+});

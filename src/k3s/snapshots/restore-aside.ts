@@ -1,0 +1,97 @@
+import { Type } from '@sinclair/typebox';
+import { text } from '../../ansible/steps/arguments.ts';
+import { sh } from '../../core/shell.ts';
+import { ask } from '../../engine/fact.ts';
+import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { type InUse, isStopped } from '../facts/in-use.ts';
+import {
+  asideFolder,
+  nextDatabase,
+  type RestoreState,
+  restoreState,
+  sharedOfCluster,
+} from '../facts/restore-state.ts';
+import type { ServerData } from '../facts/server-data.ts';
+import { k3sNode } from '../node/node.ts';
+import { askServerData, askService } from '../node/questions.ts';
+import { endMove, serverDataFunctions, setAsideFromServer } from '../node/set-aside.ts';
+import { unitName } from '../rules/paths.ts';
+
+const args = Type.Object(
+  { stamp: text('The suffix of the folder that receives the database: `server/db-before-restore-STAMP`.') },
+  { additionalProperties: false },
+);
+
+interface Seen {
+  readonly service: InUse;
+  readonly state: RestoreState;
+  readonly data: ServerData;
+}
+
+/**
+ * The other servers can join the restored database only without their old ones. These are moved before the restore,
+ * because servers that boot later would otherwise form the old cluster again. Nothing is deleted, and the snapshots
+ * stay.
+ * @see https://docs.k3s.io/cli/etcd-snapshot#restoring-snapshots
+ */
+export const k3sRestoreAsideStep = defineStep<typeof args, Seen>({
+  name: 'k3s_restore_aside',
+  summary:
+    'The old database of a server that will join the restored one is moved to server/db-before-restore-STAMP, with its authorities, credentials and tokens. Its snapshots stay.',
+  args,
+  examples: ['- k3s_restore_aside: {stamp: 20261121-003000}\n'],
+  look(_args, host) {
+    const node = k3sNode(host);
+    return {
+      service: askService(node),
+      state: ask(restoreState(node.settings.k3sServerLocation)),
+      data: askServerData(node),
+    };
+  },
+  plan(seen, args, host): Plan<Seen> {
+    const { role, settings } = k3sNode(host);
+    const folder = settings.k3sServerLocation;
+    if (seen.state.movedAside.includes(args.stamp)) return unchanged('its database was moved aside');
+    if (seen.data.datastore === 'none') return unchanged('it has no database');
+    if (seen.service.state !== 'absent' && !isStopped(seen.service)) {
+      return refuse(
+        `${unitName(role)} is ${seen.service.state}`,
+        'Put the step k3s_restore_stopped before this one.',
+      );
+    }
+    const aside = asideFolder(folder, args.stamp);
+    const next = nextDatabase(folder);
+    return change(
+      `its database is not the restored one; it is kept as ${aside}`,
+      [
+        {
+          kind: 'run',
+          what: `move the database in ${folder}/server/db to ${aside}`,
+          danger: 'none',
+          deadlineMs: 900_000,
+          survives: true,
+          script: sh`${serverDataFunctions}
+set -e; umask 077; aside=${aside}
+[ -d "$aside" ] || mkdir -p ${next}
+if [ -d ${next} ]; then
+  set_aside database ${folder}/server/db "$aside"
+  ${setAsideFromServer(folder, sharedOfCluster)}
+fi
+${endMove(folder)}
+sync`,
+        },
+      ],
+      {
+        touches: ['k3s:snapshots:*', 'k3s:ca-rotation:*', 'k3s:token-rotation:*'],
+        after: {
+          state: {
+            pending: seen.state.pending,
+            movedAside: [...seen.state.movedAside, args.stamp],
+            keptFolders: [...seen.state.keptFolders, aside],
+          },
+          data: { datastore: 'none', token: undefined, running: seen.data.running },
+        },
+      },
+    );
+  },
+});

@@ -1,0 +1,103 @@
+import { Type } from '@sinclair/typebox';
+import { text } from '../../ansible/steps/arguments.ts';
+import { type ShellScript, sh } from '../../core/shell.ts';
+import { ask } from '../../engine/fact.ts';
+import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
+import { isStopped } from '../facts/in-use.ts';
+import {
+  asideFolder,
+  nextDatabase,
+  restoreMarker,
+  restoreState,
+  rotationFiles,
+  sharedOfCluster,
+} from '../facts/restore-state.ts';
+import { k3sNode } from '../node/node.ts';
+import { askService } from '../node/questions.ts';
+import { endMove, serverDataFunctions } from '../node/set-aside.ts';
+
+const args = Type.Object(
+  { stamp: text('The restore to undo, `20261121-003000`.') },
+  { additionalProperties: false },
+);
+
+/** Works only until the snapshot has been restored. Afterwards, restore the snapshot that was taken before. */
+export const k3sRestoreBackStep = defineStep({
+  name: 'k3s_restore_back',
+  summary: 'The server has its old database again after a restore was abandoned.',
+  args,
+  examples: ['- k3s_restore_back: {stamp: 20261121-003000}\n'],
+  look(_args, host) {
+    const node = k3sNode(host);
+    return {
+      service: askService(node),
+      state: ask(restoreState(node.settings.k3sServerLocation)),
+    };
+  },
+  plan(seen, args, host) {
+    const folder = k3sNode(host).settings.k3sServerLocation;
+    const isTarget = seen.state.pending?.stamp === args.stamp;
+    const isMoved = seen.state.movedAside.includes(args.stamp);
+    if (!isTarget && !isMoved && seen.state.isHalfMoved !== true)
+      return unchanged('this restore moved nothing');
+    if (seen.service.state !== 'absent' && !isStopped(seen.service)) {
+      return refuse(`k3s is ${seen.service.state}`, 'Stop the servers first: fleet stop --limit server.');
+    }
+    const aside = asideFolder(folder, args.stamp);
+    const next = nextDatabase(folder);
+    // A reset that failed may have written the password of the snapshot's token there. k3s takes the file from the database if it is missing.
+    const written = isTarget ? [`${folder}/server/cred/passwd`] : [];
+    return change(
+      'the restore was abandoned',
+      [
+        {
+          kind: 'run',
+          what:
+            seen.state.pending?.isOnEmpty === true
+              ? 'delete what the restore has written'
+              : 'move the old database back',
+          danger: 'removes',
+          survives: true,
+          deadlineMs: 900_000,
+          script: sh`${serverDataFunctions}
+set -e; umask 077; aside=${aside} server=${folder}/server
+for file in ${written}; do rm -f "$file"; done
+${endMove(folder)}
+if [ -d "$aside" ]; then
+  for shared in ${[...sharedOfCluster]}; do
+    exists "$aside/$shared" || continue
+    server_kind "$shared"; shared_kind=$kind
+    delete_own "$shared_kind" "$server/$shared"; copy_own "$shared_kind" "$aside/$shared" "$server/$shared"
+  done
+  delete_own database "$server/db"; copy_own database "$aside" "$server/db"
+  # Until this rename an interrupted run begins again.
+  sync; mv "$aside" ${next}
+fi
+${endMove(folder)}
+${seen.state.pending?.isOnEmpty === true ? emptyAgain(folder) : []}
+for name in ${[...rotationFiles]}; do
+  from=${folder}/server/$name-before-restore-${args.stamp}
+  if [ -e "$from" ]; then mv "$from" ${folder}/server/"$name"; fi
+done
+rm -f ${restoreMarker(folder)}; sync`,
+        },
+      ],
+      {
+        touches: ['k3s:server-data:*', 'k3s:snapshots:*', 'k3s:ca-rotation:*', 'k3s:token-rotation:*'],
+        after: {
+          state: {
+            pending: undefined,
+            movedAside: seen.state.movedAside.filter((stamp) => stamp !== args.stamp),
+            keptFolders: seen.state.keptFolders.filter((kept) => kept !== aside),
+          },
+        },
+      },
+    );
+  },
+});
+
+/** All that the server has was made by the restore, and would look like a cluster to `fleet up`. */
+function emptyAgain(dataFolder: string): ShellScript {
+  return sh`for shared in ${[...sharedOfCluster]}; do server_kind "$shared"; delete_own "$kind" ${dataFolder}/server/"$shared"; done
+delete_own database ${dataFolder}/server/db`;
+}

@@ -1,0 +1,153 @@
+import { posix } from 'node:path';
+import { Type } from '@sinclair/typebox';
+import { flag, list, optional, text } from '../../ansible/steps/arguments.ts';
+import { sh } from '../../core/shell.ts';
+import type { Action } from '../../engine/action.ts';
+import type { Danger } from '../../engine/danger.ts';
+import { ask, askControl } from '../../engine/fact.ts';
+import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import type { Installation } from '../facts/installation.ts';
+import {
+  markerLines,
+  type PendingRestore,
+  type RestoreState,
+  restoreMarker,
+  restoreState,
+} from '../facts/restore-state.ts';
+import { writtenRecord } from '../facts/written-files.ts';
+import { k3sNode } from '../node/node.ts';
+import { askInstallation } from '../node/questions.ts';
+import { makeFolder, rootFile } from '../node/root-files.ts';
+import { fleetFolder } from '../rules/paths.ts';
+import { type LocalSnapshot, localSnapshot, noLocalSnapshot } from './facts/local-snapshot.ts';
+import { type SnapshotFolder, snapshotFolder } from './facts/snapshots.ts';
+import { goneNodesDeleted } from './restore-end.ts';
+import { isSqliteSnapshot } from './rules/sqlite-snapshot.ts';
+import { snapshotFolderOf } from './snapshot-folder.ts';
+
+const args = Type.Object(
+  {
+    snapshot: text('The name of the snapshot in the snapshot folder of the server.'),
+    file: optional(text('A file of the control node that is first copied there under that name.')),
+    stored: optional(
+      flag('Whether the snapshot is in the object store of the server’s config, instead of the folder.'),
+    ),
+    empty: optional(flag('Whether no server has data of the cluster. k3s may then be installed afterwards.')),
+    gone: optional(list('Hosts whose Nodes `k3s_restore_end` will delete. The plan names them.')),
+    stamp: text('Identifies this restore and what it moves, `20261121-003000`.'),
+  },
+  { additionalProperties: false },
+);
+
+interface Seen {
+  readonly state: RestoreState;
+  readonly there: Installation;
+  readonly snapshots: SnapshotFolder;
+  readonly local: LocalSnapshot | undefined;
+}
+
+export const k3sRestoreBeginStep = defineStep<typeof args, Seen>({
+  name: 'k3s_restore_begin',
+  summary:
+    'The server has the snapshot, and a marker shows that its restore has begun, until `k3s_restore_end`.',
+  args,
+  examples: ['- k3s_restore_begin: {snapshot: nightly-server-1-1763682000, stamp: 20261121-003000}\n'],
+  look(args, host) {
+    const node = k3sNode(host);
+    return {
+      state: ask(restoreState(node.settings.k3sServerLocation)),
+      there: askInstallation(node),
+      snapshots: ask(snapshotFolder(snapshotFolderOf(node))),
+      local: askControl(args.file === undefined ? noLocalSnapshot : localSnapshot(args.file)),
+    };
+  },
+  plan(seen, args, host): Plan<Seen> {
+    const { k3sServerLocation } = k3sNode(host).settings;
+    const { pending } = seen.state;
+    if (seen.there.args === undefined && args.empty !== true) {
+      return refuse('k3s is not installed', 'Install it: fleet up. Then restore.');
+    }
+    const found = seen.snapshots.files.find(({ name }) => name === args.snapshot);
+    const isThere = args.stored === true || isTheSame(found?.sizeBytes, seen.local);
+    if (!isThere && args.file === undefined) {
+      return refuse(`${args.snapshot} is not in ${seen.snapshots.folder}`, 'See fleet snapshot ls.');
+    }
+    if (isThere && pending?.stamp === args.stamp && pending.snapshot === args.snapshot) {
+      return unchanged(`the restore of ${args.snapshot} has begun`);
+    }
+    const begun: PendingRestore = {
+      stamp: args.stamp,
+      snapshot: args.snapshot,
+      phase: 'begun',
+      ...(args.empty === true ? { isOnEmpty: true } : {}),
+    };
+    const write = rootFile(restoreMarker(k3sServerLocation), `${markerLines(begun).join('\n')}\n`);
+    const [first = write, ...rest] = [
+      // All users need the programs that k3s unpacks into its data directory.
+      ...(args.empty === true
+        ? [makeFolder(k3sServerLocation), makeFolder(`${k3sServerLocation}/server`, true)]
+        : []),
+      ...(isThere || args.file === undefined ? [] : upload(args.file, seen.snapshots.folder, args.snapshot)),
+      write,
+    ];
+    return change(`${args.snapshot} is to be restored`, [first, ...rest], {
+      dangers: [laterChangesLost(args.snapshot), ...goneNodesDeleted(args.gone)],
+      after: {
+        state: {
+          ...seen.state,
+          pending: begun,
+        },
+        snapshots: {
+          ...seen.snapshots,
+          files: [
+            ...seen.snapshots.files.filter(({ name }) => name !== args.snapshot),
+            {
+              name: args.snapshot,
+              sizeBytes: seen.local?.sizeBytes ?? found?.sizeBytes ?? 0,
+              at: new Date(0),
+            },
+          ],
+        },
+      },
+    });
+  },
+});
+
+/** What a person must know of before a restore. The steps that replace the database name it too, because a restore can be resumed. */
+export function laterChangesLost(snapshot: string): Danger {
+  return {
+    kind: 'removes',
+    what: `reset the cluster to ${snapshot}: all later changes are lost`,
+    cluster: true,
+  };
+}
+
+/** A removal of k3s knows a snapshot by the time at the end of its name, or by fleet's record. */
+function upload(file: string, folder: string, name: string): readonly Action[] {
+  const path = posix.join(folder, name);
+  const record: Action = {
+    kind: 'run',
+    what: `record ${name} as a file of fleet`,
+    script: sh`mkdir -p ${fleetFolder} && umask 077 && sha256sum ${path} >> ${writtenRecord}`,
+  };
+  return [
+    makeFolder(folder, true),
+    {
+      kind: 'upload',
+      source: { from: 'file', path: file },
+      path,
+      mode: '0600',
+      owner: 'root',
+      group: 'root',
+    },
+    ...(/-\d{10}(?:\.zip)?$/.test(name) || isSqliteSnapshot(name) ? [] : [record]),
+  ];
+}
+
+/**
+ * Compares the sizes. That is enough, because k3s checks the checksum in the snapshot, and the name contains its time
+ * and server.
+ */
+function isTheSame(sizeBytes: number | undefined, local: LocalSnapshot | undefined): boolean {
+  return sizeBytes !== undefined && (local === undefined || local.sizeBytes === sizeBytes);
+}

@@ -1,0 +1,68 @@
+import { Type } from '@sinclair/typebox';
+import { list, optional } from '../../ansible/steps/arguments.ts';
+import type { Action } from '../../engine/action.ts';
+import type { Danger } from '../../engine/danger.ts';
+import { ask } from '../../engine/fact.ts';
+import { change, defineStep, refuse, unchanged, viewOf } from '../../engine/step.ts';
+import { k3sNodes } from '../facts/nodes.ts';
+import { restoreMarker, restoreState } from '../facts/restore-state.ts';
+import { isNodeOf } from '../node/cluster-nodes.ts';
+import { k3sNode } from '../node/node.ts';
+import { deleteNode } from '../node/node-removal.ts';
+
+const args = Type.Object(
+  {
+    gone: optional(
+      list('Hosts of the inventory whose machines no longer exist. Their Nodes in the snapshot are deleted.'),
+    ),
+  },
+  { additionalProperties: false },
+);
+
+export const k3sRestoreEndStep = defineStep({
+  name: 'k3s_restore_end',
+  summary:
+    'The restore is finished: Nodes of machines that no longer exist are deleted, and the marker of the restore is removed.',
+  args,
+  examples: ['- k3s_restore_end:\n', '- k3s_restore_end: {gone: [server-3]}\n'],
+  look: (_args, host) => ({
+    state: ask(restoreState(k3sNode(host).settings.k3sServerLocation)),
+    nodes: ask(k3sNodes),
+  }),
+  plan(seen, args, host) {
+    const { settings, cluster } = k3sNode(host);
+    if ('unavailable' in seen.nodes)
+      return refuse(`the API does not answer: ${seen.nodes.unavailable}`, 'See fleet status.');
+    const gone = cluster.nodes.filter(({ name }) => args.gone?.includes(name) === true);
+    const stale = seen.nodes.nodes.filter((node) =>
+      gone.some((one) => isNodeOf(viewOf(one, host.fleet), node)),
+    );
+    const deletions = stale
+      .flatMap(({ name }): readonly Action[] => deleteNode(name, host.name))
+      .map((action): Action => (action.kind === 'run' ? { ...action, danger: 'none' } : action));
+    if (deletions.length === 0 && seen.state.pending === undefined)
+      return unchanged('no restore is under way');
+    const remove: Action = {
+      kind: 'remove',
+      path: restoreMarker(settings.k3sServerLocation),
+      danger: 'none',
+    };
+    const [first = remove, ...rest] = deletions;
+    const because =
+      stale.length === 0
+        ? 'the restore is finished'
+        : `machines that no longer exist: ${stale.map(({ name }) => name).join(', ')}`;
+    return change(because, deletions.length === 0 ? [remove] : [first, ...rest, remove], {
+      ...(deletions.length === 0 ? { changesNothing: true } : { dangers: goneNodesDeleted(args.gone) }),
+      after: {
+        state: { ...seen.state, pending: undefined },
+        nodes: { nodes: seen.nodes.nodes.filter((node) => !stale.includes(node)) },
+      },
+    });
+  },
+});
+
+/** By the names of the hosts, so that the plan can say it at the beginning, when no API knows their Nodes. */
+export function goneNodesDeleted(gone: readonly string[] = []): readonly Danger[] {
+  return gone.map((host) => ({ kind: 'removes', what: `delete the Node of ${host}`, cluster: true }));
+}

@@ -1,0 +1,194 @@
+import { createHash } from 'node:crypto';
+import { posix } from 'node:path';
+import { Type } from '@sinclair/typebox';
+import { optional, secretText, text } from '../../ansible/steps/arguments.ts';
+import { reveal } from '../../core/secret.ts';
+import { sh } from '../../core/shell.ts';
+import { ask } from '../../engine/fact.ts';
+import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { type InUse, isStopped } from '../facts/in-use.ts';
+import {
+  asideFolder,
+  markerLines,
+  type RestoreState,
+  restoreMarker,
+  restoreState,
+  sharedOfCluster,
+} from '../facts/restore-state.ts';
+import type { ServerData } from '../facts/server-data.ts';
+import { k3sNode } from '../node/node.ts';
+import { askServerData, askService } from '../node/questions.ts';
+import { serverDataFunctions, setAsideFromServer } from '../node/set-aside.ts';
+import { passwordOf } from '../rules/membership.ts';
+import { unitName } from '../rules/paths.ts';
+import { laterChangesLost } from './restore-begin.ts';
+import { snapshotFolderOf } from './snapshot-folder.ts';
+
+const snapshot = text('The name of the snapshot in the snapshot folder.');
+
+const unpackArgs = Type.Object(
+  {
+    snapshot,
+    token: optional(
+      secretText('The token of the snapshot. Default: that of the server, which the snapshot must have too.'),
+    ),
+  },
+  { additionalProperties: false },
+);
+
+/** Beside the database, so that its files only need to be renamed. */
+function unpackedFolder(dataFolder: string): string {
+  return `${dataFolder}/server/db-unpacked-by-fleet`;
+}
+
+/**
+ * k3s keeps the authorities and encryption keys of the cluster in the database, encrypted with the token, under a key that is the
+ * beginning of the token's sha256.
+ */
+function bootstrapKey(token: string): string {
+  return `/bootstrap/${createHash('sha256').update(passwordOf(token)).digest('hex').slice(0, 12)}`;
+}
+
+/** Runs while k3s still does, so that a damaged snapshot, a wrong token or a full disk stops nothing. */
+export const k3sRestoreUnpackedStep = defineStep<
+  typeof unpackArgs,
+  { state: RestoreState; data: ServerData }
+>({
+  name: 'k3s_restore_unpacked',
+  summary:
+    'A snapshot of SQLite is unpacked beside the database. Its checksums are right, and the token opens it.',
+  args: unpackArgs,
+  examples: ['- k3s_restore_unpacked: {snapshot: nightly-server-1-1763682000.sqlite.tar}\n'],
+  look(_args, host) {
+    const node = k3sNode(host);
+    return { state: ask(restoreState(node.settings.k3sServerLocation)), data: askServerData(node) };
+  },
+  plan(seen, args, host) {
+    const node = k3sNode(host);
+    const data = node.settings.k3sServerLocation;
+    if (seen.state.pending?.phase === 'reset') return unchanged('its database is restored');
+    const { pending, movedAside } = seen.state;
+    // The marker stays while the server has no database, so that `fleet up` does not create an empty one.
+    const isBegun = pending !== undefined && movedAside.includes(pending.stamp);
+    const token = args.token ?? seen.data.token;
+    if (token === undefined)
+      return refuse('the server has no token', 'Name the token of the snapshot: --token FILE.');
+    return change(
+      `${args.snapshot} is to be restored`,
+      [
+        {
+          kind: 'run',
+          what: `unpack and check ${args.snapshot}`,
+          danger: 'none',
+          survives: true,
+          deadlineMs: 900_000,
+          script: sh`umask 077
+work=${unpackedFolder(data)} file=${posix.join(snapshotFolderOf(node), args.snapshot)}
+trap 'exit 1' HUP INT PIPE TERM
+failed() { rm -rf "$work" ${isBegun ? [] : [restoreMarker(data)]}; echo "$1. "${isBegun ? 'Restore another snapshot, or go back with: fleet snapshot restore --back' : 'Nothing was changed.'} >&2; exit 1; }
+rm -rf "$work"; mkdir -p "$work" || failed 'There is no place for it'
+if gzip -t "$file" 2> /dev/null; then how=-xzf; else how=-xf; fi
+tar "$how" "$file" -C "$work" || failed "It is damaged, or the disk is full: $(df -Pk "$work" | awk 'NR == 2 { print $4 }') KiB are free"
+cd "$work" && [ -f state.db ] && sha256sum -c SHA256SUMS > /dev/null || failed 'It is damaged: its files do not match their checksums'
+# The pattern comes through a pipe, because every user can read arguments.
+for part in state.db*; do
+  if printf '%s\n' ${bootstrapKey(reveal(token))} | LC_ALL=C grep -qFf - "$part"; then exit 0; fi
+done
+failed 'It was made with another token than the present one; name that one with --token FILE'`,
+        },
+      ],
+      { imperative: true },
+    );
+  },
+});
+
+const restoreArgs = Type.Object(
+  { snapshot, stamp: text('Identifies this restore, `20261121-003000`.') },
+  { additionalProperties: false },
+);
+
+interface Seen {
+  readonly state: RestoreState;
+  readonly service: InUse;
+  readonly data: ServerData;
+}
+
+export const k3sRestoreSqliteStep = defineStep<typeof restoreArgs, Seen>({
+  name: 'k3s_restore_sqlite',
+  summary:
+    'The server has the SQLite database of the snapshot that k3s_restore_unpacked unpacked. The old one is kept as server/db-before-restore-STAMP, with its authorities, credentials and token.',
+  args: restoreArgs,
+  examples: [
+    '- k3s_restore_sqlite: {snapshot: nightly-server-1-1763682000.sqlite.tar, stamp: 20261121-003000}\n',
+  ],
+  look(_args, host) {
+    const node = k3sNode(host);
+    return {
+      state: ask(restoreState(node.settings.k3sServerLocation)),
+      service: askService(node),
+      data: askServerData(node),
+    };
+  },
+  plan(seen, args, host): Plan<Seen> {
+    const { role, settings } = k3sNode(host);
+    const folder = settings.k3sServerLocation;
+    const { pending } = seen.state;
+    if (pending?.stamp === args.stamp && pending.phase === 'reset')
+      return unchanged('its database is restored');
+    if (pending?.stamp !== args.stamp)
+      return refuse('this restore has not begun here', 'Put the step k3s_restore_begin before this one.');
+    if (!isStopped(seen.service)) {
+      return refuse(
+        `${unitName(role)} is ${seen.service.state}`,
+        'Put the step k3s_restore_stopped before this one.',
+      );
+    }
+    const aside = asideFolder(folder, args.stamp);
+    const marker = restoreMarker(folder);
+    return change(
+      `its database is replaced by ${args.snapshot}; the old one is kept as ${aside}`,
+      [
+        {
+          kind: 'run',
+          what: `put the database of ${args.snapshot} in place`,
+          survives: true,
+          // After an interruption it runs again. What is in the way then was made by a k3s that started meanwhile: old files are in
+          // `aside` completely, or not at all.
+          danger: 'none',
+          deadlineMs: 900_000,
+          script: sh`${serverDataFunctions}
+set -e; umask 077
+server=${folder}/server work=${unpackedFolder(folder)} aside=${aside}
+[ -f "$work/state.db" ] || { echo "$work has no database" >&2; exit 1; }
+mkdir -p "$server/db"; set_aside database "$server/db" "$aside"; mkdir -p "$server/db"
+# Older releases of fleet moved them with the database.
+if [ -d "$aside/snapshots" ]; then mv "$aside/snapshots" "$server/db/"; fi
+${setAsideFromServer(
+  folder,
+  sharedOfCluster.filter((name) => name !== 'token'),
+)}
+# k3s starts with this token, unless its settings have one.
+if [ ! -e "$aside/token" ] && [ -e "$server/token" ]; then cp -p "$server/token" "$aside/.fleet-token~"; mv "$aside/.fleet-token~" "$aside/token"; fi
+copy_own database "$work" "$server/db"
+printf '%s\n' ${markerLines({ ...pending, snapshot: args.snapshot, phase: 'reset' })} > ${marker}.new; sync; mv ${marker}.new ${marker}
+rm -rf "$work"
+# A new machine had nothing to keep.
+rmdir "$aside" 2> /dev/null || true`,
+        },
+      ],
+      {
+        dangers: [laterChangesLost(args.snapshot)],
+        touches: ['k3s:snapshots:*', 'file:*', 'content:*'],
+        after: {
+          state: {
+            ...seen.state,
+            pending: { ...pending, phase: 'reset' },
+            movedAside: [...seen.state.movedAside, args.stamp],
+            keptFolders: [...seen.state.keptFolders, aside],
+          },
+          data: { ...seen.data, datastore: 'sqlite' },
+        },
+      },
+    );
+  },
+});

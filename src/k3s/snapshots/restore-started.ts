@@ -1,0 +1,82 @@
+import { type HostName, hostName } from '../../ansible/facts/host-name.ts';
+import { sh } from '../../core/shell.ts';
+import { scaled } from '../../core/timeout-factor.ts';
+import { type Action, waitUntil } from '../../engine/action.ts';
+import { ask } from '../../engine/fact.ts';
+import { change, type Plan, unchanged } from '../../engine/step.ts';
+import type { InUse } from '../facts/in-use.ts';
+import { lastLogLines, startState } from '../facts/start.ts';
+import { nodeNameOf } from '../node/node.ts';
+import { nodeStep } from '../node/node-step.ts';
+import { askService } from '../node/questions.ts';
+import { startAction } from '../node/service.ts';
+import { kubectl, unitName } from '../rules/paths.ts';
+
+interface Seen {
+  readonly hostName: HostName;
+  readonly service: InUse;
+}
+
+const refused = 'Node password rejected';
+
+/**
+ * The snapshot contains the node passwords of its time, and machines that were replaced since have others. If this one is refused by its own
+ * API, its password is deleted, and k3s tries again by itself. Then all others are deleted: k3s stores the present one of each node when the
+ * node connects again.
+ * @see https://docs.k3s.io/architecture#how-agent-node-registration-works
+ */
+export const k3sRestoreStartedStep = nodeStep<Seen>({
+  name: 'k3s_restore_started',
+  summary:
+    'k3s starts with the restored database. The node passwords in it are deleted, because machines that were replaced since have others.',
+  look: (node) => ({ hostName: ask(hostName), service: askService(node) }),
+  plan(seen, node): Plan<Seen> {
+    const { role, settings } = node;
+    const unit = unitName(role);
+    const { state } = seen.service;
+    if (state === 'active') return unchanged(`${unit} is active`);
+    const secret = `${nodeNameOf(node, seen.hostName.inUse)}.node-password.k3s`;
+    const wait = waitUntil({
+      what: `${unit} to start, or to report why its node is refused`,
+      fact: startState(role),
+      holds: (now) =>
+        now.state === 'active' || now.lastLog.includes(refused) || `it is ${now.state}: ${now.lastLog}`,
+      deadlineMs: settings.k3sStartTimeoutS * 1000,
+      evidence: lastLogLines(role),
+    });
+    const forget: Action = {
+      kind: 'run',
+      what: 'delete the node password of an earlier machine if this one is refused',
+      danger: 'none',
+      deadlineMs: 120_000,
+      script: sh`if [ -d /run/systemd/system ]; then
+  systemctl is-active --quiet ${unit} && exit 0
+  said=$(journalctl -u ${`${unit}.service`} -n 20 -o cat --no-pager)
+else said=$(tail -n 20 ${`/var/log/${unit}.log`}); fi
+case $said in *${refused}*) ;; *) exit 0 ;; esac
+for turn in $(seq ${scaled(10)}); do
+  ${kubectl} delete secret ${secret} -n kube-system --ignore-not-found --request-timeout=${scaled(10)}s && exit 0
+  sleep 2
+done; exit 1`,
+    };
+    const forgetOthers: Action = {
+      kind: 'run',
+      what: 'delete the node passwords of the snapshot',
+      danger: 'none',
+      survives: true,
+      deadlineMs: 180_000,
+      script: sh`names=; turn=0
+until names=$(${kubectl} get secrets -n kube-system --request-timeout=${scaled(10)}s -o name); do
+  turn=$((turn + 1)); [ "$turn" -lt ${scaled(30)} ] || exit 1; sleep 2
+done
+printf '%s\n' "$names" | grep '\\.node-password\\.k3s$' | xargs -r -n 100 env ${kubectl} delete -n kube-system --ignore-not-found`,
+    };
+    const start = state === 'activating' ? [] : [startAction(unit, false)];
+    const [first = wait, ...rest] = [...start, wait, forget, forgetOthers];
+    return change(`${unit} is ${state}`, [first, ...rest], {
+      imperative: true,
+      touches: ['k3s:server-data:*', 'k3s:kubeconfig', 'file:*', 'content:*'],
+      after: { service: { ...seen.service, state: 'activating' } },
+    });
+  },
+});

@@ -1,0 +1,75 @@
+import { Type } from '@sinclair/typebox';
+import { text } from '../../ansible/steps/arguments.ts';
+import { sh } from '../../core/shell.ts';
+import type { Action } from '../../engine/action.ts';
+import { ask, askOn } from '../../engine/fact.ts';
+import { change, defineStep, type Plan, unchanged } from '../../engine/step.ts';
+import { type InUse, isStopped } from '../facts/in-use.ts';
+import { type RestoreState, restoreState } from '../facts/restore-state.ts';
+import { k3sNode } from '../node/node.ts';
+import { askService } from '../node/questions.ts';
+import { stopAction } from '../node/running.ts';
+import { unitName } from '../rules/paths.ts';
+
+const args = Type.Object(
+  { target: text('The server on which the snapshot is restored.') },
+  { additionalProperties: false },
+);
+
+interface Seen {
+  readonly service: InUse;
+  readonly own: RestoreState;
+  readonly target: RestoreState;
+}
+
+/** No server may run while etcd is reset on another one, because there would be two clusters. */
+export const k3sRestoreStoppedStep = defineStep<typeof args, Seen>({
+  name: 'k3s_restore_stopped',
+  summary:
+    'The server is stopped for a restore. A server that has already been restored or has joined the restored one continues to run.',
+  args,
+  examples: ['- k3s_restore_stopped: {target: server-1}\n'],
+  look(args, host) {
+    const node = k3sNode(host);
+    return {
+      service: askService(node),
+      own: ask(restoreState(node.settings.k3sServerLocation)),
+      target: askOn(args.target, restoreState(node.settings.k3sServerLocation)),
+    };
+  },
+  plan(seen, args, host): Plan<Seen> {
+    const unit = unitName(k3sNode(host).role);
+    const { pending } = seen.target;
+    if (seen.service.state === 'absent') return unchanged('k3s is not installed');
+    // `k3s_service` enables it again.
+    if (pending?.isOnEmpty === true && pending.phase === 'begun' && seen.service.enabled) {
+      const disable = disableAction(unit);
+      return change(
+        'after a reboot it would begin a new cluster',
+        isStopped(seen.service) ? [disable] : [disable, stopAction(unit)],
+        {
+          touches: ['k3s:server-data:*'],
+          after: { service: { ...seen.service, state: 'inactive', enabled: false } },
+        },
+      );
+    }
+    if (isStopped(seen.service)) return unchanged(`${unit} is stopped`);
+    const isPast = pending?.phase === 'reset';
+    if (isPast && host.name === args.target) return unchanged('its database has been restored');
+    if (isPast && seen.own.movedAside.includes(pending.stamp))
+      return unchanged('it has joined the restored database');
+    return change(`${unit} is ${seen.service.state}, and a restore needs it stopped`, [stopAction(unit)], {
+      touches: ['k3s:server-data:*'],
+      after: { service: { ...seen.service, state: 'inactive' } },
+    });
+  },
+});
+
+function disableAction(unit: string): Action {
+  return {
+    kind: 'run',
+    what: `disable ${unit} until it has the snapshot`,
+    danger: 'none',
+    script: sh`if [ -d /run/systemd/system ]; then systemctl disable --quiet ${unit}; else rc-update del ${unit} default > /dev/null; fi`,
+  };
+}

@@ -1,0 +1,113 @@
+import { type HostName, hostName } from '../../ansible/facts/host-name.ts';
+import type { Action } from '../../engine/action.ts';
+import { ask, askEach } from '../../engine/fact.ts';
+import { change, type HostView, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
+import { k3sNodes, nodeNamed } from '../facts/nodes.ts';
+import { type ServerData, serverData } from '../facts/server-data.ts';
+import type { NodesByServer } from '../node/cluster-nodes.ts';
+import { type K3sNodeView, nodeNameOf } from '../node/node.ts';
+import { nodeStep } from '../node/node-step.ts';
+import { askRelease } from '../node/questions.ts';
+import { compareVersions, type K3sVersion, parseVersion } from '../rules/version.ts';
+import { saveEtcd } from './etcd-copy.ts';
+import { type SnapshotFolder, snapshotFolder } from './facts/snapshots.ts';
+import { k3sSetting, snapshotFolderOf } from './snapshot-folder.ts';
+import { saveSqlite } from './sqlite-copy.ts';
+
+interface Seen {
+  readonly hostName: HostName;
+  readonly wanted: K3sVersion;
+  readonly servers: ReadonlyMap<string, ServerData | undefined>;
+  readonly nodes: NodesByServer;
+  readonly snapshots: ReadonlyMap<string, SnapshotFolder | undefined>;
+}
+
+/**
+ * A minor upgrade can only be undone with an earlier snapshot. One for the cluster and release is enough: the first
+ * server takes it while all still run the old release.
+ * @see https://docs.k3s.io/upgrades/manual and https://docs.k3s.io/datastore/backup-restore
+ */
+export const k3sSavedBeforeStep = nodeStep<Seen>({
+  name: 'k3s_saved_before',
+  summary:
+    'Before k3s is upgraded, and before SQLite is converted to etcd, the database is saved, as one snapshot for the cluster and release.',
+  alters: ['snapshots'],
+  look(node, host) {
+    const { servers, settings, role } = node;
+    const isServer = role === 'server';
+    const own = isServer ? [host.name] : [];
+    return {
+      hostName: ask(hostName),
+      wanted: askRelease(node),
+      servers: askEach(own, serverData(settings.k3sServerLocation)),
+      nodes: askEach(own, k3sNodes),
+      snapshots: askEach(isServer ? servers : [], snapshotFolder(snapshotFolderOf(node))),
+    };
+  },
+  plan(seen, node, host): Plan<Seen> {
+    const own = seen.servers.get(host.name);
+    if (node.role !== 'server' || own === undefined || own.datastore === 'none')
+      return unchanged('it has no data of a cluster');
+    if (!own.running) return unchanged('k3s does not run, so its files do not change');
+    const name = nodeNameOf(node, seen.hostName.inUse);
+    const running = parseVersion(nodeNamed(seen.nodes.get(host.name), name)?.version ?? '');
+    const upgrades = running !== undefined && compareVersions(running, seen.wanted) !== 0;
+    const label = `fleet-before-${seen.wanted.text.replace('+', '-')}`;
+    switch (own.datastore) {
+      case 'external':
+        return upgrades
+          ? unchangedBut('fleet does not save external databases', {
+              code: 'EXTERNAL_DATASTORE',
+              message: `fleet does not save the external database of the cluster before the upgrade to ${seen.wanted.text}`,
+              fix: 'Back it up with its own tools, together with server/token of any server.',
+            })
+          : unchanged('k3s is not upgraded');
+      case 'etcd':
+        return upgrades ? saveOnce(seen, node, host, name, label) : unchanged('k3s is not upgraded');
+      case 'sqlite': {
+        // k3s_membership has already refused conversions that are not possible.
+        const migrates = node.servers.length > 1 || k3sSetting(node, 'cluster-init') === 'true';
+        if (!upgrades && !migrates) return unchanged('k3s is not upgraded');
+        return saveOnce(seen, node, host, name, upgrades ? label : beforeEtcd);
+      }
+    }
+  },
+});
+
+const beforeEtcd = 'fleet-before-etcd';
+
+function saveOnce(seen: Seen, node: K3sNodeView, host: HostView, name: string, label: string): Plan<Seen> {
+  const has = [...seen.snapshots].find(([, told]) => told?.files.some((file) => isCalled(file.name, label)));
+  if (has !== undefined) return unchanged(`a snapshot ${label}-… is on ${has[0]}`);
+  const isSqlite = seen.servers.get(host.name)?.datastore === 'sqlite';
+  const save: Action = {
+    kind: 'run',
+    what: `save ${isSqlite ? 'SQLite' : 'etcd'} as ${label}-…`,
+    danger: 'none',
+    survives: true,
+    deadlineMs: 600_000,
+    script: isSqlite ? saveSqlite(node, `${label}-${name}`) : saveEtcd(node, label),
+  };
+  const before = seen.snapshots.get(host.name);
+  const because =
+    label === beforeEtcd
+      ? 'SQLite will be converted to etcd, and there is no snapshot of it yet'
+      : `there is no snapshot from before the upgrade to ${seen.wanted.text}`;
+  return change(because, [save], {
+    after: {
+      snapshots: new Map([
+        ...seen.snapshots,
+        [host.name, withFile(before ?? { folder: snapshotFolderOf(node), files: [] }, label)],
+      ]),
+    },
+  });
+}
+
+/** k3s names the snapshot LABEL-NODE-TIME. Without the separator, v1.34.1 would match v1.34.10. */
+function isCalled(file: string, label: string): boolean {
+  return file === label || file.startsWith(`${label}-`);
+}
+
+function withFile({ folder, files }: SnapshotFolder, name: string): SnapshotFolder {
+  return { folder, files: [...files, { name, sizeBytes: 0, at: new Date(0) }] };
+}

@@ -1,0 +1,54 @@
+import { posix } from 'node:path';
+import { Type } from '@sinclair/typebox';
+import { text } from '../../ansible/steps/arguments.ts';
+import { ask } from '../../engine/fact.ts';
+import { change, defineStep, unchanged } from '../../engine/step.ts';
+import { k3sNode } from '../node/node.ts';
+import { ownServerOf } from '../node/own-server.ts';
+import { ownServerCommand } from '../rules/own-server.ts';
+import { snapshotFolder, storedSnapshots } from './facts/snapshots.ts';
+import { isSqliteSnapshot } from './rules/sqlite-snapshot.ts';
+import { commandsUseObjectStore, snapshotFolderOf } from './snapshot-folder.ts';
+
+const args = Type.Object({ name: text('The full name of the snapshot.') }, { additionalProperties: false });
+
+export const k3sSnapshotAbsentStep = defineStep({
+  name: 'k3s_snapshot_absent',
+  summary: 'The server has no snapshot of this name, and neither has its object store.',
+  args,
+  examples: ['- k3s_snapshot_absent: {name: on-demand-server-1-1763682000}\n'],
+  look: (_args, host) => ({
+    snapshots: ask(snapshotFolder(snapshotFolderOf(k3sNode(host)))),
+    stored: ask(storedSnapshots),
+  }),
+  plan(seen, args, host) {
+    const node = k3sNode(host);
+    const isNamed = ({ name }: { readonly name: string }): boolean => name === args.name;
+    const stored = commandsUseObjectStore(node) ? seen.stored.find(isNamed) : undefined;
+    const isHere = seen.snapshots.files.some(isNamed);
+    if (!isHere && stored === undefined) return unchanged('there is no snapshot of this name');
+    const places = [
+      ...(isHere ? [seen.snapshots.folder] : []),
+      ...(stored === undefined ? [] : [stored.location]),
+    ];
+    return change(
+      `${args.name} is in ${places.join(' and ')}`,
+      [
+        // k3s deletes only while it runs on etcd, because it also deletes from the object store and from its records.
+        isSqliteSnapshot(args.name)
+          ? { kind: 'remove', path: posix.join(seen.snapshots.folder, args.name) }
+          : {
+              kind: 'run',
+              what: `delete the snapshot ${args.name}`,
+              script: ownServerCommand(ownServerOf(node), 'etcd-snapshot', 'delete', args.name),
+            },
+      ],
+      {
+        after: {
+          snapshots: { ...seen.snapshots, files: seen.snapshots.files.filter((file) => !isNamed(file)) },
+          stored: stored === undefined ? seen.stored : seen.stored.filter((file) => !isNamed(file)),
+        },
+      },
+    );
+  },
+});

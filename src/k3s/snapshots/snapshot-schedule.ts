@@ -1,0 +1,248 @@
+import { Type } from '@sinclair/typebox';
+import { type HostName, hostName } from '../../ansible/facts/host-name.ts';
+import { choice, optional } from '../../ansible/steps/arguments.ts';
+import { withJob } from '../../ansible/steps/cron.ts';
+import { lines, raw, sh } from '../../core/shell.ts';
+import type { Action } from '../../engine/action.ts';
+import { ask } from '../../engine/fact.ts';
+import {
+  change,
+  defineStep,
+  type Notice,
+  type Plan,
+  refuse,
+  unchanged,
+  unchangedBut,
+} from '../../engine/step.ts';
+import type { ServerData } from '../facts/server-data.ts';
+import { type K3sNodeView, k3sNode, nodeNameOf } from '../node/node.ts';
+import { askServerData } from '../node/questions.ts';
+import { makeFolder, rootFile } from '../node/root-files.ts';
+import { type CronSchedule, cronSchedule } from '../rules/cron-schedule.ts';
+import { fleetFolder } from '../rules/paths.ts';
+import {
+  cronErrorFile,
+  type SnapshotSchedule,
+  scheduledScript,
+  scheduledUnit,
+  snapshotSchedule,
+} from './facts/snapshot-schedule.ts';
+import { k3sSetting, usesObjectStore } from './snapshot-folder.ts';
+import { saveSqlite } from './sqlite-copy.ts';
+
+const args = Type.Object(
+  { state: optional(choice(['present', 'absent'], 'Whether snapshots are scheduled. Default present.')) },
+  { additionalProperties: false },
+);
+
+interface Seen {
+  readonly hostName: HostName;
+  readonly data?: ServerData;
+  readonly schedule: SnapshotSchedule;
+}
+
+/** The settings of k3s for scheduled snapshots, with its defaults. */
+export function scheduleOf(node: K3sNodeView, datastore: ServerData['datastore'] | undefined) {
+  const isSqlite = datastore === 'sqlite';
+  return {
+    isDisabled: k3sSetting(node, 'etcd-disable-snapshots') === 'true',
+    cron: k3sSetting(node, 'etcd-snapshot-schedule-cron') ?? '0 */12 * * *',
+    keep: Number(k3sSetting(node, 'etcd-snapshot-retention') ?? 5),
+    prefix: k3sSetting(node, 'etcd-snapshot-name') ?? (isSqlite ? 'sqlite-snapshot' : 'etcd-snapshot'),
+  };
+}
+
+/** k3s sends its snapshots there itself, and it makes none of SQLite. */
+export function sqliteNotStored(node: K3sNodeView, host: string): Notice | undefined {
+  if (!usesObjectStore(node)) return undefined;
+  return {
+    code: 'NOT_IN_OBJECT_STORE',
+    message: `etcd-s3 has no effect on ${host}: snapshots of SQLite are not sent to an object store`,
+    fix: 'Fetch them regularly from another machine: fleet snapshot get. Or convert the server to etcd with `cluster-init: true` in server_config_yaml.',
+  };
+}
+
+/** `etcd-snapshot-schedule-cron` has no effect on SQLite. */
+export const k3sSnapshotScheduleStep = defineStep<typeof args, Seen>({
+  name: 'k3s_snapshot_schedule',
+  summary:
+    'A server on SQLite saves snapshots by itself, as the settings for etcd say: with a systemd timer, or with cron. On etcd k3s does so.',
+  args,
+  examples: ['- k3s_snapshot_schedule:\n', '- k3s_snapshot_schedule: {state: absent}\n'],
+  look(_args, host) {
+    const node = k3sNode(host);
+    return {
+      hostName: ask(hostName),
+      // Several servers never share SQLite.
+      ...(node.servers.length === 1 ? { data: askServerData(node) } : {}),
+      schedule: ask(snapshotSchedule(node.settings.systemdDir)),
+    };
+  },
+  plan(seen, args, host): Plan<Seen> {
+    const node = k3sNode(host);
+    const { isDisabled, cron, keep, prefix } = scheduleOf(node, 'sqlite');
+    const isSqlite =
+      seen.data?.datastore === 'sqlite' || (seen.data?.datastore === 'none' && startsOnSqlite(node));
+    if (args.state === 'absent' || !isSqlite || isDisabled) return without(seen, node);
+    const when = cronSchedule(cron);
+    if (when === undefined) {
+      return refuse(
+        `etcd-snapshot-schedule-cron: ${JSON.stringify(cron)} is no schedule`,
+        'Write five fields, `0 */12 * * *`, or a name such as `@daily`.',
+      );
+    }
+    const name = `${prefix}-${nodeNameOf(node, seen.hostName.inUse)}`;
+    const wanted = wantedSchedule(seen.schedule, scriptFor(node, name, keep), when);
+    if ('because' in wanted) {
+      return unchangedBut('no snapshots are scheduled', {
+        code: 'NO_SCHEDULE',
+        message: `${host.name} saves no snapshots by itself: ${wanted.because}`,
+        fix: wanted.fix,
+      });
+    }
+    if (isSame(wanted, seen.schedule)) return unchanged('its snapshots are scheduled');
+    const warning = sqliteNotStored(node, host.name);
+    return change(
+      `a snapshot is saved at ${JSON.stringify(cron)}, and the last ${keep} are kept`,
+      [makeFolder(fleetFolder), ...actionsFor(wanted, node)],
+      { after: { schedule: wanted }, ...(warning === undefined ? {} : { warning }) },
+    );
+  },
+});
+
+/** Whether k3s will create its cluster on SQLite. */
+function startsOnSqlite(node: K3sNodeView): boolean {
+  return (
+    node.role === 'server' &&
+    node.servers.length === 1 &&
+    !node.externalDatastore &&
+    k3sSetting(node, 'cluster-init') !== 'true'
+  );
+}
+
+function scriptFor(node: K3sNodeView, name: string, keep: number): string {
+  const digits = raw('[0-9]'.repeat(10));
+  return `${
+    lines(
+      raw('#!/bin/sh\n# Written by fleet.'),
+      sh`[ -e ${`${node.settings.k3sServerLocation}/server/db/state.db`} ] || exit 0`,
+      saveSqlite(node, name),
+      // The names end with the time, so that the shell lists the oldest first.
+      ...(keep > 0
+        ? [
+            sh`set -- "$folder/"${name}-${digits}.sqlite.tar*
+while [ $# -gt ${keep} ]; do rm -f "$1"; shift; done`,
+          ]
+        : []),
+    ).text
+  }\n`;
+}
+
+const service = `# Written by fleet.
+[Unit]
+Description=Snapshot of the SQLite database of k3s
+
+[Service]
+Type=oneshot
+ExecStart=/bin/sh ${scheduledScript}
+Nice=10
+`;
+
+const job = {
+  name: 'fleet: snapshot of k3s',
+  job: `/bin/sh ${scheduledScript} 2> ${cronErrorFile} && rm -f ${cronErrorFile}`,
+};
+
+function wantedSchedule(
+  now: SnapshotSchedule,
+  script: string,
+  { timer, crontab }: CronSchedule,
+): SnapshotSchedule | { readonly because: string; readonly fix: string } {
+  if (now.manager === 'systemd') {
+    const text = `# Written by fleet.
+[Unit]
+Description=Snapshots of the SQLite database of k3s
+
+[Timer]
+${timer.join('\n')}
+Persistent=true
+
+[Install]
+WantedBy=timers.target
+`;
+    return { ...now, script, service, timer: text, enabled: true };
+  }
+  if (now.crontab === undefined)
+    return { because: 'it has neither systemd nor cron', fix: 'Install cron, and run fleet up again.' };
+  if (crontab === undefined) {
+    return {
+      because: 'cron cannot express etcd-snapshot-schedule-cron',
+      fix: 'Write it as five fields without a time zone.',
+    };
+  }
+  const [minute, hour, day, month, weekday] = crontab.split(' ');
+  const next = withJob(now.crontab, { ...job, minute, hour, day, month, weekday }, undefined);
+  return { ...now, script, crontab: next };
+}
+
+function isSame(one: SnapshotSchedule, other: SnapshotSchedule): boolean {
+  return (
+    one.script === other.script &&
+    one.service === other.service &&
+    one.timer === other.timer &&
+    one.enabled === other.enabled &&
+    one.crontab === other.crontab
+  );
+}
+
+function actionsFor(wanted: SnapshotSchedule, { settings }: K3sNodeView): readonly Action[] {
+  const script = rootFile(scheduledScript, wanted.script);
+  if (wanted.crontab !== undefined) return [script, writeCrontab(wanted.crontab)];
+  const unit = `${settings.systemdDir}/${scheduledUnit}`;
+  return [
+    script,
+    rootFile(`${unit}.service`, wanted.service, '0644'),
+    rootFile(`${unit}.timer`, wanted.timer, '0644'),
+    {
+      kind: 'run',
+      what: `start ${scheduledUnit}.timer`,
+      script: sh`systemctl enable --quiet ${scheduledUnit}.timer && systemctl restart ${scheduledUnit}.timer`,
+    },
+  ];
+}
+
+function writeCrontab(text: string): Action {
+  return {
+    kind: 'run',
+    what: 'write the crontab of root',
+    danger: 'none',
+    script: sh`printf %s ${text} | crontab -`,
+  };
+}
+
+function without({ schedule }: Seen, { settings }: K3sNodeView): Plan<Seen> {
+  const crontab =
+    schedule.crontab === undefined
+      ? undefined
+      : withJob(schedule.crontab, { ...job, state: 'absent' }, undefined);
+  const wanted = { ...schedule, script: '', service: '', timer: '', enabled: false, crontab };
+  if (isSame(wanted, schedule)) return unchanged('fleet schedules no snapshots here');
+  const unit = `${settings.systemdDir}/${scheduledUnit}`;
+  const stop: Action = {
+    kind: 'run',
+    what: `stop ${scheduledUnit}.timer`,
+    danger: 'none',
+    // systemd keeps the stamp of a persistent timer, by which a later timer of that name would catch up at once.
+    script: sh`systemctl disable --quiet --now ${scheduledUnit}.timer 2> /dev/null
+rm -f ${unit}.timer ${unit}.service /var/lib/systemd/timers/stamp-${scheduledUnit}.timer; systemctl daemon-reload`,
+  };
+  return change(
+    'fleet no longer schedules snapshots here',
+    [
+      crontab === undefined ? stop : writeCrontab(crontab),
+      { kind: 'remove', path: scheduledScript, danger: 'none' },
+      ...(crontab === undefined ? [] : [{ kind: 'remove', path: cronErrorFile, danger: 'none' } as const]),
+    ],
+    { after: { schedule: wanted } },
+  );
+}

@@ -1,0 +1,84 @@
+import { Type } from '@sinclair/typebox';
+import { hostName } from '../../ansible/facts/host-name.ts';
+import { flag, optional, text } from '../../ansible/steps/arguments.ts';
+import { ask } from '../../engine/fact.ts';
+import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
+import { apiReady } from '../facts/nodes.ts';
+import { type ServerData, serverData } from '../facts/server-data.ts';
+import { k3sNode, nodeNameOf } from '../node/node.ts';
+import { saveEtcd } from './etcd-copy.ts';
+import { snapshotFolderOf } from './snapshot-folder.ts';
+import { saveSqlite } from './sqlite-copy.ts';
+
+const args = Type.Object(
+  {
+    name: optional(text('The start of its name; k3s adds the node and the time. Default: `on-demand`.')),
+    required: optional(
+      flag(
+        'Whether it is an error if no snapshot can be taken (an external database, no API). Default: true.',
+      ),
+    ),
+  },
+  { additionalProperties: false },
+);
+
+/** Why there can be no snapshot of a datastore, and what to do instead; `undefined` for etcd and SQLite. */
+export function noSnapshots(
+  datastore: ServerData['datastore'],
+): { readonly because: string; readonly fix: string } | undefined {
+  switch (datastore) {
+    case 'etcd':
+    case 'sqlite':
+      return undefined;
+    case 'external':
+      return {
+        because: 'the cluster uses an external database, of which k3s takes no snapshots',
+        fix: 'Back it up with the tools of the database, together with server/token of any server: the data cannot be read without that token.',
+      };
+    case 'none':
+      return { because: 'the server has no cluster yet', fix: 'Create it first: fleet up.' };
+  }
+}
+
+export const k3sSnapshotStep = defineStep({
+  name: 'k3s_snapshot',
+  summary:
+    'There is a new snapshot of the cluster’s database in the snapshot folder of the server, and that of etcd also in its object store if it uses one.',
+  args,
+  examples: ['- k3s_snapshot: {name: before-migration}\n'],
+  look: (_args, host) => ({
+    hostName: ask(hostName),
+    data: ask(serverData(k3sNode(host).settings.k3sServerLocation)),
+    api: ask(apiReady),
+  }),
+  plan(seen, args, host) {
+    const node = k3sNode(host);
+    const isSqlite = seen.data.datastore === 'sqlite';
+    const hindrance =
+      noSnapshots(seen.data.datastore) ??
+      (seen.api === true || isSqlite
+        ? undefined
+        : { because: `the API of ${host.name} is not ready: ${seen.api}`, fix: 'See fleet status.' });
+    if (hindrance !== undefined) {
+      return args.required === false
+        ? unchanged(`no snapshot can be taken: ${hindrance.because}`)
+        : refuse(hindrance.because, hindrance.fix);
+    }
+    return change(
+      'a snapshot was requested',
+      [
+        {
+          kind: 'run',
+          what: `save ${isSqlite ? 'SQLite' : 'etcd'} to ${snapshotFolderOf(node)}${args.name === undefined ? '' : ` as ${args.name}-…`}`,
+          danger: 'none',
+          survives: true,
+          deadlineMs: 600_000,
+          script: isSqlite
+            ? saveSqlite(node, `${args.name ?? 'on-demand'}-${nodeNameOf(node, seen.hostName.inUse)}`)
+            : saveEtcd(node, args.name),
+        },
+      ],
+      { imperative: true, touches: ['k3s:snapshots:*'] },
+    );
+  },
+});

@@ -1,0 +1,56 @@
+import { type ShellScript, sh } from '../../core/shell.ts';
+import type { K3sNodeView } from '../node/node.ts';
+import { sqliteSuffix } from './rules/sqlite-snapshot.ts';
+import { k3sSetting, snapshotFolderOf } from './snapshot-folder.ts';
+
+/**
+ * How often the database is copied again because SQLite began its log anew meanwhile. With k3s idle, it does so about once a minute.
+ * Then k3s is paused for the copy.
+ */
+const attempts = 20;
+
+/**
+ * Saves SQLite as one file while k3s runs. k3s has no command for it, and few hosts have `sqlite3`.
+ *
+ * SQLite changes `state.db` only by moving pages there from its log, `state.db-wal`. So a database that was copied first and a log
+ * that was copied afterwards are consistent together, provided that SQLite did not begin the log anew in between: the log has every
+ * page that changed during the copy, and SQLite replays it when the copy is opened. A log that begins anew has other random numbers in its
+ * first 32 bytes. `state.db-shm` is made again from the log.
+ * @see https://www.sqlite.org/fileformat2.html#walformat
+ * @param prefix the name without the time, NAME-NODE
+ */
+export function saveSqlite(node: K3sNodeView, prefix: string): ShellScript {
+  const isCompressed = k3sSetting(node, 'etcd-snapshot-compress') === 'true';
+  return sh`set -e; umask 077
+db=${`${node.settings.k3sServerLocation}/server/db`} folder=${snapshotFolderOf(node)}
+mkdir -p "$folder"
+for old in "$folder"/.fleet-sqlite.*~; do
+  pid=\${old##*.}; [ ! -d "$old" ] || kill -0 "\${pid%?}" 2> /dev/null || rm -rf "$old"
+done
+work=$folder/.fleet-sqlite.$$~
+paused=
+trap '[ -z "$paused" ] || kill -CONT "$paused"; rm -rf "$work"' EXIT
+trap 'exit 1' HUP INT PIPE TERM
+failed() { echo "$(df -Pk "$folder" | awk 'NR == 2 { print $4 }') KiB are free in $folder" >&2; exit 1; }
+log() { if [ -s "$db/state.db-wal" ]; then head -c 32 "$db/state.db-wal" | sha256sum; else stat -c '%Y %s' "$db/state.db"; fi; }
+mkdir "$work" || failed
+left=${attempts}
+while :; do
+  before=$(log)
+  cp "$db/state.db" "$work/state.db" || failed
+  [ ! -e "$db/state.db-wal" ] || cp "$db/state.db-wal" "$work/state.db-wal" || failed
+  [ "$before" != "$(log)" ] || break
+  left=$((left - 1))
+  case $left in
+    0) paused=$(systemctl show -p MainPID --value k3s 2> /dev/null || pgrep -o -x 'k3s-server|k3s')
+      [ "\${paused:-0}" != 0 ] && kill -STOP "$paused" || paused= ;;
+    -3) echo 'SQLite changed during each copy' >&2; exit 1 ;;
+  esac
+done
+[ -z "$paused" ] || { kill -CONT "$paused"; paused=; }
+cd "$work"
+sha256sum state.db* > SHA256SUMS || failed
+tar ${isCompressed ? '-czf' : '-cf'} snapshot state.db* SHA256SUMS || failed
+sync snapshot 2> /dev/null || sync
+mv snapshot "$folder/"${prefix}"-$(date +%s)"${sqliteSuffix(isCompressed)}`;
+}

@@ -1,0 +1,72 @@
+import { isIPv6 } from 'node:net';
+import type { ClusterServices, ServedObject, ServedSpec } from '../../facts/cluster-services.ts';
+
+/** An Ingress or a service with a load balancer, and where users reach it. */
+export interface ServedAddress {
+  readonly kind: 'Ingress' | 'Service';
+  readonly namespace: string;
+  readonly name: string;
+  /** What to open: `https://shop.example.org`; `10.0.0.40:5432` for a port that is not of the web. */
+  readonly urls: readonly string[];
+  /** Addresses that the load balancer or the ingress controller has told; none while it has not. */
+  readonly addresses: readonly string[];
+}
+
+type Balancer = { readonly ingress?: readonly { readonly ip?: string; readonly hostname?: string }[] };
+
+/** In the order of their names. */
+export function servedAddresses({ objects }: ClusterServices): readonly ServedAddress[] {
+  const served = objects.flatMap((object): ServedAddress[] => {
+    const { kind, metadata, status } = object;
+    if (kind !== 'Ingress' && kind !== 'Service') return [];
+    const balancer = (status.loadBalancer ?? {}) as Balancer;
+    const addresses = (balancer.ingress ?? []).flatMap(({ ip, hostname }) => ip ?? hostname ?? []);
+    const urls = kind === 'Ingress' ? ingressUrls(object, addresses) : serviceUrls(object, addresses);
+    return [{ kind, namespace: metadata.namespace, name: metadata.name, urls, addresses }];
+  });
+  const nameOf = ({ namespace, name, kind }: ServedAddress): string => `${namespace}/${name} ${kind}`;
+  return served.sort((one, other) => (nameOf(one) < nameOf(other) ? -1 : 1));
+}
+
+/** An Ingress without a host answers at the address of its controller. */
+function ingressUrls(ingress: ServedObject, [address]: readonly string[]): readonly string[] {
+  const { rules } = ingress.spec;
+  const urls = (rules.length === 0 ? [{}] : rules).flatMap(({ host, http }: ServedSpec['rules'][number]) => {
+    const name = host || (address && inUrl(address));
+    if (name === undefined) return [];
+    return `${isEncrypted(ingress, host) ? 'https' : 'http'}://${name}${onlyPath(http?.paths ?? [])}`;
+  });
+  return [...new Set(urls)];
+}
+
+function isEncrypted({ spec, routerTls, entryPoints }: ServedObject, host = ''): boolean {
+  if (routerTls === 'true' || entryPoints === 'websecure') return true;
+  const covered = spec.tls.map(({ hosts = [] }) => hosts);
+  // A certificate for `*.example.org` covers one more label.
+  const names = [host, host.replace(/^[^.]+/, '*')];
+  return covered.some((hosts) => hosts.length === 0 || hosts.some((one) => names.includes(one)));
+}
+
+/** The path, if there is one that is no pattern. */
+function onlyPath(paths: readonly { readonly path?: string }[]): string {
+  const [first, ...more] = paths;
+  const path = first?.path ?? '/';
+  return more.length === 0 && path !== '/' && /^\/[\w./~-]+$/.test(path) ? path : '';
+}
+
+/** At the first address, because a service has each port at all of them. */
+function serviceUrls({ spec }: ServedObject, [address]: readonly string[]): readonly string[] {
+  if (address === undefined) return [];
+  return spec.ports.map(({ name = '', port, protocol = 'TCP', appProtocol }) => {
+    const at = `${inUrl(address)}:${port}`;
+    if (protocol !== 'TCP') return `${at}/${protocol.toLowerCase()}`;
+    const said = appProtocol ?? name;
+    if (port === 443 || /^(https|websecure)$/i.test(said)) return `https://${at.replace(/:443$/, '')}`;
+    if (port === 80 || /^(http|web)$/i.test(said)) return `http://${at.replace(/:80$/, '')}`;
+    return at;
+  });
+}
+
+function inUrl(address: string): string {
+  return isIPv6(address) ? `[${address}]` : address;
+}

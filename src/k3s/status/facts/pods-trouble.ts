@@ -1,0 +1,125 @@
+import { type ServedObject, secondsOf } from '../../facts/cluster-services.ts';
+
+/** Why a pod does not run, in words. */
+export interface PodTrouble {
+  readonly reason: string;
+  /** Whether something is wrong. Otherwise it is starting or has just started again. */
+  readonly isFault: boolean;
+  /** How long this has been so. */
+  readonly forS: number;
+}
+
+interface Ended {
+  readonly exitCode?: number;
+  readonly reason?: string;
+}
+
+interface Container {
+  readonly image?: string;
+  readonly restartCount?: number;
+  readonly state?: {
+    readonly waiting?: { readonly reason?: string; readonly message?: string };
+    readonly running?: { readonly startedAt?: string };
+    readonly terminated?: Ended;
+  };
+  readonly lastState?: { readonly terminated?: Ended };
+}
+
+interface PodStatus {
+  readonly phase?: string;
+  readonly reason?: string;
+  readonly message?: string;
+  readonly conditions?: readonly Readonly<Record<string, string>>[];
+  readonly initContainerStatuses?: readonly Container[];
+  readonly containerStatuses?: readonly Container[];
+}
+
+/** A container that failed counts as running after this time: most that cannot run end sooner. */
+const provenAfterS = 20;
+/** From this restart on, the next one is no accident. */
+const manyRestarts = 3;
+
+const usualWaits: ReadonlySet<string | undefined> = new Set([
+  undefined,
+  'ContainerCreating',
+  'PodInitializing',
+]);
+const pullFaults: ReadonlySet<string | undefined> = new Set([
+  'ErrImagePull',
+  'ImagePullBackOff',
+  'ErrImageNeverPull',
+  'ImageInspectError',
+  'RegistryUnavailable',
+]);
+
+/** `undefined` for a pod that runs. */
+export function podTrouble(pod: ServedObject, nowS: number): PodTrouble | undefined {
+  const status = pod.status as PodStatus;
+  const condition = (type: string): Readonly<Record<string, string>> | undefined =>
+    status.conditions?.find((one) => one.type === type);
+  const since = (from: number | undefined): number => Math.max(0, nowS - (from ?? pod.madeAtS));
+  const fault = (reason: string): PodTrouble => ({ reason, isFault: true, forS: since(undefined) });
+
+  if (status.phase === 'Failed')
+    return fault([status.reason ?? 'it has failed', status.message ?? []].flat().join(': '));
+  const scheduled = condition('PodScheduled');
+  if (scheduled?.status === 'False')
+    return fault(`no node takes it: ${withoutPreemption(scheduled.message ?? scheduled.reason ?? '')}`);
+
+  const containers = [...(status.initContainerStatuses ?? []), ...(status.containerStatuses ?? [])];
+  for (const { state = {}, lastState, image = '', restartCount = 0 } of containers) {
+    const { waiting, running, terminated } = state;
+    if (pullFaults.has(waiting?.reason))
+      return fault(`the image ${image} cannot be pulled${pullError(waiting?.message ?? '')}`);
+    const ended = terminated ?? lastState?.terminated;
+    const hasFailed = terminated !== undefined && terminated.exitCode !== 0;
+    if (waiting?.reason === 'CrashLoopBackOff' || hasFailed) return fault(endingOf(ended, restartCount));
+    if (!usualWaits.has(waiting?.reason))
+      return fault(`it cannot start: ${waiting?.message || waiting?.reason}`);
+    const runsForS = since(secondsOf(running?.startedAt));
+    const isProven = runsForS >= provenAfterS || ended === undefined || ended.exitCode === 0;
+    if (running !== undefined && !isProven)
+      return { reason: endingOf(ended, restartCount), isFault: restartCount >= manyRestarts, forS: runsForS };
+  }
+  const ready = condition('Ready');
+  if (ready?.status === 'True') return undefined;
+  const runs = status.containerStatuses?.every(({ state }) => state?.running !== undefined) === true;
+  if (runs)
+    return {
+      reason: 'it runs, but does not report that it is ready',
+      isFault: false,
+      forS: since(secondsOf(ready?.lastTransitionTime)),
+    };
+  return {
+    reason: startOf(pod, condition('PodReadyToStartContainers')),
+    isFault: false,
+    forS: since(undefined),
+  };
+}
+
+/** What a pod waits for that reports no fault. The scheduler gives it no node before its volumes are made. */
+function startOf(pod: ServedObject, sandbox: Readonly<Record<string, string>> | undefined): string {
+  if (pod.nodeName === '') return 'it waits for a node or for its volumes';
+  return sandbox?.status === 'False' ? 'it waits for its volumes or its network' : 'it is starting';
+}
+
+/** `0/3 nodes are available: 3 Insufficient memory. preemption: 0/3 nodes are available: …` */
+function withoutPreemption(message: string): string {
+  return message.replace(/\.? preemption: .*$/s, '').replace(/\.$/, '');
+}
+
+/** The cause at the end of a message that repeats the name of the image several times. */
+function pullError(message: string): string {
+  const at = message.lastIndexOf('dial tcp');
+  const cause = at === -1 ? /: ([^:]+)$/.exec(message)?.[1] : message.slice(at);
+  return cause === undefined ? '' : `: ${cause.trim()}`;
+}
+
+function endingOf(ended: Ended | undefined, restarts: number): string {
+  const { exitCode, reason } = ended ?? {};
+  const how =
+    reason === 'OOMKilled'
+      ? 'it needs more memory than its limit'
+      : `it ends${exitCode === undefined ? '' : ` with exit code ${exitCode}`}`;
+  return restarts === 0 ? how : `${how} (${restarts} restart${restarts === 1 ? '' : 's'})`;
+}

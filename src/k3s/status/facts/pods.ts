@@ -1,0 +1,182 @@
+import { jobLabel } from '../../charts/facts/helm-charts.ts';
+import type { ClusterServices, ServedObject } from '../../facts/cluster-services.ts';
+import { objectReady } from '../../rules/object-readiness.ts';
+import { type PodTrouble, podTrouble } from './pods-trouble.ts';
+
+/** A workload of which not all pods run, or a pod without one. */
+export interface NotRunning {
+  readonly kind: string;
+  readonly namespace: string;
+  readonly name: string;
+  /** How many pods are ready, and how many there should be; `undefined` if that is not known. */
+  readonly ready?: number;
+  readonly wanted?: number;
+  /** In words. */
+  readonly reason: string;
+  /** The node that is not ready, if that is the reason. */
+  readonly node?: string;
+  /** Whether it only starts, as each pod does that was just made or replaced. */
+  readonly isStarting: boolean;
+}
+
+/** A pod that needs longer than this has a problem, even if nothing says which. */
+const usualStartS = 60;
+
+const workloadKinds: ReadonlySet<string> = new Set(['Deployment', 'StatefulSet', 'DaemonSet']);
+
+/** What the state of a pod is judged by. */
+interface Now {
+  readonly nowS: number;
+  readonly unreadyNodes: ReadonlySet<string>;
+}
+
+/**
+ * What does not run, as `kubectl rollout status` sees it, with the reason of the pod that is worst off. Pods that have ended by themselves
+ * and those that are being replaced are no fault. Those in which k3s runs Helm are told with their charts.
+ * @param unreadyNodes names of nodes that are not ready
+ */
+export function podsNotRunning(
+  { objects, nowS }: ClusterServices,
+  unreadyNodes: ReadonlySet<string>,
+): readonly NotRunning[] {
+  const now = { nowS, unreadyNodes };
+  const workloads = new Map(
+    objects
+      .filter(({ kind }) => workloadKinds.has(kind))
+      .map((workload) => [keyOf({ ...workload.metadata, kind: workload.kind }), workload]),
+  );
+  const known = new Set(workloads.keys());
+  const groups = new Map<string, { readonly owner: Named; readonly pods: ServedObject[] }>();
+  for (const pod of objects) {
+    if (pod.kind !== 'Pod' || jobLabel in pod.metadata.labels) continue;
+    const owner = ownerOf(pod, known);
+    const group = groups.get(keyOf(owner)) ?? { owner, pods: [] };
+    group.pods.push(pod);
+    groups.set(keyOf(owner), group);
+  }
+  const incomplete = [...workloads].flatMap(
+    ([key, workload]) => ofWorkload(workload, groups.get(key)?.pods ?? [], now) ?? [],
+  );
+  const others = [...groups].flatMap(([key, { owner, pods }]): readonly NotRunning[] => {
+    const worst = known.has(key) ? undefined : worstOf(pods.filter(shouldRun), now);
+    return worst === undefined ? [] : [{ ...owner, ...worst }];
+  });
+  return [...incomplete, ...others].sort((one, other) => (keyOf(one) < keyOf(other) ? -1 : 1));
+}
+
+function ofWorkload(workload: ServedObject, pods: readonly ServedObject[], now: Now): NotRunning | undefined {
+  const worst = worstOf(pods.filter(isWanted), now);
+  if (worst === undefined && objectReady(updatedAsFarAsWanted(workload)) === true) return undefined;
+  const { kind, metadata, status, spec } = workload;
+  const isDaemon = kind === 'DaemonSet';
+  const ready = Number((isDaemon ? status.numberReady : status.readyReplicas) ?? 0);
+  const wanted = Number((isDaemon ? status.desiredNumberScheduled : spec.replicas) ?? 0);
+  const made = Number((isDaemon ? status.currentNumberScheduled : status.replicas) ?? 0);
+  const { namespace, name } = metadata;
+  return {
+    kind,
+    namespace,
+    name,
+    ready,
+    wanted,
+    ...(worst ?? withoutTrouble(workload, pods, wanted - made, now)),
+  };
+}
+
+type Why = Pick<NotRunning, 'reason' | 'node' | 'isStarting'>;
+
+/** Why a workload is not complete although none of its pods has a problem. */
+function withoutTrouble(
+  { status, madeAtS }: ServedObject,
+  pods: readonly ServedObject[],
+  missing: number,
+  { nowS, unreadyNodes }: Now,
+): Why {
+  const refused = status.conditions?.find((one) => one.type === 'ReplicaFailure' && one.status === 'True');
+  if (refused !== undefined)
+    return { reason: `its pods cannot be made: ${refused.message ?? 'ReplicaFailure'}`, isStarting: false };
+  const ending = pods.find(({ endsAtS }) => endsAtS !== undefined);
+  if (ending !== undefined) {
+    if (unreadyNodes.has(ending.nodeName)) return onNode(ending.nodeName);
+    const isLate = nowS - (ending.endsAtS ?? nowS) >= usualStartS;
+    return { reason: `the pod ${ending.metadata.name} has not ended yet`, isStarting: !isLate };
+  }
+  return missing > 0 && nowS - madeAtS >= usualStartS
+    ? { reason: 'its pods have not been made', isStarting: false }
+    : { reason: 'it is starting', isStarting: true };
+}
+
+/** Who updates pods only by hand, or only some of them, does not wait for the others. */
+function updatedAsFarAsWanted(workload: ServedObject): ServedObject {
+  const { spec, status } = workload;
+  const { type, rollingUpdate } = spec.updateStrategy;
+  if (spec.paused !== true && type !== 'OnDelete' && !rollingUpdate?.partition) return workload;
+  return {
+    ...workload,
+    status: {
+      ...status,
+      updatedReplicas: Math.max(Number(spec.replicas), Number(status.replicas ?? 0)),
+      updatedNumberScheduled: status.desiredNumberScheduled,
+    },
+  };
+}
+
+/** Why the pod that is worst off does not run: rather its own fault than that of its node. */
+function worstOf(pods: readonly ServedObject[], { nowS, unreadyNodes }: Now): Why | undefined {
+  const troubles = pods.flatMap((pod): readonly (PodTrouble & { readonly node?: string })[] => {
+    if (unreadyNodes.has(pod.nodeName)) return [{ ...onNode(pod.nodeName), isFault: true, forS: 0 }];
+    const trouble = podTrouble(pod, nowS);
+    return trouble === undefined ? [] : [trouble];
+  });
+  const [worst] = troubles.sort(
+    (one, other) =>
+      Number(other.isFault) - Number(one.isFault) ||
+      Number(one.node !== undefined) - Number(other.node !== undefined) ||
+      other.forS - one.forS,
+  );
+  if (worst === undefined) return undefined;
+  const { reason, node, isFault, forS } = worst;
+  return { reason, ...(node === undefined ? {} : { node }), isStarting: !isFault && forS < usualStartS };
+}
+
+function onNode(node: string): Why & { readonly node: string } {
+  return { reason: `the node ${node} is not ready`, node, isStarting: false };
+}
+
+/** Whether a pod of a workload counts: its controller replaces one that has failed or is being deleted. */
+function isWanted({ endsAtS, status }: ServedObject): boolean {
+  return endsAtS === undefined && status.phase !== 'Failed';
+}
+
+/** Whether a pod without a workload counts. One that may end, as those of a Job, has ended when it has failed. */
+function shouldRun({ endsAtS, status, restartPolicy }: ServedObject): boolean {
+  return endsAtS === undefined && (status.phase !== 'Failed' || restartPolicy === 'Always');
+}
+
+interface Named {
+  readonly kind: string;
+  readonly namespace: string;
+  readonly name: string;
+}
+
+function keyOf({ namespace, name, kind }: Named): string {
+  return `${namespace}/${name} ${kind}`;
+}
+
+/**
+ * What makes a pod: for one of a Deployment the Deployment, although its ReplicaSet stands between them.
+ * @param workloads by `keyOf`
+ */
+function ownerOf({ metadata }: ServedObject, workloads: ReadonlySet<string>): Named {
+  const { namespace, ownerReferences } = metadata;
+  const owner = ownerReferences.find(({ controller }) => controller === true);
+  const kind = String(owner?.kind ?? 'Pod');
+  const name = String(owner?.name ?? metadata.name);
+  // Its name ends with a hash of the pods' template.
+  const deployment = { kind: 'Deployment', namespace, name: name.replace(/-[^-]+$/, '') };
+  if (kind === 'ReplicaSet' && workloads.has(keyOf(deployment))) return deployment;
+  // A CronJob names its Jobs by the minute.
+  if (kind === 'Job') return { kind, namespace, name: name.replace(/-\d{8,}$/, '') };
+  // The kubelet makes static pods.
+  return kind === 'Node' ? { kind: 'Pod', namespace, name: metadata.name } : { kind, namespace, name };
+}

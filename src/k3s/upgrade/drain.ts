@@ -1,0 +1,162 @@
+import { Type } from '@sinclair/typebox';
+import { flag, optional } from '../../ansible/steps/arguments.ts';
+import type { Danger } from '../../engine/danger.ts';
+import { askEach } from '../../engine/fact.ts';
+import { change, defineStep, type Notice, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
+import { type BarePod, barePods } from '../facts/bare-pods.ts';
+import type { InUse } from '../facts/in-use.ts';
+import type { K3sNode } from '../facts/nodes.ts';
+import { withNode } from '../node/cluster-nodes.ts';
+import { drainScript } from '../node/drain-script.ts';
+import { type K3sNodeView, k3sNode } from '../node/node.ts';
+import { type NodesSeen, ownNode } from '../node/own-node.ts';
+import { askNodes, askRelease, askService } from '../node/questions.ts';
+import { unitName } from '../rules/paths.ts';
+import { compareVersions, type K3sVersion, parseVersion } from '../rules/version.ts';
+
+const args = Type.Object(
+  {
+    reboot: optional(
+      flag(
+        'Whether the node is about to reboot. Default false: the reason is an upgrade to the wanted release.',
+      ),
+    ),
+  },
+  { additionalProperties: false },
+);
+
+interface Seen extends NodesSeen {
+  readonly service: InUse;
+  /** Absent before a reboot. */
+  readonly wanted?: K3sVersion;
+  /** By server. Asked only if `drain_force` lets them be deleted. */
+  readonly barePods: ReadonlyMap<string, readonly BarePod[] | undefined>;
+}
+
+/** The mark of a drain whose reason is no release. */
+const forReboot = 'reboot';
+
+/**
+ * Kubernetes requires a drain before the minor version of a kubelet changes. During other restarts pods keep running.
+ * The same request that cordons the node also marks it, so that the next run uncordons only what fleet has cordoned.
+ * @see https://kubernetes.io/docs/tasks/administer-cluster/kubeadm/upgrading-linux-nodes/
+ */
+export const k3sDrainStep = defineStep<typeof args, Seen>({
+  name: 'k3s_drain',
+  summary:
+    'Before an upgrade or a reboot the node is cordoned and its pods are evicted, according to their PodDisruptionBudgets and the variable drain.',
+  args,
+  examples: ['- k3s_drain:\n', '- k3s_drain:\n    reboot: true\n'],
+  alters: ['nodes'],
+  look(args, host) {
+    const node = k3sNode(host);
+    return {
+      ...askNodes(node),
+      service: askService(node),
+      ...(args.reboot === true ? {} : { wanted: askRelease(node) }),
+      barePods: askEach(node.settings.drainForce ? node.servers : [], barePods),
+    };
+  },
+  plan(seen, _args, host): Plan<Seen> {
+    const node = k3sNode(host);
+    const { wanted } = seen;
+    if (seen.service.state !== 'active') return unchanged(`${unitName(node.role)} does not run`);
+    const { name, server, answer, own } = ownNode(node, host, seen);
+    const nodes = answer !== undefined && 'nodes' in answer ? answer.nodes : [];
+    if (own === undefined) return unchanged(`the cluster has no node ${name}`);
+    const kept = whyPodsStay(node, own, nodes, wanted);
+    if (kept !== undefined) return unchanged(kept);
+    if (node.servers.length === 0) return unchangedBut('only a server can drain it', notDrained(name));
+    const cordons = !own.unschedulable;
+    const purpose = wanted?.text ?? forReboot;
+    const lost = (seen.barePods.get(server) ?? []).filter((pod) => pod.node === name);
+    return change(
+      wanted === undefined
+        ? 'its pods move before it reboots'
+        : `${own.version} runs, ${wanted.text} is wanted`,
+      [
+        {
+          kind: 'run',
+          what: `drain ${name}`,
+          danger: 'interrupts',
+          host: server === host.name ? undefined : server,
+          deadlineMs: (node.settings.drainTimeoutS + 60) * 1000,
+          script: drainScript(node, name, purpose, cordons),
+        },
+      ],
+      {
+        ...(lost.length === 0 ? {} : { warning: losesPods(name, lost), dangers: [podsLost(name, lost)] }),
+        after: {
+          nodes: withNode(seen.nodes, {
+            ...own,
+            unschedulable: true,
+            cordonedByFleet: cordons || own.cordonedByFleet,
+            drainedFor: purpose,
+          }),
+        },
+      },
+    );
+  },
+});
+
+/** No controller creates these pods again. */
+export function podsLost(node: string, pods: readonly BarePod[]): Danger {
+  return {
+    kind: 'removes',
+    what: `delete ${pods.map(({ name }) => name).join(', ')} of ${node} for good`,
+    cluster: true,
+  };
+}
+
+function notDrained(node: string): Notice {
+  return {
+    code: 'NEEDS_SERVER',
+    message: `fleet cannot drain ${node}, because the inventory has no server: its pods are not moved first`,
+    fix: `Drain it before, where the servers are managed: kubectl drain ${node} --ignore-daemonsets, and afterwards kubectl uncordon ${node}. drain: never turns this warning off.`,
+  };
+}
+
+function losesPods(node: string, pods: readonly BarePod[]): Notice {
+  return {
+    code: 'DRAIN_DELETES_PODS',
+    message: `draining ${node} deletes ${pods.map(({ name }) => name).join(', ')} for good: no controller creates them again`,
+    fix: 'Give them a Deployment or another controller, or set drain_force: false.',
+  };
+}
+
+/**
+ * Why a node is not drained; `undefined` if it must be.
+ * @param wanted the release of an upgrade; `undefined` before a reboot, which ends all pods
+ */
+function whyPodsStay(
+  node: K3sNodeView,
+  own: K3sNode,
+  nodes: readonly K3sNode[],
+  wanted: K3sVersion | undefined,
+): string | undefined {
+  const { drain } = node.settings;
+  if (drain === 'never') return 'drain is off';
+  if ((drain === 'servers' || drain === 'agents') && drain !== `${node.role}s`)
+    return `drain: ${drain} does not include ${node.role}s`;
+  const kept = wanted === undefined ? undefined : whyPodsSurvive(drain, parseVersion(own.version), wanted);
+  if (kept !== undefined) return kept;
+  const purpose = wanted?.text ?? forReboot;
+  if (own.unschedulable && own.drainedFor === purpose) return `it has been drained for ${purpose}`;
+  if (!own.ready) return `${own.name} is not Ready, so that its kubelet could not end the pods`;
+  if (node.servers.length === 0) return own.unschedulable ? 'it is cordoned' : undefined;
+  if (!nodes.some((other) => other.name !== own.name && other.ready && !other.unschedulable))
+    return 'no other node can take its pods';
+  return undefined;
+}
+
+function whyPodsSurvive(
+  drain: K3sNodeView['settings']['drain'],
+  running: K3sVersion | undefined,
+  wanted: K3sVersion,
+): string | undefined {
+  if (running === undefined || compareVersions(running, wanted) === 0)
+    return `${running?.text ?? 'an unknown release'} runs`;
+  return drain === 'minor' && running.major === wanted.major && running.minor === wanted.minor
+    ? 'pods keep running during a patch upgrade'
+    : undefined;
+}

@@ -1,0 +1,57 @@
+import { type Static, type TUnsafe, Type } from '@sinclair/typebox';
+import { anything, optional } from '../../ansible/steps/arguments.ts';
+import type { Place } from '../../core/errors.ts';
+import { defineStep, type Plan, refuse } from '../../engine/step.ts';
+import { binaryPath } from '../rules/paths.ts';
+import { rejectedFolder } from './rollback.ts';
+
+/** The content of `ansible_failed_result.error` in a `rescue`. */
+interface FailedAs {
+  readonly code: string;
+  readonly message: string;
+  readonly fix?: string;
+  readonly step?: string;
+  readonly where?: Place;
+}
+
+const args = Type.Object(
+  {
+    error: anything('What failed: `ansible_failed_result.error`.') as TUnsafe<FailedAs>,
+    rollback: optional(anything('The result of k3s_rollback from `register`.')),
+  },
+  { additionalProperties: false },
+);
+
+/** The last step of a `rescue`: the host has failed, even if it was rolled back. */
+export const k3sFailedStep = defineStep<typeof args, Record<never, never>>({
+  name: 'k3s_failed',
+  summary:
+    'The host fails with the error of the block. If k3s_rollback restored something, the error names it.',
+  args,
+  examples: [
+    `- k3s_failed:
+    error: "{{ ansible_failed_result.error }}"
+    rollback: "{{ rollback }}"
+`,
+  ],
+  look: () => ({}),
+  plan(_seen, { error, rollback }: Static<typeof args>): Plan<Record<never, never>> {
+    const { changed, put_back: paths, version } = (rollback ?? {}) as Readonly<Record<string, unknown>>;
+    const fix = error.fix ?? 'Correct what the message names, then run the same command again.';
+    const origin = {
+      step: error.step,
+      where: error.where,
+    };
+    if (changed !== true || !Array.isArray(paths))
+      return { ...refuse(error.message, fix, error.code), origin };
+    const hasRejected = paths.some((path) => path !== binaryPath);
+    return {
+      ...refuse(
+        `the change failed and was rolled back: ${String(version)} runs here again as before, and its node is Ready. Put back: ${paths.join(', ')}.\nWhat failed: ${error.message}`,
+        `Correct the inventory and run the same command again.${hasRejected ? ` The rejected configuration is in ${rejectedFolder} on the host.` : ''}`,
+        'ROLLED_BACK',
+      ),
+      origin,
+    };
+  },
+});

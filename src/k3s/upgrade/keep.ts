@@ -1,0 +1,78 @@
+import { sh } from '../../core/shell.ts';
+import { ask } from '../../engine/fact.ts';
+import { change, unchanged } from '../../engine/step.ts';
+import { imagesFolderOf } from '../airgap/needs.ts';
+import { forgetOtherImages } from '../facts/images.ts';
+import { configPartsFolder, kept, keptPaths } from '../facts/kept.ts';
+import { nodeStep } from '../node/node-step.ts';
+import { askService } from '../node/questions.ts';
+import { binaryPath, fleetFolder, keptFolder, type Role, unitName } from '../rules/paths.ts';
+import { versionFilter } from '../rules/version-line.ts';
+
+/** Copies the files only while the service runs and has read all of them. */
+export const k3sKeepStep = nodeStep({
+  name: 'k3s_keep',
+  onlyFiles: true,
+  summary:
+    'The binary, configuration, unit and environment with which k3s runs well are saved on the node, where only root can read them. k3s_rollback can restore them.',
+  look: (node) => ({
+    service: askService(node),
+    kept: ask(kept(node.role, node.settings.systemdDir)),
+  }),
+  plan(seen, node) {
+    const { role, settings } = node;
+    const { service } = seen;
+    const unit = unitName(role);
+    if (service.state !== 'active') return unchanged(`${unit} is ${service.state}`);
+    if (service.newerThanStart.length > 0) return unchanged(`${unit} has not read all files on disk yet`);
+    const readAnew = service.readAnew ?? [];
+    const differs = [...new Set([...(seen.kept?.differs ?? []), ...readAnew])];
+    // A deleted file has no timestamp to compare. If the process is still the same one, it runs with the saved files.
+    const isTheKept = service.invocation !== '' && seen.kept?.invocation === service.invocation;
+    if (seen.kept !== undefined && (differs.length === 0 || (isTheKept && readAnew.length === 0)))
+      return unchanged('the working files are saved');
+    return change(
+      seen.kept === undefined ? 'nothing is saved yet' : `${differs.join(', ')} changed since the last save`,
+      [
+        {
+          kind: 'run',
+          what: `save the files that ${unit} runs well with in ${keptFolder}`,
+          danger: 'none',
+          script: keepScript(role, settings.systemdDir, service.invocation, imagesFolderOf(node)),
+        },
+      ],
+      {
+        after: {
+          service: { ...service, readAnew: [] },
+          kept: { version: seen.kept?.version ?? '', invocation: service.invocation, differs: [] },
+        },
+      },
+    );
+  },
+});
+
+/**
+ * Uses two folders in turn, and a file with the name of the valid one that is replaced by rename, so that there is
+ * always one complete set. The binary is a hard link if the file system allows it: this needs no space, and keeps the
+ * old file when a new one is renamed over it. The image archives of earlier releases are then removed.
+ */
+function keepScript(role: Role, systemdFolder: string, invocation: string, imagesFolder: string) {
+  return sh`set -e; umask 077
+kept=${keptFolder}
+[ -d ${fleetFolder} ] || mkdir -p -m 0755 ${fleetFolder}
+mkdir -p "$kept"; chown 0:0 "$kept"; chmod 0700 "$kept"
+old=$(cat "$kept/current" 2> /dev/null || true); slot=a; [ "$old" != a ] || slot=b
+to="$kept/$slot"; rm -rf "$to"; mkdir -p "$to/files"
+ln "$(readlink -f ${binaryPath})" "$to/k3s" 2> /dev/null || cp -p ${binaryPath} "$to/k3s"
+for path in ${keptPaths(role, systemdFolder)} ${configPartsFolder}/*; do
+  if [ -f "$path" ]; then mkdir -p "$to/files\${path%/*}"; cp -p "$path" "$to/files$path"; fi
+done
+[ ! -d ${configPartsFolder} ] || { mkdir -p "$to/files"${configPartsFolder}; touch -r ${configPartsFolder} "$to/files"${configPartsFolder}; }
+"$to/k3s" --version 2> /dev/null | ${versionFilter} > "$to/version"
+printf '%s\n' ${invocation} > "$to/invocation"; echo ${role} > "$to/role"
+find "$to" -exec sync {} + 2> /dev/null || sync
+printf '%s\n' "$slot" > "$kept/current.new"; sync "$kept/current.new" 2> /dev/null || sync
+mv -f "$kept/current.new" "$kept/current"
+[ -z "$old" ] || rm -rf "\${kept:?}/$old"
+${forgetOtherImages(imagesFolder, sh`"$(cat "$to/version")"`)}`;
+}

@@ -1,0 +1,145 @@
+import { Type } from '@sinclair/typebox';
+import { optional, text } from '../../ansible/steps/arguments.ts';
+import { type ShellScript, sh } from '../../core/shell.ts';
+import type { Action } from '../../engine/action.ts';
+import { ask } from '../../engine/fact.ts';
+import { change, defineStep, type Plan, unchanged } from '../../engine/step.ts';
+import type { Answer } from '../../ssh/connection.ts';
+import { imagesFolderOf } from '../airgap/needs.ts';
+import { putBackImages } from '../facts/images.ts';
+import type { InUse } from '../facts/in-use.ts';
+import { configPartsFolder, type Kept, kept } from '../facts/kept.ts';
+import { ownFileFunctions, readRecord } from '../facts/own-files.ts';
+import { k3sNode, nodeNameOf } from '../node/node.ts';
+import type { NodesSeen } from '../node/own-node.ts';
+import { askNodes, askService } from '../node/questions.ts';
+import { nodeIsReady, readinessWaits, serverToAsk, withReadyNode } from '../node/readiness.ts';
+import { startAction, startWait } from '../node/service.ts';
+import { binaryPath, configFolder, formerAgentUnit, keptFolder, unitName } from '../rules/paths.ts';
+
+interface Seen extends NodesSeen {
+  readonly service: InUse;
+  readonly kept: Kept | undefined;
+}
+
+const args = Type.Object(
+  {
+    failure: optional(text('The reason for the rollback. It is also reported if the rollback fails.')),
+  },
+  { additionalProperties: false },
+);
+
+/** The rejected configuration stays here for inspection. */
+export const rejectedFolder = `${keptFolder}/rejected`;
+
+/**
+ * For the `rescue` of a block that changes a node: restores the last working files, restarts k3s and waits until it is
+ * ready.
+ */
+export const k3sRollbackStep = defineStep<typeof args, Seen>({
+  name: 'k3s_rollback',
+  summary:
+    'If the node does not run well with the files on disk, those that k3s_keep saved are restored, and the step waits until the node is Ready (and its etcd member votes). Nothing changes if the node runs well or nothing is saved.',
+  args,
+  examples: ['- k3s_rollback:\n', '- k3s_rollback:\n    failure: "{{ ansible_failed_result.msg }}"\n'],
+  look(_args, host) {
+    const node = k3sNode(host);
+    return {
+      service: askService(node),
+      kept: ask(kept(node.role, node.settings.systemdDir)),
+      ...askNodes(node),
+    };
+  },
+  plan(seen, { failure }, host): Plan<Seen> {
+    const node = k3sNode(host);
+    const { service } = seen;
+    const name = nodeNameOf(node, seen.hostName.inUse);
+    if (seen.kept === undefined) return unchanged('nothing is saved, because k3s never ran well here');
+    const { differs, version, invocation } = seen.kept;
+    if (differs.length === 0) return unchanged('the files on disk are the saved ones');
+    const answer = seen.nodes.get(serverToAsk(node, host.name, seen.nodes));
+    const isReady = nodeIsReady(node, name, answer, false, service);
+    if (service.state === 'active' && service.newerThanStart.length === 0 && isReady === true)
+      return unchanged(`${name} runs well with the files on disk`);
+    // The process that ran well when the files were saved still has all of them in memory.
+    const restarts = service.state !== 'active' || service.invocation !== invocation;
+    const putBack: Action = {
+      kind: 'run',
+      what: `put back what ran well before (${version})`,
+      danger: 'none',
+      script: sh`${putBackScript(differs, restarts)}
+[ ! -e ${formerAgentUnit} ] || systemctl enable --quiet k3s-node.service
+${putBackImages(imagesFolderOf(node), version)}`,
+    };
+    return change(
+      `${name} ran well before ${differs.join(', ')} changed`,
+      restarts
+        ? [
+            putBack,
+            startAction(unitName(node.role), true),
+            afterFailure(startWait(node, service), failure),
+            ...readinessWaits(node, host.name, seen.hostName.inUse, seen.nodes).map((wait) =>
+              afterFailure(wait, failure),
+            ),
+          ]
+        : [putBack],
+      {
+        touches: ['file:*', 'content:*', 'digest:*', 'k3s:binary', 'k3s:installation:*', 'k3s:images:*'],
+        after: {
+          service: { ...service, state: 'active', newerThanStart: [] },
+          kept: { ...seen.kept, differs: [] },
+          nodes: withReadyNode(node, name, seen.nodes),
+        },
+        result: () => ({ put_back: differs, version }),
+      },
+    );
+  },
+});
+
+/** Adds the original failure to the error of a wait, and not to the lines that are shown while waiting. */
+function afterFailure(wait: Action, failure: string | undefined): Action {
+  if (wait.kind !== 'wait' || failure === undefined) return wait;
+  const { evidence } = wait;
+  const what = `${wait.what} as before the change`;
+  if (evidence === undefined) return { ...wait, what };
+  const parse = (answer: Answer) =>
+    `${evidence.parse(answer)}\nthe change had failed: ${failure.split('\n')[0]}`;
+  return { ...wait, what, evidence: { ...evidence, parse } };
+}
+
+/**
+ * @param anew gives the files a new timestamp, so that k3s is restarted even if this run is interrupted; otherwise they
+ * keep their timestamps, because the running process has read them
+ */
+function putBackScript(paths: readonly string[], anew: boolean): ShellScript {
+  const files = paths.filter((path) => path !== binaryPath);
+  return sh`${ownFileFunctions}
+${readRecord}
+set -e; umask 077
+kept=${keptFolder}; from="$kept/$(cat "$kept/current")"; rejected=${rejectedFolder}
+rm -rf "$rejected"; mkdir "$rejected"
+for path in ${files}; do
+  if [ -f "$path" ]; then mkdir -p "$rejected\${path%/*}"; cp -p "$path" "$rejected$path"; fi
+  case $path in ${configPartsFolder}/*) kind_of drop_ins "\${path##*/}" ;; ${configFolder}/*) kind_of settings "\${path##*/}" ;; *) kind=file ;; esac
+  # The next rollback deletes the copy above, so that a file or link of the user stays beside its place, where k3s does not read it.
+  if [ -L "$path" ] || { [ -e "$path" ] && [ "$kind" != file ] && ! is_recorded "$path"; }; then
+    cp -Pp "$path" "$path.rejected-$(date +%s)"
+  fi
+  if [ -f "$from/files$path" ]; then
+    mkdir -p "\${path%/*}"; temporary="\${path%/*}/.fleet-kept~"
+    cp -p "$from/files$path" "$temporary"; ${anew ? sh`touch "$temporary"` : sh`:`}
+    sync "$temporary" 2> /dev/null || sync
+    mv -f "$temporary" "$path"
+  else rm -f "$path"; fi
+done
+if [ -d "$from/files"${configPartsFolder} ]; then touch -r "$from/files"${configPartsFolder} ${configPartsFolder} 2> /dev/null || true; fi
+${
+  paths.includes(binaryPath)
+    ? sh`temporary=${`${binaryPath.slice(0, binaryPath.lastIndexOf('/'))}/.fleet-kept~`}; rm -f "$temporary"
+ln "$from/k3s" "$temporary" 2> /dev/null || cp -p "$from/k3s" "$temporary"
+${anew ? sh`touch "$temporary"` : sh`:`}
+sync "$temporary" 2> /dev/null || sync
+mv -f "$temporary" ${binaryPath}`
+    : sh`:`
+}`;
+}

@@ -1,0 +1,192 @@
+import { describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
+import { Secret } from '../../../src/core/secret.ts';
+import type { HostView } from '../../../src/engine/step.ts';
+import { clustersOf } from '../../../src/k3s/inventory/cluster.ts';
+import { uniqueName } from '../../../src/k3s/inventory/own-names.ts';
+import { k3sKubeconfigStep } from '../../../src/k3s/kubeconfig/kubeconfig.ts';
+import { mergeKubeconfig } from '../../../src/k3s/kubeconfig/rules/kubeconfig.ts';
+import { type AnyPlan, decided, nodesOf, settled } from '../rules/inventory-of.ts';
+
+/** As k3s writes it on a server of the cluster with this CA. */
+const remote = (ca: string) =>
+  new Map([
+    [
+      's1',
+      new Secret(`apiVersion: v1
+clusters: [{name: default, cluster: {server: 'https://127.0.0.1:6443', certificate-authority-data: ${ca}}}]
+users: [{name: default, user: {client-key-data: ${ca}}}]
+`),
+    ],
+  ]);
+const ours = remote('T1VSUw==');
+
+/** A kubeconfig with these contexts: the name, the address and the CA of each. */
+const kubeconfigOf = (...contexts: [name: string, address: string, ca: string][]): string =>
+  contexts.reduce<string | undefined>(
+    (text, [name, address, ca]) =>
+      mergeKubeconfig(text, {
+        name,
+        cluster: { server: `https://${address}:6443`, 'certificate-authority-data': ca },
+        user: { 'client-key-data': ca },
+      }),
+    undefined,
+  ) ?? '';
+
+const path = '/me/config';
+const localOf = (text?: string) => ({ path, text: text === undefined ? undefined : new Secret(text) });
+
+/** What the plan saves if the file has this text by then. */
+function saved(plan: AnyPlan, now: string): string {
+  const [save] = plan.verdict === 'change' ? plan.actions : [];
+  if (save?.kind !== 'save' || typeof save.content !== 'function')
+    throw new Error(`nothing is saved: ${plan.verdict}`);
+  return save.content(new Secret(now)).reveal();
+}
+
+/** The CA to which each context leads. */
+function leadsTo(text: string): Readonly<Record<string, string>> {
+  const { contexts, clusters } = parse(text);
+  return Object.fromEntries(
+    contexts.map(({ name, context }: { name: string; context: { cluster: string } }) => [
+      name,
+      clusters.find((one: { name: string }) => one.name === context.cluster).cluster[
+        'certificate-authority-data'
+      ],
+    ]),
+  );
+}
+
+const ownNameOf = ({ fleet }: HostView): string =>
+  clustersOf(fleet).map((one) => uniqueName(fleet, one))[0] ?? '';
+const hostWith = async (vars: object = {}): Promise<HostView> =>
+  (await nodesOf({ vars: { kubeconfig: path, ...vars } }))('s1');
+
+describe('a cluster without a cluster_context', () => {
+  const theirs = kubeconfigOf(['k3s-ansible', '10.9.9.9', 'VEhFSVJT']);
+
+  it('is called after its inventory if another one has the usual name, and is found again', async () => {
+    const host = await hostWith();
+    const own = ownNameOf(host);
+    const seen = { remote: ours, local: localOf(theirs) };
+    const plan = decided(k3sKubeconfigStep, seen, host);
+    expect(plan).toMatchObject({
+      warning: {
+        code: 'CONTEXT_NAMED',
+        message: expect.stringMatching(
+          `k3s-ansible in ${path} belongs to .*10\\.9\\.9\\.9.* is called ${own}$`,
+        ),
+      },
+    });
+    const text = saved(plan, theirs);
+    expect(leadsTo(text)).toEqual({ 'k3s-ansible': 'VEhFSVJT', [own]: 'T1VSUw==' });
+    expect(settled(k3sKubeconfigStep, seen, host)).toMatchObject({
+      verdict: 'unchanged',
+      because: `${path} has the context ${own}`,
+    });
+    // Also when the other one is gone.
+    const alone = kubeconfigOf([own, '10.0.0.1', 'T1VSUw==']);
+    expect(decided(k3sKubeconfigStep, { remote: ours, local: localOf(alone) }, host).verdict).toBe(
+      'unchanged',
+    );
+  });
+
+  it('leaves a context alone that its user made for it through another address', async () => {
+    const host = await hostWith();
+    const before = kubeconfigOf([ownNameOf(host), 'vpn', 'T1VSUw==']);
+    const text = saved(decided(k3sKubeconfigStep, { remote: ours, local: localOf(before) }, host), before);
+    expect(leadsTo(text)).toEqual({ [ownNameOf(host)]: 'T1VSUw==', 'k3s-ansible': 'T1VSUw==' });
+    expect(text).toContain('https://vpn:6443');
+  });
+
+  it('decides anew if another run has taken the usual name in the meantime', async () => {
+    const plan = decided(k3sKubeconfigStep, { remote: ours, local: localOf() }, await hostWith());
+    expect(() => saved(plan, theirs)).toThrow(expect.objectContaining({ code: 'CHANGED_MEANWHILE' }));
+  });
+
+  it.each([
+    ['keeps the usual name that it has, at whatever address', '10.0.0.77', 'T1VSUw==', 'other values'],
+    ['replaces what an earlier installation left at its address', '10.0.0.1', 'QkVGT1JF', 'another CA'],
+  ])('%s', async (_what, address, ca, because) => {
+    const before = kubeconfigOf(['k3s-ansible', address, ca]);
+    const plan = decided(k3sKubeconfigStep, { remote: ours, local: localOf(before) }, await hostWith());
+    expect(plan).not.toHaveProperty('warning');
+    expect(plan).toHaveProperty('because', expect.stringContaining(because));
+    expect(leadsTo(saved(plan, before))).toEqual({ 'k3s-ansible': 'T1VSUw==' });
+  });
+
+  it('is removed by a reset under the name that it has', async () => {
+    const host = await hostWith();
+    const both = kubeconfigOf(
+      ['k3s-ansible', '10.9.9.9', 'VEhFSVJT'],
+      [ownNameOf(host), '10.0.0.1', 'T1VSUw=='],
+    );
+    const seen = { remote: ours, local: localOf(both) };
+    const plan = decided(k3sKubeconfigStep, seen, host, { state: 'absent' });
+    expect(leadsTo(saved(plan, both))).toEqual({ 'k3s-ansible': 'VEhFSVJT' });
+    expect(settled(k3sKubeconfigStep, seen, host, { state: 'absent' }).verdict).toBe('unchanged');
+  });
+
+  it('is found in the second file of KUBECONFIG, too', async () => {
+    const host = await hostWith();
+    const files = [
+      { path: '/me/work', text: new Secret(theirs) },
+      { path: '/me/lab', text: new Secret(kubeconfigOf([ownNameOf(host), '10.0.0.1', 'T1VSUw=='])) },
+    ];
+    const local = { ...localOf(theirs), path: '/me/work', currentElsewhere: true, files };
+    expect(decided(k3sKubeconfigStep, { remote: ours, local }, host)).toMatchObject({
+      verdict: 'unchanged',
+      because: expect.stringContaining('/me/lab'),
+    });
+  });
+});
+
+describe('a cluster_context that belongs to another cluster', () => {
+  const theirs = kubeconfigOf(['home', '10.9.9.9', 'VEhFSVJT']);
+
+  it.each([
+    ['its context', theirs, 'home'],
+    [
+      'the user of its context',
+      theirs.replace('- name: home\n    context', '- name: work\n    context'),
+      'work',
+    ],
+  ])('is refused, and both are named: %s', async (_what, text, context) => {
+    const host = await hostWith({ cluster_context: 'home' });
+    expect(decided(k3sKubeconfigStep, { remote: ours, local: localOf(text) }, host)).toMatchObject({
+      verdict: 'refuse',
+      code: 'CONTEXT_TAKEN',
+      because: expect.stringMatching(
+        `context ${context} in ${path} .*10\\.9\\.9\\.9:6443.*10\\.0\\.0\\.1:6443`,
+      ),
+      fix: expect.stringContaining(`kubectl config delete-context ${context} --kubeconfig ${path}`),
+    });
+  });
+
+  it('is refused before a new cluster is installed', async () => {
+    const check = async (address: string) =>
+      decided(
+        k3sKubeconfigStep,
+        { remote: new Map([['s1', undefined]]), local: localOf(kubeconfigOf(['home', address, 'VEhFSVJT'])) },
+        await hostWith({ cluster_context: 'home' }),
+        { state: 'free' },
+      );
+    expect(await check('10.9.9.9')).toMatchObject({ verdict: 'refuse', code: 'CONTEXT_TAKEN' });
+    expect((await check('10.0.0.1')).verdict, 'left by an earlier installation').toBe('unchanged');
+  });
+
+  it('is not overwritten either if it was added in the meantime', async () => {
+    const host = await hostWith({ cluster_context: 'home' });
+    const plan = decided(k3sKubeconfigStep, { remote: ours, local: localOf() }, host);
+    expect(() => saved(plan, theirs)).toThrow(expect.objectContaining({ code: 'CONTEXT_TAKEN' }));
+  });
+
+  it('is free again after the command that the refusal names', async () => {
+    const host = await hostWith({ cluster_context: 'home' });
+    // kubectl config delete-context leaves the cluster and the user.
+    const left = theirs.replace(/contexts:\n(?: .*\n)+/, 'contexts: []\n');
+    expect(left).toContain('VEhFSVJT');
+    const plan = decided(k3sKubeconfigStep, { remote: ours, local: localOf(left) }, host);
+    expect(leadsTo(saved(plan, left))).toEqual({ home: 'T1VSUw==' });
+  });
+});

@@ -1,0 +1,268 @@
+import { describe, expect, it } from 'vitest';
+import { sha256Of } from '../../../src/ansible/facts/file.ts';
+import { Secret } from '../../../src/core/secret.ts';
+import { sh } from '../../../src/core/shell.ts';
+import type { AirgapFile } from '../../../src/k3s/facts/airgap-folder.ts';
+import type { InstalledBinary } from '../../../src/k3s/facts/binary.ts';
+import type { InUse } from '../../../src/k3s/facts/in-use.ts';
+import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
+import { k3sBinaryStep } from '../../../src/k3s/node/binary.ts';
+import { mustParseVersion, parseVersion } from '../../../src/k3s/rules/version.ts';
+import { k3sStageStep } from '../../../src/k3s/upgrade/stage.ts';
+import { runIn } from '../../ansible/steps/here.ts';
+import {
+  actionsIn,
+  clusterToken,
+  decided,
+  type Nodes,
+  nodesOf,
+  scriptsIn,
+  settled,
+} from '../rules/inventory-of.ts';
+
+const running: InUse = {
+  state: 'active',
+  enabled: true,
+  invocation: '1',
+  newerThanStart: [],
+};
+const none: ServerData = { datastore: 'none', token: undefined, running: false };
+const member: ServerData = {
+  datastore: 'etcd',
+  token: new Secret(clusterToken),
+  running: true,
+};
+const file = (name: string): AirgapFile => ({ name, path: `/srv/airgap/${name}`, sizeBytes: 1 });
+
+interface Case {
+  readonly on?: string;
+  readonly nodes?: Nodes;
+  readonly version?: string;
+  /** The staged binary. */
+  readonly staged?: string;
+  readonly machine?: string;
+  readonly broken?: string;
+  readonly wanted?: string;
+  readonly airgap?: readonly AirgapFile[];
+  readonly data?: ServerData;
+}
+
+async function planned({
+  on = 's1',
+  nodes = {},
+  version,
+  staged,
+  machine = 'x86_64',
+  broken,
+  wanted = 'v1.33.4+k3s1',
+  airgap = [],
+  data = none,
+}: Case) {
+  const installed: InstalledBinary = {
+    machine,
+    version: version === undefined ? undefined : parseVersion(version),
+    broken,
+  };
+  const view = (await nodesOf(nodes))(on);
+  const beside = new Map(staged === undefined ? [] : [[stagedFrom, parseVersion(staged)] as const]);
+  const needs = { installed, staged: beside, wanted: mustParseVersion(wanted), airgap, data };
+  const all = { ...needs, inUse: running };
+  return {
+    plan: decided(k3sBinaryStep, all, view),
+    stage: decided(k3sStageStep, needs, view),
+    all,
+    needs,
+    view,
+  };
+}
+
+/** The file name of the staged release, which depends on its download address. */
+const stagedFrom = sha256Of('https://github.com/k3s-io/k3s/releases/download/v1.33.4%2Bk3s1/k3s').slice(
+  0,
+  16,
+);
+const waiting = `/usr/local/bin/.k3s-staged-by-fleet/${stagedFrom}`;
+const release = 'https://github.com/k3s-io/k3s/releases/download/v1.33.4%2Bk3s1';
+
+describe('the binary', () => {
+  it('is kept if it is the wanted one', async () => {
+    expect((await planned({ version: 'v1.33.4+k3s1', machine: 'riscv64' })).plan.verdict).toBe('unchanged');
+  });
+
+  it.each<[string, Case, RegExp, string]>([
+    ['missing', {}, /not installed/, `${release}/k3s`],
+    [
+      'older',
+      { version: 'v1.33.1+k3s1', data: member },
+      /v1\.33\.1\+k3s1 is installed, v1\.33\.4\+k3s1 is wanted/,
+      `${release}/k3s`,
+    ],
+    ['one k3s release older', { version: 'v1.33.4+k3s0' }, /\+k3s0 is installed/, `${release}/k3s`],
+    ['a minor older', { version: 'v1.32.9+k3s1', data: member }, /v1\.32\.9/, `${release}/k3s`],
+    ['newer in the same minor', { version: 'v1.33.9+k3s1', data: member }, /v1\.33\.9/, `${release}/k3s`],
+    [
+      'many minors older, on an agent',
+      { on: 'a1', nodes: { agents: ['a1'] }, version: 'v1.28.1+k3s1' },
+      /v1\.28/,
+      `${release}/k3s`,
+    ],
+    ['many minors older, on a server without data', { version: 'v1.28.1+k3s1' }, /v1\.28/, `${release}/k3s`],
+    [
+      'for another machine',
+      { machine: 'aarch64', broken: 'Exec format error' },
+      /does not run \(Exec format error\)/,
+      `${release}/k3s-arm64`,
+    ],
+    ['missing on a Pi', { machine: 'armv7l' }, /not installed/, `${release}/k3s-armhf`],
+  ])('%s is replaced', async (_name, given, because, url) => {
+    const { plan, all, view } = await planned(given);
+    expect(plan).toMatchObject({
+      verdict: 'change',
+      because: expect.stringMatching(because),
+      actions: [
+        {
+          kind: 'upload',
+          path: '/usr/local/bin/k3s',
+          mode: '0755',
+          owner: 'root',
+          source: { from: 'release', url },
+        },
+      ],
+      after: { inUse: { newerThanStart: ['/usr/local/bin/k3s'] } },
+    });
+    expect(settled(k3sBinaryStep, all, view).verdict).toBe('unchanged');
+  });
+
+  it.each<[string, Case, RegExp]>([
+    ['skipping a minor', { version: 'v1.31.1+k3s1', data: member }, /skip a minor/],
+    ['going back a minor', { version: 'v1.34.1+k3s1', data: member }, /cannot go back/],
+    ['a machine without a release', { machine: 'riscv64' }, /no binary for riscv64/],
+    [
+      'an airgap folder without it',
+      { nodes: { vars: { airgap_dir: '/srv/airgap' } }, machine: 'aarch64', airgap: [file('k3s-amd64')] },
+      /contains no k3s binary for arm64/,
+    ],
+  ])('is refused: %s', async (_name, given, because) => {
+    const { plan } = await planned(given);
+    expect(plan).toMatchObject({
+      verdict: 'refuse',
+      because: expect.stringMatching(because),
+      fix: expect.stringMatching(/.{20}/),
+    });
+  });
+
+  it.each([
+    ['x86_64', ['k3s', 'k3s-arm64'], 'k3s'],
+    ['x86_64', ['k3s', 'k3s-amd64'], 'k3s-amd64'],
+    ['aarch64', ['k3s', 'k3s-arm64'], 'k3s-arm64'],
+    ['armv7l', ['k3s', 'k3s-arm'], 'k3s-arm'],
+  ])('out of an airgap folder is the one for %s (%j)', async (machine, names, chosen) => {
+    const { plan } = await planned({
+      nodes: { vars: { airgap_dir: '/srv/airgap' } },
+      machine,
+      airgap: names.map(file),
+    });
+    expect(plan).toMatchObject({ actions: [{ source: { from: 'file', path: `/srv/airgap/${chosen}` } }] });
+  });
+
+  it('is verified with the published checksums, wherever it is downloaded', async () => {
+    expect((await planned({})).plan).toMatchObject({
+      actions: [{ source: { sums: { url: `${release}/sha256sum-amd64.txt`, name: 'k3s' } } }],
+    });
+    const vars = { binary_source: 'node', download_timeout: 60 };
+    const onNode = (await planned({ nodes: { vars } })).plan;
+    expect(onNode).toMatchObject({ actions: [{ deadlineMs: 60_000 }] });
+    expect(scriptsIn(onNode)).toMatch(
+      /sha256sum-amd64\.txt[\s\S]*\[ "\$\{got%% \*\}" = "\$sum" \][\s\S]*mv -f "\$temporary" \/usr\/local\/bin\/k3s/,
+    );
+  });
+
+  it('comes from a mirror if one is set', async () => {
+    const { plan } = await planned({ nodes: { vars: { artifact_url: 'https://mirror.example.org/k3s/' } } });
+    expect(plan).toMatchObject({
+      actions: [{ source: { url: 'https://mirror.example.org/k3s/v1.33.4%2Bk3s1/k3s' } }],
+    });
+  });
+});
+
+describe('a binary from an airgap folder', () => {
+  it.each([
+    ['k3s version v1.33.4+k3s1 (abcdef12)\ngo version go1.24.5', 0],
+    ['a warning of its own\nk3s version v1.33.4+k3s1', 0],
+    ['.k3s.fleet-upload~ version v1.33.4+k3s1 (abcdef12)', 0],
+    ['k3s version v1.33.4+k3s10 (abcdef12)', 1],
+    ['something else', 1],
+  ])('that says %j before it lands: status %i', async (said, status) => {
+    const { plan } = await planned({
+      nodes: { vars: { airgap_dir: '/srv/airgap' } },
+      airgap: [file('k3s')],
+    });
+    const [action] = plan.verdict === 'change' ? plan.actions : [];
+    const script = action?.kind === 'upload' ? action.validate?.('k3s') : undefined;
+    expect(runIn('dash', sh`k3s() { echo ${said}; }\n${script ?? sh`exit 9`}`).code).toBe(status);
+  });
+});
+
+describe('a staged binary', () => {
+  it('is stored next to the installed one, which stays', async () => {
+    const { stage, needs, view } = await planned({ version: 'v1.33.1+k3s1', data: member });
+    expect(stage).toMatchObject({
+      verdict: 'change',
+      actions: [{ kind: 'run' }, { kind: 'upload', path: waiting, mode: '0755' }],
+    });
+    expect(settled(k3sStageStep, needs, view).verdict).toBe('unchanged');
+  });
+
+  it('is unpacked at once on a new host only', async () => {
+    const whatOf = async (given: Case) => actionsIn((await planned(given)).stage).slice(2);
+    expect(await whatOf({})).toEqual(['begin to unpack it']);
+    expect(await whatOf({ version: 'v1.33.1+k3s1' })).toEqual([]);
+    expect(await whatOf({ broken: 'Exec format error' })).toEqual([]);
+  });
+
+  it('is installed by a rename with a new timestamp, without a transfer', async () => {
+    const { plan, stage } = await planned({ version: 'v1.33.1+k3s1', staged: 'v1.33.4+k3s1', data: member });
+    expect(stage.verdict).toBe('unchanged');
+    const [moved, ...labelled] = scriptsIn(plan).split('\n');
+    expect(moved).toBe(
+      `touch ${waiting} && mv -f ${waiting} /usr/local/bin/k3s && rm -rf /usr/local/bin/.k3s-staged-by-fleet || exit 1`,
+    );
+    // A rename keeps the SELinux label, and the folder of staged binaries has another one.
+    expect(labelled.join('\n')).toMatch(/selinux\/enforce .*restorecon \/usr\/local\/bin\/k3s; fi$/);
+  });
+
+  it('is removed after a cancelled upgrade', async () => {
+    const { stage, needs, view } = await planned({ version: 'v1.33.4+k3s1', staged: 'v1.34.1+k3s1' });
+    expect(scriptsIn(stage)).toBe('rm -rf /usr/local/bin/.k3s-staged-by-fleet');
+    expect(settled(k3sStageStep, needs, view).verdict).toBe('unchanged');
+    expect((await planned({ version: 'v1.33.4+k3s1' })).stage.verdict).toBe('unchanged');
+  });
+
+  it('of the same version but from another source is replaced', async () => {
+    const vars = { artifact_url: 'https://mirror.example/k3s' };
+    const { stage } = await planned({
+      nodes: { vars },
+      version: 'v1.33.1+k3s1',
+      staged: 'v1.33.4+k3s1',
+      data: member,
+    });
+    expect(stage).toMatchObject({ verdict: 'change', actions: [{ kind: 'run' }, { kind: 'upload' }] });
+  });
+
+  it('of another release is replaced', async () => {
+    const { plan, stage } = await planned({ version: 'v1.33.1+k3s1', staged: 'v1.33.2+k3s1', data: member });
+    expect(stage).toMatchObject({ verdict: 'change', actions: [{ kind: 'run' }, { kind: 'upload' }] });
+    expect(plan).toMatchObject({
+      verdict: 'change',
+      actions: [{ kind: 'upload', path: '/usr/local/bin/k3s' }],
+    });
+  });
+
+  it('is refused before it is sent if a minor version would be skipped', async () => {
+    const { stage } = await planned({ version: 'v1.31.1+k3s1', data: member });
+    expect(stage).toMatchObject({
+      verdict: 'refuse',
+      because: expect.stringMatching(/skip a minor version/),
+    });
+  });
+});

@@ -1,0 +1,69 @@
+import { describe, expect, it } from 'vitest';
+import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
+import { newTraefikCharts } from '../../../src/k3s/preflight/rules/traefik-charts.ts';
+import { k3sUpgradePathStep } from '../../../src/k3s/preflight/upgrade-path.ts';
+import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
+import { decided, nodesOf } from '../rules/inventory-of.ts';
+import { member, noData } from '../rules/seen-of.ts';
+
+const release = (text: string) => mustParseVersion(`${text}+k3s1`);
+
+async function planned(
+  running: readonly string[],
+  wanted: string,
+  { data = member, hasValues = false }: { data?: ServerData; hasValues?: boolean } = {},
+) {
+  const names = running.map((_one, index) => `s${index + 1}`);
+  const each = <Value>(value: (index: number) => Value) =>
+    new Map(names.map((name, index) => [name, value(index)]));
+  const seen = {
+    wanted: release(wanted),
+    installed: each((index) => ({ machine: 'x86_64', version: release(running[index] ?? '') })),
+    data: each(() => data),
+    hasTraefikValues: each(() => hasValues),
+  };
+  return decided(k3sUpgradePathStep, seen, (await nodesOf({ servers: names }))('s1'));
+}
+
+describe('the way to a release', () => {
+  it('of etcd 3.6 leads through etcd 3.5.26', async () => {
+    expect(await planned(['v1.33.4', 'v1.33.4', 'v1.33.4'], 'v1.34.1')).toMatchObject({
+      verdict: 'refuse',
+      code: 'ETCD_PATH',
+      because: expect.stringMatching(/run v1\.33\.4\+k3s1/),
+      fix: expect.stringMatching(/k3s_version to v1\.33\.10\+k3s1/),
+    });
+  });
+
+  it.each<[string, readonly string[], string, ServerData | undefined]>([
+    ['from etcd 3.5.26', ['v1.33.8'], 'v1.34.1', undefined],
+    ['of SQLite', ['v1.33.4'], 'v1.34.1', { ...member, datastore: 'sqlite' }],
+    ['of an external database', ['v1.33.4'], 'v1.34.1', { ...member, datastore: 'external' }],
+    ['of a new cluster', ['v1.33.4'], 'v1.34.1', noData],
+    ['of an upgrade that has begun', ['v1.34.1', 'v1.33.4'], 'v1.34.1', undefined],
+  ])('is free: %s', async (_case, running, wanted, data) => {
+    expect(await planned(running, wanted, data && { data })).toMatchObject({ verdict: 'unchanged' });
+  });
+
+  it('warns of a chart of Traefik that may not accept the values of the cluster', async () => {
+    expect(await planned(['v1.36.1'], 'v1.36.3', { hasValues: true })).toMatchObject({
+      verdict: 'unchanged',
+      warning: { code: 'TRAEFIK_VALUES', message: expect.stringContaining('service.spec.type') },
+    });
+    const others = [
+      await planned(['v1.36.1'], 'v1.36.3'),
+      await planned(['v1.36.2'], 'v1.36.3', { hasValues: true }),
+    ];
+    for (const plan of others) expect(plan).not.toHaveProperty('warning');
+  });
+});
+
+it.each([
+  ['v1.31.9', 'v1.32.4', [34]],
+  ['v1.32.4', 'v1.33.4', []],
+  ['v1.35.0', 'v1.36.3', [39, 40]],
+  ['v1.36.0', 'v1.36.1', []],
+  ['v1.36.3', 'v1.37.0', []],
+])('from %s to %s the chart of Traefik changes: %j', (from, to, versions) => {
+  expect(newTraefikCharts(release(from), release(to)).map(({ version }) => version)).toEqual(versions);
+});

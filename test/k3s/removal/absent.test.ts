@@ -1,0 +1,43 @@
+import { expect, test } from 'vitest';
+import { type K3sTraces, noTraces } from '../../../src/k3s/facts/traces.ts';
+import { placesOf } from '../../../src/k3s/node/k3s-places.ts';
+import { k3sNode } from '../../../src/k3s/node/node.ts';
+import { k3sLost } from '../../../src/k3s/removal/absent.ts';
+import { nodesOf } from '../rules/inventory-of.ts';
+
+const data = '/var/lib/rancher/k3s';
+
+test.each<[string, Partial<K3sTraces>, RegExp]>([
+  [
+    'the data',
+    { paths: ['/var/lib/rancher'] },
+    /^remove k3s and its data in \/var\/lib\/rancher\/k3s, with any database/,
+  ],
+  ['data behind a link', { serverUninstaller: true, linked: ['/mnt/ssd'] }, /k3s and \/mnt\/ssd, with/],
+  ['settings alone', { paths: ['/etc/rancher'] }, /^remove what is left of k3s$/],
+  [
+    'volumes, and what stays',
+    {
+      volumes: ['/a/pvc-1', '/a/pvc-2'],
+      kept: [
+        { kind: 'file', path: '/a/photos' },
+        { kind: 'mount', path: '/a' },
+      ],
+    },
+    /; delete the local volumes \/a\/pvc-1 and \/a\/pvc-2; keep what k3s did not make: \/a\/photos; the mount at \/a \(but no file of k3s on it\)$/,
+  ],
+])('a plan that removes k3s says what is lost: %s', (_, traces, said) => {
+  expect(k3sLost({ ...noTraces, ...traces }, data).what).toMatch(said);
+});
+
+test('an agent has its volumes where the servers say, and its kubelet where it says itself', async () => {
+  const vars = {
+    server_config_yaml: 'default-local-storage-path: /mnt/volumes',
+    extra_agent_args: '--kubelet-arg root-dir=/mnt/kubelet/',
+  };
+  expect(placesOf(k3sNode((await nodesOf({ agents: ['a1'], vars }))('a1')))).toMatchObject({
+    kubeletRoot: '/mnt/kubelet',
+    configFiles: [],
+    named: [{ kind: 'storage', path: '/mnt/volumes' }],
+  });
+});
