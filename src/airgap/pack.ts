@@ -5,7 +5,7 @@ import { FleetError, usageError } from '../core/errors.ts';
 import { replaceFile } from '../core/local-system.ts';
 import { makeFolder } from '../core/make-folder.ts';
 import { readTar, tarEnd, tarHeader, tarPadding } from '../core/tar.ts';
-import { readSize } from '../engine/local-file.ts';
+import { readSize } from '../engine/transfer/local-file.ts';
 import { bundleListName } from '../k3s/facts/airgap-bundle.ts';
 import { mustHaveList } from './bundle-list.ts';
 import { signatureNames } from './signature.ts';

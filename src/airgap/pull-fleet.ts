@@ -3,9 +3,9 @@ import { basename } from 'node:path';
 import { usageError } from '../core/errors.ts';
 import { type FleetPlatform, fleetPlatforms } from '../core/fleet-file.ts';
 import { replaceFile } from '../core/local-system.ts';
-import { sumIn } from '../engine/download.ts';
-import { localFile } from '../engine/local-file.ts';
-import { partOf, type Web } from '../engine/web.ts';
+import { sumIn } from '../engine/http/download.ts';
+import { partOf, type Web } from '../engine/http/web.ts';
+import { localFile } from '../engine/transfer/local-file.ts';
 import type { BundleFile } from '../k3s/facts/airgap-bundle.ts';
 import { type PlannedFile, type PullPlace, pullFile, refuseTwice, settled } from './pull-place.ts';
 

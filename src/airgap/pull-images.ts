@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import { asFleetErrors, FleetError, FleetErrors } from '../core/errors.ts';
 import { makeFolder } from '../core/make-folder.ts';
 import { textInTar } from '../core/tar.ts';
-import { localFile } from '../engine/local-file.ts';
+import { localFile } from '../engine/transfer/local-file.ts';
 import type { BundleFile } from '../k3s/facts/airgap-bundle.ts';
 import { type ImageName, imageFileName, imageText } from '../k3s/rules/image-name.ts';
 import { type K3sArch, type K3sVersion, parseVersion } from '../k3s/rules/version.ts';

@@ -3,8 +3,8 @@ import { sha256Of } from '../ansible/facts/file.ts';
 import { FleetError, FleetErrors, usageError } from '../core/errors.ts';
 import { makeFolder } from '../core/make-folder.ts';
 import { readNamedFile } from '../core/readable.ts';
-import { localFile } from '../engine/local-file.ts';
-import type { Web } from '../engine/web.ts';
+import type { Web } from '../engine/http/web.ts';
+import { localFile } from '../engine/transfer/local-file.ts';
 import type { BundleFile } from '../k3s/facts/airgap-bundle.ts';
 import { writeWhole } from './bundle-list.ts';
 

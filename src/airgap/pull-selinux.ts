@@ -1,6 +1,6 @@
 import { basename, join } from 'node:path';
 import { FleetError } from '../core/errors.ts';
-import type { Web } from '../engine/web.ts';
+import type { Web } from '../engine/http/web.ts';
 import type { BundleFile } from '../k3s/facts/airgap-bundle.ts';
 import { policyKeyUrl, policyRepository, type SelinuxTarget } from '../k3s/rules/selinux-source.ts';
 import { keepText, type PullPlace, pullFile, settled, textFrom } from './pull-place.ts';

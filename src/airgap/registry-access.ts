@@ -1,5 +1,5 @@
 import { Secret } from '../core/secret.ts';
-import { type Access, Web, type WebOptions } from '../engine/web.ts';
+import { type Access, Web, type WebOptions } from '../engine/http/web.ts';
 
 export interface Password {
   readonly username: string;

@@ -3,8 +3,8 @@ import { SaxesParser } from 'saxes';
 import { FleetError } from '../core/errors.ts';
 import { whyFailed } from '../core/system-failure.ts';
 import { unpacked } from '../core/unpacked.ts';
-import type { Web } from '../engine/web.ts';
-import { HttpStatusError } from '../engine/web-failure.ts';
+import type { Web } from '../engine/http/web.ts';
+import { HttpStatusError } from '../engine/http/web-failure.ts';
 import { packagesInDatabase } from './rpm-database.ts';
 import { algorithmOf, isSumOf, type Mirror, mirrorsIn } from './rpm-mirrors.ts';
 import {

@@ -2,7 +2,7 @@ import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { textInTar } from '../core/tar.ts';
 import { listed } from '../core/words.ts';
-import { localFile } from '../engine/local-file.ts';
+import { localFile } from '../engine/transfer/local-file.ts';
 import { type BundleFile, bundleListName, isBundlesOwn } from '../k3s/facts/airgap-bundle.ts';
 import { airgapFolder } from '../k3s/facts/airgap-folder.ts';
 import { airgapInspection, bundleOf } from '../k3s/facts/airgap-inspection.ts';

@@ -1,6 +1,6 @@
-import { accessTo as accessToFleet, type ConnectionDefaults } from '../engine/access.ts';
+import { accessTo as accessToFleet, type ConnectionDefaults } from '../engine/hosts/access.ts';
+import type { OpenConnection } from '../engine/hosts/sessions.ts';
 import type { TaskBecome } from '../engine/play.ts';
-import type { OpenConnection } from '../engine/sessions.ts';
 import type { Invocation, OwnFlags } from './command.ts';
 import type { OpenedFleet } from './open-fleet.ts';
 import { canAsk } from './prompt.ts';

@@ -10,7 +10,7 @@ import { type FleetError, usageError } from '../core/errors.ts';
 import { fleetFileName, platformHere } from '../core/fleet-file.ts';
 import { readNamedFile } from '../core/readable.ts';
 import { commaParts, listed } from '../core/words.ts';
-import { Web, type WebOptions } from '../engine/web.ts';
+import { Web, type WebOptions } from '../engine/http/web.ts';
 import type { ClusterNeeds } from '../k3s/airgap/wanted-images.ts';
 import { bundleOf } from '../k3s/facts/airgap-inspection.ts';
 import { variableInfo } from '../k3s/inventory/variables.ts';

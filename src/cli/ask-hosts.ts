@@ -2,9 +2,9 @@ import { deferred } from '../core/deferred.ts';
 import { FleetError } from '../core/errors.ts';
 import { slowHostAdvice } from '../core/timeout-factor.ts';
 import type { Fact } from '../engine/fact.ts';
-import type { Known } from '../engine/fact-store.ts';
+import type { Known } from '../engine/facts/fact-store.ts';
+import { type OpenConnection, Sessions } from '../engine/hosts/sessions.ts';
 import type { TaskBecome } from '../engine/play.ts';
-import { type OpenConnection, Sessions } from '../engine/sessions.ts';
 import { formatDeadline } from '../ui/duration.ts';
 
 /** The answers of a host; `failed` if it could not be asked at all. */

@@ -1,4 +1,4 @@
-import type { Approval } from '../engine/approval.ts';
+import type { Approval } from '../engine/approval/approval.ts';
 import type { Renderer } from '../ui/renderer.ts';
 import type { Console } from './console.ts';
 import type { ExitCode } from './exit-codes.ts';

@@ -1,6 +1,6 @@
 import { usageError } from '../core/errors.ts';
 import { whyFailed } from '../core/system-failure.ts';
-import { Approval } from '../engine/approval.ts';
+import { Approval } from '../engine/approval/approval.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import { type Journal, openJournal } from '../engine/journal.ts';
 import { openRun, type Run, type RunOptions, type RunResult } from '../engine/run.ts';

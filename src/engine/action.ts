@@ -1,7 +1,7 @@
 import type { Fault } from '../core/errors.ts';
 import type { Secret } from '../core/secret.ts';
 import type { ShellScript } from '../core/shell.ts';
-import type { DangerKind } from './danger.ts';
+import type { DangerKind } from './approval/danger.ts';
 import type { ControlFact, Fact } from './fact.ts';
 
 /** All that can be done to a host. */

@@ -1,7 +1,7 @@
 import { type Static, type TObject, type TProperties, Type } from '@sinclair/typebox';
 import type { Origin } from '../core/secret.ts';
+import { dangerKinds } from './approval/danger.ts';
 import { clustersEventSchemas } from './clusters-event.ts';
-import { dangerKinds } from './danger.ts';
 import { durationMs, event, fault, host, names, position } from './event-parts.ts';
 
 /**

@@ -2,17 +2,17 @@ import type { LimitFunction } from 'p-limit';
 import type { FleetError } from '../core/errors.ts';
 import type { KeyedDigests } from '../core/keyed-digest.ts';
 import type { Secret } from '../core/secret.ts';
-import type { ActionClock } from './action-clock.ts';
-import type { Approval } from './approval.ts';
-import type { ControlAnswers } from './control-answers.ts';
+import type { Approval } from './approval/approval.ts';
 import type { EmitEvent } from './event.ts';
+import type { ActionClock } from './facts/action-clock.ts';
+import type { Foresight } from './facts/foresight.ts';
 import type { Fleet } from './fleet.ts';
-import type { Foresight } from './foresight.ts';
-import type { HostSession } from './host-session.ts';
-import type { Meeting } from './meeting.ts';
+import type { ControlAnswers } from './hosts/control-answers.ts';
+import type { HostSession } from './hosts/host-session.ts';
 import type { Task, TaskBecome } from './play.ts';
-import type { CheckArgs } from './prepare.ts';
-import type { Intent } from './waves.ts';
+import type { Intent } from './rolling/waves.ts';
+import type { Meeting } from './tasks/meeting.ts';
+import type { CheckArgs } from './tasks/prepare.ts';
 
 /** What a task leaves for `register`: plain data, `changed` and `failed` among it. */
 export type TaskResult = Record<string, unknown>;

@@ -3,7 +3,7 @@ import type { Fault } from '../core/errors.ts';
 import type { Secret } from '../core/secret.ts';
 import type { Answer } from '../ssh/connection.ts';
 import type { Action } from './action.ts';
-import type { Danger } from './danger.ts';
+import type { Danger } from './approval/danger.ts';
 import type { Questions } from './fact.ts';
 import type { Fleet, Host, Variables } from './fleet.ts';
 

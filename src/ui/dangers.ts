@@ -1,4 +1,4 @@
-import { type Danger, type DangerKind, dangerKinds } from '../engine/danger.ts';
+import { type Danger, type DangerKind, dangerKinds } from '../engine/approval/danger.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import type { Palette } from './color.ts';
 import { groupBy } from './grouping.ts';

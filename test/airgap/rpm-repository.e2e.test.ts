@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { packagesOf } from '../../src/airgap/rpm-repository.ts';
-import { Web } from '../../src/engine/web.ts';
+import { Web } from '../../src/engine/http/web.ts';
 import { runCommand } from '../fleet/docker.ts';
 import { provideProgram } from '../fleet/machine.ts';
 

@@ -1,8 +1,8 @@
 import { raw } from '../../src/core/shell.ts';
-import { ActionClock } from '../../src/engine/action-clock.ts';
 import type { Fact } from '../../src/engine/fact.ts';
-import { FactStore } from '../../src/engine/fact-store.ts';
-import type { HostSession } from '../../src/engine/host-session.ts';
+import { ActionClock } from '../../src/engine/facts/action-clock.ts';
+import { FactStore } from '../../src/engine/facts/fact-store.ts';
+import type { HostSession } from '../../src/engine/hosts/host-session.ts';
 
 /** A question that only an `answering` host can answer. */
 export const fact = <Value>(key: string): Fact<Value> => ({

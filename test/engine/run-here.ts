@@ -13,10 +13,10 @@ import type { KeyedDigests } from '../../src/core/keyed-digest.ts';
 import { Redactor } from '../../src/core/secret.ts';
 import { quote } from '../../src/core/shell.ts';
 import { type EventKind, type EventOf, eventJsonSchema, type StampedEvent } from '../../src/engine/event.ts';
+import type { OpenConnection } from '../../src/engine/hosts/sessions.ts';
+import type { WaveSource } from '../../src/engine/rolling/waves.ts';
 import { openRun, type Run, type RunResult } from '../../src/engine/run.ts';
-import type { OpenConnection } from '../../src/engine/sessions.ts';
 import type { AnyStep } from '../../src/engine/step.ts';
-import type { WaveSource } from '../../src/engine/waves.ts';
 import { LocalConnection } from '../../src/ssh/local-connection.ts';
 
 /**

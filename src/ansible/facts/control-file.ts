@@ -5,7 +5,7 @@ import { isAbsolute, join, resolve, sep } from 'node:path';
 import { expandHome, permissionsOf } from '../../core/local-system.ts';
 import { beginOf } from '../../core/readable.ts';
 import type { ControlFact } from '../../engine/fact.ts';
-import { localFile } from '../../engine/local-file.ts';
+import { localFile } from '../../engine/transfer/local-file.ts';
 
 /** A file or folder on the control node. */
 export type ControlFile =

@@ -1,7 +1,7 @@
+import { contains, firstOf, parseNetwork, sizeOf, width, withPrefix } from '../../core/ip.ts';
 import { onValue } from './arguments.ts';
 import { TemplateError } from './error.ts';
 import type { Filter } from './evaluator.ts';
-import { contains, firstOf, parseNetwork, sizeOf, width, withPrefix } from './ip.ts';
 import { address, addressText, bracketed, indexIn, needNetwork, queryAddress } from './ip-queries.ts';
 import { ipsubnet, isUsable, mergeNetworks, spanOf } from './ip-subnets.ts';
 import { toText } from './python-text.ts';

@@ -1,7 +1,7 @@
+import { firstOf, formatAddress, parseNetwork } from '../../core/ip.ts';
 import { onValue } from './arguments.ts';
 import { TemplateError } from './error.ts';
 import type { Filter } from './evaluator.ts';
-import { firstOf, formatAddress, parseNetwork } from './ip.ts';
 import { toText } from './python-text.ts';
 
 /** The 12 digits of a MAC address in any usual form. */

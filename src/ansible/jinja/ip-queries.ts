@@ -1,4 +1,3 @@
-import { TemplateError } from './error.ts';
 import {
   contains,
   firstOf,
@@ -8,7 +7,8 @@ import {
   parseNetwork,
   sizeOf,
   withPrefix,
-} from './ip.ts';
+} from '../../core/ip.ts';
+import { TemplateError } from './error.ts';
 import { toText } from './python-text.ts';
 import { isNumber, numberOf } from './value.ts';
 

@@ -1,6 +1,6 @@
+import { contains, firstOf, type Network, parseNetwork, sizeOf, width, withPrefix } from '../../core/ip.ts';
 import type { FilterArguments } from './arguments.ts';
 import { TemplateError } from './error.ts';
-import { contains, firstOf, type Network, parseNetwork, sizeOf, width, withPrefix } from './ip.ts';
 import { indexIn } from './ip-queries.ts';
 import { toText } from './python-text.ts';
 

@@ -1,9 +1,9 @@
+import { parseNetwork } from '../../core/ip.ts';
 import { truthOf } from '../../core/truth.ts';
 import { onValue } from './arguments.ts';
 import { compare, equals } from './compare.ts';
 import { TemplateError } from './error.ts';
 import type { Test } from './evaluator.ts';
-import { parseNetwork } from './ip.ts';
 import { contains, holds } from './operators.ts';
 import { toText } from './python-text.ts';
 import { compileRegex, firstMatch, regexFlags } from './regex.ts';

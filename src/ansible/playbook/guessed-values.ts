@@ -1,7 +1,7 @@
 import { FleetError } from '../../core/errors.ts';
 import type { Variables } from '../../engine/fleet.ts';
-import { itemsOf } from '../../engine/loop.ts';
 import type { Loop } from '../../engine/play.ts';
+import { itemsOf } from '../../engine/tasks/loop.ts';
 import { allVars, type Context } from './context.ts';
 
 /** The values of a template for all items of a loop. None if they depend on the inventory, on facts or on results. */

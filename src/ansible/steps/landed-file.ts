@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import { Secret } from '../../core/secret.ts';
 import { raw, type ShellScript, sh } from '../../core/shell.ts';
 import type { Action, UploadSource } from '../../engine/action.ts';
-import { backupScript } from '../../engine/action-script.ts';
+import { backupScript } from '../../engine/actions/action-script.ts';
 import { ask } from '../../engine/fact.ts';
 import {
   type Change,

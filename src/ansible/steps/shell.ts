@@ -1,5 +1,5 @@
 import { reveal } from '../../core/secret.ts';
-import { type Danger, dangerOfScript } from '../../engine/danger.ts';
+import { type Danger, dangerOfScript } from '../../engine/approval/danger.ts';
 import { type Change, defineStep } from '../../engine/step.ts';
 import { argumentsOf, secretText, text } from './arguments.ts';
 import { guardQuestions } from './command-guards.ts';

@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Write } from '../../engine/action.ts';
-import { backupScript, replaceScript } from '../../engine/action-script.ts';
+import { backupScript, replaceScript } from '../../engine/actions/action-script.ts';
 
 /** A file that the host itself fills, by a copy or a download. */
 export interface StagedFile extends Omit<Write, 'kind' | 'content' | 'validate'> {

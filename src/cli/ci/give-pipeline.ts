@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { usageError } from '../../core/errors.ts';
-import { saveFile } from '../../engine/save.ts';
+import { saveFile } from '../../engine/actions/save.ts';
 import type { Invocation } from '../command.ts';
 import { type ExitCode, exit } from '../exit-codes.ts';
 import { type Platform, pipeline, pipelineFiles } from './pipeline.ts';

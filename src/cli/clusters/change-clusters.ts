@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { usageError } from '../../core/errors.ts';
 import { whyFailed } from '../../core/system-failure.ts';
-import { Approval } from '../../engine/approval.ts';
+import { Approval } from '../../engine/approval/approval.ts';
 import type { RolloutPause } from '../../k3s/inventory/rollout-pauses.ts';
 import type { ClustersView } from '../../ui/cluster-row.ts';
 import { countPlan } from '../../ui/plan-view.ts';

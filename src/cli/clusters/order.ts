@@ -1,5 +1,5 @@
 import { FleetError, FleetErrors, usageError } from '../../core/errors.ts';
-import { batchesOf } from '../../engine/batches.ts';
+import { batchesOf } from '../../engine/tasks/batches.ts';
 import type { RolloutPause } from '../../k3s/inventory/rollout-pauses.ts';
 import { nameList } from '../../ui/wording.ts';
 import { chooseClusters } from './choose.ts';

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Static, Type } from '@sinclair/typebox';
-import { writeWhole } from '../../engine/save.ts';
+import { writeWhole } from '../../engine/actions/save.ts';
 import { schemaFault } from '../../k3s/facts/schema-fault.ts';
 import type { Member } from './member.ts';
 

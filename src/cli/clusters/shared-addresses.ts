@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import { type Fault, formatPlace, type Place } from '../../core/errors.ts';
-import { connectionSettingsOf } from '../../engine/connection-settings.ts';
+import { connectionSettingsOf } from '../../engine/hosts/connection-settings.ts';
 import { SettingValues } from '../../engine/setting-values.ts';
 import type { Chart } from '../../k3s/inventory/charts/chart.ts';
 import {

@@ -1,5 +1,5 @@
 import { asFleetErrors, type Fault } from '../../core/errors.ts';
-import type { Approval } from '../../engine/approval.ts';
+import type { Approval } from '../../engine/approval/approval.ts';
 import type { StampedEvent } from '../../engine/event.ts';
 import type { ClusterRow, ClusterState, ClustersView } from '../../ui/cluster-row.ts';
 import type { ShownFault } from '../../ui/fault-view.ts';

@@ -3,7 +3,7 @@ import { join, relative, resolve } from 'node:path';
 import { usageError } from '../../core/errors.ts';
 import { readNamedFile } from '../../core/readable.ts';
 import { quote, sh } from '../../core/shell.ts';
-import { saveFile } from '../../engine/save.ts';
+import { saveFile } from '../../engine/actions/save.ts';
 import type { K3sArch } from '../../k3s/rules/version.ts';
 import { formatDuration } from '../../ui/duration.ts';
 import { count } from '../../ui/wording.ts';

@@ -1,4 +1,4 @@
-import { compareDecisions, type Decision } from '../../engine/decisions.ts';
+import { compareDecisions, type Decision } from '../../engine/approval/decisions.ts';
 import type { ClusterDrift, DriftItem } from '../../ui/cluster-drift.ts';
 import type { ShownFault } from '../../ui/fault-view.ts';
 import type { KnownItem, LastLook } from './report-file.ts';

@@ -1,6 +1,6 @@
 import type { Fault } from '../../core/errors.ts';
 import { KeyedDigests } from '../../core/keyed-digest.ts';
-import { type Decision, decisionsOf } from '../../engine/decisions.ts';
+import { type Decision, decisionsOf } from '../../engine/approval/decisions.ts';
 import type { StampedEvent } from '../../engine/event.ts';
 import { openRun } from '../../engine/run.ts';
 import { wholeCluster } from '../../k3s/inventory/cluster.ts';

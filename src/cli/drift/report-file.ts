@@ -3,7 +3,7 @@ import { type Static, Type } from '@sinclair/typebox';
 import { type FleetError, usageError } from '../../core/errors.ts';
 import { newSalt } from '../../core/keyed-digest.ts';
 import { readNamedFile } from '../../core/readable.ts';
-import { writeWhole } from '../../engine/save.ts';
+import { writeWhole } from '../../engine/actions/save.ts';
 import { schemaFault } from '../../k3s/facts/schema-fault.ts';
 import { nameList } from '../../ui/wording.ts';
 

@@ -1,5 +1,10 @@
-import { Approval } from '../../engine/approval.ts';
-import { compareDecisions, type Decision, type Difference, decisionsOf } from '../../engine/decisions.ts';
+import { Approval } from '../../engine/approval/approval.ts';
+import {
+  compareDecisions,
+  type Decision,
+  type Difference,
+  decisionsOf,
+} from '../../engine/approval/decisions.ts';
 import type { EventOf, StampedEvent } from '../../engine/event.ts';
 import { groupDangers } from '../../ui/dangers.ts';
 import { faultIn } from '../../ui/fault-view.ts';

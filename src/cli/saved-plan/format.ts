@@ -2,8 +2,8 @@ import { type Static, Type } from '@sinclair/typebox';
 import { type FleetError, usageError } from '../../core/errors.ts';
 import { readNamedFile } from '../../core/readable.ts';
 import { jsonText } from '../../core/whole-number.ts';
+import { writeWhole } from '../../engine/actions/save.ts';
 import { eventSchemas, type StampedEvent } from '../../engine/event.ts';
-import { writeWhole } from '../../engine/save.ts';
 import { schemaFault } from '../../k3s/facts/schema-fault.ts';
 import { version } from '../version.ts';
 

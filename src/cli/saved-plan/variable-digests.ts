@@ -1,7 +1,7 @@
 import type { KeyedDigests } from '../../core/keyed-digest.ts';
 import { secretsIn, withSecretsRevealed } from '../../core/secret.ts';
 import { jsonText } from '../../core/whole-number.ts';
-import { decisionsOf } from '../../engine/decisions.ts';
+import { decisionsOf } from '../../engine/approval/decisions.ts';
 import type { StampedEvent } from '../../engine/event.ts';
 import { allVariables } from '../../k3s/inventory/variables.ts';
 import type { ClusterRun } from '../cluster-run.ts';

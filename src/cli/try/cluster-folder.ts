@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import ssh2 from 'ssh2';
 import { readNamedFile } from '../../core/readable.ts';
 import { Secret } from '../../core/secret.ts';
-import { saveFile } from '../../engine/save.ts';
+import { saveFile } from '../../engine/actions/save.ts';
 import { kubeconfigFiles } from '../../k3s/kubeconfig/facts/local-kubeconfig.ts';
 import { withoutCluster } from '../../k3s/kubeconfig/rules/kubeconfig.ts';
 import { reachedThrough } from '../../k3s/kubeconfig/rules/kubeconfig-clusters.ts';

@@ -3,7 +3,7 @@ import { pullBundle } from '../../airgap/pull.ts';
 import { needsChannels, parseChannels, wantedReleases } from '../../airgap/releases.ts';
 import { cacheFolder } from '../../core/cache-folder.ts';
 import { usageError } from '../../core/errors.ts';
-import { Web } from '../../engine/web.ts';
+import { Web } from '../../engine/http/web.ts';
 import { bundleOf } from '../../k3s/facts/airgap-inspection.ts';
 import { variableInfo } from '../../k3s/inventory/variables.ts';
 import type { K3sArch } from '../../k3s/rules/version.ts';

@@ -1,5 +1,5 @@
 import { type ShellScript, sh } from '../../core/shell.ts';
-import { localFile } from '../../engine/local-file.ts';
+import { localFile } from '../../engine/transfer/local-file.ts';
 import {
   type AirgapFile,
   airgapFolder,

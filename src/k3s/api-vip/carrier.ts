@@ -1,4 +1,4 @@
-import { contains, parseNetwork } from '../../ansible/jinja/ip.ts';
+import { contains, parseNetwork } from '../../core/ip.ts';
 import { normalAddresses } from '../rules/cidr.ts';
 import type { NetworkAddress } from './facts/vip-network.ts';
 

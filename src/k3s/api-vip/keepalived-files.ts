@@ -1,5 +1,5 @@
 import { isIPv6 } from 'node:net';
-import { parseNetwork } from '../../ansible/jinja/ip.ts';
+import { parseNetwork } from '../../core/ip.ts';
 import { spareUnit, vipConfigPath } from '../facts/keepalived.ts';
 
 /** One virtual address on one server. */

@@ -1,6 +1,6 @@
 import { sh } from '../../core/shell.ts';
 import { type Action, type Wait, waitUntil } from '../../engine/action.ts';
-import type { Danger } from '../../engine/danger.ts';
+import type { Danger } from '../../engine/approval/danger.ts';
 import type { Notice } from '../../engine/step.ts';
 import { kubectl } from '../rules/paths.ts';
 import { chartMark, type HelmChart, jobLabel } from './facts/helm-charts.ts';

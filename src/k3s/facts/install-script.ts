@@ -2,8 +2,8 @@ import { readFile } from 'node:fs/promises';
 import { sha256Of } from '../../ansible/facts/file.ts';
 import { FleetError } from '../../core/errors.ts';
 import { runnableText } from '../../core/user-text.ts';
-import { fetchText } from '../../engine/download.ts';
 import type { ControlFact } from '../../engine/fact.ts';
+import { fetchText } from '../../engine/http/download.ts';
 import { plainTextOf } from '../rules/local-text.ts';
 
 /** Larger than any install script so far, and small enough to send within a shell script. */

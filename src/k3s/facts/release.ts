@@ -1,6 +1,6 @@
 import { FleetError } from '../../core/errors.ts';
-import { fetchText } from '../../engine/download.ts';
 import type { ControlFact } from '../../engine/fact.ts';
+import { fetchText } from '../../engine/http/download.ts';
 import { parseChannels, releaseOn } from '../rules/channels.ts';
 import type { Stop } from '../rules/upgrade-path.ts';
 import { compareVersions, isChannel, type K3sVersion, mustParseVersion } from '../rules/version.ts';

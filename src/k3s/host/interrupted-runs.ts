@@ -3,7 +3,7 @@ import { flag, optional } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, askControl } from '../../engine/fact.ts';
-import { lockFolder, runOf } from '../../engine/lock.ts';
+import { lockFolder, runOf } from '../../engine/hosts/lock.ts';
 import { change, defineStep, unchanged } from '../../engine/step.ts';
 import { k3sNode } from '../node/node.ts';
 import { type Leftovers, leftovers, type RunsHere, runsHere } from './facts/interrupted-runs.ts';

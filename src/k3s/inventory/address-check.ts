@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import { whyNotAnAddress } from '../../core/host-address.ts';
-import { connectionSettingsOf } from '../../engine/connection-settings.ts';
+import { connectionSettingsOf } from '../../engine/hosts/connection-settings.ts';
 import { parseApiEndpoint } from '../rules/api-endpoint.ts';
 import { readCidr } from '../rules/cidr.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';

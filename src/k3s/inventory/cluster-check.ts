@@ -1,6 +1,6 @@
 import { basename } from 'node:path';
-import { connectionSettingsOf } from '../../engine/connection-settings.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
+import { connectionSettingsOf } from '../../engine/hosts/connection-settings.ts';
 import { disabledComponents, manifestFault } from '../rules/addons.ts';
 import { secretKeys } from '../rules/config-text.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
-import { type Network, parseNetwork } from '../../ansible/jinja/ip.ts';
-import { loginAndAddress } from '../../engine/connection-settings.ts';
+import { type Network, parseNetwork } from '../../core/ip.ts';
+import { loginAndAddress } from '../../engine/hosts/connection-settings.ts';
 import { otherApiVip, readApiVip } from '../rules/api-vip.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 import { cureText, type NetworkSettings, networkSettings, networksOf } from '../rules/network-settings.ts';

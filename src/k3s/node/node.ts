@@ -1,8 +1,8 @@
 import { FleetError } from '../../core/errors.ts';
 import { oncePer } from '../../core/once-per.ts';
 import { splitWords } from '../../core/words.ts';
-import { connectionSettingsOf } from '../../engine/connection-settings.ts';
 import type { Host } from '../../engine/fleet.ts';
+import { connectionSettingsOf } from '../../engine/hosts/connection-settings.ts';
 import { type HostView, viewOf } from '../../engine/step.ts';
 import { type Cluster, clusterHolding } from '../inventory/cluster.ts';
 import { type NodeSettings, settingsOf } from '../inventory/settings.ts';

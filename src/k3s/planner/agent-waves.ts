@@ -1,5 +1,5 @@
 import { listed } from '../../core/words.ts';
-import { batchSize } from '../../engine/batches.ts';
+import { batchSize } from '../../engine/tasks/batches.ts';
 import type { ClusterWave, RefusedCluster, WaveKind } from './cluster-plan.ts';
 import { type ClusterView, hostsOf, inTurn, isStopped, isToStepDown, type NodeView } from './cluster-view.ts';
 import { mayPass, refused } from './refusal.ts';

@@ -1,4 +1,4 @@
-import type { Rollout, Wave } from '../../engine/waves.ts';
+import type { Rollout, Wave } from '../../engine/rolling/waves.ts';
 import type { MaintenanceWindow } from '../inventory/maintenance-window.ts';
 import type { PausePoint } from '../inventory/rollout-pauses.ts';
 import type { Role } from '../rules/paths.ts';

@@ -1,10 +1,8 @@
 import { FleetError } from '../../core/errors.ts';
 import { listed } from '../../core/words.ts';
 import { type Wait, waitUntil } from '../../engine/action.ts';
-import { someEntry } from '../../engine/entries.ts';
 import type { Fleet } from '../../engine/fleet.ts';
 import type { Play } from '../../engine/play.ts';
-import { viewOf } from '../../engine/step.ts';
 import type {
   Outlook,
   PreviewedHost,
@@ -13,7 +11,9 @@ import type {
   Stop,
   WaveGate,
   WaveSource,
-} from '../../engine/waves.ts';
+} from '../../engine/rolling/waves.ts';
+import { viewOf } from '../../engine/step.ts';
+import { someEntry } from '../../engine/tasks/entries.ts';
 import { apiReady } from '../facts/nodes.ts';
 import { type Cluster, firstNodeOf } from '../inventory/cluster.ts';
 import { pausePoints, type RolloutPause } from '../inventory/rollout-pauses.ts';

@@ -1,5 +1,5 @@
-import type { Danger } from '../../engine/danger.ts';
-import type { RolloutWave, WaveWords } from '../../engine/waves.ts';
+import type { Danger } from '../../engine/approval/danger.ts';
+import type { RolloutWave, WaveWords } from '../../engine/rolling/waves.ts';
 import { apiInterrupted } from '../rules/quorum.ts';
 import { compareVersions, parseVersion } from '../rules/version.ts';
 import type { ClusterWave, DesiredCluster, ObservedHost } from './cluster-plan.ts';

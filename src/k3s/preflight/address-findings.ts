@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { type Network, parseNetwork } from '../../ansible/jinja/ip.ts';
+import { type Network, parseNetwork } from '../../core/ip.ts';
 import { isInnerInterface } from '../facts/firewall.ts';
 import { cidrText } from '../rules/cidr.ts';
 import { cureText, type NetworkFault, type NetworkSettings, networksOf } from '../rules/network-settings.ts';

@@ -1,4 +1,4 @@
-import { firstOf, type Network, parseNetwork, sizeOf } from '../../ansible/jinja/ip.ts';
+import { firstOf, type Network, parseNetwork, sizeOf } from '../../core/ip.ts';
 import { carrierOf } from '../api-vip/carrier.ts';
 import type { VipNetwork } from '../api-vip/facts/vip-network.ts';
 import { hasVirtualAddress } from '../api-vip/keepalived-files.ts';

@@ -1,4 +1,4 @@
-import { parseNetwork } from '../../ansible/jinja/ip.ts';
+import { parseNetwork } from '../../core/ip.ts';
 import { isInnerInterface } from '../facts/firewall.ts';
 import { withoutIscsi } from '../host/longhorn.ts';
 import type { Chart } from '../inventory/charts/chart.ts';

@@ -1,4 +1,4 @@
-import { type Network, parseNetwork } from '../../ansible/jinja/ip.ts';
+import { type Network, parseNetwork } from '../../core/ip.ts';
 
 export const otherApiVip =
   'Set api_vip to a free address in the network of the servers, outside of the range that DHCP gives away.';

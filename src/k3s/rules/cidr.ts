@@ -1,11 +1,4 @@
-import {
-  contains,
-  firstOf,
-  formatAddress,
-  type Network,
-  parseNetwork,
-  withPrefix,
-} from '../../ansible/jinja/ip.ts';
+import { contains, firstOf, formatAddress, type Network, parseNetwork, withPrefix } from '../../core/ip.ts';
 
 /** The settings of k3s for the networks of pods and services. */
 export type CidrSetting = 'cluster-cidr' | 'service-cidr';

@@ -1,4 +1,4 @@
-import { firstOf, formatAddress, parseNetwork } from '../../ansible/jinja/ip.ts';
+import { firstOf, formatAddress, parseNetwork } from '../../core/ip.ts';
 import { effectiveSetting, type SettingSources } from './effective-setting.ts';
 
 /** The default of `service-cidr`. */

@@ -1,4 +1,4 @@
-import { formatAddress, parseNetwork } from '../../ansible/jinja/ip.ts';
+import { formatAddress, parseNetwork } from '../../core/ip.ts';
 import type { Role } from './paths.ts';
 
 /** The network settings of a node. Agents use those of the servers. */

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import type { Network } from '../../ansible/jinja/ip.ts';
+import type { Network } from '../../core/ip.ts';
 import { disabledComponents } from './addons.ts';
 import { type CidrSetting, normalCidrs, readCidr } from './cidr.ts';
 import { effectiveSetting, type SettingSources } from './effective-setting.ts';

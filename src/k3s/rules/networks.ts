@@ -1,11 +1,4 @@
-import {
-  contains,
-  firstOf,
-  formatAddress,
-  type Network,
-  parseNetwork,
-  width,
-} from '../../ansible/jinja/ip.ts';
+import { contains, firstOf, formatAddress, type Network, parseNetwork, width } from '../../core/ip.ts';
 import { type CidrSetting, cidrText, freeNetwork, readCidr, resized } from './cidr.ts';
 import {
   type ClusterNetworks,

@@ -1,4 +1,4 @@
-import { contains, formatAddress, type Network } from '../../ansible/jinja/ip.ts';
+import { contains, formatAddress, type Network } from '../../core/ip.ts';
 import { type CidrSetting, cidrText, freeNetwork, overlap } from './cidr.ts';
 import {
   type ClusterNetworks,

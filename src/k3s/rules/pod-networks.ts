@@ -1,4 +1,4 @@
-import { contains, firstOf, type Network, width } from '../../ansible/jinja/ip.ts';
+import { contains, firstOf, type Network, width } from '../../core/ip.ts';
 import { cidrText, freeNetwork, overlap, resized } from './cidr.ts';
 import type { ClusterNetworks, NetworkFault, NetworkSettings } from './network-settings.ts';
 

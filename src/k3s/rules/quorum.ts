@@ -1,4 +1,4 @@
-import type { Danger } from '../../engine/danger.ts';
+import type { Danger } from '../../engine/approval/danger.ts';
 
 /** The number of members that etcd needs: two of three, three of five. */
 export function quorumOf(members: number): number {

@@ -3,7 +3,7 @@ import { Type } from '@sinclair/typebox';
 import { flag, list, optional, text } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
-import type { Danger } from '../../engine/danger.ts';
+import type { Danger } from '../../engine/approval/danger.ts';
 import { ask, askControl } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import type { Installation } from '../facts/installation.ts';

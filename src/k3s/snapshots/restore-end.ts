@@ -1,7 +1,7 @@
 import { Type } from '@sinclair/typebox';
 import { list, optional } from '../../ansible/steps/arguments.ts';
 import type { Action } from '../../engine/action.ts';
-import type { Danger } from '../../engine/danger.ts';
+import type { Danger } from '../../engine/approval/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, refuse, unchanged, viewOf } from '../../engine/step.ts';
 import { k3sNodes } from '../facts/nodes.ts';

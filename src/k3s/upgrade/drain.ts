@@ -1,6 +1,6 @@
 import { Type } from '@sinclair/typebox';
 import { flag, optional } from '../../ansible/steps/arguments.ts';
-import type { Danger } from '../../engine/danger.ts';
+import type { Danger } from '../../engine/approval/danger.ts';
 import { askEach } from '../../engine/fact.ts';
 import { change, defineStep, type Notice, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
 import { type BarePod, barePods } from '../facts/bare-pods.ts';

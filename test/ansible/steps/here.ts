@@ -7,7 +7,7 @@ import { readArguments } from '../../../src/ansible/steps/read-arguments.ts';
 import { reveal, Secret } from '../../../src/core/secret.ts';
 import type { ShellScript } from '../../../src/core/shell.ts';
 import type { Action } from '../../../src/engine/action.ts';
-import { scriptOf } from '../../../src/engine/action-script.ts';
+import { scriptOf } from '../../../src/engine/actions/action-script.ts';
 import type { Fleet, Variables } from '../../../src/engine/fleet.ts';
 import type { AnyStep, HostView, Plan } from '../../../src/engine/step.ts';
 import type { Answer } from '../../../src/ssh/connection.ts';

@@ -3,7 +3,7 @@ import { readArguments } from '../../../src/ansible/steps/read-arguments.ts';
 import { stepNamed } from '../../../src/cli/step-library.ts';
 import type { ShellScript } from '../../../src/core/shell.ts';
 import type { Action } from '../../../src/engine/action.ts';
-import { scriptOf } from '../../../src/engine/action-script.ts';
+import { scriptOf } from '../../../src/engine/actions/action-script.ts';
 import type { Plan } from '../../../src/engine/step.ts';
 import type { Answer } from '../../../src/ssh/connection.ts';
 import type { NodeFamily } from '../../fleet/image.ts';

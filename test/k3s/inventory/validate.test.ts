@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { loadFleet } from '../../../src/ansible/inventory/load-fleet.ts';
 import { asFleetErrors, formatPlace } from '../../../src/core/errors.ts';
-import { connectionSettingsOf } from '../../../src/engine/connection-settings.ts';
+import { connectionSettingsOf } from '../../../src/engine/hosts/connection-settings.ts';
 import { clusterHolding, clusterOf, clustersOf } from '../../../src/k3s/inventory/cluster.ts';
 import { inventorySchema } from '../../../src/k3s/inventory/inventory-schema.ts';
 import { settingsOf } from '../../../src/k3s/inventory/settings.ts';

@@ -3,7 +3,7 @@ import { FleetError } from '../../../src/core/errors.ts';
 import { Secret } from '../../../src/core/secret.ts';
 import type { Fleet, Host } from '../../../src/engine/fleet.ts';
 import type { Play } from '../../../src/engine/play.ts';
-import type { Outlook, PreviewedHost, Rollout, Stop } from '../../../src/engine/waves.ts';
+import type { Outlook, PreviewedHost, Rollout, Stop } from '../../../src/engine/rolling/waves.ts';
 import type { EtcdUse } from '../../../src/k3s/facts/etcd-history.ts';
 import type { K3sNode } from '../../../src/k3s/facts/nodes.ts';
 import { clusterOf } from '../../../src/k3s/inventory/cluster.ts';

@@ -5,7 +5,7 @@ import { inspect } from 'node:util';
 import { stringify } from 'yaml';
 import { loadFleet } from '../../../src/ansible/inventory/load-fleet.ts';
 import { reveal } from '../../../src/core/secret.ts';
-import { describeAction } from '../../../src/engine/action-text.ts';
+import { describeAction } from '../../../src/engine/actions/action-text.ts';
 import type { AnyStep, HostView, Plan } from '../../../src/engine/step.ts';
 
 /** The secret that no plan may show. */

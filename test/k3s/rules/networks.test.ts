@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { parseNetwork } from '../../../src/ansible/jinja/ip.ts';
+import { parseNetwork } from '../../../src/core/ip.ts';
 import { cureText, type NetworkContext, networkSettings } from '../../../src/k3s/rules/network-settings.ts';
 import { networkFaults } from '../../../src/k3s/rules/networks.ts';
 import { addressFaults, missingFamilies } from '../../../src/k3s/rules/node-addresses.ts';

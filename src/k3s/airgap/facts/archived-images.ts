@@ -1,7 +1,7 @@
 import { createReadStream } from 'node:fs';
 import { filesInTar, textOf } from '../../../core/tar.ts';
 import { unpacked } from '../../../core/unpacked.ts';
-import { readSize, textsIn } from '../../../engine/local-file.ts';
+import { readSize, textsIn } from '../../../engine/transfer/local-file.ts';
 import { type ImageName, imageText, parseImageName } from '../../rules/image-name.ts';
 
 /** As containerd and OCI tools write it. */

@@ -8,7 +8,7 @@ import { makeFolder } from '../../../core/make-folder.ts';
 import { kept } from '../../../core/once-per.ts';
 import { filesInTar } from '../../../core/tar.ts';
 import { unpacked } from '../../../core/unpacked.ts';
-import { localFile, textsIn } from '../../../engine/local-file.ts';
+import { localFile, textsIn } from '../../../engine/transfer/local-file.ts';
 import { archOf, type K3sArch } from '../../rules/version.ts';
 import { filesInArchive } from './archived-images.ts';
 

@@ -1,9 +1,9 @@
 import { readdirSync } from 'node:fs';
 import { linesOf } from '../../../ansible/facts/answer-lines.ts';
 import { sh } from '../../../core/shell.ts';
-import { jobsFolder } from '../../../engine/action-script.ts';
+import { jobsFolder } from '../../../engine/actions/action-script.ts';
 import type { ControlFact, Fact } from '../../../engine/fact.ts';
-import { lockFolder, machine, staleAfterSeconds } from '../../../engine/lock.ts';
+import { lockFolder, machine, staleAfterSeconds } from '../../../engine/hosts/lock.ts';
 
 /** What interrupted runs left on a host. */
 export interface Leftovers {

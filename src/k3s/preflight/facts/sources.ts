@@ -2,7 +2,7 @@ import { connect } from 'node:net';
 import { whyFailed } from '../../../core/system-failure.ts';
 import { scaled } from '../../../core/timeout-factor.ts';
 import type { ControlFact } from '../../../engine/fact.ts';
-import { proxyFor } from '../../../engine/proxy.ts';
+import { proxyFor } from '../../../engine/http/proxy.ts';
 
 export { proxyFor };
 

@@ -1,5 +1,5 @@
 import type { ControlFact } from '../../../engine/fact.ts';
-import { localFile } from '../../../engine/local-file.ts';
+import { localFile } from '../../../engine/transfer/local-file.ts';
 
 /** A snapshot on the control node. */
 export interface LocalSnapshot {

@@ -1,4 +1,4 @@
-import { firstOf, formatAddress, type Network, parseNetwork, sizeOf } from '../../../../ansible/jinja/ip.ts';
+import { firstOf, formatAddress, type Network, parseNetwork, sizeOf } from '../../../../core/ip.ts';
 
 /** Addresses from `first` to `last`, both included. */
 export interface AddressRange {

@@ -1,6 +1,6 @@
-import { parseNetwork } from '../../../../ansible/jinja/ip.ts';
 import { FleetError } from '../../../../core/errors.ts';
-import { loginAndAddress } from '../../../../engine/connection-settings.ts';
+import { parseNetwork } from '../../../../core/ip.ts';
+import { loginAndAddress } from '../../../../engine/hosts/connection-settings.ts';
 import { disabledComponents } from '../../../rules/addons.ts';
 import { effectiveSetting, settingValues } from '../../../rules/effective-setting.ts';
 import { defaultNetworks } from '../../../rules/network-needs.ts';

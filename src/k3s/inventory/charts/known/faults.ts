@@ -1,4 +1,4 @@
-import type { Network } from '../../../../ansible/jinja/ip.ts';
+import type { Network } from '../../../../core/ip.ts';
 import type { K3sVersion } from '../../../rules/version.ts';
 import type { Chart } from '../chart.ts';
 import { type AddressRange, addressRange, rangeOf, rangesOverlap, rangeText } from './address-range.ts';

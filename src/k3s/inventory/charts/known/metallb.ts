@@ -1,4 +1,4 @@
-import { parseNetwork } from '../../../../ansible/jinja/ip.ts';
+import { parseNetwork } from '../../../../core/ip.ts';
 import type { KnownChart } from '../known-charts.ts';
 import type { ChartEntry } from '../read-charts.ts';
 import { addressRange, rangeText } from './address-range.ts';

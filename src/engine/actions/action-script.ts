@@ -1,0 +1,141 @@
+import { isUtf8 } from 'node:buffer';
+import { randomBytes } from 'node:crypto';
+import { reveal } from '../../core/secret.ts';
+import { lines, raw, type ShellScript, sh } from '../../core/shell.ts';
+import { bytesOf } from '../../core/user-text.ts';
+import type { Action, Remove, Run, Write } from '../action.ts';
+
+/** Where jobs that outlive a connection keep their script and output. Only root can read it, and a reboot empties it. */
+export const jobsFolder = '/run/fleet/jobs';
+
+/** In the same folder, because a rename is atomic only within one filesystem. */
+function temporaryBeside(path: string): string {
+  const slash = path.lastIndexOf('/');
+  return `${path.slice(0, slash + 1)}.fleet-${randomBytes(6).toString('hex')}~`;
+}
+
+/**
+ * Removes the temporary file however the script ends. A shell runs no EXIT trap when a signal ends it, and it gets SIGPIPE or SIGHUP
+ * when its connection is gone.
+ */
+const removedAtEnd: ShellScript = raw(`trap 'rm -f -- "$temporary"' EXIT; trap 'exit 1' HUP INT PIPE TERM`);
+
+/** The actions that are one script each on the step's own host. */
+export type ScriptedAction = (Run & { readonly host?: undefined }) | Write | Remove;
+
+export function isScripted(action: Action): action is ScriptedAction {
+  return (
+    (action.kind === 'run' && action.host === undefined) ||
+    action.kind === 'write' ||
+    action.kind === 'remove'
+  );
+}
+
+/**
+ * The script that performs an action.
+ * @param environment exported to the script of a `run`
+ * @param job identifies a `run` that survives: the same job sent again after a lost connection joins the one at work
+ */
+export function scriptOf(
+  action: Run | Write | Remove,
+  environment: Readonly<Record<string, string>>,
+  job: string,
+): ShellScript {
+  switch (action.kind) {
+    case 'run': {
+      const script = lines(...exportsOf(environment), action.script);
+      return action.survives === true ? jobScript(job, script) : script;
+    }
+    case 'write':
+      return writeScript(action);
+    case 'remove':
+      return action.recursive === true ? sh`rm -rf -- ${action.path}` : sh`rm -f -- ${action.path}`;
+  }
+}
+
+function exportsOf(environment: Readonly<Record<string, string>>): ShellScript[] {
+  return Object.entries(environment).map(([name, value]) => sh`export ${raw(variableName(name))}=${value}`);
+}
+
+function variableName(name: string): string {
+  if (!/^[A-Za-z_][A-Za-z0-9_]*$/.test(name))
+    throw new RangeError(`${JSON.stringify(name)} is no name for an environment variable`);
+  return name;
+}
+
+/**
+ * Gives a temporary file its owner and mode while it is still empty, fills it, flushes it to the disk and renames it. `printf` is
+ * built into every sh, so the content is in no process's arguments.
+ */
+function writeScript(action: Write): ShellScript {
+  const temporary = temporaryBeside(action.path);
+  const chown = sh`chown ${action.inheritsGroup === true ? action.owner : `${action.owner}:${action.group}`} ${temporary}`;
+  return lines(
+    sh`umask 077; set -e; temporary=${temporary}; ${removedAtEnd}`,
+    sh`: > ${temporary}`,
+    action.isUsersOwn === true ? sh`[ -O ${temporary} ] && [ -G ${temporary} ] || ${chown}` : chown,
+    fillScript(action.content, temporary),
+    sh`chmod ${action.mode} ${temporary}`,
+    ...(action.validate === undefined
+      ? []
+      : [
+          sh`( ${action.validate(temporary)}
+)`,
+        ]),
+    ...(action.backup === true ? [backupScript(action.path)] : []),
+    // In old releases BusyBox's sync takes no operand: then everything is flushed.
+    sh`sync ${temporary} 2>/dev/null || sync`,
+    replaceScript(sh`${temporary}`, action.path, action.unsafeWrites),
+    sh`trap - EXIT`,
+  );
+}
+
+/** Renames a temporary file to `path`. With `unsafeWrites`, its content is copied if that fails. */
+export function replaceScript(temporary: ShellScript, path: string, unsafeWrites = false): ShellScript {
+  const rename = sh`mv -f -- ${temporary} ${path}`;
+  return unsafeWrites ? sh`${rename} || { cat ${temporary} > ${path}; rm -f -- ${temporary}; }` : rename;
+}
+
+/**
+ * Copies a file, if it exists, to a name of the form that Ansible gives backups, and prints `backup NAME`. The number is counted up
+ * because one shell may make several backups in a second.
+ */
+export function backupScript(path: string): ShellScript {
+  return sh`if [ -e ${path} ]; then
+  number=$$; stamp=$(date +%Y-%m-%d@%H:%M:%S~)
+  while [ -e ${path}."$number.$stamp" ]; do number=$((number + 1)); done
+  cp -p -- ${path} ${path}."$number.$stamp" && printf 'backup %s\\n' ${path}."$number.$stamp"
+fi`;
+}
+
+function fillScript(content: Write['content'], path: string): ShellScript {
+  if (typeof content === 'object' && 'fact' in content)
+    throw new RangeError(`${content.fact.key} was never asked`);
+  const bytes = content instanceof Uint8Array ? Buffer.from(content) : bytesOf(reveal(content));
+  if (isUtf8(bytes) && !bytes.includes(0)) return sh`printf %s ${bytes.toString('utf8')} > ${path}`;
+  return sh`printf %s ${bytes.toString('base64')} | base64 -d > ${path}`;
+}
+
+/**
+ * Starts a script that outlives the connection, or joins it if it already runs, and waits for its end. Its output is kept in files
+ * until it has been read: by the last caller, because the shell of a lost connection may still wait. Not every `sleep` takes
+ * fractions of a second.
+ */
+function jobScript(job: string, script: ShellScript): ShellScript {
+  const folder = `${jobsFolder}/${job}`;
+  // The umask holds only for the job's own files: the script runs with the host's.
+  return sh`if [ ! -d ${folder} ]; then
+  (umask 077; mkdir -p ${folder} && printf '%s\n' ${script.text} > ${folder}/script && : > ${folder}/stdout && : > ${folder}/stderr) || exit 1
+  setsid sh -c ${`cd / && sh ${folder}/script > ${folder}/stdout 2> ${folder}/stderr < /dev/null; echo $? > ${folder}/code.part; mv ${folder}/code.part ${folder}/code`} > /dev/null 2>&1 < /dev/null &
+  echo $! > ${folder}/pid
+fi
+echo $$ > ${folder}/reader
+while reader=; { read -r reader < ${folder}/reader; } 2>/dev/null
+  [ "$reader" = $$ ] || { echo 'another connection waits for the job' >&2; exit 137; }
+  [ ! -f ${folder}/code ]; do
+  if [ -s ${folder}/pid ] && ! kill -0 "$(cat ${folder}/pid)" 2>/dev/null && [ ! -f ${folder}/code ]; then echo 'the job was killed' >&2; rm -rf ${folder}; exit 137; fi
+  sleep 0.1 2>/dev/null || sleep 1
+done
+cat ${folder}/stdout; cat ${folder}/stderr >&2
+code=$(cat ${folder}/code); rm -rf ${folder}; exit "$code"`;
+}

@@ -1,0 +1,124 @@
+import type { LimitFunction } from 'p-limit';
+import { FleetError } from '../../core/errors.ts';
+import { notPlanned } from '../approval/approval.ts';
+import type { Danger } from '../approval/danger.ts';
+import type { Fact } from '../fact.ts';
+import { controlNode } from '../facts/action-clock.ts';
+import { asHostError } from '../hosts/host-error.ts';
+import { type HostSession, isConnectionLost } from '../hosts/host-session.ts';
+import type { RunContext } from '../run-context.ts';
+import type { Decider } from '../tasks/decide.ts';
+import type { TaskReport } from '../tasks/report.ts';
+import { type Outcome, type PendingChange, perform } from './perform.ts';
+
+/** How often a change is decided anew after the connection broke in its middle, or something else has changed what it saw. */
+const repairAttempts = 3;
+
+/** Has the changes of one host performed, and looks again at each: its step must have nothing left to change. */
+export class Applier {
+  constructor(
+    private readonly context: RunContext,
+    private readonly host: string,
+    private readonly decider: Decider,
+    private readonly report: TaskReport,
+    private readonly forks: LimitFunction,
+  ) {}
+
+  /**
+   * Makes changes in order.
+   * @returns the outcomes of the first changes: those after one that fails, and from one whose guard fails, are not begun
+   */
+  async apply(
+    changes: readonly PendingChange[],
+    queries: readonly Fact<unknown>[],
+  ): Promise<readonly Outcome[]> {
+    const outcomes: Outcome[] = [];
+    for (const [index, outcome] of (await this.#send(changes, queries)).entries())
+      outcomes.push({ ...outcome, error: await this.#faultOf(changes[index] as PendingChange, outcome) });
+    return outcomes;
+  }
+
+  async #send(
+    changes: readonly PendingChange[],
+    queries: readonly Fact<unknown>[],
+  ): Promise<readonly Outcome[]> {
+    const [first] = changes;
+    if (first === undefined) return [];
+    const { context, decider, report } = this;
+    const session = decider.sessionFor(first.ready);
+    const stop = changes.findIndex((pending) => this.#unapproved(pending).length > 0);
+    if (stop > 0) return this.#send(changes.slice(0, stop), []);
+    if (stop === 0) {
+      // A change that was predicted from outdated facts is decided again first.
+      if (first.guards.some(({ fact, known }) => session.facts.get(fact.key, this.host) !== known)) return [];
+      return [{ answers: [], seen: new Map(), error: notPlanned(this.#unapproved(first)) }];
+    }
+    try {
+      // A host that is waited for cannot be locked yet.
+      if (changes.some(({ change }) => change.changesNothing !== true)) await context.beforeChange(session);
+    } catch (thrown) {
+      return [{ answers: [], seen: new Map(), error: asHostError(thrown, this.host) }];
+    }
+    const hosts = [
+      this.host,
+      session.host,
+      ...(context.isControlNode(session.host) ? [controlNode] : []),
+    ] as const;
+    return this.forks(() => perform(changes, queries, { context, session, hosts, decider, report }));
+  }
+
+  /** A rescue is in no plan, and must be free to undo what has failed. */
+  #unapproved({ ready, change }: PendingChange): readonly Danger[] {
+    if (this.context.unapproved === undefined || ready.scope.has('ansible_failed_result')) return [];
+    return this.report.unapproved(ready, change);
+  }
+
+  async #faultOf(pending: PendingChange, outcome: Outcome): Promise<FleetError | undefined> {
+    const { error } = outcome;
+    if (pending.change.imperative === true) return error;
+    if (error === undefined) return this.#notConverged(pending, outcome);
+    return isDecidedAnew(error) ? this.#repaired(pending, error) : error;
+  }
+
+  async #notConverged({ ready }: PendingChange, { seen }: Outcome): Promise<FleetError | undefined> {
+    try {
+      const { plan: again } = await this.decider.decide(ready, { seen });
+      if (again.verdict === 'unchanged') return undefined;
+      return new FleetError({
+        code: 'NOT_CONVERGED',
+        message: `its actions succeeded, but there is still something to change: ${again.because}`,
+        fix: 'Something else on the host undoes it, or it has no effect there. Look at what the message names.',
+      });
+    } catch (thrown) {
+      return asHostError(thrown, this.host);
+    }
+  }
+
+  /** Looks at what is done and does the rest. Returns the error if that fails too. */
+  async #repaired(pending: PendingChange, lost: FleetError): Promise<FleetError | undefined> {
+    const { ready } = pending;
+    const session: HostSession = this.decider.sessionFor(ready);
+    let error: FleetError | undefined = lost;
+    for (let attempt = 0; attempt < repairAttempts && error !== undefined; attempt += 1) {
+      try {
+        if (isConnectionLost(error)) await session.reconnect();
+        this.decider.forgetSeen(ready);
+        const { plan: change } = await this.decider.decide(ready);
+        if (change.verdict === 'unchanged') return undefined;
+        if (change.verdict === 'refuse') return error;
+        const isNew = change.warning?.message !== pending.change.warning?.message;
+        const rest = { ...pending, change: isNew ? change : { ...change, warning: undefined }, guards: [] };
+        const [outcome] = await this.#send([rest], []);
+        error = outcome?.error ?? (outcome === undefined ? lost : await this.#notConverged(rest, outcome));
+        if (error !== undefined && !isDecidedAnew(error)) return error;
+      } catch (thrown) {
+        return asHostError(thrown, this.host);
+      }
+    }
+    return error;
+  }
+}
+
+function isDecidedAnew(error: FleetError): boolean {
+  return isConnectionLost(error) || error.code === 'CHANGED_MEANWHILE';
+}

@@ -1,0 +1,97 @@
+import { open, readFile, rename, rm, stat } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { usageError } from '../../core/errors.ts';
+import { isInUse } from '../../core/local-system.ts';
+import { whyFailed } from '../../core/system-failure.ts';
+import { isDead, machine } from '../hosts/lock.ts';
+
+/** Editing a file takes some milliseconds, or seconds if it is large. */
+const patienceMs = 10_000;
+/** For all programs that are faster, together. */
+const patienceInAllMs = 600_000;
+const everyMs = 50;
+
+/**
+ * Does something while no other program edits the files. The lock is a file `PATH.lock`, which kubectl, kind and others make too before
+ * they change a kubeconfig.
+ * Source: `lockFile` in tools/clientcmd of client-go.
+ * @throws FleetError FILE_LOCKED
+ */
+export async function withFileLock<Value>(
+  paths: readonly string[],
+  work: () => Promise<Value>,
+): Promise<Value> {
+  const [first, ...rest] = [...new Set(paths)];
+  if (first === undefined) return work();
+  const lock = `${first}.lock`;
+  await make(lock);
+  try {
+    return await withFileLock(rest, work);
+  } finally {
+    await rm(lock, { force: true });
+  }
+}
+
+async function make(lock: string): Promise<void> {
+  const begin = Date.now();
+  let until = begin;
+  let holder: string | undefined;
+  for (; ; await sleep(everyMs)) {
+    try {
+      const file = await open(lock, 'wx', 0o600);
+      // The lock holds without it, too. It only shows later runs that this one was killed.
+      await file.writeFile(`fleet, process ${process.pid} of ${machine()},\n`).catch(() => {});
+      await file.close();
+      return;
+    } catch (cause) {
+      const where = { file: lock.replace(/\.lock$/, '') };
+      const isThere = (cause as NodeJS.ErrnoException).code === 'EEXIST';
+      if (!isThere && !(isInUse(cause) && Date.now() < begin + patienceMs))
+        throw usageError({
+          code: 'FILE_UNWRITABLE',
+          message: `cannot make ${lock}: ${whyFailed(cause)}`,
+          where,
+          fix: 'Check that the folder may be written to and has space.',
+          cause,
+        });
+      if (isThere && (await removeDead(lock))) continue;
+      const now = await idOf(lock);
+      if (now !== holder) until = Date.now() + patienceMs;
+      holder = now;
+      if (Date.now() < Math.min(until, begin + patienceInAllMs)) continue;
+      throw usageError({
+        code: 'FILE_LOCKED',
+        message: `another program has been changing the file for ${Math.round((Date.now() - begin) / 1000)} s: ${lock} is there`,
+        where,
+        fix: `If no kubectl, kind or fleet is running, one was interrupted: rm ${lock}`,
+        cause,
+      });
+    }
+  }
+}
+
+/** Removes the lock of a fleet that was killed. It is moved aside first, because another run may have replaced it meanwhile. */
+async function removeDead(lock: string): Promise<boolean> {
+  const isOfDead = async (path: string): Promise<boolean> =>
+    isDead(await readFile(path, 'utf8').catch(() => ''));
+  if (!(await isOfDead(lock))) return false;
+  const aside = `${lock}.${process.pid}`;
+  try {
+    await rename(lock, aside);
+  } catch {
+    return false;
+  }
+  if (await isOfDead(aside)) await rm(aside, { force: true });
+  else await rename(aside, lock);
+  return true;
+}
+
+/** Tells the lock of one program from that of the next; empty if it is gone by now. */
+async function idOf(lock: string): Promise<string> {
+  try {
+    const { ino, ctimeNs } = await stat(lock, { bigint: true });
+    return `${ino} ${ctimeNs}`;
+  } catch {
+    return '';
+  }
+}

@@ -1,0 +1,343 @@
+import { createHash } from 'node:crypto';
+import type { FleetError } from '../../core/errors.ts';
+import { reveal, Secret } from '../../core/secret.ts';
+import { withFloats } from '../../core/whole-float.ts';
+import type { Answer, Item } from '../../ssh/connection.ts';
+import type { Action, Run } from '../action.ts';
+import type { Fact } from '../fact.ts';
+import type { Stamp } from '../facts/action-clock.ts';
+import type { Known } from '../facts/fact-store.ts';
+import { type Guard, guardScript } from '../facts/guard.ts';
+import { asHostError } from '../hosts/host-error.ts';
+import { alikeTogether, type HostSession, isConnectionLost, queryItem } from '../hosts/host-session.ts';
+import { reportIfSlow } from '../hosts/slow-script.ts';
+import type { RunContext } from '../run-context.ts';
+import type { AnyChange, Decider } from '../tasks/decide.ts';
+import type { ReadyTask } from '../tasks/prepare.ts';
+import type { TaskReport } from '../tasks/report.ts';
+import { isScripted, type ScriptedAction, scriptOf } from './action-script.ts';
+import { commandFailed } from './action-text.ts';
+import { performAlone } from './perform-alone.ts';
+
+/** A ready task with the change that its step decided, from then until the change is made. */
+export interface PendingChange {
+  readonly ready: ReadyTask;
+  readonly change: AnyChange;
+  /** Differs for all changes of a run, and stays the same when one is sent again after a lost connection. */
+  readonly identity: string;
+  /** The change is made only if these facts still hold. */
+  readonly guards: readonly Guard[];
+}
+
+/** How a change ended. */
+export interface Outcome {
+  readonly answers: readonly (Answer | undefined)[];
+  /** What its step's questions answered right after its actions, by key. */
+  readonly seen: ReadonlyMap<string, Known>;
+  readonly error?: FleetError;
+  /** When its last script ended, in ms since the epoch. */
+  readonly endedAt?: number;
+}
+
+export interface Performing {
+  readonly context: RunContext;
+  readonly session: HostSession;
+  /** The hosts whose facts an action outdates. The first is the host whose tasks these are. */
+  readonly hosts: readonly [string, ...string[]];
+  readonly decider: Decider;
+  readonly report: TaskReport;
+}
+
+const defaultDeadlineMs = 600_000;
+const lookDeadlineMs = 30_000;
+
+/** A change that is being made, and what the host answered so far. */
+interface Begun {
+  readonly pending: PendingChange;
+  readonly answers: (Answer | undefined)[];
+  readonly seen: Map<string, Known>;
+  isStarted: boolean;
+  endedAt?: number;
+}
+
+/** A script of the next round trip. */
+type Script = { readonly of: Begun } & (
+  | { readonly kind: 'guard'; readonly onPassed: () => void }
+  | { readonly kind: 'query'; readonly fact: Fact<unknown>; readonly isLast: boolean }
+  | ActionScript
+);
+
+interface ActionScript {
+  readonly kind: 'action';
+  readonly item: Item;
+  readonly deadlineMs: number;
+  readonly onAnswer: (answer: Answer) => void;
+  readonly run?: Run | undefined;
+}
+
+/**
+ * Performs changes in order, in as few round trips as possible: neighbouring scripts share one, with the guard before each change and the
+ * queries that verify it.
+ * @param queries facts for later tasks, queried after the last change
+ * @returns the outcomes up to the first failure. A change whose guard fails is not begun: it and all after it have none
+ */
+export async function perform(
+  changes: readonly PendingChange[],
+  queries: readonly Fact<unknown>[],
+  performing: Performing,
+): Promise<readonly Outcome[]> {
+  return new Performance(performing).run(changes, queries);
+}
+
+class Performance {
+  #trip: Script[] = [];
+  /** Without an error, the change was not begun. */
+  #stop: { readonly of: Begun; readonly error?: FleetError } | undefined;
+
+  constructor(private readonly performing: Performing) {}
+
+  async run(
+    changes: readonly PendingChange[],
+    queries: readonly Fact<unknown>[],
+  ): Promise<readonly Outcome[]> {
+    const all = changes.map((pending): Begun => {
+      const answers = pending.change.actions.map(() => undefined);
+      return { pending, answers, seen: new Map(), isStarted: false };
+    });
+    let last: Begun | undefined;
+    for (const one of all) {
+      if (this.#stop !== undefined) break;
+      this.#between(last, one);
+      await this.#change(one);
+      last = one;
+    }
+    if (last !== undefined) {
+      const facts = new Map([...this.#unverified(last), ...queries].map((fact) => [fact.key, fact]));
+      for (const fact of alikeTogether([...facts.values()], (each) => each))
+        if (!last.seen.has(fact.key)) this.#trip.push({ kind: 'query', of: last, fact, isLast: true });
+    }
+    await this.#send();
+    const stop = this.#stop;
+    const ended = stop === undefined ? all : all.slice(0, all.indexOf(stop.of) + (stop.error ? 1 : 0));
+    return ended.map((one) => ({
+      answers: one.answers,
+      seen: one.seen,
+      endedAt: one.endedAt,
+      error: one === stop?.of ? stop.error : undefined,
+    }));
+  }
+
+  /** The facts that must be queried after a change, to see that it has converged. */
+  #unverified({ pending: { ready, change }, seen }: Begun): readonly Fact<unknown>[] {
+    if (change.imperative === true) return [];
+    return this.performing.decider.ownFacts(ready).filter(({ key }) => !seen.has(key));
+  }
+
+  /** Adds the queries after one change and the guard before the next. A fact that both need runs once, in the guard. */
+  #between(last: Begun | undefined, next: Begun): void {
+    const { guards } = next.pending;
+    if (last !== undefined) {
+      for (const fact of this.#unverified(last))
+        if (!guards.some((guard) => guard.fact.key === fact.key))
+          this.#trip.push({ kind: 'query', of: last, fact, isLast: false });
+    }
+    const onPassed = (): void => {
+      for (const { fact, known } of guards) last?.seen.set(fact.key, known);
+    };
+    if (guards.length > 0) this.#trip.push({ kind: 'guard', of: next, onPassed });
+  }
+
+  async #change(one: Begun): Promise<void> {
+    const { ready, change } = one.pending;
+    let actions: readonly Action[];
+    let environment: Readonly<Record<string, string>>;
+    try {
+      actions = await Promise.all(change.actions.map((action) => this.#withContent(action)));
+      environment = environmentOf(ready);
+    } catch (thrown) {
+      await this.#send();
+      this.#fail(one, thrown);
+      return;
+    }
+    for (const [index, action] of actions.entries()) {
+      if (isScripted(action)) {
+        this.#trip.push({ of: one, ...this.#actionScript(one, action, index, environment) });
+        continue;
+      }
+      await this.#send();
+      if (this.#stop !== undefined) return;
+      this.#start(one);
+      await performAlone(action, ready, deadlineOf(ready), this.performing, one.seen).catch((thrown) =>
+        this.#fail(one, thrown),
+      );
+      if (this.#stop !== undefined) return;
+    }
+  }
+
+  /** Fills in a content that only the control node knows. */
+  async #withContent(action: Action): Promise<Action> {
+    if (action.kind !== 'write' || typeof action.content !== 'object' || !('fact' in action.content))
+      return action;
+    const { fact } = action.content;
+    const known = (await this.performing.context.control.ask([fact], this.performing.hosts[0])).get(fact.key);
+    if (known !== undefined && 'error' in known) throw known.error;
+    return { ...action, content: String(known?.value) };
+  }
+
+  #actionScript(
+    one: Begun,
+    action: ScriptedAction,
+    index: number,
+    environment: Readonly<Record<string, string>>,
+  ): ActionScript {
+    const { ready, identity } = one.pending;
+    const job = createHash('sha256').update(`${identity}\0${index}`).digest('hex').slice(0, 24);
+    const run = action.kind === 'run' ? action : undefined;
+    const mustSucceed = run?.anyExit !== true;
+    return {
+      kind: 'action',
+      item: { script: scriptOf(action, environment, job), mustSucceed, needsSuccess: true },
+      deadlineMs: run?.deadlineMs ?? deadlineOf(ready),
+      run,
+      onAnswer: (answer) => {
+        one.answers[index] = answer;
+        one.endedAt = Date.now();
+        if (answer.code !== 0 && mustSucceed) this.#fail(one, commandFailed(action, answer));
+      },
+    };
+  }
+
+  /** Sends the scripts that were gathered, unless the batch has stopped. */
+  async #send(): Promise<void> {
+    const scripts = this.#trip;
+    this.#trip = [];
+    if (scripts.length === 0 || this.#stop !== undefined) return;
+    await this.performing.session.closeShellsOfOtherUsers();
+    await this.performing.session.inTurn(() => this.#roundTrip(this.#withoutNeedlessGuard(scripts)));
+  }
+
+  /** A guard that comes first need not run if no action has outdated its facts. */
+  #withoutNeedlessGuard(scripts: readonly Script[]): readonly Script[] {
+    const [first, ...rest] = scripts;
+    if (first?.kind !== 'guard') return scripts;
+    const { session, hosts } = this.performing;
+    if (first.of.pending.guards.some(({ fact, known }) => session.facts.get(fact.key, hosts[0]) !== known))
+      return scripts;
+    first.onPassed();
+    return rest;
+  }
+
+  async #roundTrip(scripts: readonly Script[]): Promise<void> {
+    const [first] = scripts;
+    if (first === undefined) return;
+    const { session } = this.performing;
+    const sent = session.clock.stamp();
+    const acted: Begun[] = [];
+    /** The facts that were queried after the last action. */
+    let latest: [Fact<unknown>, Known][] = [];
+    let answered = 0;
+    const begin = (script: Script | undefined): (() => void) | undefined => {
+      if (script?.kind !== 'action' || this.#stop !== undefined) return undefined;
+      acted.push(script.of);
+      latest = [];
+      this.#start(script.of);
+      const { ready } = script.of.pending;
+      return script.run && reportIfSlow(this.performing.report, ready, script.run, script.deadlineMs);
+    };
+    let ended = begin(first);
+    const onAnswer = (index: number, answer: Answer): void => {
+      const script = scripts[index] as Script;
+      answered = index + 1;
+      ended?.();
+      if (script.kind === 'action') script.onAnswer(answer);
+      else if (script.kind === 'query') {
+        const known = session.learn(script.fact, answer, sent);
+        latest.push([script.fact, known]);
+        if (this.#stop === undefined) script.of.seen.set(script.fact.key, known);
+      } else if (answer.code === 0) script.onPassed();
+      else this.#stop ??= { of: script.of };
+      ended = begin(scripts[index + 1]);
+    };
+    try {
+      const deadlineMs = scripts.reduce((sum, script) => sum + deadlineOfScript(script), 0);
+      await session.batch(scripts.map(itemOf), { deadlineMs, onAnswer });
+    } catch (thrown) {
+      // Actions whose start was not reported may have run too.
+      acted.push(...scripts.slice(answered).map(({ of }) => of));
+      latest = [];
+      this.#brokeOff(scripts.slice(answered), scripts.at(-1) ?? first, thrown);
+    } finally {
+      ended?.();
+      if (acted.length > 0) {
+        const stamp = this.#recordActions(acted, sent);
+        for (const [fact, known] of latest) session.facts.set(fact, known, stamp);
+      }
+    }
+  }
+
+  /** Moves the clock. @returns the stamp for facts that were queried after these actions, in the same round trip */
+  #recordActions(acted: readonly Begun[], sent: Stamp): Stamp {
+    const { session, hosts } = this.performing;
+    const { clock } = session;
+    const wasAloneOnHost = clock.lastActionOn(session.host) <= sent.ownHost;
+    const wasAlone = clock.now === sent.allHosts;
+    clock.acted(
+      hosts,
+      acted.every(({ pending }) => pending.ready.task.step.onlyFiles === true),
+    );
+    return {
+      ownHost: wasAloneOnHost ? clock.now : sent.ownHost,
+      allHosts: wasAlone ? clock.now : sent.allHosts,
+    };
+  }
+
+  /** Finds the change that a broken round trip belongs to. */
+  #brokeOff(unanswered: readonly Script[], last: Script, thrown: unknown): void {
+    const script = unanswered.find(({ kind }) => kind !== 'query') ?? last;
+    const { of } = script;
+    // Whether it was made, fresh facts will show. A command leaves none, and must not run twice.
+    if (script.kind === 'guard' && isConnectionLost(thrown) && of.pending.change.imperative !== true)
+      this.#stop ??= { of };
+    else this.#fail(of, thrown);
+  }
+
+  #start(one: Begun): void {
+    if (one.isStarted) return;
+    one.isStarted = true;
+    const { ready, change } = one.pending;
+    const { report } = this.performing;
+    if (change.warning !== undefined) report.warning(ready, change.warning);
+    ready.startedAt = Date.now();
+    report.started(ready, change);
+  }
+
+  #fail(of: Begun, thrown: unknown): void {
+    this.#stop ??= { of, error: asHostError(thrown, this.performing.session.host) };
+  }
+}
+
+function itemOf(script: Script): Item {
+  if (script.kind === 'action') return script.item;
+  if (script.kind === 'guard') return { script: guardScript(script.of.pending.guards), mustSucceed: true };
+  // After a failure the last queries still run: no action follows them, so that their results are current.
+  return script.isLast ? queryItem(script.fact) : { script: script.fact.sh, needsSuccess: true };
+}
+
+function deadlineOfScript(script: Script): number {
+  if (script.kind === 'action') return script.deadlineMs;
+  return lookDeadlineMs * (script.kind === 'guard' ? script.of.pending.guards.length : 1);
+}
+
+function deadlineOf({ task }: ReadyTask): number {
+  return task.deadlineMs ?? defaultDeadlineMs;
+}
+
+function environmentOf({ scope, task }: ReadyTask): Record<string, string> {
+  const templated = scope.template(task.environment, task.where) as Record<string, unknown>;
+  return Object.fromEntries(
+    Object.entries(withFloats(templated) as object).map(([name, value]) => [
+      name,
+      value instanceof Secret ? reveal(value) : String(value),
+    ]),
+  );
+}

@@ -1,0 +1,57 @@
+import { FleetError } from '../../core/errors.ts';
+import { raw } from '../../core/shell.ts';
+import { whyFailed } from '../../core/system-failure.ts';
+import { scaled, slowHostAdvice } from '../../core/timeout-factor.ts';
+import type { Reboot } from '../action.ts';
+import type { Fact } from '../fact.ts';
+import type { HostSession } from '../hosts/host-session.ts';
+import { pause } from './wait.ts';
+
+/** Differs for each boot of a host. In a container the kernel's boot id stays the same, so the start time of process 1 is added. */
+const bootIdentity: Fact<string> = {
+  key: 'boot:identity',
+  sh: raw(
+    `cat /proc/sys/kernel/random/boot_id; stat=$(cat /proc/1/stat); set -- \${stat##*) }; echo "\${20}"`,
+  ),
+  parse: ({ stdout }) => stdout.trim().replaceAll('\n', ' '),
+  volatile: true,
+};
+
+/** Reboots in the background, so that the script itself can still end. */
+const rebootScript = raw(
+  `( sleep 1; systemctl reboot 2>/dev/null || /sbin/reboot || reboot ) > /dev/null 2>&1 < /dev/null &`,
+);
+
+const askEveryMs = 1_000;
+
+/** Reboots a host and waits until it answers from another boot. @throws FleetError REBOOT_TIMED_OUT */
+export async function rebootHost(session: HostSession, reboot: Reboot, signal: AbortSignal): Promise<void> {
+  const before = await identity(session);
+  await session.batch([{ script: rebootScript, mustSucceed: true }], { deadlineMs: 30_000 });
+  const deadline = Date.now() + scaled(reboot.deadlineMs);
+  let why = '';
+  for (;;) {
+    await pause(askEveryMs, signal);
+    why = 'it has not gone down';
+    const now = await identity(session).catch((thrown) => {
+      why = whyFailed(thrown);
+      return undefined;
+    });
+    if (now !== undefined && now !== before) break;
+    if (now === undefined) await session.disconnect();
+    if (Date.now() > deadline) {
+      throw new FleetError({
+        code: 'REBOOT_TIMED_OUT',
+        message: `the host did not come back within ${Math.round(scaled(reboot.deadlineMs) / 1000)} s of its reboot: ${why}`,
+        host: session.host,
+        fix: `Look at its console; when it is up, run the same command again. ${slowHostAdvice}`,
+      });
+    }
+  }
+}
+
+async function identity(session: HostSession): Promise<string> {
+  const [answer] = await session.batch([{ script: bootIdentity.sh }], { deadlineMs: 15_000 });
+  if (answer === undefined || answer.code !== 0) throw new Error('no boot identity');
+  return bootIdentity.parse(answer);
+}

@@ -1,0 +1,104 @@
+import { randomBytes } from 'node:crypto';
+import { access, constants, copyFile, type FileHandle, open, readFile, rm, stat } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { FleetError, usageError } from '../../core/errors.ts';
+import { linkTarget } from '../../core/link-target.ts';
+import { replaceFile } from '../../core/local-system.ts';
+import { makeFolder } from '../../core/make-folder.ts';
+import { reveal, Secret } from '../../core/secret.ts';
+import { whyFailed } from '../../core/system-failure.ts';
+import { decodeWhole } from '../../core/user-text.ts';
+import type { Save } from '../action.ts';
+import { withFileLock } from './file-lock.ts';
+
+export async function saveFile({ path, mode, content, backup }: Save): Promise<void> {
+  if (typeof content !== 'function') {
+    const bytes = content instanceof Uint8Array ? content : reveal(content);
+    return writeWhole(path, mode, (file) => file.writeFile(bytes), { backup });
+  }
+  makeFolder(dirname(path), 0o700);
+  const target = await linkTarget(path);
+  await withFileLock([path, target], async () => {
+    const text = reveal(content(await textNow(target)));
+    await writeWhole(path, mode, (file) => file.writeFile(text), { backup, keepsAccess: true });
+  });
+}
+
+async function textNow(path: string): Promise<Secret | undefined> {
+  const there = await ifThere(readFile(path));
+  return there && new Secret(decodeWhole(there));
+}
+
+async function ifThere<Value>(answer: Promise<Value>): Promise<Value | undefined> {
+  return answer.catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'ENOENT') return undefined;
+    throw error;
+  });
+}
+
+interface Kept {
+  /** Whether the old file stays beside the path, as `PATH.bak`. */
+  readonly backup?: boolean | undefined;
+  /** Whether an existing file keeps its mode and its owner. */
+  readonly keepsAccess?: boolean;
+}
+
+/**
+ * Writes a file of the control node so that it is there whole or not at all: a temporary file beside it, with its final mode, is
+ * filled, flushed and renamed. Of a link, the target is written. Missing folders are made with mode 0700.
+ * @throws FleetError FILE_UNWRITABLE, or whatever FleetError `fill` throws
+ */
+export async function writeWhole(
+  path: string,
+  mode: string,
+  fill: (file: FileHandle) => Promise<void>,
+  { backup = false, keepsAccess = false }: Kept = {},
+): Promise<void> {
+  const target = await linkTarget(path);
+  const temporary = `${target}.fleet-${randomBytes(6).toString('hex')}~`;
+  let isOpen = false;
+  try {
+    makeFolder(dirname(target), 0o700);
+    const old = await ifThere(stat(target));
+    // A rename would replace a file that its owner has made read-only.
+    if (old !== undefined) await access(target, constants.W_OK);
+    if (old !== undefined && backup) await copyFile(target, `${path}.bak`);
+    const file = await open(temporary, 'wx', Number.parseInt(mode, 8));
+    isOpen = true;
+    try {
+      if (old !== undefined && keepsAccess) {
+        if (old.uid !== process.getuid?.() || old.gid !== process.getgid?.())
+          // Only root may give a file away.
+          await file.chown(old.uid, old.gid).catch(() => {});
+        await file.chmod(old.mode & 0o777);
+      }
+      await fill(file);
+      await file.sync();
+    } finally {
+      await file.close();
+    }
+    await putInPlace(temporary, target);
+  } catch (cause) {
+    // Fails too if the folder could not be made.
+    await rm(temporary, { force: true }).catch(() => {});
+    if (isOpen && cause instanceof FleetError) throw cause;
+    throw usageError({
+      code: 'FILE_UNWRITABLE',
+      message: `cannot write ${path}${target === path ? '' : `, a link to ${target}`}: ${whyFailed(cause)}`,
+      where: { file: path },
+      fix: 'Check that the file and its folder may be written to, and that there is space.',
+      cause,
+    });
+  }
+}
+
+async function putInPlace(temporary: string, target: string): Promise<void> {
+  try {
+    await replaceFile(temporary, target);
+  } catch (error) {
+    // A file that is mounted into a container cannot be replaced, only written to.
+    if ((error as NodeJS.ErrnoException).code !== 'EBUSY') throw error;
+    await copyFile(temporary, target);
+    await rm(temporary);
+  }
+}

@@ -1,0 +1,56 @@
+import { FleetError } from '../../core/errors.ts';
+import type { Event } from '../event.ts';
+import { type Danger, isUndecided } from './danger.ts';
+
+/** The task on a host that a danger belongs to. */
+interface DangerSource {
+  readonly play: string;
+  readonly task: string;
+  readonly host: string;
+}
+
+/** The dangers that a plan has named. A run that was approved for that plan stops before any other. */
+export class Approval {
+  readonly #named = new Set<string>();
+
+  constructor(planned: readonly Event[]) {
+    for (const event of planned) {
+      if (event.kind === 'waves-planned')
+        for (const danger of event.waves.flatMap(({ dangers = [] }) => dangers))
+          this.#named.add(keyOf(danger));
+      if (event.kind !== 'task-finished') continue;
+      for (const danger of event.dangers ?? [])
+        this.#named.add(isUndecided(danger) ? keyOfTask(danger, event) : keyOf(danger, event));
+    }
+  }
+
+  /**
+   * @param dangers as events show them, without secrets
+   * @param source absent for the dangers of a wave
+   */
+  unnamed(dangers: readonly Danger[], source?: DangerSource): readonly Danger[] {
+    return dangers.filter(
+      (danger) =>
+        !this.#named.has(keyOf(danger, source)) &&
+        (source === undefined || !this.#named.has(keyOfTask(danger, source))),
+    );
+  }
+}
+
+/** A danger to the cluster is the same whichever host carries it out. */
+function keyOf({ kind, what, cluster }: Danger, source?: DangerSource): string {
+  return JSON.stringify([kind, what, cluster === true ? undefined : source?.host]);
+}
+
+/** Stands for all dangers of one kind of a task. */
+function keyOfTask({ kind }: Danger, { play, task, host }: DangerSource): string {
+  return JSON.stringify([kind, play, task, host]);
+}
+
+export function notPlanned(dangers: readonly Danger[]): FleetError {
+  return new FleetError({
+    code: 'DANGER_NOT_PLANNED',
+    message: `stopped before a change that the approved plan did not name: ${dangers.map(({ what }) => what).join('; ')}`,
+    fix: 'Make a new plan by running the command again: it names this change, if that is still needed.',
+  });
+}

@@ -1,0 +1,196 @@
+import { raw } from '../../core/shell.ts';
+import { waitUntil } from '../action.ts';
+import { jobsFolder } from '../actions/action-script.ts';
+import { waitUntilHolds } from '../actions/wait.ts';
+import type { Fact } from '../fact.ts';
+import { asHostError } from '../hosts/host-error.ts';
+import type { HostSession } from '../hosts/host-session.ts';
+import type { Sessions } from '../hosts/sessions.ts';
+import type { RunOptions } from '../run.ts';
+import type { RunContext } from '../run-context.ts';
+import { worksOnItsHosts } from '../tasks/entries.ts';
+import { lookAhead } from './look-ahead.ts';
+
+/** A run uses the facts of the plan before it only if they are newer than this. */
+const freshForMs = 30_000;
+
+type Looked = Pick<RunOptions, 'plays' | 'waves' | 'leaders' | 'mayBeDown' | 'open'>;
+
+/** The first look at all hosts: one trip per host, with every question that can be asked before the first task. */
+export class FirstLook {
+  /** When the hosts were last looked at, in ms since the epoch. */
+  askedAt = 0;
+  /** The clock at the last look: after any action the next run must look again. */
+  #tick: number | undefined;
+  /** Hosts that have shown that they are other machines than the control node. */
+  readonly #elsewhere = new Set<string>();
+  /** Hosts without a connection, and why. */
+  readonly #unreached = new Map<string, unknown>();
+  readonly #asked = new Set<HostSession>();
+
+  constructor(
+    private readonly sessions: Sessions,
+    private readonly what: Looked,
+  ) {}
+
+  /** In doubt, as for a host that was not reached yet, the answer is yes. */
+  isControlNode(host: string): boolean {
+    return this.what.open.isControlNode !== undefined && !this.#elsewhere.has(host);
+  }
+
+  /** Whether the run continues without a host. Only a failed connection is forgiven, not an error on a host that was reached. */
+  isLeftOut(host: string): boolean {
+    return this.#unreached.has(host) && this.what.mayBeDown?.includes(host) === true;
+  }
+
+  /** Looks at all hosts, unless a plan did so a moment ago. Hosts that cannot be reached have failed. */
+  async take(context: RunContext): Promise<void> {
+    if (this.#tick === context.clock.now && Date.now() - this.askedAt < freshForMs) {
+      for (const [host, error] of this.#unreached) this.#unreachable(context, host, error);
+    } else {
+      await this.#look(context);
+      if (context.signal.aborted) return;
+    }
+    if (context.mode === 'apply') await this.#awaitOldJobs(context);
+  }
+
+  async #look(context: RunContext): Promise<void> {
+    const startedAt = Date.now();
+    this.sessions.forgetAll();
+    this.#unreached.clear();
+    this.#asked.clear();
+    const { plays, waves, leaders } = this.what;
+    const worked = new Set(
+      plays.filter(worksOnItsHosts).flatMap((play) => play.hosts.map(({ name }) => name)),
+    );
+    const connecting = new Map([...worked].map((name) => [name, this.sessions.connect(name)]));
+    for (const connection of connecting.values()) connection.catch(() => {});
+    let questions = 0;
+    const ask = async (
+      session: HostSession,
+      facts: readonly Fact<unknown>[],
+      isAwaited: boolean,
+    ): Promise<void> => {
+      // A plan asks this too, because a run right after it uses the same answers. It comes first: if no job is at work by then, all later
+      // answers are of a finished state.
+      const all = this.#asked.has(session) ? facts : [unfinishedJobs, ...facts];
+      this.#asked.add(session);
+      questions += all.length;
+      await (connecting.get(session.host) ?? session.connect()).catch((error) => {
+        if (isAwaited) return;
+        this.#unreached.set(session.host, error);
+        this.#unreachable(context, session.host, error);
+      });
+      if (context.stateOf(session.host).failed !== undefined) return;
+      const probe = this.what.open.isControlNode?.(session.host) ?? true;
+      if (probe === true) return void (await session.ask(all));
+      const known = (await session.ask([...all, probe])).get(probe.key);
+      if (known !== undefined && 'value' in known && known.value === false) this.#elsewhere.add(session.host);
+    };
+    const answers: Promise<unknown>[] = [];
+    for await (const inquiry of lookAhead(plays, context, waves, leaders))
+      answers.push(
+        inquiry.of === 'host'
+          ? ask(inquiry.session, inquiry.facts, inquiry.isAwaited)
+          : context.control.ask(inquiry.facts),
+      );
+    const asked = new Set([...this.#asked].map(({ host }) => host));
+    for (const name of worked)
+      if (!asked.has(name)) answers.push(ask(this.sessions.of(name, undefined), [], false));
+    // After Ctrl-C slow answers are not waited for, because nothing on the hosts is at work yet.
+    await Promise.race([Promise.all(answers), aborted(context.signal)]);
+    if (context.signal.aborted) return;
+    this.#tick = context.clock.now;
+    this.askedAt = Date.now();
+    context.emit({
+      kind: 'look-finished',
+      hosts: this.#asked.size,
+      facts: questions,
+      durationMs: Date.now() - startedAt,
+    });
+  }
+
+  #unreachable(context: RunContext, host: string, thrown: unknown): void {
+    // With `ignore_unreachable` each task decides itself.
+    if (!this.#mayBeLost(host)) this.#fail(context, host, thrown);
+  }
+
+  #fail(context: RunContext, host: string, thrown: unknown): void {
+    const state = context.stateOf(host);
+    if (state.failed !== undefined) return;
+    const error = asHostError(thrown, host);
+    state.failed = error;
+    if (this.isLeftOut(host)) {
+      const { code, message, fix } = error.toFault();
+      context.emit({
+        kind: 'warning',
+        code,
+        message: `left out: ${message}`,
+        host,
+        fix,
+      });
+    } else context.emit({ kind: 'host-failed', host, error: error.toFault() });
+  }
+
+  #mayBeLost(host: string): boolean {
+    return this.what.plays.some(
+      ({ ignoresUnreachable, hosts }) =>
+        ignoresUnreachable === true && hosts.some(({ name }) => name === host),
+    );
+  }
+
+  async #awaitOldJobs(context: RunContext): Promise<void> {
+    await Promise.all(
+      [...this.#asked].map(async (session) => {
+        const known = session.facts.last(unfinishedJobs.key);
+        if (known === undefined || 'error' in known || known.value === 0) return;
+        // If the lock is taken, the run that the job belongs to is still alive.
+        try {
+          await context.beforeChange(session);
+        } catch (thrown) {
+          this.#fail(context, session.host, thrown);
+          return;
+        }
+        context.emit({
+          kind: 'warning',
+          code: 'UNFINISHED_JOB',
+          message: 'an earlier run was interrupted in the middle of a job; waiting for the job to end',
+          host: session.host,
+        });
+        await waitUntilHolds(waitForUnfinishedJobs, session, context.signal, () => {});
+        await session.batch([{ script: removeFinishedJobs }], { deadlineMs: 10_000 });
+        context.clock.acted([session.host]);
+      }),
+    );
+  }
+}
+
+function aborted(signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (signal.aborted) resolve();
+    else signal.addEventListener('abort', () => resolve(), { once: true });
+  });
+}
+
+/** How many jobs of interrupted runs are still at work. */
+const unfinishedJobs: Fact<number> = {
+  key: 'fleet:jobs',
+  sh: raw(
+    `n=0; for pid in ${jobsFolder}/*/pid; do [ -s "$pid" ] && [ ! -f "\${pid%/pid}/code" ] && kill -0 "$(cat "$pid")" 2>/dev/null && n=$((n + 1)); done; echo "$n"`,
+  ),
+  parse: ({ stdout }) => Number(stdout.trim()),
+  volatile: true,
+};
+
+/** Removes the files of finished jobs of interrupted runs, because their scripts may contain secrets. */
+const removeFinishedJobs = raw(
+  `for pid in ${jobsFolder}/*/pid; do [ -e "$pid" ] || continue; kill -0 "$(cat "$pid")" 2>/dev/null && [ ! -f "\${pid%/pid}/code" ] || rm -rf "\${pid%/pid}"; done`,
+);
+
+/** In the middle of an installation a host would answer with half of its state. */
+const waitForUnfinishedJobs = waitUntil({
+  what: 'the job of an earlier, interrupted run to end',
+  fact: unfinishedJobs,
+  holds: (count) => count === 0 || `${count} still at work in ${jobsFolder}`,
+  deadlineMs: 900_000,
+});

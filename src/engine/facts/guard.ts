@@ -1,0 +1,53 @@
+import { randomBytes } from 'node:crypto';
+import { kept } from '../../core/once-per.ts';
+import { lines, quote, raw, type ShellScript, sh } from '../../core/shell.ts';
+import type { Answer } from '../../ssh/connection.ts';
+import { changedMeanwhile } from '../action.ts';
+import { type Fact, kindOf, type Recheck } from '../fact.ts';
+import type { Known } from './fact-store.ts';
+
+/** A fact that a change was decided on, which the host checks again just before it makes the change. */
+export interface Guard {
+  readonly fact: Fact<unknown>;
+  readonly known: Known;
+  readonly recheck: Recheck;
+}
+
+/** In characters. To send back more than this takes longer than a round trip. */
+const longestExpected = 65_536;
+
+/** `undefined` for a fact that cannot be compared on the host. */
+export function guardOf(fact: Fact<unknown>, known: Known | undefined): Guard | undefined {
+  if (known?.answer === undefined || fact.volatile !== undefined) return undefined;
+  const recheck = fact.recheck?.(known.answer) ?? sameOutput(known.answer);
+  const expected = recheck.expected.join('');
+  // A shell variable cannot hold NUL, and U+FFFD replaces bytes that were not UTF-8.
+  if (expected.length > longestExpected || /[\0\uFFFD]/.test(expected)) return undefined;
+  return { fact, known, recheck };
+}
+
+function sameOutput({ stdout, stderr, code }: Answer): Recheck {
+  return { expected: [`${stdout}${stderr}`], code };
+}
+
+/** Ends with `changedMeanwhile` unless all facts print what they are expected to. Alike facts share their programs, as in a query. */
+export function guardScript(guards: readonly Guard[]): ShellScript {
+  // No output can contain it, so that a wildcard cannot reach into the output of another fact.
+  const separator = randomBytes(8).toString('hex');
+  const ended = sh`echo ${separator}"$?"`;
+  const kinds = new Map<string, Guard[]>();
+  for (const guard of guards) kept(kinds, guard.recheck.sh?.text ?? kindOf(guard.fact), () => []).push(guard);
+  const scripts = [...kinds.values()].map((alike): ShellScript => {
+    const { fact, recheck } = alike[0] as Guard;
+    if (recheck.sh !== undefined) return lines(...alike.flatMap(() => [recheck.sh as ShellScript, ended]));
+    if (fact.ofMany === undefined) return lines(sh`(eval ${fact.sh.text})`, ended);
+    const { before = raw(':'), each } = fact.ofMany;
+    const subjects = alike.map((one) => one.fact.ofMany?.about ?? '');
+    return lines(sh`set -- ${subjects}`, before, raw('for p; do'), each, ended, raw('done'));
+  });
+  const pattern = [...kinds.values()]
+    .flat()
+    .map(({ recheck: { expected, code } }) => `${expected.map(quote).join('*')}${separator}${code}`)
+    .join(quote('\n'));
+  return sh`case $(eval ${lines(...scripts).text} 2>&1) in ${raw(pattern)}) ;; *) exit ${changedMeanwhile} ;; esac`;
+}

@@ -1,0 +1,76 @@
+import { usageError } from '../../core/errors.ts';
+import { kept } from '../../core/once-per.ts';
+import { ConnectionPool, type PoolOptions } from '../../ssh/connect.ts';
+import type { Become } from '../../ssh/connection.ts';
+import type { ConnectionSettings } from '../../ssh/read-settings.ts';
+import { becomeOf } from '../../ssh/read-settings.ts';
+import { SshConfigFile } from '../../ssh/ssh-config-file.ts';
+import { type ResolveOptions, resolveTarget } from '../../ssh/target.ts';
+import type { Fleet } from '../fleet.ts';
+import type { TaskBecome } from '../play.ts';
+import { connectionSettingsOf } from './connection-settings.ts';
+import { sharesKernel } from './control-node.ts';
+import type { OpenConnection } from './sessions.ts';
+
+export interface AccessOptions extends PoolOptions, ResolveOptions {
+  /**
+   * Settings that are weaker than a host's variables, as in Ansible: `remote_user`, `-u`, `--private-key`, passwords that were
+   * asked for.
+   */
+  readonly defaults?: (host: string) => ConnectionDefaults;
+  readonly signal?: AbortSignal;
+}
+
+export type ConnectionDefaults = Pick<
+  ConnectionSettings,
+  | 'ansible_connection'
+  | 'ansible_user'
+  | 'ansible_ssh_private_key_file'
+  | 'ansible_password'
+  | 'ansible_become_password'
+>;
+
+/** How the hosts of an inventory are reached. As in Ansible, `localhost` need not be in it. */
+export function accessTo(fleet: Fleet, options: AccessOptions): OpenConnection & { close(): Promise<void> } {
+  const pool = new ConnectionPool(options);
+  // Shared, because hosts with the same settings in it share the answer of one ssh.
+  const resolving: ResolveOptions = { ...options, sshConfig: options.sshConfig ?? new SshConfigFile() };
+  const settings = new Map<string, ConnectionSettings>();
+  const settingsOf = (name: string): ConnectionSettings =>
+    kept(settings, name, () => ({
+      ...options.defaults?.(name),
+      ...readSettings(fleet, name),
+    }));
+  const isThisMachine = sharesKernel();
+  return {
+    connect: async (name) => pool.connect(await resolveTarget(settingsOf(name), resolving), options.signal),
+    becomeOf: (name, task) => becomeFor(settingsOf(name), task),
+    isControlNode: (name) => settingsOf(name).ansible_connection === 'local' || isThisMachine,
+    close: () => pool.close(),
+  };
+}
+
+function readSettings(fleet: Fleet, name: string): ConnectionSettings {
+  const host = fleet.hosts.get(name);
+  if (host !== undefined) return connectionSettingsOf(host);
+  if (name === 'localhost' || name === '127.0.0.1' || name === '::1')
+    return { name, ansible_connection: 'local' };
+  throw usageError({
+    code: 'HOST_UNKNOWN',
+    message: `${JSON.stringify(name)} is not in the inventory`,
+    fix: 'Name a host of the inventory, or localhost.',
+  });
+}
+
+/** As in Ansible, variables are stronger than the `become` of a play or task. */
+function becomeFor(own: ConnectionSettings, task: TaskBecome | undefined): Become | undefined {
+  const settings = { ...own, ...task?.variables };
+  const enabled = settings.ansible_become ?? task?.enabled ?? false;
+  if (!enabled) return undefined;
+  return becomeOf({
+    ansible_become_method: task?.method,
+    ansible_become_user: task?.user,
+    ...settings,
+    ansible_become: true,
+  });
+}

@@ -1,0 +1,22 @@
+import { asFleetErrors, type FleetError } from '../../core/errors.ts';
+
+const connectionFaults: ReadonlySet<string> = new Set([
+  'CONNECTION_LOST',
+  'HOST_UNREACHABLE',
+  'HOST_NAME_UNRESOLVED',
+  'HOST_KEY_CHANGED',
+  'CONNECT_TIMED_OUT',
+  'CONNECT_DROPPED',
+  'PROXY_COMMAND_FAILED',
+  'AUTH_FAILED',
+]);
+
+/** Whether an error means that this host does not answer. */
+export function isOutOfReach(error: FleetError, host: string): boolean {
+  return connectionFaults.has(error.code) && (error.host === undefined || error.host === host);
+}
+
+/** Anything that was thrown while working on a host, as an error that names the host. */
+export function asHostError(thrown: unknown, host: string): FleetError {
+  return asFleetErrors(thrown)[0].within({ host });
+}

@@ -1,0 +1,287 @@
+import pLimit, { type LimitFunction } from 'p-limit';
+import { FleetError } from '../../core/errors.ts';
+import { kept } from '../../core/once-per.ts';
+import { quote, type ShellScript } from '../../core/shell.ts';
+import { whyFailed } from '../../core/system-failure.ts';
+import { scaled } from '../../core/timeout-factor.ts';
+import type {
+  Answer,
+  BatchOptions,
+  Become,
+  Connection,
+  Item,
+  RunOptions,
+  Shell,
+} from '../../ssh/connection.ts';
+import { type Fact, kindOf } from '../fact.ts';
+import type { ActionClock, Stamp } from '../facts/action-clock.ts';
+import { FactStore, type Known } from '../facts/fact-store.ts';
+import { asHostError } from './host-error.ts';
+
+const lookDeadlineMs = 120_000;
+
+const reconnectForMs = 60_000;
+const reconnectEveryMs = 1_000;
+
+interface Asking {
+  readonly fact: Fact<unknown>;
+  readonly settle: ((known: Known) => void)[];
+}
+
+/**
+ * The connection to one host as one user: an open shell, and the facts that are known. Questions that come during a trip wait and
+ * share the next one.
+ */
+export class HostSession {
+  readonly facts: FactStore;
+  /** The same for all sessions of a run. */
+  readonly clock: ActionClock;
+  /** Lets one batch of actions run at a time: tasks of several hosts may be delegated to this one. */
+  readonly inTurn: LimitFunction = pLimit(1);
+  /** Batches sent after connecting. */
+  roundTrips = 0;
+  #connection: Promise<Connection> | undefined;
+  #shell: Promise<Shell> | undefined;
+  #runningBatches = 0;
+  #waiting = new Map<string, Asking>();
+  #asking: Promise<void> | undefined;
+  readonly #open: () => Promise<Connection>;
+  /** For waits: lets the next question connect to a host that could not be reached before. */
+  readonly tryAgain: () => void;
+  /** The other sessions with the same host. */
+  readonly #siblings: () => readonly HostSession[];
+  readonly #become: Become | undefined;
+  readonly #onLost: (reason: string) => void;
+
+  constructor(
+    readonly host: string,
+    options: {
+      /** Opens, or shares, the connection. Called again after a loss. */
+      readonly open: () => Promise<Connection>;
+      readonly tryAgain: () => void;
+      readonly become: Become | undefined;
+      readonly siblings?: () => readonly HostSession[];
+      readonly clock: ActionClock;
+      readonly onLost: (reason: string) => void;
+    },
+  ) {
+    this.#open = options.open;
+    this.tryAgain = options.tryAgain;
+    this.#become = options.become;
+    this.#siblings = options.siblings ?? (() => []);
+    this.#onLost = options.onLost;
+    this.clock = options.clock;
+    this.facts = new FactStore(options.clock, host);
+  }
+
+  /**
+   * Returns facts by key, asking in one trip those that are not known. Callers must use the returned answers: an action on
+   * another host may outdate them at any moment. After a lost connection the questions are repeated once.
+   * @param reader the host whose task needs them
+   */
+  async ask(facts: readonly Fact<unknown>[], reader = this.host): Promise<ReadonlyMap<string, Known>> {
+    const answers = new Map<string, Known>();
+    const asking: Promise<void>[] = [];
+    for (const fact of facts) {
+      const known = this.facts.get(fact.key, reader);
+      if (known === undefined) {
+        const answer = new Promise<Known>((settle) => this.#enqueue(fact, settle));
+        asking.push(answer.then((now) => void answers.set(fact.key, now)));
+      } else answers.set(fact.key, known);
+    }
+    if (this.#waiting.size > 0) this.#asking ??= this.#askWaiting();
+    await Promise.all(asking);
+    return answers;
+  }
+
+  #enqueue(fact: Fact<unknown>, settle: (known: Known) => void): void {
+    const asking = this.#waiting.get(fact.key);
+    if (asking === undefined) this.#waiting.set(fact.key, { fact, settle: [settle] });
+    else asking.settle.push(settle);
+  }
+
+  async #askWaiting(): Promise<void> {
+    // All questions of this turn of the event loop share the trip.
+    await Promise.resolve();
+    while (this.#waiting.size > 0) {
+      const askings = alikeTogether([...this.#waiting.values()], ({ fact }) => fact);
+      this.#waiting = new Map();
+      const known = await this.#askOnce(askings.map(({ fact }) => fact));
+      askings.forEach((asking, index) => {
+        const answer = known[index] ?? { error: this.#noAnswer(asking.fact.key) };
+        for (const settle of asking.settle) settle(answer);
+      });
+    }
+    // Not only when the promise settles: a question that comes before that would never be sent.
+    this.#asking = undefined;
+  }
+
+  async #askOnce(facts: readonly Fact<unknown>[]): Promise<Known[]> {
+    // Taken before sending: an action that ends meanwhile may have come after the query.
+    const stamp = this.clock.stamp();
+    try {
+      const answers = await this.#mended(() =>
+        this.batch(facts.map(queryItem), { deadlineMs: lookDeadlineMs, gathered: true }),
+      );
+      return facts.map((fact, index) => this.learn(fact, answers[index], stamp));
+    } catch (thrown) {
+      const error = asHostError(thrown, this.host);
+      return facts.map((fact) => {
+        this.facts.set({ key: fact.key, volatile: true }, { error });
+        return { error };
+      });
+    }
+  }
+
+  async #mended<Result>(attempt: () => Promise<Result>): Promise<Result> {
+    try {
+      return await attempt();
+    } catch (thrown) {
+      if (!isConnectionLost(thrown)) throw thrown;
+      await this.reconnect();
+      return attempt();
+    }
+  }
+
+  /** Parses an answer and stores it. */
+  learn(fact: Fact<unknown>, answer: Answer | undefined, stamp?: Stamp): Known {
+    const known = { ...this.#parse(fact, answer), answer };
+    this.facts.set(fact, known, stamp);
+    return known;
+  }
+
+  #parse(fact: Fact<unknown>, answer: Answer | undefined): Known {
+    if (answer === undefined) return { error: this.#noAnswer(fact.key) };
+    try {
+      return { value: fact.parse(answer) };
+    } catch (thrown) {
+      if (thrown instanceof FleetError) return { error: thrown.within({ host: this.host }) };
+      const reason = whyFailed(thrown);
+      return {
+        error: new FleetError({
+          code: 'FACT_UNREADABLE',
+          message: `the answer to ${fact.key} makes no sense: ${reason}`,
+          host: this.host,
+          fix: `See what the host answers: fleet facts --limit ${quote(this.host)} --output json`,
+        }),
+      };
+    }
+  }
+
+  #noAnswer(key: string): FleetError {
+    return new FleetError({
+      code: 'FACT_UNREADABLE',
+      message: `the host gave no answer to ${key}`,
+      host: this.host,
+    });
+  }
+
+  /** One trip on the open shell. @throws FleetError as `Shell.batch` does */
+  async batch(
+    items: readonly Item[],
+    options: Omit<BatchOptions, 'signal'>,
+  ): Promise<readonly (Answer | undefined)[]> {
+    this.#runningBatches += 1;
+    try {
+      const shell = await this.#openShell();
+      this.roundTrips += 1;
+      return await shell.batch(items, options);
+    } finally {
+      this.#runningBatches -= 1;
+    }
+  }
+
+  /**
+   * Closes the idle shells that `become_user` opened on this host for other users than root. Actions may change these accounts: a
+   * shell would keep its old groups, and usermod and userdel refuse a user who has a process.
+   */
+  async closeShellsOfOtherUsers(): Promise<void> {
+    await Promise.allSettled(this.#siblings().map((session) => session.#closeUnprivilegedShell()));
+  }
+
+  async #closeUnprivilegedShell(): Promise<void> {
+    const shell = this.#shell;
+    if (shell === undefined || this.#runningBatches > 0 || (this.#become?.user ?? 'root') === 'root') return;
+    this.#shell = undefined;
+    await (await shell).close();
+  }
+
+  /** Runs a script on a channel of its own, while the open shell is used for others. */
+  async runBeside(script: ShellScript, options: Omit<RunOptions, 'become'>): Promise<Answer> {
+    const connection = await this.connect();
+    this.roundTrips += 1;
+    return connection.run(script, {
+      ...options,
+      ...(this.#become === undefined ? {} : { become: this.#become }),
+    });
+  }
+
+  connect(): Promise<Connection> {
+    this.#connection ??= this.#watched().catch((error) => {
+      this.#connection = undefined;
+      throw error;
+    });
+    return this.#connection;
+  }
+
+  async #watched(): Promise<Connection> {
+    const connection = await this.#open();
+    void connection.closed.then((reason) => {
+      this.#connection = undefined;
+      this.#shell = undefined;
+      if (reason !== undefined) this.#onLost(reason.message);
+    });
+    return connection;
+  }
+
+  #openShell(): Promise<Shell> {
+    this.#shell ??= this.connect()
+      .then((connection) => connection.openShell(this.#become))
+      .catch((error) => {
+        this.#shell = undefined;
+        throw error;
+      });
+    return this.#shell;
+  }
+
+  /** Tries to connect for a minute. @throws the last failure */
+  async reconnect(): Promise<void> {
+    const deadline = Date.now() + scaled(reconnectForMs);
+    for (;;) {
+      this.tryAgain();
+      try {
+        await this.#openShell();
+        return;
+      } catch (error) {
+        if (Date.now() + reconnectEveryMs > deadline) throw error;
+      }
+      await new Promise((resolve) => setTimeout(resolve, reconnectEveryMs));
+    }
+  }
+
+  /** Closes the connection. The next call opens a new one. */
+  async disconnect(): Promise<void> {
+    const connection = await this.#connection?.catch(() => undefined);
+    this.#connection = undefined;
+    this.#shell = undefined;
+    await connection?.close();
+  }
+}
+
+export function isConnectionLost(thrown: unknown): boolean {
+  return thrown instanceof FleetError && thrown.code === 'CONNECTION_LOST';
+}
+
+export function queryItem({ sh: script, ofMany }: Fact<unknown>): Item {
+  return ofMany === undefined ? { script } : { script, ofMany };
+}
+
+/** Sorts queries of the same kind next to each other, so that they share a program. */
+export function alikeTogether<Query>(
+  queries: readonly Query[],
+  factOf: (query: Query) => Fact<unknown>,
+): readonly Query[] {
+  const kinds = new Map<string, Query[]>();
+  for (const query of queries) kept(kinds, kindOf(factOf(query)), () => []).push(query);
+  return [...kinds.values()].flat();
+}

@@ -1,0 +1,130 @@
+import { FleetError } from '../../core/errors.ts';
+import { kept } from '../../core/once-per.ts';
+import type { Become, Connection } from '../../ssh/connection.ts';
+import { REFUSED_FOR_MS } from '../../ssh/faults.ts';
+import type { EmitEvent } from '../event.ts';
+import type { Fact } from '../fact.ts';
+import { ActionClock } from '../facts/action-clock.ts';
+import { Foresight } from '../facts/foresight.ts';
+import type { Host } from '../fleet.ts';
+import type { TaskBecome } from '../play.ts';
+import { HostSession } from './host-session.ts';
+
+/** How hosts are reached. Made by `access.ts`. */
+export interface OpenConnection {
+  /** Opens a connection. @throws FleetError that names the host and what to do */
+  connect(host: string): Promise<Connection>;
+  /** The user that a task runs as; `undefined` for the login user. */
+  becomeOf(host: string, task: TaskBecome | undefined): Become | undefined;
+  /** Whether a host is the control node itself, or the fact that says so. Default: none is. */
+  isControlNode?(host: string): true | Fact<boolean>;
+}
+
+/** All sessions of a run: one connection per host, one session per host and user. */
+export class Sessions {
+  readonly clock = new ActionClock();
+  readonly #foresights = new Map<string, Foresight>();
+  readonly #sessions = new Map<string, HostSession>();
+  /** The same sessions by the `become` of a task, because they are looked up for every question. */
+  readonly #ofTasks = new Map<TaskBecome | undefined, Map<string, HostSession>>();
+  readonly #connections = new Map<string, Promise<Connection>>();
+  /** Hosts that did not answer the first attempt, and why. Each further attempt could take as long as the connect timeout. */
+  readonly #unreached = new Map<string, unknown>();
+  readonly #reached = new Set<string>();
+  /** Hosts that refused the login a moment ago. A host that is booting may not let users in yet. */
+  readonly #refused = new Map<string, { readonly error: unknown; readonly at: number }>();
+  readonly #open: OpenConnection;
+  readonly #emit: EmitEvent;
+
+  constructor(open: OpenConnection, emit: EmitEvent) {
+    this.#open = open;
+    this.#emit = emit;
+  }
+
+  of(host: Host['name'], task: TaskBecome | undefined): HostSession {
+    const ofTask = this.#ofTasks.get(task) ?? new Map<string, HostSession>();
+    this.#ofTasks.set(task, ofTask);
+    const session = ofTask.get(host) ?? this.#made(host, task);
+    ofTask.set(host, session);
+    return session;
+  }
+
+  #made(host: Host['name'], task: TaskBecome | undefined): HostSession {
+    const become = this.#open.becomeOf(host, task);
+    const identity = `${host}\0${become?.method ?? ''}\0${become?.user ?? ''}`;
+    const known = this.#sessions.get(identity);
+    if (known !== undefined) return known;
+    const session = new HostSession(host, {
+      open: () => this.connect(host),
+      tryAgain: () => void this.#unreached.delete(host),
+      become,
+      siblings: (): readonly HostSession[] =>
+        [...this.#sessions.values()].filter((other) => other.host === host && other !== session),
+      clock: this.clock,
+      onLost: (reason) => this.#emit({ kind: 'host-lost', host, reason }),
+    });
+    this.#sessions.set(identity, session);
+    return session;
+  }
+
+  /** All sessions with a host share one connection. A host that was never reached is not tried again before the next look. */
+  async connect(host: string): Promise<Connection> {
+    if (this.#unreached.has(host)) throw this.#unreached.get(host);
+    const known = this.#connections.get(host);
+    if (known !== undefined) return known;
+    const refused = this.#refused.get(host);
+    if (refused !== undefined && Date.now() - refused.at < REFUSED_FOR_MS) throw refused.error;
+    const startedAt = Date.now();
+    const opening = this.#open.connect(host).then(
+      (connection) => {
+        this.#reached.add(host);
+        this.#emit({ kind: 'host-connected', host, durationMs: Date.now() - startedAt });
+        void connection.closed.then(() => this.#connections.delete(host));
+        return connection;
+      },
+      (error) => {
+        this.#connections.delete(host);
+        if (!this.#reached.has(host)) this.#unreached.set(host, error);
+        if (error instanceof FleetError && error.code === 'AUTH_FAILED')
+          this.#refused.set(host, { error, at: Date.now() });
+        throw error;
+      },
+    );
+    this.#connections.set(host, opening);
+    return opening;
+  }
+
+  roundTripsOf(host: string): number {
+    return [...this.#sessions.values()].reduce(
+      (sum, session) => sum + (session.host === host ? session.roundTrips : 0),
+      0,
+    );
+  }
+
+  forgetAll(): void {
+    this.#unreached.clear();
+    for (const session of this.#sessions.values()) session.facts.forget('everything');
+  }
+
+  foresightOf(host: string): Foresight {
+    return kept(this.#foresights, host, () => new Foresight());
+  }
+
+  /** Forgets what `act` foresees on any host. Facts that it asks stay known. */
+  async withoutTrace<Result>(act: () => Promise<Result>): Promise<Result> {
+    const before = new Map([...this.#foresights.values()].map((one) => [one, one.checkpoint()]));
+    try {
+      return await act();
+    } finally {
+      for (const one of this.#foresights.values()) (before.get(one) ?? (() => one.clear()))();
+    }
+  }
+
+  endForesight(): void {
+    this.#foresights.clear();
+  }
+
+  async close(): Promise<void> {
+    await Promise.allSettled([...this.#connections.values()].map(async (opening) => (await opening).close()));
+  }
+}

@@ -1,0 +1,84 @@
+import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { cacheFolder } from '../../core/cache-folder.ts';
+import { FleetError } from '../../core/errors.ts';
+import { replaceFile } from '../../core/local-system.ts';
+import { makeFolder } from '../../core/make-folder.ts';
+import { kept } from '../../core/once-per.ts';
+import { localFile } from '../transfer/local-file.ts';
+import { partOf, Web, type WebOptions } from './web.ts';
+
+const options: WebOptions = {
+  attempts: 5,
+  firstPauseMs: 250,
+  fileMode: 0o600,
+  fix: 'Check the address, the network and HTTPS_PROXY; or set artifact_url to a mirror, or airgap_dir to a folder.',
+};
+const silent = new Web(options);
+const webTelling = (onRetry: WebOptions['onRetry']): Web =>
+  onRetry === undefined ? silent : new Web({ ...options, onRetry });
+
+/**
+ * Fetches a small text, such as a list of sums, a channel or an install script.
+ * @throws FleetError DOWNLOAD_FAILED, DOWNLOAD_TOO_LARGE
+ */
+export async function fetchText(url: string, onRetry?: (text: string) => void): Promise<string> {
+  return webTelling(onRetry).text(url);
+}
+
+/**
+ * Returns the path of a file with this sha256 in the cache, and downloads it if it is not there.
+ * @throws FleetError DOWNLOAD_FAILED, DOWNLOAD_DAMAGED
+ */
+export async function fetchVerified(
+  url: string,
+  sha256: string,
+  onProgress: (doneBytes: number, totalBytes: number | undefined) => void = () => {},
+  onRetry?: (text: string) => void,
+): Promise<string> {
+  const path = join(cacheFolder(), 'sha256', sha256);
+  // Several hosts may need the same file at once: they share one download.
+  return kept(fetching, path, () =>
+    fetchInto(webTelling(onRetry), path, url, sha256, onProgress).finally(() => fetching.delete(path)),
+  );
+}
+
+const fetching = new Map<string, Promise<string>>();
+
+async function fetchInto(
+  web: Web,
+  path: string,
+  url: string,
+  sha256: string,
+  onProgress: (doneBytes: number, totalBytes: number | undefined) => void,
+): Promise<string> {
+  if (existsSync(path) && (await localFile(path)).sha256 === sha256) return path;
+  makeFolder(dirname(path), 0o700);
+  // Another process may download the same file, so each has its own temporary name.
+  const temporary = `${path}.${randomBytes(6).toString('hex')}`;
+  try {
+    await web.file(url, temporary, sha256, onProgress);
+    await replaceFile(temporary, path);
+  } finally {
+    await rm(partOf(temporary), { force: true });
+  }
+  return path;
+}
+
+/**
+ * The sha256 that a list of sums (`sha256sum-amd64.txt`: `<hex>  <name>` a line) gives for a file.
+ * @throws FleetError SUM_MISSING
+ */
+export function sumIn(list: string, name: string, url: string): string {
+  for (const line of list.split('\n')) {
+    const match = /^([0-9a-f]{64})\s+\*?(\S+)$/.exec(line.trim());
+    if (match?.[1] !== undefined && match[2] === name) return match[1];
+  }
+  throw new FleetError({
+    code: 'SUM_MISSING',
+    message: `${url} holds no sha256 for ${name}`,
+    fix: 'Check that the version was published for this architecture.',
+  });
+}

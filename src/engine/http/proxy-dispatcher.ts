@@ -1,0 +1,42 @@
+import type { Dispatcher, ProxyAgent } from 'undici';
+import { kept } from '../../core/once-per.ts';
+import { proxyFor, type WebProxy } from './proxy.ts';
+
+interface Connecting {
+  readonly timeout: number;
+  readonly ca?: string[];
+}
+
+/** Sends each request, and each one that a redirect leads to, directly or through the proxy that the environment names for it. */
+export async function dispatcherByEnvironment(silenceMs: number, connect: Connecting): Promise<Dispatcher> {
+  const undici = await import('./undici.ts');
+  const patience = { headersTimeout: silenceMs, bodyTimeout: silenceMs };
+  const tunnels = new Map<string, ProxyAgent>();
+  const tunnelOf = ({ origin, authorization }: WebProxy): ProxyAgent =>
+    kept(
+      tunnels,
+      `${origin} ${authorization}`,
+      () =>
+        new undici.ProxyAgent({
+          ...patience,
+          uri: origin,
+          token: authorization,
+          requestTls: connect,
+          proxyTls: connect,
+        }),
+    );
+  return new undici.Agent({ ...patience, connect }).compose((dispatch) => (request, handler) => {
+    const target = new URL(String(request.origin));
+    const proxy = proxyFor(target);
+    if (proxy === undefined) return dispatch(request, handler);
+    if (target.protocol === 'https:') return tunnelOf(proxy).dispatch(request, handler);
+    // Proxies usually refuse a tunnel to another port than 443.
+    const { origin, authorization } = proxy;
+    const headers = {
+      ...(request.headers as Record<string, string>),
+      host: target.host,
+      ...(authorization === undefined ? {} : { 'proxy-authorization': authorization }),
+    };
+    return dispatch({ ...request, origin, path: `${target.origin}${request.path}`, headers }, handler);
+  });
+}

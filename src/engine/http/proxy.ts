@@ -1,0 +1,136 @@
+import { BlockList, isIP } from 'node:net';
+import { usageError } from '../../core/errors.ts';
+
+/** A proxy from the environment. */
+export interface WebProxy {
+  /** `http://10.0.0.9:3128`, always with a port and never with a password. */
+  readonly origin: string;
+  /** `10.0.0.9:3128`. */
+  readonly host: string;
+  /** Without brackets. */
+  readonly hostname: string;
+  readonly port: number;
+  /** The value of `proxy-authorization`, if its address has a user. */
+  readonly authorization: string | undefined;
+  /** The variable that names it. */
+  readonly variable: string;
+}
+
+type Environment = Readonly<Record<string, string | undefined>>;
+
+/** The ports of curl for proxies without one. */
+const usualPorts = { http: 1080, https: 443 } as const;
+
+/**
+ * The proxy that curl would use for an address; `undefined` if it would connect directly. Besides, HTTP_PROXY is read in upper case too:
+ * curl ignores it only because web servers set it from a header of the client.
+ * @throws FleetError PROXY_ADDRESS
+ * @see https://curl.se/docs/manpage.html#ENVIRONMENT
+ */
+export function proxyFor(
+  { protocol, hostname }: URL,
+  environment: Environment = process.env,
+): WebProxy | undefined {
+  const own = `${protocol.slice(0, -1)}_proxy`;
+  // curl takes an empty variable for one that is not set.
+  const variable = [own, own.toUpperCase(), 'all_proxy', 'ALL_PROXY'].find((name) => environment[name]);
+  const address = variable === undefined ? undefined : environment[variable];
+  if (variable === undefined || address === undefined) return undefined;
+  const spared = environment.no_proxy || environment.NO_PROXY || '';
+  return isSpared(hostname, spared) ? undefined : proxyIn(address, variable);
+}
+
+/**
+ * An entry of NO_PROXY that means a host but does not spare it, because curl takes it literally: `mirror.lan:8080`, `[::1]`, `*.lan`.
+ * @returns the entry, and how to write it
+ */
+export function misreadEntry(
+  { hostname }: URL,
+  environment: Environment = process.env,
+): readonly [entry: string, better: string] | undefined {
+  const entries = (environment.no_proxy || environment.NO_PROXY || '').split(/[\s,]+/);
+  return entries
+    .map(
+      (entry) =>
+        [
+          entry,
+          entry
+            .replace(/^\*\.?/, '')
+            .replace(/:\d+$/, '')
+            .replace(/^\[(.*)\]$/, '$1'),
+        ] as const,
+    )
+    .find(([entry, better]) => entry !== better && isSpared(hostname, better));
+}
+
+/** Whether a host is in a list like that of NO_PROXY. */
+function isSpared(hostname: string, list: string): boolean {
+  if (list === '*') return true;
+  const host = hostname.replace(/^\[|\]$/g, '');
+  const name = dotless(host);
+  return list.split(/[\s,]+/).some((entry) => {
+    if (isIP(host) !== 0) return holds(entry, host);
+    const domain = dotless(entry).replace(/^\./, '');
+    return domain !== '' && (name === domain || name.endsWith(`.${domain}`));
+  });
+}
+
+function dotless(name: string): string {
+  return name.toLowerCase().replace(/\.$/, '');
+}
+
+/** Whether an address is the entry or in its network. As in curl, `/0` is the address alone. */
+function holds(entry: string, address: string): boolean {
+  const family = isIP(address) === 4 ? 'ipv4' : 'ipv6';
+  const [, network = '', prefix] = /^([^/]+)(?:\/(\d+))?$/.exec(entry) ?? [];
+  const bits = family === 'ipv4' ? 32 : 128;
+  if (isIP(network) !== isIP(address) || Number(prefix ?? 0) > bits) return false;
+  const block = new BlockList();
+  block.addSubnet(network, Number(prefix ?? 0) || bits, family);
+  return block.check(address, family);
+}
+
+function proxyIn(address: string, variable: string): WebProxy {
+  const [, scheme = 'http', user, host = '', port] =
+    /^(?:([a-z][a-z0-9+.-]*):\/{1,3})?(?:([^@/?#\s]*)@)?(\[[0-9a-f:.]+\]|[^@/?#:\s[\]]+)(?::(\d{1,5}))?(?:[/?#].*)?$/i.exec(
+      address,
+    ) ?? [];
+  const kind = scheme.toLowerCase();
+  if (host === '' || Number(port ?? 1) > 65_535) {
+    // Without the value: it may contain a password.
+    throw usageError({
+      code: 'PROXY_ADDRESS',
+      message: `${variable} holds no address of a proxy`,
+      fix: 'Write it like http://proxy.example.org:3128, with %40, %2F and %23 for @, / and # in a password, or unset it.',
+    });
+  }
+  if (kind !== 'http' && kind !== 'https') {
+    throw usageError({
+      code: 'PROXY_ADDRESS',
+      message: `${variable} names a ${kind} proxy, and fleet speaks only to HTTP proxies`,
+      fix: 'Set http_proxy and https_proxy to an HTTP proxy, or name hosts that need none in NO_PROXY.',
+    });
+  }
+  const number = port === undefined ? usualPorts[kind] : Number(port);
+  return {
+    origin: `${kind}://${host}:${number}`,
+    host: `${host}:${number}`,
+    hostname: host.replace(/^\[|\]$/g, ''),
+    port: number,
+    authorization: user === undefined ? undefined : basic(user),
+    variable,
+  };
+}
+
+function basic(user: string): string {
+  const colon = user.indexOf(':');
+  const [name, password] = colon < 0 ? [user, ''] : [user.slice(0, colon), user.slice(colon + 1)];
+  return `Basic ${Buffer.from(`${unescaped(name)}:${unescaped(password)}`, 'latin1').toString('base64')}`;
+}
+
+/** The bytes of a text with percent signs, one a character. A percent sign that escapes nothing stays. */
+function unescaped(text: string): string {
+  return Buffer.from(text)
+    .toString('latin1')
+    .replace(/%([0-9a-f]{2})/gi, (_all, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)));
+}

@@ -1,0 +1,119 @@
+import { FleetError } from '../../core/errors.ts';
+import { withHiddenParts } from '../../core/secret.ts';
+import { quote } from '../../core/shell.ts';
+import { slowHostAdvice } from '../../core/timeout-factor.ts';
+import { misreadEntry, proxyFor } from './proxy.ts';
+import type { Access, WebOptions } from './web.ts';
+import { HttpStatusError, webFailureOf } from './web-failure.ts';
+
+const longestPauseMs = 120_000;
+/** How long a request is repeated without another byte. */
+export const retryPatienceMs = 5 * 60_000;
+
+/** What a request can do to make its next attempt better. */
+interface Repeated {
+  readonly access?: Access;
+  /** How many bytes have arrived: as long as they grow, attempts do not run out. */
+  readonly progress?: () => Promise<number>;
+  /** Removes the cause of a failure with this status. @returns whether there was one */
+  readonly mend?: (status: number) => Promise<boolean>;
+  /** Whether curl can make the same request without a password or a form. */
+  readonly isPlain?: boolean;
+}
+
+/** Repeats a request after failures that may pass, waiting as long as the server asks for. @throws FleetError DOWNLOAD_FAILED */
+export async function repeated<Result>(
+  url: string,
+  options: WebOptions,
+  attempt: () => Promise<Result>,
+  {
+    access,
+    progress = async () => 0,
+    mend = async () => false,
+    isPlain = access === undefined,
+  }: Repeated = {},
+): Promise<Result> {
+  const { attempts = 6, firstPauseMs = 500, onRetry = () => {} } = options;
+  let furthest = await progress();
+  let hasProven = false;
+  let since = Date.now();
+  for (let fruitless = 0; ; ) {
+    try {
+      return await attempt();
+    } catch (cause) {
+      const { reason, mayPass } = webFailureOf(cause);
+      const { status, headers } = cause instanceof HttpStatusError ? cause : {};
+      if (status === 401 && access !== undefined && !hasProven) {
+        hasProven = await access.challenged(headers?.get('www-authenticate') ?? '');
+        if (hasProven) continue;
+      }
+      if (status !== undefined && (await mend(status))) {
+        furthest = 0;
+        if (fruitless === 0) {
+          fruitless = 1;
+          continue;
+        }
+      }
+      const now = await progress();
+      if (now > furthest) {
+        fruitless = 0;
+        since = Date.now();
+        // A token may expire during a large download.
+        hasProven = false;
+      }
+      fruitless += 1;
+      furthest = Math.max(furthest, now);
+      const asked = secondsOf(headers?.get('retry-after')) * 1000;
+      const own = firstPauseMs * 2 ** (fruitless - 1);
+      const pauseMs = Math.min(longestPauseMs, Math.max(asked, own));
+      const isTooLate = Date.now() + pauseMs - since > retryPatienceMs;
+      if (!mayPass || fruitless >= attempts || isTooLate) {
+        const tried = fruitless === 1 ? reason : `${reason} (${fruitless} attempts)`;
+        throw failed(url, tried, cause, options, isPlain);
+      }
+      onRetry(`${placeOf(url)}: ${reason}; the next attempt is in ${Math.ceil(pauseMs / 1000)} s`);
+      await new Promise((resolve) => setTimeout(resolve, pauseMs));
+    }
+  }
+}
+
+/** `retry-after` is a number of seconds or a date. Anything else asks for nothing. */
+function secondsOf(header: string | null | undefined): number {
+  if (header == null) return 0;
+  const seconds = /^\d+$/.test(header.trim()) ? Number(header) : (Date.parse(header) - Date.now()) / 1000;
+  return Number.isNaN(seconds) ? 0 : Math.max(0, seconds);
+}
+
+function failed(
+  url: string,
+  reason: string,
+  cause: unknown,
+  { fix = 'Check the address, the network and HTTPS_PROXY.', caFiles: [caFile] = [] }: WebOptions,
+  isPlain: boolean,
+): FleetError {
+  const trust = caFile === undefined ? '' : `--cacert ${quote(caFile)} `;
+  const byHand =
+    isPlain && /^https?:/i.test(url) ? ` By hand: curl -fLo /dev/null ${trust}${quote(url)}` : '';
+  const misread = URL.canParse(url) && proxyFor(new URL(url)) ? misreadEntry(new URL(url)) : undefined;
+  const hint = misread === undefined ? '' : ` In NO_PROXY write ${misread[1]} instead of ${misread[0]}.`;
+  const slow = webFailureOf(cause).isTimeout === true ? ` ${slowHostAdvice}` : '';
+  const advice = `${fix}${hint}${slow}${byHand}`;
+  return new FleetError({
+    code: 'DOWNLOAD_FAILED',
+    message: `cannot fetch ${placeOf(url)}: ${reason}`,
+    fix: advice,
+    cause,
+  });
+}
+
+/** The address, with the proxy on the way to it. */
+function placeOf(url: string): string {
+  const proxy = URL.canParse(url) ? proxyFor(new URL(url)) : undefined;
+  const shown = shownAddress(url);
+  return proxy === undefined ? shown : `${shown} through the proxy ${proxy.origin} (${proxy.variable})`;
+}
+
+/** Without passwords and tokens in its query. */
+export function shownAddress(url: string): string {
+  return String(withHiddenParts(url));
+}

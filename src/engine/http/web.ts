@@ -1,0 +1,235 @@
+import { open, rm, stat } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import type { Dispatcher, Response } from 'undici';
+import { FleetError, usageError } from '../../core/errors.ts';
+import { replaceFile } from '../../core/local-system.ts';
+import { readNamedFile } from '../../core/readable.ts';
+import { scaled } from '../../core/timeout-factor.ts';
+import { sha256Of } from '../transfer/local-file.ts';
+import { dispatcherByEnvironment } from './proxy-dispatcher.ts';
+import { CutShort, HttpStatusError } from './web-failure.ts';
+import { repeated, shownAddress } from './web-retry.ts';
+
+/** How long a server may send nothing. A large file may take as long as its bytes keep coming. */
+const silenceMs = 60_000;
+const largestTextBytes = 4 * 1024 * 1024;
+
+/** How to identify to a server. */
+export interface Access {
+  /** Sent to this server, and to none that it redirects to. */
+  headers(): Promise<Readonly<Record<string, string>>>;
+  /** The server has answered 401 with this challenge. @returns whether `headers` has something new to try */
+  challenged(challenge: string): Promise<boolean>;
+}
+
+export interface WebOptions {
+  /** PEM files with authorities to trust besides the usual ones, for mirrors with their own. */
+  readonly caFiles?: readonly string[];
+  /** Attempts in a row without another byte. Default 6. */
+  readonly attempts?: number;
+  /** The first pause after a failure; each one after it is twice as long. Default 500. */
+  readonly firstPauseMs?: number;
+  /** For each attempt as a whole. Default: none, as long as bytes keep coming. */
+  readonly deadlineMs?: number;
+  /** The permissions of files that it writes. Default 0644. */
+  readonly fileMode?: number;
+  /** What to do if a server cannot be reached. */
+  readonly fix?: string;
+  /** Told before each pause, with the reason and the length. */
+  readonly onRetry?: (text: string) => void;
+}
+
+export interface Answer {
+  readonly bytes: Buffer;
+  /** Lower-case, without parameters; empty if the server sends none. */
+  readonly mediaType: string;
+}
+
+export interface Asking {
+  readonly accept?: string;
+  readonly access?: Access;
+  /** Sent as a form, by POST. */
+  readonly form?: Readonly<Record<string, string>>;
+  /** A longer answer is refused. Default 4 MiB. */
+  readonly largestBytes?: number;
+}
+
+type OnProgress = (doneBytes: number, totalBytes: number | undefined) => void;
+
+/** The only HTTP client. It uses the proxies that curl would use, repeats what failed, and resumes large files. */
+export class Web {
+  readonly #options: WebOptions;
+  #dispatcher: Promise<Dispatcher> | undefined;
+
+  constructor(options: WebOptions = {}) {
+    this.#options = options;
+  }
+
+  /** @throws FleetError DOWNLOAD_FAILED, DOWNLOAD_TOO_LARGE */
+  async text(url: string, asking: Asking = {}): Promise<string> {
+    return (await this.answer(url, asking)).bytes.toString('utf8');
+  }
+
+  /** @throws FleetError DOWNLOAD_FAILED, DOWNLOAD_TOO_LARGE */
+  answer(url: string, asking: Asking = {}): Promise<Answer> {
+    const { accept, access, form, largestBytes = largestTextBytes } = asking;
+    const attempt = async (): Promise<Answer> => {
+      const response = await this.#request(url, access, accept === undefined ? {} : { accept }, form);
+      const chunks: Uint8Array[] = [];
+      let size = 0;
+      for await (const chunk of bodyOf(response)) {
+        size += chunk.length;
+        if (size > largestBytes) {
+          throw new FleetError({
+            code: 'DOWNLOAD_TOO_LARGE',
+            message: `${shownAddress(url)} sent more than ${largestBytes} bytes`,
+            fix: 'Check that the address is the right one.',
+          });
+        }
+        chunks.push(chunk);
+      }
+      const type = response.headers.get('content-type') ?? '';
+      return { bytes: Buffer.concat(chunks), mediaType: type.split(';')[0]?.trim().toLowerCase() ?? '' };
+    };
+    return repeated(url, this.#options, attempt, {
+      access,
+      isPlain: access === undefined && form === undefined,
+    });
+  }
+
+  /**
+   * Fetches a file with a known sha256. Until it is complete, its bytes are in `partOf(path)`, where the next attempt, or the next
+   * call, continues.
+   * @throws FleetError DOWNLOAD_FAILED, or DOWNLOAD_DAMAGED if the sum differs; nothing unverified is ever at `path`
+   */
+  async file(
+    url: string,
+    path: string,
+    sha256: string,
+    onProgress: OnProgress,
+    access?: Access,
+  ): Promise<void> {
+    const part = partOf(path);
+    if ((await sizeOf(part)) > 0 && (await sha256Of(part)) === sha256) return replaceFile(part, path);
+    for (let isSecond = false; ; isSecond = true) {
+      const resumed = await this.#fetchPart(url, part, onProgress, access);
+      const got = await sha256Of(part);
+      if (got === sha256) return replaceFile(part, path);
+      await rm(part, { force: true });
+      // The mirror may have changed the file between two attempts: once more from the beginning.
+      if (resumed && !isSecond) continue;
+      throw new FleetError({
+        code: 'DOWNLOAD_DAMAGED',
+        message: `${shownAddress(url)} has sha256 ${got}, published is ${sha256}`,
+        fix: 'Nothing of it was used. Check the mirror or proxy it came through.',
+      });
+    }
+  }
+
+  /** @returns whether it continued an earlier download */
+  async #fetchPart(
+    url: string,
+    part: string,
+    onProgress: OnProgress,
+    access: Access | undefined,
+  ): Promise<boolean> {
+    const before = await sizeOf(part);
+    let from = before;
+    const attempt = async (): Promise<void> => {
+      from = await sizeOf(part);
+      const response = await this.#request(url, access, from === 0 ? {} : { range: `bytes=${from}-` });
+      const isRest =
+        response.status === 206 &&
+        response.headers.get('content-range')?.startsWith(`bytes ${from}-`) === true;
+      if (!isRest) from = 0;
+      const length = Number(response.headers.get('content-length') ?? Number.NaN);
+      const total = Number.isNaN(length) ? undefined : from + length;
+      const handle = await open(part, from === 0 ? 'w' : 'r+', this.#options.fileMode ?? 0o644);
+      try {
+        let at = from;
+        for await (const chunk of bodyOf(response)) {
+          await handle.write(chunk, 0, chunk.length, at);
+          at += chunk.length;
+          onProgress(at, total);
+        }
+        await handle.sync();
+        if (total !== undefined && at < total) throw new CutShort(`it ended after ${at} of ${total} bytes`);
+      } finally {
+        await handle.close();
+      }
+    };
+    await repeated(url, this.#options, attempt, {
+      access,
+      progress: () => sizeOf(part),
+      mend: async (status) => {
+        // The server has no bytes after these: the file is complete, or is another one by now.
+        if (status === 416) await rm(part, { force: true });
+        return status === 416;
+      },
+    });
+    return before > 0 || from > 0;
+  }
+
+  async #request(
+    url: string,
+    access: Access | undefined,
+    headers: Record<string, string>,
+    form?: Readonly<Record<string, string>>,
+  ): Promise<Response> {
+    refusePassword(url);
+    // Loaded only for a download: at the start it would cost every command 40 ms.
+    const { fetch } = await import('./undici.ts');
+    this.#dispatcher ??= this.#open();
+    const { deadlineMs } = this.#options;
+    const response = await fetch(url, {
+      dispatcher: await this.#dispatcher,
+      redirect: 'follow',
+      ...(deadlineMs === undefined ? {} : { signal: AbortSignal.timeout(scaled(deadlineMs)) }),
+      // When redirected to another origin, fetch removes the authorization.
+      headers: { 'accept-encoding': 'identity', ...headers, ...(await access?.headers()) },
+      ...(form === undefined ? {} : { method: 'POST', body: new URLSearchParams(form) }),
+    });
+    if (response.ok) return response;
+    await response.body?.cancel();
+    throw new HttpStatusError(response.status, response.statusText, response.headers);
+  }
+
+  async #open(): Promise<Dispatcher> {
+    const { caFiles = [] } = this.#options;
+    const tls = caFiles.length === 0 ? {} : { ca: await trusted(caFiles) };
+    return dispatcherByEnvironment(scaled(silenceMs), { timeout: scaled(15_000), ...tls });
+  }
+}
+
+/** The name of an incomplete download. Airgap folders are read without names that begin with a dot. */
+export function partOf(path: string): string {
+  return join(dirname(path), `.${basename(path)}.part`);
+}
+
+/** Lists of bundles and messages contain the addresses of files. */
+function refusePassword(url: string): void {
+  const { username = '', password = '', host = '' } = URL.canParse(url) ? new URL(url) : {};
+  if (username === '' && password === '') return;
+  throw usageError({
+    code: 'ADDRESS_PASSWORD',
+    message: `the address of a file on ${host} contains a password, which would appear in messages`,
+    fix: 'Use a mirror without one. fleet also takes the passwords of docker login and helm repo add.',
+  });
+}
+
+async function sizeOf(path: string): Promise<number> {
+  return stat(path).then(
+    ({ size }) => size,
+    () => 0,
+  );
+}
+
+async function trusted(caFiles: readonly string[]): Promise<string[]> {
+  const { rootCertificates } = await import('node:tls');
+  const own = caFiles.map((file) => readNamedFile(file, 'Give a file with certificates in PEM.'));
+  return [...rootCertificates, ...(await Promise.all(own))];
+}
+
+function bodyOf(response: Response): AsyncIterable<Uint8Array> {
+  return (response.body ?? []) as AsyncIterable<Uint8Array>;
+}

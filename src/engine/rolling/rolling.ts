@@ -1,0 +1,271 @@
+import { FleetError } from '../../core/errors.ts';
+import { notPlanned } from '../approval/approval.ts';
+import type { Known } from '../facts/fact-store.ts';
+import { type Inquiry, lookAhead } from '../facts/look-ahead.ts';
+import type { Host } from '../fleet.ts';
+import { isOutOfReach } from '../hosts/host-error.ts';
+import type { Sessions } from '../hosts/sessions.ts';
+import type { Play } from '../play.ts';
+import type { RunContext } from '../run-context.ts';
+import { runBatch } from '../tasks/batch-run.ts';
+import { afterWave, asRoot } from './after-wave.ts';
+import { type Preview, preview, replay } from './preview.ts';
+import type { Outlook, Rollout, RolloutWave, WaveSource } from './waves.ts';
+
+/** Between waves, facts that are older are asked again: somebody else may have changed the hosts. */
+const freshForMs = 30_000;
+
+/** After so many waves in a row without anything to do the run ends: the state of a host keeps changing. */
+const mostIdleWaves = 5;
+
+/** Previews of a play whose turn has not come, with the variables that each host had then. */
+export type Foreseen = ReadonlyMap<
+  string,
+  { readonly preview: Preview; readonly variables: Readonly<Record<string, unknown>> }
+>;
+
+/**
+ * A play with `strategy: rolling`. It previews what each host has left to do, lets the source decide which hosts are next, takes
+ * them through the play, waits for their gates, and looks again, until nothing is left to do.
+ */
+export class Rolling {
+  readonly #remaining: Map<string, Host>;
+  readonly #begun: readonly string[];
+  #announced = '';
+  #number = 0;
+  /** Waves in a row without anything to do. */
+  #idle = 0;
+
+  constructor(
+    private readonly context: RunContext,
+    private readonly play: Play,
+    private readonly source: WaveSource,
+    private readonly sessions: Sessions,
+    private readonly forks: number,
+    /** When the hosts were last looked at, in ms since the epoch. */
+    private lookedAt: number,
+    /** What `foresee` returned earlier, if nothing was done on any host since. */
+    private foreseen: Foreseen = new Map(),
+  ) {
+    const alive = play.hosts.filter(({ name }) => context.stateOf(name).failed === undefined);
+    this.#begun = alive.map(({ name }) => name);
+    this.#remaining = new Map(alive.map((host) => [host.name, host]));
+  }
+
+  /**
+   * Asks the source before an earlier play changes anything, so that a refusal comes before any change. Reasons that preparing
+   * the hosts may remove, and errors of single hosts, wait for the play's own turn.
+   * @throws FleetError why the rollout is refused
+   */
+  async foresee(): Promise<Foreseen> {
+    const previews = await this.#previews();
+    if (this.context.signal.aborted) return new Map();
+    const decided = await this.source.next(this.#outlook(previews));
+    if (decided.verdict === 'stop' && decided.error !== undefined && decided.mayPass !== true)
+      throw decided.error;
+    return new Map(
+      previews.map((preview) => {
+        const { name } = preview.host;
+        return [name, { preview, variables: { ...this.context.stateOf(name).variables } }];
+      }),
+    );
+  }
+
+  /** @returns whether the run continues after this play. @throws FleetError why the rollout is refused or ends */
+  async run(): Promise<boolean> {
+    for (;;) {
+      if (this.context.signal.aborted) return false;
+      await this.#look();
+      const previews = await this.#previews();
+      if (this.context.signal.aborted) return false;
+      const decided = await this.source.next(this.#outlook(previews));
+      for (const name of decided.failed) this.#end(previews, name);
+      if (decided.verdict === 'stop') {
+        if (decided.error !== undefined) throw decided.error;
+        return false;
+      }
+      this.#leaveOut(decided);
+      this.#announce(decided);
+      if (this.context.mode === 'plan') return this.#plan(decided, previews);
+      const [wave] = decided.waves;
+      if (wave === undefined) return this.#rest(previews);
+      if (wave.held !== undefined) throw wave.held;
+      const unapproved = this.context.unapproved?.(wave.dangers ?? []) ?? [];
+      if (unapproved.length > 0) throw notPlanned(unapproved);
+      if (!(await this.#wave(wave, decided.waves.length))) return false;
+    }
+  }
+
+  /** Queries the facts of the remaining hosts again: after any action, and after some time. */
+  async #look(): Promise<void> {
+    this.context.clock.barrier();
+    const left = { ...this.play, hosts: this.#left() };
+    const inquiries: Inquiry[] = [];
+    for await (const inquiry of lookAhead([left], this.context, this.source)) inquiries.push(inquiry);
+    if (this.context.mode === 'apply' && Date.now() - this.lookedAt > freshForMs) {
+      for (const inquiry of inquiries) if (inquiry.of === 'host') inquiry.session.facts.forget('everything');
+      this.lookedAt = Date.now();
+      this.foreseen = new Map();
+    }
+    await Promise.all(
+      inquiries.map(async (inquiry) => {
+        if (inquiry.of === 'control') await this.context.control.ask(inquiry.facts);
+        else if (this.context.stateOf(inquiry.session.host).failed === undefined)
+          await inquiry.session.ask(inquiry.facts);
+      }),
+    );
+  }
+
+  /** One after the other, so that no preview sees what another one foresees. Their facts are known by now. */
+  async #previews(): Promise<readonly Preview[]> {
+    const previews: Preview[] = [];
+    for (const host of this.#left())
+      previews.push(this.#foreseenOf(host) ?? (await preview(this.context, this.sessions, this.play, host)));
+    this.foreseen = new Map();
+    return previews;
+  }
+
+  /** The earlier preview of a host, if its variables are still the same. */
+  #foreseenOf({ name }: Host): Preview | undefined {
+    const known = this.foreseen.get(name);
+    if (known === undefined) return undefined;
+    const now = this.context.stateOf(name).variables;
+    const names = Object.keys(now);
+    const isSame =
+      names.length === Object.keys(known.variables).length &&
+      names.every((each) => each in known.variables && now[each] === known.variables[each]);
+    return isSame ? known.preview : undefined;
+  }
+
+  #outlook(previews: readonly Preview[]): Outlook {
+    const { context } = this;
+    return {
+      play: this.play,
+      previews,
+      failed: this.#begun.filter((name) => context.stateOf(name).failed !== undefined),
+      ask: async (host, fact) => {
+        const { failed } = context.stateOf(host);
+        // A host that could not be reached is not tried a second time.
+        if (failed !== undefined && (!this.#begun.includes(host) || isOutOfReach(failed, host)))
+          return undefined;
+        return valueIn(
+          context.foresightOf(host).get(fact.key) ??
+            (await context.sessionOf(host, asRoot).ask([fact])).get(fact.key),
+        );
+      },
+      control: async (fact) => valueIn((await context.control.ask([fact])).get(fact.key)),
+    };
+  }
+
+  #left(): readonly Host[] {
+    return [...this.#remaining.values()];
+  }
+
+  #end(previews: readonly Preview[], name: string): void {
+    const its = previews.find(({ host }) => host.name === name);
+    if (its !== undefined) replay(this.context, its);
+    this.#remaining.delete(name);
+  }
+
+  #leaveOut({ leftOut }: Rollout): void {
+    for (const { host, because } of leftOut) {
+      if (!this.#remaining.delete(host)) continue;
+      this.context.emit({ kind: 'warning', code: 'LEFT_OUT', message: `nothing is done: ${because}`, host });
+    }
+  }
+
+  /** Reports the waves to come: once, and again if they change. */
+  #announce({ waves, leftOut, strangers }: Rollout): void {
+    const hosts = waves.map((wave) => [wave.kind, wave.hosts]);
+    if (JSON.stringify(hosts) !== this.#announced && waves.length > 0) {
+      this.context.emit({
+        kind: 'waves-planned',
+        play: this.play.name,
+        waves: waves.map(({ kind: wave, hosts: names, because, awaits, disruption, ...more }, index) => ({
+          number: this.#number + index + 1,
+          wave,
+          hosts: [...names],
+          because,
+          awaits: [...awaits],
+          disruption,
+          what: more.what,
+          role: more.role,
+          interrupts: more.interrupts,
+          dangers: more.dangers && [...more.dangers],
+        })),
+        leftOut: leftOut.map(({ host, because }) => ({ host, because })),
+        strangers: [...strangers],
+      });
+    }
+    this.#announced = JSON.stringify(hosts.slice(1));
+  }
+
+  /** In check mode: all waves in order, each seeing what those before it would leave. */
+  async #plan({ waves }: Rollout, previews: readonly Preview[]): Promise<boolean> {
+    for (const { held } of waves)
+      if (held !== undefined) this.context.emit({ kind: 'warning', ...held.toFault() });
+    for (const wave of waves) await this.#through(this.#taken(wave));
+    return this.#rest(previews);
+  }
+
+  async #wave(wave: RolloutWave, left: number): Promise<boolean> {
+    const { context, play } = this;
+    const hosts = this.#taken(wave);
+    this.#number += 1;
+    const number = this.#number;
+    context.emit({
+      kind: 'wave-started',
+      play: play.name,
+      wave: wave.kind,
+      hosts: [...wave.hosts],
+      because: wave.because,
+      dangers: wave.dangers && [...wave.dangers],
+      number,
+      of: number + left - 1,
+    });
+    if (!(await this.#through(hosts)) || context.signal.aborted) return false;
+    await afterWave(context, wave, { play: play.name, number });
+    return true;
+  }
+
+  /** The hosts of a wave that have not gone through the play yet. For the others only the gates are waited for again. */
+  #taken(wave: RolloutWave): readonly Host[] {
+    const hosts = wave.hosts.flatMap((name) => this.#remaining.get(name) ?? []);
+    for (const { name } of hosts) this.#remaining.delete(name);
+    this.#idle = hosts.length === 0 ? this.#idle + 1 : 0;
+    if (this.#idle <= mostIdleWaves) return hosts;
+    throw new FleetError({
+      code: 'NOT_SETTLED',
+      message: `${wave.hosts.join(', ')}: nothing is left to do, but this keeps coming back: ${wave.because}`,
+      fix: 'Look at what keeps changing there, then run the same command again: it continues where it stopped.',
+    });
+  }
+
+  /** @returns whether the play's own limits let the run continue. What a failure means for other hosts, the source decides */
+  async #through(hosts: readonly Host[]): Promise<boolean> {
+    const { play, context } = this;
+    const { fatal, ended } = await runBatch(context, play, hosts, this.forks);
+    if (ended === 'play') this.#remaining.clear();
+    return !fatal || !(play.anyErrorsFatal || play.maxFailPercentage !== undefined);
+  }
+
+  /** No wave is left. The preview of a host with nothing to do is its run; hosts that only wait go through the play now. */
+  async #rest(previews: readonly Preview[]): Promise<boolean> {
+    const left = previews.filter(({ host }) => this.#remaining.has(host.name));
+    const forgotten = left.filter(({ intents }) => intents.some(({ changes }) => changes));
+    if (forgotten.length > 0) {
+      throw new FleetError({
+        code: 'INTERNAL',
+        message: `no wave has ${forgotten.map(({ host }) => host.name).join(', ')}, where something is to be done`,
+        blame: 'fleet',
+      });
+    }
+    const waiting = left.filter(({ intents, error }) => intents.length > 0 && error === undefined);
+    for (const one of left) if (!waiting.includes(one)) replay(this.context, one);
+    return waiting.length === 0 || this.#through(waiting.map(({ host }) => host));
+  }
+}
+
+function valueIn<Value>(known: Known | undefined): Value | undefined {
+  return known !== undefined && 'value' in known ? (known.value as Value) : undefined;
+}

@@ -1,0 +1,289 @@
+import { FleetError } from '../../core/errors.ts';
+import { withGivenHidden } from '../../core/given-secrets.ts';
+import { isSecretName, MASK } from '../../core/secret-places.ts';
+import type { Outcome, PendingChange } from '../actions/perform.ts';
+import { asData } from '../as-data.ts';
+import type { TaskStatus } from '../event.ts';
+import type { Variables } from '../fleet.ts';
+import { asHostError, isOutOfReach } from '../hosts/host-error.ts';
+import type { DynamicInclude, Task } from '../play.ts';
+import type { RunContext, TaskResult } from '../run-context.ts';
+import type { AnyChange } from './decide.ts';
+import { firstUnmet, type NamedTask, type ReadyTask } from './prepare.ts';
+import type { Registered } from './register.ts';
+import { type Ending, hiddenText, type TaskReport } from './report.ts';
+
+/** Ends the tasks of a host once one of them failed for good. The failure has been reported by then. */
+export class TaskFailed extends Error {
+  constructor(
+    readonly error: FleetError,
+    readonly task: Task | DynamicInclude,
+    readonly result: TaskResult,
+    /** How many items of its loop failed; one for a task without a loop. */
+    readonly times = 1,
+  ) {
+    super(error.message);
+  }
+
+  /** For a host that takes over the failure of another (`run_once`): nothing of its own failed. */
+  elsewhere(): TaskFailed {
+    return new TaskFailed(this.error, this.task, this.result, 0);
+  }
+}
+
+/** Instead of a result: `until` asks for another attempt. */
+export const again = Symbol('again');
+
+/** What the tasks of a host need of its way through the play. */
+export interface HostWay {
+  /** The variables of a task at this point of the play. */
+  readonly scopeOf: (task: Task) => Variables;
+  /** Whether a `rescue` follows if a task fails now. */
+  readonly isGuarded: () => boolean;
+  /** Called for every task that changed something, or would: handlers wait for it. */
+  readonly onChanged: (task: Task, scope: Variables) => void;
+}
+
+/** Errors that say nothing about the step: it did not run, or not to its end. */
+const neverJudged =
+  /^(?:INTERRUPTED|INTERNAL|LOCKED|LOCK_FAILED|COMMAND_TIMED_OUT|COMMAND_ABORTED|BECOME_\w+|SHELL_\w+)$/;
+
+/** Ends tasks: judges a result by `until`, `changed_when` and `failed_when`, and reports it. */
+export class Conclusions {
+  constructor(
+    private readonly context: RunContext,
+    private readonly host: string,
+    private readonly report: TaskReport,
+    private readonly registered: Registered,
+    private readonly way: HostWay,
+  ) {}
+
+  /** In check mode: what the task will do is not known yet. It counts as a change, unless its step never makes one. */
+  inDoubt(named: NamedTask, scope: Variables, because: string, presumed?: AnyChange): void {
+    const changes = named.task.step.readsOnly !== true;
+    this.#foreseen(named, scope, changes, because, { knownAfterApply: true, presumed });
+  }
+
+  /** In check mode: the task would make this change. */
+  planned(ready: ReadyTask, change: AnyChange): void {
+    const changes =
+      change.changesNothing !== true &&
+      ready.task.changedWhen?.some(({ expression }) => expression === false) !== true;
+    this.#foreseen(ready, ready.scope, changes, change.because, { change });
+  }
+
+  #foreseen(named: NamedTask, scope: Variables, changes: boolean, because: string, ending: Ending): void {
+    this.context.onIntent?.({ step: named.task.step.name, changes });
+    this.#finished(named, scope, changes ? 'would-change' : 'unchanged', because, ending);
+  }
+
+  #finished(
+    named: NamedTask,
+    scope: Variables,
+    status: TaskStatus,
+    because: string,
+    ending: Ending = {},
+  ): void {
+    const { task, loopItem } = named;
+    const changes = status !== 'unchanged';
+    if (loopItem !== undefined) loopItem.pass.mayNotify({ task, scope, changes });
+    else if (changes) this.way.onChanged(task, scope);
+    this.report.finished(named, status, because, ending);
+  }
+
+  /** `check_mode: true`: shows the change without making it. One that only running it would tell is skipped, as in Ansible. */
+  onlyShown(ready: ReadyTask, change: AnyChange): TaskResult {
+    if (change.imperative === true && change.after === undefined) {
+      this.report.finished(ready, 'skipped', 'check_mode holds, and only doing it would tell');
+      return { changed: false, skipped: true, msg: 'Command would have run if not in check mode' };
+    }
+    const result = judged(ready, { changed: change.changesNothing !== true });
+    const status = result.changed === true ? 'would-change' : 'unchanged';
+    this.#finished(ready, ready.scope, status, change.because, { change });
+    return result;
+  }
+
+  /** The change was made, or it failed. */
+  applied({ ready, change }: PendingChange, outcome: Outcome): TaskResult | typeof again {
+    const { error, answers, endedAt = Date.now() } = outcome;
+    const times = { start: new Date(ready.startedAt ?? endedAt), end: new Date(endedAt) };
+    // A command that fails has run, and Ansible counts it as a change.
+    const changed = change.changesNothing !== true && (error === undefined || change.imperative === true);
+    const result = { changed, ...change.result?.(answers, times) };
+    if (error === undefined) return this.settled(ready, result, change.because, { change });
+    return this.stepFailed(ready, error, result, { change });
+  }
+
+  /** The step refused, or its change failed. As in Ansible, `failed_when` and `until` have the last word. */
+  stepFailed(
+    ready: ReadyTask,
+    error: FleetError,
+    result: TaskResult,
+    ending: Ending = {},
+  ): TaskResult | typeof again {
+    const failure = { msg: error.message, changed: false, ...result, failed: true };
+    if (!isOutOfReach(error, this.host) && !neverJudged.test(error.code))
+      return this.#conclude(ready, failure, error.message, ending, error);
+    if (error.code !== 'INTERRUPTED' && wantsAnother(ready, failure)) return again;
+    return this.failed(ready, error, failure, ending);
+  }
+
+  /** There is a result: the task's own conditions say whether it is a change, a failure or a reason to try again. */
+  settled(
+    ready: ReadyTask,
+    result: TaskResult,
+    because: string,
+    ending: Ending = {},
+  ): TaskResult | typeof again {
+    if (result.skipped !== true) return this.#conclude(ready, result, because, ending, undefined);
+    // As in Ansible, a task that its step skips, such as by `creates`, is not judged.
+    this.report.finished(ready, 'skipped', because);
+    return result;
+  }
+
+  #conclude(
+    ready: ReadyTask,
+    result: TaskResult,
+    because: string,
+    ending: Ending,
+    error: FleetError | undefined,
+  ): TaskResult | typeof again {
+    const { task, scope, attempt } = ready;
+    const counted = untilOf(task) === undefined ? result : { ...result, attempts: attempt };
+    let judgement: TaskResult;
+    let fault: FleetError | undefined;
+    try {
+      judgement = judged(ready, counted);
+      if (wantsAnother(ready, judgement)) return again;
+      const cause = task.failedWhen === undefined ? error : undefined;
+      if (isRefusedByUntil(ready, judgement)) {
+        fault = cause ?? untilInVain(ready);
+        judgement = { ...judgement, failed: true, attempts: attemptsOf(ready) };
+      } else if (judgement.failed === true) fault = cause ?? failedByCondition(judgement);
+    } catch (thrown) {
+      // The result of a failure may lack the fields that the conditions read.
+      if (error !== undefined && wantsAnother(ready, counted)) return again;
+      const isExplained = error !== undefined && task.failedWhen === undefined;
+      return this.failed(
+        ready,
+        isExplained ? error : asHostError(thrown, this.host),
+        { ...counted, failed: true },
+        ending,
+      );
+    }
+    if (fault !== undefined) return this.failed(ready, fault, judgement, ending);
+    const { changed, msg, stdout } = judgement;
+    if (task.step.name === 'debug' && msg !== undefined) this.report.message(ready, msg);
+    const said = typeof stdout === 'string' && stdout !== '' ? shortened(stdout) : undefined;
+    const output = said && isSecretName(task.register ?? '') ? MASK : said;
+    this.#finished(ready, scope, changed === true ? 'changed' : 'unchanged', because, { ...ending, output });
+    return withGivenHidden(judgement, ready.secrets);
+  }
+
+  /** @throws TaskFailed unless the task's failures are ignored */
+  failed(named: NamedTask, error: FleetError, result: TaskResult = {}, ending: Ending = {}): TaskResult {
+    const { task } = named;
+    // The output of a command is part of what `no_log` hides.
+    const shown = task.noLog ? new FleetError({ ...error.toFault(), message: hiddenText }) : error;
+    const placed = shown.within({ host: this.host, step: task.step.name, where: task.where });
+    const failed = withGivenHidden(
+      { failed: true, msg: error.message, ...result, changed: result.changed ?? false },
+      named.secrets,
+    );
+    const isLost = isOutOfReach(placed, this.host);
+    const isInterrupted = error.code === 'INTERRUPTED';
+    const ignored = isLost ? task.ignoreUnreachable === true : task.ignoreErrors && !isInterrupted;
+    const isRescued = this.way.isGuarded() && !ignored && !isLost && !isInterrupted;
+    this.report.finished(named, ignored ? 'failed-ignored' : 'failed', placed.message, {
+      ...ending,
+      error: placed,
+      rescued: isRescued || undefined,
+    });
+    if (ignored) return isLost ? { changed: false, unreachable: true, msg: error.message } : failed;
+    if (task.loop === undefined) {
+      // A rescue may read it.
+      this.registered.arrived(task);
+      this.registered.set(task, failed);
+    }
+    throw new TaskFailed(placed, task, failed);
+  }
+}
+
+/** A result with `changed_when` and `failed_when` applied. Both may read the registered variable or the result's own fields. */
+function judged(ready: ReadyTask, result: TaskResult): TaskResult {
+  const { task, scope } = ready;
+  let judgement: TaskResult = { failed: false, ...result };
+  const holds = (conditions: Task['changedWhen']): boolean =>
+    firstUnmet(conditions ?? [], withResult(task, scope.with(asData(judgement)), judgement)) === undefined;
+  if (task.changedWhen !== undefined) judgement = { ...judgement, changed: holds(task.changedWhen) };
+  if (task.failedWhen !== undefined) {
+    const failed = holds(task.failedWhen);
+    judgement = { ...judgement, failed, failed_when_result: failed };
+  }
+  return judgement;
+}
+
+/** As in Ansible, `retries: 0` turns `until` off. */
+function untilOf({ until }: Task): Task['until'] {
+  return until !== undefined && until.retries > 0 ? until : undefined;
+}
+
+/** Whether `until` asks for another attempt. */
+function wantsAnother(ready: ReadyTask, result: TaskResult): boolean {
+  const until = untilOf(ready.task);
+  if (until === undefined || ready.attempt > until.retries) return false;
+  try {
+    return isRefusedByUntil(ready, result);
+  } catch (thrown) {
+    // The result of a failure may lack the fields that the conditions read.
+    if (result.failed === true) return true;
+    throw thrown;
+  }
+}
+
+/** Whether a result does not fulfil `until`. Without conditions `until` asks for success. */
+function isRefusedByUntil({ task, scope }: ReadyTask, result: TaskResult): boolean {
+  const conditions = untilOf(task)?.conditions;
+  if (conditions === undefined) return false;
+  if (conditions.length === 0) return result.failed === true;
+  return firstUnmet(conditions, withResult(task, scope, result)) !== undefined;
+}
+
+function withResult(task: Task, scope: Variables, result: TaskResult): Variables {
+  return task.register === undefined ? scope : scope.with({ [task.register]: asData(result) });
+}
+
+function untilInVain({ task, attempt }: ReadyTask): FleetError {
+  const wanted = task.until?.conditions.map(({ expression }) => String(expression)).join(' and ') ?? '';
+  return new FleetError({
+    code: 'UNTIL_IN_VAIN',
+    message: `after ${attempt} attempts this does not hold: ${wanted === '' ? 'success' : wanted}`,
+    fix: 'Raise retries or delay, or look at why it does not hold.',
+  });
+}
+
+function failedByCondition(result: TaskResult): FleetError {
+  const output = [result.stderr, result.stdout, result.msg].find(
+    (text) => typeof text === 'string' && text !== '',
+  );
+  return new FleetError({
+    code: 'FAILED_WHEN',
+    message: `failed_when holds${output === undefined ? '' : `: ${String(output)}`}`,
+    fix: 'See failed_when in the playbook for what it takes as a failure.',
+  });
+}
+
+/** As Ansible counts: never more than `retries`. */
+function attemptsOf({ task, attempt }: ReadyTask): number {
+  return Math.min(attempt, Math.max(1, task.until?.retries ?? attempt));
+}
+
+/** How many characters of a command's output an event carries; the registered result has all of them. */
+const shownOutput = 16_000;
+
+/** Cuts between words: nobody would recognise the first half of a secret. */
+function shortened(output: string): string {
+  if (output.length <= shownOutput) return output;
+  const shown = output.slice(0, shownOutput).replace(/\S{1,1000}$/, '');
+  return `${shown}\n[${output.length - shown.length} more characters are not shown]`;
+}

@@ -1,0 +1,38 @@
+import { FleetError } from '../../core/errors.ts';
+import { asData } from '../as-data.ts';
+import type { Variables } from '../fleet.ts';
+import type { TaskFailed } from './conclude.ts';
+
+/** The variables in which a `rescue` finds the failure. @param scope the variables of the task that failed */
+export function failureVariables(
+  { task, result, error }: TaskFailed,
+  scope: Variables,
+): Record<string, unknown> {
+  const filled = (written: unknown): unknown => {
+    try {
+      return scope.template(written);
+    } catch (thrown) {
+      // This template may be the reason of the failure.
+      if (thrown instanceof FleetError) return written;
+      throw thrown;
+    }
+  };
+  const own = task.kind === 'task' ? task : undefined;
+  return asData({
+    ansible_failed_task: {
+      name: filled(task.declared?.name ?? task.name),
+      action: task.declared?.action,
+      args: own?.noLog === true ? {} : filled(task.args ?? {}),
+      tags: task.tags,
+      when: task.when.map(({ expression }) => expression),
+      register: own?.register ?? null,
+      delegate_to: filled(own?.delegateTo ?? null),
+      become: own?.become?.enabled ?? false,
+      become_user: own?.become?.user ?? null,
+      run_once: own?.runOnce ?? false,
+      no_log: own?.noLog ?? false,
+      any_errors_fatal: task.anyErrorsFatal ?? false,
+    },
+    ansible_failed_result: { ...result, error: error.toFault() },
+  });
+}

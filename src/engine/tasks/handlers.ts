@@ -1,0 +1,57 @@
+import type { Variables } from '../fleet.ts';
+import type { Task } from '../play.ts';
+import type { Position } from './meeting.ts';
+import { templatedName } from './prepare.ts';
+
+/** The handlers that a host knows in a play, and which of them were notified. */
+export class Handlers {
+  readonly #all: Task[];
+  readonly #notified = new Set<Task>();
+
+  constructor(
+    handlers: readonly Task[],
+    private readonly scopeOf: (handler: Task) => Variables,
+  ) {
+    this.#all = [...handlers];
+  }
+
+  /** Handlers that came with a role. */
+  add(handlers: readonly Task[]): void {
+    this.#all.push(...handlers);
+  }
+
+  notify(task: Task, scope: Variables): void {
+    const names = task.notify.flatMap((written) =>
+      written.includes('{') ? (scope.template(written, task.where) ?? []) : written,
+    );
+    for (const name of names.map(String)) {
+      for (const handler of this.#all)
+        if (handler.listen.includes(name) || this.#nameOf(handler) === name) this.#notified.add(handler);
+    }
+  }
+
+  forget(): void {
+    this.#notified.clear();
+  }
+
+  #nameOf(handler: Task): string {
+    return handler.name.includes('{') ? templatedName(handler, this.scopeOf(handler)) : handler.name;
+  }
+
+  /** Runs the notified handlers in the order in which they are written, then those that they notified themselves. */
+  async run(
+    runTask: (handler: Task, position: Position) => Promise<void>,
+    flush: () => Promise<void>,
+  ): Promise<void> {
+    await flush();
+    // The number of passes is limited because two handlers may notify each other.
+    for (let passes = 0; this.#notified.size > 0 && passes <= this.#all.length; passes += 1) {
+      for (const [index, handler] of this.#all.entries()) {
+        if (!this.#notified.delete(handler)) continue;
+        await runTask(handler, [passes, index]);
+        // If it fails, the later ones must still be notified: a `rescue` or `force_handlers` lets them run.
+        await flush();
+      }
+    }
+  }
+}

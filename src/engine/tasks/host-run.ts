@@ -1,0 +1,408 @@
+import { interrupted } from '../actions/wait.ts';
+import type { Host, Variables } from '../fleet.ts';
+import { asHostError, isOutOfReach } from '../hosts/host-error.ts';
+import type { Block, DynamicInclude, Entry, Play, RoleRun, RoleVariables, Task } from '../play.ts';
+import type { BatchShared, HostState, RunContext } from '../run-context.ts';
+import { endsTheRun } from './batches.ts';
+import { TaskFailed } from './conclude.ts';
+import { withVars } from './entries.ts';
+import { failureVariables } from './failed-task.ts';
+import { Handlers } from './handlers.ts';
+import { HostTasks } from './host-tasks.ts';
+import { includedPasses } from './loop.ts';
+import { actsElsewhere, isMeeting, mayBeFatal, meets, type Position } from './meeting.ts';
+import { firstUnmet, templatedName } from './prepare.ts';
+import { playScope, playVariables, taskScope } from './scope.ts';
+import { SharedTasks } from './shared-tasks.ts';
+import { provisionalTask } from './task-keywords.ts';
+import { readsAny, readsFiles, readsOthers } from './task-reads.ts';
+
+/** Ends the play for a host without a failure (`meta: end_host`, `end_play`). */
+class HostDone extends Error {}
+
+/** Another host failed under `any_errors_fatal`. As in Ansible, this one goes to the same `rescue` and `always`. */
+class FailedElsewhere extends Error {}
+
+/** The moments of a task or block at which hosts can wait, as the last index of a `Position`. */
+const moment = { before: -2, during: -1, after: Number.MAX_SAFE_INTEGER } as const;
+
+/** One host's way through a play: blocks, includes, handlers and `meta`. */
+export class HostRun {
+  /** The play's variables on this host, with the facts and the number of failed hosts that they were made with. */
+  #latest:
+    | {
+        readonly facts: HostState['facts'];
+        readonly failures: number;
+        readonly variables: Play['vars'];
+        readonly scope: Variables;
+      }
+    | undefined;
+  /** From roles that were included with `public`. */
+  #published: RoleVariables = { vars: {}, defaults: {} };
+  /** After `meta: end_host`. */
+  #isDone = false;
+  /** In an `always`, or in forced handlers. */
+  #isCleaning = false;
+  /** In the `rescue` of a preview, which must do nothing. */
+  #isIdle = false;
+  /** The number of blocks with a `rescue` around the current task. */
+  #guards = 0;
+  readonly #state: HostState;
+  readonly #tasks: HostTasks;
+  readonly #together: SharedTasks;
+  readonly #handlers: Handlers;
+  readonly #endedRoles = new Set<RoleRun>();
+
+  constructor(
+    private readonly context: RunContext,
+    private readonly play: Play,
+    private readonly host: Host,
+    private readonly batch: readonly Host[],
+    private readonly shared: BatchShared,
+  ) {
+    this.#state = context.stateOf(host.name);
+    this.#handlers = new Handlers(play.handlers, (handler) => this.#scopeOf(handler));
+    this.#tasks = new HostTasks(
+      context,
+      play,
+      host,
+      {
+        scopeOf: (task) => this.#scopeOf(task),
+        isGuarded: () => this.#guards > 0,
+        onChanged: (task, scope) => this.#handlers.notify(task, scope),
+      },
+      shared.forks,
+    );
+    this.#together = new SharedTasks(host.name, shared, this.#tasks);
+  }
+
+  #scopeOf(task: Task | DynamicInclude): Variables {
+    const { facts } = this.#state;
+    const { failures } = this.shared;
+    // A task may have changed the files of `vars_files`.
+    if (
+      this.#latest?.facts !== facts ||
+      this.#latest.failures !== failures ||
+      this.play.varsFiles !== undefined
+    ) {
+      const variables =
+        this.#latest?.failures === failures
+          ? this.#latest.variables
+          : playVariables(this.context, this.play, this.batch);
+      this.#latest = {
+        facts,
+        failures,
+        variables,
+        scope: playScope(this.context, this.play, this.host, variables),
+      };
+    }
+    const { vars, defaults } = this.#published;
+    const base = this.#latest.scope.with(this.#isIdle ? { ...vars, ansible_check_mode: true } : vars);
+    return taskScope(this.context, base, { ...this.play.defaults, ...defaults }, this.host, task);
+  }
+
+  /** Runs the tasks, then the handlers that they notified. A failure is reported and kept in the host's state. */
+  async run(): Promise<void> {
+    const end = [this.play.tasks.length];
+    this.shared.meeting.join(this.host.name);
+    try {
+      await this.#entries(this.play.tasks, []);
+      await this.#endSection(end);
+    } catch (thrown) {
+      if (thrown instanceof HostDone) return;
+      if (!(thrown instanceof FailedElsewhere)) this.#fail(thrown);
+      if (this.play.forceHandlers === true) {
+        this.#isCleaning = true;
+        // One of them may fail too.
+        await this.#runHandlers(end).catch((later) => {
+          if (later instanceof TaskFailed && this.#state.failed === undefined) this.#fail(later);
+        });
+      }
+    } finally {
+      this.shared.meeting.leave(this.host.name);
+    }
+  }
+
+  #fail(thrown: unknown): void {
+    const error = thrown instanceof TaskFailed ? thrown.error : asHostError(thrown, this.host.name);
+    this.#state.failed = error;
+    this.shared.failures += 1;
+    // The other hosts then stop before their next task, not at the end of the play.
+    if (this.#isFatal(thrown) || endsTheRun(this.play, this.shared.failures, this.batch.length))
+      this.shared.fatal = true;
+    this.context.emit({ kind: 'host-failed', host: this.host.name, error: error.toFault() });
+  }
+
+  #isFatal(thrown: unknown): boolean {
+    return (
+      (thrown instanceof TaskFailed ? thrown.task.anyErrorsFatal : undefined) ?? this.play.anyErrorsFatal
+    );
+  }
+
+  /** As in Ansible, `force_handlers` is for failed tasks: it runs no handler after one that fails at the end of a section. */
+  async #endSection(at: Position): Promise<void> {
+    await this.#tasks.flush();
+    await this.#runHandlers(at).finally(() => this.#handlers.forget());
+  }
+
+  #runHandlers(at: Position): Promise<void> {
+    return this.#handlers.run(
+      (handler, position) => this.#task(handler, [...at, ...position]),
+      () => this.#tasks.flush(),
+    );
+  }
+
+  async #entries(entries: readonly Entry[], at: Position): Promise<void> {
+    for (const [index, entry] of entries.entries()) {
+      const position = [...at, index];
+      if (entry.kind === 'task')
+        await this.#task(entry, position).catch((thrown) => this.#failInTurn(thrown));
+      else if (entry.kind === 'block') await this.#block(entry, position);
+      else await this.#include(entry, position);
+    }
+  }
+
+  /** An error in the keywords of a task comes after the queued tasks, which may fail first. */
+  async #failInTurn(thrown: unknown): Promise<never> {
+    if (!(thrown instanceof HostDone)) await this.#tasks.flush();
+    throw thrown;
+  }
+
+  async #block(block: Block, at: Position): Promise<void> {
+    if (block.rescue.length === 0 && block.always.length === 0) return this.#entries(block.tasks, at);
+    await this.#tasks.flush();
+    const guards = this.#guards;
+    try {
+      if (block.rescue.length > 0) this.#guards += 1;
+      await this.#section(block.tasks, [...at, 0]);
+      this.#guards = guards;
+    } catch (thrown) {
+      this.#remember(thrown);
+      this.#guards = guards;
+      if (block.rescue.length === 0 || !this.#isRescuable(thrown)) throw thrown;
+      if (thrown instanceof TaskFailed) {
+        this.#state.counts.failed -= thrown.times;
+        this.#state.counts.ignored += thrown.times;
+      }
+      await this.#rescue(block.rescue, [...at, 1], thrown);
+    } finally {
+      // As in Ansible, no `always` runs after `meta: end_play`, `end_batch` or `end_host`.
+      const hasEnded = this.#isDone || this.shared.ended !== false;
+      if (block.always.length > 0 && !this.context.signal.aborted && !hasEnded) {
+        await this.#always(block.always, [...at, 2]);
+      }
+    }
+  }
+
+  /** As in Ansible, a host that cannot be reached is not rescued. */
+  #isRescuable(thrown: unknown): boolean {
+    if (!(thrown instanceof TaskFailed)) return thrown instanceof FailedElsewhere;
+    return thrown.error.code !== 'INTERRUPTED' && !isOutOfReach(thrown.error, this.host.name);
+  }
+
+  /** Runs the tasks, the `rescue` or the `always` of a block to their end. */
+  async #section(entries: readonly Entry[], at: Position): Promise<void> {
+    if (mayBeFatal(entries)) return this.#inLockstep(at, () => this.#entries(entries, at));
+    await this.#entries(entries, at);
+    await this.#tasks.flush();
+  }
+
+  /** Waits until all hosts have done the same. @throws FailedElsewhere if one of them failed with `any_errors_fatal` */
+  async #inLockstep(at: Position, act: () => Promise<void>): Promise<void> {
+    const { meeting } = this.shared;
+    const end = [...at, moment.after];
+    try {
+      await act();
+      await this.#tasks.flush();
+    } catch (thrown) {
+      if (thrown instanceof FailedElsewhere || (thrown instanceof TaskFailed && this.#isFatal(thrown)))
+        meeting.fail(end);
+      throw thrown;
+    }
+    // A rollout must not roll back healthy nodes, and check mode shows every host to its end.
+    if (this.play.strategy === 'rolling' || this.context.mode === 'plan') return;
+    await this.#gather(end);
+    if (meeting.hasFailed(end) && !this.context.signal.aborted) throw new FailedElsewhere();
+  }
+
+  /** Runs even if another host's failure stops the play. */
+  async #always(entries: readonly Entry[], at: Position): Promise<void> {
+    const wasCleaning = this.#isCleaning;
+    this.#isCleaning = true;
+    try {
+      await this.#section(entries, at);
+    } finally {
+      this.#isCleaning = wasCleaning;
+    }
+  }
+
+  /** As in Ansible, the variables about a failure are set only if a `rescue` follows. */
+  #remember(thrown: unknown): void {
+    if (thrown instanceof TaskFailed && this.#guards > 0)
+      Object.assign(this.#state.variables, failureVariables(thrown, this.#scopeOf(thrown.task)));
+  }
+
+  async #rescue(entries: readonly Entry[], at: Position, failed: unknown): Promise<void> {
+    const wasIdle = this.#isIdle;
+    // In a preview nothing was done, so there is nothing to put back.
+    this.#isIdle = this.context.onIntent !== undefined;
+    try {
+      await this.#section(entries, at);
+    } catch (thrown) {
+      this.#remember(thrown);
+      // If the rescue cannot reach the host, the failure before it explains more.
+      const isLost = thrown instanceof TaskFailed && isOutOfReach(thrown.error, this.host.name);
+      throw isLost && failed instanceof TaskFailed ? failed : thrown;
+    } finally {
+      this.#isIdle = wasIdle;
+    }
+  }
+
+  async #include(include: DynamicInclude, at: Position): Promise<void> {
+    if (include.role !== undefined && this.#endedRoles.has(include.role)) return;
+    await this.#tasks.flush();
+    const before = this.#scopeOf(include);
+    if (this.#canMeet() && (this.#isControlNode() || readsOthers(include, before))) await this.#meet(at);
+    const scope = this.#scopeOf(include);
+    if (this.context.mode === 'plan' && readsAny(include, this.#awaitedBy(include, scope), scope)) {
+      this.context.onIntent?.({ step: 'include', changes: true });
+      this.#tasks.report.included(include, 'would-change', 'it depends on what an earlier task will answer');
+      return;
+    }
+    for (const { index, variables } of this.#reading(include, () => includedPasses(include, scope))) {
+      const pass = scope.with(variables);
+      // `meta: end_role` ends a role only for the current item of the loop.
+      this.#endedRoles.clear();
+      const entries = this.#reading(include, () => include.load(pass));
+      this.#publish(this.#reading(include, () => include.published?.(pass)));
+      this.#handlers.add(this.#reading(include, () => include.loadHandlers?.(pass) ?? []));
+      const loopVars = { ...include.loopVars, ...variables };
+      await this.#entries(
+        entries.map((entry) => withVars(entry, include.vars, loopVars)),
+        [...at, index],
+      );
+    }
+  }
+
+  #publish(role: RoleVariables | undefined): void {
+    if (role === undefined) return;
+    const { vars, defaults } = this.#published;
+    this.#published = { vars: { ...vars, ...role.vars }, defaults: { ...defaults, ...role.defaults } };
+  }
+
+  /** An include that cannot be read fails as a task does, so that a block can rescue it. */
+  #reading<Result>(include: DynamicInclude, read: () => Result): Result {
+    try {
+      return read();
+    } catch (thrown) {
+      const error = asHostError(thrown, this.host.name).within({ where: include.where });
+      this.#tasks.report.included(include, 'failed', error.message, error);
+      throw new TaskFailed(error, include, { changed: false, failed: true, msg: error.message });
+    }
+  }
+
+  async #task(written: Task, at: Position): Promise<void> {
+    const { confirmTask, mode } = this.context;
+    let scope = this.#scopeOf(written);
+    if (this.context.signal.aborted) throw interrupted(templatedName(written, scope));
+    this.#mustGoOn();
+    if (this.#canMeet() && (isMeeting(this.play, written, scope) || this.#readsSharedFiles(written, scope))) {
+      await this.#meet(at);
+      scope = this.#scopeOf(written);
+    }
+    if (written.role !== undefined && this.#endedRoles.has(written.role)) return;
+    if (confirmTask !== undefined && written.meta === undefined) {
+      await this.#tasks.flush();
+      scope = this.#scopeOf(written);
+      const name = templatedName(written, scope);
+      if (!(await this.#together.isWanted(written, () => confirmTask(name)))) return;
+    }
+    if (mode === 'plan' && readsAny(written, this.#awaitedBy(written, scope), scope))
+      return this.#tasks.inDoubt(written, scope);
+    const task = provisionalTask(written, scope, this.host);
+    if (task.meta !== undefined) return this.#meta(task, scope, at);
+    // Other hosts may wait for this task, and must not wait for the queued ones too.
+    if (task.runOnce || task.throttle !== undefined) await this.#tasks.flush();
+    const run = (): Promise<void> =>
+      task.runOnce
+        ? this.#together.runOnce(written, task, scope, [...at, moment.during], () => this.#mustGoOn())
+        : this.#together.run(written, task, scope);
+    const isShared = task.anyErrorsFatal === true || (actsElsewhere(written) && this.#canMeet());
+    await (isShared ? this.#inLockstep(at, run) : run());
+    if (task.runOnce) this.context.clock.barrier();
+  }
+
+  #isControlNode(): boolean {
+    return this.context.mode === 'apply' && this.context.isControlNode(this.host.name);
+  }
+
+  /** Whether the task reads files of the control node, where the other hosts of the batch may work too. */
+  #readsSharedFiles(task: Task, scope: Variables): boolean {
+    if (!this.#isControlNode()) return false;
+    return this.play.varsFiles !== undefined || task.step.name === 'template' || readsFiles(task, scope);
+  }
+
+  /** Waiting for a host that `--forks` holds back would never end. A host that failed has only its forced handlers left. */
+  #canMeet(): boolean {
+    return this.#state.failed === undefined && (meets(this.play) || this.shared.meeting.isComplete);
+  }
+
+  /** Waits for the other hosts before a task. @throws HostDone if the play has ended meanwhile */
+  async #meet(at: Position): Promise<void> {
+    await this.#tasks.flush();
+    await this.#gather([...at, moment.before]);
+    this.#mustGoOn();
+  }
+
+  async #gather(position: Position): Promise<void> {
+    await this.shared.meeting.gather(position);
+    this.context.clock.barrier();
+  }
+
+  /** @throws HostDone if the play has ended for all hosts */
+  #mustGoOn(): void {
+    // In check mode all hosts continue, to show everything that is wrong. A host that failed has only its forced handlers left.
+    const isStopped =
+      this.shared.fatal &&
+      this.context.mode === 'apply' &&
+      this.#state.failed === undefined &&
+      !this.#isCleaning;
+    if (this.shared.ended !== false || isStopped) throw new HostDone();
+  }
+
+  /** The names of results that are not there yet: this host's and, for a task that reads `hostvars`, all hosts'. */
+  #awaitedBy(task: Task | DynamicInclude, scope: Variables): ReadonlySet<string> {
+    if (!readsOthers(task, scope)) return this.#state.awaited;
+    return new Set([...this.context.knownStates().values()].flatMap(({ awaited }) => [...awaited]));
+  }
+
+  async #meta(task: Task, scope: Variables, at: Position): Promise<void> {
+    const holds = (): boolean => firstUnmet(task.when, scope) === undefined;
+    if (task.meta === 'end_play' || task.meta === 'end_batch') {
+      await this.#tasks.flush();
+      if (await this.#together.holdsOnFirstHost(task.unsettled ?? task, [...at, moment.during], holds))
+        this.shared.ended = task.meta === 'end_play' ? 'play' : 'batch';
+      // Hosts whose includes do not have this task end too.
+      await this.#gather([...at, moment.after]);
+      if (this.shared.ended !== false) throw new HostDone();
+      return;
+    }
+    if (!holds()) return;
+    switch (task.meta) {
+      case 'flush_handlers':
+        return task.isImplicit === true ? this.#endSection(at) : this.#runHandlers(at);
+      case 'end_role':
+        if (task.role !== undefined) this.#endedRoles.add(task.role);
+        return;
+      case 'end_host':
+        await this.#tasks.flush();
+        this.#isDone = true;
+        throw new HostDone();
+      case 'reset_connection':
+        await this.#tasks.flush();
+        return this.context.sessionOf(this.host.name, task.become).disconnect();
+      case 'clear_facts':
+        this.#state.facts = {};
+    }
+  }
+}

@@ -1,0 +1,267 @@
+import type { LimitFunction } from 'p-limit';
+import { FleetError } from '../../core/errors.ts';
+import { Applier } from '../actions/apply.ts';
+import { pause } from '../actions/wait.ts';
+import type { Host, Variables } from '../fleet.ts';
+import { asHostError } from '../hosts/host-error.ts';
+import type { Loop, Play, Task } from '../play.ts';
+import type { RunContext, TaskResult } from '../run-context.ts';
+import { again, Conclusions, type HostWay, TaskFailed } from './conclude.ts';
+import { type AnyChange, Decider, isOnlyPlanned } from './decide.ts';
+import {
+  breaks,
+  itemsToRun,
+  type LoopItem,
+  LoopPass,
+  labelOf,
+  loopScope,
+  needsItemResults,
+  skippedBy,
+  withItemResult,
+} from './loop.ts';
+import { firstUnmet, type NamedTask, prepare, type ReadyTask, templatedName } from './prepare.ts';
+import { Registered } from './register.ts';
+import { TaskReport } from './report.ts';
+import { settledTask } from './task-keywords.ts';
+import { isDeferrable, type TaskEnd, TaskQueue } from './task-queue.ts';
+import { readsOutside } from './task-reads.ts';
+
+/** Instead of a result that is not there yet: the task is queued or, in check mode, its change is never made. */
+export const pending = Symbol('pending');
+
+/** The tasks of one host: each is prepared, queued with its neighbours, concluded and registered. */
+export class HostTasks {
+  readonly report: TaskReport;
+  readonly registered: Registered;
+  readonly #conclusions: Conclusions;
+  readonly #decider: Decider;
+  readonly #queue: TaskQueue;
+  /** Counts the tasks that ran: one task may run several times. */
+  #number = 0;
+
+  constructor(
+    private readonly context: RunContext,
+    private readonly play: Play,
+    private readonly host: Host,
+    private readonly way: HostWay,
+    forks: LimitFunction,
+  ) {
+    const state = context.stateOf(host.name);
+    this.report = new TaskReport(context, play, host.name, state);
+    this.registered = new Registered(context, state);
+    this.#conclusions = new Conclusions(context, host.name, this.report, this.registered, way);
+    this.#decider = new Decider(context, host);
+    const applier = new Applier(context, host.name, this.#decider, this.report, forks);
+    this.#queue = new TaskQueue(host.name, this.#decider, applier, context.signal);
+  }
+
+  /** Runs the queued tasks. @throws TaskFailed if one of them fails */
+  flush(): Promise<void> {
+    return this.#queue.flush();
+  }
+
+  /** In check mode: the task depends on the result of a change that is not made. */
+  inDoubt(task: Task, scope: Variables): void {
+    const named = { task, name: templatedName(task, scope) };
+    this.#conclusions.inDoubt(named, scope, 'it depends on what an earlier task will answer');
+    this.registered.expect(task);
+  }
+
+  /** Runs or queues a task, and registers its result. */
+  async run(task: Task, scope: Variables): Promise<TaskResult | typeof pending> {
+    this.#number += 1;
+    await this.#flushBefore(task, scope);
+    if (task.loop !== undefined) return this.#loop(task, task.loop, scope);
+    const result = await this.#one(task, scope);
+    return result === pending ? pending : this.registered.keep(task, result, scope);
+  }
+
+  /** Runs the queued tasks first if the templates of this one can see their effect. */
+  async #flushBefore(task: Task, scope: Variables): Promise<void> {
+    if (!this.#queue.isEmpty && (!isDeferrable(task) || readsOutside(task, scope))) await this.flush();
+  }
+
+  /** Reports a skipped task after the queued ones: if one of them fails, its turn never comes. */
+  async #skip(named: NamedTask, because: string, isInLoop = false): Promise<void> {
+    this.#queue.addReport({ report: () => this.report.finished(named, 'skipped', because) });
+    if (named.task.register !== undefined && !isInLoop) await this.flush();
+  }
+
+  async #loop(task: Task, loop: Loop, scope: Variables): Promise<TaskResult | typeof pending> {
+    let found: ReturnType<typeof itemsToRun>;
+    try {
+      found = itemsToRun(task, loop, scope);
+    } catch (thrown) {
+      await this.flush();
+      const result = this.#conclusions.failed({ task, name: task.name }, asHostError(thrown, this.host.name));
+      return this.registered.keep(task, result, scope);
+    }
+    if ('skipped' in found) {
+      await this.#skip({ task, name: templatedName(task, scope) }, found.because);
+      return this.registered.keep(task, found.skipped, scope);
+    }
+    const { items } = found;
+    const pass = new LoopPass(task, loop, scope, this.host.name, items);
+    const isChained = needsItemResults(task, scope);
+    let latest = scope;
+    for (const [index, value] of items.entries()) {
+      if (index > 0 && loop.pauseMs > 0 && this.context.mode === 'apply') {
+        await this.flush();
+        await pause(loop.pauseMs, this.context.signal);
+      }
+      const before = isChained ? pass.resultOf(index - 1) : undefined;
+      const inner = withItemResult(task, loopScope(loop, latest, items, index), before);
+      const item = { pass, index, value };
+      if (index > 0) await this.#flushBefore(task, inner);
+      try {
+        const result = await this.#one(task, inner, item);
+        if (result !== pending) {
+          pass.ended(item, result);
+          // The next item sees the facts that this one set.
+          if (this.registered.takeFacts(task, result, inner)) latest = this.way.scopeOf(task);
+        }
+      } catch (thrown) {
+        pass.failed(item, thrown);
+      }
+      if (!isChained) continue;
+      await this.flush();
+      const result = pass.resultOf(index);
+      if (result && breaks(loop, withItemResult(task, loopScope(loop, latest, items, index), result))) break;
+    }
+    const report = (): void => {
+      this.registered.keep(task, pass.result, scope);
+      pass.throwIfFailed();
+      for (const notifier of pass.notifiers) this.way.onChanged(notifier.task, notifier.scope);
+    };
+    this.#queue.addReport({ report, fails: () => pass.hasFailed });
+    if (task.register !== undefined) await this.flush();
+    return this.#queue.isEmpty && !this.registered.isExpected(task) ? pass.result : pending;
+  }
+
+  /** Runs a task, or one item of its loop, until its `until` holds. */
+  async #one(task: Task, scope: Variables, item?: LoopItem): Promise<TaskResult | typeof pending> {
+    const startedAt = Date.now();
+    for (let attempt = 1; ; attempt += 1) {
+      const result = await this.#attempt({ task, name: task.name, startedAt }, scope, attempt, item);
+      if (result === pending && this.context.mode === 'plan') this.registered.expect(task);
+      if (result !== again) return result;
+      if (this.context.onIntent !== undefined) {
+        this.context.onIntent({ step: task.step.name, changes: false });
+        return pending;
+      }
+      await pause(settledTask(task, scope, this.host).until?.delayMs ?? 0, this.context.signal);
+    }
+  }
+
+  async #attempt(
+    written: NamedTask,
+    scope: Variables,
+    attempt: number,
+    item: LoopItem | undefined,
+  ): Promise<TaskResult | typeof pending | typeof again> {
+    const { task } = written;
+    let named = written;
+    try {
+      const label = item === undefined ? undefined : labelOf(task, scope, item.value);
+      named = { ...written, name: templatedName(task, scope), item: label };
+      const unmet = firstUnmet(task.when, scope);
+      if (unmet !== undefined) {
+        await this.#skip(named, `this does not hold: ${unmet}`, item !== undefined);
+        return skippedBy(unmet);
+      }
+      named = { ...named, task: settledTask(task, scope, this.host) };
+      if (!isDeferrable(named.task)) await this.flush();
+      const ready = prepare(named, this.host, this.context, scope, attempt, item);
+      const hasWaited = attempt > 1 || (task.loop?.pauseMs ?? 0) > 0;
+      if ((hasWaited && this.context.mode === 'apply') || this.context.oneByOne)
+        this.#decider.forgetSeen(ready);
+      const isShown = isOnlyPlanned(this.context, ready.task) || ready.task.checkMode === true;
+      return await (isShown ? this.#planned(ready) : this.#queued(ready));
+    } catch (thrown) {
+      if (thrown instanceof TaskFailed) throw thrown;
+      await this.flush();
+      return this.#conclusions.failed(named, asHostError(thrown, this.host.name));
+    }
+  }
+
+  /** Decides a task and shows its change without making it. */
+  async #planned(ready: ReadyTask): Promise<TaskResult | typeof pending | typeof again> {
+    const { task, scope } = ready;
+    if (this.#decider.isUnforeseeable(ready)) {
+      const because = 'it depends on what is only known after an earlier change';
+      this.#conclusions.inDoubt(ready, scope, because, await this.#presumed(ready));
+      if (task.step.readsOnly !== true) this.#decider.foresee(ready, undefined);
+      return pending;
+    }
+    const { plan } = await this.#decider.decide(ready);
+    if (plan.verdict !== 'change') return this.#concluded(ready, plan);
+    if (plan.warning !== undefined) this.report.warning(ready, plan.warning);
+    if (this.context.mode === 'apply') return this.#conclusions.onlyShown(ready, plan);
+    this.#conclusions.planned(ready, plan);
+    this.#decider.foresee(ready, plan);
+    return pending;
+  }
+
+  /** The change of a task that check mode cannot decide yet, if the earlier changes leave its facts as they are. Only its dangers are shown. */
+  async #presumed(ready: ReadyTask): Promise<AnyChange | undefined> {
+    if (ready.task.step.readsOnly === true || this.context.onIntent !== undefined) return undefined;
+    // An error on these facts says nothing about the task's own turn.
+    const decision = await this.#decider.decide(ready).catch(() => undefined);
+    return decision?.plan.verdict === 'change' ? decision.plan : undefined;
+  }
+
+  /** Queues a task. If the next one may depend on its result, the queue is run at once. */
+  async #queued(ready: ReadyTask): Promise<TaskResult | typeof pending | typeof again> {
+    const { task, loopItem: item } = ready;
+    const identity = this.#identityOf(ready);
+    const { oneByOne, isControlNode } = this.context;
+    const isRead = task.register !== undefined && item === undefined;
+    if (isDeferrable(task) && !isRead && oneByOne !== true && !isControlNode(this.host.name)) {
+      await this.#queue.add({ ready, identity, end: (how) => this.#concludeDeferred(ready, how) });
+      return pending;
+    }
+    let ended: TaskEnd | undefined;
+    const end = (how: TaskEnd): void => {
+      ended = how;
+    };
+    await this.#queue.add({ ready, identity, end });
+    await this.flush();
+    return this.#concluded(ready, ended as TaskEnd);
+  }
+
+  #concludeDeferred(ready: ReadyTask, how: TaskEnd): void {
+    const { loopItem: item } = ready;
+    try {
+      const result = this.#concluded(ready, how);
+      if (result !== again) item?.pass.ended(item, result);
+    } catch (thrown) {
+      if (item === undefined) throw thrown;
+      item.pass.failed(item, thrown);
+    }
+  }
+
+  #concluded(ready: ReadyTask, how: TaskEnd): TaskResult | typeof again {
+    switch (how.verdict) {
+      case 'applied':
+        return this.#conclusions.applied(how.pending, how.outcome);
+      case 'error':
+        return this.#conclusions.failed(ready, how.error);
+      case 'refuse': {
+        const { because: message, fix, code = 'REFUSED', origin, details } = how;
+        return this.#conclusions.stepFailed(ready, new FleetError({ code, message, fix, ...origin }), {
+          ...details,
+        });
+      }
+      case 'unchanged':
+        if (how.warning !== undefined) this.report.warning(ready, how.warning);
+        return this.#conclusions.settled(ready, { changed: false, ...how.result }, how.because);
+    }
+  }
+
+  #identityOf({ name, item, loopItem }: ReadyTask): string {
+    const { runId } = this.context;
+    return [runId, this.play.name, this.host.name, this.#number, name, item ?? '', loopItem?.index].join(
+      '\0',
+    );
+  }
+}

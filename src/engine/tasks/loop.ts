@@ -1,0 +1,259 @@
+import { usageError } from '../../core/errors.ts';
+import { withFloats } from '../../core/whole-float.ts';
+import { jsonText } from '../../core/whole-number.ts';
+import { asData } from '../as-data.ts';
+import type { Variables } from '../fleet.ts';
+import { isOutOfReach } from '../hosts/host-error.ts';
+import type { DynamicInclude, Loop, Task } from '../play.ts';
+import type { TaskResult } from '../run-context.ts';
+import { TaskFailed } from './conclude.ts';
+import { firstUnmet } from './prepare.ts';
+import { textOf } from './report.ts';
+import { settledLoop } from './task-keywords.ts';
+import { conditionReads, readsAny } from './task-reads.ts';
+
+/** The items of a loop, templated. @throws FleetError LOOP_NOT_A_LIST, or what its `with_…` form says of the value */
+export function itemsOf(loop: Loop, scope: Variables): readonly unknown[] {
+  const items = scope.template(loop.over);
+  if (loop.expand !== undefined) return loop.expand(withFloats(items));
+  if (Array.isArray(items)) return withFloats(items) as readonly unknown[];
+  throw usageError({
+    code: 'LOOP_NOT_A_LIST',
+    message: `loop needs a list, this is ${jsonText(items) ?? 'undefined'}`,
+    fix: 'Give a list; for a mapping use "{{ name | dict2items }}".',
+  });
+}
+
+/** The scopes in which a task or include takes effect: one, or one for each item of its loop. */
+export function passesOf(entry: Task | DynamicInclude, scope: Variables): readonly Variables[] {
+  return variablesByItem(entry, scope).map((variables) => scope.with(variables));
+}
+
+/** The items for which the conditions of an include hold. As in Ansible, all are tested before the first task runs. */
+export function includedPasses(
+  include: DynamicInclude,
+  scope: Variables,
+): readonly { readonly index: number; readonly variables: TaskResult }[] {
+  let items: readonly TaskResult[];
+  try {
+    items = variablesByItem(include, scope);
+  } catch (thrown) {
+    if (unmetWithoutItem(include, scope) !== undefined) return [];
+    throw thrown;
+  }
+  return items
+    .map((variables, index) => ({ index, variables }))
+    .filter(({ variables }) => firstUnmet(include.when, scope.with(variables)) === undefined);
+}
+
+/** The condition that guards a list which does not exist, as in `when: users is defined`. */
+function unmetWithoutItem({ when }: Task | DynamicInclude, scope: Variables): string | undefined {
+  try {
+    return firstUnmet(when, scope);
+  } catch {
+    // The error of the list explains more.
+    return undefined;
+  }
+}
+
+function variablesByItem(entry: Task | DynamicInclude, scope: Variables): readonly TaskResult[] {
+  if (entry.loop === undefined) return [{}];
+  const loop = settledLoop(entry.loop, scope);
+  const items = itemsOf(loop, scope);
+  return items.map((_, index) => itemVariables(loop, items, index));
+}
+
+/** The scope of one item. As in Ansible, its variables outrank even `-e`. */
+export function loopScope(loop: Loop, scope: Variables, items: readonly unknown[], index: number): Variables {
+  return scope.with(itemVariables(loop, items, index), undefined, true);
+}
+
+/** The variables that say which item of a loop it is. A registered result has them too. */
+function itemVariables(loop: Loop, items: readonly unknown[], index: number): TaskResult {
+  const { variable, indexVariable } = loop;
+  return {
+    [variable]: asData(items[index]),
+    ansible_loop_var: variable,
+    ...(indexVariable === undefined ? {} : { [indexVariable]: index, ansible_index_var: indexVariable }),
+    ...(loop.extended === true ? { ansible_loop: position(loop, items, index) } : {}),
+  };
+}
+
+function position({ omitsAllItems }: Loop, items: readonly unknown[], index: number): object {
+  const last = items.length - 1;
+  return {
+    index: index + 1,
+    index0: index,
+    first: index === 0,
+    last: index === last,
+    length: items.length,
+    revindex: items.length - index,
+    revindex0: last - index,
+    ...(omitsAllItems === true ? {} : { allitems: asData(items) }),
+    ...(index > 0 ? { previtem: asData(items[index - 1]) } : {}),
+    ...(index < last ? { nextitem: asData(items[index + 1]) } : {}),
+  };
+}
+
+/** The items of a task's loop or, if its conditions exclude all of them, the reason and what `register` keeps. */
+export function itemsToRun(
+  task: Task,
+  loop: Loop,
+  scope: Variables,
+): { readonly items: readonly unknown[] } | { readonly because: string; readonly skipped: TaskResult } {
+  let items: readonly unknown[];
+  try {
+    items = itemsOf(loop, scope);
+  } catch (thrown) {
+    const unmet = unmetWithoutItem(task, scope);
+    if (unmet === undefined) throw thrown;
+    return { because: `this does not hold: ${unmet}`, skipped: skippedBy(unmet) };
+  }
+  if (items.length === 0) return { because: emptyLoop.skipped_reason, skipped: emptyLoop };
+  const names = [loop.variable, loop.indexVariable ?? [], 'ansible_loop'].flat();
+  const unmet = conditionReads(task, new Set(names), scope) ? undefined : firstUnmet(task.when, scope);
+  if (unmet === undefined) return { items };
+  const results = items.map((_, index) => ({ ...skippedBy(unmet), ...itemVariables(loop, items, index) }));
+  return { because: `this does not hold: ${unmet}`, skipped: loopResult(results) };
+}
+
+/** Whether each item of a loop needs the result of the one before it. */
+export function needsItemResults(task: Task, scope: Variables): boolean {
+  const { loop, register } = task;
+  if (loop === undefined) return false;
+  return (
+    loop.breakWhen !== undefined || (register !== undefined && readsAny(task, new Set([register]), scope))
+  );
+}
+
+/** The variables after an item: as in Ansible, `register` holds its result until the next one ends. */
+export function withItemResult(
+  { register }: Task,
+  scope: Variables,
+  result: TaskResult | undefined,
+): Variables {
+  return register === undefined || result === undefined ? scope : scope.with({ [register]: asData(result) });
+}
+
+/** Whether `break_when` ends the loop. @param scope of the item, with its result */
+export function breaks({ breakWhen }: Loop, scope: Variables): boolean {
+  return breakWhen !== undefined && firstUnmet(breakWhen, scope) === undefined;
+}
+
+/** An item as events show it. */
+export function labelOf({ loop, where }: Task, scope: Variables, item: unknown): string {
+  return textOf(loop?.label === undefined ? item : scope.template(loop.label, where)).slice(0, 120);
+}
+
+/** One item of a loop that is running. */
+export interface LoopItem {
+  readonly pass: LoopPass;
+  readonly index: number;
+  readonly value: unknown;
+}
+
+/** One run of a loop on a host, with the results of its items so far. */
+export class LoopPass {
+  /** By index; results that are not there yet are missing. */
+  readonly #results: TaskResult[] = [];
+  readonly #failures: TaskFailed[] = [];
+  readonly #notifiers: Notifier[] = [];
+
+  constructor(
+    readonly task: Task,
+    readonly loop: Loop,
+    /** The variables before the first item. */
+    readonly scope: Variables,
+    private readonly host: string,
+    private readonly items: readonly unknown[],
+  ) {}
+
+  /** The result of an item, once it is there. */
+  resultOf(index: number): TaskResult | undefined {
+    return this.#results[index];
+  }
+
+  ended({ index }: LoopItem, result: TaskResult): void {
+    this.#results[index] = { ...result, ...itemVariables(this.loop, this.items, index) };
+  }
+
+  /** As in Ansible, the other items still run, and the loop fails at its end. @throws what ends the host at once */
+  failed(item: LoopItem, thrown: unknown): void {
+    const isOfTheItem =
+      thrown instanceof TaskFailed &&
+      writtenOf(thrown.task) === writtenOf(this.task) &&
+      thrown.error.code !== 'INTERRUPTED' &&
+      !isOutOfReach(thrown.error, this.host);
+    if (!isOfTheItem) throw thrown;
+    this.#failures.push(thrown);
+    this.ended(item, thrown.result);
+  }
+
+  /** Keeps an item that has neither failed nor been skipped, until the end of the loop. */
+  mayNotify(notifier: Notifier): void {
+    if (this.task.notify.length > 0) this.#notifiers.push(notifier);
+  }
+
+  /** As in Ansible, all items notify their handlers if one has changed something, and none does if one has failed. */
+  get notifiers(): readonly Notifier[] {
+    return this.#notifiers.some(({ changes }) => changes) && this.result.failed !== true
+      ? this.#notifiers
+      : [];
+  }
+
+  get hasFailed(): boolean {
+    return this.#failures.length > 0;
+  }
+
+  get result(): TaskResult {
+    return loopResult(this.#results);
+  }
+
+  throwIfFailed(): void {
+    const [first] = this.#failures;
+    if (first !== undefined) throw new TaskFailed(first.error, this.task, this.result, this.#failures.length);
+  }
+}
+
+/** An item of a loop, with the variables for the templates in `notify`. */
+interface Notifier {
+  readonly task: Task;
+  readonly scope: Variables;
+  readonly changes: boolean;
+}
+
+function writtenOf(task: Task | DynamicInclude): Task | DynamicInclude {
+  return task.kind === 'task' ? (task.unsettled ?? task) : task;
+}
+
+/** What `register` keeps of a loop without items. */
+const emptyLoop = {
+  changed: false,
+  skipped: true,
+  skipped_reason: 'No items in the list',
+  results: [],
+};
+
+/** What `register` keeps of a task whose condition does not hold. */
+export function skippedBy(condition: string): TaskResult {
+  return {
+    changed: false,
+    skipped: true,
+    skip_reason: 'Conditional result was False',
+    false_condition: condition === 'false' ? false : condition,
+  };
+}
+
+/** What `register` keeps of a loop. */
+function loopResult(items: readonly TaskResult[]): TaskResult {
+  const results = items.filter((result) => result !== undefined);
+  const isSkipped = results.length > 0 && results.every((result) => result.skipped === true);
+  const failed = results.some((result) => result.failed === true);
+  return {
+    changed: results.some((result) => result.changed === true),
+    ...(failed ? { failed } : {}),
+    skipped: isSkipped,
+    msg: isSkipped ? 'All items skipped' : failed ? 'One or more items failed' : 'All items completed',
+    results,
+  };
+}

@@ -1,0 +1,113 @@
+import type { Place } from '../../core/errors.ts';
+import { type Secret, secretsIn } from '../../core/secret.ts';
+import { withFloats } from '../../core/whole-float.ts';
+import { type Questions, withCorrections } from '../fact.ts';
+import type { Fleet, Host, Variables } from '../fleet.ts';
+import type { Condition, Task } from '../play.ts';
+import type { RunContext } from '../run-context.ts';
+import type { AnyStep, HostView } from '../step.ts';
+import type { LoopItem } from './loop.ts';
+
+/** Coerces and checks a step's templated arguments. @throws FleetError(s) that name the argument. */
+export type CheckArgs = (step: AnyStep, args: unknown, where: Place | undefined) => unknown;
+
+/** What events say of a task on a host. */
+export interface NamedTask {
+  readonly task: Task;
+  /** With its templates filled in. */
+  readonly name: string;
+  /** The label of the loop item that it is done for. */
+  readonly item?: string;
+  readonly loopItem?: LoopItem;
+  /** The secrets in its arguments. What the task prints may repeat them, however short or common they are. */
+  readonly secrets?: readonly Secret[];
+  /** In ms since the epoch. */
+  startedAt?: number;
+}
+
+/** A task for one host and, in a loop, for one item, with its arguments templated and checked. */
+export interface ReadyTask extends NamedTask {
+  readonly args: unknown;
+  readonly view: HostView;
+  readonly questions: Questions<Record<string, unknown>>;
+  readonly scope: Variables;
+  /** Counts from 1; `until` asks for more than one. */
+  readonly attempt: number;
+}
+
+/** Returns the first condition that does not hold, as written. */
+export function firstUnmet(conditions: readonly Condition[], scope: Variables): string | undefined {
+  const unmet = conditions.find(({ expression, where }) => !scope.test(expression, where));
+  return unmet === undefined ? undefined : String(unmet.expression);
+}
+
+/** Steps whose arguments become variables or text, where `1.0` is not 1. */
+const handsOn: ReadonlySet<string> = new Set(['set_fact', 'debug']);
+
+/** Templates and checks the arguments of a task, and asks its step which facts it needs. No I/O. */
+export function prepare(
+  named: NamedTask,
+  host: Host,
+  context: Pick<RunContext, 'fleet' | 'checkArgs' | 'decrypt'>,
+  scope: Variables,
+  attempt = 1,
+  loopItem?: LoopItem,
+): ReadyTask {
+  const { step, args: written, where, searchPath } = named.task;
+  const vars = step.takesWritten ? (scope.asWritten?.() ?? scope) : scope;
+  const templated = vars.template(written, where);
+  const given = handsOn.has(step.name) ? withFloats(templated) : templated;
+  const secrets = secretsIn(given);
+  const args = context.checkArgs(step, given, where);
+  const { fleet, decrypt } = context;
+  const view: HostView = {
+    name: host.name,
+    groups: host.groups,
+    vars,
+    fleet: step.takesWritten ? fleetAsWritten(fleet) : fleet,
+    searchPath,
+    decrypt,
+  };
+  return {
+    ...named,
+    secrets,
+    args,
+    view,
+    questions: withCorrections(step.look(args, view)),
+    scope,
+    attempt,
+    loopItem,
+  };
+}
+
+const written = new WeakMap<Fleet, Fleet>();
+
+/** The fleet with the variables of all hosts as they are written. */
+function fleetAsWritten(fleet: Fleet): Fleet {
+  const known = written.get(fleet);
+  if (known !== undefined) return known;
+  const hosts = new Map([...fleet.hosts].map(([name, host]) => [name, hostAsWritten(host)]));
+  const made: Fleet = {
+    ...fleet,
+    hosts,
+    vars: fleet.vars.asWritten?.() ?? fleet.vars,
+    select: (pattern) => fleet.select(pattern).map((host) => hosts.get(host.name) ?? host),
+    hostvars: (variablesOf) => fleet.hostvars(variablesOf),
+  };
+  written.set(fleet, made);
+  return made;
+}
+
+function hostAsWritten(host: Host): Host {
+  return { ...host, vars: host.vars.asWritten?.() ?? host.vars };
+}
+
+/** The name of a task with its templates filled in, or as written if that fails: a name must not stop the work. */
+export function templatedName(task: Task, scope: Variables): string {
+  if (!task.name.includes('{')) return task.name;
+  try {
+    return String(scope.template(task.name, task.where));
+  } catch {
+    return task.name;
+  }
+}

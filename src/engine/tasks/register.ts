@@ -1,0 +1,73 @@
+import { asData } from '../as-data.ts';
+import type { Variables } from '../fleet.ts';
+import type { Task } from '../play.ts';
+import type { HostState, RunContext, TaskResult } from '../run-context.ts';
+
+/** What the tasks of a host leave for later ones: registered results, and facts. */
+export class Registered {
+  constructor(
+    private readonly context: RunContext,
+    private readonly state: HostState,
+  ) {}
+
+  /** The result comes later, once the pending change is made; in check mode never. */
+  expect({ register, step, args }: Task): void {
+    if (register !== undefined) this.state.awaited.add(register);
+    if (step.name === 'set_fact') for (const name of Object.keys(args ?? {})) this.state.awaited.add(name);
+  }
+
+  isExpected({ register }: Task): boolean {
+    return register !== undefined && this.state.awaited.has(register);
+  }
+
+  arrived({ register }: Task): void {
+    if (register !== undefined) this.state.awaited.delete(register);
+  }
+
+  /** Registers a result, and takes the facts that a step sets (`set_fact`, `setup`) into the host's variables. */
+  keep(task: Task, result: TaskResult, scope: Variables): TaskResult {
+    if (!this.isExpected(task)) this.set(task, result);
+    this.takeFacts(task, result, scope);
+    return result;
+  }
+
+  set({ register }: Task, result: TaskResult): void {
+    if (register !== undefined) this.state.variables[register] = asData(result);
+  }
+
+  /** @returns whether the result had facts */
+  takeFacts(
+    task: Task,
+    { ansible_facts: facts, _ansible_facts_cacheable: isCacheable }: TaskResult,
+    scope: Variables,
+  ): boolean {
+    if (facts === null || typeof facts !== 'object') return false;
+    const state =
+      task.delegateFacts === true && task.delegateTo !== undefined
+        ? this.context.stateOf(String(scope.template(task.delegateTo, task.where)))
+        : this.state;
+    // Only the values of a file of variables are templates. All others were answered by a host, or templated already.
+    if (task.step.name === 'include_vars') Object.assign(state.included, facts);
+    else if (task.step.name === 'set_fact') Object.assign(state.variables, asData(facts));
+    else state.facts = withStepFacts(state.facts, asData(facts));
+    if (isCacheable === true) {
+      const known = state.facts.ansible_facts as object | undefined;
+      state.facts = { ...state.facts, ...asData(facts), ansible_facts: { ...known, ...asData(facts) } };
+    }
+    return true;
+  }
+}
+
+/** The facts of a step are variables, and entries of `ansible_facts` without their prefix. As in Ansible, `ansible_local` keeps it. */
+function withStepFacts(known: HostState['facts'], facts: object): HostState['facts'] {
+  const { ansible_facts: whole, ...variables } = facts as HostState['facts'];
+  const entries = Object.entries(variables).map(([name, value]) => [
+    name === 'ansible_local' ? name : name.replace(/^ansible_/, ''),
+    value,
+  ]);
+  const merged = {
+    ...(known.ansible_facts as object),
+    ...((whole as object) ?? Object.fromEntries(entries)),
+  };
+  return { ...known, ...variables, ansible_facts: merged };
+}

@@ -1,0 +1,173 @@
+import type { FleetError } from '../../core/errors.ts';
+import { withoutGiven } from '../../core/given-secrets.ts';
+import { type Origin, Secret, withHiddenParts } from '../../core/secret.ts';
+import { jsonText } from '../../core/whole-number.ts';
+import { describeAction } from '../actions/action-text.ts';
+import { changeDigest } from '../approval/change-digest.ts';
+import { type Danger, dangersInDoubt, dangersOf } from '../approval/danger.ts';
+import type { TaskStatus } from '../event.ts';
+import type { DynamicInclude, Play } from '../play.ts';
+import type { HostState, RunContext } from '../run-context.ts';
+import type { Diff, Notice } from '../step.ts';
+import type { AnyChange } from './decide.ts';
+import type { NamedTask } from './prepare.ts';
+
+/** What the last event of a task carries besides its status. */
+export interface Ending {
+  readonly change?: AnyChange;
+  readonly error?: FleetError;
+  readonly knownAfterApply?: true;
+  /** With `knownAfterApply`: its change on the facts as they are now. */
+  readonly presumed?: AnyChange | undefined;
+  readonly output?: string;
+  readonly rescued?: true;
+}
+
+const counters = {
+  unchanged: 'unchanged',
+  changed: 'changed',
+  'would-change': 'changed',
+  skipped: 'skipped',
+  failed: 'failed',
+  'failed-ignored': 'ignored',
+} as const;
+
+/** Replaces all that `no_log` hides. */
+export const hiddenText = 'hidden by no_log';
+
+/** Sends the events of one host's tasks, and counts how they ended. With `no_log` they say only that something happened. */
+export class TaskReport {
+  constructor(
+    private readonly context: RunContext,
+    private readonly play: Play,
+    private readonly host: string,
+    private readonly state: HostState,
+  ) {}
+
+  #names({ task, name, item }: NamedTask) {
+    return {
+      play: this.play.name,
+      host: this.host,
+      task: name,
+      step: task.step.name,
+      item: item !== undefined && task.noLog ? hiddenText : item,
+    };
+  }
+
+  #runningName({ task, name, item }: NamedTask): string {
+    return `${this.host}: ${name}${item === undefined || task.noLog ? '' : ` (${item})`}`;
+  }
+
+  started(named: NamedTask, change: AnyChange): void {
+    this.context.running.add(this.#runningName(named));
+    this.context.emit({
+      kind: 'task-started',
+      ...this.#names(named),
+      because: named.task.noLog ? hiddenText : withoutGiven(change.because, named.secrets ?? [], 'own'),
+      dangers: shownDangers({ change }, named),
+    });
+  }
+
+  /** The dangers of a change that the approved plan of the run did not name. */
+  unapproved(named: NamedTask, change: AnyChange): readonly Danger[] {
+    return this.context.unapproved?.(shownDangers({ change }, named) ?? [], this.#names(named)) ?? [];
+  }
+
+  waiting(named: NamedTask, what: string, reason: string, deadlineMs: number): void {
+    const hidden = named.task.noLog ? { what: hiddenText, reason: hiddenText } : { what, reason };
+    this.context.emit({ kind: 'task-waiting', ...this.#names(named), ...hidden, deadlineMs });
+  }
+
+  progress(named: NamedTask, text: string, done: number, total: number): void {
+    this.context.emit({ kind: 'task-progress', ...this.#names(named), text, done, total, unit: 'bytes' });
+  }
+
+  /** An include that could not be read (with an error), or that check mode cannot follow. */
+  included(include: DynamicInclude, status: TaskStatus, because: string, error?: FleetError): void {
+    this.state.counts[counters[status]] += 1;
+    this.context.emit({
+      kind: 'task-finished',
+      play: this.play.name,
+      host: this.host,
+      task: include.name,
+      step: 'include',
+      status,
+      because,
+      knownAfterApply: error === undefined || undefined,
+      error: error?.toFault(),
+      durationMs: 0,
+    });
+  }
+
+  message(named: NamedTask, message: unknown): void {
+    if (!named.task.noLog)
+      this.context.emit({ kind: 'message', ...this.#names(named), text: textOf(message) });
+  }
+
+  warning(named: NamedTask, notice: Notice): void {
+    if (!named.task.noLog) this.context.emit({ kind: 'warning', ...notice, host: this.host });
+  }
+
+  finished(named: NamedTask, status: TaskStatus, because: string, ending: Ending = {}): void {
+    this.context.running.delete(this.#runningName(named));
+    this.state.counts[counters[status]] += 1;
+    const { task, startedAt, secrets = [] } = named;
+    const { change, error, output, knownAfterApply, rescued } = ending;
+    const hide = (text: string, origin: Origin): string => withoutGiven(text, secrets, origin);
+    const shown = task.noLog
+      ? { because: hiddenText, error: error && { ...error.toFault(), message: hiddenText } }
+      : {
+          because: hide(because, 'error'),
+          actions: change?.actions.map((action) => hide(describeAction(action), 'own')),
+          diff: task.diff === false ? undefined : change?.diff?.map((diff) => shownDiff(diff, hide)),
+          output: output && hide(output, 'outside'),
+          error: error && { ...error.toFault(), message: hide(error.message, 'error') },
+        };
+    this.context.emit({
+      kind: 'task-finished',
+      ...this.#names(named),
+      ...shown,
+      status,
+      durationMs: startedAt === undefined ? 0 : Date.now() - startedAt,
+      knownAfterApply,
+      dangers: shownDangers(ending, named),
+      digest: change && this.context.digests && changeDigest(this.context.digests, named, change),
+      rescued,
+    });
+  }
+}
+
+/** Also for tasks that count as no change, because `changed_when` may say so of a command that deletes. */
+function shownDangers(
+  { change, knownAfterApply, presumed }: Ending,
+  { args, name, task, secrets = [] }: NamedTask & { readonly args?: unknown },
+): Danger[] | undefined {
+  const inDoubt = knownAfterApply === true && task.step.readsOnly !== true;
+  const dangers =
+    change !== undefined
+      ? dangersOf(change)
+      : inDoubt
+        ? dangersInDoubt(name, args ?? task.args, presumed)
+        : [];
+  return dangers.length === 0
+    ? undefined
+    : dangers.map(({ what, ...more }) => ({
+        ...more,
+        what: task.noLog ? hiddenText : withoutGiven(what, secrets, 'own'),
+      }));
+}
+
+/** The file of a host may hold secrets that the inventory does not know, such as the last password. */
+function shownDiff({ subject, before, after }: Diff, hide: (text: string, origin: Origin) => string) {
+  // The lone surrogates of `decodeUtf8` become U+FFFD: not every reader of JSON accepts them.
+  const shown = (text: string | undefined): string | undefined =>
+    text && Buffer.from(String(withHiddenParts(hide(text, 'outside')))).toString();
+  return { subject, before: shown(before), after: shown(after) };
+}
+
+/** Any value as one line of an event. */
+export function textOf(value: unknown): string {
+  return typeof value === 'string' || value instanceof Secret
+    ? String(value)
+    : (jsonText(value) ?? String(value));
+}

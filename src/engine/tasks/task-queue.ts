@@ -1,0 +1,185 @@
+import type { FleetError } from '../../core/errors.ts';
+import type { Applier } from '../actions/apply.ts';
+import type { Outcome, PendingChange } from '../actions/perform.ts';
+import { interrupted } from '../actions/wait.ts';
+import type { Fact } from '../fact.ts';
+import { asHostError } from '../hosts/host-error.ts';
+import type { Task } from '../play.ts';
+import type { Refuse, Unchanged } from '../step.ts';
+import type { AnyChange, Decider, Decision } from './decide.ts';
+import { type NextBatch, nextBatch } from './next-batch.ts';
+import type { ReadyTask } from './prepare.ts';
+
+/** So many changes are predicted even after a failed guard: they cost less than the round trip that they may save. */
+const fewestChanges = 4;
+
+/** How a queued task ended. */
+export type TaskEnd =
+  | Unchanged
+  | Refuse
+  | { readonly verdict: 'error'; readonly error: FleetError }
+  | { readonly verdict: 'applied'; readonly pending: PendingChange; readonly outcome: Outcome };
+
+interface QueuedTask {
+  readonly ready: ReadyTask;
+  /** See `PendingChange.identity`. */
+  readonly identity: string;
+  /** Reports the task. @throws if the host must not run the tasks after it */
+  readonly end: (how: TaskEnd) => void;
+}
+
+/** Something to report in its turn, such as a skipped task or the end of a loop. */
+interface QueuedReport {
+  readonly report: () => void;
+  /** Whether `report` is going to throw. No change after it is sent then. */
+  readonly fails?: () => boolean;
+}
+
+/**
+ * The prepared tasks of one host that have not run yet. They end in order, each as if it had run alone on fresh facts. To save round
+ * trips, changes are predicted from outdated facts and sent together, each behind a guard that checks those facts on the host. Where a guard
+ * fails the host stops, and the rest is decided again.
+ */
+export class TaskQueue {
+  #entries: (QueuedTask | QueuedReport)[] = [];
+  /** Shrinks when a guard fails and grows again, so that wrong predictions cost no more than the tasks themselves. */
+  #mostChanges = Number.POSITIVE_INFINITY;
+
+  constructor(
+    private readonly host: string,
+    private readonly decider: Decider,
+    private readonly applier: Applier,
+    private readonly signal: AbortSignal,
+  ) {}
+
+  get isEmpty(): boolean {
+    return this.#entries.length === 0;
+  }
+
+  /** A task whose turn it is, and that needs no round trip, ends at once. */
+  async add(task: QueuedTask): Promise<void> {
+    if (this.isEmpty && this.decider.hasCurrentFacts(task.ready)) {
+      const decided = await this.#decide(task.ready);
+      if (!('plan' in decided)) return task.end(decided);
+    }
+    this.#entries.push(task);
+  }
+
+  addReport(entry: QueuedReport): void {
+    if (this.isEmpty) entry.report();
+    else this.#entries.push(entry);
+  }
+
+  /** Runs all queued tasks. After a failure that ends the host's tasks, the rest is dropped. */
+  async flush(): Promise<void> {
+    try {
+      for (let [next] = this.#entries; next !== undefined; [next] = this.#entries) {
+        if ('ready' in next) await this.#advance(next);
+        else this.#report();
+      }
+    } finally {
+      this.#entries = [];
+    }
+  }
+
+  /** Ends the first task, and as many after it as one round trip allows; or finds that its facts have changed. */
+  async #advance(first: QueuedTask): Promise<void> {
+    const { ready } = first;
+    if (this.signal.aborted) throw interrupted(ready.name);
+    let queries: readonly Fact<unknown>[] = [];
+    if (!this.decider.hasCurrentFacts(ready)) {
+      const tasks = this.#sendable();
+      const batch = await nextBatch(readyOf(tasks), this.decider, this.#mostChanges);
+      if (batch.changes.length > 0) return this.#apply(tasks, batch);
+      queries = batch.queries;
+    }
+    const decided = await this.#decide(ready, queries);
+    if (!('plan' in decided)) return this.#end(decided);
+    const tasks = this.#sendable();
+    return this.#apply(tasks, await nextBatch(readyOf(tasks), this.decider, this.#mostChanges, decided));
+  }
+
+  async #decide(
+    ready: ReadyTask,
+    queries: readonly Fact<unknown>[] = [],
+  ): Promise<Decision<AnyChange> | TaskEnd> {
+    try {
+      const { plan, guards } = await this.decider.decide(ready, { queries });
+      return plan.verdict === 'change' ? { plan, guards } : plan;
+    } catch (thrown) {
+      return { verdict: 'error', error: asHostError(thrown, this.host) };
+    }
+  }
+
+  #sendable(): readonly QueuedTask[] {
+    const stop = this.#entries.findIndex((entry) => 'report' in entry && entry.fails?.() === true);
+    return this.#entries.slice(0, stop < 0 ? undefined : stop).filter((entry) => 'ready' in entry);
+  }
+
+  async #apply(tasks: readonly QueuedTask[], { changes, queries }: NextBatch): Promise<void> {
+    const pending = changes.map(({ index, change, guards }): PendingChange => {
+      const { ready, identity } = tasks[index] as QueuedTask;
+      return { ready, change, identity, guards };
+    });
+    const outcomes = await this.applier.apply(pending, queries);
+    const ends = outcomes.flatMap((outcome, at): TaskEnd[] => [
+      ...(changes[at]?.unchangedBefore ?? []),
+      { verdict: 'applied', pending: pending[at] as PendingChange, outcome },
+    ]);
+    const isWhole = outcomes.length === pending.length;
+    this.#mostChanges = isWhole ? 2 * this.#mostChanges : Math.max(fewestChanges, outcomes.length);
+    for (const { ready, guards } of pending.slice(outcomes.length)) this.decider.distrust(ready, guards);
+    this.#endAll(ends);
+  }
+
+  /** A change that did not converge is noticed only after the whole batch. The changes after it were made, so they are reported too. */
+  #endAll(ends: readonly TaskEnd[]): void {
+    const failures: unknown[] = [];
+    const attempt = (end: () => void): void => {
+      try {
+        end();
+      } catch (thrown) {
+        failures.push(thrown);
+      }
+    };
+    for (const how of ends) {
+      while (this.#entries[0] !== undefined && 'report' in this.#entries[0]) attempt(() => this.#report());
+      attempt(() => this.#end(how));
+    }
+    if (failures.length > 0) throw failures[0];
+  }
+
+  #report(): void {
+    (this.#entries.shift() as QueuedReport).report();
+  }
+
+  #end(how: TaskEnd): void {
+    (this.#entries.shift() as QueuedTask).end(how);
+  }
+}
+
+function readyOf(tasks: readonly QueuedTask[]): readonly ReadyTask[] {
+  return tasks.map(({ ready }) => ready);
+}
+
+/**
+ * Whether later tasks may be prepared, and later changes sent, before this task has ended: only its actions can fail it, and it gives them
+ * nothing to read. For a loop this holds from item to item; `register` ends the batch after the last item.
+ */
+export function isDeferrable(task: Task): boolean {
+  const { step } = task;
+  return (
+    task.until === undefined &&
+    task.failedWhen === undefined &&
+    (task.changedWhen ?? []).every(({ expression }) => typeof expression === 'boolean') &&
+    task.ignoreUnreachable !== true &&
+    task.checkMode === undefined &&
+    !task.runOnce &&
+    task.throttle === undefined &&
+    task.delegateTo === undefined &&
+    step.setsFacts !== true &&
+    step.writesLocally !== true &&
+    // A custom step may do either without saying so.
+    step.takesWritten !== true
+  );
+}

@@ -1,0 +1,123 @@
+import { oncePer } from '../../core/once-per.ts';
+import { Secret } from '../../core/secret.ts';
+import type { Variables } from '../fleet.ts';
+import type { DynamicInclude, Task } from '../play.ts';
+
+/** Which variables the templates of a task read, found by looking for names in its text. */
+
+type Templated = Task | DynamicInclude;
+
+/** What some templates mention. */
+interface Mentions {
+  readonly names: ReadonlySet<string>;
+  /** They read the results or the failures of other hosts. */
+  readonly others: boolean;
+  /** They read variables whose names are not in the text. */
+  readonly anything: boolean;
+  /** They read files of the control node. */
+  readonly files: boolean;
+  /** They read the time of day. */
+  readonly time: boolean;
+}
+
+/** `hostvars` that only say how a host is reached: that is in the inventory, so nobody needs to wait for another host. */
+const inventoryOnly =
+  /hostvars\[(?:[^[\]]|\[(?:[^[\]]|\[[^[\]]*\])*\])*\](?:\.|\[['"])(?:ansible_(?:host|user|port|ssh_\w+|connection)|inventory_hostname)\b/g;
+const aboutOthers = /\b(?:hostvars|ansible_play_hosts|ansible_play_batch|play_hosts)\b/;
+const computedName = /\bvars\s*\[|\b(?:lookup|query|q)\(\s*['"](?:ansible\.builtin\.)?(?:vars|template)['"]/;
+
+const aboutFiles =
+  /\b(?:lookup|query|q)\s*\(|\b(?:fileglob|realpath)\b|(?:\bis\s+(?:not\s+)?|['"]|builtin\.)(?:is_)?(?:exists|file|dir|directory|link|link_exists|mount|same_file)\b/;
+
+function mentionsIn(texts: readonly string[]): Mentions {
+  const text = texts.join('\n');
+  return {
+    names: new Set(text.match(/[A-Za-z_]\w*/g)),
+    others: aboutOthers.test(text) && aboutOthers.test(text.replace(inventoryOnly, '')),
+    anything: computedName.test(text),
+    files: aboutFiles.test(text),
+    time: /\b(?:now\s*\(|strftime\b)/.test(text),
+  };
+}
+
+/** The strings in a value. Instances of classes, such as `hostvars` and the output of hosts, hold no templates. */
+function stringsIn(value: unknown): readonly string[] {
+  if (typeof value === 'string') return [value];
+  if (value instanceof Secret) return [value.reveal()];
+  if (value === null || typeof value !== 'object') return [];
+  const isPlain = Array.isArray(value) || [Object.prototype, null].includes(Object.getPrototypeOf(value));
+  return isPlain ? Object.values(value).flatMap(stringsIn) : [];
+}
+
+function mentionsOfValue(value: unknown): Mentions {
+  return mentionsIn(stringsIn(value).filter((text) => /\{[{%]/.test(text)));
+}
+
+const mentionsOfObject = oncePer((value: object) => mentionsOfValue(value));
+
+const mentionsOfTask = oncePer((task: Templated): Mentions => {
+  const conditions = [task.when, task.loop?.breakWhen];
+  const common = [task.name, task.loop?.over, task.loop?.label, task.loop?.templated];
+  const withConditions = (values: readonly unknown[]): Mentions =>
+    mentionsIn(stringsIn([...conditions.flat().map((one) => one?.expression), ...values]));
+  if (task.kind === 'include') return withConditions([...common, task.args]);
+  conditions.push(task.until?.conditions, task.changedWhen, task.failedWhen);
+  const { args, delegateTo, become, notify, environment, templated, templateSources } = task;
+  return withConditions([
+    ...common,
+    ...[args, delegateTo, become, notify, environment, templated, templateSources],
+  ]);
+});
+
+/** Whether `is` holds for the templates of a task, or for those of a variable that they lead to. */
+function mentions(task: Templated, scope: Variables, is: (found: Mentions) => boolean): boolean {
+  return leadsTo(
+    mentionsOfTask(task.kind === 'task' ? (task.origin ?? task.unsettled ?? task) : task),
+    scope,
+    is,
+  );
+}
+
+function leadsTo(own: Mentions, scope: Variables, is: (found: Mentions) => boolean): boolean {
+  if (is(own)) return true;
+  const names = new Set(own.names);
+  for (const name of names) {
+    const value = scope.raw(name);
+    const isObject = typeof value === 'object' && value !== null;
+    if (!isObject && typeof value !== 'string') continue;
+    const found = isObject ? mentionsOfObject(value) : mentionsOfValue(value);
+    if (is(found)) return true;
+    for (const inner of found.names) names.add(inner);
+  }
+  return false;
+}
+
+/**
+ * Whether a task reads one of these variables, directly or through other variables. A name in a plain text counts too: when
+ * changes are made that costs a round trip, in check mode the task is shown as "known after apply".
+ */
+export function readsAny(task: Templated, names: ReadonlySet<string>, scope: Variables): boolean {
+  if (names.size === 0) return false;
+  return mentions(task, scope, (found) => [...names].some((name) => found.names.has(name)));
+}
+
+/** Whether the `when` of a task may read one of these variables. */
+export function conditionReads({ when }: Task, names: ReadonlySet<string>, scope: Variables): boolean {
+  const own = mentionsIn(when.map(({ expression }) => String(expression)));
+  return leadsTo(own, scope, (found) => found.anything || [...names].some((name) => found.names.has(name)));
+}
+
+/** Whether a task may read variables that other hosts registered or found out, or which hosts have failed. */
+export function readsOthers(task: Templated, scope: Variables): boolean {
+  return mentions(task, scope, (found) => found.others);
+}
+
+/** Whether the templates or the loop of a task may read files of the control node. */
+export function readsFiles(task: Task, scope: Variables): boolean {
+  return task.loop?.expand !== undefined || mentions(task, scope, (found) => found.files);
+}
+
+/** Whether the value of a task's templates depends on when they are filled in. */
+export function readsOutside(task: Task, scope: Variables): boolean {
+  return mentions(task, scope, (found) => found.files || found.time);
+}

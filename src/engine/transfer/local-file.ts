@@ -1,0 +1,118 @@
+import { createHash, randomBytes } from 'node:crypto';
+import { open, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
+import { cacheFolder } from '../../core/cache-folder.ts';
+import { FleetError } from '../../core/errors.ts';
+import { replaceFile } from '../../core/local-system.ts';
+import { makeFolder } from '../../core/make-folder.ts';
+import { kept } from '../../core/once-per.ts';
+import { whyFailed } from '../../core/system-failure.ts';
+
+/** Reads of this size reach 306 MB/s over one channel where 64 KiB reads reach 235 (bench/README.md). */
+export const readSize = 1024 * 1024;
+
+/** From this size on the sum of a file is kept between runs: reading 250 MB takes half a second. */
+const keptFromBytes = 1024 * 1024;
+
+/** A file on the control node that is ready to be sent. */
+export interface LocalFile {
+  readonly path: string;
+  readonly sha256: string;
+  readonly size: number;
+}
+
+const digests = new Map<string, Promise<LocalFile>>();
+
+/**
+ * Size and sha256 of a local file. The sum is computed once per run, for a large file once until it changes.
+ * @throws FleetError FILE_UNREADABLE
+ */
+export async function localFile(path: string): Promise<LocalFile> {
+  const { size, identity } = await identityOf(path);
+  return kept(digests, identity, async () => {
+    const sha256 = await keptOf(identity, size, /^[0-9a-f]{64}$/, () => sha256Of(path, size));
+    return { path, sha256, size };
+  });
+}
+
+/**
+ * Texts that `find` reads from a file. For a large file they are kept until it changes.
+ * @param what names the search
+ * @throws FleetError FILE_UNREADABLE
+ */
+export async function textsIn(
+  path: string,
+  what: string,
+  find: () => Promise<readonly string[]>,
+): Promise<readonly string[]> {
+  const { size, identity } = await identityOf(path);
+  const found = await keptOf(`${identity}\0${what}`, size, /^\[.*\]$/, async () =>
+    JSON.stringify(await find()),
+  );
+  return JSON.parse(found) as readonly string[];
+}
+
+/** Tells whether a file has changed, by values that no program can set freely: its inode and the time of its last change. */
+async function identityOf(path: string): Promise<{ readonly size: number; readonly identity: string }> {
+  const found = await stat(path, { bigint: true }).catch((cause) => {
+    throw new FleetError({
+      code: 'FILE_UNREADABLE',
+      message: `cannot read ${path}: ${whyFailed(cause)}`,
+      where: { file: path },
+      fix: 'Check that the file exists and may be read.',
+      cause,
+    });
+  });
+  const size = Number(found.size);
+  return {
+    size,
+    identity: [resolve(path), size, found.mtimeNs, found.ctimeNs, found.dev, found.ino].join('\0'),
+  };
+}
+
+/** Reads one piece while the one before is summed. New memory for each piece would take a quarter longer. */
+export async function sha256Of(path: string, size = readSize): Promise<string> {
+  const hash = createHash('sha256');
+  const handle = await open(path);
+  try {
+    const pieceSize = Math.max(1, Math.min(readSize, size));
+    let [current, next] = [Buffer.allocUnsafeSlow(pieceSize), Buffer.allocUnsafeSlow(pieceSize)];
+    let at = 0;
+    let reading = handle.read(current, 0, pieceSize, at);
+    for (;;) {
+      const { bytesRead } = await reading;
+      if (bytesRead === 0) return hash.digest('hex');
+      at += bytesRead;
+      reading = handle.read(next, 0, pieceSize, at);
+      hash.update(current.subarray(0, bytesRead));
+      [current, next] = [next, current];
+    }
+  } finally {
+    await handle.close();
+  }
+}
+
+/** @param form that every valid text has: after a power cut the cached one may be empty */
+async function keptOf(
+  identity: string,
+  size: number,
+  form: RegExp,
+  compute: () => Promise<string>,
+): Promise<string> {
+  if (size < keptFromBytes) return compute();
+  const key = createHash('sha256').update(identity).digest('hex');
+  const place = join(cacheFolder(), 'sums', key);
+  const before = await readFile(place, 'utf8').catch(() => '');
+  if (form.test(before)) return before;
+  const found = await compute();
+  const temporary = `${place}.${randomBytes(6).toString('hex')}`;
+  try {
+    makeFolder(dirname(place), 0o700);
+    await writeFile(temporary, found, { mode: 0o600 });
+    await replaceFile(temporary, place);
+  } catch {
+    // Without a writable home the sum is computed again in the next run.
+    await rm(temporary, { force: true }).catch(() => {});
+  }
+  return found;
+}

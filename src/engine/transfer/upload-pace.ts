@@ -1,0 +1,39 @@
+import pLimit, { type LimitFunction } from 'p-limit';
+import { kept } from '../../core/once-per.ts';
+import type { UploadPace } from '../action.ts';
+
+const places = new Map<number, LimitFunction>();
+const buckets = new Map<number, Bucket>();
+
+/** Runs `work` as soon as fewer uploads than allowed are running in this process. */
+export function whenItsTurn<Result>(
+  pace: UploadPace | undefined,
+  work: () => Promise<Result>,
+): Promise<Result> {
+  if (pace === undefined) return work();
+  return kept(places, pace.atOnce, () => pLimit(pace.atOnce))(work);
+}
+
+/** Resolves when so many more bytes may be sent. */
+export async function untilAllowed(bytes: number, pace: UploadPace | undefined): Promise<void> {
+  const rate = pace?.bytesPerSecond;
+  if (rate !== undefined) await kept(buckets, rate, () => new Bucket(rate)).take(bytes);
+}
+
+/** Divides the bandwidth among the uploads, in the order in which they ask. */
+class Bucket {
+  readonly #bytesPerMs: number;
+  /** When all bytes that were allowed so far will have been sent. */
+  #freeAt = 0;
+
+  constructor(bytesPerSecond: number) {
+    this.#bytesPerMs = bytesPerSecond / 1000;
+  }
+
+  async take(bytes: number): Promise<void> {
+    const now = performance.now();
+    const begin = Math.max(now, this.#freeAt);
+    this.#freeAt = begin + bytes / this.#bytesPerMs;
+    if (begin > now) await new Promise((resolve) => setTimeout(resolve, begin - now));
+  }
+}

@@ -1,0 +1,160 @@
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { FleetError } from '../../../src/core/errors.ts';
+import { raw } from '../../../src/core/shell.ts';
+import { waitUntil } from '../../../src/engine/action.ts';
+import { keepAnswer, waitUntilHolds } from '../../../src/engine/actions/wait.ts';
+import { afterWave } from '../../../src/engine/rolling/after-wave.ts';
+import type { RolloutWave } from '../../../src/engine/rolling/waves.ts';
+import type { RunContext } from '../../../src/engine/run-context.ts';
+import { answering, fact } from '../answering-host.ts';
+
+const state = fact<string>('state');
+const mayHold = fact<boolean>('may-hold');
+const isReady = {
+  what: 'it',
+  fact: state,
+  holds: (now: string) => now === 'ready' || now,
+  deadlineMs: 60_000,
+};
+
+async function waited(host: ReturnType<typeof answering>, more: object = {}): Promise<readonly string[]> {
+  const reasons: string[] = [];
+  const { signal } = new AbortController();
+  const wait = waitUntil({ ...isReady, everyMs: 1, ...more });
+  const known = await waitUntilHolds(wait, host.session, signal, (why) => reasons.push(why));
+  keepAnswer(wait, known, host.session);
+  return reasons;
+}
+
+describe('a wait', () => {
+  it('asks until its condition holds, and reports each reason once', async () => {
+    const host = answering({ state: ['off', 'off', 'starting', 'ready'] });
+    expect(await waited(host)).toEqual(['off', 'starting']);
+    expect(host.asked).toHaveLength(4);
+  });
+
+  it('spares a costly question until a cheap one says that the condition may hold', async () => {
+    const host = answering({ 'may-hold': [false, false, true], state: ['starting', 'ready'] });
+    expect(await waited(host, { glance: mayHold })).toEqual(['starting']);
+    expect(host.asked).toEqual(['may-hold', 'may-hold', 'may-hold', 'state', 'may-hold', 'state']);
+  });
+
+  it('pauses between its questions, except after the first one that the cheap question has announced', async () => {
+    const host = answering({ 'may-hold': [true], state: ['starting', 'starting', 'ready'] });
+    const stop = new AbortController();
+    const wait = waitUntil({ ...isReady, glance: mayHold });
+    // Only a pause lets this happen.
+    setImmediate(() => stop.abort());
+    await expect(waitUntilHolds(wait, host.session, stop.signal, () => {})).rejects.toMatchObject({
+      code: 'INTERRUPTED',
+    });
+    expect(host.asked).toEqual(['may-hold', 'state', 'may-hold', 'state']);
+  });
+
+  it('asks after some seconds in any case, because the cheap question may never say so', async () => {
+    const host = answering({ 'may-hold': [false], state: ['ready'] });
+    await waited(host, { glance: mayHold });
+    expect(host.asked.filter((key) => key === 'state')).toHaveLength(1);
+  });
+
+  it('has tried again what does not end by itself, and tells its own error', async () => {
+    const host = answering({ state: ['failed', 'failed', 'starting', 'ready'] });
+    const scripts: string[] = [];
+    host.session.batch = async (items) => {
+      scripts.push(...items.map(({ script }) => script.text));
+      return [];
+    };
+    const retry = (now: string) => (now === 'failed' ? raw('again') : undefined);
+    await waited(host, { retry });
+    expect(scripts).toEqual(['again', 'again']);
+    const fault = (message: string) => ({ code: 'OWN', message, fix: 'do this' });
+    const hopeless = (now: string) => `it is ${now}`;
+    await expect(waited(answering({ state: ['off'] }), { hopeless, fault })).rejects.toMatchObject({
+      ...fault('it is off'),
+      host: 'a',
+    });
+  });
+
+  describe('for a host that is out of reach', () => {
+    const lost = new FleetError({ code: 'CONNECT_TIMED_OUT', message: 'no login', host: 'a' });
+
+    /** Each answer takes 50 s. */
+    function slow(state: readonly unknown[]): ReturnType<typeof answering> {
+      const host = answering({ state });
+      let now = 0;
+      const clock = vi.spyOn(Date, 'now').mockImplementation(() => now);
+      onTestFinished(() => clock.mockRestore());
+      const { ask } = host.session;
+      host.session.ask = async (facts) => {
+        now += 50_000;
+        const [[key, known] = []] = await ask(facts);
+        const value = known !== undefined && 'value' in known ? known.value : undefined;
+        return new Map([[String(key), value instanceof FleetError ? { error: value } : { value }]]);
+      };
+      return host;
+    }
+    const long = { deadlineMs: 3_600_000 };
+
+    it('ends after two minutes, with the reason', async () => {
+      await expect(waited(slow(['off', lost]), long)).rejects.toMatchObject({
+        code: 'CONNECT_TIMED_OUT',
+        message: 'the host has been out of reach for 150 s, during the wait for it: no login',
+      });
+    });
+
+    it('goes on if the host comes back, and while it answers slowly', async () => {
+      const host = slow(['off', lost, lost, 'off', lost, lost, 'off', 'off', 'off', 'off', 'ready']);
+      expect((await waited(host, long)).length).toBeGreaterThan(0);
+    });
+
+    it('goes on until the deadline if the host itself is waited for', async () => {
+      const host = slow([lost, lost, lost, lost, lost, 'ready']);
+      expect(await waited(host, { ...long, awaitsHost: true })).toEqual(['no login']);
+    });
+  });
+
+  it('keeps what its last answer tells of another question', async () => {
+    const host = answering({ state: ['starting', 'ready'] });
+    const other = fact<number>('letters');
+    await waited(host, { tells: { fact: other, from: (now: string) => now.length } });
+    expect(host.facts.get('letters')).toEqual({ value: 5 });
+  });
+});
+
+describe('a gate after a wave', () => {
+  const passed = async (host: ReturnType<typeof answering>): Promise<void> => {
+    const gate = { host: 'a', askedOn: 'a', wait: waitUntil(isReady) };
+    const wave = {
+      kind: 'restart',
+      hosts: ['a'],
+      because: '',
+      awaits: [],
+      disruption: '',
+      gates: () => [gate],
+    };
+    const context = {
+      sessionOf: () => host.session,
+      stateOf: () => ({}),
+      signal: new AbortController().signal,
+      emit: () => {},
+    };
+    await afterWave(context as unknown as RunContext, wave as RolloutWave, { play: 'p', number: 1 });
+  };
+
+  it('asks nothing if the answer is known, and nothing was done on any host since', async () => {
+    const host = answering({ state: ['ready'] });
+    host.facts.set(fact('state'), { value: 'ready' });
+    await passed(host);
+    expect(host.asked).toEqual([]);
+    host.clock.acted(['b']);
+    await passed(host);
+    expect(host.asked).toEqual(['state']);
+  });
+
+  it('asks again if the known answer was another', async () => {
+    const host = answering({ state: ['ready'] });
+    host.facts.set(fact('state'), { value: 'starting' });
+    await passed(host);
+    expect(host.asked).toEqual(['state']);
+  });
+});

@@ -1,0 +1,97 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { Approval } from '../../../src/engine/approval/approval.ts';
+import { here, only, opened, planned, play, tasksIn } from '../run-here.ts';
+
+const remove = (name: string, more = '') =>
+  `- name: Remove ${name}\n  file: {path: "{{ playbook_dir }}/${name}", state: absent}\n${more}`;
+const make = (name: string) => `- name: Make ${name}\n  command: touch {{ playbook_dir }}/${name}\n`;
+
+async function approved(files: Record<string, string>, tasks: string, wanted = {}) {
+  const where = await here(files);
+  const { run, events } = await opened(where, play(tasks), wanted);
+  await run.plan();
+  const planLength = events.length;
+  const result = await run.apply(new Approval(events));
+  const has = (name: string) => existsSync(join(where.folder, name));
+  return { result, has, events: events.slice(planLength) };
+}
+
+describe('an approved run', () => {
+  test('does what its plan named, and says so when it begins', async () => {
+    const { result, has, events } = await approved({ old: '' }, remove('old'));
+    expect([result.status, has('old')]).toEqual(['changed', false]);
+    expect(only(events, 'task-started')[0]?.dangers).toEqual([
+      { kind: 'removes', what: expect.stringContaining('/old') },
+    ]);
+  });
+
+  test('stops before a removal that its plan did not name', async () => {
+    const { result, has, events } = await approved(
+      { old: '' },
+      make('late') + remove('old') + remove('late') + make('after'),
+    );
+    expect(result.failed.get('a')).toMatchObject({ code: 'DANGER_NOT_PLANNED' });
+    expect(result.failed.get('a')?.message).toContain('/late');
+    expect(tasksIn(events)).toEqual(['a Make late changed', 'a Remove old changed', 'a Remove late failed']);
+    expect(['old', 'late', 'after'].map(has)).toEqual([false, true, false]);
+  });
+
+  test('stops before a command that only the run has worked out', async () => {
+    const { result, has } = await approved(
+      { data: '' },
+      `- command: echo rm\n  register: program\n- command: "{{ program.stdout }} {{ playbook_dir }}/data"\n`,
+    );
+    expect([result.failed.get('a')?.code, has('data')]).toEqual(['DANGER_NOT_PLANNED', true]);
+  });
+
+  test('does not stop for a removal that it only expected from outdated facts', async () => {
+    const where = await here({ old: '' });
+    const old = join(where.folder, 'old');
+    const { run } = await opened(
+      where,
+      play(`- command: mv ${old} ${old}.moved\n  register: moved\n${remove('old')}`),
+    );
+    expect((await run.apply(new Approval([]))).status).toBe('changed');
+  });
+
+  test('lets a rescue undo its block', async () => {
+    const { result, has } = await approved(
+      {},
+      `- block:\n    - command: touch {{ playbook_dir }}/half\n    - command: "false"\n  rescue:\n    - file: {path: "{{ playbook_dir }}/half", state: absent}\n`,
+    );
+    expect([result.failed.size, has('half')]).toEqual([0, false]);
+  });
+
+  test('recognizes a danger that contains a secret', async () => {
+    const name = 'Zx81-very-secret';
+    const { result, has } = await approved({ [name]: '' }, remove(name).replace(`Remove ${name}`, 'Remove'), {
+      secrets: [name],
+    });
+    expect([result.failed.size, has(name)]).toEqual([0, false]);
+  });
+
+  test('removes what the plan said that a task may remove', async () => {
+    const { result, has } = await approved(
+      { found: '' },
+      `- command: echo found\n  register: name\n- file: {path: "{{ playbook_dir }}/{{ name.stdout }}", state: absent}\n`,
+    );
+    expect([result.failed.size, has('found')]).toEqual([0, false]);
+  });
+});
+
+test('a task that is known after apply has the dangers that it would have now', async () => {
+  const where = await here({ 'data/precious': '' });
+  const { events } = await planned(
+    where,
+    play(`
+- file: {path: "{{ playbook_dir }}/data/precious", state: touch}
+- name: Replace
+  file: {path: "{{ playbook_dir }}/data/../data/precious", state: link, src: /nowhere, force: true}`),
+  );
+  expect(only(events, 'task-finished').at(-1)).toMatchObject({
+    knownAfterApply: true,
+    dangers: [{ kind: 'removes', what: expect.stringContaining('precious') }],
+  });
+});

@@ -1,0 +1,68 @@
+import { describe, expect, test } from 'vitest';
+import { raw, sh } from '../../../src/core/shell.ts';
+import type { Action } from '../../../src/engine/action.ts';
+import { dangersInDoubt, dangersOf } from '../../../src/engine/approval/danger.ts';
+
+const script = (text: string): Action => ({ kind: 'run', what: 'work', script: raw(text) });
+
+describe('the dangers of a change', () => {
+  test('are told by actions that remove or reboot', () => {
+    const actions = [
+      { kind: 'remove', path: '/srv/data', recursive: true },
+      { kind: 'reboot', because: 'a new kernel', deadlineMs: 1 },
+    ] as const;
+    expect(dangersOf({ actions })).toEqual([
+      { kind: 'removes', what: 'remove /srv/data and all below it' },
+      { kind: 'interrupts', what: 'reboot' },
+    ]);
+  });
+
+  test.each([
+    'rm -rf /srv/data',
+    'cd /srv && /bin/rm data',
+    'kubectl delete ns shop',
+    'find /srv -delete',
+    'docker volume rm data',
+    'apt-get -y purge mariadb-server',
+    'lvremove -f vg/data',
+    "mysql -e 'DROP DATABASE shop'",
+    'mkfs.ext4 /dev/sdb1',
+  ])('are found in a script that no step has judged: %s', (text) => {
+    expect(dangersOf({ actions: [script(text)] })).toEqual([{ kind: 'removes', what: 'work' }]);
+  });
+
+  test.each([
+    'systemctl restart k3s',
+    'echo removed',
+    'cp /etc/rm.conf /tmp/drops',
+    `trap 'rm -f "$t"' EXIT; t=$(mktemp)`,
+    'said=$(mktemp)\ncat "$said"; rm -f "$said"',
+  ])('are not what a script makes for itself: %s', (text) => {
+    expect(dangersOf({ actions: [script(text)] })).toEqual([]);
+  });
+
+  test('are not hidden by a temporary file beside them', () => {
+    expect(dangersOf({ actions: [script('t=$(mktemp); rm -rf /srv; rm -f "$t"')] })).toHaveLength(1);
+  });
+
+  test('are what the step says', () => {
+    const action: Action = { kind: 'run', what: 'tidy up', script: sh`rm -f /run/fleet/x`, danger: 'none' };
+    expect(dangersOf({ actions: [action] })).toEqual([]);
+  });
+});
+
+describe('a task that is decided later', () => {
+  test.each([[{ path: '/srv', state: 'absent' }], ['rm -rf {{ old }}'], [{ prune: true }]])(
+    'may remove: %j',
+    (args) => {
+      expect(dangersInDoubt('Clean', args)).toHaveLength(1);
+    },
+  );
+
+  test.each([[{ path: '/srv', state: 'directory' }], ['uptime'], [{ prune: false }], [undefined]])(
+    'removes nothing: %j',
+    (args) => {
+      expect(dangersInDoubt('Clean', args)).toEqual([]);
+    },
+  );
+});
