@@ -8,7 +8,7 @@ import type { PromptQuestion } from '../ansible/playbook/vars-prompt.ts';
 import { readArguments } from '../ansible/steps/read-arguments.ts';
 import { usageError } from '../core/errors.ts';
 import { Secret } from '../core/secret.ts';
-import { clusterWaves } from '../k3s/planner/cluster-waves.ts';
+import { clusterWaves } from '../k3s/rollout/cluster-waves.ts';
 import { oneLine } from '../ui/wording.ts';
 import { accessTo, becomeFrom } from './access.ts';
 import type { Invocation } from './command.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { ClusterWave, DesiredCluster } from '../../../src/k3s/planner/cluster-plan.ts';
-import { wordsOf } from '../../../src/k3s/planner/wave-words.ts';
+import { wordsOf } from '../../../src/k3s/rollout/wave-words.ts';
 
 const desired = {
   servers: [{ host: 's1', version: 'v1.36.3+k3s1' }],

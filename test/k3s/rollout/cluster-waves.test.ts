@@ -7,7 +7,7 @@ import type { Outlook, PreviewedHost, Rollout, Stop } from '../../../src/engine/
 import type { EtcdUse } from '../../../src/k3s/facts/etcd-history.ts';
 import type { K3sNode } from '../../../src/k3s/facts/nodes.ts';
 import { clusterOf } from '../../../src/k3s/inventory/cluster.ts';
-import { clusterWaves } from '../../../src/k3s/planner/cluster-waves.ts';
+import { clusterWaves } from '../../../src/k3s/rollout/cluster-waves.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
 import { type Nodes, nodesOf } from '../rules/inventory-of.ts';
 

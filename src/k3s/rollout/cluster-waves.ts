@@ -28,10 +28,10 @@ import type {
   ObservedHost,
   Policy,
   RefusedCluster,
-} from './cluster-plan.ts';
+} from '../planner/cluster-plan.ts';
+import { planCluster } from '../planner/plan-cluster.ts';
 import { desiredCluster } from './desired.ts';
 import { type Observation, observe, observedHosts, questionsFor } from './observe.ts';
-import { planCluster } from './plan-cluster.ts';
 import { wordsOf } from './wave-words.ts';
 
 /** The steps whose refusals the planner foresees for all servers together: a lost quorum, and several clusters. */

@@ -1,9 +1,9 @@
 import type { Danger } from '../../engine/approval/danger.ts';
 import type { RolloutWave, WaveWords } from '../../engine/rolling/waves.ts';
+import type { ClusterWave, DesiredCluster, ObservedHost } from '../planner/cluster-plan.ts';
+import { apiAway } from '../planner/server-waves.ts';
 import { apiInterrupted } from '../rules/quorum.ts';
 import { compareVersions, parseVersion } from '../rules/version.ts';
-import type { ClusterWave, DesiredCluster, ObservedHost } from './cluster-plan.ts';
-import { apiAway } from './server-waves.ts';
 
 interface Known {
   readonly desired: DesiredCluster;

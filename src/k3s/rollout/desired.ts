@@ -4,7 +4,7 @@ import type { Cluster } from '../inventory/cluster.ts';
 import { type K3sNodeView, k3sNode, nodeNameOf } from '../node/node.ts';
 import { holdsEtcd } from '../node/readiness.ts';
 import { k3sSetting } from '../node/written-settings.ts';
-import type { Datastore, DesiredCluster, DesiredNode } from './cluster-plan.ts';
+import type { Datastore, DesiredCluster, DesiredNode } from '../planner/cluster-plan.ts';
 
 /** What the inventory alone does not say, by inventory name. */
 export interface Resolved {

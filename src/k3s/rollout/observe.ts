@@ -17,9 +17,9 @@ import { withOwnVote } from '../node/cluster-nodes.ts';
 import { type K3sNodeView, k3sNode, nodeNameOf } from '../node/node.ts';
 import { ownNodeOf } from '../node/questions.ts';
 import { bringsItsOwnNetwork } from '../node/readiness.ts';
+import type { ObservedCluster, ObservedHost, ObservedNode, PendingWork } from '../planner/cluster-plan.ts';
 import { caHashOf } from '../rules/membership.ts';
 import { binaryPath, type Role } from '../rules/paths.ts';
-import type { ObservedCluster, ObservedHost, ObservedNode, PendingWork } from './cluster-plan.ts';
 
 /** The cluster as it is, with the host names from `uname -n`. */
 export interface Observation extends ObservedCluster {
