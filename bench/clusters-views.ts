@@ -4,7 +4,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import type { ClusterRow, ClustersView } from '../src/ui/cluster-row.ts';
+import type { ClusterRow, ClustersView } from '../src/clusters/cluster-row.ts';
 import { ClustersJson } from '../src/ui/clusters-json.ts';
 import { ClustersLines } from '../src/ui/clusters-lines.ts';
 import { clustersPage } from '../src/ui/clusters-page.ts';

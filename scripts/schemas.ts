@@ -1,8 +1,8 @@
 import { playbookJsonSchema } from '../src/ansible/playbook/schema.ts';
 import { withPlaybookSteps } from '../src/ansible/playbook/step-library.ts';
-import { wavesJsonSchema } from '../src/cli/clusters/waves-file.ts';
-import * as fleetSteps from '../src/cli/step-library.ts';
+import { wavesJsonSchema } from '../src/clusters/waves-file.ts';
 import { eventJsonSchema } from '../src/engine/event.ts';
+import * as fleetSteps from '../src/k3s/all-steps/step-library.ts';
 import { airgapBundleJsonSchema } from '../src/k3s/facts/airgap-bundle.ts';
 import { inventorySchema } from '../src/k3s/inventory/inventory-schema.ts';
 

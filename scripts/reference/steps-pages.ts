@@ -1,12 +1,12 @@
-import { allSteps } from '../../src/cli/step-library.ts';
 import type { AnyStep } from '../../src/engine/step.ts';
+import { allSteps } from '../../src/k3s/all-steps/step-library.ts';
 import { type ShownSchema, typeWords, valueWords } from '../../src/ui/schema-words.ts';
 import { cell, code, fence, page, table } from './markdown.ts';
 
 /** docs/reference/steps/NAME.md for each step, and their index. */
 export function stepsPages(): ReadonlyMap<string, string> {
   const steps = [...allSteps].sort((a, b) => a.name.localeCompare(b.name));
-  const index = page('Steps', 'src/cli/step-library.ts', [
+  const index = page('Steps', 'src/k3s/all-steps/step-library.ts', [
     'Each step is a promise about a host. Names and arguments are those of Ansible where Ansible has one; ' +
       '`ansible.builtin.` and the like may stand before them.',
     table(

@@ -8,10 +8,10 @@ import { hasPolicyPackage } from '../k3s/host/selinux-obstacles.ts';
 import type { Chart } from '../k3s/inventory/charts/chart.ts';
 import { clusterOf, clustersOf } from '../k3s/inventory/cluster.ts';
 import { chartsOf } from '../k3s/inventory/techno-tim/merged-charts.ts';
+import { askHosts } from '../k3s/operation/query-hosts.ts';
 import { type SelinuxTarget, selinuxTarget } from '../k3s/rules/selinux-source.ts';
 import { archOf, type K3sArch } from '../k3s/rules/version.ts';
 import { accessTo } from './access.ts';
-import { askHosts } from './ask-hosts.ts';
 import type { Invocation } from './command.ts';
 import { type OpenedFleet, openFleet, viewOf } from './open-fleet.ts';
 

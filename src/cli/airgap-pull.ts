@@ -8,7 +8,9 @@ import { readRegistriesFile } from '../airgap/registries-file.ts';
 import { type Channels, needsChannels, parseChannels, wantedReleases } from '../airgap/releases.ts';
 import { type FleetError, usageError } from '../core/errors.ts';
 import { fleetFileName, platformHere } from '../core/fleet-file.ts';
+import { hostsInWords } from '../core/host-names.ts';
 import { readNamedFile } from '../core/readable.ts';
+import { count, formatBytes } from '../core/wording.ts';
 import { commaParts, listed } from '../core/words.ts';
 import { Web, type WebOptions } from '../engine/http/web.ts';
 import type { ClusterNeeds } from '../k3s/airgap/wanted-images.ts';
@@ -17,14 +19,12 @@ import { variableInfo } from '../k3s/inventory/variables.ts';
 import { type ImageName, imagesInList, imageText, parseImageName } from '../k3s/rules/image-name.ts';
 import { type SelinuxTarget, selinuxTargets } from '../k3s/rules/selinux-source.ts';
 import type { K3sArch } from '../k3s/rules/version.ts';
-import { hostsInWords } from '../ui/host-names.ts';
 import { safeJson } from '../ui/json.ts';
-import { count, formatBytes } from '../ui/wording.ts';
+import { PullBoard } from '../ui/pull-board.ts';
 import { type InventoryWish, wishOfInventory } from './airgap-inventory.ts';
 import type { Invocation, OwnFlags } from './command.ts';
 import type { Console } from './console.ts';
 import { type ExitCode, exit } from './exit-codes.ts';
-import { PullBoard } from './pull-board.ts';
 
 /** The folder of a bundle, unless another is named. */
 export const defaultFolder = 'airgap';

@@ -3,10 +3,10 @@ import { hostFacts } from '../ansible/facts/host.ts';
 import type { LoadedFleet } from '../ansible/inventory/loaded-fleet.ts';
 import type { FleetError } from '../core/errors.ts';
 import type { Host } from '../engine/fleet.ts';
+import { learnSecrets } from '../k3s/load/learn-secrets.ts';
+import { askHosts } from '../k3s/operation/query-hosts.ts';
 import { accessTo } from './access.ts';
-import { askHosts } from './ask-hosts.ts';
 import type { Invocation } from './command.ts';
-import { learnSecrets } from './secrets-of.ts';
 
 /**
  * The fleet with facts of its hosts, for inventories whose settings use them, and the errors of hosts that could not be asked. Only

@@ -1,8 +1,8 @@
 import type { Host } from '../engine/fleet.ts';
 import { installation } from '../k3s/facts/installation.ts';
 import { k3sNode } from '../k3s/node/node.ts';
+import { askHosts, asRoot } from '../k3s/operation/query-hosts.ts';
 import { accessTo } from './access.ts';
-import { askHosts, asRoot } from './ask-hosts.ts';
 import type { Invocation } from './command.ts';
 import { type OpenedFleet, viewOf } from './open-fleet.ts';
 

@@ -8,6 +8,7 @@ import { type RestoreState, restoreState } from '../k3s/facts/restore-state.ts';
 import { type ServerData, serverData } from '../k3s/facts/server-data.ts';
 import { requireServer } from '../k3s/inventory/cluster.ts';
 import { type K3sNodeView, k3sNode } from '../k3s/node/node.ts';
+import { askHosts, asRoot } from '../k3s/operation/query-hosts.ts';
 import { type TokenRotation, tokenRotation } from '../k3s/rotation/facts/token-rotation.ts';
 import { type OldToken, oldTokens } from '../k3s/snapshots/facts/old-tokens.ts';
 import {
@@ -19,7 +20,6 @@ import {
 import { noSnapshots } from '../k3s/snapshots/snapshot.ts';
 import { snapshotFolderOf } from '../k3s/snapshots/snapshot-folder.ts';
 import { accessTo } from './access.ts';
-import { askHosts, asRoot } from './ask-hosts.ts';
 import type { Invocation } from './command.ts';
 import { type OpenedFleet, viewOf } from './open-fleet.ts';
 

@@ -1,5 +1,5 @@
 import { usageError } from '../core/errors.ts';
-import { oneLine } from '../ui/wording.ts';
+import { oneLine } from '../core/wording.ts';
 import type { ClusterRun } from './cluster-run.ts';
 import type { Invocation } from './command.ts';
 import { driveAfterQuestion, driveApply } from './drive.ts';

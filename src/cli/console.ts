@@ -1,15 +1,15 @@
 import type { Fault, FleetError } from '../core/errors.ts';
 import { kept } from '../core/once-per.ts';
 import { Redactor, Secret } from '../core/secret.ts';
+import { stackOf } from '../core/stack-of.ts';
 import { originOf } from '../engine/event.ts';
+import { withoutQuotedSecrets } from '../k3s/operation/quoted-secrets.ts';
 import { createPalette, type Palette, wantsColor } from '../ui/color.ts';
 import { faultsView, faultView } from '../ui/fault-view.ts';
 import { safeJson } from '../ui/json.ts';
 import type { Renderer, Sink } from '../ui/renderer.ts';
 import { askSecret } from './prompt.ts';
-import { withoutQuotedSecrets } from './quoted-secrets.ts';
 import type { Settings } from './settings.ts';
-import { stackOf } from './stack-of.ts';
 
 /** A stream of the process, or what catches the output of one command among several. */
 export interface Outlet extends Sink {

@@ -1,6 +1,6 @@
 import type { CompiledPlay } from '../ansible/playbook/compile-play.ts';
 import { listingOf } from '../ansible/playbook/listing.ts';
-import { indent, oneLine } from '../ui/wording.ts';
+import { indent, oneLine } from '../core/wording.ts';
 import type { Invocation } from './command.ts';
 
 /** For `--list-hosts`, `--list-steps` and `--list-tags`: prints the list; whether it did. */

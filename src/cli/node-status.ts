@@ -10,13 +10,13 @@ import { whyNotReady } from '../k3s/node/facts/ready.ts';
 import { type K3sNodeView, k3sNode, nodeNameOf } from '../k3s/node/node.ts';
 import { ownNodeOf } from '../k3s/node/questions.ts';
 import { bringsItsOwnNetwork } from '../k3s/node/readiness.ts';
+import type { HostAnswers } from '../k3s/operation/query-hosts.ts';
 import { movedMember } from '../k3s/preflight/facts/member-address.ts';
 import { movedEvidence } from '../k3s/preflight/moved-findings.ts';
 import type { Role } from '../k3s/rules/paths.ts';
 import type { FailedSnapshot } from '../k3s/snapshots/facts/failed-snapshot.ts';
 import { scheduleFailureOf } from '../k3s/snapshots/schedule-failure.ts';
 import { certificateExpiry } from '../k3s/status/facts/certificates.ts';
-import type { HostAnswers } from './ask-hosts.ts';
 import { type OpenedFleet, viewOf } from './open-fleet.ts';
 
 /** One node, by the inventory, the host and the API. */

@@ -17,11 +17,11 @@ import { asMeant } from '../k3s/inventory/as-meant.ts';
 import { type Cluster, clusterOf, clustersOf } from '../k3s/inventory/cluster.ts';
 import { impliedByTechnoTim } from '../k3s/inventory/techno-tim/implied.ts';
 import { validateFleet } from '../k3s/inventory/validate.ts';
+import { learnSecrets } from '../k3s/load/learn-secrets.ts';
 import { unheededAnsibleConfig } from './ansible-config.ts';
 import type { Invocation } from './command.ts';
 import type { Console } from './console.ts';
 import { canAsk } from './prompt.ts';
-import { learnSecrets } from './secrets-of.ts';
 import { playbookFolder, withVarsNearby } from './vars-nearby.ts';
 import { type Decrypt, vaultOpener } from './vault-text.ts';
 

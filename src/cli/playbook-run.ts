@@ -8,18 +8,18 @@ import type { PromptQuestion } from '../ansible/playbook/vars-prompt.ts';
 import { readArguments } from '../ansible/steps/read-arguments.ts';
 import { usageError } from '../core/errors.ts';
 import { Secret } from '../core/secret.ts';
+import { oneLine } from '../core/wording.ts';
+import { stepsHere } from '../k3s/all-steps/steps-here.ts';
+import { earlierTaskNames } from '../k3s/operation/earlier-task-names.ts';
 import { clusterWaves } from '../k3s/rollout/cluster-waves.ts';
-import { oneLine } from '../ui/wording.ts';
 import { accessTo, becomeFrom } from './access.ts';
 import type { Invocation } from './command.ts';
 import type { Console } from './console.ts';
 import type { Wanted } from './drive.ts';
-import { earlierTaskNames } from './earlier-task-names.ts';
 import { Interrupted } from './interrupted.ts';
 import { defaultInventory, type OpenedFleet, openFleet } from './open-fleet.ts';
 import { ask, askSecret, canAsk, confirm } from './prompt.ts';
 import type { Settings } from './settings.ts';
-import { stepsHere } from './steps-here.ts';
 
 /** A run of a playbook, ready to be driven. */
 export interface PlaybookRun extends Wanted {

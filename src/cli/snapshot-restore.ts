@@ -1,12 +1,12 @@
 import { existsSync } from 'node:fs';
 import { FleetError } from '../core/errors.ts';
 import type { Secret } from '../core/secret.ts';
+import { nameList, oneLine } from '../core/wording.ts';
 import { passwordOf } from '../k3s/rules/membership.ts';
 import { objectStoreOf } from '../k3s/rules/object-store.ts';
 import { tokenAt } from '../k3s/snapshots/facts/old-tokens.ts';
 import { isSqliteSnapshot } from '../k3s/snapshots/rules/sqlite-snapshot.ts';
 import { k3sSetting, usesObjectStore } from '../k3s/snapshots/snapshot-folder.ts';
-import { nameList, oneLine } from '../ui/wording.ts';
 import { hostsWithoutK3s } from './blank-hosts.ts';
 import { clusterRun } from './cluster-run.ts';
 import { refuseWithoutSnapshots, type SeenServer, seenServers } from './cluster-servers.ts';

@@ -1,12 +1,12 @@
+import { askHosts, asRoot } from '../k3s/operation/query-hosts.ts';
 import type { FailedSnapshot } from '../k3s/snapshots/facts/failed-snapshot.ts';
 import { snapshotSchedule } from '../k3s/snapshots/facts/snapshot-schedule.ts';
 import { scheduleError, scheduleFailureOf } from '../k3s/snapshots/schedule-failure.ts';
 import { k3sSetting, usesObjectStore } from '../k3s/snapshots/snapshot-folder.ts';
 import { scheduleOf, sqliteNotStored } from '../k3s/snapshots/snapshot-schedule.ts';
+import { type Cell, columnText } from '../ui/column-text.ts';
 import { accessTo } from './access.ts';
-import { askHosts, asRoot } from './ask-hosts.ts';
 import { refuseWithoutSnapshots, type SeenServer, seenServers } from './cluster-servers.ts';
-import { type Cell, columnText } from './column-text.ts';
 import type { Invocation } from './command.ts';
 import { minute, tellFailed } from './commands/snapshot.ts';
 import { type ExitCode, exit } from './exit-codes.ts';

@@ -4,6 +4,7 @@ import { FleetError } from '../core/errors.ts';
 import { Secret } from '../core/secret.ts';
 import { type ShellScript, sh } from '../core/shell.ts';
 import { writtenSettings } from '../k3s/node/written-settings.ts';
+import { askHosts, asRoot } from '../k3s/operation/query-hosts.ts';
 import { isSet } from '../k3s/rules/effective-setting.ts';
 import {
   type ObjectStore,
@@ -15,7 +16,6 @@ import type { StoredSnapshot } from '../k3s/snapshots/facts/snapshots.ts';
 import { k3sSetting } from '../k3s/snapshots/snapshot-folder.ts';
 import { type S3Secret, s3Secret } from '../k3s/status/facts/s3-secret.ts';
 import { accessTo } from './access.ts';
-import { askHosts, asRoot } from './ask-hosts.ts';
 import type { SeenServer } from './cluster-servers.ts';
 import type { Invocation } from './command.ts';
 import { holders } from './commands/snapshot.ts';

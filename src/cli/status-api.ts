@@ -4,8 +4,8 @@ import { type Cluster, firstNodeOf } from '../k3s/inventory/cluster.ts';
 import { settingsOf } from '../k3s/inventory/settings.ts';
 import { addressOf, clientUrl, endpointPort, httpsUrl, virtualAddresses } from '../k3s/node/api-address.ts';
 import { k3sNode } from '../k3s/node/node.ts';
+import type { HostAnswers } from '../k3s/operation/query-hosts.ts';
 import { normalAddresses } from '../k3s/rules/cidr.ts';
-import type { HostAnswers } from './ask-hosts.ts';
 import { type OpenedFleet, viewOf } from './open-fleet.ts';
 
 /** Where kubectl reaches the API. */

@@ -12,12 +12,12 @@ import {
 } from '../k3s/manifests/facts/manifest-states.ts';
 import { manifestsFolder } from '../k3s/node/manifests-folder.ts';
 import { serversSeen } from '../k3s/node/membership.ts';
+import type { HostAnswers, HostAsker } from '../k3s/operation/query-hosts.ts';
 import { type SeveralClusters, severalClusters } from '../k3s/rules/membership.ts';
 import type { Role } from '../k3s/rules/paths.ts';
 import { scheduleError } from '../k3s/snapshots/schedule-failure.ts';
 import { type ServedAddress, servedAddresses } from '../k3s/status/facts/cluster-services-addresses.ts';
 import { type NotRunning, podsNotRunning } from '../k3s/status/facts/pods.ts';
-import type { HostAnswers, HostAsker } from './ask-hosts.ts';
 import { type NodeStatus, nodeStatus, type StatusQuestions, statusQuestions } from './node-status.ts';
 import { type OpenedFleet, viewOf } from './open-fleet.ts';
 import { type ApiAddress, apiAddress, vipQuestion } from './status-api.ts';

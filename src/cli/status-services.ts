@@ -1,12 +1,12 @@
 import { FleetError } from '../core/errors.ts';
+import { groupBy } from '../core/grouping.ts';
+import { count, nameList, oneLine } from '../core/wording.ts';
 import { willLast } from '../k3s/charts/chart-faults.ts';
 import { describedManifests, manifestFailure } from '../k3s/manifests/applied-manifests.ts';
 import type { ManifestState } from '../k3s/manifests/facts/manifest-states.ts';
 import type { ServedAddress } from '../k3s/status/facts/cluster-services-addresses.ts';
 import type { NotRunning } from '../k3s/status/facts/pods.ts';
 import type { Palette, Style } from '../ui/color.ts';
-import { groupBy } from '../ui/grouping.ts';
-import { count, nameList, oneLine } from '../ui/wording.ts';
 import type { ApiAddress } from './status-api.ts';
 import type { ClusterSeen, SeenChart, SeenServices } from './status-look.ts';
 

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { formatDeadline } from '../core/duration-text.ts';
 import { scaled } from '../core/timeout-factor.ts';
-import { formatDeadline } from '../ui/duration.ts';
-import { oneLine } from '../ui/wording.ts';
+import { oneLine } from '../core/wording.ts';
 import type { ClusterLook, ClusterSeen } from './status-look.ts';
 import { missingIn } from './status-missing.ts';
 import { hasFailedForGood } from './status-services.ts';

@@ -1,9 +1,9 @@
 import { visible } from '../core/terminal-text.ts';
+import { oneLine } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import type { Palette } from './color.ts';
 import { faultIn, faultsView, faultView, type ShownFault } from './fault-view.ts';
 import type { Renderer, Sink } from './renderer.ts';
-import { oneLine } from './wording.ts';
 
 export interface AdhocOptions {
   /** For the hosts' output. */

@@ -1,11 +1,11 @@
 import cliTruncate from 'cli-truncate';
+import { formatDuration } from '../core/duration-text.ts';
 import { kept } from '../core/once-per.ts';
+import { count, oneLine } from '../core/wording.ts';
 import type { ClustersTally } from './clusters-tally.ts';
 import { type ClustersOptions, pauseLine } from './clusters-text.ts';
 import { ClusterWork } from './clusters-work.ts';
-import { formatDuration } from './duration.ts';
 import type { LiveContent, Row } from './live-list.ts';
-import { count, oneLine } from './wording.ts';
 
 const WIDEST_NAME = 32;
 

@@ -1,4 +1,4 @@
-import type { ClusterRow } from './cluster-row.ts';
+import type { ClusterRow } from '../clusters/cluster-row.ts';
 import type { ShownFault } from './fault-view.ts';
 
 /** A cluster as the page over all clusters has it. Its texts are safe to show. */

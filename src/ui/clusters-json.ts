@@ -1,6 +1,6 @@
+import type { ClusterRow, ClustersView } from '../clusters/cluster-row.ts';
 import type { ClustersEvent } from '../engine/clusters-event.ts';
 import type { StampedEvent } from '../engine/event.ts';
-import type { ClusterRow, ClustersView } from './cluster-row.ts';
 import { ClustersTally } from './clusters-tally.ts';
 import { safeJson } from './json.ts';
 import type { Sink } from './renderer.ts';

@@ -1,11 +1,11 @@
+import type { ClusterRow, ClustersView } from '../clusters/cluster-row.ts';
+import { count, oneLine } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
-import type { ClusterRow, ClustersView } from './cluster-row.ts';
 import { ClustersTally } from './clusters-tally.ts';
 import { type ClustersOptions, clusterEndView, clustersRecap, pauseLine } from './clusters-text.ts';
 import { ClusterWork } from './clusters-work.ts';
 import { dangersBegun, dangersView } from './dangers.ts';
 import type { Sink } from './renderer.ts';
-import { count, oneLine } from './wording.ts';
 
 /**
  * Several clusters in logs and pipes: a line when a cluster or a danger begins and one when a cluster ends, each with its name in front, errors in full,

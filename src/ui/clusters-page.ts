@@ -1,8 +1,9 @@
 import { createHash } from 'node:crypto';
+import type { ClusterRow, ClusterState } from '../clusters/cluster-row.ts';
 import { quote } from '../core/shell.ts';
 import { visible } from '../core/terminal-text.ts';
+import { count, oneLine } from '../core/wording.ts';
 import { compareVersions, parseVersion } from '../k3s/rules/version.ts';
-import type { ClusterRow, ClusterState } from './cluster-row.ts';
 import { clusterFilter, type PageCluster } from './clusters-filter.ts';
 import { pageList } from './clusters-page-list.ts';
 import { pageRows } from './clusters-page-rows.ts';
@@ -11,7 +12,6 @@ import { clustersPageStyle } from './clusters-page-style.ts';
 import { stateOrder, stateWords } from './clusters-states.ts';
 import { htmlStyle } from './html-style.ts';
 import { safeJson } from './json.ts';
-import { count, oneLine } from './wording.ts';
 
 const style = htmlStyle + clustersPageStyle;
 

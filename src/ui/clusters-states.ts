@@ -1,4 +1,4 @@
-import type { ClusterState } from './cluster-row.ts';
+import type { ClusterState } from '../clusters/cluster-row.ts';
 import type { Palette } from './color.ts';
 
 /** The states of clusters with their colours, in the order in which lists show them: what needs a person comes first. */

@@ -1,8 +1,8 @@
 import cliTruncate from 'cli-truncate';
-import type { ClusterRow } from './cluster-row.ts';
+import type { ClusterRow } from '../clusters/cluster-row.ts';
+import { oneLine } from '../core/wording.ts';
 import { stateOrder, statePaints, stateWords } from './clusters-states.ts';
 import type { Palette } from './color.ts';
-import { oneLine } from './wording.ts';
 
 interface Cell {
   readonly text: string;

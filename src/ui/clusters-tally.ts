@@ -1,5 +1,5 @@
+import type { ClusterRow, ClusterState } from '../clusters/cluster-row.ts';
 import { kept } from '../core/once-per.ts';
-import type { ClusterRow, ClusterState } from './cluster-row.ts';
 import type { ShownFault } from './fault-view.ts';
 
 /**

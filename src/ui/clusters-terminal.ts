@@ -1,5 +1,5 @@
+import type { ClusterRow, ClustersView } from '../clusters/cluster-row.ts';
 import type { StampedEvent } from '../engine/event.ts';
-import type { ClusterRow, ClustersView } from './cluster-row.ts';
 import { ClustersBoard } from './clusters-board.ts';
 import { ClustersTally } from './clusters-tally.ts';
 import { type ClustersOptions, clusterEndView, clustersRecap } from './clusters-text.ts';

@@ -1,10 +1,10 @@
-import type { ClusterRow } from './cluster-row.ts';
+import type { ClusterRow } from '../clusters/cluster-row.ts';
+import { formatDuration } from '../core/duration-text.ts';
+import { count, indent, nameList, oneLine } from '../core/wording.ts';
 import type { ClustersTally } from './clusters-tally.ts';
 import type { Palette } from './color.ts';
 import { dangersView, type HostDanger } from './dangers.ts';
-import { formatDuration } from './duration.ts';
 import { faultsView, faultView, type ShownFault } from './fault-view.ts';
-import { count, indent, nameList, oneLine } from './wording.ts';
 
 /** What every view over several clusters is told at its start. */
 export interface ClustersOptions {

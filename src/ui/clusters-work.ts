@@ -1,11 +1,11 @@
+import { formatDeadline } from '../core/duration-text.ts';
 import { kept } from '../core/once-per.ts';
+import { count, oneLine, taskTitle } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import { dangersBegun, type HostDanger } from './dangers.ts';
-import { formatDeadline } from './duration.ts';
 import { faultIn, type ShownFault } from './fault-view.ts';
 import { progressText } from './play-board.ts';
 import { dispatch, type EventHandlers, type StampedEventOf, untoldProgress } from './renderer.ts';
-import { count, oneLine, taskTitle } from './wording.ts';
 
 type AtWork = StampedEventOf<'task-started' | 'task-waiting' | 'task-progress'>;
 

@@ -1,9 +1,9 @@
+import { groupBy } from '../core/grouping.ts';
+import { allHosts } from '../core/host-names.ts';
+import { capitalized, oneLine } from '../core/wording.ts';
 import { type Danger, type DangerKind, dangerKinds } from '../engine/approval/danger.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import type { Palette } from './color.ts';
-import { groupBy } from './grouping.ts';
-import { allHosts } from './host-names.ts';
-import { capitalized, oneLine } from './wording.ts';
 
 /** A line with `!`, as plain text. */
 export interface ShownDanger {

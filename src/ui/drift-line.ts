@@ -1,6 +1,6 @@
-import type { ClusterDrift, DriftItem } from './cluster-drift.ts';
-import { groupBy } from './grouping.ts';
-import { count, nameList, oneLine } from './wording.ts';
+import { groupBy } from '../core/grouping.ts';
+import { count, nameList, oneLine } from '../core/wording.ts';
+import type { ClusterDrift, DriftItem } from '../gitops/drift/cluster-drift.ts';
 
 /** How many differences, hosts or clusters are named: a message in a chat should stay short. */
 const NAMED = 4;

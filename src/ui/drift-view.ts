@@ -1,8 +1,8 @@
-import type { ClusterDrift, DriftItem } from './cluster-drift.ts';
+import { groupBy } from '../core/grouping.ts';
+import { indent, nameList, oneLine, taskTitle } from '../core/wording.ts';
+import type { ClusterDrift, DriftItem } from '../gitops/drift/cluster-drift.ts';
 import type { Palette } from './color.ts';
 import { countsOf, driftLineOfAll } from './drift-line.ts';
-import { groupBy } from './grouping.ts';
-import { indent, nameList, oneLine, taskTitle } from './wording.ts';
 
 const titles = {
   new: 'New',

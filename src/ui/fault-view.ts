@@ -1,9 +1,9 @@
 import { type Fault, formatPlace, type Place } from '../core/errors.ts';
+import { groupBy } from '../core/grouping.ts';
 import { visible } from '../core/terminal-text.ts';
+import { indent, nameList, oneLine } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import type { Palette } from './color.ts';
-import { groupBy } from './grouping.ts';
-import { indent, nameList, oneLine } from './wording.ts';
 
 /** The fields of a fault that are shown, which are also those in events. */
 export type ShownFault = Omit<Fault, 'blame'>;

@@ -1,15 +1,15 @@
+import { formatDuration } from '../core/duration-text.ts';
 import { formatPlace } from '../core/errors.ts';
+import { groupBy } from '../core/grouping.ts';
 import { kept } from '../core/once-per.ts';
 import { visible } from '../core/terminal-text.ts';
+import { count, nameList, taskTitle } from '../core/wording.ts';
 import type { StampedEvent, TaskStatus } from '../engine/event.ts';
 import { createPalette } from './color.ts';
 import { diffView } from './diff-view.ts';
-import { formatDuration } from './duration.ts';
 import { faultIn, sortFaults } from './fault-view.ts';
-import { groupBy } from './grouping.ts';
 import { htmlStyle } from './html-style.ts';
 import type { StampedEventOf } from './renderer.ts';
-import { count, nameList, taskTitle } from './wording.ts';
 
 type TaskEnd = StampedEventOf<'task-finished'>;
 

@@ -1,9 +1,9 @@
+import { formatDuration } from '../core/duration-text.ts';
+import { count, nameList, oneLine } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import type { Palette } from './color.ts';
-import { formatDuration } from './duration.ts';
 import { type LiveContent, type Row, STOPPING } from './live-list.ts';
 import type { StampedEventOf } from './renderer.ts';
-import { count, nameList, oneLine } from './wording.ts';
 
 /** Shown before the first play: how many hosts are connected and, for a plan, how many steps are decided. */
 export class LookBoard implements LiveContent {

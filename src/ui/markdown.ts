@@ -1,5 +1,5 @@
 import { visible } from '../core/terminal-text.ts';
-import { oneLine } from './wording.ts';
+import { oneLine } from '../core/wording.ts';
 
 /** GitHub's limit for a comment is in characters. It is applied to bytes, so that it holds however a server counts. */
 export const MOST_BYTES = 65_536;

@@ -1,12 +1,12 @@
+import { groupBy } from '../core/grouping.ts';
+import { allHosts } from '../core/host-names.ts';
+import { count, nameList } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import { createPalette } from './color.ts';
 import { faultIn, type ShownFault, sortFaults } from './fault-view.ts';
-import { groupBy } from './grouping.ts';
-import { allHosts } from './host-names.ts';
 import { asAdvice, asHtml, asText, bytesOf, fenced, folded, MOST_BYTES, table } from './markdown.ts';
 import { type PlanSummary, summarizePlan } from './plan-summary.ts';
 import { countsText, detailViews } from './plan-view.ts';
-import { count, nameList } from './wording.ts';
 
 /** The plan of one cluster. */
 export interface PlannedCluster {

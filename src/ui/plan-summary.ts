@@ -1,12 +1,12 @@
+import { groupBy } from '../core/grouping.ts';
+import { allHosts, hostsInWords } from '../core/host-names.ts';
+import { capitalized, nameList, oneLine } from '../core/wording.ts';
 import { listed } from '../core/words.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import { dangersOfWave, groupDangers, type HostDanger, type ShownDanger } from './dangers.ts';
 import { faultIn, type ShownFault } from './fault-view.ts';
-import { groupBy } from './grouping.ts';
-import { allHosts, hostsInWords } from './host-names.ts';
 import { countPlan, type PlanCounts } from './plan-view.ts';
 import type { StampedEventOf } from './renderer.ts';
-import { capitalized, nameList, oneLine } from './wording.ts';
 
 /** A plan in few sentences, for a person who must say yes. Text and Markdown are drawn from it. All texts are plain, on one line. */
 export interface PlanSummary {

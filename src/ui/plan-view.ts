@@ -1,11 +1,11 @@
+import { groupBy } from '../core/grouping.ts';
+import { count, indent, nameList, oneLine, taskTitle } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import type { Palette } from './color.ts';
 import { type DiffMark, diffMark, diffView } from './diff-view.ts';
 import { faultView, type ShownFault } from './fault-view.ts';
-import { groupBy } from './grouping.ts';
 import type { StampedEventOf } from './renderer.ts';
 import { wavesView } from './waves-view.ts';
-import { count, indent, nameList, oneLine, taskTitle } from './wording.ts';
 
 type TaskEnd = StampedEventOf<'task-finished'>;
 

@@ -1,10 +1,10 @@
+import { formatDeadline, formatDuration } from '../core/duration-text.ts';
 import { kept } from '../core/once-per.ts';
+import { count, formatBytes, oneLine, taskTitle } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import type { Palette } from './color.ts';
-import { formatDeadline, formatDuration } from './duration.ts';
 import { type LiveContent, type Row, STOPPING } from './live-list.ts';
 import { dispatch, type EventHandlers, type StampedEventOf, untoldProgress } from './renderer.ts';
-import { count, formatBytes, oneLine, taskTitle } from './wording.ts';
 
 type Finished = StampedEventOf<'task-finished'>;
 type AtWork = StampedEventOf<'task-started' | 'task-waiting' | 'task-progress'>;

@@ -1,10 +1,10 @@
+import { formatDuration } from '../core/duration-text.ts';
+import { groupBy } from '../core/grouping.ts';
+import { count, nameList, oneLine } from '../core/wording.ts';
 import type { Palette } from './color.ts';
 import { dangersView, type HostDanger } from './dangers.ts';
-import { formatDuration } from './duration.ts';
 import { faultsView, type ShownFault } from './fault-view.ts';
-import { groupBy } from './grouping.ts';
 import type { StampedEventOf } from './renderer.ts';
-import { count, nameList, oneLine } from './wording.ts';
 
 type Finished = StampedEventOf<'run-finished'>;
 type Counts = Finished['hosts'][string];

@@ -1,4 +1,5 @@
 import { visible } from '../core/terminal-text.ts';
+import { indent, oneLine, taskTitle } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import type { Palette } from './color.ts';
 import { dangersBegun, dangersView, type HostDanger } from './dangers.ts';
@@ -10,7 +11,6 @@ import { Questions } from './questions.ts';
 import { recapView } from './recap.ts';
 import { dispatch, type EventHandlers, type Renderer, untoldProgress } from './renderer.ts';
 import { pausedLine } from './waves-view.ts';
-import { indent, oneLine, taskTitle } from './wording.ts';
 
 export interface TerminalOptions {
   /** The terminal to draw on, which is stderr. */

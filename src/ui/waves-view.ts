@@ -1,7 +1,7 @@
+import { formatDeadline } from '../core/duration-text.ts';
+import { indent, nameList, oneLine } from '../core/wording.ts';
 import type { Palette } from './color.ts';
-import { formatDeadline } from './duration.ts';
 import type { StampedEventOf } from './renderer.ts';
-import { indent, nameList, oneLine } from './wording.ts';
 
 /**
  * The order of a rolling play: each wave with its hosts, its reason, what users may notice, and the conditions for the next wave; then

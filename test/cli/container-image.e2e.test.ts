@@ -5,13 +5,13 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
-import { version } from '../../src/cli/version.ts';
+import { version } from '../../src/core/fleet-version.ts';
 import { type CommandResult, dockerClient, repositoryRoot, runCommand } from '../fleet/docker.ts';
 import { nodeImage } from '../fleet/image.ts';
 import { airgapFolder, defaultK3sVersion, k3sArtifacts } from '../fleet/k3s-artifacts.ts';
 import { type FakeFleet, startNodes } from '../fleet/nodes.ts';
-import { PipelineLab } from './ci/lab.ts';
-import { git } from './ci/repository.ts';
+import { PipelineLab } from '../gitops/pipelines/lab.ts';
+import { git } from '../gitops/pipelines/repository.ts';
 
 /** A user of this machine whom the image does not know. */
 const stranger = 4321;

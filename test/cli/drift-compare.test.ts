@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { compareLooks, type FoundItem, type Look } from '../../src/cli/drift/compare.ts';
-import type { LastLook } from '../../src/cli/drift/report-file.ts';
-import type { DriftItem } from '../../src/ui/cluster-drift.ts';
+import type { DriftItem } from '../../src/gitops/drift/cluster-drift.ts';
+import type { LastLook } from '../../src/gitops/drift/report-file.ts';
 
 const [monday, tuesday] = ['2026-12-14T03:00:00.000Z', '2026-12-15T03:00:00.000Z'];
 

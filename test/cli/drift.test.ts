@@ -2,8 +2,8 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { isAbout } from '../../src/cli/drift/look.ts';
-import { readReport } from '../../src/cli/drift/report-file.ts';
-import type { ClusterDrift } from '../../src/ui/cluster-drift.ts';
+import type { ClusterDrift } from '../../src/gitops/drift/cluster-drift.ts';
+import { readReport } from '../../src/gitops/drift/report-file.ts';
 import { emptyFolder, fleet } from './run-fleet.ts';
 
 /** As the first release with `fleet drift` wrote it. Never change it: users keep such files. */

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { version } from '../../src/cli/version.ts';
+import { version } from '../../src/core/fleet-version.ts';
 import { withOwnLock } from './run-fleet.ts';
 
 const root = join(import.meta.dirname, '..', '..');

@@ -1,8 +1,8 @@
 import { Ajv } from 'ajv';
 import { expect, test } from 'vitest';
 import { blockKeywords, playKeywords, taskKeywords } from '../../src/ansible/playbook/keywords.ts';
-import { allSteps } from '../../src/cli/step-library.ts';
 import { ownSchemas } from '../../src/core/own-schemas.ts';
+import { allSteps } from '../../src/k3s/all-steps/step-library.ts';
 import { allVariables } from '../../src/k3s/inventory/variables.ts';
 import { fc } from './fast-check.ts';
 

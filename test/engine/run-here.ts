@@ -7,7 +7,6 @@ import { expect, onTestFinished } from 'vitest';
 import { loadFleet } from '../../src/ansible/inventory/load-fleet.ts';
 import { compilePlaybook } from '../../src/ansible/playbook/compile.ts';
 import { readArguments } from '../../src/ansible/steps/read-arguments.ts';
-import { allSteps, stepNamed } from '../../src/cli/step-library.ts';
 import { FleetError } from '../../src/core/errors.ts';
 import type { KeyedDigests } from '../../src/core/keyed-digest.ts';
 import { Redactor } from '../../src/core/secret.ts';
@@ -17,6 +16,7 @@ import type { OpenConnection } from '../../src/engine/hosts/sessions.ts';
 import type { WaveSource } from '../../src/engine/rolling/waves.ts';
 import { openRun, type Run, type RunResult } from '../../src/engine/run.ts';
 import type { AnyStep } from '../../src/engine/step.ts';
+import { allSteps, stepNamed } from '../../src/k3s/all-steps/step-library.ts';
 import { LocalConnection } from '../../src/ssh/local-connection.ts';
 
 /**

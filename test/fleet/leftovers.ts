@@ -6,7 +6,7 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync, readlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { retryDocker } from '../../src/cli/try/retry-docker.ts';
+import { retryDocker } from '../../src/try/retry-docker.ts';
 import { dockerClient } from './docker.ts';
 import { exclusively } from './machine.ts';
 

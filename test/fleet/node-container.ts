@@ -6,14 +6,14 @@ import { randomBytes } from 'node:crypto';
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { GenericContainer, type WaitStrategy } from 'testcontainers';
-import { sendsSshBanner } from '../../src/cli/try/boot.ts';
+import { sendsSshBanner } from '../../src/try/boot.ts';
 import {
   type ContainerRights,
   inotifyInstances,
   machineRights,
   restartPolicy,
   runFolder,
-} from '../../src/cli/try/machine-container.ts';
+} from '../../src/try/machine-container.ts';
 import { cacheDirectory, dockerClient } from './docker.ts';
 import { exclusively } from './machine.ts';
 

@@ -20,7 +20,7 @@ const unscaledTimers: Readonly<Record<string, string>> = {
   'ssh/openssh-connection.ts': 'scaled in the target',
   'ssh/password-prompt.ts': 'a pause',
   'ssh/ssh2-login.ts': 'scaled in the target',
-  'cli/ask-hosts.ts': 'scaled by the caller',
+  'k3s/operation/query-hosts.ts': 'scaled by the caller',
   'ui/clusters-page-dom.ts': 'runs in the browser',
   'ui/clusters-page-script.ts': 'runs in the browser',
 };

@@ -1,4 +1,4 @@
-import type { ClusterRow } from '../../src/ui/cluster-row.ts';
+import type { ClusterRow } from '../../src/clusters/cluster-row.ts';
 
 /** A cluster that is well, or what is given instead. */
 export function row(name: string, over: Partial<ClusterRow> = {}): ClusterRow {

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { columnText } from '../../src/cli/column-text.ts';
-import type { ClusterRow } from '../../src/ui/cluster-row.ts';
+import type { ClusterRow } from '../../src/clusters/cluster-row.ts';
 import { clustersTable } from '../../src/ui/clusters-table.ts';
 import { createPalette } from '../../src/ui/color.ts';
+import { columnText } from '../../src/ui/column-text.ts';
 import { diskFull, manyRows, row } from './clusters-rows.ts';
 
 function drawn(rows: readonly ClusterRow[], width?: number): string[] {

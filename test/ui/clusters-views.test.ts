@@ -1,7 +1,7 @@
 import { Ajv } from 'ajv';
 import { describe, expect, test } from 'vitest';
+import type { ClustersView } from '../../src/clusters/cluster-row.ts';
 import { eventJsonSchema } from '../../src/engine/event.ts';
-import type { ClustersView } from '../../src/ui/cluster-row.ts';
 import { ClustersJson } from '../../src/ui/clusters-json.ts';
 import { ClustersLines } from '../../src/ui/clusters-lines.ts';
 import { ClustersTerminal } from '../../src/ui/clusters-terminal.ts';

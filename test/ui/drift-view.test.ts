@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { ClusterDrift, DriftItem } from '../../src/ui/cluster-drift.ts';
+import type { ClusterDrift, DriftItem } from '../../src/gitops/drift/cluster-drift.ts';
 import { createPalette } from '../../src/ui/color.ts';
 import { driftLine, driftLineOfAll } from '../../src/ui/drift-line.ts';
 import { driftsView, driftView } from '../../src/ui/drift-view.ts';

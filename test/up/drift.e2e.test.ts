@@ -1,7 +1,7 @@
 import { copyFile, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { ClusterDrift, DriftItem } from '../../src/ui/cluster-drift.ts';
+import type { ClusterDrift, DriftItem } from '../../src/gitops/drift/cluster-drift.ts';
 import { FleetCli } from './fleet-cli.ts';
 import { kubectl, type Lab, on, startLab } from './lab.ts';
 

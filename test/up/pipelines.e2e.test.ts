@@ -3,9 +3,9 @@ import { afterAll, beforeAll, expect, inject, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { encryptVault } from '../../src/ansible/inventory/vault.ts';
 import { Secret } from '../../src/core/secret.ts';
-import type { JobResult } from '../cli/ci/actions-runner.ts';
-import { PipelineLab } from '../cli/ci/lab.ts';
-import { git } from '../cli/ci/repository.ts';
+import type { JobResult } from '../gitops/pipelines/actions-runner.ts';
+import { PipelineLab } from '../gitops/pipelines/lab.ts';
+import { git } from '../gitops/pipelines/repository.ts';
 import { type Lab, on, startLab } from './lab.ts';
 
 /** The pipeline for GitHub as `fleet init --ci` writes it, with its commands run here: two clusters of one node each, in a git repository. */

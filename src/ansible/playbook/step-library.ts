@@ -2,7 +2,7 @@ import type { AnyStep } from '../../engine/step.ts';
 import { includeVarsStep } from './include-vars.ts';
 import type { ReadYamlOptions } from './located.ts';
 
-/** The steps that a playbook may use. `src/cli/step-library.ts` is one; tests define their own. */
+/** The steps that a playbook may use. `src/k3s/all-steps/step-library.ts` is one; tests define their own. */
 export interface StepLibrary {
   readonly stepNamed: (name: string) => AnyStep | undefined;
   /** For suggestions and for the schema. */

@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { usageError } from '../../core/errors.ts';
 import { saveFile } from '../../engine/actions/save.ts';
+import { type Platform, pipeline, pipelineFiles } from '../../gitops/pipelines/pipeline.ts';
 import type { Invocation } from '../command.ts';
 import { type ExitCode, exit } from '../exit-codes.ts';
-import { type Platform, pipeline, pipelineFiles } from './pipeline.ts';
 
 /** Flags of `fleet init` that describe an inventory, which has nothing to do with a pipeline. */
 const aboutInventories = {

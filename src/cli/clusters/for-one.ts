@@ -1,7 +1,7 @@
+import type { Member } from '../../clusters/member.ts';
 import type { Invocation } from '../command.ts';
 import { Console, type Outlet } from '../console.ts';
 import type { Settings } from '../settings.ts';
-import type { Member } from './member.ts';
 
 /** Keeps what a command writes. */
 export class Caught implements Outlet {

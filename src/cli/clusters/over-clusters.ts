@@ -1,5 +1,11 @@
 import { resolve } from 'node:path';
+import { chooseClusters } from '../../clusters/choose.ts';
+import type { Member } from '../../clusters/member.ts';
+import { inOrder } from '../../clusters/order.ts';
+import { DoneRecord } from '../../clusters/record.ts';
+import { oneWave, readWaves, wavesFileOf } from '../../clusters/waves-file.ts';
 import { type FleetError, FleetErrors, usageError } from '../../core/errors.ts';
+import { version } from '../../core/fleet-version.ts';
 import { typedPasswords } from '../access.ts';
 import { toleratedByExisting } from '../cluster-run.ts';
 import type { Command, Invocation, OwnFlags, RunCommand } from '../command.ts';
@@ -15,16 +21,10 @@ import {
   savePlans,
   upClustersAsSaved,
 } from '../saved-plan/several-clusters.ts';
-import { version } from '../version.ts';
 import { changeClusters } from './change-clusters.ts';
-import { chooseClusters } from './choose.ts';
 import { settingsFor } from './for-one.ts';
 import { lookAtClusters } from './look-at-clusters.ts';
-import type { Member } from './member.ts';
-import { inOrder } from './order.ts';
 import { readMembers } from './read-members.ts';
-import { DoneRecord } from './record.ts';
-import { oneWave, readWaves, wavesFileOf } from './waves-file.ts';
 
 /** Flags that ask or print for one cluster, by key. */
 const forOneOnly: Readonly<Record<string, string>> = {

@@ -3,6 +3,10 @@ import pLimit from 'p-limit';
 import { folderEntries, wavesFileNames } from '../../ansible/inventory/folder-entries.ts';
 import { type InventoryFiles, realFiles } from '../../ansible/inventory/inventory-files.ts';
 import type { LoadedFleet } from '../../ansible/inventory/loaded-fleet.ts';
+import { inputsOf } from '../../clusters/inputs.ts';
+import type { Member } from '../../clusters/member.ts';
+import { type Claim, claimsOf, sharedClaims } from '../../clusters/shared-addresses.ts';
+import { type Machine, Machines, machineOf } from '../../clusters/shared-machines.ts';
 import {
   asFleetErrors,
   type Fault,
@@ -15,19 +19,15 @@ import { expandHome } from '../../core/local-system.ts';
 import { kept } from '../../core/once-per.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { SettingValues } from '../../engine/setting-values.ts';
+import type { ChangedFiles } from '../../gitops/since/changed-files.ts';
+import { changedFileOf } from '../../gitops/since/used-files.ts';
 import { type Cluster, clustersOf } from '../../k3s/inventory/cluster.ts';
 import { noCluster } from '../../k3s/inventory/no-cluster.ts';
 import { validateFleet } from '../../k3s/inventory/validate.ts';
 import { ifReadable } from '../../k3s/inventory/variable-fault.ts';
 import type { Invocation } from '../command.ts';
-import type { ChangedFiles } from '../git/changed-files.ts';
-import { changedFileOf } from '../git/used-files.ts';
 import { confined, loadInventory } from '../open-fleet.ts';
 import { forOne } from './for-one.ts';
-import { inputsOf } from './inputs.ts';
-import type { Member } from './member.ts';
-import { type Claim, claimsOf, sharedClaims } from './shared-addresses.ts';
-import { type Machine, Machines, machineOf } from './shared-machines.ts';
 
 /** Inventories that are loaded at the same time: some are programs that ask a server. */
 const LOADED_AT_ONCE = 8;

@@ -1,8 +1,8 @@
+import type { ClusterRow } from '../../clusters/cluster-row.ts';
 import type { Fault } from '../../core/errors.ts';
+import type { ClusterDrift } from '../../gitops/drift/cluster-drift.ts';
 import type { Finding } from '../../k3s/preflight/finding.ts';
 import { compareVersions, parseVersion } from '../../k3s/rules/version.ts';
-import type { ClusterDrift } from '../../ui/cluster-drift.ts';
-import type { ClusterRow } from '../../ui/cluster-row.ts';
 import type { NodeStatus } from '../node-status.ts';
 
 /** What the JSON of a command tells about its cluster. */

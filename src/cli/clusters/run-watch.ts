@@ -1,5 +1,5 @@
+import type { ClustersView } from '../../clusters/cluster-row.ts';
 import type { StampedEvent } from '../../engine/event.ts';
-import type { ClustersView } from '../../ui/cluster-row.ts';
 import { faultIn, type ShownFault } from '../../ui/fault-view.ts';
 import type { Renderer } from '../../ui/renderer.ts';
 

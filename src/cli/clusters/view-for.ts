@@ -1,8 +1,8 @@
-import type { ClusterRow, ClustersView } from '../../ui/cluster-row.ts';
+import type { ClusterRow, ClustersView } from '../../clusters/cluster-row.ts';
 import { ClustersJson } from '../../ui/clusters-json.ts';
 import { ClustersLines } from '../../ui/clusters-lines.ts';
 import { clustersTable } from '../../ui/clusters-table.ts';
-import { columnText } from '../column-text.ts';
+import { columnText } from '../../ui/column-text.ts';
 import type { Invocation } from '../command.ts';
 import type { Console } from '../console.ts';
 import { isWatched } from '../renderer-for.ts';

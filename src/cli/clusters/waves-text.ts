@@ -1,7 +1,7 @@
-import { formatDeadline } from '../../ui/duration.ts';
-import { count, nameList, oneLine } from '../../ui/wording.ts';
-import type { Batch } from './order.ts';
-import type { Waves } from './waves-file.ts';
+import type { Batch } from '../../clusters/order.ts';
+import type { Waves } from '../../clusters/waves-file.ts';
+import { formatDeadline } from '../../core/duration-text.ts';
+import { count, nameList, oneLine } from '../../core/wording.ts';
 
 /** The order in which clusters are changed, for a plan and before the question. */
 export function wavesText(batches: readonly Batch[], { atOnce, stopAfter, waves }: Waves): string {

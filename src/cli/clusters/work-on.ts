@@ -1,15 +1,15 @@
+import type { ClusterRow, ClusterState, ClustersView } from '../../clusters/cluster-row.ts';
+import type { Member } from '../../clusters/member.ts';
 import { asFleetErrors, type Fault } from '../../core/errors.ts';
+import { indent, oneLine } from '../../core/wording.ts';
 import type { Approval } from '../../engine/approval/approval.ts';
 import type { StampedEvent } from '../../engine/event.ts';
-import type { ClusterRow, ClusterState, ClustersView } from '../../ui/cluster-row.ts';
 import type { ShownFault } from '../../ui/fault-view.ts';
 import { changesByHost } from '../../ui/plan-view.ts';
-import { indent, oneLine } from '../../ui/wording.ts';
 import type { Invocation } from '../command.ts';
 import { type ExitCode, exit, exitCodeOf } from '../exit-codes.ts';
 import { Interrupted } from '../interrupted.ts';
 import { Caught, forOne } from './for-one.ts';
-import type { Member } from './member.ts';
 import { toldBy } from './row-of.ts';
 import { RunWatch } from './run-watch.ts';
 

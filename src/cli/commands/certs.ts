@@ -1,9 +1,9 @@
 import { k3sNode } from '../../k3s/node/node.ts';
+import { askHosts, asRoot } from '../../k3s/operation/query-hosts.ts';
 import { type Expiry, nodeCertificates } from '../../k3s/status/facts/certificates.ts';
+import { type Cell, columnText } from '../../ui/column-text.ts';
 import { safeJson } from '../../ui/json.ts';
 import { accessTo } from '../access.ts';
-import { askHosts, asRoot } from '../ask-hosts.ts';
-import { type Cell, columnText } from '../column-text.ts';
 import type { RunCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';
 import { openFleet, viewOf } from '../open-fleet.ts';

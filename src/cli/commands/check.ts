@@ -1,6 +1,7 @@
 import { hostFacts } from '../../ansible/facts/host.ts';
 import { k3sNode } from '../../k3s/node/node.ts';
 import { askRelease } from '../../k3s/node/questions.ts';
+import { askHosts, asRoot, type HostAnswers } from '../../k3s/operation/query-hosts.ts';
 import { preflight } from '../../k3s/preflight/all-findings.ts';
 import { explained, type Finding } from '../../k3s/preflight/finding.ts';
 import {
@@ -10,9 +11,8 @@ import {
   preflightHost,
 } from '../../k3s/preflight/host-answers.ts';
 import { parseVersion } from '../../k3s/rules/version.ts';
+import { type Cell, columnText } from '../../ui/column-text.ts';
 import { accessTo } from '../access.ts';
-import { askHosts, asRoot, type HostAnswers } from '../ask-hosts.ts';
-import { type Cell, columnText } from '../column-text.ts';
 import type { RunCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';
 import { openFleet, viewOf } from '../open-fleet.ts';

@@ -90,7 +90,7 @@ async function argumentAnswers(argument: Argument, before: readonly string[]): P
     case 'step': {
       // With steps of the user's own, all have to be loaded.
       const steps = existsSync('steps')
-        ? (await (await import('../steps-here.ts')).stepsHere()).allSteps
+        ? (await (await import('../../k3s/all-steps/steps-here.ts')).stepsHere()).allSteps
         : (await import('../step-texts.ts')).stepTexts;
       return steps.map(({ name, summary }) => [name, summary]);
     }

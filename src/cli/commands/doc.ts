@@ -1,11 +1,11 @@
+import { indent } from '../../core/wording.ts';
 import type { AnyStep } from '../../engine/step.ts';
+import { mustHaveStep, stepsHere } from '../../k3s/all-steps/steps-here.ts';
 import type { Palette } from '../../ui/color.ts';
 import { safeJson } from '../../ui/json.ts';
 import { type ShownSchema, typeWords, valueWords } from '../../ui/schema-words.ts';
-import { indent } from '../../ui/wording.ts';
 import type { RunCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';
-import { mustHaveStep, stepsHere } from '../steps-here.ts';
 
 /** Explains a step, or lists all of them. */
 export const doc: RunCommand = async ({ arguments: [name], settings, console }) => {

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { FleetError } from '../../core/errors.ts';
 import { fileNameFor } from '../../engine/run-id.ts';
+import { driftFolder, readReport, reportOfOthers, writeReport } from '../../gitops/drift/report-file.ts';
 import { variableInfo } from '../../k3s/inventory/variables.ts';
 import { driftLine } from '../../ui/drift-line.ts';
 import { driftView } from '../../ui/drift-view.ts';
@@ -8,7 +9,6 @@ import type { ClusterRun } from '../cluster-run.ts';
 import type { RunCommand } from '../command.ts';
 import { compareLooks } from '../drift/compare.ts';
 import { describeCluster, isAbout, lookAt, readCluster } from '../drift/look.ts';
-import { driftFolder, readReport, reportOfOthers, writeReport } from '../drift/report-file.ts';
 import { driftCode, showDrift } from '../drift/show.ts';
 import { listenForInterrupts } from '../interrupts.ts';
 

@@ -1,13 +1,13 @@
 import { stringify } from 'yaml';
 import { usageError } from '../../core/errors.ts';
 import { nearest } from '../../core/nearest.ts';
+import { indent } from '../../core/wording.ts';
 import { allVariables, type VariableInfo, variableInfo } from '../../k3s/inventory/variables.ts';
 import { type Explanation, explanations } from '../../k3s/preflight/explanations.ts';
 import { checks } from '../../k3s/preflight/finding.ts';
 import type { Palette } from '../../ui/color.ts';
 import { safeJson } from '../../ui/json.ts';
 import { type ShownSchema, typeWords, valueWords } from '../../ui/schema-words.ts';
-import { indent } from '../../ui/wording.ts';
 import type { RunCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';
 import { variableTexts } from '../variable-texts.ts';

@@ -3,13 +3,14 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { asFleetErrors, usageError } from '../../core/errors.ts';
+import { packageRoot } from '../../core/package-root.ts';
 import { saveFile } from '../../engine/actions/save.ts';
 import { Web } from '../../engine/http/web.ts';
+import type { Platform } from '../../gitops/pipelines/pipeline.ts';
 import { variableInfo } from '../../k3s/inventory/variables.ts';
 import { parseChannels, releaseOn } from '../../k3s/rules/channels.ts';
 import { isChannel } from '../../k3s/rules/version.ts';
 import { givePipeline } from '../ci/give-pipeline.ts';
-import type { Platform } from '../ci/pipeline.ts';
 import type { OwnFlags, RunCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';
 import {
@@ -19,7 +20,6 @@ import {
   schemaBeside,
   serverCountFault,
 } from '../first-inventory.ts';
-import { packageRoot } from '../package-root.ts';
 import { ask, canAsk } from '../prompt.ts';
 
 /** Writes a first inventory from flags, or from answers on a terminal; with --ci a pipeline for inventories in git. */

@@ -1,8 +1,8 @@
 import { identity } from '../../ansible/facts/identity.ts';
-import { formatDuration } from '../../ui/duration.ts';
+import { formatDuration } from '../../core/duration-text.ts';
+import { askHosts, asRoot } from '../../k3s/operation/query-hosts.ts';
+import { type Cell, columnText } from '../../ui/column-text.ts';
 import { accessTo } from '../access.ts';
-import { askHosts, asRoot } from '../ask-hosts.ts';
-import { type Cell, columnText } from '../column-text.ts';
 import type { RunCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';
 import { openFleet } from '../open-fleet.ts';

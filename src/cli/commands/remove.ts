@@ -1,13 +1,13 @@
 import { type HostName, hostName } from '../../ansible/facts/host-name.ts';
 import { FleetError, usageError } from '../../core/errors.ts';
+import { count, nameList, oneLine } from '../../core/wording.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { type K3sNode, k3sNodes } from '../../k3s/facts/nodes.ts';
 import { type Cluster, requireServer } from '../../k3s/inventory/cluster.ts';
 import { settingsOf } from '../../k3s/inventory/settings.ts';
 import { addressOf, k3sNode, nodeNameOf } from '../../k3s/node/node.ts';
-import { count, nameList, oneLine } from '../../ui/wording.ts';
+import { askHosts, asRoot, type HostAnswers } from '../../k3s/operation/query-hosts.ts';
 import { accessTo } from '../access.ts';
-import { askHosts, asRoot, type HostAnswers } from '../ask-hosts.ts';
 import { clusterRun, toleratedByExisting } from '../cluster-run.ts';
 import type { Invocation, RunCommand } from '../command.ts';
 import { driveAsking, drivePlan } from '../drive.ts';

@@ -1,4 +1,4 @@
-import { count, nameList, oneLine } from '../../ui/wording.ts';
+import { count, nameList, oneLine } from '../../core/wording.ts';
 import { clusterRun } from '../cluster-run.ts';
 import type { RunCommand } from '../command.ts';
 import { driveConfirming } from '../confirm-cluster.ts';

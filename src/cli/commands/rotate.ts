@@ -1,9 +1,9 @@
 import { resolve } from 'node:path';
 import { FleetError } from '../../core/errors.ts';
 import { ownServerOf } from '../../k3s/node/own-server.ts';
+import { askHosts, asRoot } from '../../k3s/operation/query-hosts.ts';
 import { encryptionStatus } from '../../k3s/rotation/facts/encryption.ts';
 import { accessTo } from '../access.ts';
-import { askHosts, asRoot } from '../ask-hosts.ts';
 import { type ClusterRun, clusterRun } from '../cluster-run.ts';
 import { type SeenServer, seenServers, speaker } from '../cluster-servers.ts';
 import type { Invocation, RunCommand } from '../command.ts';

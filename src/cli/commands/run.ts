@@ -64,6 +64,6 @@ async function wantedStep({ trailing, flags }: Invocation): Promise<{ step: AnyS
 
 /** Loads the library only here, because it is a quarter of fleet's code and a plain command needs none of it. */
 async function stepNamed(name: string): Promise<AnyStep> {
-  const { mustHaveStep, stepsHere } = await import('../steps-here.ts');
+  const { mustHaveStep, stepsHere } = await import('../../k3s/all-steps/steps-here.ts');
   return mustHaveStep(await stepsHere(), name);
 }

@@ -1,7 +1,7 @@
-import { oneLine } from '../../ui/wording.ts';
+import { oneLine } from '../../core/wording.ts';
+import { readPlan } from '../../gitops/saved-plan/format.ts';
 import type { RunCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';
-import { readPlan } from '../saved-plan/format.ts';
 import { replay } from '../saved-plan/replay.ts';
 
 /** Prints a saved plan as `plan` printed it. */

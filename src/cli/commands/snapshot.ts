@@ -1,11 +1,11 @@
 import { FleetError } from '../../core/errors.ts';
+import { formatBytes } from '../../core/wording.ts';
 import { k3sSnapshotStep } from '../../k3s/snapshots/snapshot.ts';
 import { k3sSnapshotAbsentStep } from '../../k3s/snapshots/snapshot-absent.ts';
 import { commandsUseObjectStore, usesObjectStore } from '../../k3s/snapshots/snapshot-folder.ts';
 import { sqliteNotStored } from '../../k3s/snapshots/snapshot-schedule.ts';
-import { formatBytes } from '../../ui/wording.ts';
+import { columnText } from '../../ui/column-text.ts';
 import { refuseWithoutSnapshots, type SeenServer, seenServers, speaker } from '../cluster-servers.ts';
-import { columnText } from '../column-text.ts';
 import type { Invocation, RunCommand } from '../command.ts';
 import { driveApply, driveAsking, drivePlan } from '../drive.ts';
 import { type ExitCode, exit } from '../exit-codes.ts';

@@ -1,9 +1,9 @@
+import { formatDeadline } from '../../core/duration-text.ts';
 import { type Fault, FleetError, usageError } from '../../core/errors.ts';
-import { formatDeadline } from '../../ui/duration.ts';
+import { oneLine } from '../../core/wording.ts';
+import { asRoot, HostAsker } from '../../k3s/operation/query-hosts.ts';
 import { changesByHost } from '../../ui/plan-view.ts';
-import { oneLine } from '../../ui/wording.ts';
 import { accessTo } from '../access.ts';
-import { asRoot, HostAsker } from '../ask-hosts.ts';
 import { clusterRun } from '../cluster-run.ts';
 import type { Invocation, RunCommand } from '../command.ts';
 import { quietPlan } from '../drive.ts';

@@ -1,19 +1,13 @@
 import { existsSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
+import { formatDuration } from '../../core/duration-text.ts';
 import { usageError } from '../../core/errors.ts';
 import { readNamedFile } from '../../core/readable.ts';
 import { quote, sh } from '../../core/shell.ts';
+import { count } from '../../core/wording.ts';
 import { saveFile } from '../../engine/actions/save.ts';
 import type { K3sArch } from '../../k3s/rules/version.ts';
-import { formatDuration } from '../../ui/duration.ts';
-import { count } from '../../ui/wording.ts';
-import { clusterRun } from '../cluster-run.ts';
-import { type Invocation, OwnFlags, type RunCommand } from '../command.ts';
-import type { Console } from '../console.ts';
-import { driveApply } from '../drive.ts';
-import { type ExitCode, exit } from '../exit-codes.ts';
-import { serverCountFault } from '../first-inventory.ts';
-import { clusterFiles, forgetContext, forgetFolder, keyIn } from '../try/cluster-folder.ts';
+import { clusterFiles, forgetContext, forgetFolder, keyIn } from '../../try/cluster-folder.ts';
 import {
   containedMachines,
   containerName,
@@ -26,14 +20,20 @@ import {
   portsOf,
   removeCluster,
   startMachines,
-} from '../try/containers.ts';
-import { checkEngine, findDocker, k3sArchOf } from '../try/engine.ts';
-import { machineImage } from '../try/image.ts';
-import { inotifyParameter, raiseInotifyLimit, restoreInotifyLimit } from '../try/inotify-limit.ts';
-import { inventoryOf, isOfTry, machinesIn, releaseIn, withMachines } from '../try/inventory.ts';
-import { inotifyInstances } from '../try/machine-container.ts';
-import { cachedRelease, type Release, releaseFrom } from '../try/release.ts';
-import { supplyScript } from '../try/supply.ts';
+} from '../../try/containers.ts';
+import { checkEngine, findDocker, k3sArchOf } from '../../try/engine.ts';
+import { machineImage } from '../../try/image.ts';
+import { inotifyParameter, raiseInotifyLimit, restoreInotifyLimit } from '../../try/inotify-limit.ts';
+import { inventoryOf, isOfTry, machinesIn, releaseIn, withMachines } from '../../try/inventory.ts';
+import { inotifyInstances } from '../../try/machine-container.ts';
+import { cachedRelease, type Release, releaseFrom } from '../../try/release.ts';
+import { supplyScript } from '../../try/supply.ts';
+import { clusterRun } from '../cluster-run.ts';
+import { type Invocation, OwnFlags, type RunCommand } from '../command.ts';
+import type { Console } from '../console.ts';
+import { driveApply } from '../drive.ts';
+import { type ExitCode, exit } from '../exit-codes.ts';
+import { serverCountFault } from '../first-inventory.ts';
 
 const defaultName = 'fleet-try';
 

@@ -1,8 +1,8 @@
+import { readPlan } from '../../gitops/saved-plan/format.ts';
 import type { Invocation, RunCommand } from '../command.ts';
 import { driveAsking } from '../drive.ts';
 import { type ExitCode, exit } from '../exit-codes.ts';
 import { listInstead } from '../list-instead.ts';
-import { readPlan } from '../saved-plan/format.ts';
 import { siteRun, upAsSaved } from '../saved-plan/one-cluster.ts';
 import { asPlanned } from '../saved-plan/options.ts';
 

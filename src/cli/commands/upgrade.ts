@@ -6,6 +6,7 @@ import { serverData } from '../../k3s/facts/server-data.ts';
 import { firstNodeOf } from '../../k3s/inventory/cluster.ts';
 import { settingsOf } from '../../k3s/inventory/settings.ts';
 import { k3sNode } from '../../k3s/node/node.ts';
+import { askHosts, asRoot } from '../../k3s/operation/query-hosts.ts';
 import { type UpgradePath, upgradePath } from '../../k3s/rules/upgrade-path.ts';
 import {
   compareVersions,
@@ -16,7 +17,6 @@ import {
   whyNotUpgrade,
 } from '../../k3s/rules/version.ts';
 import { accessTo } from '../access.ts';
-import { askHosts, asRoot } from '../ask-hosts.ts';
 import { clusterRun, siteVars } from '../cluster-run.ts';
 import type { Invocation, RunCommand } from '../command.ts';
 import { driveApply, driveAsking, drivePlan } from '../drive.ts';

@@ -1,18 +1,18 @@
+import { inputsOf } from '../../clusters/inputs.ts';
+import { machineOf } from '../../clusters/shared-machines.ts';
 import type { Fault } from '../../core/errors.ts';
+import { version } from '../../core/fleet-version.ts';
 import { KeyedDigests } from '../../core/keyed-digest.ts';
 import { type Decision, decisionsOf } from '../../engine/approval/decisions.ts';
 import type { StampedEvent } from '../../engine/event.ts';
 import { openRun } from '../../engine/run.ts';
+import type { LastLook } from '../../gitops/drift/report-file.ts';
 import { wholeCluster } from '../../k3s/inventory/cluster.ts';
 import { faultIn, type ShownFault } from '../../ui/fault-view.ts';
 import { type ClusterRun, clusterRun } from '../cluster-run.ts';
-import { inputsOf } from '../clusters/inputs.ts';
-import { machineOf } from '../clusters/shared-machines.ts';
 import type { Invocation } from '../command.ts';
 import { type OpenedFleet, openFleet } from '../open-fleet.ts';
-import { version } from '../version.ts';
 import { type FoundItem, keyOf, type Look } from './compare.ts';
-import type { LastLook } from './report-file.ts';
 
 /** A cluster whose inventory and playbook are read, before any connection. */
 export interface ReadCluster {

@@ -1,16 +1,23 @@
 import { join, relative, resolve } from 'node:path';
 import pLimit from 'p-limit';
+import type { ClusterRow } from '../../clusters/cluster-row.ts';
+import type { Member } from '../../clusters/member.ts';
+import { oneWave } from '../../clusters/waves-file.ts';
+import { nameList } from '../../core/wording.ts';
 import { fileNameFor } from '../../engine/run-id.ts';
-import type { ClusterDrift } from '../../ui/cluster-drift.ts';
-import type { ClusterRow } from '../../ui/cluster-row.ts';
+import type { ClusterDrift } from '../../gitops/drift/cluster-drift.ts';
+import {
+  driftFolder,
+  type LastLook,
+  readReport,
+  reportOfOthers,
+  writeReport,
+} from '../../gitops/drift/report-file.ts';
 import { driftLineOfAll } from '../../ui/drift-line.ts';
 import { driftsView } from '../../ui/drift-view.ts';
 import { safeJson } from '../../ui/json.ts';
-import { nameList } from '../../ui/wording.ts';
 import { typedPasswords } from '../access.ts';
-import type { Member } from '../clusters/member.ts';
 import { viewFor } from '../clusters/view-for.ts';
-import { oneWave } from '../clusters/waves-file.ts';
 import { withView } from '../clusters/with-view.ts';
 import { workOn } from '../clusters/work-on.ts';
 import type { Invocation, RunCommand } from '../command.ts';
@@ -18,7 +25,6 @@ import { type ExitCode, exit } from '../exit-codes.ts';
 import { listenForInterrupts } from '../interrupts.ts';
 import { compareLooks } from './compare.ts';
 import { describeCluster, isAbout, lookAt, readCluster } from './look.ts';
-import { driftFolder, type LastLook, readReport, reportOfOthers, writeReport } from './report-file.ts';
 import { driftCode, showDrift } from './show.ts';
 
 /** `fleet drift --all`: one report for all clusters. Those that `--cluster` does not choose keep their part of it. */

@@ -1,4 +1,4 @@
-import type { ClusterDrift } from '../../ui/cluster-drift.ts';
+import type { ClusterDrift } from '../../gitops/drift/cluster-drift.ts';
 import { safeJson } from '../../ui/json.ts';
 import type { Invocation } from '../command.ts';
 import { type ExitCode, exit } from '../exit-codes.ts';

@@ -1,11 +1,11 @@
 import { relative, resolve } from 'node:path';
 import { isFolder } from '../../ansible/inventory/control-machine.ts';
 import { expandHome } from '../../core/local-system.ts';
+import { count, nameList, oneLine } from '../../core/wording.ts';
+import type { Differences } from '../../gitops/since/changed-files.ts';
+import type { GoneInventory } from '../../gitops/since/gone-inventories.ts';
 import { safeJson } from '../../ui/json.ts';
-import { count, nameList, oneLine } from '../../ui/wording.ts';
 import type { Invocation } from '../command.ts';
-import type { Differences } from './changed-files.ts';
-import type { GoneInventory } from './gone-inventories.ts';
 
 /** What `--since` found out about the clusters of a command. */
 export interface Comparison {

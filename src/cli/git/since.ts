@@ -1,20 +1,20 @@
 import { join, relative, resolve } from 'node:path';
 import { stateOf } from '../../ansible/inventory/control-machine.ts';
 import { wavesFileNames } from '../../ansible/inventory/folder-entries.ts';
+import type { Member } from '../../clusters/member.ts';
 import { FleetError } from '../../core/errors.ts';
 import { expandHome } from '../../core/local-system.ts';
+import { ChangedFiles, differencesSince } from '../../gitops/since/changed-files.ts';
+import { type GoneInventory, goneInventories } from '../../gitops/since/gone-inventories.ts';
+import { changedFileOf } from '../../gitops/since/used-files.ts';
 import { clusterOf, clustersOf } from '../../k3s/inventory/cluster.ts';
 import { safeJson } from '../../ui/json.ts';
-import type { Member } from '../clusters/member.ts';
 import { inventoriesIn } from '../clusters/read-members.ts';
 import type { Invocation } from '../command.ts';
 import { Console } from '../console.ts';
 import { defaultInventory, loadInventory } from '../open-fleet.ts';
 import type { Settings } from '../settings.ts';
-import { ChangedFiles, differencesSince } from './changed-files.ts';
 import { type Comparison, foldersOf, noteLimits, tellComparison } from './comparison.ts';
-import { type GoneInventory, goneInventories } from './gone-inventories.ts';
-import { changedFileOf } from './used-files.ts';
 
 /** What `--since` knows before the inventories are read. */
 export interface Since {

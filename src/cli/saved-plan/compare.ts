@@ -1,3 +1,5 @@
+import { groupBy } from '../../core/grouping.ts';
+import { nameList, oneLine, taskTitle } from '../../core/wording.ts';
 import { Approval } from '../../engine/approval/approval.ts';
 import {
   compareDecisions,
@@ -6,11 +8,9 @@ import {
   decisionsOf,
 } from '../../engine/approval/decisions.ts';
 import type { EventOf, StampedEvent } from '../../engine/event.ts';
+import type { PlannedCluster } from '../../gitops/saved-plan/format.ts';
 import { groupDangers } from '../../ui/dangers.ts';
 import { faultIn } from '../../ui/fault-view.ts';
-import { groupBy } from '../../ui/grouping.ts';
-import { nameList, oneLine, taskTitle } from '../../ui/wording.ts';
-import type { PlannedCluster } from './format.ts';
 
 const words = { new: 'new', gone: 'not needed any more', other: 'would do something else' } as const;
 

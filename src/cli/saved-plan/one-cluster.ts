@@ -1,12 +1,12 @@
 import { FleetError } from '../../core/errors.ts';
 import { KeyedDigests, newSalt } from '../../core/keyed-digest.ts';
 import type { StampedEvent } from '../../engine/event.ts';
+import { type PlannedCluster, type SavedPlan, writePlan } from '../../gitops/saved-plan/format.ts';
 import { type ClusterRun, clusterRun, siteVars } from '../cluster-run.ts';
 import type { Invocation } from '../command.ts';
 import { driveApproved, drivePlan } from '../drive.ts';
 import { type ExitCode, exit } from '../exit-codes.ts';
 import { differencesFrom } from './compare.ts';
-import { type PlannedCluster, type SavedPlan, writePlan } from './format.ts';
 import { optionsOf, planCommand } from './options.ts';
 import { digestsOfVariables } from './variable-digests.ts';
 

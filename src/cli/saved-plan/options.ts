@@ -7,11 +7,11 @@ import { Vault } from '../../ansible/inventory/vault.ts';
 import { usageError } from '../../core/errors.ts';
 import { portablePath } from '../../core/local-system.ts';
 import { quote } from '../../core/shell.ts';
+import type { PlanOptions, SavedPlan } from '../../gitops/saved-plan/format.ts';
 import { variableInfo } from '../../k3s/inventory/variables.ts';
 import { type Invocation, OwnFlags } from '../command.ts';
 import { defaultInventory } from '../open-fleet.ts';
 import { settingsFrom } from '../settings.ts';
-import type { PlanOptions, SavedPlan } from './format.ts';
 
 /**
  * The flags that decide what a plan does, by key. How fleet logs in and opens vaults is not saved: it may differ on the machine that

@@ -1,3 +1,4 @@
+import { controlPaths, writtenSetting } from '../../clusters/inputs.ts';
 import type { KeyedDigests } from '../../core/keyed-digest.ts';
 import { secretsIn, withSecretsRevealed } from '../../core/secret.ts';
 import { jsonText } from '../../core/whole-number.ts';
@@ -5,7 +6,6 @@ import { decisionsOf } from '../../engine/approval/decisions.ts';
 import type { StampedEvent } from '../../engine/event.ts';
 import { allVariables } from '../../k3s/inventory/variables.ts';
 import type { ClusterRun } from '../cluster-run.ts';
-import { controlPaths, writtenSetting } from '../clusters/inputs.ts';
 
 /** Variables that decide what is done to a node. Paths of this machine do not: the files that they name are in the plan. */
 const deciding = allVariables()

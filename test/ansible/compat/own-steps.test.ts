@@ -4,8 +4,8 @@ import { describe, expect, test } from 'vitest';
 import { stepsUnderTest } from '../../../src/ansible/kit/step-harness.ts';
 import { stepKit } from '../../../src/ansible/kit/step-kit.ts';
 import { userSteps, withUserSteps } from '../../../src/ansible/playbook/user-steps.ts';
-import { allSteps, stepNamed } from '../../../src/cli/step-library.ts';
 import { asFleetErrors } from '../../../src/core/errors.ts';
+import { allSteps, stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import { emptyFolder, fleet } from '../../cli/run-fleet.ts';
 // @ts-expect-error: a step file is JavaScript, with types in a comment.
 import { steps } from './own-steps/steps/motd.mjs';

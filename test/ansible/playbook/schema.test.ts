@@ -5,7 +5,7 @@ import { describe, expect, it, test } from 'vitest';
 import { parse, type ScalarTag } from 'yaml';
 import { playbookJsonSchema } from '../../../src/ansible/playbook/schema.ts';
 import { withPlaybookSteps } from '../../../src/ansible/playbook/step-library.ts';
-import { allSteps, stepNamed } from '../../../src/cli/step-library.ts';
+import { allSteps, stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import { PLAYBOOK_CASES } from '../compat/playbooks/cases.ts';
 import type { Outcome } from '../compat/playbooks/outcome.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { allSteps, stepNamed } from '../../../src/cli/step-library.ts';
 import type { Fault } from '../../../src/core/errors.ts';
+import { allSteps, stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import { faultsOf, type ProjectFiles } from './project.ts';
 
 const steps = { allSteps, stepNamed };

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { checkArguments, readArguments, readFreeForm } from '../../../src/ansible/steps/read-arguments.ts';
-import { stepNamed } from '../../../src/cli/step-library.ts';
 import { FleetError, FleetErrors } from '../../../src/core/errors.ts';
 import { Secret } from '../../../src/core/secret.ts';
 import type { AnyStep } from '../../../src/engine/step.ts';
+import { stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 
 function step(name: string): AnyStep {
   const found = stepNamed(name);

@@ -5,9 +5,9 @@ import { curlWord } from '../../../src/ansible/steps/download.ts';
 import { matchesVersion } from '../../../src/ansible/steps/package-change.ts';
 import { readArguments } from '../../../src/ansible/steps/read-arguments.ts';
 import { responseOf } from '../../../src/ansible/steps/uri.ts';
-import { stepNamed } from '../../../src/cli/step-library.ts';
 import { Secret } from '../../../src/core/secret.ts';
 import type { Plan } from '../../../src/engine/step.ts';
+import { stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import { hostView } from './here.ts';
 
 function decide(

@@ -11,8 +11,8 @@ import {
 } from '../../../src/ansible/steps/package-scripts.ts';
 import { readArguments } from '../../../src/ansible/steps/read-arguments.ts';
 import { upgradeAllScripts } from '../../../src/ansible/steps/upgrade-all.ts';
-import { stepNamed } from '../../../src/cli/step-library.ts';
 import { lines, type ShellScript, sh } from '../../../src/core/shell.ts';
+import { stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import { hostView, runIn } from './here.ts';
 
 /** No machine of the tests can have dnf5, so command lines are checked by the rules of its argument parser. */

@@ -8,8 +8,8 @@ import { withMount } from '../../../src/ansible/steps/mount.ts';
 import { readArguments } from '../../../src/ansible/steps/read-arguments.ts';
 import { commentedOut } from '../../../src/ansible/steps/swap.ts';
 import { withSetting } from '../../../src/ansible/steps/sysctl.ts';
-import { stepNamed } from '../../../src/cli/step-library.ts';
 import type { Plan } from '../../../src/engine/step.ts';
+import { stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import { hostView } from './here.ts';
 
 function edited(

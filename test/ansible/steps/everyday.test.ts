@@ -4,8 +4,8 @@ import { type FileStat, type FileState, sha256Of } from '../../../src/ansible/fa
 import type { PackageManager, PackageState } from '../../../src/ansible/facts/package.ts';
 import { parseSelinux } from '../../../src/ansible/facts/selinux.ts';
 import { readArguments } from '../../../src/ansible/steps/read-arguments.ts';
-import { stepNamed } from '../../../src/cli/step-library.ts';
 import type { Plan } from '../../../src/engine/step.ts';
+import { stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import { hostView } from './here.ts';
 
 /** Plans of common steps, for given answers of a host. */

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { expandedPath } from '../../../src/ansible/facts/expanded-path.ts';
-import { stepNamed } from '../../../src/cli/step-library.ts';
 import { Secret } from '../../../src/core/secret.ts';
 import { raw, sh } from '../../../src/core/shell.ts';
+import { stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import { hostView, runIn, settle } from './here.ts';
 
 /** The file steps on real files. Expected files and results are those of ansible-core 2.18. */

@@ -16,9 +16,9 @@ import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
-import { stepNamed } from '../../../src/cli/step-library.ts';
 import { Secret } from '../../../src/core/secret.ts';
 import type { AnyStep } from '../../../src/engine/step.ts';
+import { stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import { hostView, performHere, planHere, settle, shells } from './here.ts';
 
 /** Steps on real files in a temporary folder, in every shell. The second run must change nothing. */

@@ -1,10 +1,10 @@
 import { expect } from 'vitest';
 import { readArguments } from '../../../src/ansible/steps/read-arguments.ts';
-import { stepNamed } from '../../../src/cli/step-library.ts';
 import type { ShellScript } from '../../../src/core/shell.ts';
 import type { Action } from '../../../src/engine/action.ts';
 import { scriptOf } from '../../../src/engine/actions/action-script.ts';
 import type { Plan } from '../../../src/engine/step.ts';
+import { stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import type { Answer } from '../../../src/ssh/connection.ts';
 import type { NodeFamily } from '../../fleet/image.ts';
 import { type FakeFleet, startNodes } from '../../fleet/nodes.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { harnessOf } from '../../../src/ansible/kit/step-harness.ts';
-import { stepNamed } from '../../../src/cli/step-library.ts';
+import { stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import { parseObjects, parseObjectsDiff } from '../../../src/k3s/manifests/facts/kubernetes.ts';
 import { objectReady } from '../../../src/k3s/rules/object-readiness.ts';
 

@@ -1,7 +1,6 @@
 import { loadFleet } from '../../../../src/ansible/inventory/load-fleet.ts';
 import { compilePlaybook } from '../../../../src/ansible/playbook/compile.ts';
 import { readArguments } from '../../../../src/ansible/steps/read-arguments.ts';
-import { allSteps, stepNamed } from '../../../../src/cli/step-library.ts';
 import { asFleetErrors } from '../../../../src/core/errors.ts';
 import { Redactor } from '../../../../src/core/secret.ts';
 import { raw } from '../../../../src/core/shell.ts';
@@ -11,6 +10,7 @@ import type { Fleet } from '../../../../src/engine/fleet.ts';
 import { accessTo } from '../../../../src/engine/hosts/access.ts';
 import type { Play } from '../../../../src/engine/play.ts';
 import { openRun, type RunOptions } from '../../../../src/engine/run.ts';
+import { allSteps, stepNamed } from '../../../../src/k3s/all-steps/step-library.ts';
 import type { Report } from '../outcome.ts';
 import { mounted, playbookDirectory, playbookPath } from './paths.ts';
 

@@ -1,0 +1,45 @@
+import { selectHosts } from '../ansible/inventory/host-selection.ts';
+import { type FleetError, usageError } from '../core/errors.ts';
+import { kept } from '../core/once-per.ts';
+import { nameList } from '../core/wording.ts';
+import type { Member } from './member.ts';
+
+/**
+ * The clusters that `--cluster` means in a command over several, in their own order: the one with exactly this name, or else those of a
+ * pattern as for `--limit`, in which names, groups and labels (`site=north`) may stand. An inventory that could not be read may hold
+ * one of them, and is chosen too.
+ * @throws FleetError CLUSTER_UNKNOWN
+ */
+export function chooseClusters(members: readonly Member[], pattern: string): readonly Member[] {
+  const exact = members.find(({ name }) => name === pattern);
+  if (exact !== undefined) return [exact];
+  const groups = groupsOf(members);
+  const hosts = new Map(members.map((member) => [member.name, member]));
+  const unknown = (name: string): FleetError => {
+    const labels = [...groups.keys()].filter((group) => group.includes('='));
+    return usageError({
+      code: 'CLUSTER_UNKNOWN',
+      message: `there is no cluster and no label "${name}"`,
+      fix: `Known clusters: ${nameList([...hosts.keys()])}.${labels.length === 0 ? '' : ` Known labels: ${nameList(labels)}.`}`,
+    });
+  };
+  // A label may have blanks and colons in its value, which separate patterns.
+  const whole = groups.get(pattern)?.hosts;
+  const chosen = new Set(
+    whole ?? selectHosts({ hosts, groups, unknown }, pattern).map((member) => member.name),
+  );
+  return members.filter(({ name, isUnread }) => chosen.has(name) || isUnread === true);
+}
+
+/** The clusters of each label and of each other name. */
+function groupsOf(
+  members: readonly Member[],
+): ReadonlyMap<string, { readonly name: string; readonly hosts: readonly string[] }> {
+  const groups = new Map<string, { readonly name: string; readonly hosts: string[] }>();
+  for (const { name, labels, otherNames } of members) {
+    const own = [...Object.entries(labels).map(([label, value]) => `${label}=${value}`), ...otherNames];
+    for (const group of new Set(own))
+      kept(groups, group, () => ({ name: group, hosts: [] })).hosts.push(name);
+  }
+  return groups;
+}

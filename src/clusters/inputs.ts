@@ -1,0 +1,75 @@
+import { createHash } from 'node:crypto';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { expandHome } from '../core/local-system.ts';
+import { withSecretsRevealed } from '../core/secret.ts';
+import { jsonText } from '../core/whole-number.ts';
+import type { Host } from '../engine/fleet.ts';
+import type { Cluster } from '../k3s/inventory/cluster.ts';
+import { ifReadable } from '../k3s/inventory/variable-fault.ts';
+import { allVariables } from '../k3s/inventory/variables.ts';
+
+/** Variables whose levels add up. */
+const summed = ['node_labels', 'node_taints'];
+/** Variables that name files and folders of this machine. */
+export const controlPaths: readonly string[] = [
+  'extra_manifests',
+  'k3s_install_script',
+  'airgap_dir',
+  'ca_dir',
+];
+
+/**
+ * A hash of all that decides what a command does to a cluster: the values of fleet's variables on each node, the local files that they
+ * name, and the command line. Templates are filled in, because they may read the environment.
+ * @param folder that of the inventory
+ */
+export function inputsOf(cluster: Cluster, folder: string, commandLine: unknown): string {
+  const names = allVariables().map(({ name }) => name);
+  const nodes = cluster.nodes.map((host) => [
+    host.name,
+    cluster.servers.includes(host),
+    ...names.filter((name) => host.vars.has(name)).map((name) => [name, settingOf(host, name, folder)]),
+  ]);
+  return createHash('sha256')
+    .update(jsonText([commandLine, nodes]))
+    .digest('hex');
+}
+
+function settingOf(host: Host, name: string, folder: string): unknown {
+  const plain = withSecretsRevealed(writtenSetting(host, name));
+  if (!controlPaths.includes(name)) return plain;
+  return [plain, [plain].flat().map((path) => stampOf(String(path), folder))];
+}
+
+/** The value of a variable. A template that needs facts of the host counts as it is written. */
+export function writtenSetting({ vars }: Host, name: string): unknown {
+  return ifReadable(() => (summed.includes(name) ? vars.levels(name) : vars.get(name))) ?? vars.raw(name);
+}
+
+/** Larger files, such as images, are known by their size and time. */
+const READ_UP_TO_BYTES = 4 * 1024 * 1024;
+
+/** Identifies a local file or folder that a variable names. `undefined` if there is nothing that may be looked at. */
+function stampOf(path: string, folder: string): string | undefined {
+  const named = expandHome(path);
+  for (const candidate of [resolve(folder, named), resolve(named)]) {
+    try {
+      const isFolder = statSync(candidate).isDirectory();
+      if (!isFolder) return stampOfFile(candidate);
+      const names = readdirSync(candidate).sort();
+      return JSON.stringify(names.map((name) => [name, stampOfFile(join(candidate, name))]));
+    } catch {
+      // The command itself tells what is missing.
+    }
+  }
+  return undefined;
+}
+
+/** By its content, because `git checkout` gives every file a new time. */
+function stampOfFile(path: string): string | undefined {
+  const found = statSync(path, { throwIfNoEntry: false });
+  if (found === undefined || found.isDirectory()) return undefined;
+  if (!found.isFile() || found.size > READ_UP_TO_BYTES) return `${found.size} ${found.mtimeMs}`;
+  return createHash('sha256').update(readFileSync(path)).digest('hex');
+}

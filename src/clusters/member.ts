@@ -1,0 +1,27 @@
+import type { Fault, FleetError, Place } from '../core/errors.ts';
+
+/** A cluster of a command over several. Thousands of them are kept, so it holds nothing of the loaded inventory. */
+export interface Member {
+  /** Unique within the command. */
+  readonly name: string;
+  readonly labels: Readonly<Record<string, string>>;
+  /** Its inventory as the user would name it with `-i`. */
+  readonly inventory: string;
+  /** Its name for `--cluster` within that inventory; absent if it is the only one there. */
+  readonly cluster?: string;
+  /** The name of its context in the kubeconfig if the inventory sets none: the default is the same for all clusters. */
+  readonly context?: string;
+  /** Its `cluster_context` and its groups, by which `--cluster` finds it too. */
+  readonly otherNames: readonly string[];
+  readonly where: Place;
+  /** A hash of its settings, their files and the command line. Absent if the command keeps no record. */
+  readonly inputs?: string;
+  /** With `--since`: a changed file that it may use. */
+  readonly changedFile?: string;
+  /** Why nothing can be done to it. */
+  readonly errors: readonly FleetError[];
+  /** What it has in common with other clusters, if they were compared: machines are errors, addresses and names warnings. */
+  readonly conflicts?: { readonly errors: readonly FleetError[]; readonly warnings: readonly Fault[] };
+  /** The inventory could not be read: which clusters it has, and their labels, is unknown. */
+  readonly isUnread?: true;
+}

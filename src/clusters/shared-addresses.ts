@@ -1,0 +1,135 @@
+import { isIP } from 'node:net';
+import { type Fault, formatPlace, type Place } from '../core/errors.ts';
+import { groupBy } from '../core/grouping.ts';
+import { connectionSettingsOf } from '../engine/hosts/connection-settings.ts';
+import { SettingValues } from '../engine/setting-values.ts';
+import type { Chart } from '../k3s/inventory/charts/chart.ts';
+import {
+  type AddressRange,
+  addressRange,
+  rangesOverlap,
+} from '../k3s/inventory/charts/known/address-range.ts';
+import type { Cluster } from '../k3s/inventory/cluster.ts';
+import { apiEndpointOf } from '../k3s/inventory/settings.ts';
+import { chartsOf } from '../k3s/inventory/techno-tim/merged-charts.ts';
+import { ifReadable } from '../k3s/inventory/variable-fault.ts';
+import { variableInfo } from '../k3s/inventory/variables.ts';
+import { isLoopback } from '../k3s/node/api-address.ts';
+import { routeTo } from './shared-machines.ts';
+
+/** An address or a name that only one cluster can have. */
+export interface Claim {
+  readonly kind: 'node' | 'api_vip' | 'pool' | 'api_endpoint' | 'cluster_context';
+  /** `api_vip 192.0.2.50` */
+  readonly what: string;
+  /** Claims are compared within one scope: private addresses are the same at many sites. */
+  readonly scope: string;
+  /** Absent for a name, which is part of the scope. */
+  readonly range?: AddressRange;
+  readonly where: Place;
+}
+
+export function claimsOf({ nodes, servers }: Cluster, inventory: string): readonly Claim[] {
+  const [first] = nodes;
+  if (first === undefined) return [];
+  const route = routeTo(first);
+  const values = new SettingValues(first);
+  const whereOf = (variable: string, host = first): Place =>
+    host.vars.where(variable) ?? host.where ?? { file: inventory };
+  const ranges = (
+    kind: Claim['kind'],
+    label: string,
+    texts: readonly string[],
+    where: Place,
+  ): readonly Claim[] =>
+    texts.flatMap((text) => {
+      const range = addressRange(kind === 'pool' ? text : text.replace(/\/\d+$/, ''));
+      return range === undefined || isLoopback(text)
+        ? []
+        : [{ kind, what: `${label} ${text}`, scope: route, range, where }];
+    });
+  const ofNodes = nodes.flatMap((host) => {
+    const login = ifReadable(() => connectionSettingsOf(host))?.ansible_host ?? host.name;
+    const own = new Set([login, ...(ifReadable(() => new SettingValues(host).list('node_ip')) ?? [])]);
+    return ranges(
+      'node',
+      `the node ${host.name} at`,
+      [...own].filter((one) => isIP(one) !== 0),
+      whereOf('ansible_host', host),
+    );
+  });
+  const context = ifReadable(() => values.text('cluster_context'));
+  const virtual = ifReadable(() => values.list('api_vip')) ?? [];
+  const { host: endpoint, port = 6443 } = ifReadable(() => apiEndpointOf(values)) ?? {};
+  // Agents whose servers are managed elsewhere share an endpoint on purpose.
+  const hasEndpoint = servers.length > 0 && endpoint !== undefined && !isLoopback(endpoint);
+  const named = (kind: Claim['kind'], text: string, scope: string): Claim => ({
+    kind,
+    what: `${kind} ${text}`,
+    scope: `${kind} ${text} ${scope}`,
+    where: whereOf(kind),
+  });
+  return [
+    ...ofNodes,
+    ...ranges('api_vip', 'api_vip', virtual, whereOf('api_vip')),
+    ...ranges(
+      'pool',
+      "MetalLB's addresses",
+      poolsOf(ifReadable(() => chartsOf(first)) ?? []),
+      whereOf('charts'),
+    ),
+    ...(hasEndpoint && !virtual.includes(endpoint)
+      ? [named('api_endpoint', `${endpoint.toLowerCase()}:${port}`, route)]
+      : []),
+    ...(servers.length === 0 || context === undefined || context === variableInfo('cluster_context')?.default
+      ? []
+      : [named('cluster_context', context, ifReadable(() => values.text('kubeconfig')) ?? '')]),
+  ];
+}
+
+function poolsOf(charts: readonly Chart[]): readonly string[] {
+  return charts
+    .flatMap(({ source, state }) => (source.from === 'objects' && state === 'present' ? source.objects : []))
+    .filter(({ kind }) => kind === 'IPAddressPool')
+    .flatMap(({ spec }) =>
+      [(spec as { readonly addresses?: unknown } | undefined)?.addresses ?? []].flat().map(String),
+    );
+}
+
+/** A warning about two clusters. */
+export interface SharedClaim {
+  readonly clusters: readonly [string, string];
+  readonly warning: Fault;
+}
+
+/** Finds copied inventories in which an address or a name was forgotten. Each claim is reported once, with one other cluster. */
+export function sharedClaims(
+  clusters: readonly { readonly name: string; readonly claims: readonly Claim[] }[],
+): readonly SharedClaim[] {
+  const all = clusters.flatMap(({ name, claims }) => claims.map((claim) => ({ ...claim, cluster: name })));
+  return groupBy(all, ({ scope }) => scope).flatMap((claims) => {
+    // Machines are compared by how they are reached, so two nodes are not compared here.
+    const shared = claims.filter(({ kind }) => kind !== 'node');
+    const indexOf = new Map(shared.map((claim, index) => [claim, index]));
+    return claims.flatMap((claim): readonly SharedClaim[] => {
+      const end = indexOf.get(claim) ?? shared.length;
+      const other = shared.find(
+        (one, index) =>
+          index < end &&
+          one.cluster !== claim.cluster &&
+          (one.range === undefined || claim.range === undefined || rangesOverlap(one.range, claim.range)),
+      );
+      if (other === undefined) return [];
+      const warning: Fault = {
+        code: 'CLUSTERS_OVERLAP',
+        message: `${claim.what} of ${claim.cluster} (${formatPlace(claim.where)}) conflicts with ${other.what} of ${other.cluster} (${formatPlace(other.where)})`,
+        fix:
+          claim.kind === 'cluster_context'
+            ? 'Give each cluster its own name for the kubeconfig.'
+            : 'Change one of them, unless the clusters are in separate networks.',
+        where: claim.where,
+      };
+      return [{ clusters: [other.cluster, claim.cluster], warning }];
+    });
+  });
+}

@@ -1,0 +1,225 @@
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { type TSchema, Type } from '@sinclair/typebox';
+import { isFolder } from '../ansible/inventory/control-machine.ts';
+import { wavesFileNames } from '../ansible/inventory/folder-entries.ts';
+import type { InventoryFiles } from '../ansible/inventory/inventory-files.ts';
+import { readYamlDocument } from '../ansible/jinja/yaml-document.ts';
+import type { YamlNode } from '../ansible/jinja/yaml-node.ts';
+import { shown } from '../ansible/playbook/shown.ts';
+import { type FleetError, FleetErrors, type Place, usageError } from '../core/errors.ts';
+import { expandHome } from '../core/local-system.ts';
+import { nearest } from '../core/nearest.ts';
+import { ownSchemas } from '../core/own-schemas.ts';
+import { readNamedFile } from '../core/readable.ts';
+import { SourceText } from '../core/source-text.ts';
+import { listed } from '../core/words.ts';
+import { parsePause, type RolloutPause } from '../k3s/inventory/rollout-pauses.ts';
+
+/** The order in which a command changes clusters, and when it stops. */
+export interface Waves {
+  readonly atOnce: number;
+  /** A number of failed clusters or a percentage; `undefined` for no limit. */
+  readonly stopAfter: string | undefined;
+  readonly waves: readonly Wave[];
+}
+
+export interface Wave {
+  /** As for `--cluster`; clusters of earlier waves are left out. */
+  readonly clusters: string;
+  readonly where?: Place;
+  /** How many at a time, a number or a percentage of the wave; all without it. */
+  readonly batch?: string;
+  /** After each batch. */
+  readonly pause?: RolloutPause;
+  /** Counts only the failures of this wave. */
+  readonly stopAfter?: string;
+}
+
+const AT_ONCE = 10;
+
+/** Without a file. */
+export const oneWave: Waves = { atOnce: AT_ONCE, stopAfter: undefined, waves: [{ clusters: 'all' }] };
+
+interface Keyword {
+  readonly schema: TSchema;
+  /** The end of the sentence `"NAME" must be …`. */
+  readonly expects: string;
+  /** What is checked here if the parts of the value are checked on their own. */
+  readonly outside?: TSchema;
+}
+
+const amount = (description: string): TSchema =>
+  Type.Union(
+    [
+      Type.Integer({ minimum: 1 }),
+      Type.String({ pattern: '^(?:[1-9]\\d*|(?:100|[1-9]\\d?(?:\\.\\d+)?|0\\.\\d*[1-9])%)$' }),
+    ],
+    { description },
+  );
+const expectsAmount = 'a number from 1 or a percentage such as 5%';
+
+const waveKeywords: Readonly<Record<string, Keyword>> = {
+  clusters: {
+    schema: Type.String({
+      minLength: 1,
+      description:
+        'Which clusters, as for --cluster: a name, a pattern (`shop-*`), a label (`tier=canary`), or `all`. Clusters of earlier waves are left out.',
+    }),
+    expects: 'a name, a pattern, a label such as tier=canary, or all',
+  },
+  batch: {
+    schema: amount(
+      'How many clusters of the wave begin before the next pause: a number or a percentage. Default: all.',
+    ),
+    expects: expectsAmount,
+  },
+  pause: {
+    schema: Type.String({
+      pattern: '^\\s*(?:ask)?\\s*(?:\\d+(?:\\.\\d+)?\\s*[smhd][a-z]*\\s*)*$',
+      minLength: 1,
+      description:
+        'What follows each batch: a time (`30m`, `1h`), `ask` for a question on the terminal, or `ask 10m` for a time where nobody can be asked.',
+    }),
+    expects: 'a time with a unit (30m, 1h), ask, or both (ask 10m)',
+  },
+  stop_after: {
+    schema: amount('The same as for the whole file, but only the failures in this wave count.'),
+    expects: expectsAmount,
+  },
+};
+
+const fileKeywords: Readonly<Record<string, Keyword>> = {
+  at_once: {
+    schema: Type.Union(
+      [Type.Integer({ minimum: 1, maximum: 1000 }), Type.String({ pattern: '^(?:[1-9]\\d{0,2}|1000)$' })],
+      { default: AT_ONCE, description: 'How many clusters are worked on at the same time.' },
+    ),
+    expects: 'a whole number from 1 to 1000',
+  },
+  stop_after: {
+    schema: amount(
+      'After so many failed clusters, a number or a percentage of all, no other cluster begins. Default: 1.',
+    ),
+    expects: expectsAmount,
+  },
+  waves: {
+    schema: Type.Array(dictOf(waveKeywords, 'clusters'), {
+      minItems: 1,
+      description: 'In this order. Default: one wave with all clusters.',
+    }),
+    outside: Type.Array(Type.Unknown(), { minItems: 1 }),
+    expects: 'a list of waves, each with "clusters:"',
+  },
+};
+
+function dictOf(keywords: Readonly<Record<string, Keyword>>, needed?: string): TSchema {
+  const properties = Object.entries(keywords).map(([name, { schema }]) => [
+    name,
+    name === needed ? schema : Type.Optional(schema),
+  ]);
+  return Type.Object(Object.fromEntries(properties) as Record<string, TSchema>, {
+    additionalProperties: false,
+  });
+}
+
+/** The JSON Schema of `waves.yml`, written to `schemas/waves.schema.json`. */
+export function wavesJsonSchema(): object {
+  return {
+    $schema: 'http://json-schema.org/draft-07/schema#',
+    title: 'Waves of fleet',
+    description: 'In which order fleet changes the clusters of a folder, and when it stops.',
+    ...(JSON.parse(JSON.stringify(dictOf(fileKeywords))) as object),
+  };
+}
+
+/** The waves file that a command follows: the named one, or that beside the inventories. */
+export function wavesFileOf(named: string | undefined, inventories: readonly string[]): string | undefined {
+  if (named !== undefined) return named;
+  return inventories
+    .map((path) => expandHome(path))
+    .map((path) => (isFolder(path) ? path : dirname(path)))
+    .flatMap((folder) => wavesFileNames.map((name) => join(folder, name)))
+    .find((path) => existsSync(path));
+}
+
+/**
+ * @param confined with `--no-programs`: refuses a link that leads out of the project
+ * @throws FleetErrors with the places of all errors
+ */
+export async function readWaves(path: string, confined?: InventoryFiles): Promise<Waves> {
+  await confined?.read(path);
+  return parseWaves(await readNamedFile(path), path);
+}
+
+const faultsBy = ownSchemas();
+
+/** @throws FleetErrors */
+export function parseWaves(text: string, file: string): Waves {
+  const { root, errors: unread, warnings } = readYamlDocument(new SourceText(file, text));
+  // The warnings are keys that are written twice, of which only one would count.
+  FleetErrors.throwIfAny([...unread, ...warnings].map((fault) => usageError(fault)));
+  const errors: FleetError[] = [];
+  const read = root === undefined || root.value === null ? {} : valuesIn(root, fileKeywords, errors);
+  const waves = read.waves?.items?.map((node) => waveIn(node, errors));
+  FleetErrors.throwIfAny(errors);
+  return {
+    atOnce: Number(read.at_once?.value ?? AT_ONCE),
+    stopAfter: String(read.stop_after?.value ?? 1),
+    waves: waves ?? oneWave.waves,
+  };
+}
+
+function waveIn(node: YamlNode, errors: FleetError[]): Wave {
+  const before = errors.length;
+  const { clusters, batch, pause, stop_after: stopAfter } = valuesIn(node, waveKeywords, errors);
+  const length = pause && parsePause(String(pause.value));
+  if (pause !== undefined && length === undefined) errors.push(unfit('pause', waveKeywords, pause));
+  if (clusters === undefined && errors.length === before)
+    errors.push(wrong('this wave has no "clusters"', 'Add one, such as "clusters: all".', node));
+  return {
+    clusters: String(clusters?.value),
+    where: (clusters ?? node).place,
+    ...(batch === undefined ? {} : { batch: String(batch.value) }),
+    ...(length === undefined ? {} : { pause: length }),
+    ...(stopAfter === undefined ? {} : { stopAfter: String(stopAfter.value) }),
+  };
+}
+
+/** The valid values of a dict. The others are added to the errors. */
+function valuesIn(
+  node: YamlNode,
+  keywords: Readonly<Record<string, Keyword>>,
+  errors: FleetError[],
+): Readonly<Record<string, YamlNode | undefined>> {
+  const known = `Known are ${listed(Object.keys(keywords))}.`;
+  if (node.entries === undefined) {
+    errors.push(wrong(`a dict must stand here, not ${shown(node.value)}`, known, node));
+    return {};
+  }
+  const values: Record<string, YamlNode> = {};
+  for (const { key, keyNode, node: value } of node.entries) {
+    const keyword = Object.hasOwn(keywords, key) ? keywords[key] : undefined;
+    if (keyword === undefined) {
+      const near = nearest(key, Object.keys(keywords));
+      errors.push(
+        wrong(`"${key}" is unknown here`, near === undefined ? known : `Did you mean "${near}"?`, keyNode),
+      );
+    } else if (faultsBy(keyword.outside ?? keyword.schema, value.value).length > 0)
+      errors.push(unfit(key, keywords, value));
+    else values[key] = value;
+  }
+  return values;
+}
+
+function unfit(name: string, keywords: Readonly<Record<string, Keyword>>, node: YamlNode): FleetError {
+  return wrong(
+    `"${name}" must be ${keywords[name]?.expects}, not ${shown(node.value)}`,
+    String(keywords[name]?.schema.description),
+    node,
+  );
+}
+
+function wrong(message: string, fix: string, node: YamlNode): FleetError {
+  return usageError({ code: 'WAVES_FILE', message, fix, where: node.place });
+}

@@ -1,0 +1,115 @@
+import { access } from 'node:fs/promises';
+import { type Static, Type } from '@sinclair/typebox';
+import { type FleetError, usageError } from '../../core/errors.ts';
+import { newSalt } from '../../core/keyed-digest.ts';
+import { readNamedFile } from '../../core/readable.ts';
+import { nameList } from '../../core/wording.ts';
+import { writeWhole } from '../../engine/actions/save.ts';
+import { schemaFault } from '../../k3s/facts/schema-fault.ts';
+
+/** Where reports are kept without `--report`, below the folder in which fleet is run. */
+export const driftFolder = '.fleet/drift';
+
+/** Counts up when an older fleet could not read the file any more. */
+const format = 1;
+
+const time = Type.String({ pattern: '^\\d{4}-\\d\\d-\\d\\dT\\d\\d:\\d\\d:\\d\\d' });
+
+const knownItem = Type.Object({
+  /** Empty for what concerns the cluster as a whole. */
+  host: Type.String(),
+  play: Type.String(),
+  task: Type.String(),
+  item: Type.Optional(Type.String()),
+  digest: Type.Optional(Type.String()),
+  since: time,
+});
+
+const lastLook = Type.Object({
+  name: Type.String(),
+  /** The version of fleet that looked: another one may describe the same change differently. */
+  fleet: Type.String(),
+  at: time,
+  /** Digests of its token and of its settings. */
+  key: Type.String(),
+  settings: Type.String(),
+  /** A digest for each machine, by which the cluster is known again. */
+  machines: Type.Array(Type.String()),
+  drift: Type.Array(knownItem),
+});
+
+const reportSchema = Type.Object({
+  kind: Type.Literal('drift'),
+  format: Type.Literal(format),
+  /** For `KeyedDigests`. */
+  salt: Type.String({ minLength: 1 }),
+  clusters: Type.Array(lastLook),
+});
+
+export type KnownItem = Static<typeof knownItem>;
+/** What is kept of the last look at a cluster. */
+export type LastLook = Static<typeof lastLook>;
+export type DriftReport = Pick<Static<typeof reportSchema>, 'salt' | 'clusters'>;
+
+/**
+ * The report in a file, or an empty one if there is no file.
+ * @throws FleetError FILE_UNREADABLE, DRIFT_REPORT or DRIFT_REPORT_FORMAT
+ */
+export async function readReport(path: string): Promise<DriftReport> {
+  if (!(await isThere(path))) return { salt: newSalt(), clusters: [] };
+  const found = parsed(path, await readNamedFile(path));
+  if (typeof found !== 'object' || found === null || !('kind' in found) || found.kind !== 'drift')
+    throw noReport(path, 'it was not written by fleet drift');
+  if ('format' in found && typeof found.format === 'number' && found.format > format)
+    throw usageError({
+      code: 'DRIFT_REPORT_FORMAT',
+      message: `the drift report ${path} has format ${found.format}, and this fleet knows only format ${format}`,
+      fix: 'Use the fleet that wrote it or a newer one, or name another file with --report.',
+      where: { file: path },
+    });
+  const fault = schemaFault(reportSchema, found);
+  if (fault !== undefined) throw noReport(path, fault);
+  const { salt, clusters } = found as Static<typeof reportSchema>;
+  return { salt, clusters };
+}
+
+/** Replaces the file as a whole. @throws FleetError FILE_UNWRITABLE */
+export async function writeReport(path: string, { salt, clusters }: DriftReport): Promise<void> {
+  const text = `${JSON.stringify({ kind: 'drift', format, salt, clusters }, null, 1)}\n`;
+  await writeWhole(path, '0600', (file) => file.writeFile(text), { keepsAccess: true });
+}
+
+/** The report belongs to other clusters, whose drift must not be lost. */
+export function reportOfOthers(path: string, { clusters }: DriftReport, instead: string): FleetError {
+  const about = nameList(clusters.map(({ name }) => name));
+  return usageError({
+    code: 'DRIFT_REPORT_OTHER',
+    message: `the drift report ${path} is about ${about}, and not about ${instead}`,
+    fix: 'Name another file with --report, or look at all clusters that it is about: --all. If the cluster has only a new name or new machines, delete the file: then all drift counts as new.',
+    where: { file: path },
+  });
+}
+
+async function isThere(path: string): Promise<boolean> {
+  return access(path).then(
+    () => true,
+    (error: NodeJS.ErrnoException) => error.code !== 'ENOENT',
+  );
+}
+
+function parsed(path: string, text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw noReport(path, text.trim() === '' ? 'it is empty' : 'it is cut off or damaged');
+  }
+}
+
+function noReport(path: string, why: string): FleetError {
+  return usageError({
+    code: 'DRIFT_REPORT',
+    message: `the drift report ${path} cannot be used: ${why}`,
+    fix: 'Put the last good copy in its place, or delete it: then all drift counts as new.',
+    where: { file: path },
+  });
+}

@@ -1,0 +1,153 @@
+import { type Static, Type } from '@sinclair/typebox';
+import { type FleetError, usageError } from '../../core/errors.ts';
+import { version } from '../../core/fleet-version.ts';
+import { readNamedFile } from '../../core/readable.ts';
+import { jsonText } from '../../core/whole-number.ts';
+import { writeWhole } from '../../engine/actions/save.ts';
+import { eventSchemas, type StampedEvent } from '../../engine/event.ts';
+import { schemaFault } from '../../k3s/facts/schema-fault.ts';
+
+/** Raised when an older fleet would misunderstand a file. This fleet must go on reading all earlier formats. */
+const FORMAT = 1;
+
+const names = Type.Array(Type.String());
+
+/** The plan of one cluster. Its decisions and its order of work are in the events. */
+const clusterSchema = Type.Object({
+  name: Type.String(),
+  /** As `--output json` prints them, with digests. */
+  events: Type.Array(Type.Object({ kind: Type.String(), at: Type.String(), sequence: Type.Integer() })),
+  /** A digest that tells whether the token, the key of all digests, is the same. */
+  tokenDigest: Type.String(),
+  /** Digests of the variables that the hosts have; only if some tasks are decided after changes before them. */
+  variableDigests: Type.Optional(Type.Record(Type.String(), Type.String())),
+});
+
+const pauseSchema = Type.Object({ asks: Type.Boolean(), durationMs: Type.Optional(Type.Number()) });
+
+/** The order in which several clusters are changed. */
+const rolloutSchema = Type.Object({
+  atOnce: Type.Integer(),
+  stopAfter: Type.Optional(Type.String()),
+  waves: Type.Integer(),
+  batches: Type.Array(
+    Type.Object({
+      name: Type.String(),
+      wave: Type.Integer(),
+      pause: Type.Optional(pauseSchema),
+      stopAfter: Type.Optional(Type.Number()),
+      clusters: Type.Array(
+        Type.Object({
+          name: Type.String(),
+          labels: Type.Record(Type.String(), Type.String()),
+          inventory: Type.String(),
+          cluster: Type.Optional(Type.String()),
+        }),
+      ),
+    }),
+  ),
+});
+
+const planSchema = Type.Object({
+  format: Type.Literal(FORMAT),
+  /** The version of fleet that saved it. */
+  fleet: Type.String(),
+  /** UTC, in ISO 8601. */
+  at: Type.String(),
+  /** The flags that it was made with, by key. Of `-e` only files and names. */
+  options: Type.Record(Type.String(), Type.Union([Type.String(), Type.Literal(true), names])),
+  /** Of all digests in it. */
+  salt: Type.String(),
+  /** Only with --all. */
+  rollout: Type.Optional(rolloutSchema),
+  clusters: Type.Array(clusterSchema),
+});
+
+export type Rollout = Static<typeof rolloutSchema>;
+export type PlanOptions = Static<typeof planSchema>['options'];
+
+export interface PlannedCluster {
+  readonly tokenDigest: string;
+  readonly events: readonly StampedEvent[];
+  readonly variableDigests?: Readonly<Record<string, string>>;
+}
+
+/** What `fleet plan --out` writes. */
+export interface SavedPlan extends Omit<Static<typeof planSchema>, 'clusters'> {
+  readonly clusters: readonly (PlannedCluster & { readonly name: string })[];
+}
+
+/** @throws FleetError FILE_UNWRITABLE */
+export async function writePlan(
+  path: string,
+  plan: Pick<SavedPlan, 'options' | 'salt' | 'rollout' | 'clusters'>,
+): Promise<void> {
+  const whole: SavedPlan = { format: FORMAT, fleet: version, at: new Date().toISOString(), ...plan };
+  await writeWhole(path, '0600', (file) => file.writeFile(`${jsonText(whole)}\n`));
+}
+
+/** @throws FleetError PLAN_UNREADABLE, PLAN_FORMAT or FILE_UNREADABLE */
+export async function readPlan(path: string): Promise<SavedPlan> {
+  const text = await readNamedFile(
+    path,
+    'Name a file that `fleet plan --out FILE` wrote. Hosts are chosen with --limit.',
+  );
+  const found = parsed(text);
+  if (!isHeader(found)) {
+    const isCut = text.startsWith('{"format":');
+    throw isCut
+      ? damaged(path, 'it ends too early')
+      : usageError({
+          code: 'PLAN_UNREADABLE',
+          message: `${path} is no saved plan`,
+          fix: 'Name a file that `fleet plan --out FILE` wrote. An inventory is named with -i.',
+          where: { file: path },
+        });
+  }
+  if (found.format !== FORMAT)
+    throw usageError({
+      code: 'PLAN_FORMAT',
+      message: `${path} was saved by fleet ${String(found.fleet)} in format ${String(found.format)}, and fleet ${version} reads format ${FORMAT}`,
+      fix: `Use fleet ${String(found.fleet)} for it, or save a new plan with this one.`,
+      where: { file: path },
+    });
+  const fault = schemaFault(planSchema, found) ?? eventFault(found as unknown as SavedPlan);
+  if (fault !== undefined) throw damaged(path, fault);
+  return found as unknown as SavedPlan;
+}
+
+function damaged(path: string, fault: string): FleetError {
+  return usageError({
+    code: 'PLAN_UNREADABLE',
+    message: `the plan ${path} is damaged: ${fault}`,
+    fix: 'Fetch it again, or save a new one with `fleet plan --out FILE`.',
+    where: { file: path },
+  });
+}
+
+function parsed(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+function isHeader(value: unknown): value is { readonly format: unknown; readonly fleet: unknown } {
+  return typeof value === 'object' && value !== null && 'format' in value && 'fleet' in value;
+}
+
+/** By kind. Fields that are unknown here are allowed: a later fleet may add some without another format. */
+const schemas = new Map<string, object>(
+  eventSchemas.map((schema) => [schema.properties.kind.const, { ...schema, additionalProperties: true }]),
+);
+
+function eventFault({ clusters }: SavedPlan): string | undefined {
+  for (const { name, events } of clusters)
+    for (const event of events) {
+      const schema = schemas.get(event.kind);
+      const fault = schema === undefined ? `there is no event ${event.kind}` : schemaFault(schema, event);
+      if (fault !== undefined) return `event ${event.sequence} of ${name}: ${fault}`;
+    }
+  return undefined;
+}

@@ -1,0 +1,28 @@
+import { stepKit } from '../../ansible/kit/step-kit.ts';
+import type { StepLibrary } from '../../ansible/playbook/step-library.ts';
+import { userSteps, withUserSteps } from '../../ansible/playbook/user-steps.ts';
+import { usageError } from '../../core/errors.ts';
+import { nearest } from '../../core/nearest.ts';
+import type { AnyStep } from '../../engine/step.ts';
+import { allSteps, stepNamed } from './step-library.ts';
+
+/**
+ * The steps that fleet has, and those in `steps/*.mjs` of a project's folder: the current one by default.
+ * @throws FleetErrors with file and line for step files that cannot be used
+ */
+export async function stepsHere(folder = process.cwd()): Promise<StepLibrary> {
+  return withUserSteps({ allSteps, stepNamed }, await userSteps(folder, stepKit));
+}
+
+/** A step of the library by its name. @throws FleetError STEP_UNKNOWN */
+export function mustHaveStep({ stepNamed, allSteps }: StepLibrary, name: string): AnyStep {
+  const step = stepNamed(name);
+  if (step !== undefined) return step;
+  const names = allSteps.flatMap((one) => [one.name, ...(one.aliases ?? [])]);
+  const near = nearest(name, names);
+  throw usageError({
+    code: 'STEP_UNKNOWN',
+    message: `there is no step ${JSON.stringify(name)}`,
+    fix: near === undefined ? 'See `fleet doc` for all of them.' : `Did you mean ${near}?`,
+  });
+}

@@ -1,0 +1,63 @@
+import { readFileSync } from 'node:fs';
+import type { Fault } from '../../core/errors.ts';
+import { isSecretName, MASK, secretSpans } from '../../core/secret-places.ts';
+
+/** Errors that quote what cannot be read. All others come later, and quote variables without their secrets. */
+const quoting = /^(?:INI|YAML)_|_YAML$/;
+
+/**
+ * An error in a user's file without what it quotes from the place of a secret. A password with an open quote, a blank or a brace
+ * becomes part of such a message before anything knows that it is a password; its line in the file tells.
+ */
+export function withoutQuotedSecrets(fault: Fault): Fault {
+  const { code, message, where } = fault;
+  if (where?.line === undefined || !quoting.test(code)) return fault;
+  const [before, secret] = secretIn(where.file, where.line);
+  if (before === undefined || secret === undefined) return fault;
+  const isInside = where.column !== undefined && where.column > before.length;
+  let isQuoted = !isInside;
+  const hides = (quoted: string): boolean => {
+    // An alias (`*name`) is quoted as its anchor.
+    const part = quoted.replace(/^[&*]/, '');
+    if (part === '' || !secret.includes(part) || isNameIn(secret, part)) return false;
+    // A host or variable before the secret may have the same name. The first quotation is of the place itself.
+    if (before.includes(part) && isQuoted) return false;
+    isQuoted = true;
+    return true;
+  };
+  const shown = message
+    .replace(`${before}${secret}`.trim(), () => `${before.trimStart()}${MASK}`)
+    .replace(/"((?:[^"\\]|\\.)*)"/g, (quoted, part: string) => (hides(part) ? `"${MASK}"` : quoted))
+    .replace(/(?<=\s)\S+$/, (word) => (!/^[\w-]+$/.test(word) && hides(word) ? MASK : word));
+  return { ...fault, message: shown };
+}
+
+/** Whether a word is the name of another value on the same line. */
+function isNameIn(line: string, word: string): boolean {
+  return (
+    /^[\w.-]+$/.test(word) && new RegExp(`(?<![\\w.-])${word.replaceAll('.', '\\.')}["']?\\s*[:=]`).test(line)
+  );
+}
+
+/** A line of a file, split where its first secret begins. Behind it nothing is sure. */
+function secretIn(file: string, line: number): readonly [before: string, secret: string] | readonly [] {
+  let text: string;
+  try {
+    text = readFileSync(file, 'utf8');
+  } catch {
+    return [];
+  }
+  const lines = text.split('\n');
+  const start = lines.slice(0, line - 1).reduce((sum, one) => sum + one.length + 1, 0);
+  const row = lines[line - 1] ?? '';
+  const span = secretSpans(text).find(([from, to]) => to > start && from < start + row.length);
+  // `ansible_password hunter2`, without the "=".
+  const named = Array.from(row.matchAll(/([\w.-]+)[ \t]+(?=\S)/g)).find(([, name = '']) =>
+    isSecretName(name),
+  );
+  if (span === undefined && named === undefined) return [];
+  const at =
+    span === undefined ? (named?.index ?? 0) + (named?.[0].length ?? 0) : Math.max(0, span[0] - start);
+  const secret = row.slice(at).trim();
+  return secret === '' ? [] : [row.slice(0, at), secret];
+}

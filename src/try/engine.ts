@@ -1,0 +1,102 @@
+import { FleetError } from '../core/errors.ts';
+import type { K3sArch } from '../k3s/rules/version.ts';
+import { docker, isElsewhere, podmanUnsupported, unsupported, useDocker } from './docker.ts';
+
+/** Docker on this machine. */
+export interface DockerEngine {
+  /** The processor of its containers, as Go names it. */
+  readonly arch: string;
+  readonly os: string;
+  readonly version: string;
+  /** Docker's own client talks to Podman's socket. */
+  readonly isPodman: boolean;
+}
+
+/** The parts of `docker version --format '{{json .}}'` that matter here. */
+interface VersionOutput {
+  /** Only Podman's client has `OsArch`. */
+  readonly Client?: { readonly OsArch?: string };
+  readonly Server?: {
+    readonly Arch?: string;
+    readonly Os?: string;
+    readonly Version?: string;
+    readonly Components?: readonly { readonly Name?: string }[] | null;
+  } | null;
+}
+
+const k3sArchitectures: readonly K3sArch[] = ['amd64', 'arm64', 'arm'];
+
+/** Checks that the program `docker` leads to an engine on this machine. @throws FleetError NO_DOCKER, DOCKER_UNSUPPORTED */
+export async function findDocker(): Promise<DockerEngine> {
+  const [version, context] = await Promise.all([
+    docker(['version', '--format', '{{json .}}']),
+    // Older clients, and Podman's, have no contexts.
+    docker(['context', 'inspect', '--format', '{{.Endpoints.docker.Host}}']).catch(() => ''),
+  ]);
+  const engine = parseEngine(version);
+  const endpoint = process.env.DOCKER_HOST || context;
+  if (!isElsewhere(endpoint)) return engine;
+  throw new FleetError({
+    code: 'NO_DOCKER',
+    message: `Docker runs on another machine, ${endpoint}, whose containers cannot be reached from here`,
+    fix: 'Run fleet try there, or choose Docker on this machine: docker context use default, with DOCKER_HOST not set.',
+    blame: 'usage',
+  });
+}
+
+/** @param output of `docker version`, in JSON @throws FleetError DOCKER_UNSUPPORTED if the client is not Docker's */
+export function parseEngine(output: string): DockerEngine {
+  const { Client, Server } = parseVersion(output);
+  if (Client?.OsArch !== undefined) throw podmanUnsupported();
+  const { Arch: arch, Os: os, Version: version, Components: components } = Server ?? {};
+  if (arch === undefined || os === undefined || version === undefined)
+    throw unsupported('this program docker, whose `docker version` names no Docker Engine', useDocker);
+  const isPodman = components?.some(({ Name }) => /podman/i.test(Name ?? '')) === true;
+  return { arch, os, version, isPodman };
+}
+
+function parseVersion(output: string): VersionOutput {
+  try {
+    return JSON.parse(output) ?? {};
+  } catch {
+    return {};
+  }
+}
+
+/** Checks that a new cluster can run on an engine. @throws FleetError DOCKER_UNSUPPORTED */
+export async function checkEngine(engine: DockerEngine): Promise<void> {
+  const options = await docker(['info', '--format', '{{json .SecurityOptions}}']);
+  const error = whyUnsupported(engine, options);
+  if (error !== undefined) throw error;
+}
+
+/** @param securityOptions of `docker info`: `["name=seccomp,profile=builtin","name=rootless"]` */
+export function whyUnsupported(engine: DockerEngine, securityOptions: string): FleetError | undefined {
+  if (engine.isPodman) return podmanUnsupported();
+  if (engine.os !== 'linux')
+    return unsupported(`${engine.os} containers`, 'Switch Docker Desktop to Linux containers.');
+  if (!k3sArchitectures.some((arch) => arch === engine.arch))
+    return unsupported(
+      `Docker on ${engine.arch}: k3s is released for ${k3sArchitectures.join(', ')}`,
+      'Run fleet try on a machine with one of these processors.',
+    );
+  // --cgroupns came with 20.10, which followed 19.03.
+  if (/^(?:1\.|1[789]\.)/.test(engine.version))
+    return unsupported(`Docker ${engine.version}`, 'Upgrade Docker to 20.10 or newer.');
+  if (/\bname=rootless\b/.test(securityOptions))
+    return unsupported(
+      'rootless Docker: its containers cannot load kernel modules, and by default lack the cpuset controller that k3s needs',
+      "Use the system's Docker daemon: docker context use default, with DOCKER_HOST not set.",
+    );
+  if (/\bname=userns\b/.test(securityOptions))
+    return unsupported(
+      'Docker with userns-remap, which allows no privileged containers',
+      'Remove userns-remap from /etc/docker/daemon.json and restart Docker, or run fleet try in a virtual machine.',
+    );
+  return undefined;
+}
+
+/** The release of k3s that runs in an engine's containers. */
+export function k3sArchOf({ arch }: DockerEngine): K3sArch {
+  return k3sArchitectures.find((one) => one === arch) ?? 'amd64';
+}

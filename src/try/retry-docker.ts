@@ -1,0 +1,46 @@
+import { setTimeout as after } from 'node:timers/promises';
+import { raisedByFactor, scaled } from '../core/timeout-factor.ts';
+
+/** Temporary errors of Docker, from the sources of moby and runc. */
+const passing: readonly RegExp[] = [
+  // runc on cgroup v1, while new processes keep appearing in the container.
+  /unable to freeze/,
+  // Docker receives a second event for each pause and unpause after it has answered, and trusts it even if it is outdated.
+  /is already paused|is not paused|is paused, unpause/,
+  // The container reboots, before or while the command is started.
+  /is restarting, wait until|cannot exec in a|error executing setns process|read init-p/,
+  // SIGKILL was sent, and 12 s were not enough for the container to end and for Docker to hear of it.
+  /did not receive an exit event/,
+  // Another process removes the same container, or those that were on the network.
+  /removal of container .* is already in progress|has active endpoints/,
+  // Another process has taken the subnet.
+  /Pool overlaps with other one/,
+];
+
+/**
+ * Repeats a request to Docker while it fails with a temporary error. The request must be safe to repeat, because a failed try may have
+ * done part of it.
+ * @param what completes "Docker could not …"
+ * @throws the error of Docker, at once if it is not a temporary one
+ */
+export async function retryDocker<Result>(
+  what: string,
+  ask: () => Promise<Result>,
+  deadlineMs = 180_000,
+): Promise<Result> {
+  const end = Date.now() + scaled(deadlineMs);
+  for (;;) {
+    try {
+      return await ask();
+    } catch (error) {
+      const answer = error instanceof Error ? error.message.trim() : String(error);
+      if (!passing.some((each) => each.test(answer))) throw error;
+      if (Date.now() >= end)
+        throw new Error(
+          `Docker could not ${what} within ${scaled(deadlineMs) / 1000} s ${raisedByFactor}; its last answer: ${answer}`,
+          { cause: error },
+        );
+    }
+    await after(200);
+  }
+}

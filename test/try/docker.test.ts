@@ -1,0 +1,53 @@
+import { describe, expect, it } from 'vitest';
+import { isElsewhere, whyUnusable } from '../../src/try/docker.ts';
+
+describe('what Docker answers', () => {
+  it.each([
+    [undefined, 'there is no program docker here'],
+    [
+      'Cannot connect to the Docker daemon at unix:///var/run/docker.sock. Is the docker daemon running?',
+      'Docker does not run',
+    ],
+    [
+      'error during connect: Get "http://%2F%2F.%2Fpipe%2FdockerDesktopLinuxEngine/v1.51/version": open //./pipe/dockerDesktopLinuxEngine: The system cannot find the file specified.',
+      'Docker does not run',
+    ],
+    [
+      'permission denied while trying to connect to the Docker daemon socket at unix:///var/run/docker.sock: dial unix /var/run/docker.sock: connect: permission denied',
+      'this user may not use Docker',
+    ],
+    [
+      'failed to connect to the docker API at unix:///var/run/docker.sock; check if the path is correct and if the daemon is running: dial unix /var/run/docker.sock: connect: no such file or directory',
+      'Docker does not run',
+    ],
+    [
+      'failed to connect to the docker API at npipe:////./pipe/dockerDesktopLinuxEngine',
+      'Docker does not run',
+    ],
+    [
+      'permission denied while trying to connect to the docker API at npipe:////./pipe/dockerDesktopLinuxEngine',
+      'this user may not use Docker',
+    ],
+  ])('%s', (said, message) => {
+    expect(whyUnusable(said)).toMatchObject({ code: 'NO_DOCKER', message: expect.stringContaining(message) });
+  });
+
+  it.each([
+    'docker: Error response from daemon: failed to create task: write /proc/self/oom_score_adj: permission denied: unknown.',
+    'Error response from daemon: No such container: fleet-try-server-1',
+  ])('is an error of one command: %s', (said) => {
+    expect(whyUnusable(said)).toBeUndefined();
+  });
+});
+
+it.each([
+  ['', false],
+  ['unix:///var/run/docker.sock', false],
+  ['npipe:////./pipe/docker_engine', false],
+  ['tcp://127.0.0.1:2375', false],
+  ['tcp://localhost:2375', false],
+  ['tcp://10.0.0.5:2376', true],
+  ['ssh://me@build.example.org', true],
+])('Docker at %j runs on another machine: %s', (endpoint, elsewhere) => {
+  expect(isElsewhere(endpoint)).toBe(elsewhere);
+});
