@@ -2,14 +2,16 @@
  * Views over 10,000 clusters that draw to nowhere: their time, and the memory that they keep for clusters that have ended. Each cluster
  * has the events of a short run on three hosts, ten are in work at a time, and one in fifty fails.
  */
+
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import type { ClusterRow, ClustersView } from '../src/clusters/cluster-row.ts';
+import type { ClusterRow } from '../src/clusters/cluster-row.ts';
 import { ClustersJson } from '../src/ui/clusters-json.ts';
 import { ClustersLines } from '../src/ui/clusters-lines.ts';
 import { clustersPage } from '../src/ui/clusters-page.ts';
 import { clustersTable } from '../src/ui/clusters-table.ts';
 import { ClustersTerminal } from '../src/ui/clusters-terminal.ts';
+import type { ClustersView } from '../src/ui/clusters-view.ts';
 import { createPalette } from '../src/ui/color.ts';
 import { recordedRun } from '../test/ui/recorded-run.ts';
 import { digits, table } from './figures.ts';

@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Console } from '../cli/console.ts';
 import { FleetError } from '../core/errors.ts';
 import { packageRoot } from '../core/package-root.ts';
 import { slowHostAdvice } from '../core/timeout-factor.ts';
@@ -10,14 +9,14 @@ import { docker } from './docker.ts';
 const longestBuildMs = 15 * 60_000;
 
 /** The image of machines, built if this Docker does not have it. Its tag is a digest of its inputs. */
-export async function machineImage(console: Console): Promise<string> {
+export async function machineImage(note: (text: string) => void): Promise<string> {
   const folder = join(packageRoot(), 'try');
   const hash = createHash('sha256');
   for (const name of (await readdir(folder)).sort())
     hash.update(`${name}\0`).update(await readFile(join(folder, name)));
   const tag = `fleet-try-machine:${hash.digest('hex').slice(0, 16)}`;
   if ((await docker(['images', '--quiet', tag])) !== '') return tag;
-  console.note('Building the image of a machine from debian:12-slim, once: about a minute');
+  note('Building the image of a machine from debian:12-slim, once: about a minute');
   try {
     await docker(['build', '--tag', tag, folder], { timeoutMs: longestBuildMs });
   } catch (cause) {

@@ -1,14 +1,12 @@
 import { join, resolve } from 'node:path';
-import { pullBundle } from '../airgap/pull.ts';
+import { type PullListener, pullBundle } from '../airgap/pull.ts';
 import { needsChannels, parseChannels, wantedReleases } from '../airgap/releases.ts';
-import type { Console } from '../cli/console.ts';
 import { cacheFolder } from '../core/cache-folder.ts';
 import { usageError } from '../core/errors.ts';
 import { Web } from '../engine/http/web.ts';
 import { bundleOf } from '../k3s/facts/airgap-inspection.ts';
 import { variableInfo } from '../k3s/inventory/variables.ts';
 import type { K3sArch } from '../k3s/rules/version.ts';
-import { PullBoard } from '../ui/pull-board.ts';
 
 /** A release of k3s in a folder for `airgap_dir`. */
 export interface Release {
@@ -32,8 +30,7 @@ export async function releaseFrom(folder: string, version: string | undefined): 
 export async function cachedRelease(
   wanted: string,
   arch: K3sArch,
-  console: Console,
-  isSilent: boolean,
+  listener: Required<PullListener>,
 ): Promise<Release> {
   const folder = join(cacheFolder(), 'k3s');
   const before = await bundleOf(folder);
@@ -44,7 +41,7 @@ export async function cachedRelease(
   const url = (variable: string): string => String(variableInfo(variable)?.default);
   const options = {
     fix: 'Check the network and HTTPS_PROXY, then run the same command again: it continues where it stopped. Or fetch k3s elsewhere with fleet airgap pull, and name its folder with --from.',
-    onRetry: (text: string) => console.note(text),
+    onRetry: listener.onNote,
   };
   const channelsUrl = url('channels_url');
   const channels = needsChannels([wanted], false)
@@ -53,23 +50,20 @@ export async function cachedRelease(
   const versions = wantedReleases([wanted], channels, false);
   const version = versions[0]?.text ?? wanted;
   if (has(version)) return { folder, version };
-  console.note(`Fetching k3s ${version}, once`);
-  const board = new PullBoard(console, isSilent);
-  try {
-    await pullBundle(
-      {
-        folder,
-        versions,
-        architectures: [arch],
-        artifactUrl: url('artifact_url'),
-        installScript: url('k3s_install_url'),
-        atOnce: 4,
-      },
-      options,
-      { onProgress: (progress) => board.show(progress), onNote: (text) => console.note(text) },
-    );
-  } finally {
-    board.end();
-  }
+  listener.onNote(`Fetching k3s ${version}, once`);
+
+  await pullBundle(
+    {
+      folder,
+      versions,
+      architectures: [arch],
+      artifactUrl: url('artifact_url'),
+      installScript: url('k3s_install_url'),
+      atOnce: 4,
+    },
+    options,
+    listener,
+  );
+
   return { folder, version };
 }

@@ -1,8 +1,9 @@
 import { visible } from '../core/terminal-text.ts';
 import { oneLine } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
+import { faultIn, type ShownFault } from '../engine/event-error.ts';
 import type { Palette } from './color.ts';
-import { faultIn, faultsView, faultView, type ShownFault } from './fault-view.ts';
+import { faultsView, faultView } from './fault-view.ts';
 import type { Renderer, Sink } from './renderer.ts';
 
 export interface AdhocOptions {

@@ -1,7 +1,8 @@
-import type { ClusterRow, ClustersView } from '../clusters/cluster-row.ts';
+import type { ClusterRow } from '../clusters/cluster-row.ts';
 import type { ClustersEvent } from '../engine/clusters-event.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import { ClustersTally } from './clusters-tally.ts';
+import type { ClustersView } from './clusters-view.ts';
 import { safeJson } from './json.ts';
 import type { Sink } from './renderer.ts';
 

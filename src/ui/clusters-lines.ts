@@ -1,8 +1,9 @@
-import type { ClusterRow, ClustersView } from '../clusters/cluster-row.ts';
+import type { ClusterRow } from '../clusters/cluster-row.ts';
 import { count, oneLine } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import { ClustersTally } from './clusters-tally.ts';
 import { type ClustersOptions, clusterEndView, clustersRecap, pauseLine } from './clusters-text.ts';
+import type { ClustersView } from './clusters-view.ts';
 import { ClusterWork } from './clusters-work.ts';
 import { dangersBegun, dangersView } from './dangers.ts';
 import type { Sink } from './renderer.ts';

@@ -1,6 +1,6 @@
 import type { ClusterRow, ClusterState } from '../clusters/cluster-row.ts';
 import { kept } from '../core/once-per.ts';
-import type { ShownFault } from './fault-view.ts';
+import type { ShownFault } from '../engine/event-error.ts';
 
 /**
  * What a command over several clusters came to, as its exit code tells it: `stopped` by the rule for stopping or at a pause,

@@ -1,8 +1,9 @@
-import type { ClusterRow, ClustersView } from '../clusters/cluster-row.ts';
+import type { ClusterRow } from '../clusters/cluster-row.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import { ClustersBoard } from './clusters-board.ts';
 import { ClustersTally } from './clusters-tally.ts';
 import { type ClustersOptions, clusterEndView, clustersRecap } from './clusters-text.ts';
+import type { ClustersView } from './clusters-view.ts';
 import { LiveList } from './live-list.ts';
 import { Questions } from './questions.ts';
 

@@ -1,10 +1,12 @@
 import type { ClusterRow } from '../clusters/cluster-row.ts';
 import { formatDuration } from '../core/duration-text.ts';
 import { count, indent, nameList, oneLine } from '../core/wording.ts';
+import type { HostDanger } from '../engine/approval/danger-groups.ts';
+import type { ShownFault } from '../engine/event-error.ts';
 import type { ClustersTally } from './clusters-tally.ts';
 import type { Palette } from './color.ts';
-import { dangersView, type HostDanger } from './dangers.ts';
-import { faultsView, faultView, type ShownFault } from './fault-view.ts';
+import { dangersView } from './dangers.ts';
+import { faultsView, faultView } from './fault-view.ts';
 
 /** What every view over several clusters is told at its start. */
 export interface ClustersOptions {

@@ -1,9 +1,10 @@
 import { formatDeadline } from '../core/duration-text.ts';
 import { kept } from '../core/once-per.ts';
 import { count, oneLine, taskTitle } from '../core/wording.ts';
+import type { HostDanger } from '../engine/approval/danger-groups.ts';
 import type { StampedEvent } from '../engine/event.ts';
-import { dangersBegun, type HostDanger } from './dangers.ts';
-import { faultIn, type ShownFault } from './fault-view.ts';
+import { faultIn, type ShownFault } from '../engine/event-error.ts';
+import { dangersBegun } from './dangers.ts';
 import { progressText } from './play-board.ts';
 import { dispatch, type EventHandlers, type StampedEventOf, untoldProgress } from './renderer.ts';
 

@@ -1,20 +1,9 @@
-import { type Fault, formatPlace, type Place } from '../core/errors.ts';
+import { formatPlace, type Place } from '../core/errors.ts';
 import { groupBy } from '../core/grouping.ts';
 import { visible } from '../core/terminal-text.ts';
 import { indent, nameList, oneLine } from '../core/wording.ts';
-import type { StampedEvent } from '../engine/event.ts';
+import type { ShownFault } from '../engine/event-error.ts';
 import type { Palette } from './color.ts';
-
-/** The fields of a fault that are shown, which are also those in events. */
-export type ShownFault = Omit<Fault, 'blame'>;
-
-/** The error that an event reports, if it counts as a failure of the run: one that is rescued does not. */
-export function faultIn(event: StampedEvent): ShownFault | undefined {
-  if (event.kind === 'run-failed') return event.error;
-  if (event.kind === 'host-failed') return { host: event.host, ...event.error };
-  if (event.kind !== 'task-finished' || event.status !== 'failed' || event.rescued === true) return undefined;
-  return event.error && { ...event.error, host: event.host, step: event.task };
-}
 
 /** One error with its place and its fix. */
 export function faultView(fault: ShownFault, palette: Palette, mark = 'error'): string {

@@ -5,9 +5,10 @@ import { kept } from '../core/once-per.ts';
 import { visible } from '../core/terminal-text.ts';
 import { count, nameList, taskTitle } from '../core/wording.ts';
 import type { StampedEvent, TaskStatus } from '../engine/event.ts';
+import { faultIn } from '../engine/event-error.ts';
 import { createPalette } from './color.ts';
 import { diffView } from './diff-view.ts';
-import { faultIn, sortFaults } from './fault-view.ts';
+import { sortFaults } from './fault-view.ts';
 import { htmlStyle } from './html-style.ts';
 import type { StampedEventOf } from './renderer.ts';
 

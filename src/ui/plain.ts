@@ -1,11 +1,13 @@
 import { formatDeadline, formatDuration } from '../core/duration-text.ts';
 import { visible } from '../core/terminal-text.ts';
 import { count, formatBytes, indent, nameList, oneLine, taskTitle } from '../core/wording.ts';
+import type { HostDanger } from '../engine/approval/danger-groups.ts';
 import type { StampedEvent } from '../engine/event.ts';
+import type { ShownFault } from '../engine/event-error.ts';
 import type { Palette } from './color.ts';
-import { dangersBegun, dangersView, type HostDanger } from './dangers.ts';
+import { dangersBegun, dangersView } from './dangers.ts';
 import { diffView } from './diff-view.ts';
-import { faultView, type ShownFault } from './fault-view.ts';
+import { faultView } from './fault-view.ts';
 import { recapView } from './recap.ts';
 import { dispatch, type EventHandlers, type Renderer, type Sink, type StampedEventOf } from './renderer.ts';
 import { pausedLine, wavesView } from './waves-view.ts';

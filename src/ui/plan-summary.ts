@@ -2,10 +2,11 @@ import { groupBy } from '../core/grouping.ts';
 import { allHosts, hostsInWords } from '../core/host-names.ts';
 import { capitalized, nameList, oneLine } from '../core/wording.ts';
 import { listed } from '../core/words.ts';
+import { groupDangers, type HostDanger, type ShownDanger } from '../engine/approval/danger-groups.ts';
 import type { StampedEvent } from '../engine/event.ts';
-import { dangersOfWave, groupDangers, type HostDanger, type ShownDanger } from './dangers.ts';
-import { faultIn, type ShownFault } from './fault-view.ts';
-import { countPlan, type PlanCounts } from './plan-view.ts';
+import { faultIn, type ShownFault } from '../engine/event-error.ts';
+import { countPlan, type PlanCounts } from '../engine/plan-counts.ts';
+import { dangersOfWave } from './dangers.ts';
 import type { StampedEventOf } from './renderer.ts';
 
 /** A plan in few sentences, for a person who must say yes. Text and Markdown are drawn from it. All texts are plain, on one line. */

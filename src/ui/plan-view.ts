@@ -1,60 +1,15 @@
 import { groupBy } from '../core/grouping.ts';
 import { count, indent, nameList, oneLine, taskTitle } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
+import type { ShownFault } from '../engine/event-error.ts';
+import type { PlanCounts } from '../engine/plan-counts.ts';
 import type { Palette } from './color.ts';
 import { type DiffMark, diffMark, diffView } from './diff-view.ts';
-import { faultView, type ShownFault } from './fault-view.ts';
+import { faultView } from './fault-view.ts';
 import type { StampedEventOf } from './renderer.ts';
 import { wavesView } from './waves-view.ts';
 
 type TaskEnd = StampedEventOf<'task-finished'>;
-
-export interface PlanCounts {
-  readonly toChange: number;
-  readonly hostsToChange: number;
-  /** Tasks that are decided only after the changes before them, on this host or another one. */
-  readonly undecided: number;
-  readonly unchanged: number;
-  readonly failed: number;
-}
-
-/** How many changes a plan is sure of, by host. */
-export function changesByHost(events: readonly StampedEvent[]): ReadonlyMap<string, number> {
-  const counts = new Map<string, number>();
-  for (const event of events)
-    if (isDecidedChange(event)) counts.set(event.host, (counts.get(event.host) ?? 0) + 1);
-  return counts;
-}
-
-function isChange(event: StampedEvent): event is TaskEnd {
-  return event.kind === 'task-finished' && (event.status === 'would-change' || event.status === 'changed');
-}
-
-function isDecidedChange(event: StampedEvent): event is TaskEnd {
-  return isChange(event) && event.knownAfterApply !== true;
-}
-
-/** Counts the changes, unchanged tasks and failures of a plan. */
-export function countPlan(events: readonly StampedEvent[]): PlanCounts {
-  const ends = events.filter((event) => event.kind === 'task-finished');
-  const changes = ends.filter(isChange);
-  const decided = changes.filter(isDecidedChange);
-  return {
-    toChange: decided.length,
-    hostsToChange: new Set(decided.map(({ host }) => host)).size,
-    undecided: changes.length - decided.length,
-    unchanged: ends.filter(({ status }) => status === 'unchanged').length,
-    failed: new Set(
-      events.flatMap((event) =>
-        event.kind === 'host-failed'
-          ? event.host
-          : event.kind === 'run-failed'
-            ? (event.error.host ?? '')
-            : [],
-      ),
-    ).size,
-  };
-}
 
 /** The errors that `detailViews` does not show, because they belong to no task. */
 export function faultsBesideDetails(events: readonly StampedEvent[]): readonly ShownFault[] {

@@ -1,7 +1,7 @@
 import type { PullProgress } from '../airgap/pull-place.ts';
-import type { Console } from '../cli/console.ts';
 import { formatDuration } from '../core/duration-text.ts';
 import { formatBytes } from '../core/wording.ts';
+import type { Sink } from './renderer.ts';
 
 const redrawnEveryMs = 200;
 
@@ -16,7 +16,10 @@ export class PullBoard {
   #isDrawn = false;
 
   constructor(
-    private readonly console: Console,
+    private readonly console: {
+      readonly err: Sink & { readonly isTTY?: boolean; readonly columns?: number };
+      note(text: string): void;
+    },
     private readonly isSilent: boolean,
   ) {
     this.#isWatched = console.err.isTTY === true && process.env.TERM !== 'dumb' && !process.env.CI;

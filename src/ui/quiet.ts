@@ -1,6 +1,7 @@
 import type { StampedEvent } from '../engine/event.ts';
+import { faultIn, type ShownFault } from '../engine/event-error.ts';
 import type { Palette } from './color.ts';
-import { faultIn, faultsView, type ShownFault } from './fault-view.ts';
+import { faultsView } from './fault-view.ts';
 import type { Renderer, Sink } from './renderer.ts';
 
 /** Prints only the errors, when the run has ended. */

@@ -1,9 +1,11 @@
 import { formatDuration } from '../core/duration-text.ts';
 import { groupBy } from '../core/grouping.ts';
 import { count, nameList, oneLine } from '../core/wording.ts';
+import type { HostDanger } from '../engine/approval/danger-groups.ts';
+import type { ShownFault } from '../engine/event-error.ts';
 import type { Palette } from './color.ts';
-import { dangersView, type HostDanger } from './dangers.ts';
-import { faultsView, type ShownFault } from './fault-view.ts';
+import { dangersView } from './dangers.ts';
+import { faultsView } from './fault-view.ts';
 import type { StampedEventOf } from './renderer.ts';
 
 type Finished = StampedEventOf<'run-finished'>;

@@ -1,9 +1,11 @@
 import { visible } from '../core/terminal-text.ts';
 import { indent, oneLine, taskTitle } from '../core/wording.ts';
+import type { HostDanger } from '../engine/approval/danger-groups.ts';
 import type { StampedEvent } from '../engine/event.ts';
+import { faultIn, type ShownFault } from '../engine/event-error.ts';
 import type { Palette } from './color.ts';
-import { dangersBegun, dangersView, type HostDanger } from './dangers.ts';
-import { faultIn, faultView, type ShownFault } from './fault-view.ts';
+import { dangersBegun, dangersView } from './dangers.ts';
+import { faultView } from './fault-view.ts';
 import { LiveList } from './live-list.ts';
 import { LookBoard } from './look-board.ts';
 import { PlayBoard } from './play-board.ts';

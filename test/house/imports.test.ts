@@ -2,11 +2,16 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
-/** From the top down; a room may import itself and what stands below it. `docs/architecture.md` says what each is for. */
-const rooms = [
+/** From the top down; a folder may import itself and the folders below it. `docs/architecture.md` says what each is for. */
+const folders = [
   'cli',
   'ui',
+  'try',
+  'gitops',
+  'clusters',
   'airgap',
+  'k3s/load',
+  'k3s/all-steps',
   'k3s/status',
   'k3s/removal',
   'k3s/rotation',
@@ -20,6 +25,7 @@ const rooms = [
   'k3s/manifests',
   'k3s/charts',
   'k3s/host',
+  'k3s/operation',
   'k3s/node',
   'k3s/planner',
   'k3s/facts',
@@ -36,7 +42,7 @@ const rooms = [
   'core',
 ];
 /** Folders of tests that need the whole of fleet, or that check the project itself. */
-const ofAllRooms = ['ansible/compat', 'ansible/oracle', 'fleet', 'house', 'up'];
+const crossCutting = ['ansible/compat', 'ansible/oracle', 'fleet', 'house', 'up'];
 const source = resolve(import.meta.dirname, '../../src');
 
 const files = readdirSync(source, { recursive: true, encoding: 'utf8' }).filter((name) =>
@@ -51,30 +57,30 @@ function importsOf(file: string): string[] {
     .filter((target) => target !== '../package.json');
 }
 
-function roomOf(file: string): string {
-  return rooms.find((room) => file.startsWith(`${room}/`)) ?? `no room: ${file}`;
+function folderOf(file: string): string {
+  return folders.find((folder) => file.startsWith(`${folder}/`)) ?? `no folder: ${file}`;
 }
 
-describe('the rooms under src/', () => {
+describe('the folders under src/', () => {
   it('are the ones that the architecture names', () => {
-    expect([...new Set(files.map(roomOf))].sort()).toEqual([...rooms].sort());
+    expect([...new Set(files.map(folderOf))].sort()).toEqual([...folders].sort());
   });
 
   it('import downwards only', () => {
     const upwards = files.flatMap((file) =>
       importsOf(file)
-        .filter((target) => rooms.indexOf(roomOf(target)) < rooms.indexOf(roomOf(file)))
+        .filter((target) => folders.indexOf(folderOf(target)) < folders.indexOf(folderOf(file)))
         .map((target) => `${file} imports ${target}`),
     );
     expect(upwards).toEqual([]);
   });
 
-  it('are the rooms of the tests too', () => {
+  it('are the folders of the tests too', () => {
     const tests = readdirSync(resolve(source, '../test'), { recursive: true, encoding: 'utf8' }).filter(
-      (name) => name.endsWith('.test.ts') && !ofAllRooms.some((folder) => name.startsWith(`${folder}/`)),
+      (name) => name.endsWith('.test.ts') && !crossCutting.some((folder) => name.startsWith(`${folder}/`)),
     );
     expect(tests.length).toBeGreaterThan(100);
-    expect(tests.filter((file) => roomOf(file).startsWith('no room'))).toEqual([]);
+    expect(tests.filter((file) => folderOf(file).startsWith('no folder'))).toEqual([]);
   });
 
   it('import nothing from outside src', () => {
@@ -85,7 +91,7 @@ describe('the rooms under src/', () => {
   it('end the process, and write to its streams, in cli/ alone', () => {
     const offenders = files.filter(
       (file) =>
-        roomOf(file) !== 'cli' &&
+        folderOf(file) !== 'cli' &&
         /\bprocess\.(exit\(|stdout\.write|stderr\.write)|\bconsole\.(log|error|warn)\(/.test(
           texts.get(file) ?? '',
         ),
@@ -110,7 +116,7 @@ describe('the rooms under src/', () => {
     expect(importers.sort()).toEqual(places);
   });
 
-  it('hold no room without a name for what is in it', () => {
+  it('hold no folder without a name for what is in it', () => {
     const vague = files.filter((file) => /(^|\/)(utils?|helpers?|common|misc|types|index)\.ts$/.test(file));
     expect(vague).toEqual([]);
   });

@@ -1,10 +1,10 @@
 import { Ajv } from 'ajv';
 import { describe, expect, test } from 'vitest';
-import type { ClustersView } from '../../src/clusters/cluster-row.ts';
 import { eventJsonSchema } from '../../src/engine/event.ts';
 import { ClustersJson } from '../../src/ui/clusters-json.ts';
 import { ClustersLines } from '../../src/ui/clusters-lines.ts';
 import { ClustersTerminal } from '../../src/ui/clusters-terminal.ts';
+import type { ClustersView } from '../../src/ui/clusters-view.ts';
 import { createPalette } from '../../src/ui/color.ts';
 import { diskFull, row, windowClosed } from './clusters-rows.ts';
 import { Collected } from './collect.ts';

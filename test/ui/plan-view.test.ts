@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import type { Event, StampedEvent } from '../../src/engine/event.ts';
+import { countPlan } from '../../src/engine/plan-counts.ts';
 import { createPalette } from '../../src/ui/color.ts';
 import { planText } from '../../src/ui/plan-summary-text.ts';
-import { countPlan } from '../../src/ui/plan-view.ts';
 import { recordedPlan, stamp } from './recorded-run.ts';
 
 const palette = createPalette(false);

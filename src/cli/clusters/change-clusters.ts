@@ -1,5 +1,4 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ClustersView } from '../../clusters/cluster-row.ts';
 import type { Member } from '../../clusters/member.ts';
 import { type Batch, failuresMeant } from '../../clusters/order.ts';
 import type { DoneRecord } from '../../clusters/record.ts';
@@ -8,8 +7,9 @@ import { usageError } from '../../core/errors.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { count, oneLine } from '../../core/wording.ts';
 import { Approval } from '../../engine/approval/approval.ts';
+import { countPlan } from '../../engine/plan-counts.ts';
 import type { RolloutPause } from '../../k3s/inventory/rollout-pauses.ts';
-import { countPlan } from '../../ui/plan-view.ts';
+import type { ClustersView } from '../../ui/clusters-view.ts';
 import type { Invocation } from '../command.ts';
 import { type ExitCode, exit } from '../exit-codes.ts';
 import { Interrupted } from '../interrupted.ts';

@@ -1,6 +1,6 @@
-import type { ClustersView } from '../../clusters/cluster-row.ts';
 import type { StampedEvent } from '../../engine/event.ts';
-import { faultIn, type ShownFault } from '../../ui/fault-view.ts';
+import { faultIn, type ShownFault } from '../../engine/event-error.ts';
+import type { ClustersView } from '../../ui/clusters-view.ts';
 import type { Renderer } from '../../ui/renderer.ts';
 
 /** The codes of a run that ended early because it must wait, not because something is wrong. */

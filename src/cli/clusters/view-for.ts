@@ -1,7 +1,8 @@
-import type { ClusterRow, ClustersView } from '../../clusters/cluster-row.ts';
+import type { ClusterRow } from '../../clusters/cluster-row.ts';
 import { ClustersJson } from '../../ui/clusters-json.ts';
 import { ClustersLines } from '../../ui/clusters-lines.ts';
 import { clustersTable } from '../../ui/clusters-table.ts';
+import type { ClustersView } from '../../ui/clusters-view.ts';
 import { columnText } from '../../ui/column-text.ts';
 import type { Invocation } from '../command.ts';
 import type { Console } from '../console.ts';

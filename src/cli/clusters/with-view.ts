@@ -1,4 +1,4 @@
-import type { ClustersView } from '../../clusters/cluster-row.ts';
+import type { ClustersView } from '../../ui/clusters-view.ts';
 import type { Console } from '../console.ts';
 
 /** Shows work on clusters. What the console prints or asks meanwhile goes through the view, which may redraw the screen. */

@@ -1,11 +1,12 @@
-import type { ClusterRow, ClusterState, ClustersView } from '../../clusters/cluster-row.ts';
+import type { ClusterRow, ClusterState } from '../../clusters/cluster-row.ts';
 import type { Member } from '../../clusters/member.ts';
 import { asFleetErrors, type Fault } from '../../core/errors.ts';
 import { indent, oneLine } from '../../core/wording.ts';
 import type { Approval } from '../../engine/approval/approval.ts';
 import type { StampedEvent } from '../../engine/event.ts';
-import type { ShownFault } from '../../ui/fault-view.ts';
-import { changesByHost } from '../../ui/plan-view.ts';
+import type { ShownFault } from '../../engine/event-error.ts';
+import { changesByHost } from '../../engine/plan-counts.ts';
+import type { ClustersView } from '../../ui/clusters-view.ts';
 import type { Invocation } from '../command.ts';
 import { type ExitCode, exit, exitCodeOf } from '../exit-codes.ts';
 import { Interrupted } from '../interrupted.ts';

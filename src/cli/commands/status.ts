@@ -1,8 +1,8 @@
 import { formatDeadline } from '../../core/duration-text.ts';
 import { type Fault, FleetError, usageError } from '../../core/errors.ts';
 import { oneLine } from '../../core/wording.ts';
+import { changesByHost } from '../../engine/plan-counts.ts';
 import { asRoot, HostAsker } from '../../k3s/operation/query-hosts.ts';
-import { changesByHost } from '../../ui/plan-view.ts';
 import { accessTo } from '../access.ts';
 import { clusterRun } from '../cluster-run.ts';
 import type { Invocation, RunCommand } from '../command.ts';

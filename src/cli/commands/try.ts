@@ -28,6 +28,7 @@ import { inventoryOf, isOfTry, machinesIn, releaseIn, withMachines } from '../..
 import { inotifyInstances } from '../../try/machine-container.ts';
 import { cachedRelease, type Release, releaseFrom } from '../../try/release.ts';
 import { supplyScript } from '../../try/supply.ts';
+import { PullBoard } from '../../ui/pull-board.ts';
 import { clusterRun } from '../cluster-run.ts';
 import { type Invocation, OwnFlags, type RunCommand } from '../command.ts';
 import type { Console } from '../console.ts';
@@ -81,7 +82,8 @@ async function bringUp(invocation: Invocation, cluster: string): Promise<ExitCod
 
   const missing = machines.filter(({ name }) => !there.some((machine) => machine.name === name));
   const stopped = there.filter(({ isRunning }) => !isRunning);
-  const image = missing.length === 0 ? '' : (flags.text('image') ?? (await machineImage(console)));
+  const image =
+    missing.length === 0 ? '' : (flags.text('image') ?? (await machineImage((text) => console.note(text))));
   const begun = performance.now();
   const starting = count(missing.length + stopped.length, 'machine');
   if (missing.length + stopped.length > 0) console.note(`Starting ${starting}`);
@@ -213,7 +215,11 @@ async function releaseFor(
   const [from, version] = [flags.text('from'), flags.text('k3sVersion')];
   if (from !== undefined) return releaseFrom(from, version);
   if (inventory !== undefined && version === undefined) return releaseIn(inventory);
-  return cachedRelease(version ?? 'stable', arch, console, settings.quiet || settings.output === 'json');
+  const board = new PullBoard(console, settings.quiet || settings.output === 'json');
+  return cachedRelease(version ?? 'stable', arch, {
+    onProgress: (progress) => board.show(progress),
+    onNote: (text) => console.note(text),
+  }).finally(() => board.end());
 }
 
 /** Docker names containers, a network and volumes after the cluster, and the folder has its name too. */

@@ -1,7 +1,7 @@
 import { compareDecisions, type Decision } from '../../engine/approval/decisions.ts';
+import type { ShownFault } from '../../engine/event-error.ts';
 import type { ClusterDrift, DriftItem } from '../../gitops/drift/cluster-drift.ts';
 import type { KnownItem, LastLook } from '../../gitops/drift/report-file.ts';
-import type { ShownFault } from '../../ui/fault-view.ts';
 
 /** One difference that a look has found. `host` and `play` are empty for what concerns the cluster as a whole. */
 export interface FoundItem extends Decision {

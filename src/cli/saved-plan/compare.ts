@@ -1,6 +1,7 @@
 import { groupBy } from '../../core/grouping.ts';
 import { nameList, oneLine, taskTitle } from '../../core/wording.ts';
 import { Approval } from '../../engine/approval/approval.ts';
+import { groupDangers } from '../../engine/approval/danger-groups.ts';
 import {
   compareDecisions,
   type Decision,
@@ -8,9 +9,8 @@ import {
   decisionsOf,
 } from '../../engine/approval/decisions.ts';
 import type { EventOf, StampedEvent } from '../../engine/event.ts';
+import { faultIn } from '../../engine/event-error.ts';
 import type { PlannedCluster } from '../../gitops/saved-plan/format.ts';
-import { groupDangers } from '../../ui/dangers.ts';
-import { faultIn } from '../../ui/fault-view.ts';
 
 const words = { new: 'new', gone: 'not needed any more', other: 'would do something else' } as const;
 

@@ -1,4 +1,4 @@
-import type { ShownFault } from '../../ui/fault-view.ts';
+import type { ShownFault } from '../../engine/event-error.ts';
 
 /** One way in which a cluster differs from its inventory. */
 export interface DriftItem {

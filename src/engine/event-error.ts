@@ -1,0 +1,13 @@
+import type { Fault } from '../core/errors.ts';
+import type { StampedEvent } from './event.ts';
+
+/** The fields of a fault that are shown, which are also those in events. */
+export type ShownFault = Omit<Fault, 'blame'>;
+
+/** The error that an event reports, if it counts as a failure of the run: one that is rescued does not. */
+export function faultIn(event: StampedEvent): ShownFault | undefined {
+  if (event.kind === 'run-failed') return event.error;
+  if (event.kind === 'host-failed') return { host: event.host, ...event.error };
+  if (event.kind !== 'task-finished' || event.status !== 'failed' || event.rescued === true) return undefined;
+  return event.error && { ...event.error, host: event.host, step: event.task };
+}

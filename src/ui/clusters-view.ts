@@ -1,0 +1,21 @@
+import type { ClusterRow } from '../clusters/cluster-row.ts';
+import type { StampedEvent } from '../engine/event.ts';
+import type { Renderer } from './renderer.ts';
+
+/** Shows a command over several clusters while it runs. What it is given has no secrets any more. */
+export interface ClustersView extends Pick<Renderer, 'print' | 'aside'> {
+  /** @param names all clusters, in the order in which they are planned */
+  begin(names: readonly string[]): void;
+  working(name: string): void;
+  /** An event of the run in one cluster. */
+  event(name: string, event: StampedEvent): void;
+  ended(row: ClusterRow): void;
+  /** Nothing runs until a pause is over. @param until absent if somebody must answer */
+  paused(after: string, until?: Date): void;
+  /** Ctrl-C was pressed: running clusters are finished. */
+  stopping(): void;
+  /** The rule for stopping holds: no other cluster is begun. @param rule for users: `3 clusters have failed` */
+  stopped(rule: string): void;
+  /** Resolves when all is on the screen. */
+  end(): Promise<void>;
+}
