@@ -45,6 +45,8 @@ export default defineConfig({
           hookTimeout: 1_200_000,
           // Each waits for its nodes a large part of the time: four keep two processors busy.
           maxWorkers: 4,
+          // Importing testcontainers and the sources anew takes 2 s for each file.
+          isolate: false,
           // After the unit tests, which report faults in minutes.
           sequence: { groupOrder: 1 },
         },

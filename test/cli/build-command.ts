@@ -15,6 +15,7 @@ import path from 'node:path';
 import { build as esbuild } from 'esbuild';
 import type { TestProject } from 'vitest/node';
 import { bundle } from '../../scripts/bundle.ts';
+import { writeCommandScript } from '../fleet/command-script.ts';
 
 declare module 'vitest' {
   interface ProvidedContext {
@@ -32,14 +33,22 @@ export async function setup(project: TestProject): Promise<() => void> {
   for (const owner of readdirSync(builds))
     if (!isRunning(Number(owner))) rmSync(path.join(builds, owner), { recursive: true, force: true });
   const folder = path.join(builds, String(process.pid));
-  const command = path.join(folder, 'guarded-fleet.js');
+  const dist = path.join(folder, 'dist');
+  const command = path.join(dist, 'guarded-fleet.js');
+  const scripts = path.join(folder, 'script');
   const dialLog = path.join(folder, 'dialed.log');
   const build = async (): Promise<void> => {
     try {
-      await bundle(folder);
-      await buildGuard(command, dialLog);
+      await bundle(dist);
+      // With the code caches of the previous build.
+      rmSync(scripts, { recursive: true, force: true });
+      mkdirSync(scripts);
+      const script = path.join(scripts, 'fleet.js');
+      await writeCommandScript(path.join(dist, 'fleet.js'), script);
+      await buildGuard(command, script, dialLog);
     } catch (error) {
       // Tests that do not start the command can run while the sources do not compile; the others see this error.
+      mkdirSync(dist, { recursive: true });
       writeFileSync(command, `throw new Error(${JSON.stringify(String(error))});\n`);
     }
   };
@@ -56,7 +65,7 @@ export async function setup(project: TestProject): Promise<() => void> {
   };
 }
 
-async function buildGuard(outfile: string, dialLog: string): Promise<void> {
+async function buildGuard(outfile: string, script: string, dialLog: string): Promise<void> {
   const networkNamespace = process.platform === 'linux' ? readlinkSync('/proc/self/ns/net') : undefined;
   await esbuild({
     entryPoints: [path.join(import.meta.dirname, 'guarded-command.ts')],
@@ -64,7 +73,7 @@ async function buildGuard(outfile: string, dialLog: string): Promise<void> {
     bundle: true,
     format: 'esm',
     platform: 'node',
-    define: { TESTS: JSON.stringify({ dialLog, networkNamespace }) },
+    define: { TESTS: JSON.stringify({ script, dialLog, networkNamespace }) },
   });
 }
 

@@ -1,9 +1,14 @@
 /** What tests start in place of `fleet.js`: the same command, which ends if it dials an address that no test made. */
 import { appendFileSync, readlinkSync, writeSync } from 'node:fs';
+import { runWithCodeCache } from '../fleet/code-cache.ts';
 import { guardDials } from '../fleet/dial-guard.ts';
 
 /** Set by build-command.ts. */
-declare const TESTS: { readonly dialLog: string; readonly networkNamespace: string | undefined };
+declare const TESTS: {
+  readonly script: string;
+  readonly dialLog: string;
+  readonly networkNamespace: string | undefined;
+};
 
 // In a network namespace that a test made, every address is the test's.
 if (TESTS.networkNamespace === undefined || readlinkSync('/proc/self/ns/net') === TESTS.networkNamespace) {
@@ -15,4 +20,4 @@ if (TESTS.networkNamespace === undefined || readlinkSync('/proc/self/ns/net') ==
   });
 }
 
-await import(new URL('fleet.js', import.meta.url).href);
+runWithCodeCache(TESTS.script);

@@ -235,9 +235,6 @@ export class FleetCli {
     const child = spawn(
       process.execPath,
       [
-        // These runs end within seconds, before it pays that V8 optimizes code: a fifth of their processor time. Only loops that are as hot as
-        // those that derive a key from a passphrase are optimized.
-        '--interrupt-budget=2000000',
         inject('fleetCommand'),
         ...args,
         ...(options.inventory === null ? [] : ['--inventory', options.inventory ?? this.inventory]),
