@@ -1,42 +1,12 @@
 import { sh } from '../../core/shell.ts';
 import { type Action, changedMeanwhile, waitUntil } from '../../engine/action.ts';
-import { type K3sNode, type K3sNodes, k3sNodes, type SeenObject } from '../facts/nodes.ts';
+import { type K3sNodes, k3sNodes, type SeenObject } from '../facts/nodes.ts';
 import { kubectl } from '../rules/paths.ts';
-import { quorumOf } from '../rules/quorum.ts';
 import type { ServerAnswer } from './cluster-nodes.ts';
 import { drainScript } from './drain-script.ts';
 import type { K3sNodeView } from './node.ts';
 
 const removalDeadlineMs = 180_000;
-
-/** Why the cluster cannot lose this node: it would have no server or no quorum. */
-export function removalHindrance(name: string, nodes: readonly K3sNode[]): string | undefined {
-  const leaving = nodes.find((node) => node.name === name);
-  if (leaving === undefined || !leaving.controlPlane) return undefined;
-  const others = nodes.filter((node) => node.controlPlane && node.name !== name);
-  if (others.length === 0) return `${name} is the last server of its cluster`;
-  if (leaving.etcdVoter === undefined) {
-    return others.some((node) => node.ready) ? undefined : `no server except ${name} is ready`;
-  }
-  const members = nodes.filter((node) => node.etcdVoter !== undefined && node.name !== name);
-  const well = members.filter(votes);
-  const quorum = quorumOf(members.length);
-  if (well.length >= quorum) return undefined;
-  const away = members.filter((node) => !votes(node)).map((node) => node.name);
-  return `without ${name} ${well.length} of ${members.length} etcd members would vote, ${quorum} are needed${away.length === 0 ? '' : ` (not well: ${away.join(', ')})`}`;
-}
-
-/** Whether etcd keeps its quorum while this member is stopped but not yet removed. */
-export function mayStopFirst(name: string, nodes: readonly K3sNode[]): boolean {
-  const members = nodes.filter((node) => node.etcdVoter !== undefined);
-  if (!members.some((node) => node.name === name)) return true;
-  const others = members.filter((node) => node.name !== name && votes(node));
-  return others.length >= quorumOf(members.length);
-}
-
-function votes(node: K3sNode): boolean {
-  return node.ready && node.etcdVoter === true;
-}
 
 /**
  * Evicts the pods of a node before its removal, if its kubelet works, another node can take them, and `drain` is not

@@ -100,20 +100,6 @@ export function serverToAsk(node: K3sNodeView, self: string, nodes: NodesByServe
 }
 
 /**
- * What to wait for after a start: the node in the cluster. The host itself is asked, and on a server its own API, so that this works too.
- * @param _self not used; steps still pass it
- * @param _nodes not used; steps still pass it
- */
-export function readinessWaits(
-  node: K3sNodeView,
-  _self: string,
-  hostName: string,
-  _nodes?: NodesByServer,
-): readonly [Wait, ...Wait[]] {
-  return [nodeWait(node, nodeNameOf(node, hostName))];
-}
-
-/**
  * Waits until a node is ready, as its own host sees it.
  * @param mustVote whether its etcd member must be reported, even if no other one is
  */

@@ -4,7 +4,7 @@ import { k3sNode, nodeNameOf } from './node.ts';
 import { nodeStep } from './node-step.ts';
 import { type NodesSeen, ownNode } from './own-node.ts';
 import { askNodes, askService } from './questions.ts';
-import { nodeIsReady, readinessWaits, withReadyNode } from './readiness.ts';
+import { nodeIsReady, nodeWait, withReadyNode } from './readiness.ts';
 
 interface Seen extends NodesSeen {
   readonly service: InUse;
@@ -27,7 +27,7 @@ export const k3sReadyStep = nodeStep<Seen>({
     const { name, answer } = ownNode(node, host, seen);
     const ready = nodeIsReady(node, name, answer, false, seen.service);
     if (ready === true) return unchanged(`${name} is Ready`);
-    return change(ready, readinessWaits(node, host.name, seen.hostName.inUse, seen.nodes), {
+    return change(ready, [nodeWait(node, name)], {
       changesNothing: true,
       after: {
         service: { ...seen.service, state: 'active' },

@@ -8,20 +8,18 @@ import { ask } from '../../engine/fact.ts';
 import { change, defineStep, type HostView, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type InUse, isStopped } from '../facts/in-use.ts';
 import { startState } from '../facts/start.ts';
+import {
+  apiInterrupted,
+  membersAmong,
+  restartInterruptsApi,
+  whyNotStop,
+} from '../planner/may-server-stop.ts';
 import { killallPath, kubeconfigPath, runningUnit, unitName } from '../rules/paths.ts';
-import { apiInterrupted, quorumOf } from '../rules/quorum.ts';
 import { placesOf, sparedOn } from './k3s-places.ts';
 import { type K3sNodeView, k3sNode, nodeNameOf } from './node.ts';
 import { askService } from './questions.ts';
-import {
-  askServers,
-  nodeNameOn,
-  nodesNow,
-  readinessWaits,
-  type ServersNow,
-  withReadyNode,
-} from './readiness.ts';
-import { startAction, startWait, whyNotRestart } from './service.ts';
+import { askServers, nodeNameOn, nodesNow, nodeWait, type ServersNow, withReadyNode } from './readiness.ts';
+import { restartRefusal, startAction, startWait } from './service.ts';
 import { endPods } from './uninstall.ts';
 
 const args = Type.Object(
@@ -132,14 +130,8 @@ function stopHindrance(seen: Seen, host: HostView): string | undefined {
   const node = k3sNode(host);
   const stopping = stoppedWith(host);
   if (node.role !== 'server' || stopping.length === node.servers.length) return undefined;
-  const members = (nodesNow(seen, host) ?? []).filter(({ etcdVoter }) => etcdVoter !== undefined);
-  const names = new Set(stopping.map((server) => nodeNameOn(seen, host, server)));
-  const staying = members.filter(
-    ({ name, ready, etcdVoter }) => ready && etcdVoter === true && !names.has(name),
-  );
-  const quorum = quorumOf(members.length);
-  if (members.length === 0 || staying.length >= quorum) return undefined;
-  return `stopping ${stopping.join(', ')} would leave ${staying.length} of ${members.length} etcd members, ${quorum} are needed`;
+  const names = stopping.map((server) => nodeNameOn(seen, host, server));
+  return whyNotStop(membersAmong(nodesNow(seen, host) ?? []), names);
 }
 
 /** The servers that this play stops, including this one. */
@@ -156,15 +148,11 @@ function restarted(seen: Seen, host: HostView, unit: string): Plan<Seen> {
   const { service } = seen;
   const runs = !isStopped(service);
   const name = nodeNameOf(node, seen.hostName.inUse);
-  const refused = runs ? whyNotRestart(node, name, nodesNow(seen, host)) : undefined;
+  const refused = runs ? restartRefusal(node, name, nodesNow(seen, host)) : undefined;
   if (refused !== undefined) return refused;
   return change(
     runs ? 'a restart was requested' : `${unit} is ${service.state}`,
-    [
-      startAction(unit, runs),
-      startWait(node, service),
-      ...readinessWaits(node, host.name, seen.hostName.inUse, seen.nodes),
-    ],
+    [startAction(unit, runs), startWait(node, service), nodeWait(node, name)],
     {
       imperative: true,
       dangers: runs && isOnlyApi(node) ? [apiInterrupted(host.name)] : [],
@@ -178,9 +166,11 @@ function restarted(seen: Seen, host: HostView, unit: string): Plan<Seen> {
   );
 }
 
-/** With two etcd members each is needed. */
+/** Decided from the inventory, so that the plan and the run name the same danger. */
 function isOnlyApi({ role, servers, externalDatastore }: K3sNodeView): boolean {
-  return role === 'server' && servers.length <= (externalDatastore ? 1 : 2);
+  return (
+    role === 'server' && restartInterruptsApi(servers.length - 1, externalDatastore ? 0 : servers.length)
+  );
 }
 
 /** Does not wait: without its database or the other servers k3s can take 90 s to end, and then systemd kills it. */

@@ -8,15 +8,15 @@ import type { InUse } from '../facts/in-use.ts';
 import type { K3sNode } from '../facts/nodes.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { lastLogLines, type StartState, startState } from '../facts/start.ts';
+import { membersAmong, whyNotRestart } from '../planner/may-server-stop.ts';
 import { kubeconfigPath, runningUnit, unitName } from '../rules/paths.ts';
-import { quorumOf } from '../rules/quorum.ts';
 import { answerWithVotes } from './cluster-nodes.ts';
 import { isPastStart } from './facts/glances.ts';
 import { addressOf, type K3sNodeView, k3sNode, nodeNameOf } from './node.ts';
 import { nodeStep } from './node-step.ts';
 import type { NodesSeen } from './own-node.ts';
 import { askNodes, askServerData, askService } from './questions.ts';
-import { readinessWaits, serverToAsk, withReadyNode } from './readiness.ts';
+import { holdsEtcd, nodeWait, serverToAsk, withReadyNode } from './readiness.ts';
 import { startProgress, whyItNeverStarts } from './start-failure.ts';
 
 interface Seen extends NodesSeen {
@@ -59,7 +59,7 @@ export const k3sServiceStep = nodeStep<Seen>({
     const starts = !runs || stale.length > 0 || forgotten;
     if (runs && starts) {
       const answer = answerWithVotes(host, seen.nodes, [host.name]);
-      const refused = whyNotRestart(node, name, answer?.nodes);
+      const refused = restartRefusal(node, name, answer?.nodes);
       if (refused !== undefined) return refused;
     }
     const startsAnew = stale.length > 0 || seen.data.left === true;
@@ -68,7 +68,7 @@ export const k3sServiceStep = nodeStep<Seen>({
         ...(seen.data.left === true ? [markAction(node)] : []),
         startAction(unit, runs || (hangs(service) && startsAnew)),
         startWait(node, service, hangs(service) && !startsAnew),
-        ...readinessWaits(node, host.name, seen.hostName.inUse, seen.nodes),
+        nodeWait(node, name),
       );
     const [first, ...rest] = actions;
     if (first === undefined) return unchanged(`${unit} runs`);
@@ -201,32 +201,18 @@ export function startWait(node: K3sNodeView, before: InUse, continues = false): 
   });
 }
 
-/** Refuses to restart a server if etcd would lose its quorum meanwhile. */
-export function whyNotRestart(
-  { role }: K3sNodeView,
+/**
+ * Refuses to restart a server if etcd would lose its quorum meanwhile.
+ * @param nodes `undefined` if no API answers: then there is no quorum to lose
+ */
+export function restartRefusal(
+  node: K3sNodeView,
   name: string,
   nodes: readonly K3sNode[] | undefined,
 ): Refuse | undefined {
-  const hindrance = role === 'server' ? quorumHindrance(name, nodes) : undefined;
-  if (hindrance === undefined) return undefined;
-  return refuse(hindrance, 'Bring the other servers back first; fleet restarts one server at a time.');
-}
-
-/**
- * Why etcd would lose its quorum if this server stopped now. With one or two servers that is unavoidable, and without a
- * quorum a restart does no harm.
- */
-function quorumHindrance(name: string, nodes: readonly K3sNode[] | undefined): string | undefined {
-  if (nodes === undefined) return undefined;
-  const members = nodes.filter((node) => node.etcdVoter !== undefined);
-  // A server whose API answers is a member, also without a Node.
-  const count = members.length + (nodes.some((node) => node.name === name) ? 0 : 1);
-  if (count < 3) return undefined;
-  const others = members.filter((node) => node.name !== name && node.ready && node.etcdVoter === true);
-  const quorum = quorumOf(count);
-  if (others.length >= quorum) return undefined;
-  const away = members
-    .filter((node) => node.name !== name && !others.includes(node))
-    .map((node) => node.name);
-  return `restarting ${name} would leave ${others.length} of ${count} etcd members, ${quorum} are needed (not ready: ${away.join(', ')})`;
+  if (nodes === undefined || !holdsEtcd(node)) return undefined;
+  // Its etcd member may outlive its Node.
+  const reason = whyNotRestart(new Map(membersAmong(nodes)).set(name, true), name);
+  if (reason === undefined) return undefined;
+  return refuse(reason, 'Bring the other servers back first; fleet restarts one server at a time.');
 }

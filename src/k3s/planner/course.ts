@@ -1,6 +1,7 @@
 import type { ClusterWave, Gate, WaveKind } from './cluster-plan.ts';
 import { type ClusterView, hostsOf, isWell, type NodeView } from './cluster-view.ts';
-import { type Members, membersOf } from './members.ts';
+import type { Members } from './may-server-stop.ts';
+import { membersOf } from './members.ts';
 
 /** The waves so far, and what the servers will be after them. Each wave's gates ensure that this comes true. */
 export class Course {

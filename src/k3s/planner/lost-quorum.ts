@@ -10,7 +10,7 @@ import {
   isToStepDown,
   type NodeView,
 } from './cluster-view.ts';
-import type { Members } from './members.ts';
+import type { Members } from './may-server-stop.ts';
 import { mayPass, refused } from './refusal.ts';
 
 /**

@@ -1,13 +1,7 @@
-import { listed } from '../../core/words.ts';
-import { quorumOf } from '../rules/quorum.ts';
 import { type ClusterView, isWell, type NodeView } from './cluster-view.ts';
+import type { Members } from './may-server-stop.ts';
 
-/**
- * etcd's members by node name, and whether each surely votes. A learner counts as a member that does not vote: k3s reports it
- * like one that is away, so the two cannot be told apart.
- */
-export type Members = ReadonlyMap<string, boolean>;
-
+/** The members according to the Node objects and the hosts themselves, which know earlier that k3s has stopped. */
 export function membersOf(view: ClusterView): Members {
   const members = new Map<string, boolean>();
   const hosts = new Map([...view.servers, ...view.agents].map((one) => [one.desired.nodeName, one]));
@@ -30,29 +24,4 @@ function isTakenOut(view: ClusterView, { desired, node }: NodeView): boolean {
 
 function isVoting(view: ClusterView, host: NodeView): boolean {
   return host.seen?.data === 'etcd' && host.node?.etcdVoter === true && isWell(view, host);
-}
-
-/**
- * Why a member must not be restarted now. With one or two members every restart interrupts the API, so it is allowed; from three
- * on, the others must keep the quorum.
- */
-export function whyNotStop(members: Members, name: string): string | undefined {
-  if (members.size < 3 || !members.has(name)) return undefined;
-  return shortOf(quorumOf(members.size), members, name);
-}
-
-/** Why a member must not be removed: the others must have the quorum before and after that. */
-export function whyNotRemove(members: Members, name: string): string | undefined {
-  if (!members.has(name)) return undefined;
-  const isNeededNow = members.get(name) === true ? whyNotStop(members, name) : undefined;
-  return isNeededNow ?? shortOf(quorumOf(members.size - 1), members, name);
-}
-
-function shortOf(needed: number, members: Members, without: string): string | undefined {
-  const others = [...members].filter(([name]) => name !== without);
-  const voting = others.filter(([, votes]) => votes);
-  if (voting.length >= needed) return undefined;
-  const away = others.filter(([, votes]) => !votes).map(([name]) => name);
-  const notWell = away.length === 0 ? '' : ` (not well: ${listed(away)})`;
-  return `without ${without} ${voting.length} of ${members.size} etcd members would vote, ${needed} are needed${notWell}`;
 }

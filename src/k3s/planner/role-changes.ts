@@ -2,7 +2,7 @@ import { compareVersions } from '../rules/version.ts';
 import type { RefusedCluster } from './cluster-plan.ts';
 import { type ClusterView, inTurn, isToStepDown, type NodeView } from './cluster-view.ts';
 import type { Course } from './course.ts';
-import { whyNotRemove } from './members.ts';
+import { whyNotRemoveMember } from './may-server-stop.ts';
 import { noApi, quorumAtRisk, whyNotJoin } from './server-refusals.ts';
 import { lowestServerNow } from './skew.ts';
 
@@ -42,7 +42,7 @@ export function stepDown(
   );
   for (const one of oldestFirst(turn)) {
     if (course.apis.size === 0) return noApi(one);
-    const hindrance = whyNotRemove(course.members, one.desired.nodeName);
+    const hindrance = whyNotRemoveMember(course.members, one.desired.nodeName);
     if (hindrance !== undefined) return quorumAtRisk(one, hindrance);
     course.down(
       one,

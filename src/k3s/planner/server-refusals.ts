@@ -27,7 +27,7 @@ export function quorumAtRisk(one: NodeView, because: string): RefusedCluster {
   return refused(
     'QUORUM_AT_RISK',
     because,
-    'Bring the members that are not well back, or take out those that are gone for good (fleet remove HOST); then run again.',
+    'Bring the unhealthy members back, or remove those that are gone for good (fleet remove HOST); then run again.',
     one.host,
   );
 }

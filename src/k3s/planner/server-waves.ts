@@ -14,7 +14,7 @@ import {
 import { Course } from './course.ts';
 import { membershipIn } from './identity.ts';
 import { whyNotStart } from './lost-quorum.ts';
-import { whyNotStop } from './members.ts';
+import { restartInterruptsApi, whyNotRestart } from './may-server-stop.ts';
 import { isRefused, refused } from './refusal.ts';
 import { promote, stepDown } from './role-changes.ts';
 import { outOfLimit, quorumAtRisk, whyNotJoin } from './server-refusals.ts';
@@ -202,7 +202,7 @@ function touch(
   );
   const ordered = inTurn(view, pending, (one) => (isWell(view, one) ? (isBegun(one) ? 1 : 2) : 0));
   for (const one of ordered) {
-    const hindrance = whyNotStop(course.members, one.desired.nodeName);
+    const hindrance = whyNotRestart(course.members, one.desired.nodeName);
     if (hindrance !== undefined) return quorumAtRisk(one, hindrance);
     const { kind, because } = reasonOf(one);
     const isForgotten = view.nodes !== undefined && one.node === undefined && kind === 'restart';
@@ -239,8 +239,8 @@ export const apiAway = 'the API is away';
 
 function disruptionOf(view: ClusterView, course: Course, one: NodeView): string {
   const others = [...course.apis].filter((host) => host !== one.host);
-  const isNeeded = course.members.size === 2 && course.members.has(one.desired.nodeName);
-  if (isNeeded) return `${apiAway} for some seconds: with two etcd members each is needed`;
-  if (others.length === 0 || view.servers.length === 1) return `${apiAway} for some seconds`;
+  const members = course.members.has(one.desired.nodeName) ? course.members.size : 0;
+  if (restartInterruptsApi(others.length, members))
+    return `${apiAway} for some seconds${members === 2 ? ': with two etcd members each is needed' : ''}`;
   return `the API of ${one.host} is away for some seconds; ${listed(others)} ${others.length === 1 ? 'serves' : 'serve'}`;
 }

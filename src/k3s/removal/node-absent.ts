@@ -19,9 +19,10 @@ import { type InUse, isStopped } from '../facts/in-use.ts';
 import { type K3sNode, k3sNodes } from '../facts/nodes.ts';
 import { answerWithVotes, isNodeOf, type NodesByServer, withoutNode } from '../node/cluster-nodes.ts';
 import { k3sNode, nodeNameOf } from '../node/node.ts';
-import { deleteNode, drainBefore, mayStopFirst, removalHindrance, sameNode } from '../node/node-removal.ts';
+import { deleteNode, drainBefore, sameNode } from '../node/node-removal.ts';
 import { askService } from '../node/questions.ts';
 import { stopAction } from '../node/running.ts';
+import { membersAmong, whyNotRemoveNode, whyNotStop } from '../planner/may-server-stop.ts';
 import { leavingDropIn, unitName } from '../rules/paths.ts';
 import { quorumOf } from '../rules/quorum.ts';
 import { podsLost } from '../upgrade/drain.ts';
@@ -85,7 +86,7 @@ export const k3sNodeAbsentStep = defineStep<typeof args, Seen>({
     if (!answering.nodes.some((known) => known.name === name)) {
       return unchanged(`the cluster has no node ${name}`);
     }
-    const hindrance = removalHindrance(name, answering.nodes);
+    const hindrance = whyNotRemoveNode(answering.nodes, name);
     if (hindrance !== undefined) {
       return refuse(
         hindrance,
@@ -93,7 +94,7 @@ export const k3sNodeAbsentStep = defineStep<typeof args, Seen>({
       );
     }
     const [deletion, ...rest] = deleteNode(name, answering.server, sameNode(name, answering));
-    const mayStop = mayStopFirst(name, answering.nodes);
+    const mayStop = whyNotStop(membersAmong(answering.nodes), [name]) === undefined;
     const quieting = isOwn ? quieted(host, seen.service, mayStop) : [];
     // Its host did not answer. The API calls a node Ready for 40 s after it died, and a drain would wait for its pods in vain.
     const isDead =
@@ -130,9 +131,9 @@ function losesPods(node: string, pods: readonly BarePod[]): Notice {
 
 /** The reason, with the effect on the quorum. */
 function becauseOf(name: string, nodes: readonly K3sNode[]): string {
-  const members = nodes.filter((node) => node.etcdVoter !== undefined);
-  const left = members.length - 1;
-  if (left === 0 || !members.some((node) => node.name === name)) return `${name} is a node of the cluster`;
+  const members = membersAmong(nodes);
+  const left = members.size - 1;
+  if (left === 0 || !members.has(name)) return `${name} is a node of the cluster`;
   const spare = left - quorumOf(left);
   const staying = left === 1 ? 'one etcd member remains' : `${left} etcd members remain`;
   return `${name} is a node of the cluster; ${staying}, of which ${spare === 0 ? 'none' : spare} may fail`;

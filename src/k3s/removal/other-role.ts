@@ -13,11 +13,12 @@ import { answerWithVotes, withoutNode } from '../node/cluster-nodes.ts';
 import { placesOf, sparedOn } from '../node/k3s-places.ts';
 import { kubeletSwapFile } from '../node/kubelet-swap.ts';
 import { type K3sNodeView, nodeNameOf } from '../node/node.ts';
-import { deleteNode, drainBefore, mayStopFirst, removalHindrance, sameNode } from '../node/node-removal.ts';
+import { deleteNode, drainBefore, sameNode } from '../node/node-removal.ts';
 import { nodeStep } from '../node/node-step.ts';
 import type { NodesSeen } from '../node/own-node.ts';
 import { askInstallation, askServerData } from '../node/questions.ts';
 import { stopAction } from '../node/running.ts';
+import { membersAmong, whyNotRemoveNode, whyNotStop } from '../planner/may-server-stop.ts';
 import { configPath, unitName } from '../rules/paths.ts';
 import { absentActions, k3sLost } from './absent.ts';
 
@@ -63,7 +64,7 @@ export const k3sOtherRoleStep = nodeStep<Seen>({
         'Start another server of the inventory first (see fleet status), or move the host back to its old group.',
       );
     }
-    const hindrance = was === 'server' ? removalHindrance(name, answering.nodes) : undefined;
+    const hindrance = was === 'server' ? whyNotRemoveNode(answering.nodes, name) : undefined;
     if (hindrance !== undefined) {
       return refuse(
         `${host.name} is a server and is to become an agent, but ${hindrance}`,
@@ -71,7 +72,8 @@ export const k3sOtherRoleStep = nodeStep<Seen>({
       );
     }
     const isKnown = answering.nodes.some((one) => one.name === name);
-    const stops = seen.service.state === 'active' && mayStopFirst(name, answering.nodes);
+    const stops =
+      seen.service.state === 'active' && whyNotStop(membersAmong(answering.nodes), [name]) === undefined;
     const leaving: readonly Action[] = isKnown
       ? [
           ...drainBefore(node, name, answering),

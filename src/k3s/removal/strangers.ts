@@ -21,7 +21,8 @@ import {
   withoutNode,
 } from '../node/cluster-nodes.ts';
 import { k3sNode, nodeNameOf } from '../node/node.ts';
-import { deleteNode, drainBefore, removalHindrance, sameNode } from '../node/node-removal.ts';
+import { deleteNode, drainBefore, sameNode } from '../node/node-removal.ts';
+import { whyNotRemoveNode } from '../planner/may-server-stop.ts';
 
 const args = Type.Object(
   {
@@ -108,7 +109,7 @@ function removed(
   const isReady = (name: string): boolean => nodes.some((node) => node.name === name && node.ready);
   const actions: Action[] = [];
   for (const name of strangers.toSorted((a, b) => Number(isReady(a)) - Number(isReady(b)))) {
-    const hindrance = removalHindrance(name, nodes);
+    const hindrance = whyNotRemoveNode(nodes, name);
     if (hindrance !== undefined) {
       return refuse(hindrance, 'Bring the other servers back first (fleet status shows them).');
     }

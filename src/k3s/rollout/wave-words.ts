@@ -1,8 +1,8 @@
 import type { Danger } from '../../engine/approval/danger.ts';
 import type { RolloutWave, WaveWords } from '../../engine/rolling/waves.ts';
 import type { ClusterWave, DesiredCluster, ObservedHost } from '../planner/cluster-plan.ts';
+import { apiInterrupted } from '../planner/may-server-stop.ts';
 import { apiAway } from '../planner/server-waves.ts';
-import { apiInterrupted } from '../rules/quorum.ts';
 import { compareVersions, parseVersion } from '../rules/version.ts';
 
 interface Known {

@@ -5,8 +5,8 @@ import { change, refuse } from '../../engine/step.ts';
 import { dataFolderOption, nodeNameOf } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askService } from '../node/questions.ts';
-import { askServers, nodesNow, readinessWaits, withReadyNode } from '../node/readiness.ts';
-import { startWait, whyNotRestart } from '../node/service.ts';
+import { askServers, nodesNow, nodeWait, withReadyNode } from '../node/readiness.ts';
+import { restartRefusal, startWait } from '../node/service.ts';
 import { binaryPath, runningUnit, unitName } from '../rules/paths.ts';
 
 /**
@@ -30,7 +30,7 @@ export const k3sCertificatesStep = nodeStep({
     if (seen.service.state !== 'active') {
       return refuse(`${unit} is ${seen.service.state}`, 'Start the cluster first: fleet start.');
     }
-    const refused = whyNotRestart(node, name, nodesNow(seen, host));
+    const refused = restartRefusal(node, name, nodesNow(seen, host));
     if (refused !== undefined) return refused;
     return change(
       'new certificates were requested',
@@ -47,7 +47,7 @@ if [ -d /run/systemd/system ]; then systemctl reset-failed ${there.name} 2> /dev
 exit "$code"`,
         },
         startWait(node, seen.service),
-        ...readinessWaits(node, host.name, seen.hostName.inUse, seen.nodes),
+        nodeWait(node, name),
       ],
       {
         imperative: true,

@@ -13,7 +13,7 @@ import { ownFileFunctions, readRecord } from '../facts/own-files.ts';
 import { k3sNode, nodeNameOf } from '../node/node.ts';
 import type { NodesSeen } from '../node/own-node.ts';
 import { askNodes, askService } from '../node/questions.ts';
-import { nodeIsReady, readinessWaits, serverToAsk, withReadyNode } from '../node/readiness.ts';
+import { nodeIsReady, nodeWait, serverToAsk, withReadyNode } from '../node/readiness.ts';
 import { startAction, startWait } from '../node/service.ts';
 import { binaryPath, configFolder, formerAgentUnit, keptFolder, unitName } from '../rules/paths.ts';
 
@@ -78,9 +78,7 @@ ${putBackImages(imagesFolderOf(node), version)}`,
             putBack,
             startAction(unitName(node.role), true),
             afterFailure(startWait(node, service), failure),
-            ...readinessWaits(node, host.name, seen.hostName.inUse, seen.nodes).map((wait) =>
-              afterFailure(wait, failure),
-            ),
+            afterFailure(nodeWait(node, nodeNameOf(node, seen.hostName.inUse)), failure),
           ]
         : [putBack],
       {

@@ -104,14 +104,14 @@ describe('removing a node', () => {
       three,
       's1',
       [node('s1'), node('s2'), node('s3', { ready: false })],
-      /without s1 1 of 2 etcd members would vote, 2 are needed \(not well: s3\)/,
+      /removing s1 would leave 1 of 2 etcd members, and the quorum is 2 \(unhealthy: s3\)/,
     ],
     [
       'a member beside a learner',
       three,
       's1',
       [node('s1'), node('s2'), node('s3', { etcdVoter: false })],
-      /not well: s3/,
+      /unhealthy: s3/,
     ],
     [
       'the last of two on an external database that is ready',

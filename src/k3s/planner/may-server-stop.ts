@@ -1,0 +1,94 @@
+import { listed } from '../../core/words.ts';
+import type { Danger } from '../../engine/approval/danger.ts';
+import type { K3sNode } from '../facts/nodes.ts';
+import { quorumOf } from '../rules/quorum.ts';
+
+/**
+ * May this server stop? The planner asks when it orders the servers, and each step asks again just before it stops one.
+ *
+ * Only etcd members are protected: a server on SQLite, on an external datastore or with `disable-etcd` has no vote to lose.
+ */
+
+/**
+ * etcd's members by node name, and whether each is known to vote. A learner counts as a member that does not vote, because k3s reports
+ * it like a member that is down.
+ */
+export type Members = ReadonlyMap<string, boolean>;
+
+type MemberNode = Pick<K3sNode, 'name' | 'ready' | 'etcdVoter'>;
+
+/** The members according to the Node objects. */
+export function membersAmong(nodes: readonly MemberNode[]): Members {
+  return new Map(
+    nodes.flatMap(({ name, ready, etcdVoter }) =>
+      etcdVoter === undefined ? [] : [[name, ready && etcdVoter]],
+    ),
+  );
+}
+
+/** How many more members may fail before etcd loses its quorum. Negative if it is lost. */
+export function spareVotes(members: Members): number {
+  return [...members.values()].filter((votes) => votes).length - quorumOf(members.size);
+}
+
+/** Why these servers must not stop and stay stopped: the other members must keep the quorum. */
+export function whyNotStop(members: Members, names: readonly string[]): string | undefined {
+  return whyNoQuorum('stopping', members, names, members.size);
+}
+
+/** Why a server must not restart now. One or two members lose the quorum at every restart, so it is allowed for them. */
+export function whyNotRestart(members: Members, name: string): string | undefined {
+  return members.size < 3 ? undefined : whyNoQuorum('restarting', members, [name], members.size);
+}
+
+/**
+ * Why a member must not be removed: the others must be a quorum of the smaller cluster (`mayRemoveMember` in etcd's etcdserver).
+ * The removal itself may need the vote of this member, so ask `whyNotStop` before stopping it first.
+ */
+export function whyNotRemoveMember(members: Members, name: string): string | undefined {
+  return whyNoQuorum('removing', members, [name], members.size - 1);
+}
+
+/** Why a node must not be removed: the cluster would have no working server, or no quorum. */
+export function whyNotRemoveNode(
+  nodes: readonly (MemberNode & Pick<K3sNode, 'controlPlane'>)[],
+  name: string,
+): string | undefined {
+  const leaving = nodes.find((node) => node.name === name);
+  if (leaving === undefined) return undefined;
+  const others = nodes.filter((node) => node.controlPlane && node !== leaving);
+  if (leaving.controlPlane && others.length === 0) return `${name} is the last server of its cluster`;
+  if (leaving.etcdVoter !== undefined) return whyNotRemoveMember(membersAmong(nodes), name);
+  return !leaving.controlPlane || others.some((node) => node.ready)
+    ? undefined
+    : `no server except ${name} is ready`;
+}
+
+/** @param size the number of members afterwards, including stopped ones */
+function whyNoQuorum(
+  action: string,
+  members: Members,
+  leaving: readonly string[],
+  size: number,
+): string | undefined {
+  if (!leaving.some((name) => members.has(name))) return undefined;
+  const others = [...members.keys()].filter((name) => !leaving.includes(name));
+  const unhealthy = others.filter((name) => members.get(name) !== true);
+  const votes = others.length - unhealthy.length;
+  if (votes >= quorumOf(size)) return undefined;
+  const detail = unhealthy.length === 0 ? '' : ` (unhealthy: ${listed(unhealthy)})`;
+  return `${action} ${leaving.join(', ')} would leave ${votes} of ${size} etcd members, and the quorum is ${quorumOf(size)}${detail}`;
+}
+
+/**
+ * Whether no API server answers while one server restarts.
+ * @param etcdMembers the size of the etcd cluster of which this server is a member, or else 0
+ */
+export function restartInterruptsApi(otherApiServers: number, etcdMembers: number): boolean {
+  return otherApiServers === 0 || etcdMembers === 2;
+}
+
+/** Saved plans have this text, and approvals compare it. */
+export function apiInterrupted(server: string): Danger {
+  return { kind: 'interrupts', what: `restart ${server}: the API is away for some seconds`, cluster: true };
+}
