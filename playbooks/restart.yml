@@ -1,23 +1,13 @@
-# `fleet restart`: one server at a time, each only after the last is ready and votes again; then the agents, a quarter of them at
-# a time.
+# `fleet restart`: one server at a time, each only after the last is ready and votes again; then the agents, `agent_batch` of them
+# at a time. With `rollout_in_place` the planner takes each node as it is, and the first failure ends the run.
 
-- name: Servers, one at a time
-  hosts: "{{ server_group | default('server') }}"
+- name: Servers and agents
+  hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
   gather_facts: false
   become: true
-  serial: 1
-  any_errors_fatal: true
-  steps:
-    - name: Restart k3s
-      k3s_running:
-        state: restarted
-
-- name: Agents
-  hosts: "{{ agent_group | default('agent') }}"
-  gather_facts: false
-  become: true
-  serial: 25%
-  max_fail_percentage: 0
+  strategy: rolling
+  vars:
+    rollout_in_place: restart k3s
   steps:
     - name: Restart k3s
       k3s_running:

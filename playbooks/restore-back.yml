@@ -41,7 +41,9 @@
   hosts: "{{ server_group | default('server') }}"
   gather_facts: false
   become: true
-  serial: 1
+  strategy: rolling
+  vars:
+    rollout_in_place: start k3s
   steps:
     - name: Start or restart k3s
       when: not (restore_lost | default(false))

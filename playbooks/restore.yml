@@ -117,8 +117,9 @@
   hosts: "{{ server_group | default('server') }}:!{{ restore_target }}"
   gather_facts: false
   become: true
-  serial: 1
-  any_errors_fatal: true
+  strategy: rolling
+  vars:
+    rollout_in_place: join the restored cluster
   steps:
     - name: Membership in the cluster
       k3s_membership:
@@ -155,8 +156,11 @@
   hosts: "{{ agent_group | default('agent') }}"
   gather_facts: false
   become: true
-  serial: 25%
-  max_fail_percentage: 0
+  strategy: rolling
+  vars:
+    rollout_in_place: restart k3s
+    # An unreachable agent must not keep the others from the restored cluster.
+    rollout_tolerates_down: true
   steps:
     - name: Find the new server
       when: restore_lost | default(false)

@@ -1,27 +1,19 @@
 # `fleet rotate certs`: new certificates and keys for every node, one server at a time, each only after the last is ready and votes
 # again; then the agents; then the kubeconfigs, which contain a certificate.
 
-- name: Servers, one at a time
-  hosts: "{{ server_group | default('server') }}"
+- name: Servers and agents
+  hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
   gather_facts: false
   become: true
-  serial: 1
-  any_errors_fatal: true
+  strategy: rolling
+  vars:
+    rollout_in_place: restart k3s with new certificates
   steps:
     - name: New certificates
       k3s_certificates:
     - name: kubectl for the login user
+      when: inventory_hostname in (groups[server_group | default('server')] | default([]))
       k3s_user_kubectl:
-
-- name: Agents
-  hosts: "{{ agent_group | default('agent') }}"
-  gather_facts: false
-  become: true
-  serial: 25%
-  max_fail_percentage: 0
-  steps:
-    - name: New certificates
-      k3s_certificates:
 
 - name: kubectl on this machine
   hosts: "{{ server_group | default('server') }}"

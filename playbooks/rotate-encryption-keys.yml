@@ -29,8 +29,9 @@
   hosts: "{{ server_group | default('server') }}"
   gather_facts: false
   become: true
-  serial: 1
-  any_errors_fatal: true
+  strategy: rolling
+  vars:
+    rollout_in_place: restart k3s with a configuration for encryption
   steps:
     - name: Load the configuration for encryption
       when: rotate_begins
@@ -61,8 +62,9 @@
   hosts: "{{ server_group | default('server') }}:!{{ rotate_on }}"
   gather_facts: false
   become: true
-  serial: 1
-  any_errors_fatal: true
+  strategy: rolling
+  vars:
+    rollout_in_place: restart k3s
   steps:
     - name: Restart k3s
       k3s_running:

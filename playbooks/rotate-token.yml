@@ -45,21 +45,13 @@
   steps:
     - import: rotated-node.yml
 
-- name: The other servers, one at a time
-  hosts: "{{ server_group | default('server') }}:!{{ rotate_on }}"
+- name: The other servers and the agents
+  hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}:!{{ rotate_on }}"
   gather_facts: false
   become: true
-  serial: 1
-  any_errors_fatal: true
-  steps:
-    - import: rotated-node.yml
-
-- name: Agents
-  hosts: "{{ agent_group | default('agent') }}"
-  gather_facts: false
-  become: true
-  serial: 25%
-  max_fail_percentage: 0
+  strategy: rolling
+  vars:
+    rollout_in_place: restart k3s
   steps:
     - import: rotated-node.yml
 

@@ -1,29 +1,13 @@
-# Upgrades all packages of all nodes: one server at a time, each only after the last is ready and votes again; then the agents, a
-# quarter of them at a time. Run it with `fleet play system-upgrade.yml`.
+# Upgrades all packages of all nodes: one server at a time, each only after the last is ready and votes again; then the agents,
+# `agent_batch` of them at a time. Run it with `fleet play system-upgrade.yml`.
 
-- name: Servers, one at a time
-  hosts: "{{ server_group | default('server') }}"
+- name: Servers and agents
+  hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
   gather_facts: false
   become: true
-  serial: 1
-  any_errors_fatal: true
-  steps:
-    - name: Package lists
-      package_lists:
-    - name: Newest packages
-      system_upgrade:
-        nodes: true
-        reboot: false
-    - import: reboot-node.yml
-      vars:
-        reboot_if_needed: true
-
-- name: Agents
-  hosts: "{{ agent_group | default('agent') }}"
-  gather_facts: false
-  become: true
-  serial: 25%
-  max_fail_percentage: 0
+  strategy: rolling
+  vars:
+    rollout_in_place: upgrade the packages
   steps:
     - name: Package lists
       package_lists:

@@ -86,6 +86,7 @@ const partOfWave: ReadonlySet<string> = new Set([
   'k3s_membership',
   'k3s_other_role',
   'k3s_ready',
+  'k3s_running',
   'k3s_saved_before',
   'k3s_service',
   'k3s_stage',

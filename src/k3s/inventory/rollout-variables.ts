@@ -34,7 +34,7 @@ export const rolloutVariables = {
     scope: 'node',
     default: '25%',
     description:
-      'How many agents are upgraded, rebooted, or restarted for a new configuration at the same time: a number, or a percentage of all agents. `fleet restart` and `system-upgrade.yml` always take 25%.',
+      'How many agents are upgraded, rebooted or restarted at the same time, also by a rotation or a restore: a number, or a percentage of all agents.',
     example: 1,
   }),
   max_unavailable: amount({

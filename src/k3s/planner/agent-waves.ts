@@ -12,22 +12,10 @@ import { reasonOf } from './server-waves.ts';
  */
 export function agentWaves(
   view: ClusterView,
-  apis: readonly string[],
   touched: ReadonlySet<string>,
 ): readonly ClusterWave[] | RefusedCluster {
-  const pending = view.agents.filter(
-    (one) => one.workable && one.seen?.pending === 'restart' && !touched.has(one.host),
-  );
-  const [blocked] = pending;
-  if (blocked === undefined) return [];
-  if (apis.length === 0 && view.desired.hasOutsideServers !== true) {
-    return refused(
-      'LIMIT_ORDER',
-      `${blocked.host} needs a server that runs, and none of them is among the hosts of this run`,
-      'Run without --limit, or with the servers in it.',
-      blocked.host,
-    );
-  }
+  const pending = pendingAgents(view, touched);
+  if (pending.length === 0) return [];
   const fresh = pending.filter(isFresh);
   const stopped = pending.filter(
     (one) => !isFresh(one) && isStopped(one) && reasonOf(one).kind !== 'upgrade',
@@ -69,6 +57,12 @@ export function agentWaves(
   ];
 }
 
+export function pendingAgents(view: ClusterView, touched: ReadonlySet<string>): readonly NodeView[] {
+  return view.agents.filter(
+    (one) => one.workable && one.seen?.pending === 'restart' && !touched.has(one.host),
+  );
+}
+
 /** Its Node was deleted while its k3s was running. */
 function isForgotten(view: ClusterView, one: NodeView): boolean {
   return view.nodes !== undefined && one.node === undefined;
@@ -105,7 +99,7 @@ function batchRoom(view: ClusterView, touched: ReadonlySet<string>): number | Re
     `${reasons.join(', ')}, and max_unavailable allows ${allowed} of ${total} agents to be away`,
     broken.length === 0
       ? 'Bring them back first, or raise max_unavailable.'
-      : 'Mend what failed there first, or raise max_unavailable; then run again.',
+      : 'Fix what failed there first, or raise max_unavailable; then run again.',
     away[0]?.host,
   );
   return away.every(({ seen, host }) => seen !== undefined && !failed.has(host)) ? mayPass(refusal) : refusal;

@@ -97,6 +97,8 @@ export interface Policy {
    * then reaches all of them.
    */
   readonly joinsTogether?: boolean | undefined;
+  /** The play takes each node as it is: see `inPlaceWaves`. */
+  readonly inPlace?: boolean | undefined;
   /** Hosts that failed earlier in this run. They are not tried again, and agents among them count as away. */
   readonly failed?: readonly string[] | undefined;
   /** Hosts that this run has worked on already. None is worked on twice. */

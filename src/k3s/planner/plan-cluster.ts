@@ -1,5 +1,5 @@
 import { listed } from '../../core/words.ts';
-import { agentWaves } from './agent-waves.ts';
+import { agentWaves, pendingAgents } from './agent-waves.ts';
 import type {
   ClusterPlan,
   ClusterWave,
@@ -11,9 +11,11 @@ import type {
 } from './cluster-plan.ts';
 import { type ClusterView, hasJoined, hostsOf, type NodeView, viewOf } from './cluster-view.ts';
 import { whyNotOneCluster } from './identity.ts';
+import { inPlaceWaves } from './in-place-waves.ts';
 import { isRefused, refused } from './refusal.ts';
 import { withHeld, withPauses } from './rollout-time.ts';
-import { serverWaves } from './server-waves.ts';
+import { noApi } from './server-refusals.ts';
+import { type ServerWaves, serverWaves } from './server-waves.ts';
 import { whyNotVersions } from './skew.ts';
 
 /**
@@ -24,31 +26,47 @@ import { whyNotVersions } from './skew.ts';
  */
 export function planCluster(desired: DesiredCluster, observed: ObservedCluster, policy: Policy): ClusterPlan {
   const view = viewOf(desired, observed, policy);
-  const refusal =
-    whyNotInventory(view) ??
-    whyNotReached(view, () => planCluster(desired, observed, { ...policy, tolerateDown: true })) ??
-    whyNotGoOn(view) ??
-    whyNotOneCluster(view) ??
-    whyNotVersions(view);
-  if (refusal !== undefined) return refusal;
-  const servers = serverWaves(view);
-  if (isRefused(servers)) return servers;
-  const agents = servers.isAllThatIsKnown ? [] : agentWaves(view, servers.apis, workedOnIn(servers.waves));
-  if (isRefused(agents)) return agents;
-  const restarting =
-    policy.joinsTogether === true ? withJoinsMerged(servers.waves, agents) : [...servers.waves, ...agents];
-  const uncordoning = uncordonWave(view, workedOnIn(restarting));
-  const waves = [
-    ...uncordoning,
-    ...restarting,
-    ...liveWave(view, workedOnIn([...uncordoning, ...restarting])),
-  ];
+  const withoutUnreachable = (): ClusterPlan =>
+    planCluster(desired, observed, { ...policy, tolerateDown: true });
+  const waves =
+    policy.inPlace === true
+      ? (whyNotServersReached(view) ?? inPlaceWaves(view))
+      : (whyNotInventory(view) ??
+        whyNotReached(view, withoutUnreachable) ??
+        whyNotGoOn(view) ??
+        whyNotOneCluster(view) ??
+        whyNotVersions(view) ??
+        convergingWaves(view));
+  if (isRefused(waves)) return waves;
   return {
     verdict: 'waves',
-    waves: withHeld(view, withPauses(view, waves)),
+    waves: withHeld(view, withPauses(view, [...waves, ...liveWave(view, workedOnIn(waves))])),
     leftOut: leftOut(view),
     strangers: view.strangers.map(({ name }) => name),
   };
+}
+
+/** The waves after which each node runs as the inventory says. */
+function convergingWaves(view: ClusterView): readonly ClusterWave[] | RefusedCluster {
+  const servers = serverWaves(view);
+  if (isRefused(servers)) return servers;
+  const agents = servers.isAllThatIsKnown ? [] : agentWavesAfter(view, servers);
+  if (isRefused(agents)) return agents;
+  const restarting =
+    view.policy.joinsTogether === true
+      ? withJoinsMerged(servers.waves, agents)
+      : [...servers.waves, ...agents];
+  return [...uncordonWave(view, workedOnIn(restarting)), ...restarting];
+}
+
+function agentWavesAfter(
+  view: ClusterView,
+  { waves, apis }: ServerWaves,
+): readonly ClusterWave[] | RefusedCluster {
+  const touched = workedOnIn(waves);
+  const [first] = pendingAgents(view, touched);
+  const hasApi = apis.length > 0 || view.desired.hasOutsideServers === true;
+  return first === undefined || hasApi ? agentWaves(view, touched) : noApi(first);
 }
 
 /** New agents need only a server that runs, so they may join beside the last servers. */
@@ -107,8 +125,20 @@ function whyNotReached(view: ClusterView, without: () => ClusterPlan): RefusedCl
   return refused(
     'UNREACHABLE',
     `${listed(hostsOf(away))} ${isOne ? 'takes' : 'take'} no part in this run, and the cluster is not changed without ${isOne ? 'it' : 'them'}`,
-    `Mend what ${isOne ? 'its own error says' : 'their own errors say'}${isRefused(others) ? '.' : `, or continue without ${isOne ? 'it' : 'them'}: fleet up and fleet reboot take --tolerate-down.`}`,
+    `Fix what ${isOne ? 'its own error says' : 'their own errors say'}${isRefused(others) ? '.' : `, or continue without ${isOne ? 'it' : 'them'}: fleet up and fleet reboot take --tolerate-down.`}`,
     away[0]?.host,
+  );
+}
+
+/** An unreachable agent fails by itself, and counts against `max_unavailable`. */
+function whyNotServersReached(view: ClusterView): RefusedCluster | undefined {
+  const servers = hostsOf(unreached(view).filter(({ desired }) => desired.role === 'server'));
+  if (servers.length === 0 || view.policy.tolerateDown) return undefined;
+  return refused(
+    'UNREACHABLE',
+    `${listed(servers)} cannot be reached, and no node is restarted while a server is missing`,
+    'Bring the servers back, or remove those that are gone for good (fleet remove HOST); then run again.',
+    servers[0],
   );
 }
 

@@ -210,7 +210,7 @@ function touch(
       kind,
       [one],
       isForgotten ? 'its Node is gone from the cluster, and k3s registers only when it starts' : because,
-      disruptionOf(view, course, one),
+      disruptionOf(course, one),
     );
   }
   return undefined;
@@ -231,13 +231,16 @@ export function reasonOf(one: NodeView): { kind: 'upgrade' | 'restart'; because:
   if (version !== undefined && target !== undefined && compareVersions(version, target) !== 0) {
     return { kind: 'upgrade', because: `${version.text} → ${target.text}` };
   }
-  return { kind: 'restart', because: 'what it runs with changes' };
+  return {
+    kind: 'restart',
+    because: target === undefined ? 'the playbook may restart it' : 'what it runs with changes',
+  };
 }
 
 /** How the disruption of a wave begins that leaves the cluster without any API. */
 export const apiAway = 'the API is away';
 
-function disruptionOf(view: ClusterView, course: Course, one: NodeView): string {
+export function disruptionOf(course: Course, one: NodeView): string {
   const others = [...course.apis].filter((host) => host !== one.host);
   const members = course.members.has(one.desired.nodeName) ? course.members.size : 0;
   if (restartInterruptsApi(others.length, members))

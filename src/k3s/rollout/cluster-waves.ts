@@ -76,11 +76,15 @@ class ClusterWaveSource implements WaveSource {
   async next(outlook: Outlook): Promise<Rollout | Stop> {
     const seen = await observe(this.cluster, this.fleet, outlook);
     this.#hostNames = new Map([...this.#hostNames, ...seen.hostNames]);
-    const out = outlook.previews.filter((one) => this.#isFinal(one, seen)).map(({ host }) => host.name);
+    const work = inPlaceWork(outlook.play);
+    const out = outlook.previews
+      .filter((one) => this.#isFinal(one, seen, work !== undefined))
+      .map(({ host }) => host.name);
     const died = out.filter((name) => !seen.hosts.has(name) && this.#lastSeen.has(name));
     const failed = [...outlook.failed, ...died];
-    const policy = this.#policy(failed, workedOn(outlook), hasStep(outlook.play, 'k3s_service'));
-    const ends = (name: string): boolean => this.#isServer(name) || policy.canary.includes(name);
+    const policy = this.#policy(failed, workedOn(outlook), outlook.play);
+    const ends = (name: string): boolean =>
+      work !== undefined || this.#isServer(name) || policy.canary.includes(name);
     // What broke one server would break the next. Their own errors say why, so none is added.
     if (failed.some(ends) || out.some((name) => this.#isServer(name)))
       return { verdict: 'stop', failed: out };
@@ -91,7 +95,7 @@ class ClusterWaveSource implements WaveSource {
       return { verdict: 'stop', failed: out, error: refusal(plan), mayPass: plan.mayPass === true };
     }
     const { laterVersions } = this.wish;
-    const known = { desired, hosts, reboots: !hasStep(outlook.play, 'k3s_service'), laterVersions };
+    const known = { desired, hosts, reboots: !hasStep(outlook.play, 'k3s_service'), work, laterVersions };
     // No wave needs the reports of etcd's leader, which take up to 15 s each. They are awaited once, so that kubectl shows them afterwards.
     const last = this.wish.joinsTogether === true ? undefined : plan.waves.at(-1);
     const voting = last?.gates.flatMap((gate) => (gate.kind === 'voter' ? gate.hosts : [])) ?? [];
@@ -109,12 +113,17 @@ class ClusterWaveSource implements WaveSource {
   /**
    * Whether a failed preview means that the host has failed. It does not if the steps cannot decide before other nodes have
    * joined (on a host without k3s, or an agent without a cluster), nor if the planner decides the same itself.
+   * @param inPlace earlier plays or waves may remove the error, so the host fails in its own wave or not at all
    */
-  #isFinal({ host: { name }, error, failsIn }: PreviewedHost, { hosts }: Observation): boolean {
+  #isFinal(
+    { host: { name }, error, failsIn }: PreviewedHost,
+    { hosts }: Observation,
+    inPlace: boolean,
+  ): boolean {
     if (error === undefined) return false;
     const seen = hosts.get(name);
     if (seen === undefined) return true;
-    if (seen.installedRole === undefined || alsoPlanned.has(failsIn ?? '')) return false;
+    if (inPlace || seen.installedRole === undefined || alsoPlanned.has(failsIn ?? '')) return false;
     if (this.cluster.servers.length === 0) return true;
     return this.#isServer(name) || [...hosts.values()].some(({ data }) => data !== 'none');
   }
@@ -158,17 +167,20 @@ class ClusterWaveSource implements WaveSource {
     return settingsOf(firstNodeOf(this.cluster));
   }
 
-  /** @param changesNodes false for plays that only reboot: maintenance windows and pauses do not apply to them */
-  #policy(failed: readonly string[], done: readonly string[], changesNodes: boolean): Policy {
+  #policy(failed: readonly string[], done: readonly string[], play: Play): Policy {
     const settings = this.#settings;
     const { atAnyTime, clock } = this.wish;
+    const inPlace = inPlaceWork(play) !== undefined;
+    // Maintenance windows and pauses do not apply to a reboot or another procedure that somebody has just asked for.
+    const changesNodes = !inPlace && hasStep(play, 'k3s_service');
     return {
       agentBatch: settings.agentBatch,
       maxUnavailable: settings.maxUnavailable,
       canary: settings.canary,
-      tolerateDown: this.wish.tolerateDown,
+      tolerateDown: this.wish.tolerateDown || play.vars.rollout_tolerates_down === true,
       forceBootstrap: this.wish.forceBootstrap,
-      limit: this.wish.limit,
+      limit: inPlace ? play.hosts.map(({ name }) => name) : this.wish.limit,
+      inPlace,
       joinsTogether: this.wish.joinsTogether,
       failed,
       done,
@@ -254,6 +266,11 @@ class ClusterWaveSource implements WaveSource {
     const host = this.cluster.nodes.find((node) => node.name === name);
     return host === undefined ? 0 : settingsOf(host).nodeReadyTimeoutS * 1000;
   }
+}
+
+/** A bundled play asks for an in-place rollout by saying what it does to each node: `rollout_in_place: restart k3s`. */
+function inPlaceWork({ vars }: Play): string | undefined {
+  return typeof vars.rollout_in_place === 'string' ? vars.rollout_in_place : undefined;
 }
 
 /** The hosts of a play that have been through it. */

@@ -70,11 +70,10 @@ export async function observe(cluster: Cluster, fleet: Fleet, outlook: Outlook):
   );
   const hosts = new Map(answering.map(({ host, observed }) => [host.name, observed]));
   const hasData = cluster.servers.length === 0 || [...hosts.values()].some(({ data }) => data !== 'none');
+  const withoutNetwork = networkless(cluster, fleet, hostNames);
   return {
     hosts,
-    nodes: nodes?.map((node) =>
-      nodeOf(speaking.has(node.name) ? withOwnVote(node) : node, networkless(cluster, fleet, hostNames)),
-    ),
+    nodes: nodes?.map((node) => nodeOf(speaking.has(node.name) ? withOwnVote(node) : node, withoutNetwork)),
     // Only a ready server can list the nodes, because that needs etcd's quorum. After a wave /readyz itself is asked.
     readyApis: told.map(({ name }) => name),
     joinedAgents: hasData ? [] : await joinedAgents(cluster, fleet, outlook, hosts),
@@ -185,9 +184,16 @@ async function versionsOf(
   return { runningVersion: runs ? onDisk : undefined, lastVersion: known ?? onDisk };
 }
 
+const restartingSteps: ReadonlySet<string> = new Set([
+  'k3s_service',
+  'k3s_running',
+  'k3s_certificates',
+  'k3s_policy_boot',
+]);
+
 /** Whether a step may stop k3s. Steps of others may do anything. */
 function disrupts(step: string): boolean {
-  return step === 'k3s_service' || step === 'k3s_policy_boot' || !step.startsWith('k3s_');
+  return restartingSteps.has(step) || !step.startsWith('k3s_');
 }
 
 /** What is left to do on a host. A restart, if its steps cannot decide yet. */

@@ -10,6 +10,8 @@ interface Known {
   readonly hosts: ReadonlyMap<string, ObservedHost>;
   /** The play only reboots. */
   readonly reboots: boolean;
+  /** What an in-place rollout does to each node. Its steps name their own dangers. */
+  readonly work?: string | undefined;
   /** The versions that the same command installs after this one. */
   readonly laterVersions?: readonly string[] | undefined;
 }
@@ -20,9 +22,9 @@ export function wordsOf(wave: ClusterWave, known: Known): WaveWords & Partial<Pi
     servers.some(({ host }) => wave.hosts.includes(host));
   const role = isServer(known.desired) ? 'server' : 'agent';
   const interrupts = interruptionOf(wave, role);
-  const dangers = dangersOf(wave, known);
+  const dangers = known.work === undefined ? dangersOf(wave, known) : [];
   return {
-    what: workOf(wave, role, known),
+    what: (wave.kind === 'live' ? undefined : known.work) ?? workOf(wave, role, known),
     role,
     ...(isDowngrade(wave) ? { kind: 'downgrade' } : {}),
     ...(interrupts === undefined ? {} : { interrupts }),

@@ -1,9 +1,12 @@
 import { describe, expect, it } from 'vitest';
+import { bundledPlaybook } from '../../../src/ansible/playbook/bundled.ts';
+import { compilePlaybook } from '../../../src/ansible/playbook/compile.ts';
 import { FleetError } from '../../../src/core/errors.ts';
 import { Secret } from '../../../src/core/secret.ts';
 import type { Fleet, Host } from '../../../src/engine/fleet.ts';
 import type { Play } from '../../../src/engine/play.ts';
 import type { Outlook, PreviewedHost, Rollout, Stop } from '../../../src/engine/rolling/waves.ts';
+import { allSteps, stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import type { EtcdUse } from '../../../src/k3s/facts/etcd-history.ts';
 import type { K3sNode } from '../../../src/k3s/facts/nodes.ts';
 import { clusterOf } from '../../../src/k3s/inventory/cluster.ts';
@@ -40,6 +43,8 @@ interface Situation extends Nodes {
   readonly wish?: Partial<Parameters<typeof clusterWaves>[2]>;
   /** The steps of the play, if they matter. */
   readonly steps?: readonly string[];
+  /** A play of a bundled playbook, in place of one with `steps` on all hosts. */
+  readonly play?: Play;
 }
 
 const member = (name: string, more: Partial<K3sNode> = {}): Partial<K3sNode> => ({
@@ -138,12 +143,18 @@ class Round {
     };
   }
 
-  async next({ hosts, nodes, previews = {}, failed = [] }: Situation): Promise<Rollout | Stop> {
+  async next({
+    hosts,
+    nodes,
+    previews = {},
+    failed = [],
+    play = this.play,
+  }: Situation): Promise<Rollout | Stop> {
     const told = nodes?.map(nodeOf);
     const outlook: Outlook = {
-      play: this.play,
+      play,
       failed,
-      previews: this.hosts
+      previews: play.hosts
         .filter(({ name }) => !failed.includes(name))
         .map((host) => ({ host, intents: [], ...previews[host.name] })),
       ask: async (name, fact) => {
@@ -505,5 +516,115 @@ describe('what is waited for after a wave', () => {
     expect(seen('active', true)).toBe(true);
     // The API still calls it Ready.
     expect(seen('failed', true)).toBe('its k3s is failed');
+  });
+});
+
+describe('restarts, rotations, restores and system upgrades', () => {
+  /** The waves of each rolling play of a bundled playbook, if a step restarts k3s on each of its hosts. */
+  async function wavesOf(playbook: string, situation: Situation, step = 'k3s_running'): Promise<string[]> {
+    const { fleet } = (await nodesOf(situation))('s1');
+    const extraVars = { rotate_on: 's1', restore_target: 's1' };
+    const path = bundledPlaybook(playbook);
+    const plays = await compilePlaybook(path, {
+      fleet,
+      scope: fleet.vars.with(extraVars),
+      steps: { allSteps, stepNamed },
+      extraVars,
+    });
+    expect(plays.flatMap(({ serial }) => serial)).toEqual([]);
+    const previews = Object.fromEntries(
+      Object.keys(situation.hosts).map((name) => [
+        name,
+        { intents: [{ step, changes: true }], ...situation.previews?.[name] },
+      ]),
+    );
+    const rolling = plays.filter(({ strategy }) => strategy === 'rolling');
+    const decisions = await Promise.all(rolling.map((play) => decided({ ...situation, previews, play })));
+    return decisions.flatMap(wavesIn);
+  }
+  const each = (...hosts: readonly string[]): string[] => hosts.map((host) => `restart ${host}`);
+  const withAgents = [
+    ['restart', 'k3s_running', ['s1', 's2', 's3']],
+    ['system-upgrade', 'system_upgrade', ['s1', 's2', 's3']],
+    ['rotate-certs', 'k3s_certificates', ['s1', 's2', 's3']],
+    ['rotate-token', 'k3s_running', ['s2', 's3']],
+    ['rotate-ca', 'k3s_running', ['s2', 's3']],
+    ['restore', 'k3s_running', ['s2', 's3']],
+  ] as const;
+  const { a4: _, ...withoutA4 } = running;
+  const a4Down = {
+    ...whole,
+    hosts: withoutA4,
+    nodes: nodes.map((node) => ({ ...node, ready: node.name !== 'a4' })),
+  };
+
+  it.each(withAgents)('%s keeps agent_batch and max_unavailable', async (playbook, step, servers) => {
+    const waves = (vars: Record<string, unknown>) => wavesOf(playbook, { ...whole, vars }, step);
+    expect(await waves({ agent_batch: 3 })).toEqual(each(...servers, 'a1 a2 a3', 'a4'));
+    expect(await waves({ agent_batch: 3, max_unavailable: 2 })).toEqual(each(...servers, 'a1 a2', 'a3 a4'));
+  });
+
+  it.each([
+    ['rotate-encryption-keys', ['s1', 's2', 's3', 's2', 's3']],
+    ['restore-back', ['s1', 's2', 's3']],
+  ])('%s takes one server at a time, also outside of the maintenance window', async (playbook, servers) => {
+    const situation = { ...whole, vars: { maintenance_window: 'Sun 02:00-05:00' } };
+    expect(await wavesOf(playbook, situation, 'k3s_service')).toEqual(each(...servers));
+  });
+
+  it('count an unreachable agent as unavailable, except in a restore', async () => {
+    expect(await wavesOf('restart', a4Down)).toEqual(['stop TOO_MANY_UNAVAILABLE']);
+    const vars = { agent_batch: 3, max_unavailable: 3 };
+    expect(await wavesOf('restart', { ...a4Down, vars })).toEqual(each('s1', 's2', 's3', 'a1 a2', 'a3'));
+    expect(await wavesOf('restore', a4Down)).toEqual(each('s2', 's3', 'a1', 'a2', 'a3'));
+  });
+
+  const servers = { servers: three.servers, nodes: nodes.slice(0, 3) };
+  const stopped = { state: 'inactive', silent: true };
+  it.each<[string, string, Partial<Situation>, readonly string[]]>([
+    [
+      'servers with different CAs resume',
+      'rotate-ca',
+      { hosts: { s1: { ca: 'b' }, s2: {}, s3: {} } },
+      each('s2', 's3'),
+    ],
+    [
+      'a stopped server comes first, whatever the previews of the others say',
+      'restart',
+      { hosts: { s1: {}, s2: {}, s3: stopped }, previews: { s1: failing('k3s_running') } },
+      each('s3', 's1', 's2'),
+    ],
+    ['an unreachable server is refused', 'restart', { hosts: { s1: {}, s2: {} } }, ['stop UNREACHABLE']],
+    [
+      'the quorum is kept',
+      'system-upgrade',
+      { hosts: { s1: {}, s2: {}, s3: stopped }, previews: { s3: { intents: [] } } },
+      ['stop QUORUM_AT_RISK'],
+    ],
+    [
+      'running servers without an API restart one at a time',
+      'restart',
+      { hosts: { s1: { silent: true }, s2: { silent: true }, s3: { silent: true } } },
+      each('s1', 's2', 's3'),
+    ],
+    [
+      'stopped servers start together',
+      'restart',
+      { hosts: { s1: stopped, s2: stopped, s3: stopped } },
+      ['start s1 s2 s3'],
+    ],
+    [
+      'servers without data join one at a time',
+      'restore',
+      { hosts: { s1: {}, s2: { ...stopped, data: 'none' }, s3: { ...stopped, data: 'none' } } },
+      each('s2', 's3'),
+    ],
+  ])('%s', async (_name, playbook, situation, waves) => {
+    expect(await wavesOf(playbook, { ...servers, hosts: {}, ...situation })).toEqual(waves);
+  });
+
+  it('end at the first failure, also of an agent', async () => {
+    const situation = { ...whole, vars: { max_unavailable: 4 }, failed: ['a1'] };
+    expect(await wavesOf('restart', situation)).toEqual(['stop ']);
   });
 });

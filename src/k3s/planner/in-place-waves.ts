@@ -1,0 +1,72 @@
+import { agentWaves } from './agent-waves.ts';
+import type { ClusterWave, Gate, RefusedCluster } from './cluster-plan.ts';
+import { type ClusterView, hostsOf, inTurn, isStopped, isWell, type NodeView } from './cluster-view.ts';
+import { Course } from './course.ts';
+import { whyNotRestart } from './may-server-stop.ts';
+import { isRefused, mayPass } from './refusal.ts';
+import { quorumAtRisk } from './server-refusals.ts';
+import { disruptionOf, reasonOf } from './server-waves.ts';
+
+/**
+ * The waves of a restart, rotation, restore or system upgrade. These take each node as it is: none joins or changes its role or version.
+ * They must also run where `fleet up` is refused, because halfway through them the servers differ in their CA or data.
+ */
+export function inPlaceWaves(view: ClusterView): readonly ClusterWave[] | RefusedCluster {
+  const course = new Course(view);
+  const refusal = restartServers(view, course);
+  if (refusal !== undefined) return refusal;
+  const agents = agentWaves(view, new Set());
+  if (isRefused(agents)) return agents;
+  // Steps may refuse on a host without k3s, which ends the run.
+  const withoutK3s = agents.filter(({ kind }) => kind === 'join');
+  const waves = [
+    ...course.waves,
+    ...agents.filter((wave) => !withoutK3s.includes(wave)),
+    ...withoutK3s.map((wave): ClusterWave => ({ ...wave, kind: 'restart', because: 'k3s is not installed' })),
+  ];
+  const gate = gateForHealthy(view);
+  return waves.map((wave) => ({ ...wave, gates: wave.gates.flatMap(gate) }));
+}
+
+/** Unhealthy servers come first, so that they vote again before a healthy one stops. */
+function restartServers(view: ClusterView, course: Course): RefusedCluster | undefined {
+  const pending = view.servers.filter(
+    (one) =>
+      one.workable &&
+      (one.seen?.pending === 'restart' || (one.seen?.pending === 'live' && !isWell(view, one))),
+  );
+  const stopped = pending.filter((one) => isStopped(one) && one.seen?.data === 'etcd');
+  const together = view.nodes === undefined ? stopped : [];
+  if (together.length > 0)
+    course.up(
+      'start',
+      together,
+      'an etcd member is not ready without a quorum',
+      'none: the API is down already',
+    );
+  const rank = (one: NodeView): number =>
+    one.seen?.installedRole === undefined ? 2 : Number(isWell(view, one));
+  for (const one of inTurn(view, pending, rank)) {
+    if (together.includes(one)) continue;
+    // Without an API there is no quorum to lose, and a restart may be the repair.
+    const stops = view.nodes !== undefined && one.seen?.pending === 'restart' && !isStopped(one);
+    const reason = stops ? whyNotRestart(course.members, one.desired.nodeName) : undefined;
+    if (reason !== undefined) return mayPass(quorumAtRisk(one, reason));
+    course.up('restart', [one], reasonOf(one).because, disruptionOf(course, one));
+  }
+  return undefined;
+}
+
+/** A node must be as healthy after its wave as before. A play that repairs a node waits for that itself. */
+function gateForHealthy(view: ClusterView): (gate: Gate) => readonly Gate[] {
+  const servers = view.servers.filter((one) => isWell(view, one));
+  const agents = view.agents.filter(({ node, seen }) => node?.ready === true && seen?.service === 'active');
+  const healthy = new Set(hostsOf([...servers, ...agents]));
+  const voters = new Set(hostsOf(servers.filter(({ node }) => node?.etcdVoter === true)));
+  return (gate) => {
+    const named = gate.kind === 'api' ? gate.servers : gate.hosts;
+    const hosts = named.filter((host) => (gate.kind === 'voter' ? voters : healthy).has(host));
+    if (hosts.length === 0) return [];
+    return [gate.kind === 'api' ? { kind: 'api', servers: hosts } : { kind: gate.kind, hosts }];
+  };
+}
