@@ -60,7 +60,7 @@ export const operationCommands: readonly CatalogueEntry[] = [
     name: 'restart',
     summary: 'Restart k3s, servers one at a time',
     details:
-      'Each server restarts after the previous one is ready and a voter again; then the agents, a quarter at a time.',
+      'Each server restarts after the previous one is ready and a voter again; then the agents, in batches of `agent_batch`.',
     groups: inWaves,
     examples: ['fleet restart', 'fleet restart --limit server --yes'],
     load: async () => (await import('../commands/bundled.ts')).restart,
