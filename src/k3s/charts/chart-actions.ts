@@ -2,6 +2,7 @@ import { lines, raw, type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import { type Action, type Wait, waitUntil } from '../../engine/action.ts';
+import { onlyField, stringAt } from '../facts/kubectl-get.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
 import { objectReady } from '../rules/object-readiness.ts';
 import { kubectl } from '../rules/paths.ts';
@@ -100,7 +101,7 @@ function applying(wanted: WantedChart, next: NextSpec, there: HelmChart | undefi
     sh`mkdir -p /run/k3s && touch ${chartsWrittenMark} || exit 1`,
     ...secrets,
     isAtRest ? forgettingFailures(chart) : holding(chart),
-    sh`job=$(${kubectl} get jobs.batch ${`helm-install-${name}`} ${inSystem} --ignore-not-found -o jsonpath={.metadata.uid}) || exit 1`,
+    sh`job=$(${kubectl} get jobs.batch ${`helm-install-${name}`} ${inSystem} --ignore-not-found ${onlyField(stringAt('.metadata.uid'))}) || exit 1`,
     // Fields that this release of k3s does not know are left out.
     there === undefined
       ? sh`${send} | ${kubectl} create --validate=false -f - > /dev/null || exit 1`

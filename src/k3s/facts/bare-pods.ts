@@ -1,7 +1,7 @@
 import { sh } from '../../core/shell.ts';
-import { scaled } from '../../core/timeout-factor.ts';
 import type { Fact } from '../../engine/fact.ts';
-import { binaryPath, kubectl } from '../rules/paths.ts';
+import { binaryPath } from '../rules/paths.ts';
+import { identity, kubectlGet, ObjectTable, stringAt } from './kubectl-get.ts';
 
 /** A pod that nothing creates again after it is deleted. */
 export interface BarePod {
@@ -10,16 +10,18 @@ export interface BarePod {
   readonly name: string;
 }
 
-const rows = `{{range .items}}{{if not .metadata.ownerReferences}}{{.spec.nodeName}} {{.metadata.namespace}}/{{.metadata.name}}{{"\\n"}}{{end}}{{end}}`;
+const pods = new ObjectTable({
+  ...identity,
+  node: stringAt('.spec.nodeName'),
+  owners: stringAt('.metadata.ownerReferences[*].kind'),
+});
 
 /** Running pods without a controller. Static pods belong to their Node. */
 export const barePods: Fact<readonly BarePod[]> = {
   key: 'k3s:bare-pods',
-  sh: sh`if [ -x ${binaryPath} ]; then ${kubectl} get pods -A --field-selector=status.phase=Running -o go-template=${rows} --request-timeout=${scaled(20)}s 2> /dev/null; fi; true`,
+  sh: sh`[ -x ${binaryPath} ] || exit 0
+${kubectlGet('pods', 20)} -A --field-selector=status.phase=Running ${pods.output} 2> /dev/null | awk -F '\\t' '${pods.awk('owners')} == ""'`,
   parse: ({ stdout }) =>
-    stdout.split('\n').flatMap((line): BarePod[] => {
-      const [node = '', name = ''] = line.split(' ');
-      return name === '' ? [] : [{ node, name }];
-    }),
+    pods.rows(stdout).map(({ node, namespace, name }) => ({ node, name: `${namespace}/${name}` })),
   volatile: true,
 };

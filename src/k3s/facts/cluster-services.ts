@@ -1,12 +1,20 @@
 import { linesOf } from '../../ansible/facts/answer-lines.ts';
 import { sh } from '../../core/shell.ts';
-import { scaled } from '../../core/timeout-factor.ts';
 import type { Fact } from '../../engine/fact.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import type { ObjectWithStatus } from '../rules/object-readiness.ts';
-import { kubectl } from '../rules/paths.ts';
+import {
+  annotation,
+  condition,
+  identity,
+  jsonAt,
+  kubectlGet,
+  ObjectTable,
+  type RowOf,
+  stringAt,
+  timeAt,
+} from './kubectl-get.ts';
 import { lastError } from './last-error.ts';
-import { jsonOf } from './nodes.ts';
 
 type Texts = Readonly<Record<string, string>>;
 
@@ -67,51 +75,46 @@ export interface ClusterServices {
 
 const kinds = 'deployments.apps,statefulsets.apps,daemonsets.apps,pods,services,ingresses.networking.k8s.io';
 
-const textFields = {
-  namespace: '{.metadata.namespace}',
-  name: '{.metadata.name}',
-  made: '{.metadata.creationTimestamp}',
-  ends: '{.metadata.deletionTimestamp}',
-  nodeName: '{.spec.nodeName}',
-  restartPolicy: '{.spec.restartPolicy}',
-  routerTls: '{.metadata.annotations.traefik\\.ingress\\.kubernetes\\.io/router\\.tls}',
-  entryPoints: '{.metadata.annotations.traefik\\.ingress\\.kubernetes\\.io/router\\.entrypoints}',
-} as const;
-
-/** kubectl prints them as JSON. The rest of `spec` may be long and hold secrets. */
-const dataFields = {
-  generation: '{.metadata.generation}',
-  labels: '{.metadata.labels}',
-  owners: '{.metadata.ownerReferences}',
-  replicas: '{.spec.replicas}',
-  paused: '{.spec.paused}',
-  updateStrategy: '{.spec.updateStrategy}',
-  rules: '{.spec.rules}',
-  tls: '{.spec.tls}',
-  ports: '{.spec.ports}',
-  status: '{.status}',
-} as const;
-
-/** By these the host leaves out what is well, as most pods are: `Pod::Running:True:0 0`. */
-const marks = [
-  '{.kind}',
-  '{.spec.type}',
-  '{.status.phase}',
-  '{.status.conditions[?(@.type=="Ready")].status}',
-  '{.status.containerStatuses[*].restartCount}',
-].join(':');
-
-const well = ['^object Pod::Succeeded:', '^object Pod::Running:True:[0 ]*\t', '^object Service:[^L]'].flatMap(
-  (pattern) => ['-e', pattern],
+/** The rest of `spec` may be long and hold secrets. */
+const objects = new ObjectTable(
+  {
+    ...identity,
+    serviceType: stringAt('.spec.type'),
+    phase: stringAt('.status.phase'),
+    ready: condition('Ready', 'status'),
+    restarts: stringAt('.status.containerStatuses[*].restartCount'),
+    createdAtS: timeAt('.metadata.creationTimestamp'),
+    endsAtS: timeAt('.metadata.deletionTimestamp'),
+    nodeName: stringAt('.spec.nodeName'),
+    restartPolicy: stringAt('.spec.restartPolicy'),
+    routerTls: annotation('traefik.ingress.kubernetes.io/router.tls'),
+    entryPoints: annotation('traefik.ingress.kubernetes.io/router.entrypoints'),
+    generation: jsonAt('.metadata.generation', 0),
+    labels: jsonAt<Texts>('.metadata.labels', {}),
+    ownerReferences: jsonAt<ServedObject['metadata']['ownerReferences']>('.metadata.ownerReferences', []),
+    replicas: jsonAt('.spec.replicas', 1),
+    paused: jsonAt<boolean>('.spec.paused', false),
+    updateStrategy: jsonAt<ServedSpec['updateStrategy']>('.spec.updateStrategy', {}),
+    rules: jsonAt<ServedSpec['rules']>('.spec.rules', []),
+    tls: jsonAt<ServedSpec['tls']>('.spec.tls', []),
+    ports: jsonAt<ServedSpec['ports']>('.spec.ports', []),
+    status: jsonAt<ServedObject['status']>('.status', {}),
+  },
+  'object',
 );
 
-const fields = [marks, ...Object.values(textFields), ...Object.values(dataFields)].join('{"\\t"}');
+/** Healthy pods, which are most objects, and Services without a load balancer stay on the node. */
+const withoutHealthy = sh`awk -F '\\t' '
+${objects.awk('kind')} == "Service" && ${objects.awk('serviceType')} != "LoadBalancer" { next }
+${objects.awk('kind')} != "Pod" { print; next }
+${objects.awk('phase')} == "Succeeded" { next }
+${objects.awk('phase')} != "Running" || ${objects.awk('ready')} != "True" || ${objects.awk('restarts')} ~ /[1-9]/'`;
 
 /** Asks the API of a server once for all of it. */
 export const clusterServices: Fact<ClusterServices | { readonly unavailable: string }> = {
   key: 'kubernetes:services',
   sh: sh`echo "now $(date +%s)"
-{ ${kubectl} get ${kinds} -A --request-timeout=${scaled(10)}s -o jsonpath=${`{range .items[*]}object ${fields}{"\\n"}{end}`}; echo "ended $?"; } | grep -v ${well}`,
+{ ${kubectlGet(kinds)} -A ${objects.output}; echo "ended $?"; } | ${withoutHealthy}`,
   parse: parseClusterServices,
   volatile: true,
 };
@@ -123,45 +126,24 @@ export function parseClusterServices(answer: Answer): ClusterServices | { readon
   if (code !== 0) return { unavailable: lastError({ stderr, code }) };
   return {
     nowS: Number(linesOf(stdout, 'now')[0] ?? 0),
-    objects: linesOf(stdout, 'object').map(objectIn),
+    objects: objects.rows(stdout).map(servedObject),
   };
 }
 
-function objectIn(line: string): ServedObject {
-  const [mark = '', ...values] = line.split('\t');
-  const texts = Object.keys(textFields);
-  const text = (name: keyof typeof textFields): string => values[texts.indexOf(name)] ?? '';
-  const data = <Value>(name: keyof typeof dataFields, otherwise: Value): Value =>
-    jsonOf(values[texts.length + Object.keys(dataFields).indexOf(name)], otherwise);
+function servedObject(row: RowOf<typeof objects>): ServedObject {
+  const { namespace, name, generation, labels, ownerReferences } = row;
+  const { replicas, paused, updateStrategy, rules, tls, ports } = row;
+  const { kind, status, endsAtS, nodeName, restartPolicy, routerTls, entryPoints } = row;
   return {
-    kind: mark.split(':')[0] ?? '',
-    metadata: {
-      namespace: text('namespace'),
-      name: text('name'),
-      generation: data('generation', 0),
-      labels: data('labels', {}),
-      ownerReferences: data('owners', []),
-    },
-    spec: {
-      replicas: data('replicas', 1),
-      paused: data('paused', false),
-      updateStrategy: data('updateStrategy', {}),
-      rules: data('rules', []),
-      tls: data('tls', []),
-      ports: data('ports', []),
-    },
-    status: data('status', {}),
-    madeAtS: secondsOf(text('made')) ?? 0,
-    endsAtS: secondsOf(text('ends')),
-    nodeName: text('nodeName'),
-    restartPolicy: text('restartPolicy'),
-    routerTls: text('routerTls'),
-    entryPoints: text('entryPoints'),
+    kind,
+    metadata: { namespace, name, generation, labels, ownerReferences },
+    spec: { replicas, paused, updateStrategy, rules, tls, ports },
+    status,
+    madeAtS: row.createdAtS ?? 0,
+    endsAtS,
+    nodeName,
+    restartPolicy,
+    routerTls,
+    entryPoints,
   };
-}
-
-/** A time of the API in seconds since 1970. */
-export function secondsOf(time: string | undefined): number | undefined {
-  const ms = Date.parse(time ?? '');
-  return Number.isNaN(ms) ? undefined : ms / 1000;
 }

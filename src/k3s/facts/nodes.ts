@@ -1,10 +1,19 @@
 import { raw, type ShellScript, sh } from '../../core/shell.ts';
-import { scaled } from '../../core/timeout-factor.ts';
 import type { Fact } from '../../engine/fact.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import type { NodeMarks, Taint } from '../rules/node-marks.ts';
-import { binaryPath, kubeconfigPath, kubectl } from '../rules/paths.ts';
+import { binaryPath, kubeconfigPath } from '../rules/paths.ts';
 import { isSince, type K3sVersion, parseVersion } from '../rules/version.ts';
+import {
+  identity,
+  jsonAt,
+  kubectlGet,
+  ObjectTable,
+  parseJson,
+  type RowOf,
+  secondsOf,
+  stringAt,
+} from './kubectl-get.ts';
 import { lastError } from './last-error.ts';
 import type { ProcessStart } from './process-start.ts';
 
@@ -92,66 +101,46 @@ export const marksAnnotation = 'fleet.k3s/marks';
 /** k3s writes the name of its etcd member there. */
 const memberAnnotation = 'etcd.k3s.cattle.io/node-name';
 
-/** The fields that are read from a Node of the API. */
-interface NodeObject {
-  readonly metadata?: {
-    readonly name?: string;
-    readonly labels?: Texts;
-    readonly annotations?: Texts;
-    readonly uid?: string;
-    readonly resourceVersion?: string;
-  };
-  readonly spec?: { readonly unschedulable?: boolean; readonly taints?: readonly Partial<Taint>[] };
-  readonly status?: {
-    readonly conditions?: readonly Texts[];
-    readonly nodeInfo?: { readonly kubeletVersion?: string; readonly bootID?: string };
-    readonly addresses?: readonly Texts[];
-  };
-}
-
 type Texts = Readonly<Record<string, string>>;
 
 /** The first releases that report etcd votes in the Node. @see https://github.com/k3s-io/k3s/pull/8724 and its backports */
 const tellsVotersSince = ['v1.25.16+k3s1', 'v1.26.11+k3s1', 'v1.27.8+k3s1', 'v1.28.4+k3s1'];
 
-/** In the order of `nodeIn`. kubectl prints values other than texts as JSON. */
-const fields = [
-  '{.metadata.name}',
-  '{.metadata.labels}',
-  '{.metadata.annotations}',
-  '{.spec.unschedulable}',
-  '{.spec.taints}',
-  '{.status.conditions}',
-  '{.status.nodeInfo.kubeletVersion}',
-  '{.status.addresses}',
-  '{.status.nodeInfo.bootID}',
-  '{.metadata.uid}',
-  '{.metadata.resourceVersion}',
-];
+const nodeTable = new ObjectTable({
+  name: identity.name,
+  labels: jsonAt<Texts>('.metadata.labels', {}),
+  annotations: jsonAt<Texts>('.metadata.annotations', {}),
+  unschedulable: jsonAt<boolean>('.spec.unschedulable', false),
+  taints: jsonAt<readonly Partial<Taint>[]>('.spec.taints', []),
+  conditions: jsonAt<readonly Texts[]>('.status.conditions', []),
+  version: stringAt('.status.nodeInfo.kubeletVersion'),
+  addresses: jsonAt<readonly Texts[]>('.status.addresses', []),
+  bootId: stringAt('.status.nodeInfo.bootID'),
+  uid: stringAt('.metadata.uid'),
+  resourceVersion: stringAt('.metadata.resourceVersion'),
+});
 
-/**
- * Reads only these fields, because a Node lists all its images, and a thousand Nodes have 50 MB. A kubectl that refuses the template
- * prints whole Nodes.
- */
+/** A kubectl that refuses the template prints whole Nodes. */
 function readingNodes(options: ShellScript): ShellScript {
-  const getNodes = `${kubectl.text} get nodes ${options.text} --request-timeout=${scaled(10)}s -o`;
-  return raw(`[ -x ${binaryPath} ] || { echo 'k3s is not installed' >&2; exit 1; }
-{ said=$(${getNodes} jsonpath='{range .items[*]}${fields.join('{"\\t"}')}{"\\n"}{end}' 2>&1 >&3 3>&-); code=$?; } 3>&1
+  const getNodes = sh`${kubectlGet('nodes')} ${options}`;
+  return sh`[ -x ${binaryPath} ] || { echo 'k3s is not installed' >&2; exit 1; }
+{ said=$(${getNodes} ${nodeTable.output} 2>&1 >&3 3>&-); code=$?; } 3>&1
 case $code$said in
   0*) ;;
-  *jsonpath*) ${getNodes} json ;;
+  *jsonpath*) ${getNodes} -o json ;;
   *) printf '%s\\n' "$said" >&2; exit "$code" ;;
-esac`);
+esac`;
 }
 
 function nodesIn(answer: Answer): K3sNodes {
   const { stdout, code } = answer;
   if (code !== 0) return { unavailable: lastError(answer) };
-  const lines = stdout.split('\n').filter((line) => line !== '');
-  const objects = lines[0]?.startsWith('{')
-    ? (JSON.parse(stdout) as { readonly items: readonly NodeObject[] }).items
-    : lines.map(nodeIn);
-  return { nodes: objects.map(reduced) };
+  const rows = stdout.startsWith('{')
+    ? (JSON.parse(stdout) as { readonly items: readonly unknown[] }).items.map((item) =>
+        nodeTable.rowOfObject(item),
+      )
+    : nodeTable.rows(stdout);
+  return { nodes: rows.map(nodeOf) };
 }
 
 /**
@@ -204,50 +193,18 @@ export function apiServerVersion(dataFolder: string): Fact<K3sVersion | undefine
   return {
     key: `k3s:api-version:${dataFolder}`,
     sh: sh`${ifJoined(dataFolder)}
-${kubectl} get --raw /version --kubeconfig ${kubeletKubeconfig(dataFolder)} --request-timeout=${scaled(10)}s`,
-    parse: ({ stdout }) => parseVersion(jsonOf<{ gitVersion?: string }>(stdout, {}).gitVersion ?? ''),
+${kubectlGet(['--raw', '/version'])} --kubeconfig ${kubeletKubeconfig(dataFolder)}`,
+    parse: ({ stdout }) => parseVersion(parseJson<{ gitVersion?: string }>(stdout, {}).gitVersion ?? ''),
     volatile: 'cluster',
   };
 }
 
-function nodeIn(line: string): NodeObject {
-  const [
-    name = '',
-    labels,
-    annotations,
-    unschedulable,
-    taints,
-    conditions,
-    kubeletVersion = '',
-    addresses,
-    bootID = '',
-    uid = '',
-    resourceVersion = '',
-  ] = line.split('\t');
-  return {
-    metadata: {
-      name,
-      labels: jsonOf(labels, {}),
-      annotations: jsonOf(annotations, {}),
-      uid,
-      resourceVersion,
-    },
-    spec: { unschedulable: unschedulable === 'true', taints: jsonOf(taints, []) },
-    status: {
-      conditions: jsonOf(conditions, []),
-      nodeInfo: { kubeletVersion, bootID },
-      addresses: jsonOf(addresses, []),
-    },
-  };
-}
-
-function reduced({ metadata = {}, spec = {}, status = {} }: NodeObject): K3sNode {
-  const { name = '', labels = {}, annotations = {}, uid = '', resourceVersion = '' } = metadata;
-  const condition = (type: string): Texts | undefined => status.conditions?.find((one) => one.type === type);
+function nodeOf(row: RowOf<typeof nodeTable>): K3sNode {
+  const { name, labels, annotations, uid, resourceVersion, version } = row;
+  const condition = (type: string): Texts | undefined => row.conditions.find((one) => one.type === type);
   const voter = condition('EtcdIsVoter');
   const ready = condition('Ready');
   const isReady = ready?.status === 'True';
-  const version = status.nodeInfo?.kubeletVersion ?? '';
   const controlPlane = labels['node-role.kubernetes.io/control-plane'] === 'true';
   const isSilent = voter === undefined && isSilentOnVoters(version, labels);
   // A server without an API of its own passes questions on to the others, so that its answer tells nothing about its member.
@@ -259,21 +216,21 @@ function reduced({ metadata = {}, spec = {}, status = {} }: NodeObject): K3sNode
     readyMessage: ready?.message ?? '',
     reported: {
       // A Node without the condition has never been reported.
-      at: Date.parse(ready?.lastHeartbeatTime ?? '') / 1000 || 0,
-      bootId: status.nodeInfo?.bootID ?? '',
+      at: secondsOf(ready?.lastHeartbeatTime) ?? 0,
+      bootId: row.bootId,
     },
     etcdVoter: isSilent ? isReady : isUnreported ? false : voter && voter.status === 'True',
     version,
-    unschedulable: spec.unschedulable === true,
+    unschedulable: row.unschedulable,
     cordonedByFleet: Boolean(annotations[cordonAnnotation]),
     drainedFor: annotations[drainAnnotation] || undefined,
     controlPlane,
-    addresses: (status.addresses ?? []).flatMap(({ address }) => address ?? []),
+    addresses: row.addresses.flatMap(({ address }) => address ?? []),
     ...(voter?.status === 'False' && voter.reason === 'Unhealthy' ? { memberSilent: true } : {}),
     ...(isUnreported ? { memberUnreported: true } : {}),
     marks: {
       labels,
-      taints: (spec.taints ?? []).map(({ key = '', value = '', effect = '' }) => ({ key, value, effect })),
+      taints: row.taints.map(({ key = '', value = '', effect = '' }) => ({ key, value, effect })),
       byFleet: rememberedIn(annotations[marksAnnotation]),
     },
   };
@@ -285,17 +242,8 @@ function isSilentOnVoters(version: string, labels: Texts): boolean {
   return isMember && release !== undefined && !isSince(release, tellsVotersSince);
 }
 
-/** A field that kubectl has printed as JSON; an absent one is an empty text. */
-export function jsonOf<Value>(text: string | undefined, otherwise: Value): Value {
-  try {
-    return (JSON.parse(text ?? '') as Value | null) ?? otherwise;
-  } catch {
-    return otherwise;
-  }
-}
-
 function rememberedIn(text: string | undefined): FoundMarks['byFleet'] {
-  const { labels, taints } = { labels: [], taints: [], ...jsonOf<object>(text, {}) };
+  const { labels, taints } = { labels: [], taints: [], ...parseJson<object>(text, {}) };
   return { labels: [labels].flat().map(String), taints: [taints].flat().map(String) };
 }
 
@@ -303,7 +251,7 @@ function rememberedIn(text: string | undefined): FoundMarks['byFleet'] {
 export const apiReady: Fact<true | string> = {
   key: 'k3s:readyz',
   sh: sh`${ifStarted}
-${kubectl} get --raw /readyz --request-timeout=${scaled(10)}s`,
+${kubectlGet(['--raw', '/readyz'])}`,
   parse: (answer) =>
     answer.code === 0 && answer.stdout.trim() === 'ok'
       ? true

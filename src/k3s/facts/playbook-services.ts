@@ -1,8 +1,6 @@
-import { linesOf } from '../../ansible/facts/answer-lines.ts';
 import { sh } from '../../core/shell.ts';
-import { scaled } from '../../core/timeout-factor.ts';
 import type { Fact } from '../../engine/fact.ts';
-import { kubectl } from '../rules/paths.ts';
+import { identity, kubectlGet, ObjectTable } from './kubectl-get.ts';
 
 /** What techno-tim's playbook installs without HelmCharts, by the workload that shows it, and the chart that fleet has for it. */
 const services: Readonly<Record<string, string>> = {
@@ -13,17 +11,22 @@ const services: Readonly<Record<string, string>> = {
   'DaemonSet kube-system cilium': 'cilium',
 };
 
+const workloads = new ObjectTable(identity, 'workload');
+const helmCharts = new ObjectTable({ name: identity.name }, 'chart');
+
 /**
  * The charts in whose place a cluster has workloads that fleet did not install. Empty if the API does not answer, because then no chart is
  * installed either.
  */
 export const playbookServices: Fact<readonly string[]> = {
   key: 'kubernetes:playbook-services',
-  sh: sh`${kubectl} get daemonsets.apps,deployments.apps -A --request-timeout=${scaled(10)}s -o jsonpath='{range .items[*]}there {.kind} {.metadata.namespace} {.metadata.name}{"\\n"}{end}' 2> /dev/null
-${kubectl} get helmcharts.helm.cattle.io -A --request-timeout=${scaled(10)}s -o jsonpath='{range .items[*]}chart {.metadata.name}{"\\n"}{end}' 2> /dev/null; true`,
+  sh: sh`${kubectlGet('daemonsets.apps,deployments.apps')} -A ${workloads.output} 2> /dev/null
+${kubectlGet('helmcharts.helm.cattle.io')} -A ${helmCharts.output} 2> /dev/null; true`,
   parse: ({ stdout }) => {
-    const charts = linesOf(stdout, 'chart');
-    const found = linesOf(stdout, 'there').flatMap((line) => services[line] ?? []);
+    const charts = helmCharts.rows(stdout).map(({ name }) => name);
+    const found = workloads
+      .rows(stdout)
+      .flatMap(({ kind, namespace, name }) => services[`${kind} ${namespace} ${name}`] ?? []);
     return [...new Set(found)].filter((name) => !charts.includes(name));
   },
   volatile: true,

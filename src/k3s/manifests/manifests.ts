@@ -6,6 +6,7 @@ import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, askControl } from '../../engine/fact.ts';
 import { change, type HostView, type Notice, type Refuse, refuse, unchanged } from '../../engine/step.ts';
+import { identity, ObjectTable } from '../facts/kubectl-get.ts';
 import { isWritten, type WrittenFiles, withWritten, writtenFiles } from '../facts/written-files.ts';
 import { manifestsFolder } from '../node/manifests-folder.ts';
 import type { K3sNodeView } from '../node/node.ts';
@@ -182,7 +183,8 @@ function oldFiles(
   };
 }
 
-const namesTemplate = '{range .items[*]}{.kind} {.metadata.name} {.metadata.namespace}{"\\n"}{end}';
+/** The namespace is last, because `read` skips an empty column. */
+const names = new ObjectTable({ kind: identity.kind, name: identity.name, namespace: identity.namespace });
 
 /** k3s deletes the objects that a changed file no longer contains, unless they have this label: a volume, a whole namespace. */
 function keepingData(addons: readonly string[]): readonly Action[] {
@@ -191,7 +193,7 @@ function keepingData(addons: readonly string[]): readonly Action[] {
     what: `protect data of ${addon}`,
     danger: 'none',
     deadlineMs: 60_000,
-    script: sh`found=$(${kubectl} get ${dataKinds.join(',')} -A -l ${`objectset.rio.cattle.io/hash=${ownerHash(addon)}`} -o jsonpath=${namesTemplate}) || exit 1
+    script: sh`found=$(${kubectl} get ${dataKinds.join(',')} -A -l ${`objectset.rio.cattle.io/hash=${ownerHash(addon)}`} ${names.output}) || exit 1
 printf '%s\\n' "$found" | while read -r kind name namespace; do
   [ -z "$kind" ] || ${kubectl} label "$kind" "$name" \${namespace:+-n "$namespace"} objectset.rio.cattle.io/prune=false --overwrite > /dev/null || exit 1
 done`,

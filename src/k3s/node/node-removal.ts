@@ -1,5 +1,6 @@
 import { sh } from '../../core/shell.ts';
 import { type Action, changedMeanwhile, waitUntil } from '../../engine/action.ts';
+import { onlyField, stringAt } from '../facts/kubectl-get.ts';
 import { type K3sNodes, k3sNodes, type SeenObject } from '../facts/nodes.ts';
 import { kubectl } from '../rules/paths.ts';
 import type { ServerAnswer } from './cluster-nodes.ts';
@@ -61,7 +62,7 @@ export function deleteNode(
     *) printf '%s\\n' "$said" >&2; exit 1 ;;
   esac
 }
-password=$(${kubectl} get secret ${secret} -n kube-system --ignore-not-found -o 'jsonpath={.metadata.uid}') || exit 1
+password=$(${kubectl} get secret ${secret} -n kube-system --ignore-not-found ${onlyField(stringAt('.metadata.uid'))}) || exit 1
 delete ${`/api/v1/nodes/${name}`} ${preconditions(seen)}
 [ -z "$password" ] || delete ${`/api/v1/namespaces/kube-system/secrets/${secret}`} '{"uid":"'"$password"'"}'`,
     },

@@ -2,12 +2,12 @@ import { expect, test } from 'vitest';
 import { isServed, playbookServices } from '../../../src/k3s/facts/playbook-services.ts';
 
 test('workloads of techno-tim’s playbook stand for the charts that fleet has in their place', () => {
-  const stdout = `there DaemonSet kube-system kube-vip-ds
-there DaemonSet metallb-system speaker
-there Deployment kube-system kube-vip-cloud-provider
-there Deployment default speaker
-there Deployment tigera-operator tigera-operator
-there DaemonSet kube-system cilium
+  const stdout = `workload DaemonSet\tkube-system\tkube-vip-ds
+workload DaemonSet\tmetallb-system\tspeaker
+workload Deployment\tkube-system\tkube-vip-cloud-provider
+workload Deployment\tdefault\tspeaker
+workload Deployment\ttigera-operator\ttigera-operator
+workload DaemonSet\tkube-system\tcilium
 chart cilium
 `;
   const found = playbookServices.parse({ stdout, stderr: '', code: 0 });

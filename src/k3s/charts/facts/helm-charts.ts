@@ -1,12 +1,23 @@
 import { linesOf } from '../../../ansible/facts/answer-lines.ts';
 import { raw, type ShellScript, sh } from '../../../core/shell.ts';
-import { scaled } from '../../../core/timeout-factor.ts';
 import type { Fact } from '../../../engine/fact.ts';
 import type { Answer } from '../../../ssh/connection.ts';
+import {
+  annotation,
+  condition,
+  identity,
+  jsonAt,
+  kubectlGet,
+  label,
+  ObjectTable,
+  onlyField,
+  parseJson,
+  type RowOf,
+  stringAt,
+} from '../../facts/kubectl-get.ts';
 import { lastError } from '../../facts/last-error.ts';
 import { isAddonOfK3s } from '../../rules/addons.ts';
-import { kubectl } from '../../rules/paths.ts';
-import { exitCodes, helmError } from './helm-job-log.ts';
+import { helmError, helmPodFields } from './helm-job-log.ts';
 
 /** A HelmChart of the cluster, and how far k3s is with it. */
 export interface HelmChart {
@@ -60,51 +71,44 @@ export const unmanagedMark = 'helmcharts.helm.cattle.io/unmanaged';
 /** Set by k3s on the jobs of a chart and their pods, and by fleet on its HelmCharts. */
 export const jobLabel = 'helmcharts.helm.cattle.io/chart';
 
-/** For a jsonpath. */
-export function tabbed(fields: readonly string[]): string {
-  return fields.join('{"\\t"}');
+export const chartTable = new ObjectTable(
+  {
+    namespace: identity.namespace,
+    name: identity.name,
+    target: stringAt('.spec.targetNamespace'),
+    chart: stringAt('.spec.chart'),
+    version: stringAt('.spec.version'),
+    createdAt: stringAt('.metadata.creationTimestamp'),
+    deletedAt: stringAt('.metadata.deletionTimestamp'),
+    owned: annotation(chartMark),
+    awaited: annotation(awaitedMark),
+    unmanaged: annotation(unmanagedMark),
+    addon: annotation('objectset.rio.cattle.io/owner-name'),
+    failed: condition('Failed', 'status'),
+    failure: condition('Failed', 'message'),
+    spec: jsonAt<HelmChart['spec']>('.spec', {}),
+  },
+  'chart',
+);
+
+const podTable = new ObjectTable(
+  { namespace: identity.namespace, chart: label(jobLabel), ...helmPodFields, name: identity.name },
+  'pod',
+);
+
+/** Prints a Helm release as JSON. It contains values that may be secret, so it must stay on the server. */
+export function releaseJson(namespace: ShellScript, name: ShellScript, revision: ShellScript): ShellScript {
+  return sh`${kubectlGet('secret')} -n "${namespace}" "sh.helm.release.v1.${name}.v${revision}" ${onlyField(stringAt('.data.release'))} < /dev/null | base64 -d | base64 -d | gzip -dc`;
 }
 
-const chartFields = tabbed([
-  '{.metadata.namespace}',
-  '{.metadata.name}',
-  '{.spec.targetNamespace}',
-  '{.spec.chart}',
-  '{.spec.version}',
-  '{.metadata.creationTimestamp}',
-  '{.metadata.deletionTimestamp}',
-  '{.metadata.annotations.fleet\\.k3s/chart}',
-  '{.metadata.annotations.fleet\\.k3s/awaited}',
-  `{.metadata.annotations.${unmanagedMark.replaceAll('.', '\\.')}}`,
-  '{.metadata.annotations.objectset\\.rio\\.cattle\\.io/owner-name}',
-  '{.status.conditions[?(@.type=="Failed")].status}',
-  '{.status.conditions[?(@.type=="Failed")].message}',
-  '{.spec}',
-]);
-
-const podFields = tabbed([
-  '{.metadata.namespace}',
-  `{.metadata.labels.${jobLabel.replaceAll('.', '\\.')}}`,
-  '{.status.phase}',
-  '{.status.containerStatuses[*].restartCount}',
-  '{.status.containerStatuses[*].state.waiting.reason}',
-  '{.status.containerStatuses[*].state.waiting.message}',
-  exitCodes,
-  '{.metadata.name}',
-]);
-
-/** A jsonpath that prints a line for each object. */
-export function lined(word: string, fields: string): string {
-  return `{range .items[*]}${word} {""}${fields}{"\\n"}{end}`;
-}
+const secretTable = new ObjectTable({ name: identity.name, data: stringAt('.data') });
 
 /**
  * Defines `told NAMESPACE RELEASE REVISION`, which prints the description and the version of the chart from the beginning of a release.
  * All else stays on the server, because values can be secret. @see https://pkg.go.dev/helm.sh/helm/v4/pkg/release/v1#Release
  */
 export const releaseWords: ShellScript = sh`told() {
-  ${kubectl} get secret -n "$1" "sh.helm.release.v1.$2.v$3" --request-timeout=${scaled(10)}s -o 'jsonpath={.data.release}' < /dev/null 2> /dev/null |
-    base64 -d | base64 -d | { gzip -dc 2> /dev/null | head -c 200000; echo; } |
+  { ${releaseJson(sh`$1`, sh`$2`, sh`$3`)} | head -c 200000; echo; } 2> /dev/null |
     sed -nE 'h
       s/^\\{"name":"[^"]*","info":\\{("[a-z_]+":"[^"]*",)*"description":"(([^"\\\\]|\\\\.)*)".*/because \\2/p
       g
@@ -129,12 +133,11 @@ export const newestReleases: ShellScript = raw(`awk '{
 } END { for (key in top) print key, top[key], status[key], used[key] }'`);
 
 /**
- * Prints the charts for `parseHelmCharts`. Later scripts can use `told`, `get`, and the variables `found` and `releases`.
+ * Prints the charts for `parseHelmCharts`. Later scripts can use `told` and the variables `found` and `releases`.
  */
 export const askCharts: ShellScript = sh`${releaseWords}
 ${helmError}
-get() { ${kubectl} get "$@" --request-timeout=${scaled(10)}s; }
-found=$(get helmcharts.helm.cattle.io -A -o jsonpath=${lined('chart', chartFields)} 2>&1) || {
+found=$(${kubectlGet('helmcharts.helm.cattle.io')} -A ${chartTable.output} 2>&1) || {
   case $found in *"have a resource type"*) exit 0 ;; esac
   printf '%s\\n' "$found" >&2; exit 1
 }
@@ -142,22 +145,22 @@ releases=
 if [ -n "$found" ]; then
 printf '%s\\n' "$found" | ${withoutContent}
 {
-  pods=$(get pods -A -l ${jobLabel} -o jsonpath=${lined('pod', podFields)})
+  pods=$(${kubectlGet('pods')} -A -l ${jobLabel} ${podTable.output})
   printf '%s\\n' "$pods"
-  printf '%s\\n' "$pods" | awk -F '\\t' '$3 != "Succeeded" && $7 ~ /[1-9]/ { print substr($1, 5), $8 }' | while read -r namespace pod; do
+  printf '%s\\n' "$pods" | awk -F '\\t' '${podTable.awk('phase')} != "Succeeded" && ${podTable.awk('exitCodes')} ~ /[1-9]/ { print ${podTable.awk('namespace')}, ${podTable.awk('name')} }' | while read -r namespace pod; do
     helm_error "$namespace" "$pod" | sed "s/^/log $namespace $pod /"
   done
 } &
 secrets=
 case $found in *fleet-chart-*)
-  secrets=$(get secrets -n kube-system -l ${chartMark} -o 'jsonpath={range .items[*]}{.metadata.name} {.data}{"\\n"}{end}' | while read -r name data; do
+  secrets=$(${kubectlGet('secrets')} -n kube-system -l ${chartMark} ${secretTable.output} | while read -r name data; do
     echo "secret $name $(printf %s "$data" | sha256sum)"
   done) ;;
 esac
-releases=$(get secrets -A -l owner=helm -L name,status,version --no-headers 2> /dev/null | ${newestReleases})
+releases=$(${kubectlGet('secrets')} -A -l owner=helm -L name,status,version --no-headers 2> /dev/null | ${newestReleases})
 wait
 [ -z "$secrets" ] || printf '%s\\n' "$secrets"
-without=$(printf '%s\\n' "$found" | awk -F '\\t' '$4 != "" && $4 !~ /\\.tgz$/ && $5 == "" { printf " %s ", $2 }')
+without=$(printf '%s\\n' "$found" | awk -F '\\t' '${chartTable.awk('chart')} != "" && ${chartTable.awk('chart')} !~ /\\.tgz$/ && ${chartTable.awk('version')} == "" { printf " %s ", ${chartTable.awk('name')} }')
 printf '%s\\n' "$releases" | while read -r namespace name revision status used; do
   [ -n "$revision" ] || continue
   echo "release $namespace $name $revision $status $used"
@@ -187,23 +190,21 @@ export function parseHelmCharts(answer: Answer): HelmCharts {
       ] as const;
     }),
   );
-  const pods = linesOf(stdout, 'pod').map((line) => line.split('\t'));
-  const charts = linesOf(stdout, 'chart').map((line): HelmChart => {
-    const [namespace = '', name = '', target, chart = '', version, createdAt = '', ...marks] =
-      line.split('\t');
-    const [deleted, owned, awaited, unmanaged, addon = '', failed, message = '', spec = '{}'] = marks;
+  const pods = podTable.rows(stdout);
+  const charts = chartTable.rows(stdout).map((row): HelmChart => {
+    const { namespace, name, target, chart, version, createdAt, deletedAt, spec } = row;
     const targetNamespace = target || namespace;
     const key = `${targetNamespace} ${name}`;
     const release = releases.get(key);
     const told = linesOf(stdout, `of ${key}`);
     const fault = (): string | undefined => {
-      if (unmanaged === 'fleet') return 'a run of fleet ended while it repaired it';
-      if (failed === 'True') return message;
+      if (row.unmanaged === 'fleet') return 'a run of fleet ended while it repaired it';
+      if (row.failed === 'True') return row.failure;
       if (release?.status === 'failed') return wordsOf(told, 'because') ?? 'Helm gives no reason';
-      const pod = pods.find((one) => one[0] === namespace && one[1] === name);
-      return linesOf(stdout, `log ${namespace} ${pod?.[7]}`).join('\n') || podFault(pod);
+      const pod = pods.find((one) => one.namespace === namespace && one.chart === name);
+      return linesOf(stdout, `log ${namespace} ${pod?.name}`).join('\n') || (pod && podError(pod));
     };
-    const reason = deleted === '' ? fault() : undefined;
+    const reason = deletedAt === '' ? fault() : undefined;
     const course = release?.status === 'deployed' ? 'deployed' : 'installing';
     return {
       name,
@@ -211,13 +212,14 @@ export function parseHelmCharts(answer: Answer): HelmCharts {
       targetNamespace,
       chart,
       version: version || (/-v?(\d[^/]*)\.tgz$/.exec(chart)?.[1] ?? wordsOf(told, 'version')),
-      state: deleted !== '' ? 'removing' : reason === undefined ? course : 'failed',
+      state: deletedAt !== '' ? 'removing' : reason === undefined ? course : 'failed',
       reason: reason ?? '',
-      owner: owned !== '' ? 'fleet' : isAddonOfK3s(addon, new Set()) ? 'k3s' : 'others',
-      isAwaited: awaited !== '',
+      owner: row.owned !== '' ? 'fleet' : isAddonOfK3s(row.addon, new Set()) ? 'k3s' : 'others',
+      isAwaited: row.awaited !== '',
       createdAt,
       hasSucceeded: release?.hasSucceeded === true,
-      spec: specIn(spec, contents),
+      // The checksums are in the order of the charts that have a content.
+      spec: 'chartContent' in spec ? { ...spec, chartContent: contents.shift() ?? '' } : spec,
     };
   });
   const secrets = linesOf(stdout, 'secret').map((line) => {
@@ -231,26 +233,21 @@ export function parseHelmCharts(answer: Answer): HelmCharts {
   };
 }
 
-/** What keeps the pod in which Helm runs from ending well. */
-function podFault(pod: readonly string[] | undefined): string | undefined {
-  const [, , phase, restarts, waiting = '', message = ''] = pod ?? [];
-  const isStuck = Number(restarts ?? 0) > 0 || /BackOff|Err/.test(waiting);
-  return phase === 'Succeeded' || !isStuck ? undefined : message || waiting || 'Helm fails again and again';
+/** Why the pod in which Helm runs does not succeed. */
+function podError({
+  phase,
+  restarts,
+  waitingReason,
+  waitingMessage,
+}: RowOf<typeof podTable>): string | undefined {
+  const isStuck = Number(restarts) > 0 || /BackOff|Err/.test(waitingReason);
+  return phase === 'Succeeded' || !isStuck
+    ? undefined
+    : waitingMessage || waitingReason || 'Helm fails again and again';
 }
 
 /** A text that `told` has printed, which is escaped as in JSON. */
 export function wordsOf(told: readonly string[], word: string): string | undefined {
   const [text] = linesOf(told.join('\n'), word);
-  if (text === undefined) return undefined;
-  try {
-    return String(JSON.parse(`"${text}"`)).trim();
-  } catch {
-    return text;
-  }
-}
-
-/** @param contents the sums of contents, in the order of the charts that have one; each chart takes its own */
-function specIn(text: string, contents: (string | undefined)[]): Readonly<Record<string, unknown>> {
-  const spec = JSON.parse(text) as Readonly<Record<string, unknown>>;
-  return 'chartContent' in spec ? { ...spec, chartContent: contents.shift() ?? '' } : spec;
+  return text && parseJson(`"${text}"`, text).trim();
 }

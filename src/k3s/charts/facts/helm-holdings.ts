@@ -1,17 +1,32 @@
 import { linesOf } from '../../../ansible/facts/answer-lines.ts';
 import { sh } from '../../../core/shell.ts';
-import { scaled } from '../../../core/timeout-factor.ts';
 import type { Fact } from '../../../engine/fact.ts';
 import { hasJustBegun } from '../../facts/just-begun.ts';
-import { kubectl } from '../../rules/paths.ts';
-import { askCharts, chartMark, type HelmCharts, lined, parseHelmCharts, tabbed } from './helm-charts.ts';
+import {
+  annotation,
+  identity,
+  kubectlGet,
+  label,
+  ObjectTable,
+  onlyField,
+  stringAt,
+} from '../../facts/kubectl-get.ts';
+import {
+  askCharts,
+  chartMark,
+  chartTable,
+  type HelmCharts,
+  parseHelmCharts,
+  releaseJson,
+} from './helm-charts.ts';
 
-/** Whose it is: of Helm's own claims an annotation tells it, of those that a StatefulSet makes by custom this label. */
-const claimLines = `{range .items[*]}${tabbed([
-  '{.metadata.annotations.meta\\.helm\\.sh/release-name}',
-  '{.metadata.labels.app\\.kubernetes\\.io/instance}',
-  '{.metadata.name}',
-])}{"\\n"}{end}`;
+/** The owning release is in Helm's annotation, or by convention in this label if a StatefulSet created the claim. */
+const claims = new ObjectTable({
+  release: annotation('meta.helm.sh/release-name'),
+  instance: label('app.kubernetes.io/instance'),
+  name: identity.name,
+});
+const enforcing = new ObjectTable({ name: identity.name }, 'enforces');
 
 /** The charts of a cluster, and what would be lost with those of fleet that are no longer wanted. */
 export interface InstalledCharts {
@@ -52,35 +67,34 @@ export function installedCharts(
 ${askCharts}
 ${usesSecrets ? schema : sh``}
 ${asksSecurityLevels ? securityLevels : sh``}
-printf '%s\\n' "$found" | awk -F '\\t' '$1 == "chart kube-system" && $8 != "" { print $2, $3 }' | while read -r name namespace; do
+printf '%s\\n' "$found" | awk -F '\\t' '${chartTable.awk('namespace')} == "kube-system" && ${chartTable.awk('owned')} != "" { print ${chartTable.awk('name')}, ${chartTable.awk('target')} }' | while read -r name namespace; do
   for one in ${wanted}; do [ "$name" != "$one" ] || continue 2; done
   revision=$(printf '%s\\n' "$releases" | awk -v name="$name" -v space="$namespace" '$1 == space && $2 == name { print $3 }')
   [ -n "$revision" ] || continue
-  ${kubectl} get secret -n "$namespace" "sh.helm.release.v1.$name.v$revision" --request-timeout=${scaled(10)}s -o 'jsonpath={.data.release}' < /dev/null |
-    base64 -d | base64 -d | gzip -dc | grep -oE ${kept} | sort -u | sed "s/^/in $name /"
-  ${kubectl} get persistentvolumeclaims -n "$namespace" --request-timeout=${scaled(10)}s -o jsonpath=${claimLines} < /dev/null |
-    awk -F '\\t' -v name="$name" '$1 == name || $2 == name { print "holds", name, "PersistentVolumeClaim", $3 }'
+  ${releaseJson(sh`$namespace`, sh`$name`, sh`$revision`)} | grep -oE ${kept} | sort -u | sed "s/^/in $name /"
+  ${kubectlGet('persistentvolumeclaims')} -n "$namespace" ${claims.output} < /dev/null |
+    awk -F '\\t' -v name="$name" '${claims.awk('release')} == name || ${claims.awk('instance')} == name { print "holds", name, "PersistentVolumeClaim", ${claims.awk('name')} }'
 done; true`,
     parse: (answer) => ({
       found: parseHelmCharts(answer),
       holdings: holdingsIn(answer.stdout),
       takesSecrets: !/^values in HelmCharts only$/m.test(answer.stdout),
-      withSecurityLevel: linesOf(answer.stdout, 'enforces'),
+      withSecurityLevel: enforcing.rows(answer.stdout).map(({ name }) => name),
     }),
     volatile: true,
   };
 }
 
-const guard = sh`all=$(${kubectl} get --raw /apis/helm.cattle.io/v1/namespaces/kube-system/helmcharts --request-timeout=${scaled(10)}s 2>&1) || {
+const guard = sh`all=$(${kubectlGet(['--raw', '/apis/helm.cattle.io/v1/namespaces/kube-system/helmcharts'])} 2>&1) || {
   case $all in *"could not find the requested resource"*) exit 0 ;; esac
   printf '%s\\n' "$all" >&2; exit 1
 }
 case $all in *${chartMark}*) ;; *) exit 0 ;; esac`;
 
-const securityLevels = sh`${kubectl} get namespaces -l ${securityLevelLabel} --request-timeout=${scaled(10)}s -o jsonpath=${lined('enforces', '{.metadata.name}')} || exit 1`;
+const securityLevels = sh`${kubectlGet('namespaces')} -l ${securityLevelLabel} ${enforcing.output} || exit 1`;
 
 const schema = sh`case $found in *valuesSecrets*) ;; *)
-  case $(${kubectl} get customresourcedefinitions helmcharts.helm.cattle.io --request-timeout=${scaled(10)}s -o jsonpath={.spec.versions} 2> /dev/null) in
+  case $(${kubectlGet('customresourcedefinitions')} helmcharts.helm.cattle.io ${onlyField(stringAt('.spec.versions'))} 2> /dev/null) in
     *valuesSecrets*) ;; *) echo 'values in HelmCharts only' ;;
   esac ;;
 esac`;

@@ -1,10 +1,20 @@
 import { type ShellScript, sh } from '../../../core/shell.ts';
 import { scaled } from '../../../core/timeout-factor.ts';
+import { stringAt } from '../../facts/kubectl-get.ts';
 import { kubectl } from '../../rules/paths.ts';
 
-/** For a jsonpath: the exit codes of a job's container, now and before its last restart. The restart count rises only with the restart. */
-export const exitCodes =
-  '{.status.containerStatuses[*].state.terminated.exitCode} {.status.containerStatuses[*].lastState.terminated.exitCode}';
+/** The state of a pod in which k3s runs Helm. */
+export const helmPodFields = {
+  phase: stringAt('.status.phase'),
+  restarts: stringAt('.status.containerStatuses[*].restartCount'),
+  waitingReason: stringAt('.status.containerStatuses[*].state.waiting.reason'),
+  waitingMessage: stringAt('.status.containerStatuses[*].state.waiting.message'),
+  /** Now and before the last restart. The restart count rises only with the restart. */
+  exitCodes: stringAt(
+    '.status.containerStatuses[*].state.terminated.exitCode',
+    '.status.containerStatuses[*].lastState.terminated.exitCode',
+  ),
+};
 
 /** klipper-helm traces its commands with `+`. It also runs `helm status` and `helm repo remove`, whose errors are expected. */
 const lastError = String.raw`/^\+/ { inside = 0 }

@@ -1,12 +1,19 @@
 import { linesOf } from '../../../ansible/facts/answer-lines.ts';
 import { sh } from '../../../core/shell.ts';
-import { scaled } from '../../../core/timeout-factor.ts';
 import type { Fact } from '../../../engine/fact.ts';
 import type { Answer } from '../../../ssh/connection.ts';
+import {
+  annotation,
+  condition,
+  identity,
+  jsonAt,
+  kubectlGet,
+  ObjectTable,
+  stringAt,
+} from '../../facts/kubectl-get.ts';
 import { lastError } from '../../facts/last-error.ts';
-import { kubectl } from '../../rules/paths.ts';
-import { chartMark, jobLabel, lined, newestReleases, releaseWords, tabbed, wordsOf } from './helm-charts.ts';
-import { exitCodes, helmError } from './helm-job-log.ts';
+import { chartMark, jobLabel, newestReleases, releaseWords, wordsOf } from './helm-charts.ts';
+import { helmError, helmPodFields } from './helm-job-log.ts';
 
 /** How far k3s is with one HelmChart of fleet. */
 export type HelmRun =
@@ -27,23 +34,23 @@ export type HelmRun =
     }
   | { readonly unavailable: string };
 
-const fields = tabbed([
-  '{.kind}',
-  '{.metadata.name}',
-  '{.metadata.uid}',
-  `{.metadata.annotations.${chartMark.replace('.', '\\.')}}`,
-  '{.status.conditions[?(@.type=="Complete")].status}',
-  '{.status.phase}',
-  '{.status.containerStatuses[*].restartCount}',
-  '{.status.containerStatuses[*].state.waiting.reason}',
-  '{.status.containerStatuses[*].state.waiting.message}',
-  exitCodes,
-  '{.metadata.ownerReferences[*].uid}',
-  '{.status.containerStatuses[*].state.running.startedAt}',
-  '{.status.conditions[?(@.type=="PodScheduled")].message}',
-]);
+const objects = new ObjectTable(
+  {
+    kind: identity.kind,
+    name: identity.name,
+    uid: stringAt('.metadata.uid'),
+    /** Of a HelmChart: the uid of the job that it had before fleet changed it. */
+    previousJob: annotation(chartMark),
+    complete: condition('Complete', 'status'),
+    ...helmPodFields,
+    owner: stringAt('.metadata.ownerReferences[*].uid'),
+    runningSince: stringAt('.status.containerStatuses[*].state.running.startedAt'),
+    unscheduled: condition('PodScheduled', 'message'),
+  },
+  'object',
+);
 
-const jobFields = tabbed(['{.metadata.name}', '{.status.succeeded}']);
+const jobs = new ObjectTable({ name: identity.name, succeeded: jsonAt('.status.succeeded', 0) }, 'job');
 
 /**
  * Helm's reason is in the release if it has made one, else in the log of its pod.
@@ -54,17 +61,16 @@ export function helmRun(name: string, namespace: string): Fact<HelmRun> {
     key: `kubernetes:helm-run:${namespace}/${name}`,
     sh: sh`${releaseWords}
 ${helmError}
-get() { ${kubectl} get "$@" --request-timeout=${scaled(10)}s; }
-found=$(get helmcharts.helm.cattle.io,jobs.batch,pods -n kube-system -l ${`${jobLabel}=${name}`} -o jsonpath=${lined('object', fields)}) || exit 1
+found=$(${kubectlGet('helmcharts.helm.cattle.io,jobs.batch,pods')} -n kube-system -l ${`${jobLabel}=${name}`} ${objects.output}) || exit 1
 printf '%s\\n' "$found"
-release=$(get secrets -n ${namespace} -l ${`owner=helm,name=${name}`} -L name,status,version --no-headers 2> /dev/null | awk '{ print "-", $0 }' | ${newestReleases})
+release=$(${kubectlGet('secrets')} -n ${namespace} -l ${`owner=helm,name=${name}`} -L name,status,version --no-headers 2> /dev/null | awk '{ print "-", $0 }' | ${newestReleases})
 echo "release $release"
 case $release in
 *' failed '*) release=\${release#* * }; told ${namespace} ${name} "\${release%% *}" ;;
 *)
-  printf '%s\\n' "$found" | awk -F '\\t' '$1 == "object Pod" && $6 != "Succeeded" && $10 ~ /[1-9]/ { print $2 }' | while read -r pod; do
+  printf '%s\\n' "$found" | awk -F '\\t' '${objects.awk('kind')} == "Pod" && ${objects.awk('phase')} != "Succeeded" && ${objects.awk('exitCodes')} ~ /[1-9]/ { print ${objects.awk('name')} }' | while read -r pod; do
     helm_error kube-system "$pod" | sed "s/^/log $pod /"
-    get jobs.batch -A -l ${jobLabel} -o jsonpath=${lined('job', jobFields)} < /dev/null
+    ${kubectlGet('jobs.batch')} -A -l ${jobLabel} ${jobs.output} < /dev/null
   done ;;
 esac; true`,
     parse: (answer) => parseHelmRun(answer, name),
@@ -72,36 +78,33 @@ esac; true`,
   };
 }
 
-/** The parser of `helmRun`. */
 function parseHelmRun(answer: Answer, name: string): HelmRun {
   const { stdout, code } = answer;
   if (code !== 0) return { unavailable: lastError(answer) };
-  const objects = linesOf(stdout, 'object').map((line) => line.split('\t'));
-  const chart = objects.find(([kind]) => kind === 'HelmChart');
-  const job = objects.find(([kind, called]) => kind === 'Job' && called === `helm-install-${name}`);
-  const current = objects.find(([kind, called]) => kind === 'Job' && called === `helm-delete-${name}`) ?? job;
+  const rows = objects.rows(stdout);
+  const jobFor = (action: string) =>
+    rows.find((row) => row.kind === 'Job' && row.name === `helm-${action}-${name}`);
+  const chart = rows.find(({ kind }) => kind === 'HelmChart');
+  const job = jobFor('install');
+  const current = jobFor('delete') ?? job;
   // The pod of a replaced job may still be there, with its old failure.
-  const pod = objects.find((object) => object[0] === 'Pod' && object[10] === current?.[2]);
+  const pod = rows.find(({ kind, owner }) => kind === 'Pod' && owner === current?.uid) ?? objects.row('');
   const status = linesOf(stdout, 'release')[0]?.split(' ')[3] ?? '';
-  const [, podName, , , , phase, restarts, waiting = '', message = '', ...rest] = pod ?? [];
-  const [codes = '', , runningSince, unscheduled = ''] = rest;
-  const log = linesOf(stdout, `log ${podName}`).join('\n');
-  const hasFailed = /[1-9]/.test(codes);
-  const because = wordsOf(stdout.split('\n'), 'because');
-  const hasBegun = job !== undefined && job[2] !== chart?.[3];
-  const isStuck = /BackOff|Err/.test(waiting) && !hasFailed;
+  const log = linesOf(stdout, `log ${pod.name}`).join('\n');
+  const hasFailed = /[1-9]/.test(pod.exitCodes);
+  const isStuck = /BackOff|Err/.test(pod.waitingReason) && !hasFailed;
+  const unscheduled = pod.phase === 'Pending' ? pod.unscheduled : '';
+  const podError = isStuck ? pod.waitingMessage || pod.waitingReason : unscheduled;
   return {
     isThere: chart !== undefined,
-    hasBegun,
-    isComplete: job?.[4] === 'True',
+    hasBegun: job !== undefined && job.uid !== chart?.previousJob,
+    isComplete: job?.complete === 'True',
     status,
-    failures: hasFailed && runningSince === '' ? Number(restarts) + 1 : 0,
-    areOthersBusy: linesOf(stdout, 'job')
-      .map((line) => line.split('\t'))
-      .some(([called, succeeded]) => called !== current?.[1] && !succeeded),
+    failures: hasFailed && pod.runningSince === '' ? Number(pod.restarts) + 1 : 0,
+    areOthersBusy: jobs.rows(stdout).some((other) => other.name !== current?.name && other.succeeded === 0),
     fault:
-      phase === 'Succeeded' && status !== 'failed'
+      pod.phase === 'Succeeded' && status !== 'failed'
         ? ''
-        : because || log || (isStuck ? message || waiting : phase === 'Pending' ? unscheduled : ''),
+        : wordsOf(stdout.split('\n'), 'because') || log || podError,
   };
 }

@@ -1,28 +1,23 @@
-import { linesOf } from '../../../ansible/facts/answer-lines.ts';
 import { sh } from '../../../core/shell.ts';
-import { scaled } from '../../../core/timeout-factor.ts';
 import type { Fact } from '../../../engine/fact.ts';
 import type { Answer } from '../../../ssh/connection.ts';
+import { annotation, identity, jsonAt, kubectlGet, ObjectTable } from '../../facts/kubectl-get.ts';
 import { lastError } from '../../facts/last-error.ts';
 import type { ObjectWithStatus } from '../../rules/object-readiness.ts';
-import { kubectl } from '../../rules/paths.ts';
-import { lined, tabbed } from './helm-charts.ts';
 
 /** The Deployments, StatefulSets and DaemonSets of a release, or why the API did not tell. */
 export type HelmWorkloads =
   | { readonly workloads: readonly ObjectWithStatus[] }
   | { readonly unavailable: string };
 
-const fields = tabbed([
-  '{.metadata.annotations.meta\\.helm\\.sh/release-namespace}',
-  '{.metadata.annotations.meta\\.helm\\.sh/release-name}',
-  '{.kind}',
-  '{.metadata.namespace}',
-  '{.metadata.name}',
-  '{.metadata.generation}',
-  '{.spec.replicas}',
-  '{.status}',
-]);
+const table = new ObjectTable({
+  releaseNamespace: annotation('meta.helm.sh/release-namespace'),
+  release: annotation('meta.helm.sh/release-name'),
+  ...identity,
+  generation: jsonAt('.metadata.generation', 0),
+  replicas: jsonAt('.spec.replicas', 1),
+  status: jsonAt<NonNullable<ObjectWithStatus['status']>>('.status', {}),
+});
 
 /**
  * Helm gives each of its objects this label, and names the release in annotations.
@@ -31,28 +26,23 @@ const fields = tabbed([
 export function helmWorkloads(name: string, namespace: string): Fact<HelmWorkloads> {
   return {
     key: `kubernetes:helm-workloads:${namespace}/${name}`,
-    sh: sh`${kubectl} get deployments.apps,statefulsets.apps,daemonsets.apps -A -l app.kubernetes.io/managed-by=Helm --request-timeout=${scaled(10)}s -o jsonpath=${lined('workload', fields)}`,
+    sh: sh`${kubectlGet('deployments.apps,statefulsets.apps,daemonsets.apps')} -A -l app.kubernetes.io/managed-by=Helm ${table.output}`,
     parse: (answer) => parseHelmWorkloads(answer, name, namespace),
     volatile: true,
   };
 }
 
-/** The parser of `helmWorkloads`. */
 function parseHelmWorkloads(answer: Answer, release: string, releasedIn: string): HelmWorkloads {
   if (answer.code !== 0) return { unavailable: lastError(answer) };
-  const workloads = linesOf(answer.stdout, 'workload').flatMap((line): readonly ObjectWithStatus[] => {
-    const [space, owner, kind = '', namespace = '', name = '', generation, replicas, status = ''] =
-      line.split('\t');
-    if (space !== releasedIn || owner !== release) return [];
-    return [
-      {
-        kind,
-        metadata: { namespace, name, generation: Number(generation) },
-        spec: replicas === '' ? {} : { replicas: Number(replicas) },
-        status: JSON.parse(status || '{}') as NonNullable<ObjectWithStatus['status']>,
-      },
-    ];
-  });
+  const workloads = table
+    .rows(answer.stdout)
+    .filter((row) => row.releaseNamespace === releasedIn && row.release === release)
+    .map(({ kind, namespace, name, generation, replicas, status }) => ({
+      kind,
+      metadata: { namespace, name, generation },
+      spec: { replicas },
+      status,
+    }));
   return { workloads };
 }
 
@@ -60,7 +50,7 @@ function parseHelmWorkloads(answer: Answer, release: string, releasedIn: string)
 export function troubledPods(namespace: string): Fact<string> {
   return {
     key: `kubernetes:troubled-pods:${namespace}`,
-    sh: sh`${kubectl} get pods -n ${namespace} --no-headers --request-timeout=${scaled(10)}s 2> /dev/null | awk '
+    sh: sh`${kubectlGet('pods')} -n ${namespace} --no-headers 2> /dev/null | awk '
 $3 == "Completed" { next }
 { split($2, ready, "/") }
 $3 != "Running" || ready[1] != ready[2] { print "pod " $1 ": " $3 ", " $2 " containers are ready, " $4 " restarts" }' | head -n 10`,

@@ -1,13 +1,10 @@
 import { linesOf } from '../../../ansible/facts/answer-lines.ts';
 import { sh } from '../../../core/shell.ts';
-import { scaled } from '../../../core/timeout-factor.ts';
 import type { Fact } from '../../../engine/fact.ts';
 import type { Answer } from '../../../ssh/connection.ts';
-import { lined, tabbed } from '../../charts/facts/helm-charts.ts';
-import { secondsOf } from '../../facts/cluster-services.ts';
+import { identity, kubectlGet, ObjectTable, secondsOf, stringAt, timeAt } from '../../facts/kubectl-get.ts';
 import { lastError } from '../../facts/last-error.ts';
 import { addonOf, isManifest, packagedFiles } from '../../rules/addons.ts';
-import { kubectl } from '../../rules/paths.ts';
 
 /** A file in `server/manifests`, and how far k3s' deploy controller is with it. */
 export interface ManifestState {
@@ -27,8 +24,16 @@ const recentS = 40;
 /** A file that k3s has neither applied nor refused within this time will not be applied. */
 const overdueS = 120;
 
-const addonFields = tabbed(['{.metadata.name}', '{.spec.checksum}']);
-const eventFields = tabbed(['{.involvedObject.name}', '{.reason}', '{.lastTimestamp}', '{.message}']);
+const addons = new ObjectTable({ name: identity.name, checksum: stringAt('.spec.checksum') }, 'addon');
+const events = new ObjectTable(
+  {
+    addon: stringAt('.involvedObject.name'),
+    reason: stringAt('.reason'),
+    atS: timeAt('.lastTimestamp'),
+    message: stringAt('.message'),
+  },
+  'event',
+);
 
 /**
  * The manifests of a server, except those of k3s itself and skipped ones. k3s writes a file's checksum to its Addon once all objects are
@@ -52,9 +57,8 @@ done
 now=$(date +%s); echo "now $now"
 { if [ -d /run/systemd/system ]; then journalctl -u k3s.service --since "@$((now - ${recentS}))" -o cat --no-pager; else tail -n 2000 /var/log/k3s.log; fi; } 2> /dev/null |
   grep -F -e 'Failed to process config' -e AppliedManifest | tail -n 100 | sed 's/^/log /'
-get() { ${kubectl} get "$@" -n kube-system --request-timeout=${scaled(10)}s; }
-get addons.k3s.cattle.io -o jsonpath=${lined('addon', addonFields)} || exit 1
-get events --field-selector involvedObject.kind=Addon -o jsonpath=${lined('event', eventFields)}`,
+${kubectlGet('addons.k3s.cattle.io')} -n kube-system ${addons.output} || exit 1
+${kubectlGet('events')} -n kube-system --field-selector involvedObject.kind=Addon ${events.output}`,
     parse: (answer) => parseManifestStates(answer, directory),
     volatile: true,
   };
@@ -69,15 +73,15 @@ interface Attempt {
 
 function parseManifestStates(answer: Answer, directory: string): ManifestStates {
   if (answer.code !== 0) return { unavailable: lastError(answer) };
-  const rows = (word: string): readonly string[][] =>
-    linesOf(answer.stdout, word).map((line) => line.split('\t'));
   const nowS = Number(linesOf(answer.stdout, 'now')[0]);
-  const checksums = new Map(rows('addon').map(([addon, checksum]) => [addon, checksum]));
-  const files = rows('file').filter(([name = '']) => isManifest(name));
+  const checksums = new Map(addons.rows(answer.stdout).map(({ name, checksum }) => [name, checksum]));
+  const files = linesOf(answer.stdout, 'file')
+    .map((line) => line.split('\t'))
+    .filter(([name = '']) => isManifest(name));
   const manifests = files.map(([name = '', sha256, modified]): ManifestState => {
     const modifiedS = Number(modified);
     const logged = loggedFailure(linesOf(answer.stdout, 'log'), `${directory}/${name}`);
-    const event = lastEvent(rows('event'), addonOf(name));
+    const event = lastEvent(answer.stdout, addonOf(name));
     const isCurrent = logged !== undefined && logged.atS > modifiedS && nowS - logged.atS <= recentS;
     const failed = (reason: string): ManifestState => ({
       name,
@@ -120,11 +124,12 @@ function unquoted(text: string): string {
     .replace(/\\(["\\nt])/g, (_all, letter: string) => ({ n: '\n', t: ' ' })[letter] ?? letter);
 }
 
-function lastEvent(events: readonly string[][], addon: string): Attempt | undefined {
+function lastEvent(stdout: string, name: string): Attempt | undefined {
   return events
-    .filter(([name, reason = '']) => name === addon && /^AppliedManifest$|Failed$/.test(reason))
-    .map(([, reason, time, message = '']) => ({
-      atS: secondsOf(time) ?? 0,
+    .rows(stdout)
+    .filter(({ addon, reason }) => addon === name && /^AppliedManifest$|Failed$/.test(reason))
+    .map(({ reason, atS = 0, message }) => ({
+      atS,
       failure: reason === 'AppliedManifest' ? undefined : message.replace(/^.*? at ".*?" failed: /, ''),
     }))
     .sort(

@@ -2,6 +2,7 @@ import { linesOf } from '../../../ansible/facts/answer-lines.ts';
 import { raw, sh } from '../../../core/shell.ts';
 import { scaled } from '../../../core/timeout-factor.ts';
 import type { Fact } from '../../../engine/fact.ts';
+import { annotation, identity, kubectlGet, ObjectTable, stringAt } from '../../facts/kubectl-get.ts';
 import { lastError } from '../../facts/last-error.ts';
 import { writtenRecord } from '../../facts/written-files.ts';
 import { packagedFiles } from '../../rules/addons.ts';
@@ -49,21 +50,17 @@ export interface RemovedAddons {
   readonly unavailable?: string;
 }
 
-const fields = [
-  '{.apiVersion}',
-  '{.kind}',
-  '{.metadata.namespace}',
-  '{.metadata.name}',
-  '{.metadata.uid}',
-  '{.metadata.annotations.objectset\\.rio\\.cattle\\.io/owner-gvk}',
-  '{.metadata.annotations.objectset\\.rio\\.cattle\\.io/owner-name}',
-  '{.metadata.ownerReferences[*].uid}',
-  '{.metadata.annotations.meta\\.helm\\.sh/release-name}',
-  '{.metadata.deletionTimestamp}',
-].join('{"\\t"}');
-const objectLines = `{range .items[*]}${fields}{"\\n"}{end}`;
-const kindLines =
-  '{range .items[*]}{.metadata.name}{" "}{.metadata.annotations.addon\\.k3s\\.cattle\\.io/gvks}{"\\n"}{end}';
+const objects = new ObjectTable({
+  apiVersion: stringAt('.apiVersion'),
+  ...identity,
+  uid: stringAt('.metadata.uid'),
+  ownerKind: annotation('objectset.rio.cattle.io/owner-gvk'),
+  addon: annotation('objectset.rio.cattle.io/owner-name'),
+  owners: stringAt('.metadata.ownerReferences[*].uid'),
+  release: annotation('meta.helm.sh/release-name'),
+  deletedAt: stringAt('.metadata.deletionTimestamp'),
+});
+const addonKinds = new ObjectTable({ name: identity.name, kinds: annotation('addon.k3s.cattle.io/gvks') });
 
 const protectedKinds = raw('PersistentVolumeClaim PersistentVolume Namespace CustomResourceDefinition');
 
@@ -89,16 +86,16 @@ while read -r _ path; do
   if grep -qxF "\${sum%% *}  $path" ${writtenRecord}; then echo "there $file"; else echo "edited $file"; fi
 done < ${writtenRecord}
 [ -n "$addons" ] || exit 0
-get() { ${kubectl} get "$@" --ignore-not-found --request-timeout=${scaled(10)}s; }
+get() { ${kubectlGet(sh`"$@"`)} --ignore-not-found; }
 found=
 list() {
   list_as=$1; shift
-  said=$(get "$@" -o jsonpath=${objectLines} 2>&1) || { printf '%s\\n' "$said" >&2; return 1; }
+  said=$(get "$@" ${objects.output} 2>&1) || { printf '%s\\n' "$said" >&2; return 1; }
   found="$found$said
 "
   [ -z "$said" ] || printf '%s\\n' "$said" | while read -r line; do printf '%s %s\\n' "$list_as" "$line"; done
 }
-kinds=$(get addons.k3s.cattle.io -n kube-system -o jsonpath=${kindLines}) || exit 1
+kinds=$(get addons.k3s.cattle.io -n kube-system ${addonKinds.output}) || exit 1
 kinds=$(printf '%s\\n' "$kinds" | while read -r addon of; do
   case $addons in *" $addon "*) printf '%s\\n' "$of" | tr ';' '\\n' ;; esac
 done | sed -n 's|^\\([^/]*\\)/\\([^,]*\\), Kind=\\(.*\\)$|\\3.\\2.\\1|p' | sort -u)
@@ -113,7 +110,7 @@ if ! list object "$(printf '%s' "$kinds" | tr -s ' \\n' ,)" -A -l objectset.rio.
 fi
 # Those of the add-ons that are not being deleted.
 named() {
-  printf '%s' "$found" | awk -F '\\t' -v kind="$1" -v addons="$addons" '$2 == kind && $10 == "" && index(addons, " " $7 " ") { print $4 }' | sort -u
+  printf '%s' "$found" | awk -F '\\t' -v kind="$1" -v addons="$addons" '${objects.awk('kind')} == kind && ${objects.awk('deletedAt')} == "" && index(addons, " " ${objects.awk('addon')} " ") { print ${objects.awk('name')} }' | sort -u
 }
 list claim persistentvolumeclaims -A || exit 1
 for file in ${packagedFiles}; do
@@ -165,29 +162,13 @@ function grouped(lines: readonly string[]): ReadonlyMap<string, readonly OwnedOb
 
 /** Nothing for an object that is being deleted. */
 function objectIn(line: string): readonly OwnedObject[] {
-  const [
-    apiVersion = '',
-    kind = '',
-    namespace = '',
-    name = '',
-    uid = '',
-    owner = '',
-    addon = '',
-    owners = '',
-    release = '',
-    deleted = '',
-  ] = line.split('\t');
-  if (name === '' || deleted !== '') return [];
+  const { ownerKind, addon, owners, deletedAt, ...object } = objects.row(line);
+  if (object.name === '' || deletedAt !== '') return [];
   return [
     {
-      apiVersion,
-      kind,
-      namespace,
-      name,
-      uid,
-      addon: owner.endsWith('Kind=Addon') ? addon : '',
-      owners: owners.split(' ').filter((one) => one !== ''),
-      release,
+      ...object,
+      addon: ownerKind.endsWith('Kind=Addon') ? addon : '',
+      owners: owners.split(' ').filter((uid) => uid !== ''),
     },
   ];
 }

@@ -1,11 +1,19 @@
 import { dirname } from 'node:path/posix';
 import { linesOf } from '../../../ansible/facts/answer-lines.ts';
 import { sh } from '../../../core/shell.ts';
-import { scaled } from '../../../core/timeout-factor.ts';
 import type { Fact } from '../../../engine/fact.ts';
 import { hasJustBegun } from '../../facts/just-begun.ts';
+import {
+  condition,
+  identity,
+  jsonAt,
+  kubectlGet,
+  ObjectTable,
+  stringAt,
+  timeAt,
+} from '../../facts/kubectl-get.ts';
 import { lastError } from '../../facts/last-error.ts';
-import { binaryPath, kubectl } from '../../rules/paths.ts';
+import { binaryPath } from '../../rules/paths.ts';
 
 /** Add-ons of k3s with pods, by the file or folder in `server/manifests`. */
 export const addonsWithPods: Readonly<Record<string, string>> = {
@@ -44,20 +52,29 @@ export type AddonPods =
 /** Disappears at a reboot. A newer binary of k3s brings newer add-ons. */
 export const addonsRanMark = '/run/k3s/fleet-addons-ran';
 
-const fields = [
-  '{.kind}',
-  '{.metadata.name}',
-  '{.metadata.creationTimestamp}',
-  '{.spec.replicas}',
-  '{.status.availableReplicas}',
-  '{.status.jobName}',
-  '{.status.phase}',
-  '{.status.conditions[?(@.type=="Ready")].status}',
-  '{.status.initContainerStatuses[*].state.waiting.reason}{.status.containerStatuses[*].state.waiting.reason}',
-  '{.status.conditions[?(@.type=="PodScheduled")].reason}',
-  '{.status.conditions[?(@.type=="PodScheduled")].message}',
-  '{.status.initContainerStatuses[*].state.waiting.message}{.status.containerStatuses[*].state.waiting.message}',
-].join('{"\\t"}');
+const waiting = (part: string) =>
+  stringAt(
+    `.status.initContainerStatuses[*].state.waiting.${part}`,
+    `.status.containerStatuses[*].state.waiting.${part}`,
+  );
+
+const items = new ObjectTable(
+  {
+    kind: identity.kind,
+    name: identity.name,
+    createdAtS: timeAt('.metadata.creationTimestamp'),
+    wanted: jsonAt('.spec.replicas', 1),
+    available: jsonAt('.status.availableReplicas', 0),
+    job: stringAt('.status.jobName'),
+    phase: stringAt('.status.phase'),
+    ready: condition('Ready', 'status'),
+    waitingReasons: waiting('reason'),
+    schedulingReason: condition('PodScheduled', 'reason'),
+    schedulingMessage: condition('PodScheduled', 'message'),
+    waitingMessage: waiting('message'),
+  },
+  'item',
+);
 
 /**
  * @param folder `server/manifests`
@@ -73,7 +90,7 @@ for one in ${Object.keys(addonsWithPods)}; do [ ! -e ${folder}/"$one" ] || { ech
 [ -n "$enabled" ] || exit 0
 ${evenIfNew ? sh`` : sh`! ${hasJustBegun(dirname(folder))} || exit 0`}
 echo "now $(date +%s)"
-${kubectl} get deployments.apps,pods,helmcharts.helm.cattle.io -n kube-system --request-timeout=${scaled(10)}s -o jsonpath=${`{range .items[*]}item {""}${fields}{"\\n"}{end}`}`,
+${kubectlGet('deployments.apps,pods,helmcharts.helm.cattle.io')} -n kube-system ${items.output}`,
     parse: (answer) => {
       const { stdout, code } = answer;
       if (stdout.startsWith('ran')) return { kind: 'ran' };
@@ -94,27 +111,23 @@ export function withoutDisabled(addons: AddonPods, disabled: readonly string[]):
 }
 
 function parseItems(stdout: string): AddonPods {
-  const now = Number(linesOf(stdout, 'now')[0] ?? 0) * 1000;
-  const deployments = new Map<string, { wanted: number; available: number }>();
-  const charts = new Map<string, boolean>();
-  const pods: AddonPod[] = [];
-  for (const line of linesOf(stdout, 'item')) {
-    const [kind, name = '', made = '', replicas, available, job, phase = '', ready, ...why] =
-      line.split('\t');
-    const [waiting = '', unscheduled = '', scheduling = '', message = ''] = why;
-    if (kind === 'Deployment')
-      deployments.set(name, { wanted: Number(replicas || 1), available: Number(available || 0) });
-    if (kind === 'HelmChart') charts.set(name, job !== '');
-    if (kind !== 'Pod') continue;
-    pods.push({
-      name,
-      phase,
-      isReady: ready === 'True',
-      ageS: Math.round((now - Date.parse(made)) / 1000),
-      reason: waiting.split(' ')[0] || unscheduled,
-      message: message || scheduling,
-    });
-  }
+  const nowS = Number(linesOf(stdout, 'now')[0] ?? 0);
+  const rows = items.rows(stdout);
+  const ofKind = (kind: string) => rows.filter((row) => row.kind === kind);
+  const deployments = new Map(
+    ofKind('Deployment').map(({ name, wanted, available }) => [name, { wanted, available }]),
+  );
+  const charts = new Map(ofKind('HelmChart').map(({ name, job }) => [name, job !== '']));
+  const pods = ofKind('Pod').map(
+    (pod): AddonPod => ({
+      name: pod.name,
+      phase: pod.phase,
+      isReady: pod.ready === 'True',
+      ageS: Math.round(nowS - (pod.createdAtS ?? nowS)),
+      reason: pod.waitingReasons.split(' ')[0] || pod.schedulingReason,
+      message: pod.waitingMessage || pod.schedulingMessage,
+    }),
+  );
   const enabled = linesOf(stdout, 'enabled').flatMap((file) => addonsWithPods[file] ?? []);
   return { kind: 'seen', enabled, deployments, charts, pods };
 }

@@ -1,7 +1,7 @@
 import { sh } from '../../../core/shell.ts';
-import { scaled } from '../../../core/timeout-factor.ts';
 import type { Fact } from '../../../engine/fact.ts';
-import { binaryPath, kubectl } from '../../rules/paths.ts';
+import { kubectlGet, onlyField, stringAt } from '../../facts/kubectl-get.ts';
+import { binaryPath } from '../../rules/paths.ts';
 import { versionFilter } from '../../rules/version-line.ts';
 
 /**
@@ -14,7 +14,7 @@ export function hasTraefikValues(wanted: string | undefined): Fact<boolean> {
   return {
     key: `k3s:traefik-values:${wanted ?? ''}`,
     sh: sh`if [ -x ${binaryPath} ] && [ "$(${binaryPath} --version 2> /dev/null | ${versionFilter})" != ${wanted ?? 'unknown'} ]; then
-  [ -z "$(${kubectl} get helmchartconfig traefik -n kube-system --request-timeout=${scaled(10)}s -o 'jsonpath={.spec.valuesContent}' 2> /dev/null)" ] || echo yes
+  [ -z "$(${kubectlGet('helmchartconfig')} traefik -n kube-system ${onlyField(stringAt('.spec.valuesContent'))} 2> /dev/null)" ] || echo yes
 fi; true`,
     parse: ({ stdout }) => stdout.trim() === 'yes',
     volatile: true,

@@ -1,7 +1,7 @@
-import { raw, sh } from '../../../core/shell.ts';
-import { scaled } from '../../../core/timeout-factor.ts';
+import { sh } from '../../../core/shell.ts';
 import type { Fact } from '../../../engine/fact.ts';
-import { binaryPath, kubectl } from '../../rules/paths.ts';
+import { kubectlGet, ObjectTable, stringAt } from '../../facts/kubectl-get.ts';
+import { binaryPath } from '../../rules/paths.ts';
 
 /** The file of an etcd snapshot on a server. */
 interface SnapshotFile {
@@ -49,6 +49,13 @@ export interface StoredSnapshot extends SnapshotFile {
   readonly location: string;
 }
 
+const snapshotFiles = new ObjectTable({
+  name: stringAt('.spec.snapshotName'),
+  location: stringAt('.spec.location'),
+  size: stringAt('.status.size'),
+  createdAt: stringAt('.status.creationTime'),
+});
+
 /**
  * Snapshots in an object store, from the cluster's own records. Empty if the API does not answer, or before v1.28.4+k3s2, which has no
  * such records.
@@ -56,14 +63,16 @@ export interface StoredSnapshot extends SnapshotFile {
  */
 export const storedSnapshots: Fact<readonly StoredSnapshot[]> = {
   key: 'k3s:stored-snapshots',
-  sh: raw(
-    `if [ -x ${binaryPath} ]; then ${kubectl.text} get etcdsnapshotfiles.k3s.cattle.io --request-timeout=${scaled(10)}s -o jsonpath='{range .items[*]}{.spec.snapshotName}{"\\t"}{.spec.location}{"\\t"}{.status.size}{"\\t"}{.status.creationTime}{"\\n"}{end}' 2> /dev/null; fi; true`,
-  ),
+  sh: sh`if [ -x ${binaryPath} ]; then ${kubectlGet('etcdsnapshotfiles.k3s.cattle.io')} ${snapshotFiles.output} 2> /dev/null; fi; true`,
   parse: ({ stdout }) =>
-    stdout.split('\n').flatMap((line): StoredSnapshot[] => {
-      const [name = '', location = '', size = '', at = ''] = line.split('\t');
-      if (name === '' || !location.startsWith('s3://')) return [];
-      return [{ name, location, sizeBytes: Number(size) || 0, at: new Date(at) }];
-    }),
+    snapshotFiles
+      .rows(stdout)
+      .filter(({ name, location }) => name !== '' && location.startsWith('s3://'))
+      .map(({ name, location, size, createdAt }) => ({
+        name,
+        location,
+        sizeBytes: Number(size) || 0,
+        at: new Date(createdAt),
+      })),
   volatile: true,
 };

@@ -1,4 +1,5 @@
-import { type ServedObject, secondsOf } from '../../facts/cluster-services.ts';
+import type { ServedObject } from '../../facts/cluster-services.ts';
+import { secondsOf } from '../../facts/kubectl-get.ts';
 
 /** Why a pod does not run, in words. */
 export interface PodTrouble {

@@ -1,11 +1,12 @@
 import { Secret } from '../../../core/secret.ts';
 import { sh } from '../../../core/shell.ts';
-import { scaled } from '../../../core/timeout-factor.ts';
 import type { Fact } from '../../../engine/fact.ts';
-import { kubectl } from '../../rules/paths.ts';
+import { jsonAt, kubectlGet, onlyField } from '../../facts/kubectl-get.ts';
 
 /** The settings of an object store, by names such as `etcd-s3-bucket`. */
 export type S3Secret = ReadonlyMap<string, Secret>;
+
+const data = jsonAt<Readonly<Record<string, string>>>('.data', {});
 
 /**
  * Reads the Secret named by `etcd-s3-config-secret`. Empty if the API does not answer.
@@ -14,13 +15,12 @@ export type S3Secret = ReadonlyMap<string, Secret>;
 export function s3Secret(name: string): Fact<S3Secret> {
   return {
     key: `k3s:s3-secret:${name}`,
-    sh: sh`${kubectl} get secret -n kube-system ${name} --request-timeout=${scaled(10)}s -o ${'go-template={{range $name, $value := .data}}{{$name}} {{$value}}{{"\\n"}}{{end}}'} 2> /dev/null; true`,
+    sh: sh`${kubectlGet('secret')} -n kube-system ${name} ${onlyField(data)} 2> /dev/null; true`,
     parse: ({ stdout }) =>
       new Map(
-        stdout.split('\n').flatMap((line) => {
-          const [key = '', encoded = ''] = line.split(' ');
+        Object.entries(data.parse(stdout)).flatMap(([key, encoded]) => {
           const text = Buffer.from(encoded, 'base64').toString('utf8');
-          return key === '' || text === '' ? [] : [[key, new Secret(text)] as const];
+          return text === '' ? [] : [[key, new Secret(text)] as const];
         }),
       ),
     volatile: true,
