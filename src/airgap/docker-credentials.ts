@@ -1,10 +1,9 @@
-import { spawn } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type FleetError, usageError } from '../core/errors.ts';
+import { runProgram } from '../core/local-program.ts';
 import { homeFolder } from '../core/local-system.ts';
 import { Secret } from '../core/secret.ts';
-import { scaled } from '../core/timeout-factor.ts';
 import { helmConfigPath } from './helm-settings.ts';
 import { type Credentials, credentialsOf } from './registry-access.ts';
 
@@ -28,7 +27,7 @@ const dockerHubNames = ['docker.io', 'index.docker.io', 'registry-1.docker.io'];
 const helperMs = 30_000;
 
 /** The file of `docker login`. */
-export function dockerConfigPath(): string {
+function dockerConfigPath(): string {
   return join(process.env.DOCKER_CONFIG ?? join(homeFolder(), '.docker'), 'config.json');
 }
 
@@ -77,19 +76,12 @@ function fromFile({ auths = {} }: DockerConfig, key: string): Credentials | unde
 /** @see https://github.com/docker/docker-credential-helpers#development */
 async function askHelper(helper: string, key: string): Promise<Credentials | undefined> {
   const program = `docker-credential-${helper}`;
-  const answer = await new Promise<string | undefined>((resolve, reject) => {
-    const child = spawn(program, ['get'], { stdio: ['pipe', 'pipe', 'ignore'], timeout: scaled(helperMs) });
-    const chunks: Buffer[] = [];
-    child.stdout.on('data', (chunk: Buffer) => chunks.push(chunk));
-    child.stdin.on('error', () => {});
-    child.on('error', (error) => reject(wrong(program, error.message, error)));
-    // The helper fails if it has nothing for this registry, whose images can be public.
-    child.on('close', (code) => resolve(code === 0 ? Buffer.concat(chunks).toString('utf8') : undefined));
-    child.stdin.end(key);
-  });
-  if (answer === undefined) return undefined;
+  const { stdout, failure } = await runProgram(program, ['get'], { input: key, timeoutMs: helperMs });
+  if (failure?.kind === 'not-found' || failure?.kind === 'not-started') throw wrong(program, failure.reason);
+  // The helper fails if it has nothing for this registry, whose images can be public.
+  if (failure !== undefined) return undefined;
   try {
-    const { Username, Secret: secret } = JSON.parse(answer) as { Username: string; Secret: string };
+    const { Username, Secret: secret } = JSON.parse(stdout) as { Username: string; Secret: string };
     return Username === '<token>'
       ? { identityToken: new Secret(secret) }
       : { username: Username, password: new Secret(secret) };
@@ -98,7 +90,7 @@ async function askHelper(helper: string, key: string): Promise<Credentials | und
   }
 }
 
-function wrong(what: string, reason: string, cause: unknown): FleetError {
+function wrong(what: string, reason: string, cause?: unknown): FleetError {
   return usageError({
     code: 'DOCKER_CONFIG',
     message: `cannot read the credentials of docker: ${what}: ${reason}`,

@@ -1,13 +1,10 @@
-import { execFile } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
-import { scaled } from '../core/timeout-factor.ts';
+import { runProgram } from '../core/local-program.ts';
 import { unpacked } from '../core/unpacked.ts';
 import type { ListedPackage, RpmRelation } from './rpm-primary.ts';
 
-const run = promisify(execFile);
 const longestMs = 60_000;
 
 /**
@@ -25,10 +22,11 @@ export async function packagesInDatabase(
     await writeFile(path, unpacked(bytes));
     const wanted = `(SELECT pkgKey FROM packages WHERE name IN (${[...names].map(quoted).join(', ')}))`;
     const rows = async (query: string): Promise<readonly (readonly string[])[]> => {
-      const { stdout } = await run('sqlite3', ['-batch', '-readonly', '-ascii', path, query], {
-        maxBuffer: 64 * 1024 * 1024,
-        timeout: scaled(longestMs),
-      });
+      const args = ['-batch', '-readonly', '-ascii', path, query];
+      const { stdout, stderr, failure } = await runProgram('sqlite3', args, { timeoutMs: longestMs });
+      if (failure?.kind === 'not-found')
+        throw new Error('it is a database, and sqlite3 is not on this machine: install sqlite3');
+      if (failure !== undefined) throw new Error(`sqlite3: ${stderr.trim() || failure.reason}`);
       return stdout
         .split('\x1e')
         .filter((row) => row !== '')
@@ -74,9 +72,6 @@ export async function packagesInDatabase(
         requires: requires.get(key) ?? [],
       }),
     );
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
-    throw new Error('it is a database, and sqlite3 is not on this machine: install sqlite3');
   } finally {
     await rm(folder, { recursive: true, force: true });
   }

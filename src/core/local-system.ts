@@ -2,10 +2,10 @@
  * What differs between Linux, macOS and Windows on the machine on which fleet runs. Paths of that machine are made with `node:path`,
  * which knows its system, and paths on hosts with `posix` of it.
  */
-import { rename } from 'node:fs/promises';
+import { access, constants, rename } from 'node:fs/promises';
 import { homedir, userInfo } from 'node:os';
-import { join, resolve } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { basename, delimiter, join, resolve } from 'node:path';
+import { retry } from './retry.ts';
 
 type System = NodeJS.Platform;
 
@@ -63,24 +63,25 @@ export function isInUse(error: unknown, system: System = process.platform): bool
 /** Together 10 s: virus scanners and editors hold a file that long at most. */
 const pausesMs = [10, 20, 40, 80, 160, 320, 640, 1280, 2560, 5120];
 
-/**
- * Renames a file to a path that may exist. On Windows that fails while another program has one of them open, so it is tried again.
- * @param move replaced by tests
- */
+/** For tests. */
+interface ReplaceOptions {
+  readonly system?: System;
+  readonly move?: (from: string, to: string) => Promise<void>;
+  readonly pause?: (delayMs: number) => Promise<unknown>;
+}
+
+/** Renames a file to a path that may exist. On Windows that fails while another program has one of them open, so it is retried. */
 export async function replaceFile(
   from: string,
   to: string,
-  { system = process.platform, move = rename, pause = sleep as (ms: number) => Promise<unknown> } = {},
+  { system = process.platform, move = rename, pause }: ReplaceOptions = {},
 ): Promise<void> {
-  for (const ms of pausesMs) {
-    try {
-      return await move(from, to);
-    } catch (error) {
-      if (!isInUse(error, system)) throw error;
-    }
-    await pause(ms);
-  }
-  return move(from, to);
+  const delayAfter = (error: unknown, retries: number): number => {
+    const delayMs = pausesMs[retries];
+    if (delayMs === undefined || !isInUse(error, system)) throw error;
+    return delayMs;
+  };
+  return retry(() => move(from, to), delayAfter, pause);
 }
 
 /**
@@ -96,9 +97,26 @@ export async function permissionsOf(
   return /^(?:#!|\x7fELF)/.test(await begin()) ? '0755' : '0644';
 }
 
-/** What the file of a program is called in a folder of PATH. */
-export function programFile(name: string, system: System = process.platform): string {
-  return system === 'win32' ? `${name}.exe` : name;
+export function isExecutable(path: string): Promise<boolean> {
+  return access(path, constants.X_OK).then(
+    () => true,
+    () => false,
+  );
+}
+
+/** The file of a program that is given by its path, or by its name in a directory of PATH. */
+export async function findProgram(
+  name: string,
+  env: NodeJS.ProcessEnv = process.env,
+  system: System = process.platform,
+): Promise<string | undefined> {
+  // A copy of Windows' environment has `Path`.
+  const directories = (env.PATH ?? env.Path ?? '').split(delimiter).filter((directory) => directory !== '');
+  const paths = basename(name) === name ? directories.map((directory) => join(directory, name)) : [name];
+  const suffixes = system === 'win32' ? ['.exe', '.com', '.cmd', '.bat', ''] : [''];
+  for (const path of paths)
+    for (const suffix of suffixes) if (await isExecutable(path + suffix)) return path + suffix;
+  return undefined;
 }
 
 /**

@@ -1,9 +1,7 @@
-import { spawn } from 'node:child_process';
 import { Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { Decompress } from 'fzstd';
-import { whyFailed } from './system-failure.ts';
-import { scaled } from './timeout-factor.ts';
+import { streamProgram } from './local-program.ts';
 
 const longestMs = 10 * 60_000;
 
@@ -72,32 +70,8 @@ async function* unpackedZstd(packed: AsyncIterable<Uint8Array>): AsyncGenerator<
 }
 
 async function* unpackedBy(program: string, packed: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  const child = spawn(program, ['-dc'], { stdio: 'pipe', timeout: scaled(longestMs) });
-  let said = '';
-  child.stderr.on('data', (piece) => {
-    said += String(piece);
-  });
-  const ended = new Promise<string | undefined>((resolve) => {
-    child.once('error', (error: NodeJS.ErrnoException) =>
-      resolve(
-        error.code === 'ENOENT'
-          ? `it is packed with ${program}, which is not on this machine: install ${program}`
-          : `${program}: ${whyFailed(error)}`,
-      ),
-    );
-    child.once('close', (code) => resolve(code === 0 ? undefined : said.trim() || `${program} failed`));
-  });
-  const source = Readable.from(packed, { objectMode: false });
-  source.on('error', () => child.kill());
-  // It does not read all if it ends early.
-  child.stdin.on('error', () => source.destroy());
-  source.pipe(child.stdin);
-  try {
-    yield* child.stdout as AsyncIterable<Uint8Array>;
-    const failure = await ended;
-    if (failure !== undefined) throw new Error(failure);
-  } finally {
-    source.destroy();
-    child.kill();
-  }
+  const { stderr, failure } = yield* streamProgram(program, ['-dc'], { input: packed, timeoutMs: longestMs });
+  if (failure?.kind === 'not-found')
+    throw new Error(`it is packed with ${program}, which is not on this machine: install ${program}`);
+  if (failure !== undefined) throw new Error(stderr.trim() || `${program}: ${failure.reason}`);
 }

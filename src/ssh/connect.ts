@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import pLimit, { type LimitFunction } from 'p-limit';
 import { FleetError } from '../core/errors.ts';
 import { kept } from '../core/once-per.ts';
+import { retry } from '../core/retry.ts';
 import type { Connection, Notice } from './connection.ts';
 import { commandAborted } from './faults.ts';
 import { LocalConnection } from './local-connection.ts';
@@ -108,21 +109,21 @@ export class ConnectionPool {
   async #attempt(target: Target, signal: AbortSignal | undefined): Promise<Connection> {
     if (target.transport === 'local') return new LocalConnection(target.name);
     const deadline = Date.now() + target.connectTimeoutMs;
-    for (let attempt = 0; ; attempt++) {
-      const remaining = Math.max(1, deadline - Date.now());
-      const now = { ...target, connectTimeoutMs: attempt === 0 ? target.connectTimeoutMs : remaining };
-      try {
-        return await this.#logIn(now, signal);
-      } catch (error) {
-        const pause =
-          (RETRY_PAUSES_MS[Math.min(attempt, RETRY_PAUSES_MS.length - 1)] ?? 0) * (1 + Math.random() / 2);
+    return retry(
+      (retries) => {
+        const remaining = retries === 0 ? target.connectTimeoutMs : Math.max(1, deadline - Date.now());
+        return this.#logIn({ ...target, connectTimeoutMs: remaining }, signal);
+      },
+      (error, retries) => {
+        const delayMs =
+          (RETRY_PAUSES_MS[Math.min(retries, RETRY_PAUSES_MS.length - 1)] ?? 0) * (1 + Math.random() / 2);
         const transient = error instanceof FleetError && error.code === 'CONNECT_DROPPED';
-        if (!transient || Date.now() + pause >= deadline) throw error;
+        if (!transient || Date.now() + delayMs >= deadline) throw error;
         this.#announce({ code: 'CONNECT_RETRIED', host: target.name, message: error.message });
-        await sleep(pause, undefined, { signal }).catch(() => {
-          throw commandAborted(target.name);
-        });
-      }
-    }
+        return delayMs;
+      },
+      (delayMs) =>
+        sleep(delayMs, undefined, { signal }).catch(() => Promise.reject(commandAborted(target.name))),
+    );
   }
 }

@@ -1,8 +1,6 @@
-import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
-import { promisify } from 'node:util';
 import { FleetError } from '../core/errors.ts';
-import { scaled } from '../core/timeout-factor.ts';
+import { runProgram } from '../core/local-program.ts';
 import { knownAs } from './host-key.ts';
 import { judgeHostKey, KnownHosts } from './known-hosts.ts';
 import type { Target } from './target.ts';
@@ -47,11 +45,6 @@ async function hasMoreKeys({ identityFiles, certificateFiles, agentSocket }: Tar
 
 /** The public keys of an agent; none if it does not answer. */
 async function heldBy(socket: string): Promise<string> {
-  return promisify(execFile)('ssh-add', ['-L'], {
-    env: { ...process.env, SSH_AUTH_SOCK: socket },
-    timeout: scaled(10_000),
-  }).then(
-    ({ stdout }) => stdout,
-    () => '',
-  );
+  const env = { ...process.env, SSH_AUTH_SOCK: socket };
+  return (await runProgram('ssh-add', ['-L'], { env, timeoutMs: 10_000 })).stdout;
 }

@@ -13,6 +13,7 @@ import { isOwnName, type OwnMachine, ownMachine, printedPaths, sharedSshFolder }
 import { collect, type SshSettings } from './ssh-args.ts';
 import { ConfigScan } from './ssh-config-scan.ts';
 
+/** Not `runProgram`: loading execa would add 35 ms to the start of every run of a user with an ssh config. */
 const run = promisify(execFile);
 
 /** `ssh -G` asks the name server if the config wants canonical names, and runs the commands of `Match exec`. */

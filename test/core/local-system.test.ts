@@ -8,7 +8,6 @@ import {
   pathKey,
   permissionsOf,
   portablePath,
-  programFile,
   replaceFile,
   startOf,
 } from '../../src/core/local-system.ts';
@@ -73,7 +72,6 @@ test('the interpreter of a script is started by its name on Windows', () => {
   expect(started('#! /bin/bash')).toEqual(['bash', 'C:\\inv\\hosts.py', '--list']);
   expect(startOf('hosts.exe', ['--list'], 'MZ', 'win32')).toEqual(['hosts.exe', '--list']);
   expect(startOf('/inv/hosts.py', [], '#!/usr/bin/env python3\n', 'linux')).toEqual(['/inv/hosts.py']);
-  expect([programFile('helm', 'win32'), programFile('helm', 'darwin')]).toEqual(['helm.exe', 'helm']);
 });
 
 test('on Windows a file that another program has open is replaced as soon as it is closed', async () => {

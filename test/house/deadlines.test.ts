@@ -15,8 +15,8 @@ const startsTimer = /\bsetTimeout\(|AbortSignal\.timeout\(|\btimeout: (?:\d+_|[A
 /** Files with timers that need no factor, and why. */
 const unscaledTimers: Readonly<Record<string, string>> = {
   'core/readable.ts': 'a pipe that nobody writes to',
+  'core/retry.ts': 'a pause',
   'engine/transfer/upload-pace.ts': 'a pause',
-  'engine/http/web-retry.ts': 'a pause',
   'ssh/openssh-connection.ts': 'scaled in the target',
   'ssh/password-prompt.ts': 'a pause',
   'ssh/ssh2-login.ts': 'scaled in the target',

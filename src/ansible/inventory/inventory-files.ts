@@ -1,11 +1,10 @@
-import { type ExecFileException, execFile } from 'node:child_process';
 import { access, constants, lstat, readdir, stat } from 'node:fs/promises';
-import { promisify } from 'node:util';
 import { type FleetError, usageError } from '../../core/errors.ts';
+import { runProgram } from '../../core/local-program.ts';
 import { startOf } from '../../core/local-system.ts';
 import { beginOf, readFileOrPipe } from '../../core/readable.ts';
 import { whyFailed } from '../../core/system-failure.ts';
-import { scaled, slowHostAdvice } from '../../core/timeout-factor.ts';
+import { slowHostAdvice } from '../../core/timeout-factor.ts';
 
 /** The files and programs of the control machine. Tests replace them. */
 export interface InventoryFiles {
@@ -25,10 +24,9 @@ export interface InventoryFiles {
 }
 
 const LARGEST_FILE = 64 * 1024 * 1024;
-const LARGEST_ANSWER = 64 * 1024 * 1024;
 /** `#!`, ELF, Mach-O of either byte order and for several processors, and Windows' programs, which have zeros where text has none. */
 const PROGRAM = /^(?:#!|\x7fELF|\xfe\xed\xfa[\xce\xcf]|[\xce\xcf]\xfa\xed\xfe|\xca\xfe\xba\xbe|MZ[\s\S]*\0)/;
-const PROGRAM_MILLISECONDS = scaled(60_000);
+const PROGRAM_MILLISECONDS = 60_000;
 
 export const realFiles: InventoryFiles = {
   async kind(path) {
@@ -83,44 +81,29 @@ export const realFiles: InventoryFiles = {
       return false;
     }
   },
-  run: runProgram,
+  run: outputOf,
 };
 
-async function runProgram(program: string, args: readonly string[], purpose: string): Promise<string> {
+async function outputOf(program: string, args: readonly string[], purpose: string): Promise<string> {
+  // One that is only named, such as sops, is found by the system.
+  const begin = await beginOf(program).catch(() => '');
+  const [started, ...words] = startOf(program, args, begin);
+  const { stdout, stderr, failure } = await runProgram(started, words, { timeoutMs: PROGRAM_MILLISECONDS });
+  if (failure === undefined) return stdout;
   const shown = [program, ...args].join(' ');
-  try {
-    // One that is only named, such as sops, is found by the system.
-    const begin = await beginOf(program).catch(() => '');
-    const [started, ...words] = startOf(program, args, begin);
-    const running = promisify(execFile)(started, words, {
-      timeout: PROGRAM_MILLISECONDS,
-      maxBuffer: LARGEST_ANSWER,
-      killSignal: 'SIGKILL',
-    });
-    // Programs that read their input find its end at once.
-    running.child.stdin?.end();
-    return (await running).stdout;
-  } catch (thrown) {
-    const { code, killed, signal, stderr = '' } = thrown as ExecFileException & { readonly stderr?: string };
-    const refused = (message: string, fix = `Run "${shown}" by hand to see why.`): FleetError =>
-      usageError({ code: 'INVENTORY_PROGRAM_FAILED', message, fix, where: { file: program } });
-    if (code === 'ERR_CHILD_PROCESS_STDIO_MAXBUFFER')
-      throw refused(`${purpose} "${shown}" printed more than 64 MiB`);
-    if (killed)
-      throw refused(
-        `${purpose} "${shown}" took longer than ${PROGRAM_MILLISECONDS / 1000} s. ${slowHostAdvice}`,
-      );
-    if (typeof code === 'string') {
-      const message = `cannot run ${purpose} "${shown}": ${whyFailed(thrown)}`;
-      // The system names the script, and means the program in its first line.
-      const fix =
-        code === 'ENOENT'
-          ? 'Correct the program that its first line names after "#!". That line must end in LF, not in CR LF.'
-          : 'Check that it is executable and has a "#!" line.';
-      throw refused(message, fix);
-    }
-    const end = signal ? `signal ${signal}` : `exit code ${code}`;
-    const last = stderr.trim().split('\n').at(-1) ?? '';
-    throw refused(`${purpose} "${shown}" ended with ${end}${last === '' ? '' : `: ${last.slice(0, 300)}`}`);
+  const refused = (message: string, fix = `Run "${shown}" by hand to see why.`): FleetError =>
+    usageError({ code: 'INVENTORY_PROGRAM_FAILED', message, fix, where: { file: program } });
+  const { kind, reason } = failure;
+  if (kind === 'output-limit') throw refused(`${purpose} "${shown}" ${reason}`);
+  if (kind === 'timeout') throw refused(`${purpose} "${shown}" ${reason}. ${slowHostAdvice}`);
+  if (kind !== 'exit') {
+    // The system names the script, and means the program in its first line.
+    const fix =
+      kind === 'not-found'
+        ? 'Correct the program that its first line names after "#!". That line must end in LF, not in CR LF.'
+        : 'Check that it is executable and has a "#!" line.';
+    throw refused(`cannot run ${purpose} "${shown}": ${reason}`, fix);
   }
+  const last = stderr.trim().split('\n').at(-1) ?? '';
+  throw refused(`${purpose} "${shown}" ended with ${reason}${last === '' ? '' : `: ${last.slice(0, 300)}`}`);
 }

@@ -1,3 +1,4 @@
+import { retry } from '../../core/retry.ts';
 import { type HostSession, isConnectionLost } from './host-session.ts';
 
 /** How often in a row a connection may break without another byte having arrived. */
@@ -13,15 +14,13 @@ export async function resumed(
   arrived: () => number,
 ): Promise<void> {
   let most = arrived();
-  for (let fruitless = 0; ; ) {
-    try {
-      return await attempt();
-    } catch (thrown) {
-      if (!isConnectionLost(thrown)) throw thrown;
-      fruitless = arrived() > most ? 0 : fruitless + 1;
-      most = Math.max(most, arrived());
-      if (fruitless >= fruitlessAttempts) throw thrown;
-      await session.reconnect();
-    }
-  }
+  let fruitless = 0;
+  return retry(attempt, async (thrown) => {
+    if (!isConnectionLost(thrown)) throw thrown;
+    fruitless = arrived() > most ? 0 : fruitless + 1;
+    most = Math.max(most, arrived());
+    if (fruitless >= fruitlessAttempts) throw thrown;
+    await session.reconnect();
+    return 0;
+  });
 }

@@ -8,7 +8,8 @@ import { replaceFile } from '../../core/local-system.ts';
 import { makeFolder } from '../../core/make-folder.ts';
 import { kept } from '../../core/once-per.ts';
 import { localFile } from '../transfer/local-file.ts';
-import { partOf, Web, type WebOptions } from './web.ts';
+import { partOf, Web } from './web.ts';
+import type { WebOptions } from './web-retry.ts';
 
 const options: WebOptions = {
   attempts: 5,

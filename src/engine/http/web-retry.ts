@@ -1,10 +1,35 @@
 import { FleetError } from '../../core/errors.ts';
+import { retry } from '../../core/retry.ts';
 import { withHiddenParts } from '../../core/secret.ts';
 import { quote } from '../../core/shell.ts';
 import { slowHostAdvice } from '../../core/timeout-factor.ts';
 import { misreadEntry, proxyFor } from './proxy.ts';
-import type { Access, WebOptions } from './web.ts';
 import { HttpStatusError, webFailureOf } from './web-failure.ts';
+
+/** How to identify to a server. */
+export interface Access {
+  /** Sent to this server, and to none that it redirects to. */
+  headers(): Promise<Readonly<Record<string, string>>>;
+  /** The server has answered 401 with this challenge. @returns whether `headers` has something new to try */
+  challenged(challenge: string): Promise<boolean>;
+}
+
+export interface WebOptions {
+  /** PEM files with authorities to trust besides the usual ones, for mirrors with their own. */
+  readonly caFiles?: readonly string[];
+  /** Attempts in a row without another byte. Default 6. */
+  readonly attempts?: number;
+  /** The first pause after a failure; each one after it is twice as long. Default 500. */
+  readonly firstPauseMs?: number;
+  /** For each attempt as a whole. Default: none, as long as bytes keep coming. */
+  readonly deadlineMs?: number;
+  /** The permissions of files that it writes. Default 0644. */
+  readonly fileMode?: number;
+  /** What to do if a server cannot be reached. */
+  readonly fix?: string;
+  /** Called before each retry, with the reason and the delay. */
+  readonly onRetry?: (text: string) => void;
+}
 
 const longestPauseMs = 120_000;
 /** How long a request is repeated without another byte. */
@@ -16,7 +41,7 @@ interface Repeated {
   /** How many bytes have arrived: as long as they grow, attempts do not run out. */
   readonly progress?: () => Promise<number>;
   /** Removes the cause of a failure with this status. @returns whether there was one */
-  readonly mend?: (status: number) => Promise<boolean>;
+  readonly repair?: (status: number) => Promise<boolean>;
   /** Whether curl can make the same request without a password or a form. */
   readonly isPlain?: boolean;
 }
@@ -29,7 +54,7 @@ export async function repeated<Result>(
   {
     access,
     progress = async () => 0,
-    mend = async () => false,
+    repair = async () => false,
     isPlain = access === undefined,
   }: Repeated = {},
 ): Promise<Result> {
@@ -37,44 +62,41 @@ export async function repeated<Result>(
   let furthest = await progress();
   let hasProven = false;
   let since = Date.now();
-  for (let fruitless = 0; ; ) {
-    try {
-      return await attempt();
-    } catch (cause) {
-      const { reason, mayPass } = webFailureOf(cause);
-      const { status, headers } = cause instanceof HttpStatusError ? cause : {};
-      if (status === 401 && access !== undefined && !hasProven) {
-        hasProven = await access.challenged(headers?.get('www-authenticate') ?? '');
-        if (hasProven) continue;
-      }
-      if (status !== undefined && (await mend(status))) {
-        furthest = 0;
-        if (fruitless === 0) {
-          fruitless = 1;
-          continue;
-        }
-      }
-      const now = await progress();
-      if (now > furthest) {
-        fruitless = 0;
-        since = Date.now();
-        // A token may expire during a large download.
-        hasProven = false;
-      }
-      fruitless += 1;
-      furthest = Math.max(furthest, now);
-      const asked = secondsOf(headers?.get('retry-after')) * 1000;
-      const own = firstPauseMs * 2 ** (fruitless - 1);
-      const pauseMs = Math.min(longestPauseMs, Math.max(asked, own));
-      const isTooLate = Date.now() + pauseMs - since > retryPatienceMs;
-      if (!mayPass || fruitless >= attempts || isTooLate) {
-        const tried = fruitless === 1 ? reason : `${reason} (${fruitless} attempts)`;
-        throw failed(url, tried, cause, options, isPlain);
-      }
-      onRetry(`${placeOf(url)}: ${reason}; the next attempt is in ${Math.ceil(pauseMs / 1000)} s`);
-      await new Promise((resolve) => setTimeout(resolve, pauseMs));
+  let fruitless = 0;
+  return retry(attempt, async (cause) => {
+    const { reason, mayPass } = webFailureOf(cause);
+    const { status, headers } = cause instanceof HttpStatusError ? cause : {};
+    if (status === 401 && access !== undefined && !hasProven) {
+      hasProven = await access.challenged(headers?.get('www-authenticate') ?? '');
+      if (hasProven) return 0;
     }
-  }
+    if (status !== undefined && (await repair(status))) {
+      furthest = 0;
+      if (fruitless === 0) {
+        fruitless = 1;
+        return 0;
+      }
+    }
+    const now = await progress();
+    if (now > furthest) {
+      fruitless = 0;
+      since = Date.now();
+      // A token may expire during a large download.
+      hasProven = false;
+    }
+    fruitless += 1;
+    furthest = Math.max(furthest, now);
+    const asked = secondsOf(headers?.get('retry-after')) * 1000;
+    const own = firstPauseMs * 2 ** (fruitless - 1);
+    const pauseMs = Math.min(longestPauseMs, Math.max(asked, own));
+    const isTooLate = Date.now() + pauseMs - since > retryPatienceMs;
+    if (!mayPass || fruitless >= attempts || isTooLate) {
+      const tried = fruitless === 1 ? reason : `${reason} (${fruitless} attempts)`;
+      throw failed(url, tried, cause, options, isPlain);
+    }
+    onRetry(`${placeOf(url)}: ${reason}; the next attempt is in ${Math.ceil(pauseMs / 1000)} s`);
+    return pauseMs;
+  });
 }
 
 /** `retry-after` is a number of seconds or a date. Anything else asks for nothing. */

@@ -8,36 +8,11 @@ import { scaled } from '../../core/timeout-factor.ts';
 import { sha256Of } from '../transfer/local-file.ts';
 import { dispatcherByEnvironment } from './proxy-dispatcher.ts';
 import { CutShort, HttpStatusError } from './web-failure.ts';
-import { repeated, shownAddress } from './web-retry.ts';
+import { type Access, repeated, shownAddress, type WebOptions } from './web-retry.ts';
 
 /** How long a server may send nothing. A large file may take as long as its bytes keep coming. */
 const silenceMs = 60_000;
 const largestTextBytes = 4 * 1024 * 1024;
-
-/** How to identify to a server. */
-export interface Access {
-  /** Sent to this server, and to none that it redirects to. */
-  headers(): Promise<Readonly<Record<string, string>>>;
-  /** The server has answered 401 with this challenge. @returns whether `headers` has something new to try */
-  challenged(challenge: string): Promise<boolean>;
-}
-
-export interface WebOptions {
-  /** PEM files with authorities to trust besides the usual ones, for mirrors with their own. */
-  readonly caFiles?: readonly string[];
-  /** Attempts in a row without another byte. Default 6. */
-  readonly attempts?: number;
-  /** The first pause after a failure; each one after it is twice as long. Default 500. */
-  readonly firstPauseMs?: number;
-  /** For each attempt as a whole. Default: none, as long as bytes keep coming. */
-  readonly deadlineMs?: number;
-  /** The permissions of files that it writes. Default 0644. */
-  readonly fileMode?: number;
-  /** What to do if a server cannot be reached. */
-  readonly fix?: string;
-  /** Told before each pause, with the reason and the length. */
-  readonly onRetry?: (text: string) => void;
-}
 
 export interface Answer {
   readonly bytes: Buffer;
@@ -161,7 +136,7 @@ export class Web {
     await repeated(url, this.#options, attempt, {
       access,
       progress: () => sizeOf(part),
-      mend: async (status) => {
+      repair: async (status) => {
         // The server has no bytes after these: the file is complete, or is another one by now.
         if (status === 416) await rm(part, { force: true });
         return status === 416;

@@ -1,9 +1,8 @@
 import { randomBytes } from 'node:crypto';
-import { constants } from 'node:fs';
-import { access, open, rm } from 'node:fs/promises';
-import { delimiter, join } from 'node:path';
+import { open, rm } from 'node:fs/promises';
+import { join } from 'node:path';
 import { cacheFolder } from '../../../core/cache-folder.ts';
-import { programFile, replaceFile } from '../../../core/local-system.ts';
+import { findProgram, isExecutable, replaceFile } from '../../../core/local-system.ts';
 import { makeFolder } from '../../../core/make-folder.ts';
 import { kept } from '../../../core/once-per.ts';
 import { filesInTar } from '../../../core/tar.ts';
@@ -26,23 +25,7 @@ export function ownArch(): K3sArch | undefined {
  * @param archive the path of k3s' images for `ownArch`, whose sum was checked
  */
 export async function localHelm(archive: string | undefined): Promise<string | undefined> {
-  return (await installedHelm()) ?? (archive === undefined ? undefined : helmIn(archive));
-}
-
-async function installedHelm(): Promise<string | undefined> {
-  const folders = (process.env.PATH ?? '').split(delimiter).filter((folder) => folder !== '');
-  for (const folder of folders) {
-    const path = join(folder, programFile('helm'));
-    if (await isProgram(path)) return path;
-  }
-  return undefined;
-}
-
-function isProgram(path: string): Promise<boolean> {
-  return access(path, constants.X_OK).then(
-    () => true,
-    () => false,
-  );
+  return (await findProgram('helm')) ?? (archive === undefined ? undefined : helmIn(archive));
 }
 
 const unpacking = new Map<string, Promise<string | undefined>>();
@@ -54,13 +37,13 @@ function helmIn(archive: string): Promise<string | undefined> {
 
 async function unpackedOnce(archive: string): Promise<string | undefined> {
   const path = join(cacheFolder(), 'programs', `helm-${(await localFile(archive)).sha256}`);
-  if (await isProgram(path)) return path;
+  if (await isExecutable(path)) return path;
   // That an archive has none is remembered too, because reading it takes seconds.
   const [found] = await textsIn(archive, 'helm', async () =>
     (await unpack(archive, path)) ? ['there'] : [],
   );
   if (found === undefined) return undefined;
-  return (await isProgram(path)) || (await unpack(archive, path)) ? path : undefined;
+  return (await isExecutable(path)) || (await unpack(archive, path)) ? path : undefined;
 }
 
 async function unpack(archive: string, path: string): Promise<boolean> {

@@ -1,13 +1,12 @@
-import { spawn } from 'node:child_process';
 import { devNull } from 'node:os';
 import { join } from 'node:path';
 import { cacheFolder } from '../../../core/cache-folder.ts';
+import { runProgram } from '../../../core/local-program.ts';
 import { withSecretsRevealed } from '../../../core/secret.ts';
-import { whyFailed } from '../../../core/system-failure.ts';
-import { scaled, slowHostAdvice } from '../../../core/timeout-factor.ts';
+import { slowHostAdvice } from '../../../core/timeout-factor.ts';
 import { jsonText } from '../../../core/whole-number.ts';
 
-const longestMs = scaled(60_000);
+const longestMs = 60_000;
 
 /** What Helm needs to write the manifests of a chart. */
 export interface Rendering {
@@ -26,7 +25,7 @@ export interface Rendering {
  * and plugins on this machine are not used.
  * @throws Error with Helm's reason
  */
-export function renderedChart(
+export async function renderedChart(
   helm: string,
   { path, name, namespace, values, release }: Rendering,
 ): Promise<string> {
@@ -43,38 +42,26 @@ export function renderedChart(
     '--values',
     '-',
   ];
-  return new Promise((resolve, reject) => {
-    const child = spawn(helm, args, {
-      stdio: 'pipe',
-      timeout: longestMs,
-      env: {
-        PATH: process.env.PATH,
-        HOME: process.env.HOME,
-        HELM_CONFIG_HOME: own,
-        HELM_CACHE_HOME: own,
-        HELM_DATA_HOME: own,
-        KUBECONFIG: devNull,
-      },
-    });
-    const [out, said]: [Buffer[], Buffer[]] = [[], []];
-    child.stdout.on('data', (piece: Buffer) => out.push(piece));
-    child.stderr.on('data', (piece: Buffer) => said.push(piece));
-    child.once('error', (error) => reject(new Error(`${helm}: ${whyFailed(error)}`)));
-    child.once('close', (code, signal) => {
-      if (code === 0) resolve(Buffer.concat(out).toString('utf8'));
-      else if (signal !== null)
-        reject(new Error(`helm template did not end within ${longestMs / 1000} s. ${slowHostAdvice}`));
-      else reject(new Error(reasonIn(Buffer.concat(said).toString('utf8'))));
-    });
-    // Helm does not read the values if the chart is wrong.
-    child.stdin.on('error', () => {});
-    child.stdin.end(jsonText(withSecretsRevealed(values)));
+  const { stdout, stderr, failure } = await runProgram(helm, args, {
+    timeoutMs: longestMs,
+    input: jsonText(withSecretsRevealed(values)),
+    env: {
+      PATH: process.env.PATH,
+      HOME: process.env.HOME,
+      HELM_CONFIG_HOME: own,
+      HELM_CACHE_HOME: own,
+      HELM_DATA_HOME: own,
+      KUBECONFIG: devNull,
+    },
   });
+  if (failure === undefined) return stdout;
+  if (failure.kind === 'timeout') throw new Error(`helm template ${failure.reason}. ${slowHostAdvice}`);
+  throw new Error(failure.exitCode === undefined ? `${helm}: ${failure.reason}` : reasonIn(stderr));
 }
 
 /** Helm's error without its advice and warnings. */
-function reasonIn(said: string): string {
-  const lines = said.split('\n').filter((line) => line.trim() !== '');
+function reasonIn(stderr: string): string {
+  const lines = stderr.split('\n').filter((line) => line.trim() !== '');
   const from = lines.findIndex((line) => line.startsWith('Error: '));
   const error = lines
     .slice(Math.max(0, from), Math.max(0, from) + 3)
