@@ -1,6 +1,6 @@
 import { sha256Of } from '../ansible/facts/file.ts';
 import { FleetError, usageError } from '../core/errors.ts';
-import type { WebOptions } from '../engine/http/web.ts';
+import type { WebOptions } from '../engine/http/web-retry.ts';
 import { shownAddress } from '../engine/http/web-retry.ts';
 import type { BundleFile } from '../k3s/facts/airgap-bundle.ts';
 import { addressedFileName, chartFileName } from '../k3s/facts/airgap-charts.ts';

@@ -4,7 +4,7 @@ import { basename, dirname, join } from 'node:path';
 import { FleetError, usageError } from '../core/errors.ts';
 import { replaceFile } from '../core/local-system.ts';
 import { makeFolder } from '../core/make-folder.ts';
-import { readTar, tarEnd, tarHeader, tarPadding } from '../core/tar.ts';
+import { filesInTar, invalidTar, tarEnd, tarHeader, tarPadding } from '../core/tar.ts';
 import { readSize } from '../engine/transfer/local-file.ts';
 import { bundleListName } from '../k3s/facts/airgap-bundle.ts';
 import { mustHaveList } from './bundle-list.ts';
@@ -59,22 +59,21 @@ export async function packBundle(
 export async function unpackBundle(path: string, folder: string): Promise<void> {
   makeFolder(folder);
   const parts = await partsOf(path);
-  await readTar(bytesOf(parts), async ({ name, mode }) => {
+  for await (const { name, mode, content } of filesInTar(bytesOf(parts), true)) {
+    if (name.split('/').some((part) => ['', '.', '..'].includes(part)))
+      throw invalidTar(`it has a file outside the folder: ${JSON.stringify(name)}`);
     const target = join(folder, name);
     makeFolder(dirname(target));
     const temporary = join(dirname(target), `.${basename(target)}.part`);
     const handle = await open(temporary, 'w', (mode & 0o111) === 0 ? 0o644 : 0o755);
-    return {
-      write: async (bytes) => {
-        await handle.write(bytes);
-      },
-      end: async () => {
-        await handle.sync();
-        await handle.close();
-        await replaceFile(temporary, target);
-      },
-    };
-  });
+    try {
+      for await (const bytes of content) await handle.writeFile(bytes);
+      await handle.sync();
+    } finally {
+      await handle.close();
+    }
+    await replaceFile(temporary, target);
+  }
 }
 
 async function partsOf(path: string): Promise<readonly string[]> {

@@ -1,5 +1,6 @@
 import { Secret } from '../core/secret.ts';
-import { type Access, Web, type WebOptions } from '../engine/http/web.ts';
+import { Web } from '../engine/http/web.ts';
+import type { Access, WebOptions } from '../engine/http/web-retry.ts';
 
 export interface Password {
   readonly username: string;

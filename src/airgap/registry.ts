@@ -1,8 +1,9 @@
 import { sha256Of } from '../ansible/facts/file.ts';
 import { FleetError } from '../core/errors.ts';
 import { kept } from '../core/once-per.ts';
-import type { Web, WebOptions } from '../engine/http/web.ts';
+import type { Web } from '../engine/http/web.ts';
 import { HttpStatusError } from '../engine/http/web-failure.ts';
+import type { WebOptions } from '../engine/http/web-retry.ts';
 import { type ImageName, imageText } from '../k3s/rules/image-name.ts';
 import { dockerCredentials } from './docker-credentials.ts';
 import {
