@@ -2,12 +2,7 @@ import cliTruncate from 'cli-truncate';
 import type { ClusterRow } from '../clusters/cluster-row.ts';
 import { oneLine } from '../core/wording.ts';
 import { stateOrder, statePaints, stateWords } from './clusters-states.ts';
-import type { Palette } from './color.ts';
-
-interface Cell {
-  readonly text: string;
-  readonly paint?: keyof Palette;
-}
+import type { Cell } from './table.ts';
 
 interface Column {
   readonly title: string;

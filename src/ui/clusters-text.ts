@@ -7,6 +7,7 @@ import type { ClustersTally } from './clusters-tally.ts';
 import type { Palette } from './color.ts';
 import { dangersView } from './dangers.ts';
 import { faultsView, faultView } from './fault-view.ts';
+import { alignColumns } from './table.ts';
 
 /** What every view over several clusters is told at its start. */
 export interface ClustersOptions {
@@ -87,15 +88,14 @@ export function clustersRecap(tally: ClustersTally, durationMs: number, options:
 function byCode(
   title: string,
   codes: ReadonlyMap<string, readonly string[]>,
-  { bold, cyan }: Palette,
+  palette: Palette,
 ): readonly string[] {
   if (codes.size === 0) return [];
-  const rows = [...codes].map(([code, names]) => ({ code: oneLine(code) || 'unknown', names }));
-  const width = Math.max(...rows.map(({ code }) => code.length));
-  return [
-    bold(title),
-    ...rows.map(({ code, names }) => `  ${cyan(code.padEnd(width))}  ${nameList(names.map(oneLine))}`),
-  ];
+  const rows = [...codes].map(([code, names]) => [
+    { text: oneLine(code) || 'unknown', paint: 'cyan' } as const,
+    nameList(names.map(oneLine)),
+  ]);
+  return [palette.bold(title), ...alignColumns(rows, palette).map((line) => `  ${line}`)];
 }
 
 function verdictLine(

@@ -7,6 +7,7 @@ import type { Palette } from './color.ts';
 import { dangersView } from './dangers.ts';
 import { faultsView } from './fault-view.ts';
 import type { StampedEventOf } from './renderer.ts';
+import { alignColumns, type Cell } from './table.ts';
 
 type Finished = StampedEventOf<'run-finished'>;
 type Counts = Finished['hosts'][string];
@@ -53,21 +54,17 @@ function hostTable(hosts: Finished['hosts'], failed: ReadonlySet<string>, palett
           ),
           counts: group[0].counts,
         }));
-  const width = Math.max(0, ...shown.map(({ name }) => name.length));
   const columns = Object.keys(paints) as (keyof typeof paints)[];
   const used = columns.filter(
     (column) => column === 'unchanged' || column === 'changed' || shown.some((row) => row.counts[column] > 0),
   );
-  const digits = new Map(
-    used.map((column) => [column, Math.max(...shown.map((row) => String(row.counts[column]).length))]),
-  );
-  return shown.map(({ name, counts }) => {
-    const cells = used.map((column) => {
-      const text = `${String(counts[column]).padStart(digits.get(column) ?? 1)} ${column}`;
-      return counts[column] > 0 ? palette[paints[column]](text) : palette.dim(text);
-    });
-    return `${name.padEnd(width)}  ${cells.join('  ')}`;
+  const cell = (counts: Counts, column: keyof typeof paints): Cell => ({
+    text: `${counts[column]} ${column}`,
+    paint: counts[column] > 0 ? paints[column] : 'dim',
+    align: 'right',
   });
+  const table = shown.map(({ name, counts }) => [name, ...used.map((column) => cell(counts, column))]);
+  return alignColumns(table, palette);
 }
 
 const paints = {
