@@ -1,3 +1,4 @@
+import { mapLeaves } from './dict.ts';
 import { Secret } from './secret.ts';
 import { formsOf } from './secret-forms.ts';
 import { MASK } from './secret-places.ts';
@@ -23,14 +24,9 @@ export function withoutGiven(text: string, secrets: readonly Secret[], origin: O
 export function withGivenHidden<Result>(result: Result, secrets: readonly Secret[] = []): Result {
   const parts = secrets.flatMap((secret) => secret.parts);
   const hidden = (value: unknown): unknown => {
-    if (typeof value === 'string') {
-      const shown = withoutGiven(value, secrets, 'outside');
-      return shown === value ? value : new Secret(value, { shown, parts });
-    }
-    if (Array.isArray(value)) return value.map(hidden);
-    if (value === null || typeof value !== 'object' || Object.getPrototypeOf(value) !== Object.prototype)
-      return value;
-    return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, hidden(item)]));
+    if (typeof value !== 'string') return value;
+    const shown = withoutGiven(value, secrets, 'outside');
+    return shown === value ? value : new Secret(value, { shown, parts });
   };
-  return secrets.length === 0 ? result : (hidden(result) as Result);
+  return secrets.length === 0 ? result : (mapLeaves(result, hidden) as Result);
 }

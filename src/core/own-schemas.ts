@@ -32,7 +32,7 @@ const types: Readonly<Record<string, (value: unknown) => boolean>> = {
   integer: (value) => Number.isInteger(value) || typeof value === 'bigint',
   null: (value) => value === null,
   array: Array.isArray,
-  object: isMap,
+  object: hasObjectType,
 };
 
 /** Keywords without a rule: descriptions, and notes for fleet's own use. */
@@ -50,15 +50,15 @@ const rules: Readonly<Record<string, Rule>> = {
   anyOf: (wanted: readonly object[], value) => wanted.some((one) => plainlyFits(one, value)),
   items: (wanted: object, value) => !Array.isArray(value) || value.every((item) => plainlyFits(wanted, item)),
   required: (wanted: readonly string[], value) =>
-    !isMap(value) || wanted.every((name) => value[name] !== undefined),
+    !hasObjectType(value) || wanted.every((name) => value[name] !== undefined),
   properties: (wanted: Readonly<Record<string, object>>, value) =>
-    !isMap(value) ||
+    !hasObjectType(value) ||
     Object.entries(value).every(
       ([name, one]) => !Object.hasOwn(wanted, name) || plainlyFits(wanted[name] as object, one),
     ),
   additionalProperties: (wanted: boolean | object, value, { properties = {} }) =>
     wanted === true ||
-    !isMap(value) ||
+    !hasObjectType(value) ||
     Object.keys(value).every((name) => Object.hasOwn(properties as object, name)),
 };
 
@@ -66,7 +66,8 @@ function isNumber(value: unknown): value is number | bigint {
   return typeof value === 'number' || typeof value === 'bigint';
 }
 
-function isMap(value: unknown): value is Readonly<Record<string, unknown>> {
+/** Must agree with ajv, for which instances of classes are objects too. */
+function hasObjectType(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 

@@ -1,4 +1,5 @@
-import { isFloatAt, keepingFloats, WholeFloat } from './whole-float.ts';
+import { mapLeaves } from './dict.ts';
+import { isFloatAt, WholeFloat } from './whole-float.ts';
 
 /** An integer. JavaScript's numbers are exact up to 2^53; a bigint stands for larger ones, and only for those. */
 export type WholeNumber = number | bigint;
@@ -55,10 +56,5 @@ export function readJson(text: string): unknown {
 
 /** Plain data with texts for integers that a number cannot hold. */
 export function withTextForLarge(value: unknown): unknown {
-  if (typeof value === 'bigint') return String(value);
-  if (Array.isArray(value)) return keepingFloats(value, value.map(withTextForLarge));
-  if (value === null || typeof value !== 'object' || Object.getPrototypeOf(value) !== Object.prototype)
-    return value;
-  const entries = Object.entries(value).map(([key, item]) => [key, withTextForLarge(item)]);
-  return keepingFloats(value, Object.fromEntries(entries));
+  return mapLeaves(value, (leaf) => (typeof leaf === 'bigint' ? String(leaf) : leaf));
 }

@@ -1,3 +1,4 @@
+import { isDict } from '../core/dict.ts';
 import { Secret } from '../core/secret.ts';
 import { keepingFloats } from '../core/whole-float.ts';
 import { UnsafeText } from './written-value.ts';
@@ -23,12 +24,10 @@ function wrapped(value: unknown): unknown {
     const items = value.map(wrapped);
     return items.some((item, index) => item !== value[index]) ? keepingFloats(value, items) : value;
   }
-  if (value === null || typeof value !== 'object' || Object.getPrototypeOf(value) !== Object.prototype)
-    return value;
+  if (!isDict(value)) return value;
   const entries = Object.entries(value);
   const kept = entries.flatMap(([key, item]) => (item === undefined ? [] : [[key, wrapped(item)] as const]));
-  return kept.length < entries.length ||
-    kept.some(([key, item]) => item !== (value as Record<string, unknown>)[key])
+  return kept.length < entries.length || kept.some(([key, item]) => item !== value[key])
     ? keepingFloats(value, Object.fromEntries(kept))
     : value;
 }

@@ -8,7 +8,7 @@ import { parseChart } from '../../src/airgap/charts.ts';
 import { type PullWish, pullBundle } from '../../src/airgap/pull.ts';
 import { verifyFolder } from '../../src/airgap/verify.ts';
 import { Secret } from '../../src/core/secret.ts';
-import type { WebOptions } from '../../src/engine/http/web.ts';
+import type { WebOptions } from '../../src/engine/http/web-retry.ts';
 import { type Certificate, makeCertificate } from '../fleet/release-server.ts';
 import { type FaultFront, startFaultFront } from './fault-front.ts';
 import { type FreshBundle, freshBundle, withoutReleases } from './fresh-bundle.ts';

@@ -21,7 +21,7 @@ import { type PullWish, pullBundle } from '../../src/airgap/pull.ts';
 import type { PullProgress } from '../../src/airgap/pull-place.ts';
 import { parseChannels, wantedReleases } from '../../src/airgap/releases.ts';
 import { verifyFolder } from '../../src/airgap/verify.ts';
-import type { WebOptions } from '../../src/engine/http/web.ts';
+import type { WebOptions } from '../../src/engine/http/web-retry.ts';
 import { airgapBundleJsonSchema } from '../../src/k3s/facts/airgap-bundle.ts';
 import { mustParseVersion } from '../../src/k3s/rules/version.ts';
 import { type ReleaseServer, startReleaseServer } from '../fleet/release-server.ts';

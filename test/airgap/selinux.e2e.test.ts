@@ -5,7 +5,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { type PullListener, pullBundle } from '../../src/airgap/pull.ts';
 import type { SelinuxWish } from '../../src/airgap/pull-selinux.ts';
 import { verifyFolder } from '../../src/airgap/verify.ts';
-import type { WebOptions } from '../../src/engine/http/web.ts';
+import type { WebOptions } from '../../src/engine/http/web-retry.ts';
 import { runCommand } from '../fleet/docker.ts';
 import { provideProgram } from '../fleet/machine.ts';
 import { type Certificate, makeCertificate } from '../fleet/release-server.ts';

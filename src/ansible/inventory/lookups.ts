@@ -8,7 +8,7 @@ import type { ControlMachine } from '../jinja/control-machine.ts';
 import { TemplateError } from '../jinja/error.ts';
 import { toText } from '../jinja/python-text.ts';
 import type { Lookup } from '../jinja/scope.ts';
-import { dictEntries, dictGet, dictKeys, isDict, isTrue } from '../jinja/value.ts';
+import { dictEntries, dictGet, dictKeys, isMapping, isTrue } from '../jinja/value.ts';
 import { matching, stateOf } from './control-machine.ts';
 import { isVaultText, type Vault } from './vault.ts';
 
@@ -46,7 +46,7 @@ export function firstFound(
   const names = terms.flat().flatMap(namesToTry);
   const path = names.flatMap((name) => placesOf(name, folders)).find(isFileOf(files));
   if (path !== undefined) return [path];
-  if (terms.some((term) => isDict(term) && truthOf(dictGet(term, 'skip')) === true)) return [];
+  if (terms.some((term) => isMapping(term) && truthOf(dictGet(term, 'skip')) === true)) return [];
   throw new TemplateError('failed', `first_found finds none of ${names.slice(0, 6).join(', ')}`);
 }
 
@@ -58,13 +58,13 @@ function withOptions(
   if (terms.length === 0) return [options];
   return terms.map((term) => ({
     ...options,
-    ...(isDict(term) ? Object.fromEntries(dictEntries(term)) : { files: [term] }),
+    ...(isMapping(term) ? Object.fromEntries(dictEntries(term)) : { files: [term] }),
   }));
 }
 
 /** The names in one term of `first_found`: a name, or `files` below `paths`. */
 function namesToTry(term: unknown): readonly string[] {
-  if (!isDict(term)) return [toText(term)];
+  if (!isMapping(term)) return [toText(term)];
   const unknown = dictKeys(term).find((key) => key !== 'files' && key !== 'paths' && key !== 'skip');
   if (unknown !== undefined)
     throw new TemplateError('failed', `first_found has no option '${toText(unknown)}'`);

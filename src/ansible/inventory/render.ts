@@ -1,6 +1,6 @@
+import { mapLeaves } from '../../core/dict.ts';
 import { usageError } from '../../core/errors.ts';
 import { Secret } from '../../core/secret.ts';
-import { keepingFloats, WholeFloat } from '../../core/whole-float.ts';
 import type { Fleet, Group, Host } from '../../engine/fleet.ts';
 import { UnsafeText } from '../../engine/written-value.ts';
 import { toText } from '../jinja/python-text.ts';
@@ -11,12 +11,9 @@ import { VaultText } from './vault-text.ts';
 
 /** A value as JSON for listings, with secrets and vault texts as Ansible shows them. */
 function shown(value: unknown): unknown {
-  if (value instanceof VaultText || value instanceof UnsafeText) return value.toJSON();
-  if (value instanceof Secret) return value.toJSON();
-  if (Array.isArray(value)) return keepingFloats(value, value.map(shown));
-  if (value === null || typeof value !== 'object' || value instanceof WholeFloat) return value;
-  const copy = Object.fromEntries(Object.entries(value).map(([key, item]) => [key, shown(item)]));
-  return keepingFloats(value, copy);
+  return mapLeaves(value, (leaf) =>
+    leaf instanceof VaultText || leaf instanceof UnsafeText || leaf instanceof Secret ? leaf.toJSON() : leaf,
+  );
 }
 
 /** The variables of a host as written, for `fleet inventory --host H`. Secrets are hidden unless the user asked for them. */

@@ -1,3 +1,4 @@
+import { isDict } from '../../core/dict.ts';
 import type { Place } from '../../core/errors.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { readJson } from '../../core/whole-number.ts';
@@ -35,20 +36,20 @@ export async function readScriptAnswer(
   } catch (error) {
     return refuse(`the inventory program did not answer JSON: ${whyFailed(error)}`);
   }
-  if (!isRecord(data)) return refuse('the inventory program must answer a JSON object of groups');
+  if (!isDict(data)) return refuse('the inventory program must answer a JSON object of groups');
   const meta = data._meta;
   for (const [name, content] of Object.entries(data)) {
     if (name !== '_meta') readGroup(name, content, draft, program, refuse);
   }
   if (draft.isTooLarge) return;
-  const hostvars = isRecord(meta) && isRecord(meta.hostvars) ? meta.hostvars : undefined;
+  const hostvars = isDict(meta) && isDict(meta.hostvars) ? meta.hostvars : undefined;
   for (const host of draft.hosts.values()) {
     if (host.source !== draft.source) continue;
     const vars =
       hostvars === undefined
         ? asWritten(await askedVars(host.name, askForHost, refuse), vault, { file: program })
         : hostvars[host.name];
-    for (const [name, value] of Object.entries(isRecord(vars) ? vars : {}))
+    for (const [name, value] of Object.entries(isDict(vars) ? vars : {}))
       host.vars.set(name, { value: deepFreeze(value), where: { file: program } });
   }
 }
@@ -56,7 +57,7 @@ export async function readScriptAnswer(
 /** The forms in which `ansible-inventory --list` writes vault texts and text that is not templated. */
 function asWritten(value: unknown, vault: Vault, where: Place): unknown {
   if (Array.isArray(value)) return value.map((item) => asWritten(item, vault, where));
-  if (!isRecord(value)) return value;
+  if (!isDict(value)) return value;
   const { __ansible_vault: sealed, __ansible_unsafe: unsafe } = value;
   if (typeof sealed === 'string') return new VaultText(sealed, vault, where);
   if (typeof unsafe === 'string') return new UnsafeText(unsafe);
@@ -93,7 +94,7 @@ function readGroup(
   const { hosts, vars, children } = body;
   if (Array.isArray(hosts)) for (const host of hosts) draft.addHost(String(host), group, where);
   else if (hosts !== undefined && hosts !== null) refuse(`"hosts" of group "${name}" must be a list`);
-  if (isRecord(vars)) {
+  if (isDict(vars)) {
     for (const [key, value] of Object.entries(vars))
       draft.setVariable(group, key, { value: deepFreeze(value), where });
   } else if (vars !== undefined && vars !== null) refuse(`"vars" of group "${name}" must be an object`);
@@ -105,12 +106,8 @@ function readGroup(
 
 function groupBody(name: string, content: unknown): Readonly<Record<string, unknown>> | undefined {
   if (Array.isArray(content)) return { hosts: content };
-  if (!isRecord(content)) return undefined;
+  if (!isDict(content)) return undefined;
   const known = ['hosts', 'vars', 'children'].some((key) => key in content);
   // An old form: an object without these keys has the variables of a host with the group's name.
   return known || Object.keys(content).length === 0 ? content : { hosts: [name], vars: content };
-}
-
-function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
-  return value !== null && typeof value === 'object' && !Array.isArray(value);
 }

@@ -1,3 +1,4 @@
+import { isDict } from '../../core/dict.ts';
 import { Secret } from '../../core/secret.ts';
 import { floatAt } from '../../core/whole-float.ts';
 import { UnsafeText } from '../../engine/written-value.ts';
@@ -29,8 +30,7 @@ export function templatedValue(value: unknown, scope: TemplateScope, depth = 0):
     }
     return items;
   }
-  const prototype = Object.getPrototypeOf(value);
-  if (prototype !== Object.prototype && prototype !== null) return value;
+  if (!isDict(value)) return value;
   const result: Record<string, unknown> = {};
   for (const [key, item] of Object.entries(value)) {
     const templated = templatedValue(item, scope, depth + 1);

@@ -1,12 +1,12 @@
 import { TemplateError } from './error.ts';
 import { toText } from './python-text.ts';
-import { dictEntries, dictGet, dictHas, isDict, iterate, tupleOf } from './value.ts';
+import { dictEntries, dictGet, dictHas, isMapping, iterate, tupleOf } from './value.ts';
 
 const MOST_COMBINATIONS = 100_000;
 
 /** The items of a list, or the values of a dict. */
 export function rowsOf(value: unknown): readonly unknown[] {
-  return isDict(value) ? dictEntries(value).map(([, item]) => item) : iterate(value);
+  return isMapping(value) ? dictEntries(value).map(([, item]) => item) : iterate(value);
 }
 
 export function flatten(
@@ -66,7 +66,7 @@ export function subelementsOf(
   return rowsOf(value).flatMap((element) => {
     let inner: unknown = element;
     for (const key of path) {
-      if (!isDict(inner) || !dictHas(inner, key)) {
+      if (!isMapping(inner) || !dictHas(inner, key)) {
         if (mayMiss) return [];
         throw new TemplateError('failed', `there is no key '${toText(key)}' in an item of subelements`);
       }

@@ -6,7 +6,7 @@ import {
   dictGet,
   dictHas,
   dictKeys,
-  isDict,
+  isMapping,
   isNumber,
   plainNumber,
   Tuple,
@@ -30,7 +30,7 @@ export function equals(a: unknown, b: unknown, depth = 0): boolean {
       left.every((item, index) => equals(item, right[index], depth + 1))
     );
   }
-  if (isDict(left) && isDict(right)) {
+  if (isMapping(left) && isMapping(right)) {
     const keys = dictKeys(left);
     return (
       keys.length === dictKeys(right).length &&

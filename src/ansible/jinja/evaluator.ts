@@ -20,7 +20,7 @@ import {
   Group,
   hashKey,
   isCallable,
-  isDict,
+  isMapping,
   isTrue,
   iterate,
   Namespace,
@@ -212,7 +212,7 @@ export class Evaluator {
     if (value instanceof Group && (index === 'grouper' || index === 'list'))
       return value[index === 'list' ? 1 : 0];
     const holder = value instanceof Namespace ? value.values : value;
-    if (isDict(holder)) {
+    if (isMapping(holder)) {
       const found = dictGet(holder, index);
       if (found !== undefined || dictHas(holder, index)) return found ?? null;
       const key = toText(index);
@@ -251,7 +251,7 @@ export class Evaluator {
     for (const { name, value } of given.named) {
       const item = this.value(value, frame);
       if (name !== undefined) named.set(name, item);
-      else if (isDict(item)) for (const [key, inner] of dictEntries(item)) named.set(toText(key), inner);
+      else if (isMapping(item)) for (const [key, inner] of dictEntries(item)) named.set(toText(key), inner);
       else throw new TemplateError('failed', '"**" needs a dict');
     }
     return { args, named };

@@ -15,7 +15,7 @@ import {
   dictGet,
   dictHas,
   hashKey,
-  isDict,
+  isMapping,
   isTrue,
   tupleOf,
   typeName,
@@ -23,7 +23,7 @@ import {
 } from './value.ts';
 
 function needDict(value: unknown): Dict {
-  if (isDict(value)) return value;
+  if (isMapping(value)) return value;
   throw new TemplateError('failed', `expected a dict, not ${typeName(value)}`);
 }
 
@@ -38,7 +38,7 @@ function mergeDicts(
   const result = new Map(dictEntries(low));
   for (const [key, value] of dictEntries(high)) {
     const before = result.get(key);
-    if (recursive && isDict(before) && isDict(value)) {
+    if (recursive && isMapping(before) && isMapping(value)) {
       result.set(key, mergeDicts(before, value, recursive, lists, depth + 1));
     } else if (lists !== 'replace' && Array.isArray(before) && Array.isArray(value)) {
       result.set(key, mergeLists(before, value, lists));

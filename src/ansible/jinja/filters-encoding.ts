@@ -10,7 +10,7 @@ import { dumpJson, type JsonStyle } from './json.ts';
 import { text } from './methods.ts';
 import { passwordHash } from './password-hash.ts';
 import { toText } from './python-text.ts';
-import { dictEntries, isDict, isTrue, iterate } from './value.ts';
+import { dictEntries, isMapping, isTrue, iterate } from './value.ts';
 import { dumpYaml, type YamlStyle } from './yaml.ts';
 import { readYamlDocument } from './yaml-document.ts';
 import { splitDocuments } from './yaml-read.ts';
@@ -49,8 +49,8 @@ function urlEncode(value: unknown): string {
       /[!'()*]/g,
       (one) => `%${one.charCodeAt(0).toString(16).toUpperCase()}`,
     );
-  if (!isDict(value) && !Array.isArray(value)) return encode(value).replaceAll('%2F', '/');
-  const pairs = (isDict(value) ? dictEntries(value) : value.map(iterate)).map((pair) =>
+  if (!isMapping(value) && !Array.isArray(value)) return encode(value).replaceAll('%2F', '/');
+  const pairs = (isMapping(value) ? dictEntries(value) : value.map(iterate)).map((pair) =>
     pair.map(encode).join('=').replaceAll('%20', '+'),
   );
   return pairs.join('&');
@@ -148,7 +148,7 @@ export const ENCODING_FILTERS: Readonly<Record<string, Filter>> = {
   ),
   from_json: onValue((value) => {
     // A variable or a lookup whose text looks like JSON has been converted already.
-    if (Array.isArray(value) || isDict(value)) return value;
+    if (Array.isArray(value) || isMapping(value)) return value;
     const json = text(value);
     try {
       return readJson(json);

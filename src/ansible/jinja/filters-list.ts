@@ -9,7 +9,7 @@ import { PythonRandom } from './random.ts';
 import { limitText } from './text-limit.ts';
 import {
   Group,
-  isDict,
+  isMapping,
   isNumber,
   isTrue,
   iterate,
@@ -39,7 +39,7 @@ function readerOf(path: unknown, evaluator: Evaluator, fallback?: unknown): Read
   if (path === undefined || path === null) return (item) => item;
   const keys = typeof path === 'string' ? path.split('.') : [path];
   const next = (value: unknown, key: unknown): unknown => {
-    const isIndex = typeof key === 'string' && /^\d+$/.test(key) && !isDict(value);
+    const isIndex = typeof key === 'string' && /^\d+$/.test(key) && !isMapping(value);
     return evaluator.attribute(value, isIndex ? Number(key) : key);
   };
   return (item) => {
@@ -141,7 +141,7 @@ function slice(items: readonly unknown[], count: number, fill: unknown): unknown
 export const LIST_FILTERS: Readonly<Record<string, Filter>> = {
   list: onItems((items) => [...items]),
   'length count': onValue((value) => {
-    if (typeof value === 'string' || Array.isArray(value) || isDict(value)) return iterate(value).length;
+    if (typeof value === 'string' || Array.isArray(value) || isMapping(value)) return iterate(value).length;
     throw new TemplateError('failed', `a ${typeName(value)} has no length`);
   }),
   first: onItems((items) =>

@@ -1,7 +1,7 @@
 import type { WholeNumber } from '../../core/whole-number.ts';
 import { TemplateError } from './error.ts';
 import { exponential, repr, toText } from './python-text.ts';
-import { dictGet, isDict, isFloat, isNumber, needNumber, plainNumber, Tuple, typeName } from './value.ts';
+import { dictGet, isFloat, isMapping, isNumber, needNumber, plainNumber, Tuple, typeName } from './value.ts';
 
 const PERCENT = /%(?:\(([^)]*)\))?([-+ 0#]*)(\*|\d+)?(?:\.(\*|\d+))?[hlL]?([diouxXeEfFgGcrsa%])/g;
 const WIDEST = 10_000;
@@ -34,7 +34,7 @@ export function formatPercent(template: string, values: unknown): string {
         value = take();
       } else {
         byName = true;
-        if (!isDict(values)) throw new TemplateError('failed', 'the format needs a dict');
+        if (!isMapping(values)) throw new TemplateError('failed', 'the format needs a dict');
         value = dictGet(values, name);
         if (value === undefined) throw new TemplateError('failed', `the format needs a key '${name}'`);
       }
@@ -47,7 +47,7 @@ export function formatPercent(template: string, values: unknown): string {
       );
     },
   );
-  if (!byName && next < list.length && !isDict(values)) {
+  if (!byName && next < list.length && !isMapping(values)) {
     throw new TemplateError('failed', 'too many values for the format');
   }
   return text;
@@ -129,7 +129,7 @@ export function formatBraces(
       }
       for (const key of rest) {
         if (Array.isArray(value)) value = value[Number(key)];
-        else value = isDict(value) ? dictGet(value, key) : undefined;
+        else value = isMapping(value) ? dictGet(value, key) : undefined;
       }
       if (value === undefined) throw new TemplateError('failed', `format() was not given "${path ?? ''}"`);
       return applySpec(conversion === 'r' || conversion === 'a' ? repr(value) : value, spec ?? '');

@@ -8,7 +8,7 @@ import {
   type Callable,
   defined,
   dictEntries,
-  isDict,
+  isMapping,
   isNumber,
   Namespace,
   numberOf,
@@ -59,7 +59,7 @@ function now(args: FilterArguments): DateTime | string {
 
 /** The entries of `dict(…)`: of a dict or a list of pairs, then the named arguments. */
 function entriesOf([from]: readonly unknown[], named: ReadonlyMap<string, unknown>): Map<unknown, unknown> {
-  const pairs = Array.isArray(from) ? from.filter(Array.isArray) : isDict(from) ? dictEntries(from) : [];
+  const pairs = Array.isArray(from) ? from.filter(Array.isArray) : isMapping(from) ? dictEntries(from) : [];
   return new Map([...pairs.map(([key, value]): [unknown, unknown] => [key, value]), ...named]);
 }
 

@@ -3,7 +3,7 @@ import { TemplateError } from './error.ts';
 import { formatPercent } from './format.ts';
 import { parseFreeForm } from './free-form.ts';
 import { toText } from './python-text.ts';
-import { dictEntries, dictGet, isDict, typeName } from './value.ts';
+import { dictEntries, dictGet, isMapping, typeName } from './value.ts';
 
 /** More items are a mistake, and would fill the memory. */
 export const MOST_ITEMS = 100_000;
@@ -41,7 +41,7 @@ function failed(message: string): TemplateError {
 }
 
 function pairsOf(term: unknown): readonly unknown[] {
-  if (!isDict(term)) throw failed(`wants a dict, not a ${typeName(term)}`);
+  if (!isMapping(term)) throw failed(`wants a dict, not a ${typeName(term)}`);
   return dictEntries(term).map(([key, value]) => ({ key, value }));
 }
 
@@ -53,12 +53,12 @@ function nested(terms: readonly unknown[]): readonly unknown[] {
 function subelements([over, key, options]: readonly unknown[]): readonly unknown[] {
   if (key === undefined) throw failed('wants a list of items and the name of a list inside them');
   const path = toText(key).split('.');
-  const mayMiss = isDict(options) && dictGet(options, 'skip_missing') === true;
+  const mayMiss = isMapping(options) && dictGet(options, 'skip_missing') === true;
   return subelementsOf(over, path, mayMiss).map(([item, element]) => [without(item, path), element]);
 }
 
 function without(value: unknown, [first, ...path]: readonly string[]): unknown {
-  if (!isDict(value) || first === undefined) return value;
+  if (!isMapping(value) || first === undefined) return value;
   const entries = dictEntries(value).map(([key, item]) => [toText(key), item] as const);
   return Object.fromEntries(
     path.length === 0
@@ -97,7 +97,7 @@ function sequence(term: unknown): readonly string[] {
 }
 
 function sequenceOptions(term: unknown): Readonly<Record<string, string | undefined>> {
-  if (isDict(term))
+  if (isMapping(term))
     return Object.fromEntries(dictEntries(term).map(([key, item]) => [toText(key), toText(item)]));
   const text = toText(term).trim();
   const short = /^(?:(0x[0-9a-f]+|\d+)-)?(0x[0-9a-f]+|\d+)(?:\/(-?\d+))?(?::(.+))?$/i.exec(text);

@@ -1,7 +1,7 @@
 import { compareText } from './compare.ts';
 import { TemplateError } from './error.ts';
 import { repr, toText } from './python-text.ts';
-import { dictEntries, isDict, isNumber, typeName, Undefined } from './value.ts';
+import { dictEntries, isMapping, isNumber, typeName, Undefined } from './value.ts';
 
 export interface JsonStyle {
   readonly indent?: number;
@@ -33,7 +33,7 @@ export function dumpJson(value: unknown, style: JsonStyle = {}, depth = 0): stri
       ']',
     );
   }
-  if (isDict(value)) {
+  if (isMapping(value)) {
     const entries = dictEntries(value).map(([key, item]) => [jsonKey(key), item] as const);
     if (style.sortKeys === true) entries.sort(([a], [b]) => compareText(a, b));
     return wrap(

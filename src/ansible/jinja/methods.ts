@@ -15,7 +15,7 @@ import {
   dictGet,
   dictHas,
   dictKeys,
-  isDict,
+  isMapping,
   isNumber,
   isTrue,
   iterate,
@@ -51,7 +51,7 @@ export function isMethodName(name: string): boolean {
 function methodsOf(value: unknown): Methods<never> {
   if (typeof value === 'string') return TEXT;
   if (Array.isArray(value)) return LIST;
-  if (isDict(value)) return DICT;
+  if (isMapping(value)) return DICT;
   if (value instanceof DateTime) return DATE;
   if (value instanceof TimeDelta) return SPAN;
   return isNumber(value) ? NUMBER : {};
@@ -196,7 +196,7 @@ const TEXT: Methods<string> = {
   },
   format: (value, args, named) => limitText(formatBraces(value, args, named)),
   format_map: (value, [map]) => {
-    const entries = isDict(map) ? dictEntries(map) : [];
+    const entries = isMapping(map) ? dictEntries(map) : [];
     return formatBraces(value, [], new Map(entries.map(([key, item]) => [toText(key), item])));
   },
   zfill: (value, [width]) => {
@@ -287,7 +287,7 @@ const DICT: Methods<Dict> = {
   update: (value, [more], named) => {
     const dict = ownDict(value);
     for (const [key, item] of [
-      ...(isDict(more) ? dictEntries(more) : iterate(more ?? []).map(iterate)),
+      ...(isMapping(more) ? dictEntries(more) : iterate(more ?? []).map(iterate)),
       ...named,
     ])
       dict.set(key, item);

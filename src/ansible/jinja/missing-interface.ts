@@ -1,4 +1,4 @@
-import { type Dict, dictGet, isDict } from './value.ts';
+import { type Dict, dictGet, isMapping } from './value.ts';
 
 /** Names that the kernel, udev and VPNs give to network interfaces. */
 const interfaceName =
@@ -21,7 +21,7 @@ export function missingInterface(name: string, read: (name: string) => unknown):
   };
   const prefix = name.startsWith('ansible_') ? 'ansible_' : '';
   const wanted = name.slice(prefix.length);
-  const isFacts = interfaceName.test(wanted) && isDict(lookup(`${prefix}lo`));
+  const isFacts = interfaceName.test(wanted) && isMapping(lookup(`${prefix}lo`));
   const names = isFacts ? lookup(`${prefix}interfaces`) : undefined;
   if (!Array.isArray(names)) return undefined;
   const texts = names
@@ -49,5 +49,5 @@ export function interfaceFix(message: string): string | undefined {
 }
 
 function valueAt(holder: unknown, key: string): unknown {
-  return isDict(holder) ? dictGet(holder, key) : undefined;
+  return isMapping(holder) ? dictGet(holder, key) : undefined;
 }

@@ -9,8 +9,8 @@ import { limitLength, limitText } from './text-limit.ts';
 import {
   defined,
   dictHas,
-  isDict,
   isFloat,
+  isMapping,
   isNumber,
   likeList,
   makeFloat,
@@ -45,7 +45,7 @@ export function contains(container: unknown, item: unknown): boolean {
     }
     return container.includes(item);
   }
-  if (isDict(container)) return dictHas(container, item);
+  if (isMapping(container)) return dictHas(container, item);
   if (Array.isArray(container)) return container.some((other) => equals(other, item));
   throw new TemplateError('failed', `cannot look for something in a ${typeName(container)}`);
 }

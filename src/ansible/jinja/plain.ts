@@ -1,7 +1,7 @@
 import { isTime } from './date-time.ts';
 import { TemplateError } from './error.ts';
 import { toText } from './python-text.ts';
-import { defined, dictEntries, isCallable, isDict, Namespace, numberOf, WholeFloat } from './value.ts';
+import { defined, dictEntries, isCallable, isMapping, Namespace, numberOf, WholeFloat } from './value.ts';
 import { setPlain } from './written-floats.ts';
 
 /** A copy of a value as plain data, for use outside of templates. */
@@ -15,7 +15,7 @@ export function toPlain(value: unknown, depth = 0): unknown {
     for (const [index, item] of value.entries()) setPlain(items, index, plainItem(item, depth));
     return items;
   }
-  if (isDict(value)) {
+  if (isMapping(value)) {
     const plain: Record<string, unknown> = {};
     for (const [key, item] of dictEntries(value)) setPlain(plain, toText(key), plainItem(item, depth));
     return plain;

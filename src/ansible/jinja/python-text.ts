@@ -2,7 +2,7 @@ import { Secret } from '../../core/secret.ts';
 import { isTime } from './date-time.ts';
 import { TemplateError } from './error.ts';
 import { limitText } from './text-limit.ts';
-import { defined, dictEntries, isDict, Tuple, typeName, Undefined, WholeFloat } from './value.ts';
+import { defined, dictEntries, isMapping, Tuple, typeName, Undefined, WholeFloat } from './value.ts';
 
 /** How Python prints a value in text: `True`, `None`, `1.0`, `['a', 1]`. */
 export function toText(value: unknown): string {
@@ -31,7 +31,7 @@ export function repr(value: unknown, depth = 0): string {
     if (value instanceof Tuple) return value.length === 1 ? `(${items},)` : `(${items})`;
     return `[${items}]`;
   }
-  if (isDict(value)) {
+  if (isMapping(value)) {
     const entries = dictEntries(value).map(([key, item]) => `${repr(key)}: ${repr(item, depth + 1)}`);
     return `{${limitText(entries.join(', '))}}`;
   }

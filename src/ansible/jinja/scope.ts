@@ -13,7 +13,7 @@ import { whyNoLookup } from './refused-lookups.ts';
 import { checkCall } from './signatures.ts';
 import type { Block } from './syntax.ts';
 import type { TemplateFile, TemplateFiles } from './template-file.ts';
-import { type Callable, defined, isDict, isTrue, LazyMap, Undefined } from './value.ts';
+import { type Callable, defined, isMapping, isTrue, LazyMap, Undefined } from './value.ts';
 
 /** The variables of a template. */
 export interface TemplateScope {
@@ -181,7 +181,7 @@ export class ScopeSurroundings implements Surroundings {
 
   #rendered(templates: TemplateFiles, name: string, options: NamedArguments): unknown {
     const variables = defined(options.get('template_vars') ?? {});
-    if (!isDict(variables)) throw new TemplateError('failed', 'template_vars must be a dict');
+    if (!isMapping(variables)) throw new TemplateError('failed', 'template_vars must be a dict');
     const text = templates.render(name, toPlain(variables) as Readonly<Record<string, unknown>>);
     if (isTrue(options.get('convert_data') ?? true)) return converted(text);
     this.texts.add(text instanceof Secret ? text.reveal() : text);

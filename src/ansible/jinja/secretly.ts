@@ -1,3 +1,4 @@
+import { isDict } from '../../core/dict.ts';
 import { Secret, withHiddenParts, withMoreHidden } from '../../core/secret.ts';
 import {
   isReference,
@@ -18,7 +19,7 @@ export function secretly(value: unknown): unknown {
   if (typeof value === 'string') return new Secret(value);
   if (value instanceof Secret) return entirely(value);
   if (Array.isArray(value)) return Object.freeze(keepingFloats(value, value.map(secretly)));
-  if (!isPlainObject(value)) return value;
+  if (!isDict(value)) return value;
   const copy = Object.fromEntries(Object.entries(value).map(([key, item]) => [key, secretly(item)]));
   return Object.freeze(keepingFloats(value, copy));
 }
@@ -57,7 +58,7 @@ function marked(value: unknown, isSecret: boolean, depth: number): unknown {
     });
     return items.some((item, index) => item !== value[index]) ? keepingFloats(value, items) : value;
   }
-  if (!isPlainObject(value)) return value;
+  if (!isDict(value)) return value;
   const more = secretKeysOf(value);
   // Of the result of a task, registered as `join_token`, only the texts are secret, not `changed` and `rc`.
   const isResult = typeof value.changed === 'boolean';
@@ -91,10 +92,6 @@ function assignment(item: unknown): Secret | undefined {
 /** An empty text says that a variable was cleared, and a reference says where the secret is. Both hide nothing. */
 function hidden(text: string, plain: unknown): unknown {
   return text === '' || isReference(text) ? plain : new Secret(text, { plain });
-}
-
-function isPlainObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return value !== null && typeof value === 'object' && Object.getPrototypeOf(value) === Object.prototype;
 }
 
 /** The text of a template for an error; `undefined` in the place of a secret. */

@@ -26,7 +26,7 @@ import { isTemplate } from './template-text.ts';
 import { VALUE_TESTS } from './tests.ts';
 import { limitText } from './text-limit.ts';
 import { TIME_FILTERS } from './time.ts';
-import { dictGet, isDict, isTrue, LazyMap, toPlainNumber, WholeFloat } from './value.ts';
+import { dictGet, isMapping, isTrue, LazyMap, toPlainNumber, WholeFloat } from './value.ts';
 
 /** Filters or tests by each of the names in their keys. */
 function byName(tables: readonly Readonly<Record<string, Operation>>[]): ReadonlyMap<string, Operation> {
@@ -134,7 +134,7 @@ function writtenValue(expression: Expression, scope: TemplateScope): unknown {
   if (expression.kind === 'name') return scope.raw?.(expression.name);
   if (expression.kind !== 'attribute' && expression.kind !== 'index') return undefined;
   const holder = writtenValue(expression.of, scope);
-  if (holder instanceof LazyMap || !isDict(holder)) return undefined;
+  if (holder instanceof LazyMap || !isMapping(holder)) return undefined;
   if (expression.kind === 'attribute') return dictGet(holder, expression.name);
   return expression.index.kind === 'literal' ? dictGet(holder, expression.index.value) : undefined;
 }

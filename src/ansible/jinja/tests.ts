@@ -11,8 +11,8 @@ import type { CompareOperator } from './syntax.ts';
 import {
   dictGet,
   isCallable,
-  isDict,
   isFloat,
+  isMapping,
   isNumber,
   isTrue,
   iterate,
@@ -124,15 +124,15 @@ const version: Test = onValue((value, args) => {
 /** Tests of a step's registered result: `result is failed`. */
 function outcome(key: string, expected = true): Test {
   return onValue((value) => {
-    if (isDict(value)) return isTrue(dictGet(value, key)) === expected;
+    if (isMapping(value)) return isTrue(dictGet(value, key)) === expected;
     throw new TemplateError('failed', `this test needs a registered result, not ${typeName(value)}`);
   });
 }
 
 /** Whether a task was skipped, or all items of its loop. */
 const skipped: Test = onValue((value) => {
-  const isSkipped = (one: unknown): boolean => isDict(one) && dictGet(one, 'skipped') === true;
-  const results = isDict(value) ? dictGet(value, 'results') : undefined;
+  const isSkipped = (one: unknown): boolean => isMapping(one) && dictGet(one, 'skipped') === true;
+  const results = isMapping(value) ? dictGet(value, 'results') : undefined;
   return isSkipped(value) || (Array.isArray(results) && results.length > 0 && results.every(isSkipped));
 });
 
@@ -176,8 +176,10 @@ export const VALUE_TESTS: Readonly<Record<string, Test>> = {
   number: onValue((value) => isNumber(value) || typeof value === 'boolean'),
   integer: onValue((value) => isNumber(value) && !isFloat(value)),
   float: onValue(isFloat),
-  mapping: onValue(isDict),
-  'sequence iterable': onValue((value) => Array.isArray(value) || typeof value === 'string' || isDict(value)),
+  mapping: onValue(isMapping),
+  'sequence iterable': onValue(
+    (value) => Array.isArray(value) || typeof value === 'string' || isMapping(value),
+  ),
   callable: onValue(isCallable),
   sameas: onValue((value, args) => value === args.get(0, 'other')),
   escaped: onValue(() => false),

@@ -1,3 +1,4 @@
+import { isDict } from '../../core/dict.ts';
 import { WholeFloat } from '../../core/whole-float.ts';
 import { type WholeNumber, wholeNumber } from '../../core/whole-number.ts';
 import { DateTime, isTime } from './date-time.ts';
@@ -89,11 +90,9 @@ export function isFloat(value: unknown): boolean {
   return value instanceof WholeFloat || (typeof value === 'number' && !Number.isInteger(value));
 }
 
-export function isDict(value: unknown): value is Dict {
-  if (value === null || typeof value !== 'object') return false;
-  if (value instanceof Map || value instanceof LazyMap) return true;
-  const prototype = Object.getPrototypeOf(value);
-  return prototype === Object.prototype || prototype === null;
+/** Jinja's test `mapping`: a dict of plain data, or one of the maps that only templates have. */
+export function isMapping(value: unknown): value is Dict {
+  return isDict(value) || value instanceof Map || value instanceof LazyMap;
 }
 
 export function dictKeys(dict: Dict): readonly unknown[] {
@@ -131,7 +130,8 @@ export function dictEntries(dict: Dict): [unknown, unknown][] {
 /** The key for a Map, in which 1 and 1.0 are the same. */
 export function hashKey(key: unknown): unknown {
   if (key instanceof WholeFloat) return key.value;
-  if (Array.isArray(key) || isDict(key)) throw new TemplateError('failed', 'a list or dict cannot be a key');
+  if (Array.isArray(key) || isMapping(key))
+    throw new TemplateError('failed', 'a list or dict cannot be a key');
   return key;
 }
 
@@ -164,7 +164,7 @@ export function isTrue(value: unknown): boolean {
   if (isNumber(value)) return numberOf(value) !== 0;
   if (typeof value === 'string') return value !== '';
   if (Array.isArray(value)) return value.length > 0;
-  if (isDict(value)) return dictKeys(value).length > 0;
+  if (isMapping(value)) return dictKeys(value).length > 0;
   return true;
 }
 
@@ -176,7 +176,7 @@ export function typeName(value: unknown): string {
   if (isNumber(value)) return isFloat(value) ? 'float' : 'int';
   if (value instanceof Tuple) return 'tuple';
   if (Array.isArray(value)) return 'list';
-  if (isDict(value)) return 'dict';
+  if (isMapping(value)) return 'dict';
   if (isTime(value)) return value instanceof DateTime ? 'datetime' : 'timedelta';
   return 'object';
 }
@@ -185,7 +185,7 @@ export function typeName(value: unknown): string {
 export function iterate(value: unknown): readonly unknown[] {
   if (Array.isArray(value)) return value;
   if (typeof value === 'string') return [...value];
-  if (isDict(value)) return dictKeys(value);
+  if (isMapping(value)) return dictKeys(value);
   if (value instanceof Undefined) {
     if (value.lenient) return [];
     throw value.error();

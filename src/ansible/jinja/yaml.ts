@@ -1,7 +1,7 @@
 import { compareText } from './compare.ts';
 import { TemplateError } from './error.ts';
 import { repr, toText } from './python-text.ts';
-import { dictEntries, isDict, isNumber, typeName, Undefined } from './value.ts';
+import { dictEntries, isMapping, isNumber, typeName, Undefined } from './value.ts';
 import { resolvePlain } from './yaml-scalar.ts';
 
 export interface YamlStyle {
@@ -32,20 +32,22 @@ function inline(value: unknown, style: YamlStyle, column: number, indent: number
 }
 
 function isScalar(value: unknown): boolean {
-  return !Array.isArray(value) && !isDict(value);
+  return !Array.isArray(value) && !isMapping(value);
 }
 
 function isEmpty(value: unknown): boolean {
-  return (Array.isArray(value) && value.length === 0) || (isDict(value) && dictEntries(value).length === 0);
+  return (
+    (Array.isArray(value) && value.length === 0) || (isMapping(value) && dictEntries(value).length === 0)
+  );
 }
 
 function isFlat(value: unknown): boolean {
   if (Array.isArray(value)) return value.every(isScalar);
-  return isDict(value) && dictEntries(value).every(([, item]) => isScalar(item));
+  return isMapping(value) && dictEntries(value).every(([, item]) => isScalar(item));
 }
 
 function entriesOf(value: unknown, style: YamlStyle): [string, unknown][] {
-  if (!isDict(value)) return [];
+  if (!isMapping(value)) return [];
   const entries = dictEntries(value).map(([key, item]): [string, unknown] => [scalar(key), item]);
   return style.sortKeys ? entries.sort(([a], [b]) => compareText(unquote(a), unquote(b))) : entries;
 }

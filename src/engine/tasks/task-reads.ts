@@ -1,3 +1,4 @@
+import { isDict } from '../../core/dict.ts';
 import { oncePer } from '../../core/once-per.ts';
 import { Secret } from '../../core/secret.ts';
 import type { Variables } from '../fleet.ts';
@@ -44,9 +45,7 @@ function mentionsIn(texts: readonly string[]): Mentions {
 function stringsIn(value: unknown): readonly string[] {
   if (typeof value === 'string') return [value];
   if (value instanceof Secret) return [value.reveal()];
-  if (value === null || typeof value !== 'object') return [];
-  const isPlain = Array.isArray(value) || [Object.prototype, null].includes(Object.getPrototypeOf(value));
-  return isPlain ? Object.values(value).flatMap(stringsIn) : [];
+  return Array.isArray(value) || isDict(value) ? Object.values(value).flatMap(stringsIn) : [];
 }
 
 function mentionsOfValue(value: unknown): Mentions {

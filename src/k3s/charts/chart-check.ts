@@ -1,11 +1,11 @@
 import { Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import type { ControlFile } from '../../ansible/facts/control-file.ts';
+import { isDict } from '../../core/dict.ts';
 import { type FleetError, type Place, usageError } from '../../core/errors.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import type { HostView } from '../../engine/step.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
-import { isDict } from '../inventory/charts/merged-values.ts';
 import { readGoYaml } from '../rules/config-yaml.ts';
 import { yamlTextOf } from '../rules/local-text.ts';
 import { archiveOf } from './chart-archive.ts';

@@ -1,8 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { dumpYaml } from '../../ansible/jinja/yaml.ts';
+import { isDict } from '../../core/dict.ts';
 import { withSecretsAs } from '../../core/secret.ts';
 import type { Diff } from '../../engine/step.ts';
-import { isDict, mergedValues, type Values } from '../inventory/charts/merged-values.ts';
+import { mergedValues, type Values } from '../inventory/charts/merged-values.ts';
 import { readGoYaml } from '../rules/config-yaml.ts';
 import { objectsArchive } from './chart-archive.ts';
 import type { HelmChart } from './facts/helm-charts.ts';

@@ -1,11 +1,12 @@
 import { secretly, withSecretPlaces } from '../../ansible/jinja/secretly.ts';
 import { openedVault } from '../../ansible/steps/local-source.ts';
+import { isDict } from '../../core/dict.ts';
 import { FleetError } from '../../core/errors.ts';
 import { Secret, secretsIn, withSecretsRevealed } from '../../core/secret.ts';
 import { tidyText } from '../../core/user-text.ts';
 import type { HostView } from '../../engine/step.ts';
 import type { Chart, ChartCluster } from '../inventory/charts/chart.ts';
-import { isDict, mergedValues, type Values } from '../inventory/charts/merged-values.ts';
+import { mergedValues, type Values } from '../inventory/charts/merged-values.ts';
 import { clusterHolding } from '../inventory/cluster.ts';
 import { settingsOf } from '../inventory/settings.ts';
 import { writtenNode } from '../inventory/written-node.ts';

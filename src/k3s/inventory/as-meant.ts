@@ -1,3 +1,4 @@
+import { isDict } from '../../core/dict.ts';
 import { secondsIn } from '../../core/duration.ts';
 import { Secret } from '../../core/secret.ts';
 import { truthOf } from '../../core/truth.ts';
@@ -107,8 +108,4 @@ function dictIn(value: unknown): unknown {
     return pair !== undefined && item instanceof Secret ? ([pair[0], new Secret(pair[1])] as const) : pair;
   });
   return pairs.length > 0 && pairs.every((pair) => pair !== undefined) ? Object.fromEntries(pairs) : value;
-}
-
-function isDict(value: unknown): value is Readonly<Record<string, unknown>> {
-  return value !== null && typeof value === 'object' && Object.getPrototypeOf(value) === Object.prototype;
 }

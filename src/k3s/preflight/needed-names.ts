@@ -1,4 +1,5 @@
 import { isIP } from 'node:net';
+import { asDict } from '../../core/dict.ts';
 import { addressOf, type K3sNodeView } from '../node/node.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { configOf } from '../rules/config-text.ts';
@@ -46,16 +47,10 @@ export function neededNames(node: K3sNodeView, server: K3sNodeView): readonly Ne
 
 function registryHosts(node: K3sNodeView): readonly string[] {
   const { mirrors, configs } = configOf(node.settings.registriesConfigYaml);
-  const endpoints = Object.values(mapping(mirrors)).flatMap((mirror) => [mapping(mirror).endpoint].flat());
-  return [k3sSetting(node, 'system-default-registry'), ...endpoints, ...Object.keys(mapping(configs))].map(
+  const endpoints = Object.values(asDict(mirrors)).flatMap((mirror) => [asDict(mirror).endpoint].flat());
+  return [k3sSetting(node, 'system-default-registry'), ...endpoints, ...Object.keys(asDict(configs))].map(
     hostIn,
   );
-}
-
-function mapping(value: unknown): Readonly<Record<string, unknown>> {
-  return value !== null && typeof value === 'object' && !Array.isArray(value)
-    ? (value as Readonly<Record<string, unknown>>)
-    : {};
 }
 
 /** The host of `https://registry.lan:5000/v2` or `registry.lan:5000`; empty for anything else. */

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { isDict } from '../../core/dict.ts';
 import { secretKeys } from './config-text.ts';
 import { type ConfigEntry, readConfig, textOf } from './config-yaml.ts';
 import { isList } from './effective-setting.ts';
@@ -49,9 +50,7 @@ function shapeFault(
       ? mapping.map(textOf)
       : Object.entries(mapping as object).map(([name, one]) => `${name}=${textOf(one)}`);
     const all = items.flatMap((item) =>
-      item !== null && typeof item === 'object' && !Array.isArray(item)
-        ? Object.entries(item).map(([name, one]) => `${name}=${textOf(one)}`)
-        : [textOf(item)],
+      isDict(item) ? Object.entries(item).map(([name, one]) => `${name}=${textOf(one)}`) : [textOf(item)],
     );
     return fault(
       Array.isArray(mapping) ? 'has a list inside its list' : 'has a mapping where k3s takes texts',

@@ -6,7 +6,8 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { type Access, Web } from '../../../src/engine/http/web.ts';
+import { Web } from '../../../src/engine/http/web.ts';
+import type { Access } from '../../../src/engine/http/web-retry.ts';
 import { makeCertificate } from '../../fleet/release-server.ts';
 
 const servers: Server[] = [];

@@ -1,4 +1,5 @@
 import { parseAllDocuments, parseDocument, stringify } from 'yaml';
+import { isDict } from '../../../core/dict.ts';
 import { isSecretName } from '../../../core/secret-places.ts';
 import { imageText, parseImageName } from '../../rules/image-name.ts';
 
@@ -30,7 +31,7 @@ export function objectsIn(manifest: string): readonly KubernetesObject[] {
 
 /** The members of a list, or the object itself. */
 function itemsOf(value: unknown): readonly KubernetesObject[] {
-  if (!isMapping(value)) return [];
+  if (!isDict(value)) return [];
   return Array.isArray(value.items) ? value.items.flatMap(itemsOf) : [value];
 }
 
@@ -50,24 +51,24 @@ export function imagesOf(objects: readonly KubernetesObject[]): readonly NamedIm
 
 /** The values in a HelmChart or HelmChartConfig: written as text, and as YAML, which wins. */
 export function valuesIn({ spec }: KubernetesObject): readonly KubernetesObject[] {
-  const { valuesContent, values } = isMapping(spec) ? spec : {};
+  const { valuesContent, values } = isDict(spec) ? spec : {};
   const written: unknown =
     typeof valuesContent === 'string'
       ? parseDocument(valuesContent, { logLevel: 'error' }).toJS()
       : undefined;
-  return [written, values].filter(isMapping);
+  return [written, values].filter(isDict);
 }
 
 function imagesBelow(value: unknown): readonly NamedImage[] {
   if (Array.isArray(value)) return value.flatMap(imagesBelow);
-  if (!isMapping(value)) return [];
+  if (!isDict(value)) return [];
   const { image, command, args, env } = value;
-  const named = isMapping(image) ? (image.reference ?? assembled(image)) : image;
+  const named = isDict(image) ? (image.reference ?? assembled(image)) : image;
   return [
     ...(typeof named === 'string' ? imageNamed(named, true) : []),
     ...inArguments([command, args].flat()),
     ...(Array.isArray(env) ? env : []).flatMap((variable) =>
-      isMapping(variable) ? announced(String(variable.name), variable.value) : [],
+      isDict(variable) ? announced(String(variable.name), variable.value) : [],
     ),
     ...Object.values(value).flatMap(imagesBelow),
   ];
@@ -110,8 +111,4 @@ function imageNamed(text: string, isSure: boolean): readonly NamedImage[] {
   } catch {
     return [];
   }
-}
-
-function isMapping(value: unknown): value is KubernetesObject {
-  return value !== null && typeof value === 'object' && !Array.isArray(value);
 }

@@ -1,4 +1,4 @@
-import { Secret } from '../../../core/secret.ts';
+import { isDict } from '../../../core/dict.ts';
 
 /** The values of a Helm chart. They may hold Secrets. */
 export type Values = Readonly<Record<string, unknown>>;
@@ -11,8 +11,4 @@ export function mergedValues(low: Values, high: Values): Values {
     merged[key] = isDict(before) && isDict(value) ? mergedValues(before, value) : value;
   }
   return merged;
-}
-
-export function isDict(value: unknown): value is Values {
-  return value !== null && typeof value === 'object' && !Array.isArray(value) && !(value instanceof Secret);
 }

@@ -1,4 +1,5 @@
 import { parse } from 'yaml';
+import { isDict } from '../../../core/dict.ts';
 import { secondsIn } from '../../../core/duration.ts';
 import { meant } from '../../../core/nearest.ts';
 import { Secret } from '../../../core/secret.ts';
@@ -247,8 +248,4 @@ function allSecret(value: unknown): Readonly<Record<string, unknown>> {
     return one === null || typeof one === 'boolean' ? one : new Secret(String(one), { plain: one });
   };
   return Object.fromEntries(Object.entries(value as object).map(([key, item]) => [key, hidden(item)]));
-}
-
-function isDict(value: unknown): value is Readonly<Record<string, unknown>> {
-  return value !== null && typeof value === 'object' && !Array.isArray(value) && !(value instanceof Secret);
 }

@@ -1,3 +1,4 @@
+import { asDict, isDict } from '../../../core/dict.ts';
 import { readGoYaml } from '../../rules/config-yaml.ts';
 
 /** An object of a manifest. Texts that it does not have are empty. */
@@ -52,14 +53,14 @@ function parseDocument(document: string, first: number): ParsedManifest {
   const { value, findings } = readGoYaml(document);
   const [finding] = findings.filter(({ kind }) => kind === 'syntax');
   if (finding !== undefined) return refused(`it is not valid YAML: ${finding.message}`, finding.offset);
-  if (!isFields(value)) return refused('this document is not a Kubernetes object');
+  if (!isDict(value)) return refused('this document is not a Kubernetes object');
   const isList =
     Array.isArray(value.items) || (/List$/.test(textOf(value.kind)) && value.metadata === undefined);
   if (textOf(value.kind) === '') return refused('this object has no kind');
   // The items of a typed list inherit its type.
   const inherited = { apiVersion: value.apiVersion, kind: textOf(value.kind).replace(/List$/, '') };
   const items = isList
-    ? [value.items ?? []].flat().map((item) => ({ ...inherited, ...fieldsOf(item) }))
+    ? [value.items ?? []].flat().map((item) => ({ ...inherited, ...asDict(item) }))
     : [value];
   const because = items.map(whyIncomplete).find((one) => one !== undefined);
   return because === undefined ? { objects: items.map(objectOf), problems: [] } : refused(because);
@@ -68,29 +69,21 @@ function parseDocument(document: string, first: number): ParsedManifest {
 function whyIncomplete({ apiVersion, kind, metadata }: Fields): string | undefined {
   if (textOf(kind) === '') return 'an item of this list has no kind';
   if (textOf(apiVersion) === '') return `this ${textOf(kind)} has no apiVersion`;
-  const { name, generateName } = fieldsOf(metadata);
+  const { name, generateName } = asDict(metadata);
   return name === undefined && generateName === undefined
     ? `this ${textOf(kind)} has no metadata.name`
     : undefined;
 }
 
 function objectOf({ apiVersion, kind, metadata, spec }: Fields): ManifestObject {
-  const { namespace, name } = fieldsOf(metadata);
+  const { namespace, name } = asDict(metadata);
   return {
     apiVersion: textOf(apiVersion),
     kind: textOf(kind),
     namespace: textOf(namespace),
     name: textOf(name),
-    spec: fieldsOf(spec),
+    spec: asDict(spec),
   };
-}
-
-function isFields(value: unknown): value is Fields {
-  return value !== null && typeof value === 'object' && !Array.isArray(value);
-}
-
-function fieldsOf(value: unknown): Fields {
-  return isFields(value) ? value : {};
 }
 
 function textOf(value: unknown): string {

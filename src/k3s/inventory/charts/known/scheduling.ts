@@ -1,10 +1,11 @@
+import { isDict } from '../../../../core/dict.ts';
 import { commaParts } from '../../../../core/words.ts';
 import { effectiveSetting, settingValues } from '../../../rules/effective-setting.ts';
 import { type NodeMarks, parseLabel, parseTaint, type Taint } from '../../../rules/node-marks.ts';
 import { nodeMarksOf } from '../../node-marks.ts';
 import { ifReadable } from '../../variable-fault.ts';
 import { sourcesOf, type WrittenNode } from '../../written-node.ts';
-import { isDict, type Values } from '../merged-values.ts';
+import type { Values } from '../merged-values.ts';
 
 /** The scheduling constraints of a pod, as the values of a chart have them. */
 export interface Placement {

@@ -1,5 +1,6 @@
+import { isDict } from '../../../../core/dict.ts';
 import type { Chart } from '../chart.ts';
-import { isDict, mergedValues, type Values } from '../merged-values.ts';
+import { mergedValues, type Values } from '../merged-values.ts';
 import type { ChartEntry } from '../read-charts.ts';
 
 /** The chart with what its own settings in the inventory say, in the words of its values. */
