@@ -1,4 +1,5 @@
 import type { Palette } from '../ui/color.ts';
+import { definitionLines } from '../ui/table.ts';
 import type { Command } from './command.ts';
 import { commands } from './commands.ts';
 import { exitCodes } from './exit-codes.ts';
@@ -7,14 +8,15 @@ import { type Flag, flagGroups } from './flags.ts';
 /** What `fleet help` prints. */
 export function overviewText(palette: Palette): string {
   const shown = commands.filter((command) => command.hidden !== true);
-  const width = Math.max(...shown.map(({ name }) => name.length));
   return [
     `${palette.bold('fleet')}: from an inventory file to a running k3s cluster, over plain SSH`,
     '',
     `${palette.bold('Usage:')} fleet <command> [flags]`,
-    '',
-    palette.bold('Commands:'),
-    ...shown.map(({ name, summary }) => `  ${palette.cyan(name.padEnd(width))}  ${summary}`),
+    ...section(
+      'Commands',
+      shown.map(({ name, summary }) => [name, summary]),
+      palette,
+    ),
     '',
     '`fleet help COMMAND` shows its flags. Start with `fleet init`.',
   ].join('\n');
@@ -66,12 +68,7 @@ export function exitCodesText(palette: Palette): string {
 
 function section(title: string, rows: readonly (readonly [string, string])[], palette: Palette): string[] {
   if (rows.length === 0) return [];
-  const width = Math.max(...rows.map(([name]) => name.length));
-  return [
-    '',
-    palette.bold(`${title}:`),
-    ...rows.map(([name, text]) => `  ${palette.cyan(name.padEnd(width))}  ${text}`),
-  ];
+  return ['', palette.bold(`${title}:`), ...definitionLines(rows, palette).map((line) => `  ${line}`)];
 }
 
 export function flagRow(flag: Flag): readonly [string, string] {

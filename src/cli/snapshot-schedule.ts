@@ -4,7 +4,7 @@ import { snapshotSchedule } from '../k3s/snapshots/facts/snapshot-schedule.ts';
 import { scheduleError, scheduleFailureOf } from '../k3s/snapshots/schedule-failure.ts';
 import { k3sSetting, usesObjectStore } from '../k3s/snapshots/snapshot-folder.ts';
 import { scheduleOf, sqliteNotStored } from '../k3s/snapshots/snapshot-schedule.ts';
-import { type Cell, columnText } from '../ui/column-text.ts';
+import { type Cell, columnText } from '../ui/table.ts';
 import { accessTo } from './access.ts';
 import { refuseWithoutSnapshots, type SeenServer, seenServers } from './cluster-servers.ts';
 import type { Invocation } from './command.ts';

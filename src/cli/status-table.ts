@@ -1,5 +1,5 @@
 import type { Palette } from '../ui/color.ts';
-import { type Cell, columnText } from '../ui/column-text.ts';
+import { type Cell, columnText } from '../ui/table.ts';
 import type { NodeStatus } from './node-status.ts';
 
 /** Every release of k3s renews certificates at a restart within this many days before they expire; newer ones do so from 120 days on. */

@@ -1,13 +1,10 @@
-import { type ExecFileException, execFile } from 'node:child_process';
-import { promisify } from 'node:util';
 import { FleetError } from '../core/errors.ts';
+import { runProgram } from '../core/local-program.ts';
 import { quote, type ShellScript } from '../core/shell.ts';
-import { whyFailed } from '../core/system-failure.ts';
-import { scaled, slowHostAdvice } from '../core/timeout-factor.ts';
+import { slowHostAdvice } from '../core/timeout-factor.ts';
 import { retryDocker } from './retry-docker.ts';
 
 const longestMs = 120_000;
-const largestAnswer = 64 * 1024 * 1024;
 
 export interface DockerOptions {
   /** Before FLEET_TIMEOUT_FACTOR. */
@@ -20,25 +17,15 @@ export interface DockerOptions {
 
 /** What the program `docker` prints. @throws FleetError NO_DOCKER, DOCKER_UNSUPPORTED, DOCKER_FAILED */
 export async function docker(args: readonly string[], options: DockerOptions = {}): Promise<string> {
-  const timeoutMs = scaled(options.timeoutMs ?? longestMs);
   const ask = async (): Promise<string> => {
-    try {
-      const { stdout } = await promisify(execFile)('docker', [...args], {
-        env: { ...process.env, LC_ALL: 'C' },
-        timeout: timeoutMs,
-        // The client catches SIGTERM, and may then exit with 0 or keep waiting.
-        killSignal: 'SIGKILL',
-        maxBuffer: largestAnswer,
-      });
-      return stdout.trim();
-    } catch (thrown) {
-      const { code, killed, stderr = '' } = thrown as ExecFileException & { readonly stderr?: string };
-      if (killed) throw timedOut(args, options, timeoutMs, thrown);
-      const reason = stderr.trim() || (typeof code === 'number' ? `exit code ${code}` : whyFailed(thrown));
-      throw (
-        whyUnusable(code === 'ENOENT' ? undefined : stderr, thrown) ?? failed(args, options, reason, thrown)
-      );
-    }
+    const { stdout, stderr, failure } = await runProgram('docker', args, {
+      env: { ...process.env, LC_ALL: 'C' },
+      timeoutMs: options.timeoutMs ?? longestMs,
+    });
+    if (failure === undefined) return stdout.trim();
+    if (failure.kind === 'timeout') throw timedOut(args, options, failure.reason);
+    const unusable = whyUnusable(failure.kind === 'not-found' ? undefined : stderr);
+    throw unusable ?? failed(args, options, stderr.trim() || failure.reason);
   };
   return retryDocker(`run docker ${args[0]}`, ask, options.retriesMs);
 }
@@ -48,39 +35,26 @@ export function runIn(container: string, purpose: string, script: ShellScript): 
   return docker(['exec', container, 'sh', '-c', script.text], { script: { container, purpose } });
 }
 
-function failed(
-  args: readonly string[],
-  { script }: DockerOptions,
-  reason: string,
-  cause: unknown,
-): FleetError {
+function failed(args: readonly string[], { script }: DockerOptions, reason: string): FleetError {
   if (script === undefined)
     return new FleetError({
       code: 'DOCKER_FAILED',
       message: `docker ${args[0]} failed: ${reason}`,
       fix: `Run it by hand: docker ${args.map(quote).join(' ')}`,
-      cause,
     });
   return new FleetError({
     code: 'DOCKER_FAILED',
     message: `could not ${script.purpose} in ${script.container}: ${reason}`,
     fix: `Run fleet try again. If it fails again, read: docker exec ${script.container} journalctl -b`,
-    cause,
   });
 }
 
-function timedOut(
-  args: readonly string[],
-  { script }: DockerOptions,
-  timeoutMs: number,
-  cause: unknown,
-): FleetError {
+function timedOut(args: readonly string[], { script }: DockerOptions, reason: string): FleetError {
   const purpose = script === undefined ? '' : ` to ${script.purpose} in ${script.container}`;
   return new FleetError({
     code: 'DOCKER_FAILED',
-    message: `docker ${args[0]}${purpose} took longer than ${timeoutMs / 1000} s`,
+    message: `docker ${args[0]}${purpose} ${reason}`,
     fix: `Run the same command again. ${slowHostAdvice}`,
-    cause,
   });
 }
 
@@ -88,9 +62,9 @@ function timedOut(
  * The error if it means that Docker cannot be used at all.
  * @param said what the program printed; `undefined` if there is no such program
  */
-export function whyUnusable(said: string | undefined, cause?: unknown): FleetError | undefined {
+export function whyUnusable(said: string | undefined): FleetError | undefined {
   const unusable = (message: string, fix: string): FleetError =>
-    new FleetError({ code: 'NO_DOCKER', message, fix, blame: 'usage', cause });
+    new FleetError({ code: 'NO_DOCKER', message, fix, blame: 'usage' });
   if (said === undefined)
     return unusable(
       'fleet try makes machines out of containers, and there is no program docker here',

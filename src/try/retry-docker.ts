@@ -1,4 +1,4 @@
-import { setTimeout as after } from 'node:timers/promises';
+import { retry } from '../core/retry.ts';
 import { raisedByFactor, scaled } from '../core/timeout-factor.ts';
 
 /** Temporary errors of Docker, from the sources of moby and runc. */
@@ -29,18 +29,14 @@ export async function retryDocker<Result>(
   deadlineMs = 180_000,
 ): Promise<Result> {
   const end = Date.now() + scaled(deadlineMs);
-  for (;;) {
-    try {
-      return await ask();
-    } catch (error) {
-      const answer = error instanceof Error ? error.message.trim() : String(error);
-      if (!passing.some((each) => each.test(answer))) throw error;
-      if (Date.now() >= end)
-        throw new Error(
-          `Docker could not ${what} within ${scaled(deadlineMs) / 1000} s ${raisedByFactor}; its last answer: ${answer}`,
-          { cause: error },
-        );
-    }
-    await after(200);
-  }
+  return retry(ask, (error) => {
+    const answer = error instanceof Error ? error.message.trim() : String(error);
+    if (!passing.some((each) => each.test(answer))) throw error;
+    if (Date.now() >= end)
+      throw new Error(
+        `Docker could not ${what} within ${scaled(deadlineMs) / 1000} s ${raisedByFactor}; its last answer: ${answer}`,
+        { cause: error },
+      );
+    return 200;
+  });
 }

@@ -7,7 +7,7 @@ import type { ClustersTally } from './clusters-tally.ts';
 import type { Palette } from './color.ts';
 import { dangersView } from './dangers.ts';
 import { faultsView, faultView } from './fault-view.ts';
-import { alignColumns } from './table.ts';
+import { definitionLines } from './table.ts';
 
 /** What every view over several clusters is told at its start. */
 export interface ClustersOptions {
@@ -91,11 +91,10 @@ function byCode(
   palette: Palette,
 ): readonly string[] {
   if (codes.size === 0) return [];
-  const rows = [...codes].map(([code, names]) => [
-    { text: oneLine(code) || 'unknown', paint: 'cyan' } as const,
-    nameList(names.map(oneLine)),
-  ]);
-  return [palette.bold(title), ...alignColumns(rows, palette).map((line) => `  ${line}`)];
+  const rows = [...codes].map(
+    ([code, names]) => [oneLine(code) || 'unknown', nameList(names.map(oneLine))] as const,
+  );
+  return [palette.bold(title), ...definitionLines(rows, palette).map((line) => `  ${line}`)];
 }
 
 function verdictLine(

@@ -1,5 +1,5 @@
+import { oneLine } from '../core/wording.ts';
 import type { Palette } from './color.ts';
-import { oneLine } from './wording.ts';
 
 export interface Cell {
   readonly text: string;
@@ -33,6 +33,17 @@ export function columnText(head: readonly string[], rows: readonly Row[], palett
   const safe = rows.map((row) => row.map(asCell).map((cell) => ({ ...cell, text: oneLine(cell.text) })));
   const [header = '', ...lines] = alignColumns([head, ...safe], palette);
   return [palette.dim(header), ...lines].join('\n');
+}
+
+/** Names with their descriptions, as in help. */
+export function definitionLines(
+  rows: readonly (readonly [name: string, text: string])[],
+  palette: Palette,
+): string[] {
+  return alignColumns(
+    rows.map(([name, text]) => [{ text: name, paint: 'cyan' }, text]),
+    palette,
+  );
 }
 
 function asCell(cell: string | Cell): Cell {

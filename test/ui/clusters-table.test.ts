@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { ClusterRow } from '../../src/clusters/cluster-row.ts';
 import { clustersTable } from '../../src/ui/clusters-table.ts';
 import { createPalette } from '../../src/ui/color.ts';
-import { columnText } from '../../src/ui/column-text.ts';
+import { columnText } from '../../src/ui/table.ts';
 import { diskFull, manyRows, row } from './clusters-rows.ts';
 
 function drawn(rows: readonly ClusterRow[], width?: number): string[] {

@@ -2,7 +2,7 @@ import type { ClusterRow } from '../../clusters/cluster-row.ts';
 import type { Finding } from '../../k3s/preflight/finding.ts';
 import { statePaints, stateWords } from '../../ui/clusters-states.ts';
 import type { Palette } from '../../ui/color.ts';
-import { type Cell, columnText } from '../../ui/column-text.ts';
+import { type Cell, columnText } from '../../ui/table.ts';
 
 /** What a command finds out about a cluster besides whether it is well, as columns. */
 interface Findings {

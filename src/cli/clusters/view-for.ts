@@ -3,7 +3,7 @@ import { ClustersJson } from '../../ui/clusters-json.ts';
 import { ClustersLines } from '../../ui/clusters-lines.ts';
 import { clustersTable } from '../../ui/clusters-table.ts';
 import type { ClustersView } from '../../ui/clusters-view.ts';
-import { columnText } from '../../ui/column-text.ts';
+import { columnText } from '../../ui/table.ts';
 import type { Invocation } from '../command.ts';
 import type { Console } from '../console.ts';
 import { isWatched } from '../renderer-for.ts';

@@ -1,8 +1,8 @@
 import { k3sNode } from '../../k3s/node/node.ts';
 import { askHosts, asRoot } from '../../k3s/operation/query-hosts.ts';
 import { type Expiry, nodeCertificates } from '../../k3s/status/facts/certificates.ts';
-import { type Cell, columnText } from '../../ui/column-text.ts';
 import { safeJson } from '../../ui/json.ts';
+import { type Cell, columnText } from '../../ui/table.ts';
 import { accessTo } from '../access.ts';
 import type { RunCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';

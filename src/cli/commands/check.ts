@@ -11,7 +11,7 @@ import {
   preflightHost,
 } from '../../k3s/preflight/host-answers.ts';
 import { parseVersion } from '../../k3s/rules/version.ts';
-import { type Cell, columnText } from '../../ui/column-text.ts';
+import { type Cell, columnText } from '../../ui/table.ts';
 import { accessTo } from '../access.ts';
 import type { RunCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';

@@ -4,6 +4,7 @@ import { mustHaveStep, stepsHere } from '../../k3s/all-steps/steps-here.ts';
 import type { Palette } from '../../ui/color.ts';
 import { safeJson } from '../../ui/json.ts';
 import { type ShownSchema, typeWords, valueWords } from '../../ui/schema-words.ts';
+import { definitionLines } from '../../ui/table.ts';
 import type { RunCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';
 
@@ -13,13 +14,9 @@ export const doc: RunCommand = async ({ arguments: [name], settings, console }) 
   const library = await stepsHere();
   if (name === undefined) {
     const steps = [...library.allSteps].sort((a, b) => a.name.localeCompare(b.name));
-    const width = Math.max(...steps.map((step) => step.name.length));
+    const rows = steps.map(({ name, summary }) => [name, summary] as const);
     console.result(
-      isJson
-        ? safeJson(steps.map(asData), 2)
-        : steps
-            .map((step) => `${console.outPalette.cyan(step.name.padEnd(width))}  ${step.summary}`)
-            .join('\n'),
+      isJson ? safeJson(steps.map(asData), 2) : definitionLines(rows, console.outPalette).join('\n'),
     );
     return exit.ok;
   }

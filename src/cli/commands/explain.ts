@@ -8,6 +8,7 @@ import { checks } from '../../k3s/preflight/finding.ts';
 import type { Palette } from '../../ui/color.ts';
 import { safeJson } from '../../ui/json.ts';
 import { type ShownSchema, typeWords, valueWords } from '../../ui/schema-words.ts';
+import { definitionLines } from '../../ui/table.ts';
 import type { RunCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';
 import { variableTexts } from '../variable-texts.ts';
@@ -17,13 +18,8 @@ export const explain: RunCommand = async ({ arguments: [name], settings, console
   const isJson = settings.output === 'json';
   const palette = console.outPalette;
   if (name === undefined) {
-    const texts = variableTexts;
-    const width = Math.max(...texts.map((one) => one.name.length));
-    console.result(
-      isJson
-        ? safeJson(allVariables(), 2)
-        : texts.map((one) => `${palette.cyan(one.name.padEnd(width))}  ${one.summary}`).join('\n'),
-    );
+    const rows = variableTexts.map(({ name, summary }) => [name, summary] as const);
+    console.result(isJson ? safeJson(allVariables(), 2) : definitionLines(rows, palette).join('\n'));
     return exit.ok;
   }
   const check = checks.find((one) => one === name);

@@ -1,7 +1,7 @@
 import { identity } from '../../ansible/facts/identity.ts';
 import { formatDuration } from '../../core/duration-text.ts';
 import { askHosts, asRoot } from '../../k3s/operation/query-hosts.ts';
-import { type Cell, columnText } from '../../ui/column-text.ts';
+import { type Cell, columnText } from '../../ui/table.ts';
 import { accessTo } from '../access.ts';
 import type { RunCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';

@@ -4,7 +4,7 @@ import { k3sSnapshotStep } from '../../k3s/snapshots/snapshot.ts';
 import { k3sSnapshotAbsentStep } from '../../k3s/snapshots/snapshot-absent.ts';
 import { commandsUseObjectStore, usesObjectStore } from '../../k3s/snapshots/snapshot-folder.ts';
 import { sqliteNotStored } from '../../k3s/snapshots/snapshot-schedule.ts';
-import { columnText } from '../../ui/column-text.ts';
+import { columnText } from '../../ui/table.ts';
 import { refuseWithoutSnapshots, type SeenServer, seenServers, speaker } from '../cluster-servers.ts';
 import type { Invocation, RunCommand } from '../command.ts';
 import { driveApply, driveAsking, drivePlan } from '../drive.ts';

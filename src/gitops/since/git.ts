@@ -1,11 +1,9 @@
-import { type ExecFileException, execFile } from 'node:child_process';
-import { promisify } from 'node:util';
 import { usageError } from '../../core/errors.ts';
+import { type ProgramFailure, runProgram } from '../../core/local-program.ts';
 import { quote } from '../../core/shell.ts';
-import { whyFailed } from '../../core/system-failure.ts';
-import { scaled, slowHostAdvice } from '../../core/timeout-factor.ts';
+import { slowHostAdvice } from '../../core/timeout-factor.ts';
 
-const LONGEST_MS = scaled(120_000);
+const LONGEST_MS = 120_000;
 const LARGEST_ANSWER = 256 * 1024 * 1024;
 
 /**
@@ -23,52 +21,46 @@ function environment(): NodeJS.ProcessEnv {
 
 /** What git prints in a folder; `undefined` if it ends with exit code 1, which means no. @throws FleetError */
 export async function git(folder: string, ...args: readonly string[]): Promise<string | undefined> {
-  try {
-    const { stdout } = await promisify(execFile)('git', ['-C', folder, ...args], {
-      env: environment(),
-      timeout: LONGEST_MS,
-      maxBuffer: LARGEST_ANSWER,
-    });
-    return stdout;
-  } catch (thrown) {
-    const { code, killed, stderr = '' } = thrown as ExecFileException & { readonly stderr?: string };
-    if (code === 1 && stderr === '') return undefined;
-    throw failure(folder, args, code === 'ENOENT' ? 'missing' : killed ? 'late' : stderr, thrown);
-  }
+  const { stdout, stderr, failure } = await runProgram('git', ['-C', folder, ...args], {
+    env: environment(),
+    timeoutMs: LONGEST_MS,
+    maxOutputBytes: LARGEST_ANSWER,
+  });
+  if (failure === undefined) return stdout;
+  if (failure.exitCode === 1 && stderr === '') return undefined;
+  throw gitError(folder, args, stderr, failure);
 }
 
-function failure(folder: string, args: readonly string[], said: string, cause: unknown): Error {
-  if (said === 'missing')
+function gitError(
+  folder: string,
+  args: readonly string[],
+  stderr: string,
+  { kind, reason }: ProgramFailure,
+): Error {
+  if (kind === 'not-found')
     return usageError({
       code: 'GIT_MISSING',
       message: '--since asks git what has changed, and there is no program git here',
       fix: 'Install git, or leave out --since.',
-      cause,
     });
   const [, owned] =
-    /(?:dubious ownership in repository at|unsafe repository \()\s*'([^\n]*?)'/.exec(said) ?? [];
+    /(?:dubious ownership in repository at|unsafe repository \()\s*'([^\n]*?)'/.exec(stderr) ?? [];
   if (owned !== undefined)
     return usageError({
       code: 'GIT_OWNER',
       message: `git does not read ${owned}, because it belongs to another user`,
       fix: `If you trust it, run: git config --global --add safe.directory ${quote(owned)}`,
-      cause,
     });
-  if (/not a git repository|must be run in a work tree/.test(said))
+  if (/not a git repository|must be run in a work tree/.test(stderr))
     return usageError({
       code: 'GIT_NO_REPOSITORY',
       message: `${folder} is in no working tree of git, so that --since has nothing to compare`,
       fix: 'Leave out --since, or name an inventory that is kept in git.',
-      cause,
     });
-  const why =
-    said === 'late'
-      ? `it took longer than ${LONGEST_MS / 1000} s. ${slowHostAdvice}`
-      : said.trim() || whyFailed(cause);
+  const why = kind === 'timeout' ? `it ${reason}. ${slowHostAdvice}` : stderr.trim() || reason;
   return usageError({
     code: 'GIT_FAILED',
     message: `git cannot tell what has changed: ${why}`,
     fix: `Run it by hand: git -C ${quote(folder)} ${args.map(quote).join(' ')}`,
-    cause,
   });
 }
