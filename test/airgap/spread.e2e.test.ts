@@ -48,7 +48,7 @@ describe('four nodes', () => {
   /** Programs that serve, on any node. */
   const servers = async (): Promise<string> => {
     const lists = lab.nodes.nodes.map((node) =>
-      on(lab, node, `pgrep -af '[p]erl -e|[p]ython3? -c|[h]ttpd' || true`),
+      on(lab, node, `pgrep -af '[s]ystemd-socket-activate|[h]ttpd' || true`),
     );
     return (await Promise.all(lists)).join('').trim();
   };
@@ -64,7 +64,7 @@ describe('four nodes', () => {
         `printf '%s\\n' '#!/bin/sh' '${waitAtDoor}' 'exec /usr/bin/curl "$@"' > ${curl} && chmod 755 ${curl}`,
       );
     const running = lab.cli.start(['up', '--yes', '--output', 'json']);
-    await expect.poll(servers, { timeout: 120_000 }).toMatch(/perl/);
+    await expect.poll(servers, { timeout: 120_000 }).toMatch(/systemd-socket-activate/);
     running.kill('SIGKILL');
     await running.ended;
     await expect.poll(servers, { timeout: 120_000 }).toBe('');
@@ -96,7 +96,7 @@ describe('four nodes', () => {
   });
 
   test('a node that has nothing to serve or fetch with is sent it by this machine, and the others are not', async () => {
-    const programs = 'perl python3 busybox systemd-socket-activate curl wget';
+    const programs = 'perl busybox systemd-socket-activate curl';
     await on(
       lab,
       'agent-1',

@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
 import {
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -36,7 +37,8 @@ const basics = [
   'mv',
   'sleep',
 ];
-const tools = { any: ['perl', 'curl'], none: [] } as const;
+const server = existsSync('/usr/bin/systemd-socket-activate') ? 'systemd-socket-activate' : 'busybox';
+const tools = { any: [server, 'mkdir', 'ln', 'cksum', 'cut', 'curl'], none: [] } as const;
 
 let folder: string;
 let bins: Readonly<Record<keyof typeof tools, string>>;

@@ -28,9 +28,7 @@ const content = randomBytes(3_000_000);
 /** The tests of programs that this machine lacks are skipped. CI has all of them. */
 const where = (tool: string): string | undefined => {
   // Any name that begins with its own is BusyBox to BusyBox.
-  const real = { python3: '/usr/bin/python3', 'busybox-extras': '/usr/bin/busybox' } as Readonly<
-    Record<string, string>
-  >;
+  const real = { 'busybox-extras': '/usr/bin/busybox' } as Readonly<Record<string, string>>;
   const found = real[tool];
   if (found !== undefined && existsSync(found)) return found;
   try {
@@ -97,10 +95,10 @@ const isOpen = (port: number, address = '127.0.0.1'): Promise<boolean> =>
     socket.on('error', () => resolve(false));
   });
 
-const servers = ['python3', 'perl', 'systemd-socket-activate', 'busybox', 'busybox-extras'].filter(
+const servers = ['systemd-socket-activate', 'busybox', 'busybox-extras'].filter(
   (tool) => where(tool) !== undefined,
 );
-const clients = ['curl', 'python3', 'perl', 'wget', 'busybox'].filter((tool) => where(tool) !== undefined);
+const clients = ['curl', 'perl', 'busybox'].filter((tool) => where(tool) !== undefined);
 const [firstServer = ''] = servers;
 
 describe.each(servers)('a file served by %s', (tool) => {
