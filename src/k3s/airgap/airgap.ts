@@ -1,7 +1,6 @@
 import { basename } from 'node:path';
-import { Type } from '@sinclair/typebox';
 import { hostFacts } from '../../ansible/facts/host.ts';
-import { flag, optional } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import { quote } from '../../core/shell.ts';
 import { ask, askControl, askEach } from '../../engine/fact.ts';
 import { defineStep, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
@@ -18,10 +17,9 @@ import { archOf } from '../rules/version.ts';
 import { needsOfCluster, shortcomings, withoutServed } from './cluster-needs.ts';
 import { airgapFaults, airgapQuestions, imagesFolderOf } from './needs.ts';
 
-const args = Type.Object(
-  { allow_reboot: optional(flag('Whether a node may be rebooted if it needs that. Default false.')) },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], {
+  allow_reboot: flag('Whether a node may be rebooted if it needs that. Default false.'),
+});
 
 /** Checks everything first, so that no run starts that cannot finish. */
 export const k3sAirgapStep = defineStep({

@@ -1,17 +1,13 @@
-import { Type } from '@sinclair/typebox';
-import { flag, optional, whole } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, flag, whole } from '../../ansible/steps/arguments.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { selinuxPolicy } from '../host/facts/selinux-policy.ts';
 import { policyReboot, transactionalFault } from './selinux.ts';
 
-const args = Type.Object(
-  {
-    allow_reboot: optional(flag('Whether the host may be rebooted. Default false.')),
-    reboot_timeout: optional(whole('Seconds that the reboot may take. Default 600.', { minimum: 1 })),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], {
+  allow_reboot: flag('Whether the host may be rebooted. Default false.'),
+  reboot_timeout: whole('Seconds that the reboot may take. Default 600.', { minimum: 1 }),
+});
 
 /** A separate step, so that nodes with k3s reboot one after the other. */
 export const k3sPolicyBootStep = defineStep({

@@ -1,9 +1,8 @@
 import { dirname } from 'node:path/posix';
-import { Type } from '@sinclair/typebox';
 import { inEnglish } from '../../ansible/facts/english.ts';
 import { type HostFacts, hostFacts } from '../../ansible/facts/host.ts';
 import { packageEffects } from '../../ansible/facts/package.ts';
-import { flag, optional, whole } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, flag, whole } from '../../ansible/steps/arguments.ts';
 import { untilPackagesAreFree } from '../../ansible/steps/package-scripts.ts';
 import { raw, type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
@@ -19,17 +18,12 @@ import { askAirgapFolder } from '../node/questions.ts';
 import { binaryPath } from '../rules/paths.ts';
 import { type SystemNames, selinuxTarget } from '../rules/selinux-source.ts';
 
-const args = Type.Object(
-  {
-    allow_reboot: optional(
-      flag(
-        'If the root file system is read-only, installs the packages for the next boot and reboots the host. Default false: only reports what to do.',
-      ),
-    ),
-    reboot_timeout: optional(whole('Seconds that the reboot may take. Default 600.', { minimum: 1 })),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], {
+  allow_reboot: flag(
+    'If the root file system is read-only, installs the packages for the next boot and reboots the host. Default false: only reports what to do.',
+  ),
+  reboot_timeout: whole('Seconds that the reboot may take. Default 600.', { minimum: 1 }),
+});
 
 interface Seen {
   readonly policy: SelinuxPolicy;

@@ -1,6 +1,5 @@
 import { isIP, isIPv6 } from 'node:net';
-import { Type } from '@sinclair/typebox';
-import { choice, optional } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { lines, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, askEach } from '../../engine/fact.ts';
@@ -39,17 +38,12 @@ import {
   vipUnits,
 } from './keepalived-files.ts';
 
-const args = Type.Object(
-  {
-    state: optional(
-      choice(
-        ['present', 'absent'],
-        'present (the default): as api_vip says; absent: the host takes no part.',
-      ),
-    ),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], {
+  state: choice(
+    ['present', 'absent'],
+    'present (the default): as api_vip says; absent: the host takes no part.',
+  ),
+});
 
 interface Seen {
   readonly own: VipService;

@@ -1,5 +1,4 @@
-import { Type } from '@sinclair/typebox';
-import { choice, optional } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { secretsIn } from '../../core/secret.ts';
 import { ask, askControl } from '../../engine/fact.ts';
 import {
@@ -26,17 +25,12 @@ import { type InstalledCharts, installedCharts } from './facts/helm-holdings.ts'
 import { needsPrivilegedNamespace } from './pod-security.ts';
 import { type WantedChart, wantedChart } from './wanted-chart.ts';
 
-const args = Type.Object(
-  {
-    state: optional(
-      choice(
-        ['present', 'checked'],
-        'With `checked` nothing is asked or changed on the cluster: the step fails if a chart or a file that it needs is missing or wrong. Default present.',
-      ),
-    ),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], {
+  state: choice(
+    ['present', 'checked'],
+    'With `checked` nothing is asked or changed on the cluster: the step fails if a chart or a file that it needs is missing or wrong. Default present.',
+  ),
+});
 
 interface Seen {
   readonly installed: InstalledCharts;

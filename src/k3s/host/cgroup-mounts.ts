@@ -1,24 +1,18 @@
 import { posix } from 'node:path';
-import { Type } from '@sinclair/typebox';
 import { type FileState, fileAt } from '../../ansible/facts/file.ts';
-import { choice, optional } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { run } from '../../ansible/steps/run-action.ts';
 import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, unchanged } from '../../engine/step.ts';
 import { type CgroupBoot, cgroupBoot } from './facts/cgroup-boot.ts';
 
-const args = Type.Object(
-  {
-    state: optional(
-      choice(
-        ['mounted', 'restored'],
-        'mounted (the default), or restored: if fleet has enabled the service, it is disabled. The mounts stay until the next boot.',
-      ),
-    ),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], {
+  state: choice(
+    ['mounted', 'restored'],
+    'mounted (the default), or restored: if fleet has enabled the service, it is disabled. The mounts stay until the next boot.',
+  ),
+});
 
 interface Observed {
   readonly boot?: CgroupBoot;

@@ -1,5 +1,4 @@
-import { Type } from '@sinclair/typebox';
-import { flag, optional, whole } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, flag, whole } from '../../ansible/steps/arguments.ts';
 import { listed } from '../../core/words.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask } from '../../engine/fact.ts';
@@ -10,17 +9,12 @@ import { writtenSettings } from '../node/written-settings.ts';
 import { runsKubelet } from '../rules/kubelet-kernel.ts';
 import { type CgroupBoot, cgroupBoot } from './facts/cgroup-boot.ts';
 
-const args = Type.Object(
-  {
-    allow_reboot: optional(
-      flag(
-        'Edits the kernel command line of a Raspberry Pi and reboots it. Default false: only reports what to do.',
-      ),
-    ),
-    reboot_timeout: optional(whole('Seconds that the reboot may take. Default 600.', { minimum: 1 })),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], {
+  allow_reboot: flag(
+    'Edits the kernel command line of a Raspberry Pi and reboots it. Default false: only reports what to do.',
+  ),
+  reboot_timeout: whole('Seconds that the reboot may take. Default 600.', { minimum: 1 }),
+});
 
 /** Kernel options for Raspberry Pis, whose firmware turns the controller off. */
 const flags = ['cgroup_enable=cpuset', 'cgroup_memory=1', 'cgroup_enable=memory'];

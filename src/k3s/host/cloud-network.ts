@@ -1,21 +1,15 @@
 import { posix } from 'node:path';
-import { Type } from '@sinclair/typebox';
-import { choice, optional } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { lines, sh } from '../../core/shell.ts';
 import { ask, type Fact } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, unchanged } from '../../engine/step.ts';
 
-const args = Type.Object(
-  {
-    state: optional(
-      choice(
-        ['stopped', 'restored'],
-        'stopped (the default), or restored: the units that fleet stopped run again.',
-      ),
-    ),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], {
+  state: choice(
+    ['stopped', 'restored'],
+    'stopped (the default), or restored: the units that fleet stopped run again.',
+  ),
+});
 
 const units = ['nm-cloud-setup.timer', 'nm-cloud-setup.service'] as const;
 

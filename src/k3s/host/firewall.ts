@@ -1,7 +1,6 @@
-import { Type } from '@sinclair/typebox';
 import { type Content, contentOf } from '../../ansible/facts/file.ts';
 import { type UfwState, ufwState } from '../../ansible/facts/firewall.ts';
-import { choice, list, optional } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, choice, list } from '../../ansible/steps/arguments.ts';
 import { ask, askEach, type Questions } from '../../engine/fact.ts';
 import { type Change, change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import {
@@ -30,20 +29,13 @@ interface Seen {
   readonly ports: ReadonlyMap<string, Content | undefined>;
 }
 
-const args = Type.Object(
-  {
-    state: optional(
-      choice(
-        ['present', 'absent'],
-        'present (the default): as manage_firewall says; absent: all rules of fleet are removed.',
-      ),
-    ),
-    api_clients: optional(
-      list('Addresses and networks that may reach the API, besides the nodes. Default any.'),
-    ),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], {
+  state: choice(
+    ['present', 'absent'],
+    'present (the default): as manage_firewall says; absent: all rules of fleet are removed.',
+  ),
+  api_clients: list('Addresses and networks that may reach the API, besides the nodes. Default any.'),
+});
 
 /** Rules of others are never changed. fleet's rules contain its name, so that they can be removed. */
 export const k3sFirewallStep = defineStep<typeof args, Seen>({

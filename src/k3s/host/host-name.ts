@@ -1,6 +1,5 @@
-import { Type } from '@sinclair/typebox';
 import { type HostName, hostName } from '../../ansible/facts/host-name.ts';
-import { text } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { hostnameStep } from '../../ansible/steps/hostname.ts';
 import { ask, type Questions } from '../../engine/fact.ts';
 import { defineStep, type Plan, type Refuse, refuse, unchanged } from '../../engine/step.ts';
@@ -9,10 +8,7 @@ import { type K3sNodeView, k3sNode, nodeNameOf } from '../node/node.ts';
 import { askService } from '../node/questions.ts';
 import { nodeNameProblem } from '../rules/node-name.ts';
 
-const args = Type.Object(
-  { name: text('The new host name. Empty: the host keeps its name.') },
-  { additionalProperties: false },
-);
+const args = argumentsOf(['name'], { name: text('The new host name. Empty: the host keeps its name.') });
 
 interface Seen {
   readonly name?: HostName;

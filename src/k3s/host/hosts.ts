@@ -1,8 +1,7 @@
 import { isIP } from 'node:net';
-import { Type } from '@sinclair/typebox';
 import { touchesOfPath } from '../../ansible/facts/file.ts';
 import { type HostFacts, hostFacts } from '../../ansible/facts/host.ts';
-import { choice, optional } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { editFile, editQuestions } from '../../ansible/steps/edited-file.ts';
 import type { LandingSite } from '../../ansible/steps/landed-file.ts';
 import { ask, askEach } from '../../engine/fact.ts';
@@ -21,14 +20,9 @@ import { rootFile } from '../node/root-files.ts';
 import { companions } from './companions.ts';
 import { type HostsTemplate, hostsTemplate } from './facts/hosts-template.ts';
 
-const args = Type.Object(
-  {
-    state: optional(
-      choice(['present', 'absent'], "present (the default), or absent: fleet's lines are removed."),
-    ),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], {
+  state: choice(['present', 'absent'], "present (the default), or absent: fleet's lines are removed."),
+});
 
 const path = '/etc/hosts';
 const begin = '# Nodes of the k3s cluster, by fleet: begin\n';

@@ -1,5 +1,5 @@
-import { type Static, Type } from '@sinclair/typebox';
-import { flag, optional } from '../../ansible/steps/arguments.ts';
+import type { Static } from '@sinclair/typebox';
+import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, askControl } from '../../engine/fact.ts';
@@ -8,16 +8,11 @@ import { change, defineStep, unchanged } from '../../engine/step.ts';
 import { k3sNode } from '../node/node.ts';
 import { type Leftovers, leftovers, type RunsHere, runsHere } from './facts/interrupted-runs.ts';
 
-const args = Type.Object(
-  {
-    parts: optional(
-      flag(
-        'Whether partial uploads are removed too. By default they stay, since a later run can continue them.',
-      ),
-    ),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], {
+  parts: flag(
+    'Whether partial uploads are removed too. By default they stay, since a later run can continue them.',
+  ),
+});
 
 /** Must be the first step of a run: after the first change on a host, the lock is that of this run. */
 export const leftoversStep = defineStep({

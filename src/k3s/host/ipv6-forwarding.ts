@@ -1,7 +1,6 @@
-import { Type } from '@sinclair/typebox';
 import { noContent, noFile, touchesOfPath } from '../../ansible/facts/file.ts';
 import { type SysctlSetting, sysctlSettings } from '../../ansible/facts/sysctl-files.ts';
-import { choice, optional } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { ChangeParts } from '../../ansible/steps/change-parts.ts';
 import { type LandingSite, landFile, siteQuestions } from '../../ansible/steps/landed-file.ts';
 import { run } from '../../ansible/steps/run-action.ts';
@@ -11,17 +10,12 @@ import { defineStep, type Plan, unchanged } from '../../engine/step.ts';
 import { needsIpv6 } from '../node/cluster-networks.ts';
 import { type Ipv6Forwarding, ipv6Forwarding } from './facts/ipv6-forwarding.ts';
 
-const args = Type.Object(
-  {
-    state: optional(
-      choice(
-        ['present', 'absent'],
-        "present (the default): as the cluster needs it; absent: fleet's file is removed, and the kernel keeps its values until the next boot.",
-      ),
-    ),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], {
+  state: choice(
+    ['present', 'absent'],
+    "present (the default): as the cluster needs it; absent: fleet's file is removed, and the kernel keeps its values until the next boot.",
+  ),
+});
 
 interface Observed extends LandingSite {
   readonly kernel: Ipv6Forwarding;

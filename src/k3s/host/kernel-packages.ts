@@ -1,8 +1,7 @@
-import { Type } from '@sinclair/typebox';
 import { type HostFacts, hostFacts } from '../../ansible/facts/host.ts';
 import { type KernelModuleState, kernelModule } from '../../ansible/facts/kernel-module.ts';
 import { type PackageState, packages } from '../../ansible/facts/package.ts';
-import { flag, optional, whole } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, flag, whole } from '../../ansible/steps/arguments.ts';
 import { planPackages } from '../../ansible/steps/package-change.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
@@ -10,17 +9,12 @@ import type { InUse } from '../facts/in-use.ts';
 import { k3sNode } from '../node/node.ts';
 import { askService } from '../node/questions.ts';
 
-const args = Type.Object(
-  {
-    allow_reboot: optional(
-      flag(
-        'Reboots a host without k3s if an upgrade has removed the modules of the running kernel. Default false.',
-      ),
-    ),
-    reboot_timeout: optional(whole('Seconds that the reboot may take. Default 600.', { minimum: 1 })),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], {
+  allow_reboot: flag(
+    'Reboots a host without k3s if an upgrade has removed the modules of the running kernel. Default false.',
+  ),
+  reboot_timeout: whole('Seconds that the reboot may take. Default 600.', { minimum: 1 }),
+});
 
 interface Seen {
   readonly facts: HostFacts;

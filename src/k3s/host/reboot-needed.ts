@@ -1,9 +1,9 @@
-import { Type } from '@sinclair/typebox';
 import { type RebootReasons, rebootReasons } from '../../ansible/facts/reboot-needed.ts';
+import { argumentsOf } from '../../ansible/steps/arguments.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, unchanged } from '../../engine/step.ts';
 
-const args = Type.Object({}, { additionalProperties: false });
+const args = argumentsOf([], {});
 
 interface Seen {
   readonly reasons: RebootReasons;

@@ -1,7 +1,6 @@
-import { Type } from '@sinclair/typebox';
 import { type HostFacts, hostFacts } from '../../ansible/facts/host.ts';
 import { type PackageState, packageEffects, packages, packagesWhere } from '../../ansible/facts/package.ts';
-import { optional, text } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { planPackages } from '../../ansible/steps/package-change.ts';
 import { dnf, zypper } from '../../ansible/steps/package-scripts.ts';
 import { lines, sh } from '../../core/shell.ts';
@@ -13,15 +12,10 @@ import { policyKeyUrl, policyRepository, selinuxTarget } from '../rules/selinux-
 import { type SelinuxPolicy, selinuxPolicy } from './facts/selinux-policy.ts';
 import { hasPolicyPackage, noPolicyNotice, readOnlyNotice, withoutPolicy } from './selinux-obstacles.ts';
 
-const args = Type.Object(
-  {
-    repo_url: optional(text("The repository of the policy. Default: Rancher's repository for the system.")),
-    repo_key: optional(
-      text("The key that signs its packages. Default: Rancher's; `none` for unsigned packages."),
-    ),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], {
+  repo_url: text("The repository of the policy. Default: Rancher's repository for the system."),
+  repo_key: text("The key that signs its packages. Default: Rancher's; `none` for unsigned packages."),
+});
 
 interface Seen {
   readonly policy: SelinuxPolicy;

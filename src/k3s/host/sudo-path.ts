@@ -1,21 +1,15 @@
-import { Type } from '@sinclair/typebox';
 import { sudoPath, sudoPathFile } from '../../ansible/facts/sudo-path.ts';
-import { choice, optional } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { landFile, siteQuestions } from '../../ansible/steps/landed-file.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
 
-const args = Type.Object(
-  {
-    state: optional(
-      choice(
-        ['present', 'absent'],
-        "present (the default): sudo finds them; absent: fleet's file is removed.",
-      ),
-    ),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], {
+  state: choice(
+    ['present', 'absent'],
+    "present (the default): sudo finds them; absent: fleet's file is removed.",
+  ),
+});
 
 const folder = '/usr/local/bin';
 

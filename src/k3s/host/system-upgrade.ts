@@ -1,5 +1,4 @@
 import { dirname } from 'node:path';
-import { Type } from '@sinclair/typebox';
 import {
   packagesUpgraded,
   packagesUpgradedMark,
@@ -7,7 +6,7 @@ import {
   rebootReasons,
 } from '../../ansible/facts/reboot-needed.ts';
 import { type SystemUpgrades, systemUpgrades } from '../../ansible/facts/system-upgrades.ts';
-import { flag, optional, whole } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, flag, whole } from '../../ansible/steps/arguments.ts';
 import { repositoriesSkipped } from '../../ansible/steps/package-change.ts';
 import { waitForPackages } from '../../ansible/steps/package-wait.ts';
 import { allUpToDate, upgradeAllScripts } from '../../ansible/steps/upgrade-all.ts';
@@ -19,23 +18,16 @@ import { type K3sTraces, k3sTraces } from '../facts/traces.ts';
 import { k3sNode } from '../node/node.ts';
 import { binaryPath } from '../rules/paths.ts';
 
-const args = Type.Object(
-  {
-    wanted: optional(flag('Whether the step does anything. Default true.')),
-    nodes: optional(
-      flag(
-        'Whether hosts with k3s are upgraded too. Default false, because all of them would reboot at once.',
-      ),
-    ),
-    reboot: optional(
-      flag(
-        'Whether the host is rebooted afterwards. Default true. With false, the step `reboot_needed` tells that it waits for a reboot.',
-      ),
-    ),
-    reboot_timeout: optional(whole('Seconds that the reboot may take. Default 600.', { minimum: 1 })),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], {
+  wanted: flag('Whether the step does anything. Default true.'),
+  nodes: flag(
+    'Whether hosts with k3s are upgraded too. Default false, because all of them would reboot at once.',
+  ),
+  reboot: flag(
+    'Whether the host is rebooted afterwards. Default true. With false, the step `reboot_needed` tells that it waits for a reboot.',
+  ),
+  reboot_timeout: whole('Seconds that the reboot may take. Default 600.', { minimum: 1 }),
+});
 
 interface Seen {
   readonly upgrades?: SystemUpgrades;

@@ -1,4 +1,3 @@
-import { Type } from '@sinclair/typebox';
 import {
   type PackageManager,
   type PackageState,
@@ -6,7 +5,7 @@ import {
   packages,
 } from '../../ansible/facts/package.ts';
 import { type TimeService, timeService } from '../../ansible/facts/time-service.ts';
-import { flag, optional } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import { planPackages } from '../../ansible/steps/package-change.ts';
 import { lines, sh } from '../../core/shell.ts';
 import { type Action, waitUntil } from '../../engine/action.ts';
@@ -16,10 +15,7 @@ import { clockReading } from '../facts/clock-reading.ts';
 import { agreedTime, type ClockReading, clockError, differenceText } from '../rules/agreed-time.ts';
 import { companions } from './companions.ts';
 
-const args = Type.Object(
-  { wanted: optional(flag('Whether the step does anything. Default true.')) },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], { wanted: flag('Whether the step does anything. Default true.') });
 
 interface Seen {
   readonly time?: TimeService;

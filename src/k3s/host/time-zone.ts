@@ -1,14 +1,12 @@
-import { Type } from '@sinclair/typebox';
 import { type Timezone, timezone } from '../../ansible/facts/clock.ts';
-import { text } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { timezoneStep } from '../../ansible/steps/timezone.ts';
 import { ask, type Questions } from '../../engine/fact.ts';
 import { defineStep, type Plan, unchanged } from '../../engine/step.ts';
 
-const args = Type.Object(
-  { name: text('The time zone, for example Europe/Berlin. Empty: the host keeps its own.') },
-  { additionalProperties: false },
-);
+const args = argumentsOf(['name'], {
+  name: text('The time zone, for example Europe/Berlin. Empty: the host keeps its own.'),
+});
 
 interface Seen {
   readonly zone?: Timezone;

@@ -1,5 +1,4 @@
-import { Type } from '@sinclair/typebox';
-import { choice, optional, text } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, choice, text } from '../../ansible/steps/arguments.ts';
 import { FleetError, usageError } from '../../core/errors.ts';
 import { Secret } from '../../core/secret.ts';
 import { quote } from '../../core/shell.ts';
@@ -47,20 +46,15 @@ interface Seen {
   readonly local: LocalKubeconfig;
 }
 
-const args = Type.Object(
-  {
-    state: optional(
-      choice(
-        ['present', 'absent', 'free'],
-        'Whether the file contains the cluster. With `absent`, fleet asks the servers whether the context is theirs; once k3s is removed, `authority` must say so. With `free` nothing is changed, and the step fails if the name belongs to another cluster. Default present.',
-      ),
-    ),
-    authority: optional(
-      text('With state: absent, what k3s_cluster_authority read before k3s was removed. May be empty.'),
-    ),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], {
+  state: choice(
+    ['present', 'absent', 'free'],
+    'Whether the file contains the cluster. With `absent`, fleet asks the servers whether the context is theirs; once k3s is removed, `authority` must say so. With `free` nothing is changed, and the step fails if the name belongs to another cluster. Default present.',
+  ),
+  authority: text(
+    'With state: absent, what k3s_cluster_authority read before k3s was removed. May be empty.',
+  ),
+});
 
 export const k3sKubeconfigStep = defineStep<typeof args, Seen>({
   name: 'k3s_kubeconfig',

@@ -1,7 +1,6 @@
 import { posix } from 'node:path';
-import { Type } from '@sinclair/typebox';
 import { sha256Of, touchesOfPath } from '../../ansible/facts/file.ts';
-import { choice, optional } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import type { Secret } from '../../core/secret.ts';
 import { sh } from '../../core/shell.ts';
 import { changedMeanwhile } from '../../engine/action.ts';
@@ -22,10 +21,9 @@ interface Seen {
   readonly service: InUse;
 }
 
-const args = Type.Object(
-  { state: optional(choice(['present', 'absent'], 'Whether the user can use kubectl. Default present.')) },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], {
+  state: choice(['present', 'absent'], 'Whether the user can use kubectl. Default present.'),
+});
 
 const exportLine = 'export KUBECONFIG=~/.kube/config';
 

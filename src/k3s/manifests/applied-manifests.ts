@@ -1,7 +1,6 @@
 import { basename } from 'node:path';
-import { Type } from '@sinclair/typebox';
 import { type FileDigests, fileDigests } from '../../ansible/facts/file-digests.ts';
-import { choice, optional } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import type { Fault } from '../../core/errors.ts';
 import { oncePer } from '../../core/once-per.ts';
 import { sh } from '../../core/shell.ts';
@@ -23,17 +22,12 @@ import { type ManifestState, type ManifestStates, manifestStates } from './facts
 import { failureGraceS } from './rules/manifest-failures.ts';
 import { parseManifest } from './rules/manifest-objects.ts';
 
-const args = Type.Object(
-  {
-    state: optional(
-      choice(
-        ['applied', 'checked'],
-        'With `checked` the cluster is not asked: the step fails if k3s could not parse a manifest that is new or changed. Default applied.',
-      ),
-    ),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], {
+  state: choice(
+    ['applied', 'checked'],
+    'With `checked` the cluster is not asked: the step fails if k3s could not parse a manifest that is new or changed. Default applied.',
+  ),
+});
 
 interface Observed {
   readonly local?: LocalManifests;

@@ -1,5 +1,5 @@
-import { type Static, Type } from '@sinclair/typebox';
-import { anything, choice, flag, list, optional, text } from '../../ansible/steps/arguments.ts';
+import type { Static } from '@sinclair/typebox';
+import { anything, argumentsOf, choice, flag, list, text } from '../../ansible/steps/arguments.ts';
 import { jsonOf, reveal, Secret } from '../../core/secret.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Action } from '../../engine/action.ts';
@@ -26,33 +26,25 @@ import {
 import { comparedHere, diffOf } from './objects-diff.ts';
 import { type KnownObjects, notReadyYet, objectsWait, usualWaitSeconds, waiting } from './objects-wait.ts';
 
-const args = Type.Object(
-  {
-    definition: optional(
-      anything('The objects: YAML text, a map, or a list of maps.', {
-        aliases: ['resource_definition', 'inline'],
-      }),
-    ),
-    src: optional(
-      text(
-        "A file or folder on the server instead, or a URL. For a file of the control node use definition: \"{{ lookup('file', 'app.yaml') }}\".",
-      ),
-    ),
-    kind: optional(
-      text('With name, instead of a definition: a Namespace to create, or any object to remove.'),
-    ),
-    name: optional(text('The name of that object.')),
-    api_version: optional(text('Its apiVersion. Default v1.', { aliases: ['api', 'version'] })),
-    namespace: optional(text('The namespace of objects that do not name one.')),
-    state: optional(
-      choice(['present', 'absent', 'patched'], 'Whether the objects exist. Default present (kubectl apply).'),
-    ),
-    ...waiting,
-    apply: optional(anything('Ignored: objects are always applied.')),
-    force: optional(flag('Replaces objects that cannot be changed in place.')),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], {
+  definition: anything('The objects: YAML text, a map, or a list of maps.', {
+    aliases: ['resource_definition', 'inline'],
+  }),
+  src: text(
+    "A file or folder on the server instead, or a URL. For a file of the control node use definition: \"{{ lookup('file', 'app.yaml') }}\".",
+  ),
+  kind: text('With name, instead of a definition: a Namespace to create, or any object to remove.'),
+  name: text('The name of that object.'),
+  api_version: text('Its apiVersion. Default v1.', { aliases: ['api', 'version'] }),
+  namespace: text('The namespace of objects that do not name one.'),
+  state: choice(
+    ['present', 'absent', 'patched'],
+    'Whether the objects exist. Default present (kubectl apply).',
+  ),
+  ...waiting,
+  apply: anything('Ignored: objects are always applied.'),
+  force: flag('Replaces objects that cannot be changed in place.'),
+});
 
 interface Seen {
   readonly diff: ObjectsDiff;
@@ -162,20 +154,15 @@ function planPresent(
   );
 }
 
-const infoArgs = Type.Object(
-  {
-    kind: text('The kind to look for: Deployment, pods, helmcharts.helm.cattle.io.'),
-    name: optional(text('The name of one object.')),
-    namespace: optional(text('The namespace. Default: all namespaces, or with a name, default.')),
-    api_version: optional(
-      text('Its apiVersion, if several kinds have the same name.', { aliases: ['api', 'version'] }),
-    ),
-    label_selectors: optional(list('Only objects with these labels: app=web.')),
-    field_selectors: optional(list('Only objects with these fields: status.phase=Running.')),
-    ...waiting,
-  },
-  { additionalProperties: false },
-);
+const infoArgs = argumentsOf(['kind'], {
+  kind: text('The kind to look for: Deployment, pods, helmcharts.helm.cattle.io.'),
+  name: text('The name of one object.'),
+  namespace: text('The namespace. Default: all namespaces, or with a name, default.'),
+  api_version: text('Its apiVersion, if several kinds have the same name.', { aliases: ['api', 'version'] }),
+  label_selectors: list('Only objects with these labels: app=web.'),
+  field_selectors: list('Only objects with these fields: status.phase=Running.'),
+  ...waiting,
+});
 
 interface InfoSeen {
   readonly found: FoundObjects;

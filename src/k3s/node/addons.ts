@@ -1,5 +1,4 @@
-import { Type } from '@sinclair/typebox';
-import { flag, optional } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { commaParts } from '../../core/words.ts';
@@ -13,14 +12,9 @@ import { k3sNode } from './node.ts';
 import { bringsItsOwnNetwork } from './readiness.ts';
 import { k3sSetting } from './written-settings.ts';
 
-const args = Type.Object(
-  {
-    wait: optional(
-      flag('Waits until they run, but not longer than node_ready_timeout, nor for pods that cannot start.'),
-    ),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], {
+  wait: flag('Waits until they run, but not longer than node_ready_timeout, nor for pods that cannot start.'),
+});
 
 interface Seen {
   readonly addons: AddonPods;

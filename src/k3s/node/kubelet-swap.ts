@@ -1,8 +1,7 @@
 import { posix } from 'node:path';
-import { Type } from '@sinclair/typebox';
 import { type Content, contentOf, touchesOfPath } from '../../ansible/facts/file.ts';
 import { type HostFacts, hostFacts } from '../../ansible/facts/host.ts';
-import { flag, optional } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import { type LandingSite, landFile, siteQuestions } from '../../ansible/steps/landed-file.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, type Questions } from '../../engine/fact.ts';
@@ -59,10 +58,7 @@ export function kubeletSwapFile(node: K3sNodeView): readonly Action[] {
     : [makeFolder(posix.dirname(wanted.path)), rootFile(wanted.path, content, '0644')];
 }
 
-const args = Type.Object(
-  { wanted: optional(flag('Whether the step does anything. Default true.')) },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], { wanted: flag('Whether the step does anything. Default true.') });
 
 type Seen = LandingSite & {
   readonly facts: HostFacts;

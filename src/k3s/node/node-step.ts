@@ -1,9 +1,9 @@
-import { Type } from '@sinclair/typebox';
+import { argumentsOf } from '../../ansible/steps/arguments.ts';
 import type { Questions } from '../../engine/fact.ts';
 import { defineStep, type HostView, type Plan, type Step } from '../../engine/step.ts';
 import { type K3sNodeView, k3sNode } from './node.ts';
 
-const noArguments = Type.Object({}, { additionalProperties: false });
+const noArguments = argumentsOf([], {});
 
 type PlainStep<Seen> = Step<typeof noArguments, Seen>;
 

@@ -1,7 +1,7 @@
-import { type Static, Type } from '@sinclair/typebox';
+import type { Static } from '@sinclair/typebox';
 import { touchesOfPath } from '../../ansible/facts/file.ts';
 import { type HostName, hostName } from '../../ansible/facts/host-name.ts';
-import { choice, flag, optional } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, choice, flag } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
 import { type Action, waitUntil } from '../../engine/action.ts';
 import { ask } from '../../engine/fact.ts';
@@ -22,20 +22,15 @@ import { askServers, nodeNameOn, nodesNow, nodeWait, type ServersNow, withReadyN
 import { restartRefusal, startAction, startWait } from './service.ts';
 import { endPods } from './uninstall.ts';
 
-const args = Type.Object(
-  {
-    state: choice(
-      ['started', 'stopped', 'restarted'],
-      '`started`: starts k3s without waiting for it, since a server needs the others to become ready. `restarted`: restarts k3s and waits until the node is ready. `stopped`: stops k3s until it is started or the host boots.',
-    ),
-    pods: optional(
-      flag(
-        'With `stopped`: whether the containers of its pods are ended too. Otherwise they continue to run without k3s.',
-      ),
-    ),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf(['state'], {
+  state: choice(
+    ['started', 'stopped', 'restarted'],
+    '`started`: starts k3s without waiting for it, since a server needs the others to become ready. `restarted`: restarts k3s and waits until the node is ready. `stopped`: stops k3s until it is started or the host boots.',
+  ),
+  pods: flag(
+    'With `stopped`: whether the containers of its pods are ended too. Otherwise they continue to run without k3s.',
+  ),
+});
 
 interface Seen extends ServersNow {
   readonly hostName: HostName;

@@ -1,6 +1,5 @@
 import { basename } from 'node:path';
-import { Type } from '@sinclair/typebox';
-import { flag, optional } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import { askControl, askEach } from '../../engine/fact.ts';
 import { defineStep, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
 import { type LocalManifests, localManifests } from '../manifests/facts/local-manifests.ts';
@@ -11,14 +10,9 @@ import { type K3sVersion, parseVersion } from '../rules/version.ts';
 import { type DeprecatedRequest, deprecatedRequests } from './facts/deprecated-apis.ts';
 import { removedFor, replacementOf } from './rules/removed-apis.ts';
 
-const args = Type.Object(
-  {
-    allow: optional(
-      flag('Whether manifests that the release cannot apply are only reported. Default: false.'),
-    ),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], {
+  allow: flag('Whether manifests that the release cannot apply are only reported. Default: false.'),
+});
 
 interface Seen {
   readonly wanted: K3sVersion;

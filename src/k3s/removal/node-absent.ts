@@ -1,6 +1,5 @@
-import { Type } from '@sinclair/typebox';
 import { type HostName, hostName } from '../../ansible/facts/host-name.ts';
-import { list, optional, text } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, list, text } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, askEach } from '../../engine/fact.ts';
@@ -27,19 +26,12 @@ import { leavingDropIn, unitName } from '../rules/paths.ts';
 import { quorumOf } from '../rules/quorum.ts';
 import { podsLost } from '../upgrade/drain.ts';
 
-const args = Type.Object(
-  {
-    node: optional(
-      text(
-        'The Kubernetes name of a node whose machine is gone. The step then runs on a server that stays. Default: the node of this host.',
-      ),
-    ),
-    through: optional(
-      list('The servers to use, if some are known not to answer. Default: all servers of the cluster.'),
-    ),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], {
+  node: text(
+    'The Kubernetes name of a node whose machine is gone. The step then runs on a server that stays. Default: the node of this host.',
+  ),
+  through: list('The servers to use, if some are known not to answer. Default: all servers of the cluster.'),
+});
 
 interface Seen {
   readonly hostName: HostName;

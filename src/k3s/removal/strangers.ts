@@ -1,6 +1,5 @@
-import { Type } from '@sinclair/typebox';
 import { type HostName, hostName } from '../../ansible/facts/host-name.ts';
-import { flag, optional } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import type { Action } from '../../engine/action.ts';
 import { askEach } from '../../engine/fact.ts';
 import {
@@ -24,16 +23,11 @@ import { k3sNode, nodeNameOf } from '../node/node.ts';
 import { deleteNode, drainBefore, sameNode } from '../node/node-removal.ts';
 import { whyNotRemoveNode } from '../planner/may-server-stop.ts';
 
-const args = Type.Object(
-  {
-    prune: optional(
-      flag(
-        'Whether these nodes are drained and removed instead of only reported. k3s stays installed on them.',
-      ),
-    ),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], {
+  prune: flag(
+    'Whether these nodes are drained and removed instead of only reported. k3s stays installed on them.',
+  ),
+});
 
 interface Seen {
   readonly nodes: NodesByServer;

@@ -1,5 +1,4 @@
-import { Type } from '@sinclair/typebox';
-import { optional, text } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { ask, askControl } from '../../engine/fact.ts';
 import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type CaRotation, caRotation } from '../facts/ca-rotation.ts';
@@ -8,14 +7,9 @@ import { type ServerAuthorities, serverAuthorities } from './facts/authorities.t
 import { noOwnAuthorities, type OwnAuthorities, ownAuthorities } from './facts/own-authorities.ts';
 import { rootReached } from './rules/authorities.ts';
 
-const args = Type.Object(
-  {
-    path: optional(
-      text('A folder of this machine with the new authorities. Default: the server creates them.'),
-    ),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], {
+  path: text('A folder of this machine with the new authorities. Default: the server creates them.'),
+});
 
 interface Seen {
   readonly rotation: CaRotation;

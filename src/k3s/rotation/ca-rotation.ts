@@ -1,5 +1,4 @@
-import { Type } from '@sinclair/typebox';
-import { optional, text } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, askControl } from '../../engine/fact.ts';
@@ -15,16 +14,11 @@ import { noOwnAuthorities, type OwnAuthorities, ownAuthorities } from './facts/o
 import { ownAuthoritiesWritten } from './own-authorities.ts';
 import { tokenHashOf } from './rules/authorities.ts';
 
-const args = Type.Object(
-  {
-    path: optional(
-      text(
-        'A folder of this machine with the new authorities, named as k3s documents. Default: the server creates them.',
-      ),
-    ),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], {
+  path: text(
+    'A folder of this machine with the new authorities, named as k3s documents. Default: the server creates them.',
+  ),
+});
 
 interface Seen {
   readonly service: InUse;

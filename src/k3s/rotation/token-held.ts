@@ -1,6 +1,5 @@
-import { Type } from '@sinclair/typebox';
 import { type Content, contentOf } from '../../ansible/facts/file.ts';
-import { optional, secretText, text } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, secretText, text } from '../../ansible/steps/arguments.ts';
 import { reveal, Secret } from '../../core/secret.ts';
 import { ask, askOn } from '../../engine/fact.ts';
 import { change, defineStep, type HostView, type Plan, refuse, unchanged } from '../../engine/step.ts';
@@ -17,15 +16,12 @@ import { caHashOf, passwordOf } from '../rules/membership.ts';
 import { configPath, unitName } from '../rules/paths.ts';
 import { tokenFile } from './facts/token-file.ts';
 
-const args = Type.Object(
-  {
-    from: text('The server whose cluster this node joins, with the current token.'),
-    token: optional(
-      secretText('The token itself, if no server has it yet: that of the snapshot that is being restored.'),
-    ),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf(['from'], {
+  from: text('The server whose cluster this node joins, with the current token.'),
+  token: secretText(
+    'The token itself, if no server has it yet: that of the snapshot that is being restored.',
+  ),
+});
 
 interface Seen {
   readonly there: Installation;

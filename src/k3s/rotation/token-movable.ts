@@ -1,6 +1,5 @@
-import { Type } from '@sinclair/typebox';
 import { contentOf } from '../../ansible/facts/file.ts';
-import { flag, optional, text } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, flag, text } from '../../ansible/steps/arguments.ts';
 import { ask, askOn } from '../../engine/fact.ts';
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { serverData } from '../facts/server-data.ts';
@@ -11,17 +10,12 @@ import { caHashOf, passwordOf } from '../rules/membership.ts';
 import { configPath } from '../rules/paths.ts';
 import { tokenRotation } from './facts/token-rotation.ts';
 
-const args = Type.Object(
-  {
-    from: text('The server that creates the new token, or has created it.'),
-    full: optional(
-      flag(
-        'Whether only tokens with a CA hash are refused, because new authorities change only that part. Default: false.',
-      ),
-    ),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf(['from'], {
+  from: text('The server that creates the new token, or has created it.'),
+  full: flag(
+    'Whether only tokens with a CA hash are refused, because new authorities change only that part. Default: false.',
+  ),
+});
 
 /** Checked before a new token is created, because the node could not start again with the old one. */
 export const k3sTokenMovableStep = defineStep({

@@ -1,6 +1,5 @@
-import { Type } from '@sinclair/typebox';
 import { localSecretText } from '../../ansible/facts/local-text.ts';
-import { text } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { Secret } from '../../core/secret.ts';
 import { ask, askControl } from '../../engine/fact.ts';
 import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
@@ -8,10 +7,9 @@ import { serverData } from '../facts/server-data.ts';
 import { k3sNode } from '../node/node.ts';
 import { passwordOf } from '../rules/membership.ts';
 
-const args = Type.Object(
-  { path: text('The file on the control node, which only its owner can read. Empty: no file is written.') },
-  { additionalProperties: false },
-);
+const args = argumentsOf(['path'], {
+  path: text('The file on the control node, which only its owner can read. Empty: no file is written.'),
+});
 
 export const k3sTokenNotedStep = defineStep({
   name: 'k3s_token_noted',

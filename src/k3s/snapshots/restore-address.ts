@@ -1,5 +1,4 @@
-import { Type } from '@sinclair/typebox';
-import { text } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { Secret } from '../../core/secret.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type InUse, withNewer } from '../facts/in-use.ts';
@@ -11,10 +10,7 @@ import { askInstallation, askService } from '../node/questions.ts';
 import { rootFile } from '../node/root-files.ts';
 import { renderEnvFile } from '../rules/env-file.ts';
 
-const args = Type.Object(
-  { target: text('The server on which the snapshot was restored.') },
-  { additionalProperties: false },
-);
+const args = argumentsOf(['target'], { target: text('The server on which the snapshot was restored.') });
 
 interface Observed {
   readonly there: Installation;

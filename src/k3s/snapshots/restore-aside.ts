@@ -1,5 +1,4 @@
-import { Type } from '@sinclair/typebox';
-import { text } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
@@ -17,10 +16,9 @@ import { askServerData, askService } from '../node/questions.ts';
 import { endMove, serverDataFunctions, setAsideFromServer } from '../node/set-aside.ts';
 import { unitName } from '../rules/paths.ts';
 
-const args = Type.Object(
-  { stamp: text('The suffix of the folder that receives the database: `server/db-before-restore-STAMP`.') },
-  { additionalProperties: false },
-);
+const args = argumentsOf(['stamp'], {
+  stamp: text('The suffix of the folder that receives the database: `server/db-before-restore-STAMP`.'),
+});
 
 interface Seen {
   readonly service: InUse;

@@ -1,5 +1,4 @@
-import { Type } from '@sinclair/typebox';
-import { text } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
@@ -16,10 +15,7 @@ import { k3sNode } from '../node/node.ts';
 import { askService } from '../node/questions.ts';
 import { endMove, serverDataFunctions } from '../node/set-aside.ts';
 
-const args = Type.Object(
-  { stamp: text('The restore to undo, `20261121-003000`.') },
-  { additionalProperties: false },
-);
+const args = argumentsOf(['stamp'], { stamp: text('The restore to undo, `20261121-003000`.') });
 
 /** Works only until the snapshot has been restored. Afterwards, restore the snapshot that was taken before. */
 export const k3sRestoreBackStep = defineStep({

@@ -1,6 +1,5 @@
 import { posix } from 'node:path';
-import { Type } from '@sinclair/typebox';
-import { flag, list, optional, text } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, flag, list, text } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import type { Danger } from '../../engine/approval/danger.ts';
@@ -25,19 +24,14 @@ import { goneNodesDeleted } from './restore-end.ts';
 import { isSqliteSnapshot } from './rules/sqlite-snapshot.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
 
-const args = Type.Object(
-  {
-    snapshot: text('The name of the snapshot in the snapshot folder of the server.'),
-    file: optional(text('A file of the control node that is first copied there under that name.')),
-    stored: optional(
-      flag('Whether the snapshot is in the object store of the server’s config, instead of the folder.'),
-    ),
-    empty: optional(flag('Whether no server has data of the cluster. k3s may then be installed afterwards.')),
-    gone: optional(list('Hosts whose Nodes `k3s_restore_end` will delete. The plan names them.')),
-    stamp: text('Identifies this restore and what it moves, `20261121-003000`.'),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf(['snapshot', 'stamp'], {
+  snapshot: text('The name of the snapshot in the snapshot folder of the server.'),
+  file: text('A file of the control node that is first copied there under that name.'),
+  stored: flag('Whether the snapshot is in the object store of the server’s config, instead of the folder.'),
+  empty: flag('Whether no server has data of the cluster. k3s may then be installed afterwards.'),
+  gone: list('Hosts whose Nodes `k3s_restore_end` will delete. The plan names them.'),
+  stamp: text('Identifies this restore and what it moves, `20261121-003000`.'),
+});
 
 interface Seen {
   readonly state: RestoreState;

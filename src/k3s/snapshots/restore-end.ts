@@ -1,5 +1,4 @@
-import { Type } from '@sinclair/typebox';
-import { list, optional } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, list } from '../../ansible/steps/arguments.ts';
 import type { Action } from '../../engine/action.ts';
 import type { Danger } from '../../engine/approval/danger.ts';
 import { ask } from '../../engine/fact.ts';
@@ -10,14 +9,11 @@ import { isNodeOf } from '../node/cluster-nodes.ts';
 import { k3sNode } from '../node/node.ts';
 import { deleteNode } from '../node/node-removal.ts';
 
-const args = Type.Object(
-  {
-    gone: optional(
-      list('Hosts of the inventory whose machines no longer exist. Their Nodes in the snapshot are deleted.'),
-    ),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], {
+  gone: list(
+    'Hosts of the inventory whose machines no longer exist. Their Nodes in the snapshot are deleted.',
+  ),
+});
 
 export const k3sRestoreEndStep = defineStep({
   name: 'k3s_restore_end',

@@ -1,5 +1,4 @@
-import { Type } from '@sinclair/typebox';
-import { flag, optional, text } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, flag, text } from '../../ansible/steps/arguments.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, type HostView, type Plan, refuse, unchanged } from '../../engine/step.ts';
@@ -21,14 +20,11 @@ import { laterChangesLost } from './restore-begin.ts';
 import { snapshotFolderOf, usesObjectStore } from './snapshot-folder.ts';
 import { snapshotPath } from './snapshot-path.ts';
 
-const args = Type.Object(
-  {
-    snapshot: text('The name of the snapshot in the snapshot folder.'),
-    stored: optional(flag('Whether it is in the object store of the server’s config.')),
-    stamp: text('Identifies this restore, `20261121-003000`.'),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf(['snapshot', 'stamp'], {
+  snapshot: text('The name of the snapshot in the snapshot folder.'),
+  stored: flag('Whether it is in the object store of the server’s config.'),
+  stamp: text('Identifies this restore, `20261121-003000`.'),
+});
 
 interface Seen {
   readonly state: RestoreState;

@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto';
 import { posix } from 'node:path';
-import { Type } from '@sinclair/typebox';
-import { optional, secretText, text } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, secretText, text } from '../../ansible/steps/arguments.ts';
 import { reveal } from '../../core/secret.ts';
 import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
@@ -26,15 +25,12 @@ import { snapshotFolderOf } from './snapshot-folder.ts';
 
 const snapshot = text('The name of the snapshot in the snapshot folder.');
 
-const unpackArgs = Type.Object(
-  {
-    snapshot,
-    token: optional(
-      secretText('The token of the snapshot. Default: that of the server, which the snapshot must have too.'),
-    ),
-  },
-  { additionalProperties: false },
-);
+const unpackArgs = argumentsOf(['snapshot'], {
+  snapshot,
+  token: secretText(
+    'The token of the snapshot. Default: that of the server, which the snapshot must have too.',
+  ),
+});
 
 /** Beside the database, so that its files only need to be renamed. */
 function unpackedFolder(dataFolder: string): string {
@@ -102,10 +98,10 @@ failed 'It was made with another token than the present one; name that one with 
   },
 });
 
-const restoreArgs = Type.Object(
-  { snapshot, stamp: text('Identifies this restore, `20261121-003000`.') },
-  { additionalProperties: false },
-);
+const restoreArgs = argumentsOf(['snapshot', 'stamp'], {
+  snapshot,
+  stamp: text('Identifies this restore, `20261121-003000`.'),
+});
 
 interface Seen {
   readonly state: RestoreState;

@@ -1,5 +1,4 @@
-import { Type } from '@sinclair/typebox';
-import { text } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, askOn } from '../../engine/fact.ts';
@@ -11,10 +10,7 @@ import { askService } from '../node/questions.ts';
 import { stopAction } from '../node/running.ts';
 import { unitName } from '../rules/paths.ts';
 
-const args = Type.Object(
-  { target: text('The server on which the snapshot is restored.') },
-  { additionalProperties: false },
-);
+const args = argumentsOf(['target'], { target: text('The server on which the snapshot is restored.') });
 
 interface Seen {
   readonly service: InUse;

@@ -1,6 +1,5 @@
 import { posix } from 'node:path';
-import { Type } from '@sinclair/typebox';
-import { text } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, unchanged } from '../../engine/step.ts';
 import { k3sNode } from '../node/node.ts';
@@ -10,7 +9,7 @@ import { snapshotFolder, storedSnapshots } from './facts/snapshots.ts';
 import { isSqliteSnapshot } from './rules/sqlite-snapshot.ts';
 import { commandsUseObjectStore, snapshotFolderOf } from './snapshot-folder.ts';
 
-const args = Type.Object({ name: text('The full name of the snapshot.') }, { additionalProperties: false });
+const args = argumentsOf(['name'], { name: text('The full name of the snapshot.') });
 
 export const k3sSnapshotAbsentStep = defineStep({
   name: 'k3s_snapshot_absent',

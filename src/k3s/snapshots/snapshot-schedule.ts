@@ -1,6 +1,5 @@
-import { Type } from '@sinclair/typebox';
 import { type HostName, hostName } from '../../ansible/facts/host-name.ts';
-import { choice, optional } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { withJob } from '../../ansible/steps/cron.ts';
 import { lines, raw, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
@@ -30,10 +29,9 @@ import {
 import { k3sSetting, usesObjectStore } from './snapshot-folder.ts';
 import { saveSqlite } from './sqlite-copy.ts';
 
-const args = Type.Object(
-  { state: optional(choice(['present', 'absent'], 'Whether snapshots are scheduled. Default present.')) },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], {
+  state: choice(['present', 'absent'], 'Whether snapshots are scheduled. Default present.'),
+});
 
 interface Seen {
   readonly hostName: HostName;

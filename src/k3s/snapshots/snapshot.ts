@@ -1,6 +1,5 @@
-import { Type } from '@sinclair/typebox';
 import { hostName } from '../../ansible/facts/host-name.ts';
-import { flag, optional, text } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, flag, text } from '../../ansible/steps/arguments.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { apiReady } from '../facts/nodes.ts';
@@ -10,17 +9,12 @@ import { saveEtcd } from './etcd-copy.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
 import { saveSqlite } from './sqlite-copy.ts';
 
-const args = Type.Object(
-  {
-    name: optional(text('The start of its name; k3s adds the node and the time. Default: `on-demand`.')),
-    required: optional(
-      flag(
-        'Whether it is an error if no snapshot can be taken (an external database, no API). Default: true.',
-      ),
-    ),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], {
+  name: text('The start of its name; k3s adds the node and the time. Default: `on-demand`.'),
+  required: flag(
+    'Whether it is an error if no snapshot can be taken (an external database, no API). Default: true.',
+  ),
+});
 
 /** Why there can be no snapshot of a datastore, and what to do instead; `undefined` for etcd and SQLite. */
 export function noSnapshots(

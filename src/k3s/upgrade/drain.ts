@@ -1,5 +1,4 @@
-import { Type } from '@sinclair/typebox';
-import { flag, optional } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import type { Danger } from '../../engine/approval/danger.ts';
 import { askEach } from '../../engine/fact.ts';
 import { change, defineStep, type Notice, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
@@ -14,16 +13,11 @@ import { askNodes, askRelease, askService } from '../node/questions.ts';
 import { unitName } from '../rules/paths.ts';
 import { compareVersions, type K3sVersion, parseVersion } from '../rules/version.ts';
 
-const args = Type.Object(
-  {
-    reboot: optional(
-      flag(
-        'Whether the node is about to reboot. Default false: the reason is an upgrade to the wanted release.',
-      ),
-    ),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], {
+  reboot: flag(
+    'Whether the node is about to reboot. Default false: the reason is an upgrade to the wanted release.',
+  ),
+});
 
 interface Seen extends NodesSeen {
   readonly service: InUse;

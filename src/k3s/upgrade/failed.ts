@@ -1,5 +1,5 @@
-import { type Static, type TUnsafe, Type } from '@sinclair/typebox';
-import { anything, optional } from '../../ansible/steps/arguments.ts';
+import type { Static, TUnsafe } from '@sinclair/typebox';
+import { anything, argumentsOf } from '../../ansible/steps/arguments.ts';
 import type { Place } from '../../core/errors.ts';
 import { defineStep, type Plan, refuse } from '../../engine/step.ts';
 import { binaryPath } from '../rules/paths.ts';
@@ -14,13 +14,10 @@ interface FailedAs {
   readonly where?: Place;
 }
 
-const args = Type.Object(
-  {
-    error: anything('What failed: `ansible_failed_result.error`.') as TUnsafe<FailedAs>,
-    rollback: optional(anything('The result of k3s_rollback from `register`.')),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf(['error'], {
+  error: anything('What failed: `ansible_failed_result.error`.') as TUnsafe<FailedAs>,
+  rollback: anything('The result of k3s_rollback from `register`.'),
+});
 
 /** The last step of a `rescue`: the host has failed, even if it was rolled back. */
 export const k3sFailedStep = defineStep<typeof args, Record<never, never>>({

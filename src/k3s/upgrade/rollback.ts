@@ -1,5 +1,4 @@
-import { Type } from '@sinclair/typebox';
-import { optional, text } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask } from '../../engine/fact.ts';
@@ -22,12 +21,9 @@ interface Seen extends NodesSeen {
   readonly kept: Kept | undefined;
 }
 
-const args = Type.Object(
-  {
-    failure: optional(text('The reason for the rollback. It is also reported if the rollback fails.')),
-  },
-  { additionalProperties: false },
-);
+const args = argumentsOf([], {
+  failure: text('The reason for the rollback. It is also reported if the rollback fails.'),
+});
 
 /** The rejected configuration stays here for inspection. */
 export const rejectedFolder = `${keptFolder}/rejected`;
