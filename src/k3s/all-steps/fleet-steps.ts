@@ -113,25 +113,26 @@ export { k3sOtherRoleStep } from '../removal/other-role.ts';
 export { k3sStrangersStep } from '../removal/strangers.ts';
 export { k3sAuthoritiesStep } from '../rotation/authorities.ts';
 export { k3sCaRotatableStep } from '../rotation/ca-rotatable.ts';
-export { k3sCaRotationStep } from '../rotation/ca-rotation.ts';
-export { k3sCaRotationEndStep } from '../rotation/ca-rotation-end.ts';
-export { k3sCaRotationOverStep } from '../rotation/ca-rotation-over.ts';
+export { k3sCaRotationEndStep, k3sCaRotationOverStep, k3sCaRotationStep } from '../rotation/ca-rotation.ts';
 export { k3sCertificatesStep } from '../rotation/certificates.ts';
-export { k3sEncryptionAgreedStep } from '../rotation/encryption-agreed.ts';
-export { k3sEncryptionBegunStep } from '../rotation/encryption-begun.ts';
-export { k3sEncryptionKeysStep } from '../rotation/encryption-keys.ts';
+export {
+  k3sEncryptionAgreedStep,
+  k3sEncryptionBegunStep,
+  k3sEncryptionKeysStep,
+} from '../rotation/encryption-keys.ts';
 export { k3sEncryptionRotatableStep } from '../rotation/encryption-rotatable.ts';
 export { k3sTokenHeldStep } from '../rotation/token-held.ts';
 export { k3sTokenMovableStep } from '../rotation/token-movable.ts';
-export { k3sTokenNotedStep } from '../rotation/token-noted.ts';
-export { k3sTokenRotationStep } from '../rotation/token-rotation.ts';
-export { k3sTokenRotationEndStep } from '../rotation/token-rotation-end.ts';
+export {
+  k3sTokenNotedStep,
+  k3sTokenRotationEndStep,
+  k3sTokenRotationStep,
+} from '../rotation/token-rotation.ts';
 export { k3sRestoreAddressStep } from '../snapshots/restore-address.ts';
 export { k3sRestoreAsideStep } from '../snapshots/restore-aside.ts';
 export { k3sRestoreBackStep } from '../snapshots/restore-back.ts';
 export { k3sRestoreBeginStep } from '../snapshots/restore-begin.ts';
-export { k3sRestoreEndStep } from '../snapshots/restore-end.ts';
-export { k3sRestoreOverStep } from '../snapshots/restore-over.ts';
+export { k3sRestoreEndStep, k3sRestoreOverStep } from '../snapshots/restore-end.ts';
 export { k3sRestoreResetStep } from '../snapshots/restore-reset.ts';
 export { k3sRestoreSqliteStep, k3sRestoreUnpackedStep } from '../snapshots/restore-sqlite.ts';
 export { k3sRestoreStartedStep } from '../snapshots/restore-started.ts';
@@ -140,9 +141,8 @@ export { k3sSavedBeforeStep } from '../snapshots/saved-before.ts';
 export { k3sSnapshotStep } from '../snapshots/snapshot.ts';
 export { k3sSnapshotAbsentStep } from '../snapshots/snapshot-absent.ts';
 export { k3sSnapshotScheduleStep } from '../snapshots/snapshot-schedule.ts';
-export { k3sDrainStep } from '../upgrade/drain.ts';
+export { k3sDrainStep, k3sUncordonStep } from '../upgrade/drain.ts';
 export { k3sFailedStep } from '../upgrade/failed.ts';
 export { k3sKeepStep } from '../upgrade/keep.ts';
 export { k3sRollbackStep } from '../upgrade/rollback.ts';
 export { k3sStageStep } from '../upgrade/stage.ts';
-export { k3sUncordonStep } from '../upgrade/uncordon.ts';

@@ -1,5 +1,7 @@
+import { isMap } from 'yaml';
 import type { VariableScope } from '../../ansible/inventory/variable-kinds.ts';
 import { isVaultText } from '../../ansible/inventory/vault.ts';
+import { readYaml } from '../../ansible/jinja/yaml-read.ts';
 import { FleetError } from '../../core/errors.ts';
 import { Secret, withSecretsRevealed } from '../../core/secret.ts';
 import { jsonText } from '../../core/whole-number.ts';
@@ -7,8 +9,8 @@ import { splitWords } from '../../core/words.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { warningOfNewer } from '../rules/supported-releases.ts';
 import { isChannel, parseVersion, versionFault } from '../rules/version.ts';
-import { checkConfigText } from './config-text-check.ts';
 import { nodeMarksOf } from './node-marks.ts';
+import { placeInside } from './place-inside.ts';
 import { checkNotation } from './settings.ts';
 import type { SharedFindings } from './shared-findings.ts';
 import { exampleOf, whyWrong } from './variable-check.ts';
@@ -108,4 +110,20 @@ function warnOfInstallVariables(host: Host, value: unknown, findings: SharedFind
     };
     findings.report('warning', variableFault(host, 'extra_install_envs', fault));
   }
+}
+
+/** Checks that a config text, such as `server_config_yaml`, is a YAML mapping. The fault names the line in the inventory. */
+function checkConfigText(host: Host, name: string, value: unknown): FleetError | undefined {
+  const text = value instanceof Secret ? value.reveal() : value;
+  if (typeof text !== 'string' || text.trim() === '') return undefined;
+  const { findings, root } = readYaml(text);
+  const isMapping = root === null || isMap(root) || /^\s*(?:null|~)?\s*$/.test(text.replace(/#.*$/gm, ''));
+  const [syntax] = findings;
+  if (syntax === undefined && isMapping) return undefined;
+  return variableFault(host, name, {
+    code: 'CONFIG_YAML',
+    message: `"${name}" ${syntax === undefined ? 'must hold "name: value" lines' : `is not YAML: ${syntax.message}`}`,
+    fix: 'Write the text of a k3s config file: "name: value" lines with equal indentation.',
+    where: placeInside(host, name, text, syntax?.offset ?? 0),
+  });
 }

@@ -4,7 +4,7 @@ import { sha256Of } from '../../ansible/facts/file.ts';
 import { type FileDigests, fileDigests } from '../../ansible/facts/file-digests.ts';
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
-import { ask, askControl } from '../../engine/fact.ts';
+import { ask, askControl, type Fact } from '../../engine/fact.ts';
 import { change, type HostView, type Notice, type Refuse, refuse, unchanged } from '../../engine/step.ts';
 import { identity, ObjectTable } from '../facts/kubectl-get.ts';
 import { isWritten, type WrittenFiles, withWritten, writtenFiles } from '../facts/written-files.ts';
@@ -25,7 +25,6 @@ import {
 } from '../rules/addons.ts';
 import { kubectl } from '../rules/paths.ts';
 import { airgapManifests, type LocalManifests, localManifests } from './facts/local-manifests.ts';
-import { privateFiles } from './facts/private-files.ts';
 import { dataKinds } from './kept-data.ts';
 
 interface Seen {
@@ -243,4 +242,17 @@ done`,
 
 function rivalOf(name: string): string {
   return `another ${addonOf(name)}`;
+}
+
+/**
+ * The files in a folder that belong to root and have mode 0600, by name: releases of fleet that kept no record wrote all manifests so,
+ * and a file that somebody copies there by hand is usually readable by all.
+ */
+function privateFiles(folder: string): Fact<ReadonlySet<string>> {
+  return {
+    key: `folder-private:${folder}`,
+    sh: sh`cd ${folder} 2> /dev/null && find . -maxdepth 1 -type f -user 0 -perm 600; true`,
+    parse: ({ stdout }) =>
+      new Set(stdout.split('\n').flatMap((line) => (line.startsWith('./') ? [line.slice(2)] : []))),
+  };
 }

@@ -3,12 +3,12 @@ import { type Content, contentOf, touchesOfPath } from '../../ansible/facts/file
 import { type HostFacts, hostFacts } from '../../ansible/facts/host.ts';
 import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import { type LandingSite, landFile, siteQuestions } from '../../ansible/steps/landed-file.ts';
+import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
-import { ask, type Questions } from '../../engine/fact.ts';
+import { ask, type Fact, type Questions } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { settingValues } from '../rules/effective-setting.ts';
 import { configFolder, fleetConfigPath } from '../rules/paths.ts';
-import { kubeletCopies } from './facts/kubelet-copies.ts';
 import { type K3sNodeView, k3sNode } from './node.ts';
 import { makeFolder, rootFile } from './root-files.ts';
 import { writtenSettings } from './written-settings.ts';
@@ -133,4 +133,21 @@ function planWithout({ file, content: found, config, copies = [] }: Seen, path: 
     result: () => ({ removed_later: isUsed }),
     touches: unused.flatMap((each) => touchesOfPath(each)),
   });
+}
+
+/**
+ * The copies of a kubelet configuration that k3s keeps in its own folder and reads again at every start, even if no `kubelet-arg`
+ * names the original any more. Releases from 1.32 on do that.
+ * @param firstLine of the original
+ */
+function kubeletCopies(dataFolder: string, firstLine: string): Fact<readonly string[]> {
+  return {
+    key: `k3s:kubelet-copies:${dataFolder}`,
+    sh: sh`for copy in ${dataFolder}/agent/etc/kubelet.conf.d/10-cli-config.conf ${dataFolder}/agent/etc/kubelet.conf.d/20-cli-config-dir/*; do
+  if [ -f "$copy" ] && read -r line < "$copy" && [ "$line" = ${firstLine} ]; then echo "$copy"; fi
+done; true`,
+    parse: ({ stdout }) => stdout.split('\n').filter((line) => line !== ''),
+    // A start of k3s makes them.
+    volatile: true,
+  };
 }

@@ -1,12 +1,47 @@
-import { askEach } from '../../engine/fact.ts';
+import { sh } from '../../core/shell.ts';
+import { askEach, type Fact } from '../../engine/fact.ts';
 import { refuse, unchanged, unchangedBut } from '../../engine/step.ts';
 import { installedBinary } from '../facts/binary.ts';
+import { kubectlGet, onlyField, stringAt } from '../facts/kubectl-get.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askRelease, askServersData } from '../node/questions.ts';
 import { lastReadyRelease, needsReadyEtcd } from '../rules/etcd-path.ts';
-import { compareVersions, parseVersion } from '../rules/version.ts';
-import { hasTraefikValues } from './facts/traefik-values.ts';
-import { newTraefikCharts } from './rules/traefik-charts.ts';
+import { binaryPath } from '../rules/paths.ts';
+import { compareVersions, isSince, type K3sVersion, parseVersion } from '../rules/version.ts';
+import { versionFilter } from '../rules/version-line.ts';
+
+/** A version of the Traefik chart of k3s that does not accept all values of the one before it. */
+interface TraefikChart {
+  readonly version: number;
+  /** The first release of k3s with it of each minor version. Source: manifests/traefik.yaml of k3s. */
+  readonly since: readonly string[];
+  /** What users have to change. */
+  readonly change: string;
+}
+
+/** @see https://github.com/traefik/traefik-helm-chart/releases */
+const charts: readonly TraefikChart[] = [
+  {
+    version: 34,
+    since: ['v1.32.2+k3s1'],
+    change: 'it has Traefik 3 instead of 2, and certResolvers is called certificatesResolvers',
+  },
+  {
+    version: 39,
+    since: ['v1.32.13+k3s1', 'v1.33.9+k3s1', 'v1.34.5+k3s1', 'v1.35.2+k3s1'],
+    change: 'it refuses unknown values, and HTTP options of ports are below ports.NAME.http',
+  },
+  {
+    version: 40,
+    since: ['v1.33.13+k3s1', 'v1.34.9+k3s1', 'v1.35.6+k3s1', 'v1.36.2+k3s1'],
+    change: 'service.type is called service.spec.type, and kubernetesIngressNginx kubernetesIngressNGINX',
+  },
+];
+
+/** The charts with such changes that an upgrade brings, oldest first. */
+export function newTraefikCharts(from: K3sVersion, to: K3sVersion): readonly TraefikChart[] {
+  return charts.filter(({ since }) => isSince(to, since) && !isSince(from, since));
+}
 
 export const k3sUpgradePathStep = nodeStep({
   name: 'k3s_upgrade_path',
@@ -44,3 +79,20 @@ export const k3sUpgradePathStep = nodeStep({
     });
   },
 });
+
+/**
+ * Whether the cluster has a HelmChartConfig with values for Traefik. False on a server that has the wanted release already, which
+ * is not asked.
+ * @param wanted `v1.34.1+k3s1`; `undefined` if only the control node knows it
+ * @see https://docs.k3s.io/add-ons/helm#customizing-packaged-components-with-helmchartconfig
+ */
+export function hasTraefikValues(wanted: string | undefined): Fact<boolean> {
+  return {
+    key: `k3s:traefik-values:${wanted ?? ''}`,
+    sh: sh`if [ -x ${binaryPath} ] && [ "$(${binaryPath} --version 2> /dev/null | ${versionFilter})" != ${wanted ?? 'unknown'} ]; then
+  [ -z "$(${kubectlGet('helmchartconfig')} traefik -n kube-system ${onlyField(stringAt('.spec.valuesContent'))} 2> /dev/null)" ] || echo yes
+fi; true`,
+    parse: ({ stdout }) => stdout.trim() === 'yes',
+    volatile: true,
+  };
+}

@@ -1,4 +1,5 @@
 import { candidatesFor } from '../../ansible/facts/control-file.ts';
+import type { Action } from '../../engine/action.ts';
 import { ask, askControl, askEach, type ControlFact } from '../../engine/fact.ts';
 import { change, unchanged, unchangedBut } from '../../engine/step.ts';
 import { serverData } from '../facts/server-data.ts';
@@ -8,7 +9,6 @@ import { makeFolder, rootFile } from '../node/root-files.ts';
 import { membershipOf } from '../rules/membership.ts';
 import { type ServerAuthorities, serverAuthorities } from './facts/authorities.ts';
 import { noOwnAuthorities, type OwnAuthorities, ownAuthorities } from './facts/own-authorities.ts';
-import { ownAuthoritiesWritten } from './own-authorities.ts';
 
 /**
  * When the first server of a cluster starts for the first time, k3s uses the authorities in `server/tls` instead of
@@ -82,4 +82,18 @@ function asBrought(own: OwnAuthorities, { openssl }: ServerAuthorities): ServerA
       [...own.authorities].map(([name, { text, bundle }]) => [name, { text, bundle, keys: 1 }]),
     ),
   };
+}
+
+/** Writes authorities to a folder as k3s expects them in `server/tls`. */
+export function ownAuthoritiesWritten(
+  own: Pick<OwnAuthorities, 'authorities'>,
+  folder: string,
+): readonly [Action, ...Action[]] {
+  return [
+    makeFolder(`${folder}/etcd`, true),
+    ...[...own.authorities].flatMap(([name, { text, key }]) => [
+      rootFile(`${folder}/${name}.crt`, text),
+      rootFile(`${folder}/${name}.key`, key),
+    ]),
+  ];
 }

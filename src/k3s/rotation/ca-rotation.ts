@@ -1,17 +1,18 @@
 import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
-import { ask, askControl } from '../../engine/fact.ts';
+import { ask, askControl, askEach } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type CaRotation, caRotation, caRotationFolder } from '../facts/ca-rotation.ts';
 import type { InUse } from '../facts/in-use.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
+import { nodeStep } from '../node/node-step.ts';
 import { ownServerOf } from '../node/own-server.ts';
-import { askService } from '../node/questions.ts';
+import { askService, inDataFolder } from '../node/questions.ts';
 import { rootFile } from '../node/root-files.ts';
 import { ownServerCommand } from '../rules/own-server.ts';
+import { ownAuthoritiesWritten } from './authorities.ts';
 import { noOwnAuthorities, type OwnAuthorities, ownAuthorities } from './facts/own-authorities.ts';
-import { ownAuthoritiesWritten } from './own-authorities.ts';
 import { tokenHashOf } from './rules/authorities.ts';
 
 const args = argumentsOf([], {
@@ -171,3 +172,46 @@ sed "s/^K10[0-9a-f]*::/K10$(cat ${`${staged}/root.sha256`})::/" ${token} > ${`${
 mv ${`${token}.fleet-new`} ${token}
 touch ${`${staged}/loaded`}; sync`;
 }
+
+interface ObservedRotation {
+  readonly rotation: CaRotation;
+}
+
+export const k3sCaRotationEndStep = nodeStep<ObservedRotation>({
+  name: 'k3s_ca_rotation_end',
+  summary:
+    'All nodes have the new authorities. The files that the rotation used are removed, and the next `k3s_ca_rotation` creates new ones.',
+  look: (node) => ({ rotation: ask(caRotation(node.settings.k3sServerLocation)) }),
+  plan(seen, node): Plan<ObservedRotation> {
+    if (seen.rotation === 'none') return unchanged('there is no rotation to finish');
+    return change(
+      'all nodes have the new authorities',
+      [
+        {
+          kind: 'remove',
+          path: caRotationFolder(node.settings.k3sServerLocation),
+          recursive: true,
+          danger: 'none',
+        },
+      ],
+      { changesNothing: true, after: { rotation: 'none' } },
+    );
+  },
+});
+
+/** Servers whose tokens name different authorities would look like two clusters. */
+export const k3sCaRotationOverStep = nodeStep({
+  name: 'k3s_ca_rotation_over',
+  summary: 'No rotation of the authorities was interrupted before all nodes had them.',
+  readsOnly: true,
+  look: (node) => ({ servers: askEach(node.servers, inDataFolder(node, caRotation)) }),
+  plan({ servers }) {
+    const [on] = [...servers].find(([, state]) => state === 'loaded') ?? [];
+    if (on === undefined) return unchanged('no rotation of the authorities was interrupted');
+    return refuse(
+      `a rotation of the cluster’s authorities was interrupted on ${on}, and not all nodes have the new ones`,
+      'Finish it: fleet rotate ca. It continues with the authorities that exist.',
+      'CA_ROTATION_BROKEN_OFF',
+    );
+  },
+});

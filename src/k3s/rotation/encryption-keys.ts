@@ -1,5 +1,6 @@
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { waitUntil } from '../../engine/action.ts';
+import { ask } from '../../engine/fact.ts';
 import { change, unchanged } from '../../engine/step.ts';
 import { lastLogLines } from '../facts/start.ts';
 import { nodeStep } from '../node/node-step.ts';
@@ -12,7 +13,7 @@ import {
   isUnencrypted,
   whyNotKeys,
 } from './encryption-rotatable.ts';
-import { encryptionStatus } from './facts/encryption.ts';
+import { type EncryptionStatus, encryptionStatus } from './facts/encryption.ts';
 
 /** k3s encrypts five Secrets a second, so two hours are enough for 36,000. */
 const reencryptionDeadlineMs = 2 * 60 * 60 * 1000;
@@ -74,4 +75,59 @@ id=$(printf '%s\\n' "$said" | sed -n 's/.*error ID \\([0-9][0-9]*\\).*/\\1/p')
 [ -z "$id" ] || { journalctl -u ${unit} -n 2000 -o cat --no-pager 2> /dev/null || tail -n 2000 ${`/var/log/${unit}.log`}; } |
   sed -n "s/.*error ID $id: \\([^\\"]*\\).*/its log says: \\1/p" | head -n 1 >&2
 exit 1`;
+}
+
+/** @see https://docs.k3s.io/cli/secrets-encrypt */
+export const k3sEncryptionBegunStep = nodeStep<EncryptionSeen>({
+  name: 'k3s_encryption_begun',
+  summary:
+    'The datastore has a configuration for encrypting Secrets, at first without a key. The servers use it after a restart with `secrets-encryption`.',
+  look: encryptionQuestions,
+  plan(seen, node) {
+    const { status } = seen;
+    if ('unavailable' in status ? status.needsRestart : status.stage !== '')
+      return unchanged('the configuration is there');
+    return (
+      whyNotKeys(seen, node) ??
+      change(
+        'Secrets were never encrypted in this cluster',
+        [
+          {
+            kind: 'run',
+            what: 'create a configuration for encrypting Secrets',
+            survives: true,
+            deadlineMs: 60_000,
+            script: ownServerCommand(ownServerOf(node), 'secrets-encrypt', 'enable'),
+          },
+        ],
+        { after: { status: { unavailable: 'the server must be restarted', needsRestart: true } } },
+      )
+    );
+  },
+});
+
+export const k3sEncryptionAgreedStep = nodeStep({
+  name: 'k3s_encryption_agreed',
+  summary: 'Waits until all servers have the same keys for encrypting Secrets.',
+  look: (node) => ({ status: ask(encryptionStatus(ownServerOf(node))) }),
+  plan(seen, node) {
+    if (agreement(seen.status) === true) return unchanged('all servers have the same keys');
+    return change(
+      'the servers have different keys',
+      [
+        waitUntil({
+          what: 'all servers to have the same keys',
+          fact: encryptionStatus(ownServerOf(node)),
+          holds: agreement,
+          deadlineMs: node.settings.nodeReadyTimeoutS * 1000,
+        }),
+      ],
+      { changesNothing: true },
+    );
+  },
+});
+
+function agreement(status: EncryptionStatus): true | string {
+  if ('unavailable' in status) return status.unavailable;
+  return status.hashesMatch || 'their hashes differ';
 }

@@ -1,7 +1,8 @@
 import { type Content, contentOf } from '../../ansible/facts/file.ts';
 import { argumentsOf, secretText, text } from '../../ansible/steps/arguments.ts';
 import { reveal, Secret } from '../../core/secret.ts';
-import { ask, askOn } from '../../engine/fact.ts';
+import { sh } from '../../core/shell.ts';
+import { ask, askOn, type Fact } from '../../engine/fact.ts';
 import { change, defineStep, type HostView, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type InUse, withNewer } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
@@ -14,7 +15,6 @@ import { type WrittenToken, writtenTokens } from '../node/written-token.ts';
 import { renderEnvFile } from '../rules/env-file.ts';
 import { caHashOf, passwordOf } from '../rules/membership.ts';
 import { configPath, unitName } from '../rules/paths.ts';
-import { tokenFile } from './facts/token-file.ts';
 
 const args = argumentsOf(['from'], {
   from: text('The server whose cluster this node joins, with the current token.'),
@@ -146,4 +146,13 @@ function opensTheSame(has: Secret, wanted: Secret): boolean {
   return (
     passwordOf(has) === passwordOf(wanted) && (mine === undefined || theirs === undefined || mine === theirs)
   );
+}
+
+/** The token in the file of the setting `token-file`; `undefined` if there is no such file. */
+function tokenFile(path: string): Fact<Secret | undefined> {
+  return {
+    key: `k3s:token-file:${path}`,
+    sh: sh`cat ${path} 2> /dev/null; true`,
+    parse: ({ stdout }) => (stdout.trim() === '' ? undefined : new Secret(stdout.trim())),
+  };
 }

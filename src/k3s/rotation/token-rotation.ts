@@ -1,11 +1,16 @@
+import { localSecretText } from '../../ansible/facts/local-text.ts';
+import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
+import { Secret } from '../../core/secret.ts';
 import { sh } from '../../core/shell.ts';
-import { ask } from '../../engine/fact.ts';
-import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { ask, askControl } from '../../engine/fact.ts';
+import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
-import type { ServerData } from '../facts/server-data.ts';
+import { type ServerData, serverData } from '../facts/server-data.ts';
+import { k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { ownServerOf } from '../node/own-server.ts';
 import { askServerData, askService } from '../node/questions.ts';
+import { passwordOf } from '../rules/membership.ts';
 import { ownServerCommand } from '../rules/own-server.ts';
 import { oldTokensFolder } from '../snapshots/facts/old-tokens.ts';
 import { rotationMarker, type TokenRotation, tokenRotation } from './facts/token-rotation.ts';
@@ -67,6 +72,51 @@ echo rotated >> ${marker}`,
         touches: ['k3s:server-data:*', 'k3s:old-tokens:*'],
         after: { rotation: 'rotated' },
       },
+    );
+  },
+});
+
+interface ObservedRotation {
+  readonly rotation: TokenRotation;
+}
+
+export const k3sTokenRotationEndStep = nodeStep<ObservedRotation>({
+  name: 'k3s_token_rotation_end',
+  summary: 'All nodes have the new token. The next `k3s_token_rotation` creates another one.',
+  look: (node) => ({ rotation: ask(tokenRotation(node.settings.k3sServerLocation)) }),
+  plan(seen, node): Plan<ObservedRotation> {
+    if (seen.rotation === 'none') return unchanged('there is no rotation to finish');
+    return change(
+      'all nodes have the new token',
+      [{ kind: 'remove', path: rotationMarker(node.settings.k3sServerLocation), danger: 'none' }],
+      { changesNothing: true, after: { rotation: 'none' } },
+    );
+  },
+});
+
+const notedArgs = argumentsOf(['path'], {
+  path: text('The file on the control node, which only its owner can read. Empty: no file is written.'),
+});
+
+export const k3sTokenNotedStep = defineStep({
+  name: 'k3s_token_noted',
+  writesLocally: true,
+  summary: 'A file on the control node contains the token of the cluster, in the short form for inventories.',
+  args: notedArgs,
+  examples: ['- k3s_token_noted: {path: .fleet/lab.token}\n'],
+  look: (args, host) => ({
+    data: ask(serverData(k3sNode(host).settings.k3sServerLocation)),
+    noted: askControl(localSecretText(args.path)),
+  }),
+  plan(seen, args) {
+    if (args.path === '') return unchanged('the inventory contains no token');
+    if (seen.data.token === undefined) return refuse('the server has no token', 'See fleet status.');
+    const wanted = `${passwordOf(seen.data.token)}\n`;
+    if (seen.noted?.reveal() === wanted) return unchanged(`${args.path} holds it`);
+    return change(
+      `${args.path} does not contain it`,
+      [{ kind: 'save', path: args.path, content: new Secret(wanted), mode: '0600' }],
+      { after: { noted: new Secret(wanted) } },
     );
   },
 });

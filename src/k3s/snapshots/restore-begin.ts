@@ -3,8 +3,9 @@ import { argumentsOf, flag, list, text } from '../../ansible/steps/arguments.ts'
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import type { Danger } from '../../engine/approval/danger.ts';
-import { ask, askControl } from '../../engine/fact.ts';
+import { ask, askControl, type ControlFact } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { localFile } from '../../engine/transfer/local-file.ts';
 import type { Installation } from '../facts/installation.ts';
 import {
   markerLines,
@@ -18,11 +19,28 @@ import { k3sNode } from '../node/node.ts';
 import { askInstallation } from '../node/questions.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
 import { fleetFolder } from '../rules/paths.ts';
-import { type LocalSnapshot, localSnapshot, noLocalSnapshot } from './facts/local-snapshot.ts';
 import { type SnapshotFolder, snapshotFolder } from './facts/snapshots.ts';
 import { goneNodesDeleted } from './restore-end.ts';
 import { isSqliteSnapshot } from './rules/sqlite-snapshot.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
+
+/** A snapshot on the control node. */
+interface LocalSnapshot {
+  readonly sizeBytes: number;
+}
+
+/** @throws FleetError FILE_UNREADABLE */
+function localSnapshot(path: string): ControlFact<LocalSnapshot> {
+  return {
+    key: `local-snapshot:${path}`,
+    read: async () => ({ sizeBytes: (await localFile(path)).size }),
+  };
+}
+
+const noLocalSnapshot: ControlFact<LocalSnapshot | undefined> = {
+  key: 'local-snapshot:',
+  read: async () => undefined,
+};
 
 const args = argumentsOf(['snapshot', 'stamp'], {
   snapshot: text('The name of the snapshot in the snapshot folder of the server.'),

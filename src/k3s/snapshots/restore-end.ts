@@ -1,13 +1,15 @@
 import { argumentsOf, list } from '../../ansible/steps/arguments.ts';
 import type { Action } from '../../engine/action.ts';
 import type { Danger } from '../../engine/approval/danger.ts';
-import { ask } from '../../engine/fact.ts';
+import { ask, askEach } from '../../engine/fact.ts';
 import { change, defineStep, refuse, unchanged, viewOf } from '../../engine/step.ts';
 import { k3sNodes } from '../facts/nodes.ts';
 import { restoreMarker, restoreState } from '../facts/restore-state.ts';
 import { isNodeOf } from '../node/cluster-nodes.ts';
 import { k3sNode } from '../node/node.ts';
 import { deleteNode } from '../node/node-removal.ts';
+import { nodeStep } from '../node/node-step.ts';
+import { inDataFolder } from '../node/questions.ts';
 
 const args = argumentsOf([], {
   gone: list(
@@ -62,3 +64,22 @@ export const k3sRestoreEndStep = defineStep({
 export function goneNodesDeleted(gone: readonly string[] = []): readonly Danger[] {
   return gone.map((host) => ({ kind: 'removes', what: `delete the Node of ${host}`, cluster: true }));
 }
+
+/** Servers whose databases were moved would wait for each other. */
+export const k3sRestoreOverStep = nodeStep({
+  name: 'k3s_restore_over',
+  summary: 'No restore was interrupted before the snapshot was restored.',
+  readsOnly: true,
+  look: (node) => ({ servers: askEach(node.servers, inDataFolder(node, restoreState)) }),
+  plan(seen) {
+    for (const [server, state] of seen.servers) {
+      if (state?.pending?.phase !== 'begun') continue;
+      const { snapshot, isOnEmpty } = state.pending;
+      return refuse(
+        `a restore of ${snapshot} was interrupted on ${server}, and ${isOnEmpty === true ? 'no server has a database' : 'the other servers have no database'}`,
+        `Finish it: fleet snapshot restore ${snapshot}. Or undo it: fleet snapshot restore --back.`,
+      );
+    }
+    return unchanged('no restore was interrupted');
+  },
+});

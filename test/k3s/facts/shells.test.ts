@@ -35,8 +35,8 @@ import { isPastStart, mayBeReady } from '../../../src/k3s/node/facts/glances.ts'
 import { withProcess } from '../../../src/k3s/node/facts/with-process.ts';
 import { allowsCgroupV1 } from '../../../src/k3s/preflight/facts/cgroup-v1.ts';
 import { movedMember } from '../../../src/k3s/preflight/facts/member-address.ts';
-import { hasTraefikValues } from '../../../src/k3s/preflight/facts/traefik-values.ts';
-import { k3sLeftovers } from '../../../src/k3s/removal/facts/leftovers.ts';
+import { hasTraefikValues } from '../../../src/k3s/preflight/upgrade-path.ts';
+import { k3sLeftovers } from '../../../src/k3s/removal/leftovers.ts';
 import { serverAuthorities } from '../../../src/k3s/rotation/facts/authorities.ts';
 import { runIn, shells, standStill } from '../../ansible/steps/here.ts';
 

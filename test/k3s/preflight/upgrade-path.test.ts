@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
-import { newTraefikCharts } from '../../../src/k3s/preflight/rules/traefik-charts.ts';
-import { k3sUpgradePathStep } from '../../../src/k3s/preflight/upgrade-path.ts';
+import { k3sUpgradePathStep, newTraefikCharts } from '../../../src/k3s/preflight/upgrade-path.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
 import { decided, nodesOf } from '../rules/inventory-of.ts';
 import { member, noData } from '../rules/seen-of.ts';

@@ -8,11 +8,12 @@ import type { AnyStep } from '../../../src/engine/step.ts';
 import type { InUse } from '../../../src/k3s/facts/in-use.ts';
 import type { Installation } from '../../../src/k3s/facts/installation.ts';
 import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
-import { k3sCaRotationStep } from '../../../src/k3s/rotation/ca-rotation.ts';
-import { k3sCaRotationEndStep } from '../../../src/k3s/rotation/ca-rotation-end.ts';
-import { k3sCaRotationOverStep } from '../../../src/k3s/rotation/ca-rotation-over.ts';
-import { k3sEncryptionBegunStep } from '../../../src/k3s/rotation/encryption-begun.ts';
-import { k3sEncryptionKeysStep } from '../../../src/k3s/rotation/encryption-keys.ts';
+import {
+  k3sCaRotationEndStep,
+  k3sCaRotationOverStep,
+  k3sCaRotationStep,
+} from '../../../src/k3s/rotation/ca-rotation.ts';
+import { k3sEncryptionBegunStep, k3sEncryptionKeysStep } from '../../../src/k3s/rotation/encryption-keys.ts';
 import { k3sEncryptionRotatableStep } from '../../../src/k3s/rotation/encryption-rotatable.ts';
 import { k3sTokenHeldStep } from '../../../src/k3s/rotation/token-held.ts';
 import { k3sTokenMovableStep } from '../../../src/k3s/rotation/token-movable.ts';

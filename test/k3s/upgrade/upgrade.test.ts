@@ -10,11 +10,10 @@ import { k3sUpgradableStep } from '../../../src/k3s/preflight/upgradable.ts';
 import { k3sOtherRoleStep } from '../../../src/k3s/removal/other-role.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
 import { k3sSavedBeforeStep } from '../../../src/k3s/snapshots/saved-before.ts';
-import { k3sDrainStep } from '../../../src/k3s/upgrade/drain.ts';
+import { k3sDrainStep, k3sUncordonStep } from '../../../src/k3s/upgrade/drain.ts';
 import { k3sFailedStep } from '../../../src/k3s/upgrade/failed.ts';
 import { k3sKeepStep } from '../../../src/k3s/upgrade/keep.ts';
 import { k3sRollbackStep } from '../../../src/k3s/upgrade/rollback.ts';
-import { k3sUncordonStep } from '../../../src/k3s/upgrade/uncordon.ts';
 import { actionsIn, decided, type Nodes, nodesOf, scriptsIn, settled } from '../rules/inventory-of.ts';
 import { agentNode as agent, member, serverNode as node, running } from '../rules/seen-of.ts';
 

@@ -1,9 +1,9 @@
 import { stringify } from 'yaml';
 import { Secret, secretsIn, withSecretsAs, withSecretsRevealed } from '../../../../core/secret.ts';
+import type { Host } from '../../../../engine/fleet.ts';
 import type { KnownChart } from '../known-charts.ts';
 import { mergedValues, type Values } from '../merged-values.ts';
 import type { ChartEntry } from '../read-charts.ts';
-import { nodeCount } from './node-count.ts';
 
 /** The ingress controller that k3s brings. Its values become a HelmChartConfig, which k3s merges into its own chart. */
 export const traefik: KnownChart = {
@@ -62,4 +62,14 @@ function yamlOf(values: Values): string | Secret {
     shown: stringify(withSecretsAs(values, String)),
     parts: secrets.flatMap(({ parts }) => parts),
   });
+}
+
+/** How many nodes the cluster of a server has by the inventory. */
+function nodeCount(server: Host): number {
+  const groups = server.vars.get('groups') as Readonly<Record<string, readonly string[]>> | undefined;
+  const named = ['server_group', 'agent_group'].map((name) => server.vars.get(name));
+  // master and node are the groups of older inventories.
+  const names = [...named, 'server', 'agent', 'master', 'node'];
+  const hosts = names.flatMap((name) => (typeof name === 'string' ? (groups?.[name] ?? []) : []));
+  return Math.max(1, new Set(hosts).size);
 }
