@@ -269,7 +269,7 @@ rpm -U --test "$@" && rpm -U "$@"`;
  * package, in words that are not part of the script, because transactional-update prints that too.
  * @see https://kubic.opensuse.org/documentation/man-pages/transactional-update.8.html
  */
-export function snapshotTransaction(folder: string): ShellScript {
+function snapshotTransaction(folder: string): ShellScript {
   const inside = sh`( ${rpmTransaction(folder)}
 ) && echo "it has $(rpm -q --qf '%{NAME}' k3s-selinux)."`;
   return sh`trap 'rm -rf ${folder}' EXIT; trap 'exit 1' HUP INT TERM

@@ -14,7 +14,8 @@ import type { AirgapFile } from '../facts/airgap-folder.ts';
 import { isServed, playbookServices } from '../facts/playbook-services.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
 import { isOfTechnoTim } from '../inventory/techno-tim/values.ts';
-import { type K3sNodeView, k3sNode } from '../node/node.ts';
+import { firstServerOf } from '../node/cluster-nodes.ts';
+import { k3sNode } from '../node/node.ts';
 import { askAirgapFolder } from '../node/questions.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { type ChartFiles, chartFiles } from './chart-files.ts';
@@ -52,7 +53,7 @@ export const k3sHelmChartsStep = defineStep<typeof args, Partial<Seen>>({
   ],
   alters: ['installed'],
   look(args, host) {
-    const server = firstServer(host);
+    const server = firstServerOf(k3sNode(host));
     const { charts } = server.settings;
     const present = charts.filter(({ state }) => state === 'present');
     const local = {
@@ -75,7 +76,7 @@ export const k3sHelmChartsStep = defineStep<typeof args, Partial<Seen>>({
     };
   },
   plan({ installed, files = new Map(), folder = [], served = [] }, args, host): Plan<Partial<Seen>> {
-    const server = firstServer(host);
+    const server = firstServerOf(k3sNode(host));
     const charts = server.settings.charts.filter(({ name }) => !isServed(name, served));
     const present = charts.filter(({ state }) => state === 'present');
     const airgap = server.settings.airgapDir === undefined ? undefined : folder;
@@ -92,13 +93,6 @@ export const k3sHelmChartsStep = defineStep<typeof args, Partial<Seen>>({
     return planned(wanted, charts, installed, host);
   },
 });
-
-/** Charts belong to the cluster, so one host says which. */
-function firstServer(host: HostView): K3sNodeView {
-  const node = k3sNode(host);
-  const [first] = node.servers;
-  return first === undefined ? node : node.peer(first);
-}
 
 function planned(
   wanted: readonly WantedChart[],

@@ -20,7 +20,7 @@ export const writtenFiles: Fact<WrittenFiles> = {
   parse: ({ stdout }) => parseWritten(stdout),
 };
 
-export function parseWritten(text: string): WrittenFiles {
+function parseWritten(text: string): WrittenFiles {
   const files = new Map<string, string[]>();
   for (const [, sum = '', path = ''] of text.matchAll(/^([0-9a-f]{64}) {2}(\/.+)$/gm))
     files.set(path, [...(files.get(path) ?? []), sum]);

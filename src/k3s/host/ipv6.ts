@@ -24,7 +24,7 @@ interface Seen extends LandingSite {
 }
 
 /** Its name comes after those of other files, because one that switches IPv6 off for `all` does that for new interfaces too. */
-export const ipv6SysctlFile = '/etc/sysctl.d/zz-fleet-k3s-ipv6.conf';
+const ipv6SysctlFile = '/etc/sysctl.d/zz-fleet-k3s-ipv6.conf';
 
 const content = `# Written by fleet: the cluster has IPv6 networks, and k3s gives its interfaces addresses in them.
 net.ipv6.conf.default.disable_ipv6=0

@@ -8,7 +8,6 @@ import { manifestsFolder } from '../node/manifests-folder.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { addonOf, changedAddon, disabledComponents, isAddonOfK3s, isChangedAddon } from '../rules/addons.ts';
-import { objectsIn } from '../rules/object-identities.ts';
 import { kubectl } from '../rules/paths.ts';
 import { kubectlOnObjects } from './facts/kubernetes.ts';
 import { airgapManifests, type LocalManifests, localManifests } from './facts/local-manifests.ts';
@@ -19,6 +18,7 @@ import {
   removedAddons,
 } from './facts/removed-addons.ts';
 import { dataKinds, type KeptObject, keptOf, shown } from './kept-data.ts';
+import { parseManifest } from './rules/manifest-objects.ts';
 
 interface Seen {
   readonly local: LocalManifests;
@@ -77,7 +77,9 @@ export const k3sRemovedManifestsStep = nodeStep<Seen>({
     const all = merged(answers);
     const addons = new Set(files.map(addonOf));
     const wanted = new Set(
-      [...seen.local, ...seen.airgap].flatMap(({ content }) => objectsIn(content)).map(identityOf),
+      [...seen.local, ...seen.airgap]
+        .flatMap(({ content }) => parseManifest(content).objects)
+        .map(identityOf),
     );
     // A wanted manifest has the object too, such as a renamed file: k3s gives it to that add-on within seconds.
     const objects = all.objects.filter(

@@ -1,4 +1,5 @@
 import type { AddonPod, AddonPods } from './facts/addon-pods.ts';
+import { brief } from './start-failure.ts';
 
 /** An enabled add-on of k3s that does not run. */
 export interface AddonFault {
@@ -11,9 +12,6 @@ export interface AddonFault {
 const stuckAfterS = 45;
 /** The same for a pod that is only slow. */
 const lateAfterS = 600;
-
-/** In characters: containerd repeats the whole chain of an error. */
-const longestDetail = 100;
 
 /** @param withoutCharts nobody in the cluster installs HelmCharts, as Traefik is one */
 export function addonFaults(seen: AddonPods, withoutCharts: boolean): readonly AddonFault[] {
@@ -48,8 +46,7 @@ function faultOf(
 
 function reasonOf({ name, reason, phase, message }: AddonPod): string {
   const [first = ''] = message.split('\n');
-  const detail =
-    first === '' ? '' : `: ${first.length > longestDetail ? `${first.slice(0, longestDetail)}…` : first}`;
+  const detail = first === '' ? '' : `: ${brief(first)}`;
   return `pod ${name} is ${reason === '' ? phase : reason}${detail}`;
 }
 

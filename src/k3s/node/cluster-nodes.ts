@@ -1,6 +1,6 @@
 import { type HostView, viewOf } from '../../engine/step.ts';
 import type { K3sNode, K3sNodes } from '../facts/nodes.ts';
-import { addressOf, k3sNode, nodeNameOf } from './node.ts';
+import { addressOf, type K3sNodeView, k3sNode, nodeNameOf } from './node.ts';
 
 /** What the API of each server says about the nodes; `undefined` for a server that did not answer. */
 export type NodesByServer = ReadonlyMap<string, K3sNodes | undefined>;
@@ -59,6 +59,16 @@ export function answerWithVotes(
 /** Whether a Node belongs to a host, as far as the inventory tells: by its address, or else by its name. */
 export function isNodeOf(host: HostView, node: K3sNode): boolean {
   return node.addresses.includes(addressOf(host)) || node.name === nodeNameOf(k3sNode(host), host.name);
+}
+
+/** The first server of a node's cluster. The node itself if the servers are managed elsewhere. */
+export function firstServerOf(node: K3sNodeView): K3sNodeView {
+  return node.peer(node.servers[0] ?? node.host);
+}
+
+/** The server whose settings decide for a node what agents do not set themselves, such as the network. */
+export function serverOf(node: K3sNodeView): K3sNodeView {
+  return node.role === 'server' ? node : firstServerOf(node);
 }
 
 /** The answers after one node has changed. */

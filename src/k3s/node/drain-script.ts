@@ -1,6 +1,7 @@
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
-import { cordonAnnotation, drainAnnotation } from '../facts/nodes.ts';
+import type { Action } from '../../engine/action.ts';
+import { cordonAnnotation, drainAnnotation, type K3sNode } from '../facts/nodes.ts';
 import { kubectl } from '../rules/paths.ts';
 import type { K3sNodeView } from './node.ts';
 
@@ -85,4 +86,21 @@ esac
 ${cordons ? sh`if ${uncordonScript(name, true)} > /dev/null 2>&1; then echo "$node takes pods again; nothing else was changed" >&2; else echo "$node stays cordoned: no API took that back; run again" >&2; fi` : sh`echo "$node stays cordoned, as it was before" >&2`}
 echo "$fix" >&2
 exit 1`;
+}
+
+/** Drains a node through a server, and cordons it unless it is cordoned already. */
+export function drainAction(
+  view: Pick<K3sNodeView, 'settings'>,
+  node: K3sNode,
+  purpose: string,
+  server: string | undefined,
+): Action {
+  return {
+    kind: 'run',
+    what: `drain ${node.name}`,
+    danger: 'interrupts',
+    host: server,
+    deadlineMs: (view.settings.drainTimeoutS + 60) * 1000,
+    script: drainScript(view, node.name, purpose, !node.unschedulable),
+  };
 }

@@ -1,12 +1,15 @@
-import type { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secret.ts';
 import type { HostView } from '../../engine/step.ts';
+import { type Change, change } from '../../engine/step.ts';
+import { type InUse, withNewer } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
-import { isKeptByInstallScript, splitAssignment } from '../rules/env-file.ts';
+import { isKeptByInstallScript, renderEnvFile, splitAssignment } from '../rules/env-file.ts';
 import { passwordOf } from '../rules/membership.ts';
 import { agentJoinUrl } from './join-url.ts';
 import type { K3sNodeView } from './node.ts';
+import { rootFile } from './root-files.ts';
 
 interface Seen {
   readonly there: Installation;
@@ -151,4 +154,27 @@ function keepForm(has: Secret | undefined, wanted: Secret | undefined): string |
 export function joinedBy({ env, args = [] }: Installation): string | undefined {
   const variables = new Map([...env].map(([name, value]) => [name, value.reveal()]));
   return effectiveSetting('server', { args: args.slice(1), env: variables, configs: [] });
+}
+
+interface InstalledService {
+  readonly there: Installation;
+  readonly inUse: InUse;
+}
+
+/** Sets one variable in the environment file of k3s, which reads it at its next start. */
+export function setVariable(
+  { there, inUse }: InstalledService,
+  name: string,
+  value: Secret,
+  because: string,
+): Change<InstalledService> {
+  const env = new Map([...there.env, [name, value]]);
+  const content = renderEnvFile(new Map([...env].map(([key, secret]) => [key, secret.reveal()])));
+  return change(because, [rootFile(there.envPath, new Secret(content))], {
+    touches: ['file:*', 'content:*'],
+    after: {
+      there: { ...there, env, envMode: '0600' },
+      inUse: withNewer(inUse, there.envPath),
+    },
+  });
 }

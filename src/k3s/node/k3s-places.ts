@@ -1,6 +1,7 @@
 import type { K3sPlaces, KeptPath } from '../facts/traces.ts';
 import { settingValues } from '../rules/effective-setting.ts';
 import { configPath, registriesPath } from '../rules/paths.ts';
+import { serverOf } from './cluster-nodes.ts';
 import type { K3sNodeView } from './node.ts';
 import type { Spared } from './uninstall.ts';
 import { k3sSetting, writtenSettings } from './written-settings.ts';
@@ -8,7 +9,7 @@ import { k3sSetting, writtenSettings } from './written-settings.ts';
 /** Where the settings of a node make k3s keep files. */
 export function placesOf(node: K3sNodeView): K3sPlaces {
   const { settings, configText } = node;
-  const server = node.role === 'server' || node.servers[0] === undefined ? node : node.peer(node.servers[0]);
+  const server = serverOf(node);
   const named: readonly (readonly [KeptPath['kind'], string | undefined])[] = [
     // The servers decide this path for all nodes.
     [

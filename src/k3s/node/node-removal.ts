@@ -4,7 +4,7 @@ import { onlyField, stringAt } from '../facts/kubectl-get.ts';
 import { type K3sNodes, k3sNodes, type SeenObject } from '../facts/nodes.ts';
 import { kubectl } from '../rules/paths.ts';
 import type { ServerAnswer } from './cluster-nodes.ts';
-import { drainScript } from './drain-script.ts';
+import { drainAction } from './drain-script.ts';
 import type { K3sNodeView } from './node.ts';
 
 const removalDeadlineMs = 180_000;
@@ -21,16 +21,7 @@ export function drainBefore(
   const leaving = nodes.find((node) => node.name === name);
   const canTake = nodes.some((node) => node.name !== name && node.ready && !node.unschedulable);
   if (leaving?.ready !== true || !canTake || view.settings.drain === 'never') return [];
-  return [
-    {
-      kind: 'run',
-      what: `drain ${name}`,
-      danger: 'interrupts',
-      host: server,
-      deadlineMs: (view.settings.drainTimeoutS + 60) * 1000,
-      script: drainScript(view, name, 'removal', !leaving.unschedulable),
-    },
-  ];
+  return [drainAction(view, leaving, 'removal', server)];
 }
 
 /**

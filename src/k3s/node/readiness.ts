@@ -1,7 +1,7 @@
 import { type HostName, hostName as hostNameOf } from '../../ansible/facts/host-name.ts';
 import { type Wait, waitUntil } from '../../engine/action.ts';
 import { askEach, type Questions } from '../../engine/fact.ts';
-import { type HostView, viewOf } from '../../engine/step.ts';
+import type { HostView } from '../../engine/step.ts';
 import {
   agentNode,
   type K3sNode,
@@ -11,7 +11,13 @@ import {
   unreportedNode,
 } from '../facts/nodes.ts';
 import { lastLogLines, type StartState, startState } from '../facts/start.ts';
-import { answeringServer, answerWithVotes, type NodesByServer, withOwnVote } from './cluster-nodes.ts';
+import {
+  answeringServer,
+  answerWithVotes,
+  type NodesByServer,
+  serverOf,
+  withOwnVote,
+} from './cluster-nodes.ts';
 import { mayBeReady } from './facts/glances.ts';
 import { type OwnProcess, whyNotReady } from './facts/ready.ts';
 import { withProcess } from './facts/with-process.ts';
@@ -48,9 +54,7 @@ export function nodesNow(seen: ServersNow, host: HostView): readonly K3sNode[] |
 
 /** The Kubernetes name of another server. */
 export function nodeNameOn({ names }: ServersNow, host: HostView, server: string): string {
-  const other = host.fleet.hosts.get(server);
-  const view = k3sNode(other === undefined ? host : viewOf(other, host.fleet));
-  return nodeNameOf(view, names.get(server)?.inUse ?? server);
+  return nodeNameOf(k3sNode(host).peer(server), names.get(server)?.inUse ?? server);
 }
 
 /**
@@ -88,9 +92,7 @@ export function holdsEtcd(node: K3sNodeView): boolean {
  * flannel.
  */
 export function bringsItsOwnNetwork(node: K3sNodeView): boolean {
-  const [first] = node.servers;
-  const server = node.role === 'server' || first === undefined ? node : node.peer(first);
-  return k3sSetting(server, 'flannel-backend') === 'none';
+  return k3sSetting(serverOf(node), 'flannel-backend') === 'none';
 }
 
 /** The server whose API is asked: for a server itself, for an agent the first one that answers. */

@@ -96,7 +96,8 @@ function stopped(
   return change(
     `${unit} is ${service.state}`,
     [
-      stopRequest(unit),
+      // Without its database or the other servers k3s can take 90 s to end, and then systemd kills it.
+      stopAction(unit, '--no-block'),
       waitUntil({
         what: `${unit} to stop`,
         fact: startState(k3sNode(host).role),
@@ -168,8 +169,8 @@ function isOnlyApi({ role, servers, externalDatastore }: K3sNodeView): boolean {
   );
 }
 
-/** Does not wait: without its database or the other servers k3s can take 90 s to end, and then systemd kills it. */
-function stopRequest(unit: string): Action {
+/** Without `--no-block` it waits until the service has stopped, which systemd limits in time. */
+export function stopAction(unit: string, ...flags: readonly '--no-block'[]): Action {
   const { found, name } = runningUnit(unit);
   return {
     kind: 'run',
@@ -177,19 +178,6 @@ function stopRequest(unit: string): Action {
     danger: 'interrupts',
     deadlineMs: stopDeadlineMs,
     script: sh`${found}
-if [ -d /run/systemd/system ]; then systemctl stop --no-block ${name}; else rc-service ${unit} stop; fi`,
-  };
-}
-
-/** Waits until the service has stopped, which systemd limits in time. */
-export function stopAction(unit: string): Action {
-  const { found, name } = runningUnit(unit);
-  return {
-    kind: 'run',
-    what: `stop ${unit}`,
-    danger: 'interrupts',
-    deadlineMs: stopDeadlineMs,
-    script: sh`${found}
-if [ -d /run/systemd/system ]; then systemctl stop ${name}; else rc-service ${unit} stop; fi`,
+if [ -d /run/systemd/system ]; then systemctl stop ${[...flags, name]}; else rc-service ${unit} stop; fi`,
   };
 }

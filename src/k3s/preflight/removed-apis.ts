@@ -3,9 +3,9 @@ import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import { askControl, askEach } from '../../engine/fact.ts';
 import { defineStep, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
 import { type LocalManifests, localManifests } from '../manifests/facts/local-manifests.ts';
+import { parseManifest } from '../manifests/rules/manifest-objects.ts';
 import { k3sNode } from '../node/node.ts';
 import { askRelease } from '../node/questions.ts';
-import { objectsIn } from '../rules/object-identities.ts';
 import { type K3sVersion, parseVersion } from '../rules/version.ts';
 import { type DeprecatedRequest, deprecatedRequests } from './facts/deprecated-apis.ts';
 import { removedFor, replacementOf } from './rules/removed-apis.ts';
@@ -46,7 +46,7 @@ export const k3sRemovedApisStep = defineStep<typeof args, Seen>({
   plan({ wanted, local, requests }, { allow }): Plan<Seen> {
     const minor = `v${wanted.major}.${wanted.minor}`;
     const broken = local.flatMap(({ path, content }) =>
-      objectsIn(content).flatMap(({ apiVersion, kind, name }) => {
+      parseManifest(content).objects.flatMap(({ apiVersion, kind, name }) => {
         const api = removedFor(apiVersion, kind, wanted);
         if (api === undefined) return [];
         return [

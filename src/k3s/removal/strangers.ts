@@ -10,7 +10,6 @@ import {
   refuse,
   unchanged,
   unchangedBut,
-  viewOf,
 } from '../../engine/step.ts';
 import { k3sNodes } from '../facts/nodes.ts';
 import {
@@ -73,7 +72,7 @@ export const k3sStrangersStep = defineStep<typeof args, Seen>({
     }
     const known = new Set(
       view.cluster.nodes.map((one) =>
-        nodeNameOf(k3sNode(asView(host, one.name)), seen.hostNames.get(one.name)?.inUse ?? one.name),
+        nodeNameOf(view.peer(one.name), seen.hostNames.get(one.name)?.inUse ?? one.name),
       ),
     );
     const strangers = answering.nodes.map(({ name }) => name).filter((name) => !known.has(name));
@@ -126,9 +125,4 @@ function hostsLeftOut(host: HostView): readonly string[] {
   const inPlay = host.vars.get('ansible_play_hosts_all');
   const names = k3sNode(host).cluster.nodes.map(({ name }) => name);
   return Array.isArray(inPlay) ? names.filter((name) => !inPlay.includes(name)) : [];
-}
-
-function asView(host: HostView, name: string): HostView {
-  const other = host.fleet.hosts.get(name);
-  return other === undefined ? host : viewOf(other, host.fleet);
 }

@@ -1,6 +1,6 @@
 import { candidatesFor } from '../../ansible/facts/control-file.ts';
 import type { Action } from '../../engine/action.ts';
-import { ask, askControl, askEach, type ControlFact } from '../../engine/fact.ts';
+import { ask, askControl, askEach } from '../../engine/fact.ts';
 import { change, unchanged, unchangedBut } from '../../engine/step.ts';
 import { serverData } from '../facts/server-data.ts';
 import { serversSeen } from '../node/membership.ts';
@@ -25,7 +25,7 @@ export const k3sAuthoritiesStep = nodeStep({
     const concerns = caDir !== undefined && role === 'server';
     return {
       servers: askEach(concerns ? servers : [], serverData(k3sServerLocation)),
-      there: concerns ? ask(serverAuthorities(k3sServerLocation)) : askControl(notAsked),
+      there: concerns ? ask(serverAuthorities(k3sServerLocation)) : askControl(noOwnAuthorities),
       own: concerns
         ? askControl(ownAuthorities(candidatesFor(caDir, host.searchPath, 'files')))
         : askControl(noOwnAuthorities),
@@ -72,8 +72,6 @@ export const k3sAuthoritiesStep = nodeStep({
     );
   },
 });
-
-const notAsked: ControlFact<undefined> = { key: 'authorities:', read: async () => undefined };
 
 function asBrought(own: OwnAuthorities, { openssl }: ServerAuthorities): ServerAuthorities {
   return {

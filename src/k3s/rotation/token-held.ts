@@ -7,12 +7,12 @@ import { change, defineStep, type HostView, type Plan, refuse, unchanged } from 
 import { type InUse, withNewer } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
 import { type ServerData, serverData } from '../facts/server-data.ts';
+import { setVariable } from '../node/install-environment.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import { askInstallation, askService, inDataFolder } from '../node/questions.ts';
 import { rootFile } from '../node/root-files.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { type WrittenToken, writtenTokens } from '../node/written-token.ts';
-import { renderEnvFile } from '../rules/env-file.ts';
 import { caHashOf, passwordOf } from '../rules/membership.ts';
 import { configPath, unitName } from '../rules/paths.ts';
 
@@ -102,23 +102,8 @@ function planWrite(
       after: { file: wanted, inUse: withNewer(seen.inUse, place.path) },
     });
   }
-  const env = new Map([...there.env].map(([name, value]) => [name, value.reveal()]));
-  env.set('K3S_TOKEN', wanted.reveal());
-  return change(
-    `${unitName(node.role)} on ${host.name} would start with ${there.env.has('K3S_TOKEN') ? 'another' : 'no'} token`,
-    [rootFile(there.envPath, new Secret(renderEnvFile(env)))],
-    {
-      touches: ['file:*', 'content:*'],
-      after: {
-        there: {
-          ...there,
-          env: new Map([...env].map(([name, value]) => [name, new Secret(value)])),
-          envMode: '0600',
-        },
-        inUse: withNewer(seen.inUse, there.envPath),
-      },
-    },
-  );
+  const because = `${unitName(node.role)} on ${host.name} would start with ${there.env.has('K3S_TOKEN') ? 'another' : 'no'} token`;
+  return setVariable(seen, 'K3S_TOKEN', wanted, because);
 }
 
 /** k3s prefers the file of `token-file` to every other token. */

@@ -36,16 +36,11 @@ export function flagValue(args: readonly string[], name: string): string | undef
 }
 
 /** All values of a flag that can be repeated. */
-export function flagValues(args: readonly string[], name: string): readonly string[] {
+function flagValues(args: readonly string[], name: string): readonly string[] {
   return args.flatMap((arg, index) => {
     if (arg === name) return args.slice(index + 1, index + 2);
     return arg.startsWith(`${name}=`) ? [arg.slice(name.length + 1)] : [];
   });
-}
-
-/** Whether a switch is on: `--name`, `--name=true`. */
-export function hasFlag(args: readonly string[], name: string): boolean {
-  return args.some((arg) => arg === name || arg === `${name}=true`);
 }
 
 /** Replaces the values of secret flags with `[secret]`. */

@@ -1,14 +1,12 @@
 import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { Secret } from '../../core/secret.ts';
-import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
-import { type InUse, withNewer } from '../facts/in-use.ts';
+import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import type { InUse } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
-import { joinedBy } from '../node/install-environment.ts';
+import { joinedBy, setVariable } from '../node/install-environment.ts';
 import { agentJoinUrl } from '../node/join-url.ts';
 import { k3sNode } from '../node/node.ts';
 import { askInstallation, askService } from '../node/questions.ts';
-import { rootFile } from '../node/root-files.ts';
-import { renderEnvFile } from '../rules/env-file.ts';
 
 const args = argumentsOf(['target'], { target: text('The server on which the snapshot was restored.') });
 
@@ -38,12 +36,9 @@ export const k3sRestoreAddressStep = defineStep<typeof args, Observed>({
         'Run fleet up, which rewrites the unit. Then run the same restore again to finish it.',
       );
     }
-    const env = new Map([...there.env, ['K3S_URL', new Secret(wanted)]]);
-    const content = renderEnvFile(new Map([...env].map(([name, value]) => [name, value.reveal()])));
-    return change(`the cluster is now at ${wanted}`, [rootFile(there.envPath, new Secret(content))], {
+    return {
+      ...setVariable({ there, inUse }, 'K3S_URL', new Secret(wanted), `the cluster is now at ${wanted}`),
       diff: [{ subject: 'address at which k3s-agent finds the cluster', before: current, after: wanted }],
-      touches: ['file:*', 'content:*'],
-      after: { there: { ...there, env, envMode: '0600' }, inUse: withNewer(inUse, there.envPath) },
-    });
+    };
   },
 });

@@ -1,8 +1,8 @@
 import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
-import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
-import { type InUse, isStopped } from '../facts/in-use.ts';
+import { change, defineStep, type Plan, unchanged } from '../../engine/step.ts';
+import type { InUse } from '../facts/in-use.ts';
 import {
   asideFolder,
   nextDatabase,
@@ -14,7 +14,7 @@ import type { ServerData } from '../facts/server-data.ts';
 import { k3sNode } from '../node/node.ts';
 import { askServerData, askService } from '../node/questions.ts';
 import { endMove, serverDataFunctions, setAsideFromServer } from '../node/set-aside.ts';
-import { unitName } from '../rules/paths.ts';
+import { refuseUnlessStopped } from './restore-stopped.ts';
 
 const args = argumentsOf(['stamp'], {
   stamp: text('The suffix of the folder that receives the database: `server/db-before-restore-STAMP`.'),
@@ -47,16 +47,11 @@ export const k3sRestoreAsideStep = defineStep<typeof args, Seen>({
     };
   },
   plan(seen, args, host): Plan<Seen> {
-    const { role, settings } = k3sNode(host);
-    const folder = settings.k3sServerLocation;
+    const folder = k3sNode(host).settings.k3sServerLocation;
     if (seen.state.movedAside.includes(args.stamp)) return unchanged('its database was moved aside');
     if (seen.data.datastore === 'none') return unchanged('it has no database');
-    if (seen.service.state !== 'absent' && !isStopped(seen.service)) {
-      return refuse(
-        `${unitName(role)} is ${seen.service.state}`,
-        'Put the step k3s_restore_stopped before this one.',
-      );
-    }
+    const running = seen.service.state === 'absent' ? undefined : refuseUnlessStopped(seen.service);
+    if (running !== undefined) return running;
     const aside = asideFolder(folder, args.stamp);
     const next = nextDatabase(folder);
     return change(

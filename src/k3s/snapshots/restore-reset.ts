@@ -3,7 +3,7 @@ import { argumentsOf, flag, text } from '../../ansible/steps/arguments.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, type HostView, type Plan, refuse, unchanged } from '../../engine/step.ts';
-import { type InUse, isStopped } from '../facts/in-use.ts';
+import type { InUse } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
 import {
   markerLines,
@@ -15,9 +15,10 @@ import {
 import type { ServerData } from '../facts/server-data.ts';
 import { k3sNode } from '../node/node.ts';
 import { askInstallation, askServersData, askService } from '../node/questions.ts';
-import { binaryPath, unitName } from '../rules/paths.ts';
+import { binaryPath } from '../rules/paths.ts';
 import { oldTokensFolder } from './facts/old-tokens.ts';
 import { laterChangesLost } from './restore-begin.ts';
+import { refuseUnlessStopped } from './restore-stopped.ts';
 import { snapshotFolderOf, usesObjectStore } from './snapshot-folder.ts';
 
 /** How k3s finds a snapshot, and what surrounds its start for that. */
@@ -80,19 +81,14 @@ export const k3sRestoreResetStep = defineStep<typeof args, Seen>({
     };
   },
   plan(seen, args, host): Plan<Seen> {
-    const { role } = k3sNode(host);
     const { pending } = seen.state;
     if (pending?.stamp === args.stamp && pending.phase === 'reset')
       return unchanged('its database is restored');
     if (pending?.stamp !== args.stamp) {
       return refuse('this restore has not begun here', 'Put the step k3s_restore_begin before this one.');
     }
-    if (!isStopped(seen.service)) {
-      return refuse(
-        `${unitName(role)} is ${seen.service.state}`,
-        'Put the step k3s_restore_stopped before this one.',
-      );
-    }
+    const running = refuseUnlessStopped(seen.service);
+    if (running !== undefined) return running;
     const others = [...seen.servers].filter(
       ([name, data]) => name !== host.name && data?.datastore === 'etcd',
     );

@@ -5,7 +5,7 @@ import { reveal } from '../../core/secret.ts';
 import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
-import { type InUse, isStopped } from '../facts/in-use.ts';
+import type { InUse } from '../facts/in-use.ts';
 import {
   asideFolder,
   markerLines,
@@ -19,8 +19,8 @@ import { k3sNode } from '../node/node.ts';
 import { askServerData, askService } from '../node/questions.ts';
 import { serverDataFunctions, setAsideFromServer } from '../node/set-aside.ts';
 import { passwordOf } from '../rules/membership.ts';
-import { unitName } from '../rules/paths.ts';
 import { laterChangesLost } from './restore-begin.ts';
+import { refuseUnlessStopped } from './restore-stopped.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
 
 const snapshot = text('The name of the snapshot in the snapshot folder.');
@@ -126,19 +126,14 @@ export const k3sRestoreSqliteStep = defineStep<typeof restoreArgs, Seen>({
     };
   },
   plan(seen, args, host): Plan<Seen> {
-    const { role, settings } = k3sNode(host);
-    const folder = settings.k3sServerLocation;
+    const folder = k3sNode(host).settings.k3sServerLocation;
     const { pending } = seen.state;
     if (pending?.stamp === args.stamp && pending.phase === 'reset')
       return unchanged('its database is restored');
     if (pending?.stamp !== args.stamp)
       return refuse('this restore has not begun here', 'Put the step k3s_restore_begin before this one.');
-    if (!isStopped(seen.service)) {
-      return refuse(
-        `${unitName(role)} is ${seen.service.state}`,
-        'Put the step k3s_restore_stopped before this one.',
-      );
-    }
+    const running = refuseUnlessStopped(seen.service);
+    if (running !== undefined) return running;
     const aside = asideFolder(folder, args.stamp);
     const marker = restoreMarker(folder);
     return change(

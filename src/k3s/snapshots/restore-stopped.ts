@@ -2,7 +2,7 @@ import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, askOn } from '../../engine/fact.ts';
-import { change, defineStep, type Plan, unchanged } from '../../engine/step.ts';
+import { change, defineStep, type Plan, type Refuse, refuse, unchanged } from '../../engine/step.ts';
 import { type InUse, isStopped } from '../facts/in-use.ts';
 import { type RestoreState, restoreState } from '../facts/restore-state.ts';
 import { k3sNode } from '../node/node.ts';
@@ -68,4 +68,13 @@ function disableAction(unit: string): Action {
     danger: 'none',
     script: sh`if [ -d /run/systemd/system ]; then systemctl disable --quiet ${unit}; else rc-update del ${unit} default > /dev/null; fi`,
   };
+}
+
+/** Refuses to move or replace the database of a server that runs. */
+export function refuseUnlessStopped(service: InUse): Refuse | undefined {
+  if (isStopped(service)) return undefined;
+  return refuse(
+    `${unitName('server')} is ${service.state}`,
+    'Put the step k3s_restore_stopped before this one.',
+  );
 }

@@ -1,5 +1,4 @@
 import { type HostName, hostName } from '../../ansible/facts/host-name.ts';
-import type { Action } from '../../engine/action.ts';
 import { ask, askEach } from '../../engine/fact.ts';
 import { change, type HostView, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
 import { k3sNodes, nodeNamed } from '../facts/nodes.ts';
@@ -9,10 +8,9 @@ import { type K3sNodeView, nodeNameOf } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askRelease } from '../node/questions.ts';
 import { compareVersions, type K3sVersion, parseVersion } from '../rules/version.ts';
-import { saveEtcd } from './etcd-copy.ts';
 import { type SnapshotFolder, snapshotFolder } from './facts/snapshots.ts';
+import { saveAction } from './snapshot.ts';
 import { k3sSetting, snapshotFolderOf } from './snapshot-folder.ts';
-import { saveSqlite } from './sqlite-copy.ts';
 
 interface Seen {
   readonly hostName: HostName;
@@ -80,14 +78,7 @@ function saveOnce(seen: Seen, node: K3sNodeView, host: HostView, name: string, l
   const has = [...seen.snapshots].find(([, told]) => told?.files.some((file) => isCalled(file.name, label)));
   if (has !== undefined) return unchanged(`a snapshot ${label}-… is on ${has[0]}`);
   const isSqlite = seen.servers.get(host.name)?.datastore === 'sqlite';
-  const save: Action = {
-    kind: 'run',
-    what: `save ${isSqlite ? 'SQLite' : 'etcd'} as ${label}-…`,
-    danger: 'none',
-    survives: true,
-    deadlineMs: 600_000,
-    script: isSqlite ? saveSqlite(node, `${label}-${name}`) : saveEtcd(node, label),
-  };
+  const save = saveAction(node, isSqlite, name, label, `as ${label}-…`);
   const before = seen.snapshots.get(host.name);
   const because =
     label === beforeEtcd

@@ -1,10 +1,11 @@
 import { hostName } from '../../ansible/facts/host-name.ts';
 import { argumentsOf, flag, text } from '../../ansible/steps/arguments.ts';
+import type { Action } from '../../engine/action.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { apiReady } from '../facts/nodes.ts';
 import { type ServerData, serverData } from '../facts/server-data.ts';
-import { k3sNode, nodeNameOf } from '../node/node.ts';
+import { type K3sNodeView, k3sNode, nodeNameOf } from '../node/node.ts';
 import { saveEtcd } from './etcd-copy.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
 import { saveSqlite } from './sqlite-copy.ts';
@@ -58,21 +59,32 @@ export const k3sSnapshotStep = defineStep({
         ? unchanged(`no snapshot can be taken: ${hindrance.because}`)
         : refuse(hindrance.because, hindrance.fix);
     }
+    const place = `to ${snapshotFolderOf(node)}${args.name === undefined ? '' : ` as ${args.name}-…`}`;
     return change(
       'a snapshot was requested',
-      [
-        {
-          kind: 'run',
-          what: `save ${isSqlite ? 'SQLite' : 'etcd'} to ${snapshotFolderOf(node)}${args.name === undefined ? '' : ` as ${args.name}-…`}`,
-          danger: 'none',
-          survives: true,
-          deadlineMs: 600_000,
-          script: isSqlite
-            ? saveSqlite(node, `${args.name ?? 'on-demand'}-${nodeNameOf(node, seen.hostName.inUse)}`)
-            : saveEtcd(node, args.name),
-        },
-      ],
+      [saveAction(node, isSqlite, nodeNameOf(node, seen.hostName.inUse), args.name, place)],
       { imperative: true, touches: ['k3s:snapshots:*'] },
     );
   },
 });
+
+/**
+ * @param prefix of the snapshot's name, which continues with the node and the time
+ * @param place where a plan says that it is saved
+ */
+export function saveAction(
+  node: K3sNodeView,
+  isSqlite: boolean,
+  nodeName: string,
+  prefix: string | undefined,
+  place: string,
+): Action {
+  return {
+    kind: 'run',
+    what: `save ${isSqlite ? 'SQLite' : 'etcd'} ${place}`,
+    danger: 'none',
+    survives: true,
+    deadlineMs: 600_000,
+    script: isSqlite ? saveSqlite(node, `${prefix ?? 'on-demand'}-${nodeName}`) : saveEtcd(node, prefix),
+  };
+}

@@ -6,7 +6,7 @@ import { type BarePod, barePods } from '../facts/bare-pods.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { K3sNode } from '../facts/nodes.ts';
 import { withNode } from '../node/cluster-nodes.ts';
-import { drainScript, uncordonScript } from '../node/drain-script.ts';
+import { drainAction, uncordonScript } from '../node/drain-script.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { type NodesSeen, ownNode } from '../node/own-node.ts';
@@ -62,30 +62,20 @@ export const k3sDrainStep = defineStep<typeof args, Seen>({
     const kept = whyPodsStay(node, own, nodes, wanted);
     if (kept !== undefined) return unchanged(kept);
     if (node.servers.length === 0) return unchangedBut('only a server can drain it', notDrained(name));
-    const cordons = !own.unschedulable;
     const purpose = wanted?.text ?? forReboot;
     const lost = (seen.barePods.get(server) ?? []).filter((pod) => pod.node === name);
     return change(
       wanted === undefined
         ? 'its pods move before it reboots'
         : `${own.version} runs, ${wanted.text} is wanted`,
-      [
-        {
-          kind: 'run',
-          what: `drain ${name}`,
-          danger: 'interrupts',
-          host: server === host.name ? undefined : server,
-          deadlineMs: (node.settings.drainTimeoutS + 60) * 1000,
-          script: drainScript(node, name, purpose, cordons),
-        },
-      ],
+      [drainAction(node, own, purpose, server === host.name ? undefined : server)],
       {
         ...(lost.length === 0 ? {} : { warning: losesPods(name, lost), dangers: [podsLost(name, lost)] }),
         after: {
           nodes: withNode(seen.nodes, {
             ...own,
             unschedulable: true,
-            cordonedByFleet: cordons || own.cordonedByFleet,
+            cordonedByFleet: !own.unschedulable || own.cordonedByFleet,
             drainedFor: purpose,
           }),
         },

@@ -3,7 +3,6 @@ import {
   argsWithoutSecrets,
   execStartArgs,
   flagValue,
-  hasFlag,
   withHostName,
 } from '../../../src/k3s/rules/command-line.ts';
 import { fc } from '../../core/fast-check.ts';
@@ -79,15 +78,6 @@ describe('flags', () => {
     [[], undefined],
   ])('%j has the value %s', (args, value) => {
     expect(flagValue(args, '--node-name')).toBe(value);
-  });
-
-  it.each<[string[], boolean]>([
-    [['--selinux'], true],
-    [['--selinux=true'], true],
-    [['--selinux=false'], false],
-    [['--selinux-x'], false],
-  ])('%j is on: %s', (args, on) => {
-    expect(hasFlag(args, '--selinux')).toBe(on);
   });
 });
 

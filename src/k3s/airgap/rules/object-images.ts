@@ -1,6 +1,7 @@
-import { parseAllDocuments, parseDocument, stringify } from 'yaml';
+import { parseDocument, stringify } from 'yaml';
 import { isDict } from '../../../core/dict.ts';
 import { isSecretName } from '../../../core/secret-places.ts';
+import { parseManifest } from '../../manifests/rules/manifest-objects.ts';
 import { imageText, parseImageName } from '../../rules/image-name.ts';
 
 /** An image that a Kubernetes object names. */
@@ -16,23 +17,12 @@ export type KubernetesObject = Readonly<Record<string, unknown>>;
 /** Kinds that start no pods, and can be long. */
 const withoutImages = ['CustomResourceDefinition', 'Secret'];
 
-/**
- * The objects of a manifest that can name images. Reading YAML takes a second for each megabyte, so documents without any word for an
- * image are left out unread. Documents that are not valid are left to the API server.
- */
+/** The objects of a manifest that can name images. Invalid documents are left to the API server. */
 export function objectsIn(manifest: string): readonly KubernetesObject[] {
-  return manifest
-    .split(/^---(?=\s|$).*$/m)
-    .filter((text) => /image|HelmChart|[\w-]\.[a-z]+(:\d+)?\/[^\s]+[:@]/i.test(text))
-    .filter((text) => !withoutImages.includes(/^kind:\s*["']?(\w+)/m.exec(text)?.[1] ?? ''))
-    .flatMap((text) => parseAllDocuments(text, { logLevel: 'error' }))
-    .flatMap((document) => (document.errors.length > 0 ? [] : itemsOf(document.toJS())));
-}
-
-/** The members of a list, or the object itself. */
-function itemsOf(value: unknown): readonly KubernetesObject[] {
-  if (!isDict(value)) return [];
-  return Array.isArray(value.items) ? value.items.flatMap(itemsOf) : [value];
+  const mayNameImage = (document: string): boolean =>
+    /image|HelmChart|[\w-]\.[a-z]+(:\d+)?\/[^\s]+[:@]/i.test(document) &&
+    !withoutImages.includes(/^kind:\s*["']?(\w+)/m.exec(document)?.[1] ?? '');
+  return parseManifest(manifest, mayNameImage).objects.map(({ fields }) => fields);
 }
 
 /**

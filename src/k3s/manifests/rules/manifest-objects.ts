@@ -8,6 +8,7 @@ export interface ManifestObject {
   readonly namespace: string;
   readonly name: string;
   readonly spec: Fields;
+  readonly fields: Fields;
 }
 
 /** Why k3s cannot parse or apply a manifest, whatever the cluster has. Never quotes values, which may be secret. */
@@ -18,14 +19,21 @@ export interface ManifestProblem {
 }
 
 export interface ParsedManifest {
+  /** Also those that lack an apiVersion or a name. Lists are replaced by their items. */
   readonly objects: readonly ManifestObject[];
   readonly problems: readonly ManifestProblem[];
 }
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Parses a manifest as k3s' deploy controller does: it splits the text at `---` lines, and needs an object or a list in each part. */
-export function parseManifest(text: string): ParsedManifest {
+/**
+ * Parses a manifest as k3s' deploy controller does: it splits the text at `---` lines, and needs an object or a list in each part.
+ * @param isRelevant selects documents by their text, because parsing YAML takes a second for each megabyte
+ */
+export function parseManifest(
+  text: string,
+  isRelevant = (_document: string): boolean => true,
+): ParsedManifest {
   const objects: ManifestObject[] = [];
   const problems: ManifestProblem[] = [];
   let start = 0;
@@ -33,7 +41,7 @@ export function parseManifest(text: string): ParsedManifest {
     // Blanks keep the offsets.
     const document = part.replace(/^---[ \t]*(?:#.*)?(?=\r?\n|$)/, (line) => ' '.repeat(line.length));
     const first = document.search(/^[ \t]*[^\s#]/m);
-    if (first >= 0) {
+    if (first >= 0 && isRelevant(document)) {
       const parsed = parseDocument(document, first);
       objects.push(...parsed.objects);
       problems.push(...parsed.problems.map(({ because, offset }) => ({ because, offset: start + offset })));
@@ -54,16 +62,19 @@ function parseDocument(document: string, first: number): ParsedManifest {
   const [finding] = findings.filter(({ kind }) => kind === 'syntax');
   if (finding !== undefined) return refused(`it is not valid YAML: ${finding.message}`, finding.offset);
   if (!isDict(value)) return refused('this document is not a Kubernetes object');
-  const isList =
-    Array.isArray(value.items) || (/List$/.test(textOf(value.kind)) && value.metadata === undefined);
   if (textOf(value.kind) === '') return refused('this object has no kind');
-  // The items of a typed list inherit its type.
-  const inherited = { apiVersion: value.apiVersion, kind: textOf(value.kind).replace(/List$/, '') };
-  const items = isList
-    ? [value.items ?? []].flat().map((item) => ({ ...inherited, ...asDict(item) }))
-    : [value];
+  const items = itemsOf(value);
   const because = items.map(whyIncomplete).find((one) => one !== undefined);
-  return because === undefined ? { objects: items.map(objectOf), problems: [] } : refused(because);
+  return { objects: items.map(objectOf), problems: because === undefined ? [] : refused(because).problems };
+}
+
+/** The items of a list, or else the object itself. Those of a typed list inherit its type. */
+function itemsOf(value: Fields): readonly Fields[] {
+  const kind = textOf(value.kind);
+  const isList = Array.isArray(value.items) || (kind.endsWith('List') && value.metadata === undefined);
+  if (!isList) return [value];
+  const inherited = { apiVersion: value.apiVersion, kind: kind.replace(/List$/, '') };
+  return [value.items ?? []].flat().flatMap((item) => itemsOf({ ...inherited, ...asDict(item) }));
 }
 
 function whyIncomplete({ apiVersion, kind, metadata }: Fields): string | undefined {
@@ -75,7 +86,8 @@ function whyIncomplete({ apiVersion, kind, metadata }: Fields): string | undefin
     : undefined;
 }
 
-function objectOf({ apiVersion, kind, metadata, spec }: Fields): ManifestObject {
+function objectOf(fields: Fields): ManifestObject {
+  const { apiVersion, kind, metadata, spec } = fields;
   const { namespace, name } = asDict(metadata);
   return {
     apiVersion: textOf(apiVersion),
@@ -83,6 +95,7 @@ function objectOf({ apiVersion, kind, metadata, spec }: Fields): ManifestObject 
     namespace: textOf(namespace),
     name: textOf(name),
     spec: asDict(spec),
+    fields,
   };
 }
 

@@ -16,7 +16,7 @@ import { lastError } from '../../facts/last-error.ts';
 import { binaryPath } from '../../rules/paths.ts';
 
 /** Add-ons of k3s with pods, by the file or folder in `server/manifests`. */
-export const addonsWithPods: Readonly<Record<string, string>> = {
+const addonsWithPods: Readonly<Record<string, string>> = {
   'coredns.yaml': 'coredns',
   'local-storage.yaml': 'local-path-provisioner',
   'metrics-server': 'metrics-server',
