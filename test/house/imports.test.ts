@@ -24,6 +24,7 @@ const folders = [
   'k3s/airgap',
   'k3s/manifests',
   'k3s/charts',
+  'k3s/addons',
   'k3s/host',
   'k3s/operation',
   'k3s/node',

@@ -11,7 +11,7 @@ import {
   unchangedBut,
 } from '../../engine/step.ts';
 import type { AirgapFile } from '../facts/airgap-folder.ts';
-import { isServed, playbookServices } from '../facts/playbook-services.ts';
+import { isServed, playbookServices } from '../facts/techno-tim-services.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
 import { isOfTechnoTim } from '../inventory/techno-tim/values.ts';
 import { firstServerOf } from '../node/cluster-nodes.ts';

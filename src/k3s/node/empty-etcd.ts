@@ -9,8 +9,8 @@ import type { ServerData } from '../facts/server-data.ts';
 import { unitName } from '../rules/paths.ts';
 import { nodeStep } from './node-step.ts';
 import { askServerData, askService } from './questions.ts';
-import { stopAction } from './running.ts';
 import { serverDataFunctions, setAsideFromServer } from './set-aside.ts';
+import { stopAction } from './start-stop-restart.ts';
 
 interface Seen {
   readonly use: EtcdUse;

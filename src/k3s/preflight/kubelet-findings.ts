@@ -1,4 +1,4 @@
-import { parametersText, setOnContainerHost, unsettableParameters } from '../node/kubelet-kernel.ts';
+import { parametersText, setOnContainerHost, unsettableParameters } from '../host/kubelet-kernel.ts';
 import { componentFlags } from '../rules/component-settings.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 import { protectsKernelDefaults, runsKubelet } from '../rules/kubelet-kernel.ts';

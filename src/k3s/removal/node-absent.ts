@@ -20,7 +20,7 @@ import { answerWithVotes, isNodeOf, type NodesByServer, withoutNode } from '../n
 import { k3sNode, nodeNameOf } from '../node/node.ts';
 import { deleteNode, drainBefore, sameNode } from '../node/node-removal.ts';
 import { askService } from '../node/questions.ts';
-import { stopAction } from '../node/running.ts';
+import { stopAction } from '../node/start-stop-restart.ts';
 import { membersAmong, whyNotRemoveNode, whyNotStop } from '../planner/may-server-stop.ts';
 import { leavingDropIn, unitName } from '../rules/paths.ts';
 import { quorumOf } from '../rules/quorum.ts';

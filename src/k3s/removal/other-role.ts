@@ -17,7 +17,7 @@ import { deleteNode, drainBefore, sameNode } from '../node/node-removal.ts';
 import { nodeStep } from '../node/node-step.ts';
 import type { NodesSeen } from '../node/own-node.ts';
 import { askInstallation, askServerData } from '../node/questions.ts';
-import { stopAction } from '../node/running.ts';
+import { stopAction } from '../node/start-stop-restart.ts';
 import { membersAmong, whyNotRemoveNode, whyNotStop } from '../planner/may-server-stop.ts';
 import { configPath, unitName } from '../rules/paths.ts';
 import { absentActions, k3sLost } from './absent.ts';

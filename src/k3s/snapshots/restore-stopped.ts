@@ -7,7 +7,7 @@ import { type InUse, isStopped } from '../facts/in-use.ts';
 import { type RestoreState, restoreState } from '../facts/restore-state.ts';
 import { k3sNode } from '../node/node.ts';
 import { askService } from '../node/questions.ts';
-import { stopAction } from '../node/running.ts';
+import { stopAction } from '../node/start-stop-restart.ts';
 import { unitName } from '../rules/paths.ts';
 
 const args = argumentsOf(['target'], { target: text('The server on which the snapshot is restored.') });

@@ -26,8 +26,8 @@ import {
   scheduledUnit,
   snapshotSchedule,
 } from './facts/snapshot-schedule.ts';
+import { saveSqlite } from './save-sqlite.ts';
 import { k3sSetting, usesObjectStore } from './snapshot-folder.ts';
-import { saveSqlite } from './sqlite-copy.ts';
 
 const args = argumentsOf([], {
   state: choice(['present', 'absent'], 'Whether snapshots are scheduled. Default present.'),

@@ -6,9 +6,9 @@ import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { apiReady } from '../facts/nodes.ts';
 import { type ServerData, serverData } from '../facts/server-data.ts';
 import { type K3sNodeView, k3sNode, nodeNameOf } from '../node/node.ts';
-import { saveEtcd } from './etcd-copy.ts';
+import { saveEtcd } from './save-etcd.ts';
+import { saveSqlite } from './save-sqlite.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
-import { saveSqlite } from './sqlite-copy.ts';
 
 const args = argumentsOf([], {
   name: text('The start of its name; k3s adds the node and the time. Default: `on-demand`.'),

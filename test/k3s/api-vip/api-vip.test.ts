@@ -3,7 +3,7 @@ import { k3sApiVipStep } from '../../../src/k3s/api-vip/api-vip.ts';
 import { type VipNetwork, vipNetwork } from '../../../src/k3s/api-vip/facts/vip-network.ts';
 import { k3sKeepalivedStep } from '../../../src/k3s/api-vip/keepalived.ts';
 import { addressesIn } from '../../../src/k3s/api-vip/keepalived-files.ts';
-import { k3sApiVipHeldStep } from '../../../src/k3s/api-vip/one-holder.ts';
+import { k3sApiVipHeldStep } from '../../../src/k3s/api-vip/vip-owner.ts';
 import { type VipService, vipConfigPath, vipService } from '../../../src/k3s/facts/keepalived.ts';
 import { agentJoinUrl, serverJoinUrl } from '../../../src/k3s/node/join-url.ts';
 import { clientUrl, k3sNode } from '../../../src/k3s/node/node.ts';

@@ -10,8 +10,8 @@ import { type K3sTraces, noTraces } from '../../../src/k3s/facts/traces.ts';
 import { k3sKubeconfigStep } from '../../../src/k3s/kubeconfig/kubeconfig.ts';
 import { entryFromK3s, mergeKubeconfig } from '../../../src/k3s/kubeconfig/rules/kubeconfig.ts';
 import { k3sUserKubectlStep } from '../../../src/k3s/kubeconfig/user-kubectl.ts';
-import { k3sQuorumStep } from '../../../src/k3s/node/quorum.ts';
 import { k3sStaleNodeStep } from '../../../src/k3s/node/stale-node.ts';
+import { k3sQuorumStep } from '../../../src/k3s/node/start-stopped-members.ts';
 import { k3sAbsentStep } from '../../../src/k3s/removal/absent.ts';
 import {
   actionsIn,

@@ -10,10 +10,10 @@ import { k3sKubeconfigStep } from '../../../src/k3s/kubeconfig/kubeconfig.ts';
 import { mergeKubeconfig } from '../../../src/k3s/kubeconfig/rules/kubeconfig.ts';
 import { k3sUserKubectlStep } from '../../../src/k3s/kubeconfig/user-kubectl.ts';
 import { k3sNodeLabelsStep } from '../../../src/k3s/node/node-labels.ts';
-import { k3sRunningStep } from '../../../src/k3s/node/running.ts';
+import { k3sRunningStep } from '../../../src/k3s/node/start-stop-restart.ts';
 import { k3sLeftoversStep } from '../../../src/k3s/removal/leftovers.ts';
 import { k3sNodeAbsentStep } from '../../../src/k3s/removal/node-absent.ts';
-import { k3sStrangersStep } from '../../../src/k3s/removal/strangers.ts';
+import { k3sStrangersStep } from '../../../src/k3s/removal/unmanaged-nodes.ts';
 import { type AnyPlan, actionsIn, decided, nodesOf, scriptsIn, settled } from '../rules/inventory-of.ts';
 import { agentNode, running, serverNode, stopped } from '../rules/seen-of.ts';
 

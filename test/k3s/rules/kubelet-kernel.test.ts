@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { noContent, noFile, sha256Of } from '../../../src/ansible/facts/file.ts';
-import { k3sKubeletKernelStep, kubeletSysctlFile } from '../../../src/k3s/node/kubelet-kernel.ts';
+import { k3sKubeletKernelStep, kubeletSysctlFile } from '../../../src/k3s/host/kubelet-kernel.ts';
 import { kubeletKernelParameters } from '../../../src/k3s/rules/kubelet-kernel.ts';
 import { type AnyPlan, actionsIn, decided, nodesOf, writtenBy } from './inventory-of.ts';
 

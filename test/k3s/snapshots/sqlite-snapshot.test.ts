@@ -18,7 +18,7 @@ import type { RestoreState } from '../../../src/k3s/facts/restore-state.ts';
 import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
 import { k3sNode } from '../../../src/k3s/node/node.ts';
 import { k3sRestoreSqliteStep, k3sRestoreUnpackedStep } from '../../../src/k3s/snapshots/restore-sqlite.ts';
-import { saveSqlite } from '../../../src/k3s/snapshots/sqlite-copy.ts';
+import { saveSqlite } from '../../../src/k3s/snapshots/save-sqlite.ts';
 import { emptyFolder } from '../../cli/run-fleet.ts';
 import { type AnyPlan, nodesOf, scriptsIn } from '../rules/inventory-of.ts';
 import { stopped } from '../rules/seen-of.ts';

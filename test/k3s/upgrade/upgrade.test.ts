@@ -9,7 +9,7 @@ import { noTraces } from '../../../src/k3s/facts/traces.ts';
 import { k3sUpgradableStep } from '../../../src/k3s/preflight/upgradable.ts';
 import { k3sOtherRoleStep } from '../../../src/k3s/removal/other-role.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
-import { k3sSavedBeforeStep } from '../../../src/k3s/snapshots/saved-before.ts';
+import { k3sSavedBeforeStep } from '../../../src/k3s/snapshots/before-upgrade.ts';
 import { k3sDrainStep, k3sUncordonStep } from '../../../src/k3s/upgrade/drain.ts';
 import { k3sFailedStep } from '../../../src/k3s/upgrade/failed.ts';
 import { k3sKeepStep } from '../../../src/k3s/upgrade/keep.ts';

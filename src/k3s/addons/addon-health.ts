@@ -1,5 +1,5 @@
-import type { AddonPod, AddonPods } from './facts/addon-pods.ts';
-import { brief } from './start-failure.ts';
+import { brief } from '../node/start-failure.ts';
+import type { AddonPod, AddonPods } from './addon-pods.ts';
 
 /** An enabled add-on of k3s that does not run. */
 export interface AddonFault {

@@ -3,8 +3,8 @@ import { mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { k3sAddonsStep } from '../../../src/k3s/node/addons.ts';
-import { type AddonPod, type AddonPods, addonPods } from '../../../src/k3s/node/facts/addon-pods.ts';
+import { type AddonPod, type AddonPods, addonPods } from '../../../src/k3s/addons/addon-pods.ts';
+import { k3sAddonsStep } from '../../../src/k3s/addons/addons.ts';
 import { actionsIn, decided, nodesOf } from '../rules/inventory-of.ts';
 
 const pod = (name: string, more: Partial<AddonPod> = {}): AddonPod => ({

@@ -1,8 +1,8 @@
 import { dirname } from 'node:path/posix';
-import { linesOf } from '../../../ansible/facts/answer-lines.ts';
-import { sh } from '../../../core/shell.ts';
-import type { Fact } from '../../../engine/fact.ts';
-import { hasJustBegun } from '../../facts/just-begun.ts';
+import { linesOf } from '../../ansible/facts/answer-lines.ts';
+import { sh } from '../../core/shell.ts';
+import type { Fact } from '../../engine/fact.ts';
+import { hasJustBegun } from '../facts/just-begun.ts';
 import {
   condition,
   identity,
@@ -11,9 +11,9 @@ import {
   ObjectTable,
   stringAt,
   timeAt,
-} from '../../facts/kubectl-get.ts';
-import { lastError } from '../../facts/last-error.ts';
-import { binaryPath } from '../../rules/paths.ts';
+} from '../facts/kubectl-get.ts';
+import { lastError } from '../facts/last-error.ts';
+import { binaryPath } from '../rules/paths.ts';
 
 /** Add-ons of k3s with pods, by the file or folder in `server/manifests`. */
 const addonsWithPods: Readonly<Record<string, string>> = {

@@ -15,13 +15,13 @@ import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, type Notice, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
 import { type DifferingParameter, differingKernelParameters } from '../facts/kubelet-host.ts';
+import { askConfigFiles, type ConfigFiles, desiredSettings } from '../node/host-settings.ts';
+import { nodeStep } from '../node/node-step.ts';
 import {
   type KernelParameter,
   kubeletKernelParameters,
   protectsKernelDefaults,
 } from '../rules/kubelet-kernel.ts';
-import { askConfigFiles, type ConfigFiles, desiredSettings } from './host-settings.ts';
-import { nodeStep } from './node-step.ts';
 
 interface Observed extends LandingSite, ConfigFiles {
   readonly facts: HostFacts;

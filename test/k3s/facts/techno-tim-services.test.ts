@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { isServed, playbookServices } from '../../../src/k3s/facts/playbook-services.ts';
+import { isServed, playbookServices } from '../../../src/k3s/facts/techno-tim-services.ts';
 
 test('workloads of techno-tim’s playbook stand for the charts that fleet has in their place', () => {
   const stdout = `workload DaemonSet\tkube-system\tkube-vip-ds

@@ -5,12 +5,12 @@ import { commaParts } from '../../core/words.ts';
 import { type Wait, waitUntil } from '../../engine/action.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, type HostView, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
-import { type AddonFault, addonFaults, mayRecover } from './addon-faults.ts';
-import { type AddonPods, addonPods, addonsRanMark, withoutDisabled } from './facts/addon-pods.ts';
-import { manifestsFolder } from './manifests-folder.ts';
-import { k3sNode } from './node.ts';
-import { bringsItsOwnNetwork } from './readiness.ts';
-import { k3sSetting } from './written-settings.ts';
+import { manifestsFolder } from '../node/manifests-folder.ts';
+import { k3sNode } from '../node/node.ts';
+import { bringsItsOwnNetwork } from '../node/readiness.ts';
+import { k3sSetting } from '../node/written-settings.ts';
+import { type AddonFault, addonFaults, mayRecover } from './addon-health.ts';
+import { type AddonPods, addonPods, addonsRanMark, withoutDisabled } from './addon-pods.ts';
 
 const args = argumentsOf([], {
   wait: flag('Waits until they run, but not longer than node_ready_timeout, nor for pods that cannot start.'),
