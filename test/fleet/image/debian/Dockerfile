@@ -14,3 +14,10 @@ RUN export DEBIAN_FRONTEND=noninteractive \
 
 COPY debian/users.sh /tmp/
 RUN sh /tmp/users.sh && rm /tmp/users.sh
+
+# The tests start very many small programs. With its locale in one archive instead of a dozen files, each takes 0.7 ms instead
+# of 1.3. The generators that are removed are for disks, consoles and the kernel's command line, and would run at each daemon-reload.
+RUN localedef --add-to-archive /usr/lib/locale/C.utf8 \
+ && for name in cryptsetup debug getty gpt-auto hibernate-resume integritysetup run system-update veritysetup; do \
+      rm -f "/lib/systemd/system-generators/systemd-$name-generator"; \
+    done
