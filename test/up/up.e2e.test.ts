@@ -125,7 +125,16 @@ describe('one server and two agents', () => {
   test.skipIf(realReleases())(
     'the stand-in answers what fleet asks most exactly as kubectl does',
     async () => {
-      const own = `(${k3sNodes.sh.text}\n) && (${apiReady.sh.text})`;
+      const fields = String.raw`{.kind} {.spec.replicas}{"\t"}{.metadata.labels.k8s-app}{.metadata.annotations.objectset\.rio\.cattle\.io/owner-name} {.spec.selector} {.status.conditions[*].type} {.status.conditions[?(@.type=="Ready")].status}{.no.such[*].field}`;
+      const lists = [
+        'deployments.apps,pods,helmcharts.helm.cattle.io -n kube-system',
+        'pods -A -l k8s-app=kube-dns',
+        'etcdsnapshotfiles.k3s.cattle.io',
+      ].map(
+        (what) =>
+          `${binaryPath} kubectl get ${what} -o jsonpath='{range .items[*]}item ${fields}{"\\n"}{end}'`,
+      );
+      const own = `(${k3sNodes.sh.text}\n) && (${apiReady.sh.text}) && echo && (export HOME=/run/k3s/test; ${lists.join(' && ')})`;
       const ofKubectl = own.replaceAll(`${binaryPath} kubectl`, '/opt/k3s-stand-in/kubectl');
       expect(ofKubectl).not.toBe(own);
       // Without a kubectl the stand-in can only answer by itself. Nodes report every few seconds: what counts is an answer between two equal ones.
@@ -144,7 +153,8 @@ printf '%s\\n--\\n%s' "$answer" "$after"`,
       );
       const [answer, expected] = seen.split('\n--\n');
       expect(answer).toBe(expected);
-      expect(answer?.split('\n')).toHaveLength(4);
+      expect(answer?.split('\n').indexOf('ok')).toBe(3);
+      expect(answer).toMatch(/^item Deployment 1\t.*coredns \{.*^item Pod .* True$/ms);
     },
   );
 

@@ -5,15 +5,11 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/base64"
-	"encoding/json"
-	"fmt"
 	"io"
 	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
-	"regexp"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -21,7 +17,7 @@ import (
 // kubectlGet answers the two calls of kubectl that installers repeat most, as kubectl does at a tenth of its processor time:
 //
 //	get --raw PATH
-//	get nodes -o jsonpath={range .items[*]}{.some.field}{"text"}{end}
+//	get TYPE[,TYPE…] [-n NAMESPACE | -A] -o jsonpath={range .items[*]}…{end}
 //
 // ok is false for any other call, and whenever the answer is not a success: then the real kubectl is to run, with its own messages.
 func kubectlGet(args []string) (out []byte, ok bool) {
@@ -29,28 +25,43 @@ func kubectlGet(args []string) (out []byte, ok bool) {
 	if !ok {
 		return nil, false
 	}
-	body, ok := call.fetch()
-	if !ok || call.raw != "" {
-		return body, ok
+	server, config, ok := readKubeconfig(call.kubeconfig)
+	if !ok {
+		return nil, false
 	}
-	if out, ok = printNodes(call.template, body); ok {
-		// kubectl keeps what it discovers, and callers who do not want that in a home must see it.
-		os.MkdirAll(filepath.Join(os.Getenv("HOME"), ".kube", "cache", "discovery"), 0o750)
+	client := &http.Client{Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config}}
+	if call.raw != "" {
+		return fetchBody(client, server+call.raw)
 	}
-	return out, ok
+	var printed bytes.Buffer
+	for _, list := range call.lists {
+		body, ok := fetchBody(client, server+list)
+		if !ok || !printItems(&printed, call.template, body) {
+			return nil, false
+		}
+	}
+	// kubectl keeps what it discovers, and callers who do not want that in a home must see it.
+	os.MkdirAll(filepath.Join(os.Getenv("HOME"), ".kube", "cache", "discovery"), 0o750)
+	return printed.Bytes(), true
 }
 
 type getCall struct {
-	raw, kubeconfig, fields string
-	template                []templatePart
+	raw, kubeconfig string
+	lists           []string // path and query of each
+	template        []templatePart
 }
 
 func parseGet(args []string) (c getCall, ok bool) {
 	c.kubeconfig = os.Getenv("KUBECONFIG")
 	words := []string{}
-	output := ""
-	values := map[string]*string{"--raw": &c.raw, "--kubeconfig": &c.kubeconfig, "--field-selector": &c.fields, "-o": &output, "--request-timeout": new(string)}
+	var output, namespace, fields, labels string
+	allNamespaces := false
+	values := map[string]*string{"--raw": &c.raw, "--kubeconfig": &c.kubeconfig, "--field-selector": &fields, "-l": &labels, "-n": &namespace, "-o": &output, "--request-timeout": new(string)}
 	for i := 0; i < len(args); i++ {
+		if args[i] == "-A" {
+			allNamespaces = true
+			continue
+		}
 		if !strings.HasPrefix(args[i], "-") {
 			words = append(words, args[i])
 			continue
@@ -69,30 +80,53 @@ func parseGet(args []string) (c getCall, ok bool) {
 		*target = value
 	}
 	if c.raw != "" {
-		return c, strings.Join(words, " ") == "get" && strings.HasPrefix(c.raw, "/") && output+c.fields == ""
+		return c, strings.Join(words, " ") == "get" && strings.HasPrefix(c.raw, "/") && output+fields+labels == ""
+	}
+	// The default namespace is the kubeconfig's, and -A wins over -n: both are left to kubectl.
+	if len(words) != 2 || words[0] != "get" || allNamespaces && namespace != "" {
+		return c, false
+	}
+	query := url.Values{"fieldSelector": {fields}, "labelSelector": {labels}}.Encode()
+	for _, name := range strings.Split(words[1], ",") {
+		r := builtinByName(name)
+		if r == nil || r.namespaced && namespace == "" && !allNamespaces {
+			return c, false
+		}
+		c.lists = append(c.lists, listPath(r, namespace)+"?"+query)
 	}
 	c.template, ok = parseTemplate(output)
-	return c, ok && strings.Join(words, " ") == "get nodes"
+	return c, ok
 }
 
-// fetch asks the API with the credentials of the kubeconfig.
-func (c getCall) fetch() ([]byte, bool) {
-	server, config, ok := readKubeconfig(c.kubeconfig)
-	if !ok {
-		return nil, false
+// builtinByName finds the preferred version of "nodes" or "deployments.apps"; nil for other names.
+func builtinByName(name string) *resource {
+	for _, r := range resources {
+		if r.qualified() == name {
+			return r
+		}
 	}
-	target := c.raw
-	if target == "" {
-		target = "/api/v1/nodes?fieldSelector=" + url.QueryEscape(c.fields)
+	return nil
+}
+
+func listPath(r *resource, namespace string) string {
+	path := "/apis/" + r.apiVersion()
+	if r.group == "" {
+		path = "/api/" + r.version
 	}
+	if r.namespaced && namespace != "" {
+		path += "/namespaces/" + url.PathEscape(namespace)
+	}
+	return path + "/" + r.plural
+}
+
+func fetchBody(client *http.Client, address string) ([]byte, bool) {
 	// A server that takes longer is left to the real kubectl, which knows how long the caller waits.
 	ctx, cancel := contextTimeout(2 * time.Second)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, "GET", server+target, nil)
+	req, err := http.NewRequestWithContext(ctx, "GET", address, nil)
 	if err != nil {
 		return nil, false
 	}
-	client := &http.Client{Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config}}
 	resp, err := client.Do(req)
 	if err != nil {
 		return nil, false
@@ -132,76 +166,4 @@ func readKubeconfig(file string) (server string, config *tls.Config, ok bool) {
 		return "", nil, false
 	}
 	return strAt(cluster, "server"), &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{pair}}, true
-}
-
-// templatePart is a text, or the path of a field.
-type templatePart struct {
-	text string
-	path []string
-}
-
-var (
-	wholeTemplate = regexp.MustCompile(`^jsonpath=\{range \.items\[\*\]\}((?:\{[^{}]+\})+)\{end\}$`)
-	onePart       = regexp.MustCompile(`\{([^{}]+)\}`)
-	fieldPath     = regexp.MustCompile(`^(?:\.[A-Za-z][A-Za-z0-9]*)+$`)
-)
-
-func parseTemplate(template string) (parts []templatePart, ok bool) {
-	whole := wholeTemplate.FindStringSubmatch(template)
-	if whole == nil {
-		return nil, false
-	}
-	for _, found := range onePart.FindAllStringSubmatch(whole[1], -1) {
-		if fieldPath.MatchString(found[1]) {
-			parts = append(parts, templatePart{path: strings.Split(found[1][1:], ".")})
-		} else if text, err := strconv.Unquote(found[1]); err == nil && found[1][0] == '"' {
-			parts = append(parts, templatePart{text: text})
-		} else {
-			return nil, false
-		}
-	}
-	return parts, true
-}
-
-// printNodes prints texts as they are, a missing field as nothing, and lists and objects as JSON.
-func printNodes(template []templatePart, list []byte) ([]byte, bool) {
-	var parsed obj
-	decoder := json.NewDecoder(bytes.NewReader(list))
-	decoder.UseNumber()
-	if decoder.Decode(&parsed) != nil || strAt(parsed, "metadata", "continue") != "" {
-		return nil, false
-	}
-	var out bytes.Buffer
-	for _, item := range listAt(parsed, "items") {
-		for _, part := range template {
-			out.WriteString(part.text)
-			if len(part.path) > 0 && !printField(&out, item, part.path) {
-				return nil, false
-			}
-		}
-	}
-	return out.Bytes(), out.Len() > 0
-}
-
-func printField(out *bytes.Buffer, value any, path []string) bool {
-	for _, key := range path {
-		fields, isObject := value.(obj)
-		if !isObject {
-			return false
-		}
-		var isThere bool
-		if value, isThere = fields[key]; !isThere {
-			return true
-		}
-	}
-	switch value.(type) {
-	case nil:
-		return false
-	case obj, []any:
-		data, err := json.Marshal(value)
-		out.Write(data)
-		return err == nil
-	}
-	fmt.Fprint(out, value)
-	return true
 }

@@ -18,10 +18,9 @@ var (
 )
 
 func main() {
-	// Many of these run on one small machine: trade CPU for memory.
-	debug.SetGCPercent(60)
-	debug.SetMemoryLimit(24 << 20)
-	runtime.GOMAXPROCS(2)
+	// Many of these run on one small machine, whose processors are scarcer than its memory. A second thread would mostly spin.
+	debug.SetGCPercent(200)
+	runtime.GOMAXPROCS(1)
 
 	args := os.Args
 	// Like k3s, the binary is also kubectl, crictl and ctr, by the name it is called.

@@ -423,7 +423,7 @@ func (s *server) manageLearners() {
 				if m.Learner {
 					status, reason, message = "False", "MemberIsLearner", "Node has not been promoted to voting member of the etcd cluster"
 				}
-				if err := answersTLS(ctx, m.Client); err != nil {
+				if err := probeProcess(ctx, m.Client); err != nil {
 					status, reason, message = "False", "Unhealthy", "failed to check etcd member status: "+err.Error()
 				}
 				if c := condition(node, "EtcdIsVoter"); c == nil || c["status"] != status || c["reason"] != reason {
@@ -438,12 +438,18 @@ func (s *server) manageLearners() {
 	}
 }
 
-// answersTLS tells whether a process, and not only the kernel, answers at an https address.
-func answersTLS(ctx context.Context, address string) error {
-	dialer := tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}}
-	conn, err := dialer.DialContext(ctx, "tcp", strings.TrimPrefix(address, "https://"))
-	if err == nil {
-		conn.Close()
+// probeProcess checks that a process, and not only the kernel, answers at an https address. Go's server answers plain HTTP
+// with a 400, which costs neither side a handshake.
+func probeProcess(ctx context.Context, address string) error {
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", strings.TrimPrefix(address, "https://"))
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	deadline, _ := ctx.Deadline()
+	conn.SetDeadline(deadline)
+	if _, err = conn.Write([]byte("GET /")); err == nil {
+		_, err = conn.Read(make([]byte, 1))
 	}
 	return err
 }
