@@ -69,9 +69,11 @@ export function sysctlSettings(name: string): Fact<readonly SysctlSetting[]> {
   return ofMany({
     key: `sysctl:settings ${path}`,
     ofMany: {
-      // As a pattern: dots and slashes are both separators.
-      about: name.replace(/[^\w-]/g, '.'),
-      each: sh`grep -sH -e "$p" ${sysctlConf} /etc/ufw/sysctl.conf /etc/sysctl.d/*.conf /run/sysctl.d/*.conf /usr/local/lib/sysctl.d/*.conf /usr/lib/sysctl.d/*.conf /lib/sysctl.d/*.conf; :`,
+      // As a glob: dots and slashes are both separators.
+      about: name.replace(/[^\w-]/g, '?'),
+      before: sh`settings=$(LC_ALL=C grep -sH '^[^#;]*=' ${sysctlConf} /etc/ufw/sysctl.conf /etc/sysctl.d/*.conf /run/sysctl.d/*.conf /usr/local/lib/sysctl.d/*.conf /usr/lib/sysctl.d/*.conf /lib/sysctl.d/*.conf)
+set -f; IFS='\n'`,
+      each: sh`for line in $settings; do case $line in *$p*) printf '%s\\n' "$line" ;; esac; done`,
     },
     parse: ({ stdout }) =>
       stdout.split('\n').flatMap((line) => {

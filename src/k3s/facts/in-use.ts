@@ -53,7 +53,7 @@ export function inUse(role: Role, systemdFolder: string): Fact<InUse> {
     shown=$(systemctl show --no-pager -p LoadState,ActiveState,UnitFileState,InvocationID,MainPID "$unit")
     printf '%s\\n' "$shown"
     ${lateAgent(role)}
-    pid=$(printf '%s\\n' "$shown" | sed -n 's/^MainPID=//p')
+    for line in $shown; do case $line in MainPID=*) pid=\${line#*=} ;; esac; done
   fi
   started="/run/systemd/units/invocation:$unit"
   set -- ${[`${systemdFolder}/${unit}.service`, `${systemdFolder}/${unit}.service.env`, `${systemdFolder}/${unit}.service.d`]}

@@ -1,8 +1,8 @@
 import { raw, type ShellScript, sh } from '../../core/shell.ts';
 import type { Role } from '../rules/paths.ts';
 
-/** Whether a kubelet listens at its usual port. In /proc/net/tcp ports are hexadecimal (10250), and 0A is LISTEN. */
-export const kubeletListens = raw(`grep -Eqs ':280A [0-9A-F]+:0000 0A ' /proc/net/tcp /proc/net/tcp6`);
+/** Whether a kubelet listens at its usual port. In /proc/net/tcp ports are hexadecimal (10250), and 0A is LISTEN. It mostly is in tcp6. */
+export const kubeletListens = raw(`grep -Eqs ':280A [0-9A-F]+:0000 0A ' /proc/net/tcp6 /proc/net/tcp`);
 
 /**
  * Prints `ActiveState=active` for an agent that works although it has not told systemd so yet. Since v1.34 its network policy controller

@@ -9,7 +9,7 @@ export interface ProcessStart {
 }
 
 /**
- * Prints `StartedAt=` and `BootId=` for the process `$pid` and the file `$started`, which is written at each start.
+ * Prints `StartedAt=` and `BootId=` for the process `$pid` and the file `$started`, which is written at each start. Overwrites `"$@"`.
  *
  * If the clock was set back since (a Raspberry Pi after its first contact with a time server), the file's time is too late; if it was set
  * forward, the time from the age of the process is. In a container with lxcfs /proc/uptime counts from another moment, which also gives a
@@ -17,13 +17,13 @@ export interface ProcessStart {
  */
 export const processStart = raw(`if [ "\${pid:-0}" -gt 0 ] 2> /dev/null && [ -r "/proc/$pid/stat" ]; then
   written=$(stat -c %Y "$started" 2> /dev/null)
-  stat=$(cat "/proc/$pid/stat" 2> /dev/null)
+  stat=; read -r stat 2> /dev/null < "/proc/$pid/stat"
   now=$(date +%s); read -r uptime rest < /proc/uptime
   # Field 22 of stat, in hundredths of a second; the name in field 2 may contain spaces.
-  ticks=$(printf '%s\\n' "\${stat##*) }" | cut -d ' ' -f 20)
-  at=$((now - \${uptime%.*} + \${ticks:-0} / 100))
+  set -- \${stat##*) }; at=$((now - \${uptime%.*} + \${20:-0} / 100))
   if [ -n "$written" ] && [ "$written" -lt "$at" ]; then at=$written; fi
-  echo "StartedAt=$at"; echo "BootId=$(cat /proc/sys/kernel/random/boot_id 2> /dev/null)"
+  boot=; read -r boot 2> /dev/null < /proc/sys/kernel/random/boot_id
+  echo "StartedAt=$at"; echo "BootId=$boot"
 fi`);
 
 /** The answer to `processStart`; `undefined` if no process runs. */

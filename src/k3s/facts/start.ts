@@ -42,8 +42,7 @@ export function startQuestions(role: Role): ShellScript {
   return sh`unit=${unit}; ${orFormerUnit}
 if [ -d /run/systemd/system ]; then
   shown=$(systemctl show --no-pager -p ActiveState,SubState,InvocationID,NRestarts,MainPID "$unit.service")
-  id=$(printf '%s\n' "$shown" | sed -n 's/^InvocationID=//p')
-  pid=$(printf '%s\n' "$shown" | sed -n 's/^MainPID=//p')
+  id= pid=; for line in $shown; do case $line in InvocationID=*) id=\${line#*=} ;; MainPID=*) pid=\${line#*=} ;; esac; done
   started="/run/systemd/units/invocation:$unit.service"
   printf '%s\n' "$shown"
   ${lateAgent(role)}
@@ -61,7 +60,7 @@ true`;
 }
 
 /** Lines of k3s itself are in the form of logrus; its components use others. */
-const latestLines = sh`{ said=$(cat); printf '%s\n' "$said" | grep '^time=' | tail -n 20 | sed 's/^/Said=/'; printf '%s\n' "$said" | tail -n 1 | sed 's/^/Log=/'; }`;
+const latestLines = sh`sed -n '/./h; s/^time=/Said=&/p; \${x;s/^/Log=/p;}'`;
 
 /** The answer to `startQuestions`. */
 export function startStateIn(stdout: string): StartState {
@@ -78,7 +77,9 @@ export function startStateIn(stdout: string): StartState {
       : counted !== undefined
         ? endingsOf(starts.slice(-1 - Number(counted)), values.get('SubState') ?? '')
         : endingsSince(starts, started?.at ?? 0);
-  const said = valuesOf('Said').filter((line) => !ofAnyStart.test(line));
+  const said = valuesOf('Said')
+    .slice(-20)
+    .filter((line) => !ofAnyStart.test(line));
   const complaint = complaintIn(said);
   return {
     state,

@@ -1,10 +1,15 @@
-import { expect, test } from 'vitest';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
 import {
   isReadAtBoot,
   laterSetting,
   parseSysctlFiles,
   sysctlSettings,
 } from '../../../src/ansible/facts/sysctl-files.ts';
+import { raw } from '../../../src/core/shell.ts';
+import { runIn, shells } from '../steps/here.ts';
 
 const systemd = `file /etc/sysctl.d/90-k3s.conf /etc/sysctl.d/90-k3s.conf
 file /etc/sysctl.d/zz.conf /dev/null
@@ -43,6 +48,17 @@ test('a later file has the last word', () => {
   expect(laterSetting(files, settings, '/etc/sysctl.d/95-new.conf', '1')).toEqual(settings[0]);
   expect(laterSetting(files, settings, '/etc/sysctl.conf', '0')).toBeUndefined();
   expect(laterSetting(files, settings, '/etc/sysctl.d/90-k3s.conf', '0')).toBeUndefined();
+});
+
+test.each(Object.keys(shells))('the script prints the lines of one parameter in %s', (shell) => {
+  const file = join(mkdtempSync(join(tmpdir(), 'sysctl-')), 'sysctl.conf');
+  onTestFinished(() => rmSync(dirname(file), { recursive: true }));
+  const text = '# net.test.on=0\nother = caf\u00e9\nnet.test.on = * 1\nnet.test.once=3\n -net/test/on=2';
+  writeFileSync(file, text, 'latin1');
+  const { sh: script, parse } = sysctlSettings('net.test.on');
+  const answer = runIn(shell, raw(script.text.replace('/etc/sysctl.conf', file)));
+  expect(parse(answer).map(({ value }) => value)).toEqual(['* 1', '2']);
+  expect(answer.stdout).not.toContain('other');
 });
 
 test('lines that set a parameter', () => {

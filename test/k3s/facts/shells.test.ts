@@ -15,7 +15,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { assignmentsOf } from '../../../src/ansible/facts/answer-lines.ts';
 import { sha256Of } from '../../../src/ansible/facts/file.ts';
 import { fileDigests } from '../../../src/ansible/facts/file-digests.ts';
-import { lines, sh } from '../../../src/core/shell.ts';
+import { lines, raw, sh } from '../../../src/core/shell.ts';
 import type { Fact } from '../../../src/engine/fact.ts';
 import { installedBinary } from '../../../src/k3s/facts/binary.ts';
 import { imageArchives } from '../../../src/k3s/facts/images.ts';
@@ -241,6 +241,24 @@ describe('their answers on this machine', () => {
     // The process began with this test, which may take its time.
     expect(started?.at).toBeLessThanOrEqual(Math.floor(Date.now() / 1000) + latest);
     expect(started?.bootId).toBe(readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim());
+  });
+
+  it.each(available.map(([shell]) => shell))('a start of k3s under systemd: %s', (shell) => {
+    const log = 'time="1" level=info msg="Waiting for etcd"\nI0101 a component\n\n';
+    const fact = startState('server');
+    const answerTo = (journal: string) => {
+      const systemd = sh`systemctl() { printf 'MainPID=%s\nActiveState=activating\nInvocationID=abc\n' $$; }
+journalctl() { [ "$1" != _SYSTEMD_INVOCATION_ID=abc ] || printf %s ${journal}; }`;
+      return fact.parse(runIn(shell, lines(systemd, raw(fact.sh.text.replace('/run/systemd/system', '/')))));
+    };
+    const before = Math.floor(Date.now() / 1000);
+    const { started, ...state } = answerTo(log.repeat(25));
+    expect(state).toMatchObject({ invocation: 'abc', complaint: { text: 'Waiting for etcd', times: 20 } });
+    // /proc has whole seconds of uptime, and ticks.
+    expect(started?.at).toBeGreaterThanOrEqual(before - 2);
+    expect(started?.bootId).toBe(readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim());
+    expect(answerTo('first\nlast\n\n').lastLog).toBe('last');
+    expect(answerTo('').lastLog).toBe('');
   });
 
   it('why each start ended', () => {

@@ -21,7 +21,7 @@ function askedOf(database: string, { name = 'server-3-b2eb37ab', files = [] as s
     writeFileSync(join(etcd, file[0]), file[1]);
   const fact = movedMember(data);
   // This machine may run a kubelet of its own.
-  const script = fact.sh.text.replace('/proc/net/tcp /proc/net/tcp6', '/dev/null');
+  const script = fact.sh.text.replace('/proc/net/tcp6 /proc/net/tcp', '/dev/null');
   return fact.parse(
     runIn(
       'dash',
