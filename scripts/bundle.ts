@@ -46,6 +46,17 @@ const listsAsData: Plugin = {
   },
 };
 
+/** The script of the page over all clusters is built here, because an installed fleet has no esbuild. */
+const prebuiltPageScript: Plugin = {
+  name: 'prebuilt-page-script',
+  setup: ({ onLoad }) => {
+    onLoad({ filter: /[\\/]clusters-page[\\/]bundled-script\.ts$/ }, async ({ path }) => {
+      const { bundledScript }: { bundledScript: () => string } = await import(pathToFileURL(path).href);
+      return { contents: `export const bundledScript = () => ${JSON.stringify(bundledScript())};` };
+    });
+  },
+};
+
 /** For CommonJS packages, which require Node's own modules. Made at its first use: most chunks need none. */
 const requireForPackages = `import { createRequire } from 'node:module';
 const require = (name) => createRequire(import.meta.url)(name);`;
@@ -83,7 +94,7 @@ export async function bundle(dist: string): Promise<{ readonly files: number; re
     minifyWhitespace: true,
     lineLimit: 120,
     legalComments: 'linked',
-    plugins: [nativeBinding, listsAsData],
+    plugins: [nativeBinding, listsAsData, prebuiltPageScript],
     chunkNames: 'chunks/[name]-[hash]',
     metafile: true,
   });
@@ -96,5 +107,5 @@ export async function bundle(dist: string): Promise<{ readonly files: number; re
 
 /** Bundles a program that imports fleet's sources into one file, for machines without the project's packages. */
 export async function bundleProgram(entry: string, outfile: string): Promise<void> {
-  await build({ ...common, entryPoints: [entry], outfile, plugins: [nativeBinding] });
+  await build({ ...common, entryPoints: [entry], outfile, plugins: [nativeBinding, prebuiltPageScript] });
 }
