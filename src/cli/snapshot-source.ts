@@ -6,12 +6,8 @@ import { type ShellScript, sh } from '../core/shell.ts';
 import { writtenSettings } from '../k3s/node/written-settings.ts';
 import { askHosts, asRoot } from '../k3s/operation/query-hosts.ts';
 import { isSet } from '../k3s/rules/effective-setting.ts';
-import {
-  type ObjectStore,
-  objectStoreOf,
-  presignedUrl,
-  settingsSecretOf,
-} from '../k3s/rules/object-store.ts';
+import { objectStoreOf, presignedUrl, settingsSecretOf } from '../k3s/rules/object-store.ts';
+import type { ObjectStore } from '../k3s/rules/object-store-place.ts';
 import type { StoredSnapshot } from '../k3s/snapshots/facts/snapshots.ts';
 import { k3sSetting } from '../k3s/snapshots/snapshot-folder.ts';
 import { type S3Secret, s3Secret } from '../k3s/status/facts/s3-secret.ts';

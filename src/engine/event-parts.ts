@@ -1,4 +1,6 @@
 import { type TProperties, Type } from '@sinclair/typebox';
+import { Secret } from '../core/secret.ts';
+import { jsonText } from '../core/whole-number.ts';
 
 /** What the schemas of events are made of. */
 
@@ -39,4 +41,11 @@ export function event<Kind extends string, Properties extends TProperties>(
     { kind: Type.Literal(kind), ...properties },
     { description, additionalProperties: false },
   );
+}
+
+/** Any value as one line of an event. */
+export function textOf(value: unknown): string {
+  return typeof value === 'string' || value instanceof Secret
+    ? String(value)
+    : (jsonText(value) ?? String(value));
 }

@@ -11,8 +11,8 @@ import type { ControlAnswers } from './hosts/control-answers.ts';
 import type { HostSession } from './hosts/host-session.ts';
 import type { Task, TaskBecome } from './play.ts';
 import type { Intent } from './rolling/waves.ts';
+import type { CheckArgs } from './step.ts';
 import type { Meeting } from './tasks/meeting.ts';
-import type { CheckArgs } from './tasks/prepare.ts';
 
 /** What a task leaves for `register`: plain data, `changed` and `failed` among it. */
 export type TaskResult = Record<string, unknown>;

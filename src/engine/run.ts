@@ -1,67 +1,28 @@
 import { setMaxListeners } from 'node:events';
 import { asFleetErrors, usageError } from '../core/errors.ts';
-import type { KeyedDigests } from '../core/keyed-digest.ts';
 import { kept } from '../core/once-per.ts';
-import { type Redactor, type Secret, secretsIn } from '../core/secret.ts';
+import { secretsIn } from '../core/secret.ts';
 import type { Approval } from './approval/approval.ts';
 import { type EmitEvent, type Event, originOf, type StampedEvent } from './event.ts';
 import { FirstLook } from './facts/first-look.ts';
-import type { Fleet, Host } from './fleet.ts';
+import type { Host } from './fleet.ts';
 import { ControlAnswers } from './hosts/control-answers.ts';
 import { Locks } from './hosts/lock.ts';
-import { type OpenConnection, Sessions } from './hosts/sessions.ts';
+import { Sessions } from './hosts/sessions.ts';
 import type { Play } from './play.ts';
 import { type Foreseen, Rolling } from './rolling/rolling.ts';
-import type { WaveSource } from './rolling/waves.ts';
 import { type HostState, newHostState, type RunContext } from './run-context.ts';
 import { newRunId } from './run-id.ts';
+import type { RunOptions } from './run-options.ts';
 import { hostCounts, type RunResult, resultOf } from './run-result.ts';
 import { runBatch } from './tasks/batch-run.ts';
 import { batchesOf, endsTheRun } from './tasks/batches.ts';
 import { mayChange } from './tasks/entries.ts';
-import type { CheckArgs } from './tasks/prepare.ts';
 
 export type { RunResult } from './run-result.ts';
 
 /** Hosts worked on at the same time unless `--forks` says otherwise. ssh/ limits connections by itself. */
 const defaultForks = 100;
-
-export interface RunOptions {
-  /** The fleet command, for the journal: `up`. */
-  readonly command: string;
-  /** The cluster, for the identifier of the run: no other cluster whose journals are in the same folder may have this name. */
-  readonly cluster?: string;
-  readonly fleet: Fleet;
-  readonly plays: readonly Play[];
-  /** Opens connections and says as whom tasks run. */
-  readonly open: OpenConnection;
-  readonly checkArgs: CheckArgs;
-  readonly emit: (event: StampedEvent) => void;
-  readonly redactor: Redactor;
-  /** Fires once for Ctrl-C: running tasks are completed, and no other is begun. */
-  readonly signal: AbortSignal;
-  readonly forks?: number;
-  readonly extraVars?: Readonly<Record<string, unknown>>;
-  /**
-   * Hosts that the tasks of others ask about, such as the servers of a cluster. All of them that answer are locked before the first
-   * change, so that runs that reach one in common see each other.
-   */
-  readonly leaders?: readonly string[];
-  /** Marks each planned change with a digest, so that plans can be compared. */
-  readonly digests?: KeyedDigests;
-  /** Opens vault text that a step finds on the control node. */
-  readonly decrypt?: (ciphertext: string) => Secret;
-  /** Decides which hosts are next in plays with `strategy: rolling`. */
-  readonly waves?: WaveSource;
-  /** Hosts without which the run continues if they cannot be reached: a warning instead of a failure. */
-  readonly mayBeDown?: readonly string[];
-  /** `--step`: called before each task, once for all hosts. */
-  readonly confirmTask?: (name: string) => Promise<boolean>;
-  /** Asks whether a paused rollout continues. Absent if nobody can be asked. */
-  readonly confirmPause?: (question: string) => Promise<boolean>;
-  /** Runs each task alone, on facts queried for that task. Slow: the reference that every optimization must agree with. */
-  readonly oneByOne?: true;
-}
 
 /** One run over a fleet. Several calls share what was seen, as long as it is fresh. */
 export interface Run {

@@ -1,5 +1,5 @@
 import type { Static, TSchema } from '@sinclair/typebox';
-import type { Fault } from '../core/errors.ts';
+import type { Fault, Place } from '../core/errors.ts';
 import type { Secret } from '../core/secret.ts';
 import type { Answer } from '../ssh/connection.ts';
 import type { Action } from './action.ts';
@@ -164,3 +164,10 @@ export function change<Seen>(
 ): Change<Seen> {
   return { verdict: 'change', because, actions, ...more };
 }
+
+export type AnyChange = Change<Record<string, unknown>>;
+
+export type AnyPlan = Plan<Record<string, unknown>>;
+
+/** Coerces and checks a step's templated arguments. @throws FleetError(s) that name the argument. */
+export type CheckArgs = (step: AnyStep, args: unknown, where: Place | undefined) => unknown;

@@ -3,19 +3,17 @@ import { scaled } from '../core/timeout-factor.ts';
 import type { ChannelOpener } from './channel.ts';
 import type { RunOptions } from './connection.ts';
 import { commandAborted, commandTimedOut } from './faults.ts';
-import { killTreeScript } from './kill-tree.ts';
 import type { Program } from './program.ts';
-import { runScript } from './run-script.ts';
 
 /** How long killing a program on the host may take before its connection is given up. */
-const KILL_DEADLINE_MS = 10_000;
+export const KILL_DEADLINE_MS = 10_000;
 
 /** Ends the waiting: without a fault if the work is done. Only the first call counts. */
 export type Finish = (fault?: Error) => void;
 
-export interface AttendOptions extends Pick<RunOptions, 'deadlineMs' | 'signal' | 'become'> {
-  /** `false` for the script that does the killing. */
-  readonly killAtDeadline?: boolean;
+export interface AttendOptions extends Pick<RunOptions, 'deadlineMs' | 'signal'> {
+  /** Kills a process on the host, with its children. Absent for the script that does so. */
+  readonly kill?: (pid: number) => Promise<unknown>;
 }
 
 /**
@@ -58,29 +56,21 @@ export async function attend(
   clearTimeout(timer);
   signal?.removeEventListener('abort', onAbort);
   if (fault === undefined) return;
-  await end(opener, starting, options);
+  await end(starting, options);
   throw fault;
 }
 
-async function end(
-  opener: ChannelOpener,
-  starting: Promise<Program>,
-  { become, killAtDeadline }: AttendOptions,
-): Promise<void> {
+async function end(starting: Promise<Program>, { kill }: AttendOptions): Promise<void> {
   const program = await ifSettled(starting);
   if (program === undefined) {
     closeOnceOpen(starting);
     return;
   }
   const isRunning = (await ifSettled(program.ended)) === undefined;
-  if (isRunning && killAtDeadline !== false) {
+  if (isRunning && kill !== undefined) {
     try {
       const pid = await within(scaled(KILL_DEADLINE_MS), program.started);
-      await runScript(opener, killTreeScript(pid), {
-        deadlineMs: KILL_DEADLINE_MS,
-        killAtDeadline: false,
-        become,
-      });
+      await kill(pid);
     } catch {
       // The caller learns of the first fault. If the connection is gone too, its next use says so.
     }

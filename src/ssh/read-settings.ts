@@ -4,7 +4,8 @@ import { jsonText } from '../core/whole-number.ts';
 import { splitWords } from '../core/words.ts';
 import type { Become } from './connection.ts';
 import { type HostKeyMode, hostKeyMode, portNumber } from './ssh-args.ts';
-import type { Target } from './target.ts';
+
+export type Transport = 'ssh2' | 'openssh' | 'local';
 
 /** The connection settings of one host in the inventory, with all templates resolved. */
 export interface ConnectionSettings {
@@ -31,7 +32,7 @@ export interface ConnectionSettings {
   readonly fleet_ssh_transport?: string;
 }
 
-export function transportOf(settings: ConnectionSettings): Target['transport'] {
+export function transportOf(settings: ConnectionSettings): Transport {
   const connection = settings.ansible_connection ?? 'ssh';
   const transport = settings.fleet_ssh_transport ?? 'ssh2';
   if (transport !== 'ssh2' && transport !== 'openssh') {

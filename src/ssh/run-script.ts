@@ -1,10 +1,11 @@
 import { constants } from 'node:os';
 import { pipeline } from 'node:stream/promises';
 import type { ShellScript } from '../core/shell.ts';
-import { type AttendOptions, attend } from './attend.ts';
+import { type AttendOptions, attend, KILL_DEADLINE_MS } from './attend.ts';
 import type { ChannelEnd, ChannelOpener } from './channel.ts';
 import type { Answer, RunOptions } from './connection.ts';
 import { connectionLost, OUTPUT_LIMIT_BYTES, outputTooLarge } from './faults.ts';
+import { killTreeScript } from './kill-tree.ts';
 import { startProgram } from './program.ts';
 
 /**
@@ -14,7 +15,8 @@ import { startProgram } from './program.ts';
 export async function runScript(
   opener: ChannelOpener,
   script: ShellScript,
-  options: RunOptions & AttendOptions,
+  options: RunOptions,
+  { kill }: Pick<AttendOptions, 'kill'> = { kill: killThrough(opener, options.become) },
 ): Promise<Answer> {
   const stdout: Buffer[] = [];
   const stderr: Buffer[] = [];
@@ -22,7 +24,7 @@ export async function runScript(
   let end: ChannelEnd = {};
   await attend(
     opener,
-    options,
+    { ...options, kill },
     (finish) => {
       const keep = (into: Buffer[], chunk: Buffer) => {
         bytes += chunk.length;
@@ -51,6 +53,11 @@ export async function runScript(
     // Shells report a death by signal as 128 plus its number.
     code: end.code ?? 128 + (constants.signals[end.signal as NodeJS.Signals] ?? 0),
   };
+}
+
+/** Kills a process on the host, with its children, by a script on another channel. */
+export function killThrough(opener: ChannelOpener, become: RunOptions['become']): AttendOptions['kill'] {
+  return (pid) => runScript(opener, killTreeScript(pid), { deadlineMs: KILL_DEADLINE_MS, become }, {});
 }
 
 /** @throws the error of a broken source. A script may end without reading all of its stdin; that is no error. */

@@ -8,6 +8,7 @@ import type { Answer, BatchOptions, Become, Item, Shell } from './connection.ts'
 import { commandAborted, connectionLost, OUTPUT_LIMIT_BYTES, outputTooLarge } from './faults.ts';
 import { batchScript, newNonce } from './frames.ts';
 import { type Program, startProgram } from './program.ts';
+import { killThrough } from './run-script.ts';
 
 /**
  * Opens a shell over any transport. Returns at once, while the channel still opens; if that fails, the first batch rejects.
@@ -77,7 +78,7 @@ class FramedShell implements Shell {
     try {
       await attend(
         this.opener,
-        { ...options, become: this.become },
+        { ...options, kill: killThrough(this.opener, this.become) },
         () => starting,
         (program, finish) => {
           this.#reader = new BatchReader({

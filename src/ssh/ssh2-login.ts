@@ -13,11 +13,21 @@ import {
   socketFault,
 } from './connect-fault.ts';
 import { commandAborted, REFUSED_FOR_MS } from './faults.ts';
-import { GatheringSocket } from './gathering-socket.ts';
 import { type HostKeyContext, hostKeyRefusal, wantedHostKeys } from './host-key.ts';
 import { ProxyCommandStream } from './proxy-command.ts';
 import { AuthAttempts, type SharedKeys } from './ssh2-auth.ts';
 import { keyOfJumps, type Target } from './target.ts';
+
+/**
+ * A socket that sends the writes of one tick together. ssh2 writes the length, the content and the tag of each packet separately; without
+ * Nagle's algorithm each would be a system call and a TCP segment.
+ */
+export class GatheringSocket extends Socket {
+  /** A stream keeps further writes until this one is done, and then passes them all to `_writev`. */
+  override _write(chunk: Buffer, encoding: BufferEncoding, done: (error?: Error | null) => void): void {
+    super._write(chunk, encoding, (error) => process.nextTick(done, error));
+  }
+}
 
 /** What all connections of a run share. */
 export interface Ssh2Context extends SharedKeys, HostKeyContext {

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { GatheringSocket } from '../../src/ssh/gathering-socket.ts';
+import { GatheringSocket } from '../../src/ssh/ssh2-login.ts';
 
 it('sends many writes of one tick in two, whole and in order, also right before its end', async () => {
   const server = createServer().listen(0, '127.0.0.1');

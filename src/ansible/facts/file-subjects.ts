@@ -1,8 +1,15 @@
 import { posix } from 'node:path';
-import type { FileState } from './file.ts';
+
+/** The fields of a `FileState` that identify a file. */
+interface Identity {
+  readonly self: { readonly inode?: number } | undefined;
+  readonly followed: { readonly inode?: number; readonly device?: number } | undefined;
+  readonly linkTarget?: string;
+  readonly realPath?: string;
+}
 
 /** What check mode knows of a path: what it expects there, then what was observed. */
-type StatesAt = (path: string) => readonly FileState[];
+type StatesAt = (path: string) => readonly Identity[];
 
 /** Linux follows no more: MAXSYMLINKS. */
 const mostLinks = 40;
@@ -37,12 +44,12 @@ function directoryOf(path: string, statesAt: StatesAt, links: number): string {
   return inodeOf(states) ?? entryOf(path, statesAt, links);
 }
 
-function targetOf(path: string, [state]: readonly FileState[]): string | undefined {
+function targetOf(path: string, [state]: readonly Identity[]): string | undefined {
   if (state?.linkTarget === undefined) return undefined;
   return state.realPath ?? posix.resolve(posix.dirname(path), state.linkTarget);
 }
 
-function inodeOf(states: readonly FileState[]): string | undefined {
+function inodeOf(states: readonly Identity[]): string | undefined {
   const stat = states.find(({ followed }) => followed?.inode !== undefined)?.followed;
   return stat && `${stat.device}:${stat.inode}`;
 }

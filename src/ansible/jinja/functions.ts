@@ -3,7 +3,7 @@ import type { Budget } from './budget.ts';
 import { DateTime } from './date-time.ts';
 import { TemplateError } from './error.ts';
 import { toText } from './python-text.ts';
-import { formatDateTime } from './time.ts';
+import { formatDateTime } from './time-format.ts';
 import {
   type Callable,
   defined,

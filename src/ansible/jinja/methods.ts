@@ -6,7 +6,7 @@ import { formatBraces } from './format.ts';
 import { toText } from './python-text.ts';
 import { checkCall } from './signatures.ts';
 import { limitLength, limitText } from './text-limit.ts';
-import { formatDateTime } from './time.ts';
+import { formatDateTime } from './time-format.ts';
 import {
   type Callable,
   type Dict,

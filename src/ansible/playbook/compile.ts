@@ -25,6 +25,7 @@ import { conditionsOf, inherit, readWords, templateNow } from './settings.ts';
 import { shown } from './shown.ts';
 import { startingAt } from './start-at.ts';
 import { type StepLibrary, withPlaybookSteps } from './step-library.ts';
+import { compileFile } from './tasks.ts';
 import type { PromptQuestion } from './vars-prompt.ts';
 
 export interface CompileOptions extends PlayOptions {
@@ -100,6 +101,7 @@ class Compiler {
   ) {
     const yamlOptions = { decrypt: options.decrypt };
     this.#compilation = {
+      compileFile,
       files: new PlaybookFiles(yamlOptions),
       steps: withPlaybookSteps(options.steps, yamlOptions),
       selection: { only: options.tags ?? [], skip: options.skipTags ?? [] },

@@ -1,7 +1,7 @@
 import { dirname } from 'node:path';
 import { type Fault, FleetError, type Place } from '../../core/errors.ts';
 import type { Variables } from '../../engine/fleet.ts';
-import type { Condition, Task } from '../../engine/play.ts';
+import type { Condition, Entry, Task } from '../../engine/play.ts';
 import type { PlaybookFiles } from './files.ts';
 import type { StepLibrary } from './step-library.ts';
 import type { TagSelection } from './tags.ts';
@@ -133,6 +133,8 @@ export function newPlay(folder: string): PlayState {
 
 /** What all plays of a compilation share. */
 export interface Compilation {
+  /** Compiles a file of tasks. Tasks include roles and files, which have tasks again. */
+  readonly compileFile: (context: Context, path: string, namedAt: Place | undefined) => readonly Entry[];
   readonly files: PlaybookFiles;
   readonly steps: StepLibrary;
   readonly selection: TagSelection;

@@ -1,4 +1,4 @@
-import { type FleetError, FleetErrors } from '../../core/errors.ts';
+import { type FleetError, FleetErrors, type Place } from '../../core/errors.ts';
 import { truthOf } from '../../core/truth.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import type { Variables } from '../../engine/fleet.ts';
@@ -19,14 +19,26 @@ import {
 } from './context.ts';
 import { locate } from './files.ts';
 import { guessedValues } from './guessed-values.ts';
-import type { Inclusion } from './includes.ts';
 import { inheritedKeywords } from './keywords.ts';
 import { roleFilesIn } from './role-files.ts';
 import { compileRole, roleHandlersOf } from './roles.ts';
-import { conditionsOf, inherit, namesOf, readWords, textOf, varsOf } from './settings.ts';
+import { conditionsOf, inherit, namesOf, readWords, textOf, varsOf, type Words } from './settings.ts';
 import { shown } from './shown.ts';
+import type { FoundStep } from './step-of.ts';
 import { isSelected } from './tags.ts';
-import { compileFile } from './tasks.ts';
+
+/** An include or import of a file or role, as it is written. */
+export interface Inclusion {
+  readonly words: Words;
+  readonly found: FoundStep;
+  readonly isRole: boolean;
+  /** The file or the role, perhaps a template. */
+  readonly name: string;
+  readonly where: Place;
+  readonly args: Readonly<Record<string, unknown>>;
+  /** Variables after the file name, as in old playbooks: `include: web.yml port=80`. */
+  readonly inlineVars: Readonly<Record<string, unknown>>;
+}
 
 /** Compiles `include_tasks` or `include_role`, which each host reads when it comes to it. */
 export function compileDynamic(
@@ -103,7 +115,7 @@ function entriesOf(
   if (path === undefined || isTooDeep(context, path, where)) return [];
   // These are read without the variables of a host, so a file that includes itself would never end.
   if ((context.rehearsal || context.handlers) && context.chain.includes(path)) return [];
-  return compileFile(context, path, where);
+  return context.compilation.compileFile(context, path, where);
 }
 
 /** The contents of an include. */

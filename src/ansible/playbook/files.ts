@@ -9,7 +9,6 @@ import { whyFailed } from '../../core/system-failure.ts';
 import { decodeText, NotText, tidyText } from '../../core/user-text.ts';
 import { entriesOf, isFile } from '../inventory/control-machine.ts';
 import { isVaultText } from '../inventory/vault.ts';
-import { insteadOfCollection } from './collection-playbook.ts';
 import { type Located, type ReadYamlOptions, readYaml } from './located.ts';
 
 /** For files of variables. A wrong path, such as one of an image, must not fill the memory. */
@@ -174,4 +173,23 @@ function missing(name: string, candidates: readonly string[], where: Place | und
 
 function usage(code: string, message: string, fix: string, where: Place | undefined): FleetError {
   return usageError({ code, message, fix, where });
+}
+
+/** What fleet does instead of the playbooks of k3s-ansible, whose collection is `k3s.orchestration`. */
+const commands: Readonly<Record<string, string>> = {
+  site: 'fleet up',
+  upgrade: 'fleet upgrade',
+  reset: 'fleet reset',
+  reboot: 'fleet reboot',
+};
+
+/** What to do about a playbook that is named as in Ansible's collections (`namespace.collection.playbook`); `undefined` for other names. */
+export function insteadOfCollection(name: string): string | undefined {
+  const [, collection, playbook = ''] = /^(\w+\.\w+)\.(\w+)$/.exec(name) ?? [];
+  if (collection === undefined || /^(?:ya?ml|json)$/.test(playbook)) return undefined;
+  const command =
+    collection === 'k3s.orchestration' && Object.hasOwn(commands, playbook) ? commands[playbook] : undefined;
+  return command === undefined
+    ? 'fleet reads no collections: name the file of the playbook.'
+    : `It belongs to k3s-ansible. Run this instead, with the same inventory: ${command}`;
 }

@@ -12,26 +12,12 @@ import {
   taskFolders,
   warnWithoutEffect,
 } from './context.ts';
-import { compileDynamic } from './dynamic-includes.ts';
+import { compileDynamic, type Inclusion } from './dynamic-includes.ts';
 import { locate } from './files.ts';
 import { roleFilesIn } from './role-files.ts';
 import { compileRole } from './roles.ts';
 import { templateNow, varsOf, type Words } from './settings.ts';
 import type { FoundStep } from './step-of.ts';
-import { compileFile } from './tasks.ts';
-
-/** An include or import of a file or role, as it is written. */
-export interface Inclusion {
-  readonly words: Words;
-  readonly found: FoundStep;
-  readonly isRole: boolean;
-  /** The file or the role, perhaps a template. */
-  readonly name: string;
-  readonly where: Place;
-  readonly args: Readonly<Record<string, unknown>>;
-  /** Variables after the file name, as in old playbooks: `include: web.yml port=80`. */
-  readonly inlineVars: Readonly<Record<string, unknown>>;
-}
 
 const roleArguments = [
   'name',
@@ -151,5 +137,5 @@ function importedFile(context: Context, name: string, where: Place): readonly En
       where,
     });
   }
-  return isTooDeep(context, path, where) ? [] : compileFile(context, path, where);
+  return isTooDeep(context, path, where) ? [] : context.compilation.compileFile(context, path, where);
 }

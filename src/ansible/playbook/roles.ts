@@ -17,7 +17,6 @@ import {
 } from './role-files.ts';
 import { inherit, readWords, templateNow, textIn, variablesIn, varsOf } from './settings.ts';
 import { shown } from './shown.ts';
-import { compileFile } from './tasks.ts';
 
 /** Which role, and which of its files. */
 export interface RoleRequest {
@@ -144,7 +143,7 @@ export function compileRole(context: Context, request: RoleRequest): readonly En
     if (request.from.tasks !== 'main') reportMissingTasks(context, role, request.from.tasks, request.where);
     return before;
   }
-  return [...before, ...compileFile(inner, path, request.where)];
+  return [...before, ...context.compilation.compileFile(inner, path, request.where)];
 }
 
 /** Adds the handlers of a role to the play, before the run includes the role. */
@@ -166,7 +165,11 @@ function compileRoleHandlers(context: Context, role: RoleScope, from: string, wh
   if (path === undefined) return;
   const { inherited } = context;
   // Tags and conditions of the role are for its tasks; a handler runs when it is notified.
-  compileFile({ ...context, handlers: true, inherited: { ...inherited, when: [], tags: [] } }, path, where);
+  context.compilation.compileFile(
+    { ...context, handlers: true, inherited: { ...inherited, when: [], tags: [] } },
+    path,
+    where,
+  );
 }
 
 function withRoleVariables(context: Context, role: RoleScope, request: RoleRequest): Inherited {

@@ -1,5 +1,6 @@
-import type { Place } from '../../core/errors.ts';
+import type { Fault, Place } from '../../core/errors.ts';
 import { meant } from '../../core/nearest.ts';
+import { ownSchemas } from '../../core/own-schemas.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { truthOf } from '../../core/truth.ts';
 import type { Condition } from '../../engine/play.ts';
@@ -13,9 +14,9 @@ import {
   type Settings,
   warnWithoutEffect,
 } from './context.ts';
-import { keywordFault } from './keyword-check.ts';
-import { inheritedKeywords, type Keywords, taskKeywords } from './keywords.ts';
-import { entryOf, type Located, type LocatedEntry, typedValue } from './located.ts';
+import { inheritedKeywords, type Keyword, type Keywords, taskKeywords } from './keywords.ts';
+import { entryOf, type Located, type LocatedEntry, placeAlong, typedValue } from './located.ts';
+import { shown } from './shown.ts';
 import { findStep } from './step-library.ts';
 import { checkExpression, checkTemplates } from './syntax.ts';
 import { tagList } from './tags.ts';
@@ -256,4 +257,25 @@ function mergeDefaults(
 export function textIn(node: Located, key: string): string | undefined {
   const value = entryOf(node, key)?.node.value;
   return value === undefined || value === null ? undefined : String(value);
+}
+
+const faultsBy = ownSchemas();
+
+/** The error in the value of a keyword, or `undefined`. */
+function keywordFault(name: string, keyword: Keyword, node: Located): Fault | undefined {
+  const faults = faultsBy(keyword.schema, node.value);
+  if (faults.length === 0) return undefined;
+  const extra = faults.find((error) => error.keyword === 'additionalProperties');
+  const deepest = faults.reduce((a, b) => (b.instancePath.length > a.instancePath.length ? b : a));
+  const path = deepest.instancePath.split('/').slice(1);
+  const wrong = placeAlong(node, path);
+  const extraKey = extra === undefined ? undefined : String(extra.params.additionalProperty);
+  const where = (extraKey === undefined ? undefined : entryOf(node, extraKey)?.keyPlace) ?? wrong;
+  return {
+    code: 'PLAYBOOK_VALUE',
+    message: `'${name}' must be ${keyword.expects}, not ${extra === undefined ? shown(node.value) : `with '${String(extra.params.additionalProperty)}'`}`,
+    fix: `${keyword.description}`,
+    where,
+    blame: 'usage',
+  };
 }

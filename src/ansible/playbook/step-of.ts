@@ -8,9 +8,37 @@ import { readFreeForm } from '../steps/read-arguments.ts';
 import { type Context, report } from './context.ts';
 import { loopForms, taskKeywords } from './keywords.ts';
 import { entryOf, type Located, type LocatedEntry } from './located.ts';
-import { missingModules } from './missing-modules.ts';
 import { shown } from './shown.ts';
 import { findStep, shortStepName } from './step-library.ts';
+
+/** Common modules of Ansible that fleet does not have, with what to use instead. */
+const missingModules: Readonly<Record<string, string>> = {
+  add_host: 'Write the host into the inventory: it cannot change during a run.',
+  group_by: 'Use `when` with a fact, or a group in the inventory.',
+  async_status: 'Steps are waited for; use `timeout`.',
+  pip: "Use 'command: pip install …' with `creates`.",
+  git: "Use 'command: git …' with `creates`, or get_url of an archive.",
+  helm: "Use 'command: helm …' on a server, or a HelmChart manifest in extra_manifests.",
+  docker_container: "Use 'command: docker …'.",
+  synchronize: "Use 'copy' with a folder, or 'unarchive'.",
+  expect: "Use 'shell' with the program's own flags for unattended use.",
+  apt_key: "Put the key into /etc/apt/keyrings with 'get_url' or 'copy', and name it by signed-by.",
+  apt_repository: "Write /etc/apt/sources.list.d/NAME.list with 'copy', then apt: update_cache=true.",
+  yum_repository: "Write /etc/yum.repos.d/NAME.repo with 'copy'.",
+  debconf: "Use 'shell' with debconf-set-selections.",
+  ini_file: "Use 'lineinfile' with insertafter, or 'template'.",
+  iptables: "Use 'nftables', 'ufw' or 'firewalld'.",
+  pam_limits: "Write /etc/security/limits.d/NAME.conf with 'copy'.",
+  package_facts: 'Use a command with register: dpkg-query or rpm.',
+  service_facts: 'Use a command with register: systemctl is-active.',
+  getent: "Use 'command: getent …' with register.",
+  tempfile: "Use 'command: mktemp' with register.",
+  known_hosts: "Use 'lineinfile' on the known_hosts file.",
+  alternatives: "Use 'command: update-alternatives --set …' or 'link'.",
+  archive: "Use 'command: tar …' with `creates`.",
+  assemble: "Use 'template' with the parts included.",
+  locale_gen: "Use 'lineinfile' on /etc/locale.gen and 'command: locale-gen'.",
+};
 
 /** Keywords in the place of a step that the compiler itself handles. */
 export const directives = [

@@ -1,9 +1,12 @@
 import type { Place } from '../../core/errors.ts';
 import { meant } from '../../core/nearest.ts';
-import type { Block, Entry, MetaAction, Task } from '../../engine/play.ts';
-import type { AnyStep } from '../../engine/step.ts';
+import type { Block, Entry, Loop, MetaAction, Task } from '../../engine/play.ts';
+import { type AnyStep, defineStep, unchanged } from '../../engine/step.ts';
+import { candidatesFor } from '../facts/control-file.ts';
+import { isFile } from '../inventory/control-machine.ts';
+import { whyNoEncoding } from '../jinja/encodings.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
-import type { ArgumentSchema } from '../steps/arguments.ts';
+import { type ArgumentSchema, argumentsOf, choice } from '../steps/arguments.ts';
 import { canonicalName, checkArguments } from '../steps/read-arguments.ts';
 import {
   attempt,
@@ -17,17 +20,40 @@ import {
 } from './context.ts';
 import { locate } from './files.ts';
 import { finishTask } from './finish-task.ts';
+import { guessedValues } from './guessed-values.ts';
 import { compileDirective } from './includes.ts';
 import { blockKeywords, taskKeywords } from './keywords.ts';
 import { entryOf, type Located } from './located.ts';
-import { metaActions, metaStep } from './meta.ts';
 import { inherit, readWords, tagsOf, textOf, type Words } from './settings.ts';
 import { shown } from './shown.ts';
 import { findStep } from './step-library.ts';
 import { type FoundStep, stepOf } from './step-of.ts';
-import { checkExpression, checkTemplates } from './syntax.ts';
+import { checkExpression, checkTemplateFile, checkTemplates } from './syntax.ts';
 import { loopOf } from './task-loop.ts';
-import { checkTemplateStep } from './template-step.ts';
+
+/** The actions of `meta:`. */
+const metaActions = [
+  'flush_handlers',
+  'end_play',
+  'end_host',
+  'end_batch',
+  'end_role',
+  'clear_host_errors',
+  'clear_facts',
+  'noop',
+  'reset_connection',
+] as const;
+
+/** The step of a `meta` task. It does nothing: the engine reads `Task.meta`. */
+const metaStep = defineStep({
+  name: 'meta',
+  summary: 'Controls the run itself: run handlers now, or stop here.',
+  args: argumentsOf(['action'], { action: choice(metaActions, 'What to do.') }),
+  freeForm: 'action',
+  examples: ['- meta: flush_handlers'],
+  look: () => ({}),
+  plan: () => unchanged('it controls the run, not the host'),
+});
 
 /** Compiles a list of tasks. Errors are reported, and tasks with errors left out. */
 export function compileEntries(context: Context, node: Located | undefined): readonly Entry[] {
@@ -282,4 +308,27 @@ function rehearseVars(context: Context, found: FoundStep): void {
     const { value, entries } = context.compilation.files.yaml(path);
     if (entries !== undefined) Object.assign(context.play.includedVars, value);
   });
+}
+
+/**
+ * Checks the files of a `template` task, as far as the playbook alone names them. A file that is missing may still be created.
+ * @returns their text
+ */
+function checkTemplateStep(context: Context, found: FoundStep, loop: Loop | undefined): readonly string[] {
+  const { src, output_encoding: encoding } = found.args as Readonly<Record<string, unknown>>;
+  const message =
+    typeof encoding === 'string' && !hasTemplate(encoding) ? whyNoEncoding(encoding) : undefined;
+  if (message !== undefined)
+    report(context, {
+      code: 'INVALID_ARGUMENT',
+      message,
+      fix: 'Name one of these.',
+      where: found.placeOf('output_encoding'),
+    });
+  if (typeof src !== 'string') return [];
+  const seen = new Set<string>();
+  const searchPath = searchPathOf(context, 'templates');
+  return (hasTemplate(src) ? guessedValues(context, src, loop) : [src])
+    .flatMap((name) => candidatesFor(name, searchPath, 'templates').find(isFile) ?? [])
+    .flatMap((path) => checkTemplateFile(context, path, seen));
 }

@@ -5,7 +5,7 @@ import type { ControlEntry, ControlFile } from '../facts/control-file.ts';
 import { ancestorsOf, type FileStat, type FileState, touchesOfPath } from '../facts/file.ts';
 import { ChangeParts } from './change-parts.ts';
 import { hashOf } from './copied-file.ts';
-import type { CopyArgs, CopySeen } from './copy.ts';
+import type { CopyArgs, CopySeen } from './copy-arguments.ts';
 import { directoryScript } from './directory-script.ts';
 import { attributeChange, chown, defaultMode, planAttributeChange } from './file-attributes.ts';
 import { pathInfo, withResult } from './file-result.ts';

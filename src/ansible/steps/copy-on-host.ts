@@ -3,33 +3,16 @@ import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import { ask, type Questions } from '../../engine/fact.ts';
 import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { checksumOf } from '../facts/checksum.ts';
-import {
-  ancestorsOf,
-  type Content,
-  digestOf,
-  type FileState,
-  fileAt,
-  noFile,
-  touchesOfPath,
-} from '../facts/file.ts';
+import { ancestorsOf, digestOf, fileAt, noFile, touchesOfPath } from '../facts/file.ts';
 import { type Tree, treeOf } from '../facts/file-tree.ts';
 import { planCopiedFile } from './copied-file.ts';
-import type { CopyArgs, CopySeen } from './copy.ts';
+import type { CopyArgs, CopySeen, RemoteSource } from './copy-arguments.ts';
 import { directoryScript } from './directory-script.ts';
 import { attributeChange, chown, defaultMode, resolveMode } from './file-attributes.ts';
 import { pathInfo, withResult } from './file-result.ts';
 import { pathIn } from './file-state.ts';
 import { run } from './run-action.ts';
 import { treeChange } from './tree-attributes.ts';
-
-/** The `src` of a copy with `remote_src`. */
-export interface RemoteSource {
-  readonly remote: FileState | undefined;
-  readonly remoteDigest: Content | undefined;
-  readonly remoteSha1: string | undefined;
-  readonly remoteMd5: string | undefined;
-  readonly remoteTree: Tree | undefined;
-}
 
 export function remoteSourceQuestions(src: string, follow: boolean): Questions<RemoteSource> {
   return {

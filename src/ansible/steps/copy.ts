@@ -1,57 +1,23 @@
 import { basename } from 'node:path';
-import type { Static } from '@sinclair/typebox';
 import { Secret } from '../../core/secret.ts';
 import { ask, askControl, type Questions } from '../../engine/fact.ts';
 import { defineStep, type HostView, type Plan, refuse } from '../../engine/step.ts';
-import { type ControlFile, controlFile, largeFileSha1 } from '../facts/control-file.ts';
+import { controlFile, largeFileSha1 } from '../facts/control-file.ts';
 import { touchesOfPath } from '../facts/file.ts';
-import { type Tree, treeOf } from '../facts/file-tree.ts';
-import { argumentsOf, flag, mode, secretText, text } from './arguments.ts';
-import { type CopySite, copyQuestions, planCopiedFile } from './copied-file.ts';
+import { treeOf } from '../facts/file-tree.ts';
+import { copyQuestions, planCopiedFile } from './copied-file.ts';
+import { type CopyArgs, type CopySeen, copyArguments } from './copy-arguments.ts';
 import { planFolder } from './copy-folder.ts';
-import { planCopyOnHost, type RemoteSource, remoteSourceQuestions } from './copy-on-host.ts';
-import { attributeArguments, missingAttributes } from './file-attributes.ts';
+import { planCopyOnHost, remoteSourceQuestions } from './copy-on-host.ts';
 import { pathIn } from './file-state.ts';
-import { hostPath, withHostPaths } from './host-path.ts';
-import { isPrivateMode, landingArguments } from './landed-file.ts';
+import { withHostPaths } from './host-path.ts';
+import { isPrivateMode } from './landed-file.ts';
 import { missingSource, openedVault } from './local-source.ts';
 
-const args = argumentsOf(
-  ['dest'],
-  {
-    dest: hostPath('The path of the copy. If it is a folder or ends with a slash: the folder for the copy.'),
-    src: text(
-      'A file or folder on the control node, searched beside the playbook and in its files/. With a trailing slash: only the content of the folder.',
-    ),
-    content: secretText('The content itself, instead of src. A map or list is written as JSON.'),
-    ...attributeArguments,
-    directory_mode: mode('Permission bits of the folders that are created, and of those in a copied folder.'),
-    ...landingArguments,
-    remote_src: flag('src is a file on the host itself.'),
-    checksum: text('The SHA-1 that the source must have.'),
-    local_follow: flag(
-      'Whether links in a copied folder are replaced by their targets. Default true, but false with remote_src.',
-    ),
-    decrypt: flag(
-      'Whether a src that ansible-vault encrypted is decrypted. Default true. Files in a copied folder are never decrypted.',
-    ),
-  },
-  missingAttributes,
-);
-
-export type CopyArgs = Static<typeof args>;
-
-export interface CopySeen extends CopySite, Partial<RemoteSource> {
-  readonly source?: ControlFile;
-  readonly sourceSha1?: string;
-  /** What is at the place of a copied folder. */
-  readonly tree?: Tree;
-}
-
-const stepOnAbsolutePaths = defineStep<typeof args, CopySeen>({
+const stepOnAbsolutePaths = defineStep<typeof copyArguments, CopySeen>({
   name: 'copy',
   summary: 'A file or folder on the host equals one on the control node, or a file has the given text.',
-  args,
+  args: copyArguments,
   examples: [
     `- copy:
     dest: /etc/motd

@@ -2,7 +2,7 @@ import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Run } from '../../engine/action.ts';
 import { type Change, change, type Plan, unchanged } from '../../engine/step.ts';
 import { type FileStat, type FileState, touchesOfPath } from '../facts/file.ts';
-import type { FileArgs, FileSeen } from './file.ts';
+import type { FileArgs, FileSeen } from './file-arguments.ts';
 import { attributeChange } from './file-attributes.ts';
 import { attributePairs, pathInfo, type Result, resultDiff, withResult } from './file-result.ts';
 import { followedPath, withStat } from './file-state.ts';

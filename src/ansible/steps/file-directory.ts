@@ -2,7 +2,7 @@ import { lines } from '../../core/shell.ts';
 import { type Plan, refuse } from '../../engine/step.ts';
 import { touchesOfPath } from '../facts/file.ts';
 import { directoryScript, touchesOfParents } from './directory-script.ts';
-import type { FileArgs, FileSeen } from './file.ts';
+import type { FileArgs, FileSeen } from './file-arguments.ts';
 import { defaultMode } from './file-attributes.ts';
 import { created, planFileChange } from './file-change.ts';
 import { followedPath, stateOf, withStat } from './file-state.ts';

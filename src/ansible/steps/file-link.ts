@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import { type Plan, refuse } from '../../engine/step.ts';
 import { type FileStat, type FileState, noFile, touchesOfPath } from '../facts/file.ts';
-import type { FileArgs, FileSeen } from './file.ts';
+import type { FileArgs, FileSeen } from './file-arguments.ts';
 import { chown } from './file-attributes.ts';
 import { created, planFileChange } from './file-change.ts';
 import { followedPath, pathIn, stateOf } from './file-state.ts';

@@ -1,68 +1,33 @@
 import { posix } from 'node:path';
-import type { Static } from '@sinclair/typebox';
 import { lines, sh } from '../../core/shell.ts';
 import { ask, type Questions } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
-import { type FileState, fileAt, noFile, touchesOfPath } from '../facts/file.ts';
-import { attributesBelow, type Tree } from '../facts/file-tree.ts';
-import { type Identity, identity } from '../facts/identity.ts';
-import { argumentsOf, choice, flag, text } from './arguments.ts';
+import { fileAt, noFile, touchesOfPath } from '../facts/file.ts';
+import { attributesBelow } from '../facts/file-tree.ts';
+import { identity } from '../facts/identity.ts';
+import { argumentsOf, text } from './arguments.ts';
+import {
+  directoryArguments,
+  type FileArgs,
+  type FileSeen,
+  fileArguments,
+  force,
+  pathArgument,
+} from './file-arguments.ts';
 import { attributeArguments, chown, defaultMode, missingAttributes, resolveMode } from './file-attributes.ts';
 import { created, planFileChange } from './file-change.ts';
 import { planDirectory } from './file-directory.ts';
 import { planHardLink, planLink, targetPath } from './file-link.ts';
 import { resultDiff, withResult } from './file-result.ts';
 import { followedPath, pathIn, stateOf } from './file-state.ts';
-import { hostPath, withHostPaths } from './host-path.ts';
-
-const time = (which: string) =>
-  choice(['preserve', 'now'], `The new ${which} time. Default now with state: touch, else preserve.`);
-
-const pathArgument = hostPath('The file, directory or link.', { aliases: ['dest', 'name'] });
-const force = flag('Lets a link replace a file or an empty directory, and lets its target be missing.');
-const directoryArguments = {
-  ...attributeArguments,
-  recurse: flag('Also sets owner, group and mode of everything in a directory.'),
-  follow: flag('If path is a link, sets the attributes of its target. Default true.'),
-  force,
-};
-
-const args = argumentsOf(
-  ['path'],
-  {
-    path: pathArgument,
-    state: choice(
-      ['file', 'directory', 'absent', 'touch', 'link', 'hard'],
-      'What the path should be. Default: what it is now. `file` only changes attributes of an existing file. `directory` also creates missing parents, with the same attributes. `absent` removes a directory with its content.',
-    ),
-    src: text('The target of a link. A symbolic link stores a relative path as it is written.'),
-    ...directoryArguments,
-    access_time: time('access'),
-    modification_time: time('modification'),
-  },
-  `Not supported: times other than \`now\` and \`preserve\`; use \`command: touch -d …\`. ${missingAttributes}`,
-);
-
-export type FileArgs = Static<typeof args>;
-
-export interface FileSeen {
-  readonly file: FileState;
-  readonly me: Identity;
-  /** With `recurse`: the entries themselves, and with `follow` the targets of links. */
-  readonly tree?: Tree;
-  readonly followedTree?: Tree;
-  /** `src` of a link. */
-  readonly source?: FileState;
-  /** What has the name of `src` in `path`: the place of a hard link if `path` is a directory. */
-  readonly inner?: FileState;
-}
+import { withHostPaths } from './host-path.ts';
 
 const ALTERED = ['file', 'inner', 'source', 'tree', 'followedTree'] as const;
 
-const stepOnAbsolutePaths = defineStep<typeof args, FileSeen>({
+const stepOnAbsolutePaths = defineStep<typeof fileArguments, FileSeen>({
   name: 'file',
   summary: 'A path is a directory, a link, a file with certain attributes, or does not exist.',
-  args,
+  args: fileArguments,
   examples: [
     `- file:
     path: /etc/rancher/k3s

@@ -1,5 +1,6 @@
 import { reveal } from '../../core/secret.ts';
-import { type Danger, dangerOfScript } from '../../engine/approval/danger.ts';
+import type { Danger } from '../../engine/approval/danger.ts';
+import { dangerOfScript } from '../../engine/approval/detect-dangers.ts';
 import { type Change, defineStep } from '../../engine/step.ts';
 import { argumentsOf, secretText, text } from './arguments.ts';
 import { guardQuestions } from './command-guards.ts';

@@ -1,5 +1,4 @@
 import { basename, posix } from 'node:path';
-import type { Static } from '@sinclair/typebox';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, askControl } from '../../engine/fact.ts';
@@ -9,42 +8,14 @@ import { type ControlFile, controlFile } from '../facts/control-file.ts';
 import { type Content, digestOf, type FileState, fileAt, sha256Of, touchesOfPath } from '../facts/file.ts';
 import { type Identity, identity } from '../facts/identity.ts';
 import { type UnpackedArchive, unpackedArchive } from '../facts/unpacked-archive.ts';
-import { argumentsOf, flag, list, text } from './arguments.ts';
 import { downloadScript, longRun, publishedQuestion, type WantedSum, wantedSum } from './download.ts';
-import { attributeArguments, missingAttributes } from './file-attributes.ts';
 import { pathInfo, withResult } from './file-result.ts';
 import { pathIn } from './file-state.ts';
-import { hostPath, withHostPaths } from './host-path.ts';
+import { withHostPaths } from './host-path.ts';
 import { isVault, missingSource } from './local-source.ts';
 import { run } from './run-action.ts';
+import { type UnpackArgs, unarchiveArguments } from './unarchive-arguments.ts';
 import { unpackScript } from './unpack-script.ts';
-
-const args = argumentsOf(
-  ['src', 'dest'],
-  {
-    src: text(
-      'An archive: tar (also compressed by gzip, bzip2, xz or zstd) or zip. It is a file on the control node, or with remote_src a file on the host or a URL.',
-    ),
-    dest: hostPath('The folder to unpack into. It must exist.'),
-    checksum: text(
-      'Only for a URL: ALGORITHM:HEX, or ALGORITHM:URL of a list of checksums, checked before unpacking. Without it fleet prints a warning. Ansible does not have this argument.',
-    ),
-    remote_src: flag('src is a file on the host or a URL.', { aliases: ['copy_remote'] }),
-    copy: flag('The opposite of remote_src, for older playbooks.'),
-    creates: hostPath('Does nothing if this path exists.'),
-    extra_opts: list('More arguments for tar or unzip.'),
-    exclude: list('Names in the archive that are not unpacked.'),
-    include: list('Names in the archive; only these are unpacked.'),
-    keep_newer: flag('Keeps files that are newer than those in the archive.'),
-    list_files: flag('The result has the names of the unpacked files in `files`.'),
-    validate_certs: flag('Whether the certificate of the server must be valid. Default true.'),
-    decrypt: flag('An archive that ansible-vault encrypted is not supported, and is refused.'),
-    ...attributeArguments,
-  },
-  `A URL needs curl or wget on the host. fleet records on the host the checksum or URL of the archive and the state of its members, and compares the archive again only if one of them changes. ${missingAttributes}`,
-);
-
-export type UnpackArgs = Static<typeof args>;
 
 interface Seen {
   readonly dest: FileState;
@@ -57,10 +28,10 @@ interface Seen {
   readonly me: Identity;
 }
 
-const stepOnAbsolutePaths = defineStep<typeof args, Seen>({
+const stepOnAbsolutePaths = defineStep<typeof unarchiveArguments, Seen>({
   name: 'unarchive',
   summary: 'An archive is unpacked into a folder, and again when the archive or an unpacked file changes.',
-  args,
+  args: unarchiveArguments,
   examples: [
     `- unarchive: src=helm-v3.16.2-linux-amd64.tar.gz dest=/opt/helm`,
     `- unarchive:

@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import { membersListing } from '../facts/unpacked-archive.ts';
 import { chown } from './file-attributes.ts';
-import type { UnpackArgs } from './unarchive.ts';
+import type { UnpackArgs } from './unarchive-arguments.ts';
 
 /** The first two lines of the record that `unpackedArchive` reads, and its path. */
 interface ArchiveRecord {

@@ -7,16 +7,27 @@ import type { HostSession } from '../hosts/host-session.ts';
 import { reportIfSlow } from '../hosts/slow-script.ts';
 import { fetchText, fetchVerified, sumIn } from '../http/download.ts';
 import { retryPatienceMs } from '../http/web-retry.ts';
+import type { RunContext } from '../run-context.ts';
+import type { Decider } from '../tasks/decide.ts';
 import type { ReadyTask } from '../tasks/prepare.ts';
+import type { TaskReport } from '../tasks/report.ts';
 import { type LocalFile, localFile } from '../transfer/local-file.ts';
 import { uploadFile } from '../transfer/upload.ts';
 import { type ScriptedAction, scriptOf } from './action-script.ts';
 import { commandFailed } from './action-text.ts';
 import { collectFile } from './collect.ts';
-import type { Performing } from './perform.ts';
 import { rebootHost } from './reboot.ts';
 import { saveFile } from './save.ts';
 import { keepAnswer, pause, waitUntilHolds } from './wait.ts';
+
+export interface Performing {
+  readonly context: RunContext;
+  readonly session: HostSession;
+  /** The hosts whose facts an action outdates. The first is the host whose tasks these are. */
+  readonly hosts: readonly [string, ...string[]];
+  readonly decider: Decider;
+  readonly report: TaskReport;
+}
 
 /**
  * Performs an action that is more than a script on the step's own host, in a round trip of its own.

@@ -9,15 +9,13 @@ import type { Stamp } from '../facts/action-clock.ts';
 import type { Known } from '../facts/fact-store.ts';
 import { type Guard, guardScript } from '../facts/guard.ts';
 import { asHostError } from '../hosts/host-error.ts';
-import { alikeTogether, type HostSession, isConnectionLost, queryItem } from '../hosts/host-session.ts';
+import { alikeTogether, isConnectionLost, queryItem } from '../hosts/host-session.ts';
 import { reportIfSlow } from '../hosts/slow-script.ts';
-import type { RunContext } from '../run-context.ts';
-import type { AnyChange, Decider } from '../tasks/decide.ts';
+import type { AnyChange } from '../step.ts';
 import type { ReadyTask } from '../tasks/prepare.ts';
-import type { TaskReport } from '../tasks/report.ts';
 import { isScripted, type ScriptedAction, scriptOf } from './action-script.ts';
 import { commandFailed } from './action-text.ts';
-import { performAlone } from './perform-alone.ts';
+import { type Performing, performAlone } from './perform-alone.ts';
 
 /** A ready task with the change that its step decided, from then until the change is made. */
 export interface PendingChange {
@@ -37,15 +35,6 @@ export interface Outcome {
   readonly error?: FleetError;
   /** When its last script ended, in ms since the epoch. */
   readonly endedAt?: number;
-}
-
-export interface Performing {
-  readonly context: RunContext;
-  readonly session: HostSession;
-  /** The hosts whose facts an action outdates. The first is the host whose tasks these are. */
-  readonly hosts: readonly [string, ...string[]];
-  readonly decider: Decider;
-  readonly report: TaskReport;
 }
 
 const defaultDeadlineMs = 600_000;

@@ -3,7 +3,7 @@ import type { KeyedDigests } from '../../core/keyed-digest.ts';
 import { reveal, Secret } from '../../core/secret.ts';
 import type { Action } from '../action.ts';
 import { describeAction } from '../actions/action-text.ts';
-import type { AnyChange } from '../tasks/decide.ts';
+import type { AnyChange } from '../step.ts';
 import type { NamedTask } from '../tasks/prepare.ts';
 
 /**

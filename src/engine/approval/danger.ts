@@ -1,8 +1,3 @@
-import { Secret } from '../../core/secret.ts';
-import type { Action } from '../action.ts';
-import { describeAction } from '../actions/action-text.ts';
-import type { AnyChange } from '../tasks/decide.ts';
-
 /**
  * What a person must know of before agreeing to a change. `removes`: files, packages, nodes or objects are gone afterwards. `interrupts`:
  * something that runs is stopped or moved. `downgrades`: an older release replaces a newer one. `creates`: a new, empty cluster begins.
@@ -18,73 +13,9 @@ export interface Danger {
   readonly cluster?: true;
 }
 
-/** The dangers of a change: those that its step names, and those of its actions. */
-export function dangersOf({
-  dangers = [],
-  actions,
-}: Pick<AnyChange, 'dangers' | 'actions'>): readonly Danger[] {
-  const inActions = actions.flatMap((action): readonly Danger[] => {
-    const kind = dangerOf(action);
-    if (kind === 'none') return [];
-    return action.kind === 'run' && action.host !== undefined
-      ? [{ kind, what: action.what, cluster: true }]
-      : [{ kind, what: describeAction(action) }];
-  });
-  return [...dangers, ...inActions];
-}
-
-function dangerOf(action: Action): DangerKind | 'none' {
-  if (action.kind === 'reboot') return 'interrupts';
-  if (action.kind === 'remove') return action.danger ?? 'removes';
-  if (action.kind === 'run') return action.danger ?? dangerOfScript(action.script.text);
-  return 'none';
-}
-
-const removal =
-  /(?:^|[\s;&|({/])(?:rm|unlink|shred|wipefs|truncate|mkfs[.\w]*|userdel|deluser|groupdel|delgroup|umount|rmmod)(?=\s|$)|\b(?:delete|\w*remove|erase|purge|destroy|uninstall|prune|drop)\b/i;
-const interruption =
-  /(?:^|[\s;&|({/])(?:reboot|shutdown|poweroff|halt|systemctl stop|kubectl drain)(?=\s|$)|\bservice \S+ stop\b/;
-
-/** A step that does not say what its script does to the user's data is judged by the words in it, so that no deletion is silent. */
-export function dangerOfScript(script: string): DangerKind | 'none' {
-  const text = withoutOwnFiles(script);
-  if (removal.test(text)) return 'removes';
-  return interruption.test(text) ? 'interrupts' : 'none';
-}
-
-const undecidedRemoval = ': this may remove something, which is decided only after an earlier change';
-
-/**
- * What a task may do that a plan cannot decide yet.
- * @param presumed its change on the facts as they are now, if it has one
- */
-export function dangersInDoubt(task: string, args: unknown, presumed?: AnyChange): readonly Danger[] {
-  const known = presumed === undefined ? [] : dangersOf(presumed);
-  if (known.some(({ kind }) => kind === 'removes')) return known;
-  const words = wordsIn(args).join('\n');
-  if (!removal.test(words) && !/\babsent\b/.test(words)) return known;
-  return [...known, { kind: 'removes', what: `${task}${undecidedRemoval}` }];
-}
+export const undecidedRemoval = ': this may remove something, which is decided only after an earlier change';
 
 /** Whether a danger says only that its task may remove something. */
 export function isUndecided({ what }: Danger): boolean {
   return what.endsWith(undecidedRemoval);
-}
-
-/** All texts in the arguments, and the names of the flags that are set. */
-function wordsIn(args: unknown): readonly string[] {
-  if (typeof args === 'string') return [args];
-  if (args instanceof Secret) return [args.reveal()];
-  if (Array.isArray(args)) return args.flatMap(wordsIn);
-  if (typeof args !== 'object' || args === null) return [];
-  return Object.entries(args).flatMap(([name, value]) => (value === true ? [name] : wordsIn(value)));
-}
-
-/** Without the deletion of files that the script made for itself: in a trap, or by the name that mktemp gave. */
-function withoutOwnFiles(script: string): string {
-  const made = [...script.matchAll(/\b(\w+)=\$\(mktemp\b/g)].map(([, name]) => `rm -f "$${name}"`);
-  return made.reduce(
-    (text, one) => text.replaceAll(one, ''),
-    script.replace(/\btrap (?:'[^']*'|"[^"]*")/g, ''),
-  );
 }

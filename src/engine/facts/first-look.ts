@@ -6,8 +6,8 @@ import type { Fact } from '../fact.ts';
 import { asHostError } from '../hosts/host-error.ts';
 import type { HostSession } from '../hosts/host-session.ts';
 import type { Sessions } from '../hosts/sessions.ts';
-import type { RunOptions } from '../run.ts';
 import type { RunContext } from '../run-context.ts';
+import type { RunOptions } from '../run-options.ts';
 import { worksOnItsHosts } from '../tasks/entries.ts';
 import { lookAhead } from './look-ahead.ts';
 

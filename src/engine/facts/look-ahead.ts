@@ -8,9 +8,9 @@ import type { WaveSource } from '../rolling/waves.ts';
 import type { RunContext } from '../run-context.ts';
 import { withVars } from '../tasks/entries.ts';
 import { passesOf } from '../tasks/loop.ts';
-import { firstUnmet, prepare } from '../tasks/prepare.ts';
+import { prepare } from '../tasks/prepare.ts';
 import { playScope, playVariables, taskScope } from '../tasks/scope.ts';
-import { provisionalTask } from '../tasks/task-keywords.ts';
+import { firstUnmet, provisionalTask } from '../tasks/task-keywords.ts';
 
 /** Questions to ask before the first task runs. */
 export type Inquiry =

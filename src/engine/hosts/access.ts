@@ -1,15 +1,16 @@
+import { readFileSync } from 'node:fs';
 import { usageError } from '../../core/errors.ts';
 import { kept } from '../../core/once-per.ts';
+import { sh } from '../../core/shell.ts';
 import { ConnectionPool, type PoolOptions } from '../../ssh/connect.ts';
 import type { Become } from '../../ssh/connection.ts';
-import type { ConnectionSettings } from '../../ssh/read-settings.ts';
-import { becomeOf } from '../../ssh/read-settings.ts';
+import { becomeOf, type ConnectionSettings } from '../../ssh/read-settings.ts';
 import { SshConfigFile } from '../../ssh/ssh-config-file.ts';
 import { type ResolveOptions, resolveTarget } from '../../ssh/target.ts';
+import type { Fact } from '../fact.ts';
 import type { Fleet } from '../fleet.ts';
 import type { TaskBecome } from '../play.ts';
 import { connectionSettingsOf } from './connection-settings.ts';
-import { sharesKernel } from './control-node.ts';
 import type { OpenConnection } from './sessions.ts';
 
 export interface AccessOptions extends PoolOptions, ResolveOptions {
@@ -73,4 +74,27 @@ function becomeFor(own: ConnectionSettings, task: TaskBecome | undefined): Becom
     ...settings,
     ansible_become: true,
   });
+}
+
+const bootIdFile = '/proc/sys/kernel/random/boot_id';
+
+/**
+ * Whether a host that is reached by SSH runs on the kernel of the control node, so that its tasks may change the files that templates read.
+ * False where the control node is not Linux.
+ */
+export function sharesKernel(): Fact<boolean> {
+  const own = ownBootId();
+  return {
+    key: 'fleet:boot-id',
+    sh: sh`read -r id < ${bootIdFile} && echo "$id"`,
+    parse: ({ stdout }) => stdout.trim() === own,
+  };
+}
+
+function ownBootId(): string | undefined {
+  try {
+    return readFileSync(bootIdFile, 'utf8').trim();
+  } catch {
+    return undefined;
+  }
 }

@@ -6,30 +6,14 @@ import { asData } from '../as-data.ts';
 import type { TaskStatus } from '../event.ts';
 import type { Variables } from '../fleet.ts';
 import { asHostError, isOutOfReach } from '../hosts/host-error.ts';
-import type { DynamicInclude, Task } from '../play.ts';
+import type { Task } from '../play.ts';
 import type { RunContext, TaskResult } from '../run-context.ts';
-import type { AnyChange } from './decide.ts';
-import { firstUnmet, type NamedTask, type ReadyTask } from './prepare.ts';
+import type { AnyChange } from '../step.ts';
+import { TaskFailed } from './failed-task.ts';
+import type { NamedTask, ReadyTask } from './prepare.ts';
 import type { Registered } from './register.ts';
 import { type Ending, hiddenText, type TaskReport } from './report.ts';
-
-/** Ends the tasks of a host once one of them failed for good. The failure has been reported by then. */
-export class TaskFailed extends Error {
-  constructor(
-    readonly error: FleetError,
-    readonly task: Task | DynamicInclude,
-    readonly result: TaskResult,
-    /** How many items of its loop failed; one for a task without a loop. */
-    readonly times = 1,
-  ) {
-    super(error.message);
-  }
-
-  /** For a host that takes over the failure of another (`run_once`): nothing of its own failed. */
-  elsewhere(): TaskFailed {
-    return new TaskFailed(this.error, this.task, this.result, 0);
-  }
-}
+import { firstUnmet } from './task-keywords.ts';
 
 /** Instead of a result: `until` asks for another attempt. */
 export const again = Symbol('again');

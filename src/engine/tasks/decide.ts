@@ -15,11 +15,8 @@ import type { Host } from '../fleet.ts';
 import type { HostSession } from '../hosts/host-session.ts';
 import type { Task } from '../play.ts';
 import type { RunContext } from '../run-context.ts';
-import type { Change, Plan } from '../step.ts';
+import type { AnyChange, AnyPlan } from '../step.ts';
 import type { ReadyTask } from './prepare.ts';
-
-export type AnyChange = Change<Record<string, unknown>>;
-export type AnyPlan = Plan<Record<string, unknown>>;
 
 /** The verdict of a step, with guards for the facts that it rests on. */
 export interface Decision<Verdict extends AnyPlan = AnyPlan> {

@@ -1,7 +1,26 @@
 import { FleetError } from '../../core/errors.ts';
 import { asData } from '../as-data.ts';
 import type { Variables } from '../fleet.ts';
-import type { TaskFailed } from './conclude.ts';
+import type { DynamicInclude, Task } from '../play.ts';
+import type { TaskResult } from '../run-context.ts';
+
+/** Ends the tasks of a host once one of them failed for good. The failure has been reported by then. */
+export class TaskFailed extends Error {
+  constructor(
+    readonly error: FleetError,
+    readonly task: Task | DynamicInclude,
+    readonly result: TaskResult,
+    /** How many items of its loop failed; one for a task without a loop. */
+    readonly times = 1,
+  ) {
+    super(error.message);
+  }
+
+  /** For a host that takes over the failure of another (`run_once`): nothing of its own failed. */
+  elsewhere(): TaskFailed {
+    return new TaskFailed(this.error, this.task, this.result, 0);
+  }
+}
 
 /** The variables in which a `rescue` finds the failure. @param scope the variables of the task that failed */
 export function failureVariables(

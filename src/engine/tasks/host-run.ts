@@ -4,17 +4,16 @@ import { asHostError, isOutOfReach } from '../hosts/host-error.ts';
 import type { Block, DynamicInclude, Entry, Play, RoleRun, RoleVariables, Task } from '../play.ts';
 import type { BatchShared, HostState, RunContext } from '../run-context.ts';
 import { endsTheRun } from './batches.ts';
-import { TaskFailed } from './conclude.ts';
 import { withVars } from './entries.ts';
-import { failureVariables } from './failed-task.ts';
+import { failureVariables, TaskFailed } from './failed-task.ts';
 import { Handlers } from './handlers.ts';
 import { HostTasks } from './host-tasks.ts';
 import { includedPasses } from './loop.ts';
 import { actsElsewhere, isMeeting, mayBeFatal, meets, type Position } from './meeting.ts';
-import { firstUnmet, templatedName } from './prepare.ts';
+import { templatedName } from './prepare.ts';
 import { playScope, playVariables, taskScope } from './scope.ts';
 import { SharedTasks } from './shared-tasks.ts';
-import { provisionalTask } from './task-keywords.ts';
+import { firstUnmet, provisionalTask } from './task-keywords.ts';
 import { readsAny, readsFiles, readsOthers } from './task-reads.ts';
 
 /** Ends the play for a host without a failure (`meta: end_host`, `end_play`). */

@@ -6,8 +6,10 @@ import type { Host, Variables } from '../fleet.ts';
 import { asHostError } from '../hosts/host-error.ts';
 import type { Loop, Play, Task } from '../play.ts';
 import type { RunContext, TaskResult } from '../run-context.ts';
-import { again, Conclusions, type HostWay, TaskFailed } from './conclude.ts';
-import { type AnyChange, Decider, isOnlyPlanned } from './decide.ts';
+import type { AnyChange } from '../step.ts';
+import { again, Conclusions, type HostWay } from './conclude.ts';
+import { Decider, isOnlyPlanned } from './decide.ts';
+import { TaskFailed } from './failed-task.ts';
 import {
   breaks,
   itemsToRun,
@@ -19,10 +21,10 @@ import {
   skippedBy,
   withItemResult,
 } from './loop.ts';
-import { firstUnmet, type NamedTask, prepare, type ReadyTask, templatedName } from './prepare.ts';
+import { type NamedTask, prepare, type ReadyTask, templatedName } from './prepare.ts';
 import { Registered } from './register.ts';
 import { TaskReport } from './report.ts';
-import { settledTask } from './task-keywords.ts';
+import { firstUnmet, settledTask } from './task-keywords.ts';
 import { isDeferrable, type TaskEnd, TaskQueue } from './task-queue.ts';
 import { readsOutside } from './task-reads.ts';
 

@@ -2,14 +2,13 @@ import { usageError } from '../../core/errors.ts';
 import { withFloats } from '../../core/whole-float.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import { asData } from '../as-data.ts';
+import { textOf } from '../event-parts.ts';
 import type { Variables } from '../fleet.ts';
 import { isOutOfReach } from '../hosts/host-error.ts';
 import type { DynamicInclude, Loop, Task } from '../play.ts';
 import type { TaskResult } from '../run-context.ts';
-import { TaskFailed } from './conclude.ts';
-import { firstUnmet } from './prepare.ts';
-import { textOf } from './report.ts';
-import { settledLoop } from './task-keywords.ts';
+import { TaskFailed } from './failed-task.ts';
+import { firstUnmet, settledLoop } from './task-keywords.ts';
 import { conditionReads, readsAny } from './task-reads.ts';
 
 /** The items of a loop, templated. @throws FleetError LOOP_NOT_A_LIST, or what its `with_…` form says of the value */

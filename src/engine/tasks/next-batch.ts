@@ -2,8 +2,8 @@ import { kept } from '../../core/once-per.ts';
 import { type Fact, touches } from '../fact.ts';
 import type { Guard } from '../facts/guard.ts';
 import type { HostSession } from '../hosts/host-session.ts';
-import type { Unchanged } from '../step.ts';
-import type { AnyChange, Decider, Decision } from './decide.ts';
+import type { AnyChange, Unchanged } from '../step.ts';
+import type { Decider, Decision } from './decide.ts';
 import type { ReadyTask } from './prepare.ts';
 
 /** A change of a queued task, predicted from the last known facts. */

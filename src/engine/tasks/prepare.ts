@@ -1,15 +1,11 @@
-import type { Place } from '../../core/errors.ts';
 import { type Secret, secretsIn } from '../../core/secret.ts';
 import { withFloats } from '../../core/whole-float.ts';
 import { type Questions, withCorrections } from '../fact.ts';
 import type { Fleet, Host, Variables } from '../fleet.ts';
-import type { Condition, Task } from '../play.ts';
+import type { Task } from '../play.ts';
 import type { RunContext } from '../run-context.ts';
-import type { AnyStep, HostView } from '../step.ts';
+import type { HostView } from '../step.ts';
 import type { LoopItem } from './loop.ts';
-
-/** Coerces and checks a step's templated arguments. @throws FleetError(s) that name the argument. */
-export type CheckArgs = (step: AnyStep, args: unknown, where: Place | undefined) => unknown;
 
 /** What events say of a task on a host. */
 export interface NamedTask {
@@ -33,12 +29,6 @@ export interface ReadyTask extends NamedTask {
   readonly scope: Variables;
   /** Counts from 1; `until` asks for more than one. */
   readonly attempt: number;
-}
-
-/** Returns the first condition that does not hold, as written. */
-export function firstUnmet(conditions: readonly Condition[], scope: Variables): string | undefined {
-  const unmet = conditions.find(({ expression, where }) => !scope.test(expression, where));
-  return unmet === undefined ? undefined : String(unmet.expression);
 }
 
 /** Steps whose arguments become variables or text, where `1.0` is not 1. */

@@ -1,15 +1,15 @@
 import type { FleetError } from '../../core/errors.ts';
 import { withoutGiven } from '../../core/given-secrets.ts';
-import { type Origin, Secret, withHiddenParts } from '../../core/secret.ts';
-import { jsonText } from '../../core/whole-number.ts';
+import { type Origin, withHiddenParts } from '../../core/secret.ts';
 import { describeAction } from '../actions/action-text.ts';
 import { changeDigest } from '../approval/change-digest.ts';
-import { type Danger, dangersInDoubt, dangersOf } from '../approval/danger.ts';
+import type { Danger } from '../approval/danger.ts';
+import { dangersInDoubt, dangersOf } from '../approval/detect-dangers.ts';
 import type { TaskStatus } from '../event.ts';
+import { textOf } from '../event-parts.ts';
 import type { DynamicInclude, Play } from '../play.ts';
 import type { HostState, RunContext } from '../run-context.ts';
-import type { Diff, Notice } from '../step.ts';
-import type { AnyChange } from './decide.ts';
+import type { AnyChange, Diff, Notice } from '../step.ts';
 import type { NamedTask } from './prepare.ts';
 
 /** What the last event of a task carries besides its status. */
@@ -163,11 +163,4 @@ function shownDiff({ subject, before, after }: Diff, hide: (text: string, origin
   const shown = (text: string | undefined): string | undefined =>
     text && Buffer.from(String(withHiddenParts(hide(text, 'outside')))).toString();
   return { subject, before: shown(before), after: shown(after) };
-}
-
-/** Any value as one line of an event. */
-export function textOf(value: unknown): string {
-  return typeof value === 'string' || value instanceof Secret
-    ? String(value)
-    : (jsonText(value) ?? String(value));
 }

@@ -3,7 +3,7 @@ import { kept } from '../../core/once-per.ts';
 import type { Variables } from '../fleet.ts';
 import type { Task } from '../play.ts';
 import type { BatchShared } from '../run-context.ts';
-import { TaskFailed } from './conclude.ts';
+import { TaskFailed } from './failed-task.ts';
 import { type HostTasks, pending } from './host-tasks.ts';
 import type { Position } from './meeting.ts';
 

@@ -3,7 +3,7 @@ import { oncePer } from '../../core/once-per.ts';
 import { truthOf } from '../../core/truth.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import type { Host, Variables } from '../fleet.ts';
-import type { Loop, Task, TaskBecome } from '../play.ts';
+import type { Condition, Loop, Task, TaskBecome } from '../play.ts';
 
 /** Fills in the template of a keyword. `undefined` for none, `omit` and None. */
 type Fill = (written: string | undefined) => unknown;
@@ -142,4 +142,10 @@ function numberOf(value: unknown, { where }: Pick<Task, 'where'>): number | unde
     fix: 'Correct the template of retries, delay, timeout, throttle or pause.',
     where,
   });
+}
+
+/** Returns the first condition that does not hold, as written. */
+export function firstUnmet(conditions: readonly Condition[], scope: Variables): string | undefined {
+  const unmet = conditions.find(({ expression, where }) => !scope.test(expression, where));
+  return unmet === undefined ? undefined : String(unmet.expression);
 }

@@ -5,8 +5,8 @@ import { interrupted } from '../actions/wait.ts';
 import type { Fact } from '../fact.ts';
 import { asHostError } from '../hosts/host-error.ts';
 import type { Task } from '../play.ts';
-import type { Refuse, Unchanged } from '../step.ts';
-import type { AnyChange, Decider, Decision } from './decide.ts';
+import type { AnyChange, Refuse, Unchanged } from '../step.ts';
+import type { Decider, Decision } from './decide.ts';
 import { type NextBatch, nextBatch } from './next-batch.ts';
 import type { ReadyTask } from './prepare.ts';
 

@@ -10,7 +10,7 @@ import { type NodeSettings, settingsOf } from '../inventory/settings.ts';
 import { normalAddresses } from '../rules/cidr.ts';
 import { configOf } from '../rules/config-text.ts';
 import { fleetConfigPath } from '../rules/paths.ts';
-import type { K3sNodeView } from './node.ts';
+import type { K3sNodeView } from './node-view.ts';
 import { k3sSetting } from './written-settings.ts';
 
 /** The port on which k3s serves its API by itself. */

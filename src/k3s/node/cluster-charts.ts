@@ -3,7 +3,7 @@ import { sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
 import { hasChart } from '../inventory/charts/known/has-chart.ts';
-import type { K3sNodeView } from './node.ts';
+import type { K3sNodeView } from './node-view.ts';
 
 /** The charts that the cluster of a node shall have: its first server names them. */
 export function clusterCharts(node: K3sNodeView): readonly Chart[] {

@@ -4,13 +4,14 @@ import { splitWords } from '../../core/words.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { connectionSettingsOf } from '../../engine/hosts/connection-settings.ts';
 import { type HostView, viewOf } from '../../engine/step.ts';
-import { type Cluster, clusterHolding } from '../inventory/cluster.ts';
+import { clusterHolding } from '../inventory/cluster.ts';
 import { type NodeSettings, settingsOf } from '../inventory/settings.ts';
 import { unescapedFromUnit, withHostName } from '../rules/command-line.ts';
 import { configOf } from '../rules/config-text.ts';
 import { effectiveSetting, isSet } from '../rules/effective-setting.ts';
 import { defaultDataFolder, type Role } from '../rules/paths.ts';
 import { listenPortFrom } from './api-address.ts';
+import type { K3sNodeView } from './node-view.ts';
 import { k3sSetting, ownConfig, writtenSettings } from './written-settings.ts';
 
 export {
@@ -21,29 +22,7 @@ export {
   serverAddresses,
   serverUrl,
 } from './api-address.ts';
-
-/** One host as a k3s node, as the inventory describes it. */
-export interface K3sNodeView {
-  /** The inventory name. */
-  readonly host: string;
-  readonly role: Role;
-  /** `k3sServerLocation` is the data folder that k3s uses, wherever the inventory sets it. */
-  readonly settings: NodeSettings;
-  /** What fleet's own variables say, in k3s' words, except for what the user says in arguments or config.yaml. */
-  readonly own: Readonly<Record<string, unknown>>;
-  readonly cluster: Cluster;
-  /** Inventory names of the servers, in order. */
-  readonly servers: readonly string[];
-  /** The user's arguments for `k3s server` or `k3s agent`. */
-  readonly extraArgs: readonly string[];
-  /** The user's config file as text, and the mapping in it. */
-  readonly configText: string | undefined;
-  readonly config: Readonly<Record<string, unknown>>;
-  /** The servers share an external database: there is no etcd and no first server. */
-  readonly externalDatastore: boolean;
-  /** Another node of the cluster, by its inventory name. */
-  readonly peer: (name: string) => K3sNodeView;
-}
+export type { K3sNodeView };
 
 /** @throws FleetError NOT_A_K3S_NODE for a host in neither the server nor the agent group */
 export function k3sNode(host: HostView): K3sNodeView {

@@ -6,7 +6,7 @@ import { isKeptByInstallScript, splitAssignment } from '../rules/env-file.ts';
 import { defaultDataFolder, type Role } from '../rules/paths.ts';
 import type { WrittenForK3s } from '../rules/setting-faults.ts';
 import { clusterCharts } from './cluster-charts.ts';
-import type { K3sNodeView } from './node.ts';
+import type { K3sNodeView } from './node-view.ts';
 
 type WrittenNode = Pick<K3sNodeView, 'extraArgs' | 'own' | 'settings' | 'config'>;
 

@@ -1,21 +1,11 @@
 import { firstOf, type Network, parseNetwork, sizeOf } from '../../core/ip.ts';
 import { carrierOf } from '../api-vip/carrier.ts';
-import type { VipNetwork } from '../api-vip/facts/vip-network.ts';
 import { hasVirtualAddress } from '../api-vip/keepalived-files.ts';
-import type { VipService } from '../facts/keepalived.ts';
 import { otherApiVip, readApiVip } from '../rules/api-vip.ts';
 import { cidrText, normalAddresses } from '../rules/cidr.ts';
 import { networksOf } from '../rules/network-settings.ts';
 import { addressText, clashOf } from '../rules/node-addresses.ts';
 import { error, type Found, type PreflightHost, warning } from './finding.ts';
-
-/** What is asked about the virtual addresses of the API; nothing if there are none. */
-export interface VipAnswers {
-  readonly service: VipService;
-  readonly network: VipNetwork;
-  /** See `answeringVips`. */
-  readonly answering: ReadonlyMap<string, string>;
-}
 
 /** Virtual addresses that the servers cannot share. Errors also on a running cluster: `fleet up` would restart its servers in vain. */
 export function apiVipFindings(hosts: readonly PreflightHost[]): readonly Found[] {

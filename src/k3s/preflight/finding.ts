@@ -3,7 +3,9 @@ import type { Iptables } from '../../ansible/facts/iptables.ts';
 import type { KernelModuleState } from '../../ansible/facts/kernel-module.ts';
 import type { PortState } from '../../ansible/facts/port.ts';
 import type { TimeService } from '../../ansible/facts/time-service.ts';
+import type { VipNetwork } from '../api-vip/facts/vip-network.ts';
 import type { InUse } from '../facts/in-use.ts';
+import type { VipService } from '../facts/keepalived.ts';
 import type { DifferingParameter, KubeletInContainer } from '../facts/kubelet-host.ts';
 import type { FreeSpaceKiB, HostProxy, Listener, OtherKubernetes } from '../facts/preflight.ts';
 import type { CgroupBoot } from '../host/facts/cgroup-boot.ts';
@@ -17,7 +19,6 @@ import type { NetworkSettings } from '../rules/network-settings.ts';
 import type { Taint } from '../rules/node-marks.ts';
 import type { Role } from '../rules/paths.ts';
 import type { K3sVersion } from '../rules/version.ts';
-import type { VipAnswers } from './api-vip-findings.ts';
 import { explanations } from './explanations.ts';
 import type { MovedMember } from './facts/member-address.ts';
 import type { Reached } from './facts/reach.ts';
@@ -192,4 +193,12 @@ export function runs(host: PreflightHost | undefined): boolean {
 /** Whether k3s is not installed on the host. */
 export function isFresh({ service }: PreflightHost): boolean {
   return service === undefined || service.state === 'absent';
+}
+
+/** What is asked about the virtual addresses of the API; nothing if there are none. */
+export interface VipAnswers {
+  readonly service: VipService;
+  readonly network: VipNetwork;
+  /** See `answeringVips`. */
+  readonly answering: ReadonlyMap<string, string>;
 }

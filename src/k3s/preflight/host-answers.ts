@@ -35,7 +35,6 @@ import { normalAddresses } from '../rules/cidr.ts';
 import { componentFlags } from '../rules/component-settings.ts';
 import { configPath } from '../rules/paths.ts';
 import type { K3sVersion } from '../rules/version.ts';
-import type { VipAnswers } from './api-vip-findings.ts';
 import { allowsCgroupV1 } from './facts/cgroup-v1.ts';
 import { movedMember } from './facts/member-address.ts';
 import { resolvedUpstreams } from './facts/pod-resolver.ts';
@@ -44,7 +43,7 @@ import { unmetRequirements } from './facts/requirements.ts';
 import { routesInto } from './facts/routes-into.ts';
 import { securityRules } from './facts/security-rules.ts';
 import { type SourceReached, sourcesReached } from './facts/sources.ts';
-import type { PreflightHost, Way } from './finding.ts';
+import type { PreflightHost, VipAnswers, Way } from './finding.ts';
 import { hostSetup } from './host-setup.ts';
 import {
   apiOf,

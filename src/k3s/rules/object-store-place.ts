@@ -1,5 +1,24 @@
 import { posix } from 'node:path';
-import type { ObjectStore } from './object-store.ts';
+
+/** The object store for snapshots, from the etcd-s3-* settings of k3s. */
+export interface ObjectStore {
+  /** `s3.example.com` or `s3.example.com:9000`. */
+  readonly endpoint: string;
+  readonly bucket: string;
+  readonly region: string;
+  /** As it is written; can be empty. */
+  readonly folder: string;
+  readonly accessKey: string;
+  readonly secretKey: string;
+  readonly sessionToken: string | undefined;
+  readonly tls: boolean;
+  readonly skipVerify: boolean;
+  /** A file on the server, or certificates in base64. */
+  readonly endpointCa: string | undefined;
+  /** An address, or `none` for a direct connection whatever the environment says. */
+  readonly proxy: string | undefined;
+  readonly lookup: 'auto' | 'dns' | 'path';
+}
 
 /** Where k3s has put an object. @see `makeTargetURL` in https://github.com/minio/minio-go/blob/v7.1.0/api.go */
 export function placeOf(

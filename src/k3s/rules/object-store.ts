@@ -1,26 +1,6 @@
 import { createHash, createHmac } from 'node:crypto';
 import { switchValue } from './effective-setting.ts';
-import { encoded, placeOf } from './object-store-place.ts';
-
-/** The object store for snapshots, from the etcd-s3-* settings of k3s. */
-export interface ObjectStore {
-  /** `s3.example.com` or `s3.example.com:9000`. */
-  readonly endpoint: string;
-  readonly bucket: string;
-  readonly region: string;
-  /** As it is written; can be empty. */
-  readonly folder: string;
-  readonly accessKey: string;
-  readonly secretKey: string;
-  readonly sessionToken: string | undefined;
-  readonly tls: boolean;
-  readonly skipVerify: boolean;
-  /** A file on the server, or certificates in base64. */
-  readonly endpointCa: string | undefined;
-  /** An address, or `none` for a direct connection whatever the environment says. */
-  readonly proxy: string | undefined;
-  readonly lookup: 'auto' | 'dns' | 'path';
-}
+import { encoded, type ObjectStore, placeOf } from './object-store-place.ts';
 
 /** The reason why fleet does not know the object store: its settings are in a Secret of the cluster, or incomplete. */
 export interface NoObjectStore {

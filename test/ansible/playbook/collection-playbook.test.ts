@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { insteadOfCollection } from '../../../src/ansible/playbook/collection-playbook.ts';
+import { insteadOfCollection } from '../../../src/ansible/playbook/files.ts';
 
 test.each([
   ['k3s.orchestration.site', 'fleet up'],

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { unpackedArchive } from '../../../src/ansible/facts/unpacked-archive.ts';
-import type { UnpackArgs } from '../../../src/ansible/steps/unarchive.ts';
+import type { UnpackArgs } from '../../../src/ansible/steps/unarchive-arguments.ts';
 import { unpackScript } from '../../../src/ansible/steps/unpack-script.ts';
 import { raw, type ShellScript, sh } from '../../../src/core/shell.ts';
 import { runIn } from './here.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { raw, sh } from '../../../src/core/shell.ts';
 import type { Action } from '../../../src/engine/action.ts';
-import { dangersInDoubt, dangersOf } from '../../../src/engine/approval/danger.ts';
+import { dangersInDoubt, dangersOf } from '../../../src/engine/approval/detect-dangers.ts';
 
 const script = (text: string): Action => ({ kind: 'run', what: 'work', script: raw(text) });
 

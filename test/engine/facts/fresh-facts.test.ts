@@ -4,7 +4,7 @@ import { Type } from '@sinclair/typebox';
 import { describe, expect, it } from 'vitest';
 import { sh } from '../../../src/core/shell.ts';
 import { ask, askControl } from '../../../src/engine/fact.ts';
-import { sharesKernel } from '../../../src/engine/hosts/control-node.ts';
+import { sharesKernel } from '../../../src/engine/hosts/access.ts';
 import { change, defineStep, unchanged } from '../../../src/engine/step.ts';
 import {
   applied,

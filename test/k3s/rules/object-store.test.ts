@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { type ObjectStore, objectStoreOf, presignedUrl } from '../../../src/k3s/rules/object-store.ts';
+import { objectStoreOf, presignedUrl } from '../../../src/k3s/rules/object-store.ts';
+import type { ObjectStore } from '../../../src/k3s/rules/object-store-place.ts';
 
 function storeOf(settings: Readonly<Record<string, string>>): ObjectStore {
   const store = objectStoreOf((name) => settings[name]);

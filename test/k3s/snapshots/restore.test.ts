@@ -12,7 +12,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { dangersOf } from '../../../src/engine/approval/danger.ts';
+import { dangersOf } from '../../../src/engine/approval/detect-dangers.ts';
 import type { AnyStep, HostView } from '../../../src/engine/step.ts';
 import type { InUse } from '../../../src/k3s/facts/in-use.ts';
 import type { Installation } from '../../../src/k3s/facts/installation.ts';

@@ -1,5 +1,4 @@
-import type { KnownChart } from '../known-charts.ts';
-import type { ChartEntry } from '../read-charts.ts';
+import type { ChartEntry, KnownChart } from '../chart-entry.ts';
 import { type KubernetesObject, withObjects } from './companion.ts';
 import { emailOf } from './email.ts';
 import { said, withDefaults } from './values.ts';

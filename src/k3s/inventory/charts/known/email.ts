@@ -1,4 +1,4 @@
-import type { ChartEntry } from '../read-charts.ts';
+import type { ChartEntry } from '../chart-entry.ts';
 import { said } from './values.ts';
 
 /** Let's Encrypt refuses addresses of these domains, which are for examples. */

@@ -1,7 +1,7 @@
 import { effectiveSetting } from '../../../rules/effective-setting.ts';
 import { sourcesOf } from '../../written-node.ts';
 import type { ChartCluster } from '../chart.ts';
-import type { KnownChart } from '../known-charts.ts';
+import type { KnownChart } from '../chart-entry.ts';
 import type { Values } from '../merged-values.ts';
 import { hasChart } from './has-chart.ts';
 import { type Placement, schedulableCount } from './scheduling.ts';

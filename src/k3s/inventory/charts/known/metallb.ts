@@ -1,6 +1,5 @@
 import { parseNetwork } from '../../../../core/ip.ts';
-import type { KnownChart } from '../known-charts.ts';
-import type { ChartEntry } from '../read-charts.ts';
+import type { ChartEntry, KnownChart } from '../chart-entry.ts';
 import { addressRange, rangeText } from './address-range.ts';
 import { type KubernetesObject, withObjects } from './companion.ts';
 import { said, withDefaults } from './values.ts';

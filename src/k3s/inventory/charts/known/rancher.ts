@@ -1,6 +1,6 @@
 import { Secret } from '../../../../core/secret.ts';
 import type { ChartCluster } from '../chart.ts';
-import type { KnownChart } from '../known-charts.ts';
+import type { KnownChart } from '../chart-entry.ts';
 import type { Values } from '../merged-values.ts';
 import { emailOf } from './email.ts';
 import { dictAt, said, withDefaults, withPatience, withSettings } from './values.ts';

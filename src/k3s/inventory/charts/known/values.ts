@@ -1,7 +1,7 @@
 import { isDict } from '../../../../core/dict.ts';
 import type { Chart } from '../chart.ts';
+import type { ChartEntry } from '../chart-entry.ts';
 import { mergedValues, type Values } from '../merged-values.ts';
-import type { ChartEntry } from '../read-charts.ts';
 
 /** The chart with what its own settings in the inventory say, in the words of its values. */
 export function withSettings(own: Chart, settings: Values): Chart {

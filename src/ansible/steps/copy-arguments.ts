@@ -1,0 +1,50 @@
+import type { Static } from '@sinclair/typebox';
+import type { ControlFile } from '../facts/control-file.ts';
+import type { Content, FileState } from '../facts/file.ts';
+import type { Tree } from '../facts/file-tree.ts';
+import { argumentsOf, flag, mode, secretText, text } from './arguments.ts';
+import type { CopySite } from './copied-file.ts';
+import { attributeArguments, missingAttributes } from './file-attributes.ts';
+import { hostPath } from './host-path.ts';
+import { landingArguments } from './landed-file.ts';
+
+export const copyArguments = argumentsOf(
+  ['dest'],
+  {
+    dest: hostPath('The path of the copy. If it is a folder or ends with a slash: the folder for the copy.'),
+    src: text(
+      'A file or folder on the control node, searched beside the playbook and in its files/. With a trailing slash: only the content of the folder.',
+    ),
+    content: secretText('The content itself, instead of src. A map or list is written as JSON.'),
+    ...attributeArguments,
+    directory_mode: mode('Permission bits of the folders that are created, and of those in a copied folder.'),
+    ...landingArguments,
+    remote_src: flag('src is a file on the host itself.'),
+    checksum: text('The SHA-1 that the source must have.'),
+    local_follow: flag(
+      'Whether links in a copied folder are replaced by their targets. Default true, but false with remote_src.',
+    ),
+    decrypt: flag(
+      'Whether a src that ansible-vault encrypted is decrypted. Default true. Files in a copied folder are never decrypted.',
+    ),
+  },
+  missingAttributes,
+);
+
+export type CopyArgs = Static<typeof copyArguments>;
+
+/** The `src` of a copy with `remote_src`. */
+export interface RemoteSource {
+  readonly remote: FileState | undefined;
+  readonly remoteDigest: Content | undefined;
+  readonly remoteSha1: string | undefined;
+  readonly remoteMd5: string | undefined;
+  readonly remoteTree: Tree | undefined;
+}
+
+export interface CopySeen extends CopySite, Partial<RemoteSource> {
+  readonly source?: ControlFile;
+  readonly sourceSha1?: string;
+  /** What is at the place of a copied folder. */
+  readonly tree?: Tree;
+}
