@@ -1,9 +1,8 @@
 import { stringify } from 'yaml';
 import { Secret, secretsIn, withSecretsAs, withSecretsRevealed } from '../../../../core/secret.ts';
 import type { Host } from '../../../../engine/fleet.ts';
-import type { KnownChart } from '../known-charts.ts';
+import type { ChartEntry, KnownChart } from '../chart-entry.ts';
 import { mergedValues, type Values } from '../merged-values.ts';
-import type { ChartEntry } from '../read-charts.ts';
 
 /** The ingress controller that k3s brings. Its values become a HelmChartConfig, which k3s merges into its own chart. */
 export const traefik: KnownChart = {
