@@ -50,7 +50,7 @@ export function fileDetails(path: string, query: DetailsQuery): Fact<FileDetails
   const { follow, mime, attributes } = query;
   const each = lines(
     sh`if [ -e "$p" ] || [ -L "$p" ]; then`,
-    sh`for right in r w x; do if [ -$right "$p" ]; then echo "may $right"; fi; done`,
+    sh`for right in r w x; do if test "-$right" "$p"; then echo "may $right"; fi; done`,
     sh`stat ${follow ? ['-L'] : []} -c 'blocks %b %o %t %T' -- "$p"`,
     ...(mime ? [sh`echo "mime $(file -b --mime-type --mime-encoding -- "$p")"`] : []),
     ...(attributes ? [sh`echo "attributes $(lsattr -vd -- "$p")"`] : []),

@@ -95,7 +95,7 @@ if getent -s files passwd root >/dev/null 2>&1; then own='-s hosts:files\\ dns';
 for name in ${targets.names}; do
   ( if ! command -v getent >/dev/null 2>&1; then echo "name $name unknown"
     elif { [ -n "$own" ] && heard=$(getent -s hosts:files hosts "$name"); } ||
-      heard=$(eval "timeout ${scaled(2)} getent $own hosts \"\$name\"" 2>/dev/null); then
+      heard=$(eval "timeout ${scaled(2)} getent $own hosts \\"\\$name\\"" 2>/dev/null); then
       if printf '%s\\n' "$heard" | grep -Eqv '^(127\\.|::1[[:space:]])'; then echo "name $name open"
       else echo "name $name loopback"; echo "heard $name \${heard%%[[:space:]]*}"; fi
     elif [ -n "$own" ] && heard=$(timeout ${scaled(2)} getent ahostsv4 "$name" 2>/dev/null) && [ -n "$heard" ]; then

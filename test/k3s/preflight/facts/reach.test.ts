@@ -30,3 +30,22 @@ exec /usr/bin/timeout "$@"
   server.close();
   expect(parseReached(stdout).ways?.get(`tcp 127.0.0.1 ${port}`)).toBe('open');
 });
+
+it('a name reaches getent as one word, and is not read as shell code', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'getent-'));
+  // Knows no name in /etc/hosts, and this one in DNS.
+  const getent = `#!/bin/sh
+case $2,$4 in files,*) ;; *dns,'a b;c') echo 192.0.2.1 ;; *) exit 2 ;; esac
+`;
+  writeFileSync(join(folder, 'getent'), getent, { mode: 0o755 });
+  const { text } = reachOf({
+    tcp: [],
+    udp: [],
+    paths: [],
+    names: ['a b;c'],
+    resolvConf: '/dev/null',
+    circle: { addresses: [], skip: [], ports: [] },
+  }).sh;
+  const { stdout } = runIn('dash', raw(`PATH=${folder}:$PATH; export PATH\n${text}`));
+  expect(stdout).toContain('name a b;c open');
+});
