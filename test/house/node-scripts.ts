@@ -21,6 +21,7 @@ interface Node {
   readonly tag: Node;
   readonly quasi: Node;
   readonly callee: Node;
+  readonly object: Node;
   readonly property: Node;
   readonly body: Node;
   readonly consequent: Node;
@@ -51,7 +52,7 @@ export interface NodeScript {
   readonly templates: ReadonlySet<string>;
 }
 
-const unknownWord = '"$VALUE"';
+const unknownWord = '"$UNKNOWN"';
 const isFunction = ({ type }: Node): boolean => /^(?:Arrow)?Function/.test(type);
 const isCallOf = (node: Node, name: string): boolean =>
   node.type === 'CallExpression' && node.callee.name === name;
@@ -152,7 +153,15 @@ class Renderer {
     if (called === undefined || !isFunction(called.node)) return undefined;
     const { params, body } = called.node;
     const bound = new Map(called.bound);
-    for (const [index, { name }] of params.entries()) {
+    for (const [index, param] of params.entries()) {
+      const { name } = param.argument ?? param;
+      if (param.type === 'RestElement') {
+        bound.set(name, {
+          ...at,
+          node: { ...at.node, type: 'ArrayExpression', elements: args.slice(index) },
+        });
+        continue;
+      }
       const node = isMap ? undefined : args[index];
       if (node === undefined) bound.delete(name);
       else bound.set(name, { ...at, node });
@@ -183,14 +192,15 @@ class Renderer {
 
   #rawText(at: Located): string {
     if (at.node.type === 'Literal') return `${this.#origin(at)}${at.node.value}`;
-    if (at.node.type !== 'TemplateLiteral') return 'value';
-    return this.#template(
-      at,
-      (node) =>
-        this.parts({ ...at, node })
-          ?.join(' ')
-          .replace(unknownWord, 'value') ?? 'value',
-    );
+    if (at.node.type === 'TemplateLiteral')
+      return this.#template(at, (node) => this.#rawText({ ...at, node }));
+    if (at.node.type === 'Identifier') {
+      const found = this.#resolve(at);
+      return found === undefined ? 'word' : this.#rawText(found);
+    }
+    // `items.map((item) => text).join(…)` stands for one item.
+    const mapped = at.node.callee?.object?.arguments?.[0];
+    return mapped !== undefined && isFunction(mapped) ? this.#rawText({ ...at, node: mapped.body }) : 'word';
   }
 
   #template(at: Located, interpolate: (node: Node) => string): string {
@@ -226,7 +236,13 @@ export function nodeScripts(directory: string): {
     .filter((file) => file.endsWith('.ts') && read(file).includes("/shell.ts'"))
     .flatMap((file) =>
       fileOf(file)
-        .nodes.filter((node) => isTemplate(node) || isCallOf(node, 'lines') || isCallOf(node, 'raw'))
+        .nodes.filter(
+          (node) =>
+            isTemplate(node) ||
+            isCallOf(node, 'lines') ||
+            isCallOf(node, 'raw') ||
+            isCallOf(node, 'stagedScript'),
+        )
         .map((node): Located => ({ node, file, bound: new Map() })),
     );
   const rendered = roots.flatMap((root) =>
