@@ -21,8 +21,8 @@ const unscaledTimers: Readonly<Record<string, string>> = {
   'ssh/password-prompt.ts': 'a pause',
   'ssh/ssh2-login.ts': 'scaled in the target',
   'k3s/operation/query-hosts.ts': 'scaled by the caller',
-  'ui/clusters-page-dom.ts': 'runs in the browser',
-  'ui/clusters-page-script.ts': 'runs in the browser',
+  'ui/clusters-page/dom.ts': 'runs in the browser',
+  'ui/clusters-page/controls.ts': 'runs in the browser',
 };
 
 /** Commands in these files are advice or examples for users. */

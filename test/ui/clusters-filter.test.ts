@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { type ClusterFilter, clusterFilter, type PageCluster } from '../../src/ui/clusters-filter.ts';
+import { type ClusterFilter, clusterFilter, type PageCluster } from '../../src/ui/clusters-page/filter.ts';
 
 function cluster(name: string, over: Partial<PageCluster> = {}): PageCluster {
   return {

@@ -1,5 +1,5 @@
-import type { ClusterRow } from '../clusters/cluster-row.ts';
-import type { ShownFault } from '../engine/event-error.ts';
+import type { ClusterRow } from '../../clusters/cluster-row.ts';
+import type { ShownFault } from '../../engine/event-error.ts';
 
 /** A cluster as the page over all clusters has it. Its texts are safe to show. */
 export interface PageCluster extends Pick<ClusterRow, 'name' | 'labels' | 'versions' | 'inventory'> {

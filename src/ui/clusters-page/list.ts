@@ -1,4 +1,4 @@
-import type { PageElement, PageWindow } from './clusters-page-dom.ts';
+import type { PageElement, PageWindow } from './dom.ts';
 
 /** A list of rows of one height, of which only the visible ones exist. */
 export interface PageList<Item> {

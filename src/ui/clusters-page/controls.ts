@@ -1,7 +1,7 @@
-import type { clusterFilter, PageCluster, Wish } from './clusters-filter.ts';
-import type { PageElement, PageWindow } from './clusters-page-dom.ts';
-import type { pageList } from './clusters-page-list.ts';
-import type { pageRows } from './clusters-page-rows.ts';
+import type { PageElement, PageWindow } from './dom.ts';
+import type { clusterFilter, PageCluster, Wish } from './filter.ts';
+import type { pageList } from './list.ts';
+import type { pageRows } from './rows.ts';
 
 /** What the page is made from. */
 export interface PageData {

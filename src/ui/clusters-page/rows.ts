@@ -1,5 +1,5 @@
-import type { PageCluster } from './clusters-filter.ts';
-import type { PageElement, PageWindow } from './clusters-page-dom.ts';
+import type { PageElement, PageWindow } from './dom.ts';
+import type { PageCluster } from './filter.ts';
 
 export interface PageColumn {
   /** What `sort` calls it; absent if it cannot be sorted by it. */
