@@ -4,10 +4,9 @@ import { quote } from '../core/shell.ts';
 import { visible } from '../core/terminal-text.ts';
 import { count, oneLine } from '../core/wording.ts';
 import { compareVersions, parseVersion } from '../k3s/rules/version.ts';
-import { clustersPageScript, type PageData } from './clusters-page/controls.ts';
-import { clusterFilter, type PageCluster } from './clusters-page/filter.ts';
-import { pageList } from './clusters-page/list.ts';
-import { pageRows } from './clusters-page/rows.ts';
+import { bundledScript } from './clusters-page/bundled-script.ts';
+import type { PageData } from './clusters-page/controls.ts';
+import type { PageCluster } from './clusters-page/filter.ts';
 import { clustersPageStyle } from './clusters-page/style.ts';
 import { stateOrder, stateWords } from './clusters-states.ts';
 import { htmlStyle } from './html-style.ts';
@@ -21,7 +20,7 @@ export function clustersPage(rows: readonly ClusterRow[], at: Date): string {
   const title =
     failed === 0 ? count(rows.length, 'cluster') : `${failed} of ${count(rows.length, 'cluster')} failed`;
   const time = at.toISOString();
-  const script = pageScript();
+  const script = bundledScript();
   return `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
@@ -53,18 +52,11 @@ export function clustersPage(rows: readonly ClusterRow[], at: Date): string {
 `;
 }
 
-/** The functions of the page by their text. Programs that compile TypeScript on the fly let functions call `__name`. */
-function pageScript(): string {
-  return `'use strict';
-const __name = (named) => named;
-(${clustersPageScript})(window, ${clusterFilter}, ${pageList}, ${pageRows});`;
-}
-
 function digest(script: string): string {
   return `sha256-${createHash('sha256').update(script).digest('base64')}`;
 }
 
-/** JSON that cannot end the element it stands in. */
+/** JSON that cannot end the element that contains it. */
 function inScript(data: PageData): string {
   return safeJson(data).replaceAll('<', '\\u003c');
 }

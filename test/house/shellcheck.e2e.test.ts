@@ -34,7 +34,7 @@ const accepted: readonly (readonly [codes: readonly number[], text: RegExp, reas
   [[2018, 2019], /tr A-Z a-z/, 'host names are ASCII'],
   [[2035], /\*\/disable_ipv6/, 'no name of an interface begins with a dash'],
   [[2043], /for f in \/boot\/boot\.txt/, 'a list with one item'],
-  [[2164], /^cd -- "\$p" 2>/, '`creates` and `removes` are ignored if chdir is missing'],
+  [[2164], /^cd -- "\$p" 2>/, 'the step refuses to skip a command whose chdir is missing'],
   [[2209], /found=link|kind=file/, 'a word, not the program'],
   [[2119, 2120], /^read_mounts/, 'its argument is optional'],
   [[2317], /^on_own\(\)/, 'defaults that some scripts replace'],

@@ -1,7 +1,7 @@
 import type { PageElement, PageWindow } from './dom.ts';
-import type { clusterFilter, PageCluster, Wish } from './filter.ts';
-import type { pageList } from './list.ts';
-import type { pageRows } from './rows.ts';
+import { clusterFilter, type PageCluster, type Wish } from './filter.ts';
+import { pageList } from './list.ts';
+import { pageRows } from './rows.ts';
 
 /** What the page is made from. */
 export interface PageData {
@@ -11,25 +11,18 @@ export interface PageData {
   readonly versions: readonly string[];
 }
 
-/**
- * Connects the controls of the page, its address and its list. Runs in the browser: the page gets the text of this function, so it uses
- * nothing from outside, and its parts are given to it.
- */
-export function clustersPageScript(
-  window: PageWindow,
-  makeFilter: typeof clusterFilter,
-  makeList: typeof pageList<PageCluster>,
-  makeRows: typeof pageRows,
-): void {
-  /** So many values of a label are offered; the others are found by their text. */
-  const MOST_VALUES = 200;
-  /** Browsers refuse to change the address at every key. */
-  const ADDRESS_DELAY_MS = 250;
+/** So many values of a label are offered; the others are found by their text. */
+const MOST_VALUES = 200;
+/** Browsers refuse to change the address at every key. */
+const ADDRESS_DELAY_MS = 250;
+
+/** Connects the controls of the page, its address and its list. */
+export function connectControls(window: PageWindow): void {
   const { document } = window;
   const byId = (id: string): PageElement => document.getElementById(id) ?? document.createElement('div');
   const data = JSON.parse(byId('data').textContent ?? '') as PageData;
-  const filter = makeFilter(data.clusters, data);
-  const { columns, make, ...rows } = makeRows(document, data.clusters);
+  const filter = clusterFilter(data.clusters, data);
+  const { columns, make, ...rows } = pageRows(document, data.clusters);
   let wish: Wish = filter.read(window.location.hash);
   let shown: readonly PageCluster[] = [];
 
@@ -57,7 +50,7 @@ export function clustersPageScript(
     change({ filters });
   }
 
-  const list = makeList(window, byId('rows'), {
+  const list = pageList<PageCluster>(window, byId('rows'), {
     row(cluster, at, isOpen) {
       const onKey = (key: string): boolean => {
         const to = { ArrowDown: at + 1, ArrowUp: at - 1, Home: 0, End: shown.length - 1 }[key];

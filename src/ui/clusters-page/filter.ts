@@ -38,7 +38,7 @@ export interface ClusterFilter {
 }
 
 /**
- * Filters, counts and sorts the clusters of the page. The page gets the text of this function, so it uses nothing from outside.
+ * Filters, counts and sorts the clusters of the page.
  * @param clusters by name
  * @param order the states and the versions in the order in which they are sorted
  */

@@ -11,7 +11,7 @@ export interface PageList<Item> {
 }
 
 /**
- * Draws a long list in the scrolling window. The page gets the text of this function, so it uses nothing from outside.
+ * Draws a long list in the scrolling window.
  * @param draw its first element that takes the focus is the first child of the first child
  */
 export function pageList<Item>(

@@ -27,7 +27,7 @@ export interface PageRows {
   details(cluster: PageCluster): PageElement;
 }
 
-/** Makes the elements of one cluster. The page gets the text of this function, so it uses nothing from outside. */
+/** Makes the elements of one cluster. */
 export function pageRows(document: PageWindow['document'], clusters: readonly PageCluster[]): PageRows {
   const TAIL = 9;
   const make: PageRows['make'] = (tag, attributes, ...children) => {

@@ -1,0 +1,6 @@
+import { connectControls } from './controls.ts';
+import type { PageWindow } from './dom.ts';
+
+declare const window: PageWindow;
+
+connectControls(window);
