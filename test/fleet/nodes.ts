@@ -384,7 +384,7 @@ export class FakeFleet implements AsyncDisposable {
     const end = Date.now() + 300_000;
     for (let boot = afterBoot; afterBoot !== undefined && (boot === undefined || boot === afterBoot); ) {
       if (Date.now() > end) throw new Error(`${node.name} has not rebooted within five minutes`);
-      await new Promise((resolve) => setTimeout(resolve, 50));
+      await new Promise((resolve) => setTimeout(resolve, 250));
       boot = await this.bootId(node);
     }
     await untilBooted(node.containerId, node.address);

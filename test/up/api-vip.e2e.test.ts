@@ -51,7 +51,7 @@ async function settledHolder(among = lab.nodes.servers, not?: FakeNode): Promise
     inARow = now !== undefined && now === last ? inARow + 1 : 0;
     last = now;
     // Two seconds: the servers agree within one.
-    return now !== not && inARow >= 10;
+    return now !== not && inARow >= 4;
   });
   return last ?? holder(among);
 }
@@ -60,7 +60,8 @@ async function until(holds: () => Promise<boolean>): Promise<void> {
   const end = Date.now() + 120_000;
   while (!(await holds().catch(() => false))) {
     if (Date.now() > end) throw new Error(`not within two minutes: ${String(holds)}`);
-    await new Promise((resolve) => setTimeout(resolve, 200));
+    // Each command that Docker runs on a node takes 50 ms of processor time.
+    await new Promise((resolve) => setTimeout(resolve, 500));
   }
 }
 

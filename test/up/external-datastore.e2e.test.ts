@@ -123,9 +123,10 @@ describe.each([
   }
 
   test('two servers and an agent come up on it, and the next run changes nothing', async () => {
-    const watch = await ArgvWatch.start(lab, lab.nodes.node('server-1'));
+    // The address of etcd has no password.
+    const watch = name === 'etcd' ? undefined : await ArgvWatch.start(lab, lab.nodes.node('server-1'));
     const up = await lab.cli.up({ args: ['--diff'] });
-    const argv = await watch.stop();
+    const argv = (await watch?.stop()) ?? [];
     expect(
       Object.entries(await clusterNodes(lab.cli)).map(([node, { ready, roles }]) => [node, ready, roles]),
     ).toEqual([

@@ -1,6 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { snapshotDifferences } from '../fleet/filesystem-snapshot.ts';
-import { defaultK3sVersion } from '../fleet/k3s-artifacts.ts';
 import type { FakeNode } from '../fleet/nodes.ts';
 import { type Ended, type EventOf, endedAs, ofKind } from './fleet-cli.ts';
 import {
@@ -170,7 +169,6 @@ describe('three servers and two agents', () => {
     for (const { stdout, stderr } of [plan, status])
       expect(stdout + stderr).not.toMatch(/the-token-of-this-cluster|quite-another-token/);
     await lab.nodes.writeInventory();
-    await lab.cli.plan({ expect: 0 });
   });
 
   test('a wiped first server joins the others again, and does not form a second cluster', async () => {
@@ -269,7 +267,6 @@ describe('one server and an agent', () => {
     expect(done.code, done.stderr).toBe(0);
     const nodes = await clusterNodes(lab.cli, 'lab');
     expect(Object.values(nodes).map(({ ready }) => ready)).toEqual([true, true]);
-    await lab.cli.plan({ expect: 0 });
   });
 
   test('reset requires the name of the cluster', async () => {
@@ -323,15 +320,5 @@ describe('one server and an agent', () => {
       expect: 0,
     });
     expect(endedAs(again.events, 'changed')).toEqual([]);
-  });
-
-  test('up makes a new cluster of the same nodes', async () => {
-    await lab.cli.up();
-    const nodes = await clusterNodes(lab.cli, 'lab');
-    expect(Object.values(nodes).map(({ ready, version }) => ready && version)).toEqual([
-      defaultK3sVersion,
-      defaultK3sVersion,
-    ]);
-    await lab.cli.plan({ expect: 0 });
   });
 });

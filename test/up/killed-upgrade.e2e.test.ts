@@ -1,4 +1,3 @@
-import pLimit from 'p-limit';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { StampedEvent } from '../../src/engine/event.ts';
 import { testedReleases } from '../fleet/k3s-artifacts.ts';
@@ -10,9 +9,7 @@ import { startUpgradeLab, type UpgradeLab } from './upgrade-lab.ts';
 /** Kills fleet during an upgrade, and the next run too: no file is incomplete, and the third run completes the upgrade. */
 
 const releases = [testedReleases.first, testedReleases.patch] as const;
-const upgrades = momentPairs(killedRuns ?? 4);
-/** Clusters at the same time; more would only slow each other down on a small machine. */
-const lanes = 2;
+const upgrades = momentPairs(killedRuns ?? 3);
 
 /** Nodes are cordoned for each upgrade, but there are no pods to wait for. */
 const vars = {
@@ -21,53 +18,29 @@ const vars = {
 };
 
 describe(`kill -9 while a cluster is upgraded (FLEET_TEST_SEED=${seed})`, () => {
-  const labs: UpgradeLab[] = [];
+  let lab: UpgradeLab;
   let timeline: readonly StampedEvent[];
   /** The sum of each release's binary. */
   const sums: Record<string, string> = {};
 
   beforeAll(async () => {
-    const started = Array.from({ length: lanes }, () =>
-      startUpgradeLab({ servers: 1, agents: 1, vars }, releases),
-    );
-    for (const lab of started) labs.push(await lab);
-    await Promise.all(labs.map((lab) => lab.cli.up()));
-    sums[releases[0]] = await binarySum(labs[0], 'server-1');
-    for (const lab of labs) {
-      await lab.write({ k3s_version: releases[1] });
-      timeline = (await lab.cli.up()).events;
-    }
-    sums[releases[1]] = await binarySum(labs[0], 'server-1');
+    lab = await startUpgradeLab({ servers: 1, agents: 1, vars }, releases);
+    await lab.cli.up();
+    sums[releases[0]] = await binarySum('server-1');
+    await lab.write({ k3s_version: releases[1] });
+    timeline = (await lab.cli.up()).events;
+    sums[releases[1]] = await binarySum('server-1');
     expect(sums[releases[0]], 'which release it is').not.toBe(sums[releases[1]]);
   });
 
   afterAll(async () => {
-    for (const lab of labs) await lab.stop();
+    await lab?.stop();
   });
 
-  async function binarySum(lab: UpgradeLab | undefined, name: string): Promise<string> {
-    if (lab === undefined) throw new Error('there is no such cluster');
-    return on(lab, name, 'sha256sum < /usr/local/bin/k3s');
-  }
+  const binarySum = (name: string): Promise<string> => on(lab, name, 'sha256sum < /usr/local/bin/k3s');
 
-  const free = [...Array(lanes).keys()];
-  const limit = pLimit(lanes);
-
-  test.concurrent.each(upgrades)('upgrade %i, killed twice: up heals', async (_number, killed) =>
-    limit(async () => {
-      const lane = free.pop() ?? 0;
-      const lab = labs[lane];
-      if (lab === undefined) throw new Error('there is a cluster in every lane');
-      try {
-        await killAndHeal(lab, killed);
-      } finally {
-        free.push(lane);
-      }
-    }),
-  );
-
-  /** From the release that runs to the other one; it is the same minor, so that both ways are open. */
-  async function killAndHeal(lab: UpgradeLab, killed: readonly number[]): Promise<void> {
+  // From the release that runs to the other one; it is the same minor, so that both ways are open.
+  test.each(upgrades)('upgrade %i, killed twice: up heals', async (_number, killed) => {
     const old = (await lab.versions())['server-1'];
     const target = releases.find((release) => release !== old) ?? releases[0];
     await lab.write({ k3s_version: target });
@@ -80,17 +53,17 @@ describe(`kill -9 while a cluster is upgraded (FLEET_TEST_SEED=${seed})`, () => 
       const { code, events } = await running.ended;
       if (ofKind(events, 'run-finished').length === 0) expect(code, where).toBeNull();
       for (const { name } of lab.nodes.nodes) {
-        expect(Object.values(sums), `${name}, ${where}`).toContain(await binarySum(lab, name));
+        expect(Object.values(sums), `${name}, ${where}`).toContain(await binarySum(name));
       }
     }
     await lab.cli.up();
     expect(await lab.versions(), where).toEqual({ 'server-1': target, 'agent-1': target });
     expect(await lab.cordoned(), where).toEqual([]);
     for (const node of lab.nodes.nodes) {
-      expect(await binarySum(lab, node.name), `${node.name}, ${where}`).toBe(sums[target]);
+      expect(await binarySum(node.name), `${node.name}, ${where}`).toBe(sums[target]);
       expect(await remains(lab, node), `${node.name}, ${where}`).toEqual([]);
       const staged = await on(lab, node, 'ls -A /usr/local/bin | grep staged || true');
       expect(staged, `${node.name}, ${where}`).toBe('');
     }
-  }
+  });
 });

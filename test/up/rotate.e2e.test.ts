@@ -12,6 +12,7 @@ const data = '/var/lib/rancher/k3s';
 
 describe('three servers and an agent', () => {
   let lab: Lab;
+  let firstIdentity: string;
 
   beforeAll(async () => {
     lab = await startLab({
@@ -20,11 +21,15 @@ describe('three servers and an agent', () => {
       vars: { token: oldToken, server_config_yaml: 'secrets-encryption: true\n' },
     });
     await lab.cli.up();
+    firstIdentity = await identityOf('server-1');
   });
 
   afterAll(async () => {
     await lab?.stop();
   });
+
+  const identityOf = (server: string): Promise<string> =>
+    on(lab, server, `cd ${data}/server && sha256sum token tls/server-ca.crt cred/passwd`);
 
   /** The HTTP status that a joining server gets from k3s with this token. */
   const answerTo = (server: string, password: string): Promise<string> =>
@@ -138,21 +143,6 @@ describe('three servers and an agent', () => {
     await lab.cli.plan({ expect: 0 });
   });
 
-  test('a snapshot from before the rotation is restored with its old token', async () => {
-    const { stdout } = await lab.cli.run(['snapshot', 'ls', '--output', 'json'], { expect: 0 });
-    const { snapshots } = JSON.parse(stdout) as { snapshots: { name: string }[] };
-    const name = snapshots.find((one) => one.name.startsWith('before-token-rotation'))?.name ?? '';
-    await lab.cli.run(
-      ['snapshot', 'restore', name, '--yes', '--confirm', 'k3s-ansible', '--output', 'json'],
-      {
-        expect: 0,
-      },
-    );
-    expect(await answerTo('server-3', oldToken)).toBe('200');
-    expect(await notedToken(lab)).toBe(oldToken);
-    await expectAllWell();
-  });
-
   test('rotate encryption-keys: a new key, and all servers are restarted', async () => {
     const key = async (): Promise<string> =>
       (await on(lab, 'server-1', 'k3s secrets-encrypt status | grep -F "*"')).trim();
@@ -166,12 +156,10 @@ describe('three servers and an agent', () => {
   });
 
   test('rotate ca: killed and run again; clients that trust the old authorities trust the new ones', async () => {
-    await lab.nodes.writeInventory({ token: oldToken, server_config_yaml: 'secrets-encryption: true\n' });
-    await lab.cli.run(['restart', '--yes', '--limit', 'agent-1'], { expect: 0 });
     const before = path.join(lab.cli.folder, 'before.kubeconfig');
     await copyFile(lab.cli.kubeconfig, before);
     const tokenOf = (server: string): Promise<string> => on(lab, server, `cat ${data}/server/token`);
-    const [hash] = (await tokenOf('server-1')).split('::');
+    const [hash, credentials] = (await tokenOf('server-1')).split('::');
     const rotate = ['rotate', 'ca', '--yes', '--output', 'json'];
     const running = lab.cli.start(rotate);
     await running.until((event) => event.kind === 'task-started' && event.task === 'Restart k3s');
@@ -197,7 +185,7 @@ describe('three servers and an agent', () => {
     );
     expect(`K10${root}`).not.toBe(hash);
     for (const server of ['server-1', 'server-2', 'server-3']) {
-      expect(await tokenOf(server)).toBe(`K10${root}::server:${oldToken}`);
+      expect(await tokenOf(server)).toBe(`K10${root}::${credentials}`);
       expect(await on(lab, server, `ls -d ${data}/server/fleet-ca-rotation 2> /dev/null || echo gone`)).toBe(
         'gone',
       );
@@ -208,6 +196,20 @@ describe('three servers and an agent', () => {
     await expectAllWell();
     expect(await readFile(lab.cli.kubeconfig, 'utf8')).not.toBe(await readFile(before, 'utf8'));
     expect((await kubectl(lab.cli, '--kubeconfig', before, 'get', 'nodes')).code).toBe(0);
+    await lab.cli.plan({ expect: 0 });
+  });
+
+  test('a snapshot from before these rotations is restored: all servers get its token and authorities', async () => {
+    const { stdout } = await lab.cli.run(['snapshot', 'ls', '--output', 'json'], { expect: 0 });
+    const { snapshots } = JSON.parse(stdout) as { snapshots: { name: string }[] };
+    const name = snapshots.find((one) => one.name.startsWith('before-token-rotation'))?.name ?? '';
+    expect(await identityOf('server-2')).not.toBe(firstIdentity);
+    await lab.cli.run(['snapshot', 'restore', name, '--yes', '--confirm', 'k3s-ansible'], { expect: 0 });
+    for (const { name: server } of lab.nodes.servers) expect(await identityOf(server)).toBe(firstIdentity);
+    expect(await answerTo('server-3', oldToken)).toBe('200');
+    expect(await notedToken(lab)).toBe(oldToken);
+    await expectAllWell();
+    await lab.nodes.writeInventory();
     await lab.cli.plan({ expect: 0 });
   });
 });

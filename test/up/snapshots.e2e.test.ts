@@ -117,6 +117,8 @@ describe('three servers and an agent', () => {
     // Its token is not that of the cluster.
     const encrypter = new Encrypter();
     encrypter.setPassphrase(passphrase);
+    // The default, 18, takes two seconds of processor time for each use.
+    encrypter.setScryptWorkFactor(10);
     await writeFile(`${garbage}.token.age`, armor.encode(await encrypter.encrypt('of-another-time')));
     const env = { FLEET_SNAPSHOT_PASSPHRASE: passphrase };
     const failed = await lab.cli.run(['snapshot', 'restore', garbage, ...confirmed], { env });
@@ -125,20 +127,6 @@ describe('three servers and an agent', () => {
     await lab.cli.run(['snapshot', 'restore', '--back', ...confirmed], { expect: 0 });
     expect(await notes()).toEqual(['note-kept']);
     await everybodyIsWell();
-    await lab.cli.plan({ expect: 0 });
-  });
-
-  test('a snapshot from before a rotation: all servers get the old token and authorities', async () => {
-    const identity = (name: string): Promise<string> =>
-      on(lab, name, 'cd /var/lib/rancher/k3s/server && sha256sum token tls/server-ca.crt cred/passwd');
-    const before = await identity('server-1');
-    for (const what of ['token', 'ca']) await lab.cli.run(['rotate', what, '--yes'], { expect: 0 });
-    expect(await identity('server-2')).not.toBe(before);
-
-    await lab.cli.run(['snapshot', 'restore', saved, ...confirmed], { expect: 0 });
-    expect(await notes()).toEqual(['note-kept']);
-    await everybodyIsWell();
-    for (const name of ['server-1', 'server-2', 'server-3']) expect(await identity(name)).toBe(before);
     await lab.cli.plan({ expect: 0 });
   });
 

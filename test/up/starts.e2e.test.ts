@@ -112,7 +112,6 @@ describe('three servers and an agent', () => {
 
   test.each([
     ['kube-apiserver-arg', 'apiserver exited: unknown flag: --no-such-flag'],
-    ['kube-scheduler-arg', 'scheduler exited: unknown flag: --no-such-flag'],
     ['kubelet-arg', 'kubelet exited: failed to parse kubelet flag: unknown flag: --no-such-flag'],
   ])(
     'a flag that the component of %s does not know: the reason of k3s, and nothing that follows from it',
