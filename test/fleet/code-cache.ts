@@ -6,6 +6,9 @@ import { Script } from 'node:vm';
 
 const require = createRequire(import.meta.url);
 
+/** From `node --v8-options`. */
+const defaultInterruptBudget = 67_584;
+
 type CommandFunction = (
   require: NodeJS.Require,
   importMeta: ImportMeta,
@@ -24,12 +27,14 @@ export function runWithCodeCache(scriptFile: string): void {
   // A cache only has the functions that have run. Later runs add theirs, at intervals that double.
   const isDue = cachedAt === undefined || Date.now() - cachedAt > cachedAt - statSync(scriptFile).mtimeMs;
   if (isDue || script.cachedDataRejected === true) process.once('exit', () => saveCache(script, cacheFile));
-  else optimizeOnlyHotLoops();
+  optimizeOnlyHotLoops();
   const command: CommandFunction = script.runInThisContext();
   command(require, import.meta, (specifier) => import(specifier));
 }
 
 function saveCache(script: Script, file: string): void {
+  // V8 only accepts a cache with the flags that it had when it made it.
+  setInterruptBudget(defaultInterruptBudget);
   try {
     writeFileSync(`${file}.${process.pid}`, script.createCachedData());
     renameSync(`${file}.${process.pid}`, file);
@@ -44,8 +49,11 @@ function saveCache(script: Script, file: string): void {
  * own modules, so these are loaded first.
  */
 function optimizeOnlyHotLoops(): void {
-  // The V8 of Node 22 has no such flag.
-  if (!process.versions.node.startsWith('20.')) return;
   for (const name of ['child_process', 'crypto', 'https', 'stream/promises', 'zlib']) require(`node:${name}`);
-  setFlagsFromString('--interrupt-budget=2000000');
+  setInterruptBudget(2_000_000);
+}
+
+function setInterruptBudget(bytes: number): void {
+  // The V8 of Node 22 has no such flag.
+  if (process.versions.node.startsWith('20.')) setFlagsFromString(`--interrupt-budget=${bytes}`);
 }
