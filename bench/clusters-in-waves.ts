@@ -7,7 +7,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { overClusters } from '../src/cli/clusters/over-clusters.ts';
+import { overClusters } from '../src/cli/all-clusters.ts';
 import type { RunCommand } from '../src/cli/command.ts';
 import { Console } from '../src/cli/console.ts';
 import { exit } from '../src/cli/exit-codes.ts';

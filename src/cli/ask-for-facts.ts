@@ -4,8 +4,8 @@ import type { LoadedFleet } from '../ansible/inventory/loaded-fleet.ts';
 import type { FleetError } from '../core/errors.ts';
 import type { Host } from '../engine/fleet.ts';
 import { learnSecrets } from '../k3s/load/learn-secrets.ts';
+import { accessTo } from '../k3s/operation/connect.ts';
 import { askHosts } from '../k3s/operation/query-hosts.ts';
-import { accessTo } from './access.ts';
 import type { Invocation } from './command.ts';
 
 /**

@@ -1,10 +1,10 @@
 import type { Host } from '../engine/fleet.ts';
 import { installation } from '../k3s/facts/installation.ts';
+import { type OpenedFleet, viewOf } from '../k3s/load/load-cluster.ts';
 import { k3sNode } from '../k3s/node/node.ts';
+import { accessTo } from '../k3s/operation/connect.ts';
 import { askHosts, asRoot } from '../k3s/operation/query-hosts.ts';
-import { accessTo } from './access.ts';
 import type { Invocation } from './command.ts';
-import { type OpenedFleet, viewOf } from './open-fleet.ts';
 
 /** The hosts that answer and have no k3s, such as reinstalled machines. Only `fleet up` can make nodes of them again. */
 export async function hostsWithoutK3s(

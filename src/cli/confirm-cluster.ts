@@ -1,8 +1,8 @@
 import { usageError } from '../core/errors.ts';
 import { oneLine } from '../core/wording.ts';
-import type { ClusterRun } from './cluster-run.ts';
+import type { ClusterRun } from '../k3s/operation/cluster-run.ts';
+import { driveAfterQuestion, driveApply } from '../k3s/operation/run.ts';
 import type { Invocation } from './command.ts';
-import { driveAfterQuestion, driveApply } from './drive.ts';
 import type { ExitCode } from './exit-codes.ts';
 import { ask, canAsk } from './prompt.ts';
 

@@ -15,7 +15,7 @@ export function inventoryNames(words: readonly string[]): Promise<Names> {
 /** The clusters of the inventory, for completion. With --all, those that a file or folder of their own names. */
 export async function clusterNames(words: readonly string[]): Promise<Names> {
   if (words.includes('--all')) {
-    const { inventoriesIn } = await import('./clusters/read-members.ts');
+    const { inventoriesIn } = await import('../clusters/read-members.ts');
     const found = await Promise.all(sourcesIn(words).map((source) => inventoriesIn(source).catch(() => [])));
     return found.flat().map(({ name, path }) => [name, path] as const);
   }

@@ -1,7 +1,7 @@
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 import { usageError } from '../core/errors.ts';
-import { Interrupted } from './interrupted.ts';
+import { Interrupted } from '../k3s/operation/context.ts';
 
 /** Whether there is a terminal to ask on. Questions go to stderr, so stdout may be redirected. */
 export function canAsk(): boolean {

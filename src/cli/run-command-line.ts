@@ -1,9 +1,9 @@
 import { asFleetErrors, usageError } from '../core/errors.ts';
+import { Interrupted } from '../k3s/operation/context.ts';
 import { commentOnErrors, refuseLabel, type TellErrors } from './comment.ts';
 import { Console } from './console.ts';
 import { type ExitCode, exit, exitCodeOf } from './exit-codes.ts';
 import { commandText } from './help-text.ts';
-import { Interrupted } from './interrupted.ts';
 import { parseCommandLine } from './parse.ts';
 import { type Settings, settingsFrom } from './settings.ts';
 
@@ -47,12 +47,12 @@ export async function runCommandLine(argv: readonly string[]): Promise<ExitCode>
     if (!all.all) {
       refuseWavesAlone(all);
       if (all.since !== undefined) {
-        const { isTouched } = await import('./git/since.ts');
+        const { isTouched } = await import('../gitops/since/since.ts');
         if (!(await isTouched(invocation, parsed.command.name, all.since))) return exit.ok;
       }
       return await run(invocation);
     }
-    const { overClusters } = await import('./clusters/over-clusters.ts');
+    const { overClusters } = await import('./all-clusters.ts');
     return await overClusters(invocation, parsed.command, run);
   } catch (thrown) {
     if (thrown instanceof Interrupted) return exit.interrupted;

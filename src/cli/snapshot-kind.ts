@@ -3,8 +3,8 @@ import { constants, gunzipSync } from 'node:zlib';
 import { FleetError } from '../core/errors.ts';
 import { oneLine } from '../core/wording.ts';
 import { isSqliteSnapshot, sqliteSuffix } from '../k3s/snapshots/rules/sqlite-snapshot.ts';
+import type { SeenServer } from '../k3s/snapshots/server-states.ts';
 import { k3sSetting } from '../k3s/snapshots/snapshot-folder.ts';
-import type { SeenServer } from './cluster-servers.ts';
 
 /** The name of a local snapshot on the server. That of SQLite is recognized by its ending, which somebody may have removed here. */
 export function nameOnServer(file: string, name: string): string {

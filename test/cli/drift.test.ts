@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { isAbout } from '../../src/cli/drift/look.ts';
 import type { ClusterDrift } from '../../src/gitops/drift/cluster-drift.ts';
+import { isAbout } from '../../src/gitops/drift/detect.ts';
 import { readReport } from '../../src/gitops/drift/report-file.ts';
 import { emptyFolder, fleet } from './run-fleet.ts';
 

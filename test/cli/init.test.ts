@@ -5,8 +5,8 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
-import { firstInventory, parseMachine } from '../../src/cli/first-inventory.ts';
 import { version } from '../../src/core/fleet-version.ts';
+import { firstInventory, parseMachine } from '../../src/k3s/inventory/first-inventory.ts';
 import { inventorySchema } from '../../src/k3s/inventory/inventory-schema.ts';
 import { emptyFolder, fleet, startFleet } from './run-fleet.ts';
 

@@ -1,13 +1,12 @@
 import { packBundle, unpackBundle } from '../../airgap/pack.ts';
 import { pruneBundle } from '../../airgap/prune.ts';
+import { defaultFolder, misuse, pull } from '../../airgap/pull-airgap.ts';
 import { verifyFolder } from '../../airgap/verify.ts';
 import { FleetError, usageError } from '../../core/errors.ts';
 import { formatBytes } from '../../core/wording.ts';
 import { airgapFolder } from '../../k3s/facts/airgap-folder.ts';
 import { bundleOf } from '../../k3s/facts/airgap-inspection.ts';
 import { safeJson } from '../../ui/json.ts';
-import { type Cell, columnText } from '../../ui/table.ts';
-import { defaultFolder, misuse, pull } from '../airgap-pull.ts';
 import type { Invocation, RunCommand } from '../command.ts';
 import { type ExitCode, exit } from '../exit-codes.ts';
 import { flagGroups, flagKey, flagName } from '../flags.ts';

@@ -1,6 +1,6 @@
-import { clusterRun } from '../cluster-run.ts';
+import { clusterRun } from '../../k3s/operation/cluster-run.ts';
+import { driveApply, driveAsking } from '../../k3s/operation/run.ts';
 import type { RunCommand } from '../command.ts';
-import { driveApply, driveAsking } from '../drive.ts';
 
 /** Commands that only run the bundled playbook of their name. */
 

@@ -1,12 +1,11 @@
+import { openFleet, viewOf } from '../../k3s/load/load-cluster.ts';
 import { k3sNode } from '../../k3s/node/node.ts';
+import { accessTo } from '../../k3s/operation/connect.ts';
 import { askHosts, asRoot } from '../../k3s/operation/query-hosts.ts';
 import { type Expiry, nodeCertificates } from '../../k3s/status/facts/certificates.ts';
 import { safeJson } from '../../ui/json.ts';
-import { type Cell, columnText } from '../../ui/table.ts';
-import { accessTo } from '../access.ts';
 import type { RunCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';
-import { openFleet, viewOf } from '../open-fleet.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 const WARNED_DAYS = 30;

@@ -1,6 +1,8 @@
 import { hostFacts } from '../../ansible/facts/host.ts';
+import { openFleet, viewOf } from '../../k3s/load/load-cluster.ts';
 import { k3sNode } from '../../k3s/node/node.ts';
 import { askRelease } from '../../k3s/node/questions.ts';
+import { accessTo } from '../../k3s/operation/connect.ts';
 import { askHosts, asRoot, type HostAnswers } from '../../k3s/operation/query-hosts.ts';
 import { preflight } from '../../k3s/preflight/all-findings.ts';
 import { explained, type Finding } from '../../k3s/preflight/finding.ts';
@@ -11,11 +13,9 @@ import {
   preflightHost,
 } from '../../k3s/preflight/host-answers.ts';
 import { parseVersion } from '../../k3s/rules/version.ts';
-import { type Cell, columnText } from '../../ui/table.ts';
-import { accessTo } from '../access.ts';
+import { type Cell, columnText } from '../../ui/column-text.ts';
 import type { RunCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';
-import { openFleet, viewOf } from '../open-fleet.ts';
 
 /** Looks for causes that would make k3s fail or hang. Changes nothing. */
 export const check: RunCommand = async (invocation) => {

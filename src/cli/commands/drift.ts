@@ -1,14 +1,14 @@
 import { join } from 'node:path';
 import { FleetError } from '../../core/errors.ts';
 import { fileNameFor } from '../../engine/run-id.ts';
+import { compareLooks } from '../../gitops/drift/compare.ts';
+import { describeCluster, isAbout, lookAt, readCluster } from '../../gitops/drift/detect.ts';
 import { driftFolder, readReport, reportOfOthers, writeReport } from '../../gitops/drift/report-file.ts';
 import { variableInfo } from '../../k3s/inventory/variables.ts';
+import type { ClusterRun } from '../../k3s/operation/cluster-run.ts';
 import { driftLine } from '../../ui/drift-line.ts';
 import { driftView } from '../../ui/drift-view.ts';
-import type { ClusterRun } from '../cluster-run.ts';
 import type { RunCommand } from '../command.ts';
-import { compareLooks } from '../drift/compare.ts';
-import { describeCluster, isAbout, lookAt, readCluster } from '../drift/look.ts';
 import { driftCode, showDrift } from '../drift/show.ts';
 import { listenForInterrupts } from '../interrupts.ts';
 

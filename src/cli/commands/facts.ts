@@ -2,12 +2,12 @@ import { stringify } from 'yaml';
 import { ansibleFactsOf } from '../../ansible/facts/ansible-facts.ts';
 import { hostFacts } from '../../ansible/facts/host.ts';
 import { visible } from '../../core/terminal-text.ts';
+import { openFleet } from '../../k3s/load/load-cluster.ts';
+import { accessTo } from '../../k3s/operation/connect.ts';
 import { askHosts } from '../../k3s/operation/query-hosts.ts';
 import { safeJson } from '../../ui/json.ts';
-import { accessTo } from '../access.ts';
 import type { RunCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';
-import { openFleet } from '../open-fleet.ts';
 
 /** Shows the facts of each host, under Ansible's names. */
 export const facts: RunCommand = async (invocation) => {

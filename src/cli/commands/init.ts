@@ -7,20 +7,20 @@ import { packageRoot } from '../../core/package-root.ts';
 import { saveFile } from '../../engine/actions/save.ts';
 import { Web } from '../../engine/http/web.ts';
 import type { Platform } from '../../gitops/pipelines/pipeline.ts';
-import { variableInfo } from '../../k3s/inventory/variables.ts';
-import { parseChannels, releaseOn } from '../../k3s/rules/channels.ts';
-import { isChannel } from '../../k3s/rules/version.ts';
-import { givePipeline } from '../ci/give-pipeline.ts';
-import type { OwnFlags, RunCommand } from '../command.ts';
-import { exit } from '../exit-codes.ts';
 import {
   type FirstInventory,
   firstInventory,
   parseMachine,
   schemaBeside,
   serverCountFault,
-} from '../first-inventory.ts';
+} from '../../k3s/inventory/first-inventory.ts';
+import { variableInfo } from '../../k3s/inventory/variables.ts';
+import { parseChannels, releaseOn } from '../../k3s/rules/channels.ts';
+import { isChannel } from '../../k3s/rules/version.ts';
+import type { OwnFlags, RunCommand } from '../command.ts';
+import { exit } from '../exit-codes.ts';
 import { ask, canAsk } from '../prompt.ts';
+import { givePipeline } from './init-pipeline.ts';
 
 /** Writes a first inventory from flags, or from answers on a terminal; with --ci a pipeline for inventories in git. */
 export const init: RunCommand = async ({ flags, console }) => {

@@ -6,10 +6,10 @@ import { withSecretsAs } from '../../core/secret.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { visible } from '../../core/terminal-text.ts';
 import type { Host } from '../../engine/fleet.ts';
+import { loadInventory } from '../../k3s/load/load-cluster.ts';
 import { safeJson } from '../../ui/json.ts';
 import type { Invocation, RunCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';
-import { loadInventory } from '../open-fleet.ts';
 
 /** Shows the inventory as a tree or as Ansible lists it, or the variables of a host. */
 export const inventory: RunCommand = async (invocation) => {

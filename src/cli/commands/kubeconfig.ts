@@ -3,14 +3,14 @@ import { requireServer } from '../../k3s/inventory/cluster.ts';
 import { serverKubeconfig } from '../../k3s/kubeconfig/facts/kubeconfig.ts';
 import { k3sKubeconfigStep } from '../../k3s/kubeconfig/kubeconfig.ts';
 import { entryFromK3s, mergeKubeconfig } from '../../k3s/kubeconfig/rules/kubeconfig.ts';
+import { type OpenedFleet, openFleet, viewOf } from '../../k3s/load/load-cluster.ts';
 import { clientUrl, k3sNode } from '../../k3s/node/node.ts';
+import { accessTo } from '../../k3s/operation/connect.ts';
 import { askHosts, asRoot } from '../../k3s/operation/query-hosts.ts';
-import { accessTo } from '../access.ts';
+import { driveApply } from '../../k3s/operation/run.ts';
+import { singleStep } from '../../k3s/operation/single-step.ts';
 import type { Invocation, RunCommand } from '../command.ts';
-import { driveApply } from '../drive.ts';
 import { exit } from '../exit-codes.ts';
-import { type OpenedFleet, openFleet, viewOf } from '../open-fleet.ts';
-import { singleStep } from '../single-step.ts';
 
 /** Merges the cluster's kubeconfig into the user's, or prints it. */
 export const kubeconfig: RunCommand = async (invocation) => {

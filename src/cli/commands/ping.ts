@@ -1,11 +1,11 @@
 import { identity } from '../../ansible/facts/identity.ts';
 import { formatDuration } from '../../core/duration-text.ts';
+import { openFleet } from '../../k3s/load/load-cluster.ts';
+import { accessTo } from '../../k3s/operation/connect.ts';
 import { askHosts, asRoot } from '../../k3s/operation/query-hosts.ts';
-import { type Cell, columnText } from '../../ui/table.ts';
-import { accessTo } from '../access.ts';
+import { type Cell, columnText } from '../../ui/column-text.ts';
 import type { RunCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';
-import { openFleet } from '../open-fleet.ts';
 
 /** Logs in on every host and becomes root there. */
 export const ping: RunCommand = async (invocation) => {

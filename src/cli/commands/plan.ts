@@ -1,8 +1,8 @@
+import { savePlan, siteRun } from '../../gitops/saved-plan/one-cluster.ts';
+import { drivePlan } from '../../k3s/operation/run.ts';
 import type { RunCommand } from '../command.ts';
-import { drivePlan } from '../drive.ts';
 import { exit } from '../exit-codes.ts';
 import { listInstead } from '../list-instead.ts';
-import { savePlan, siteRun } from '../saved-plan/one-cluster.ts';
 
 /** Shows what `up` would change. */
 export const plan: RunCommand = async (invocation) => {

@@ -1,10 +1,10 @@
 import { isFile } from '../../ansible/inventory/control-machine.ts';
 import { bundledPlaybook } from '../../ansible/playbook/bundled.ts';
+import { playbookRun } from '../../k3s/operation/playbook-run.ts';
+import { driveApply } from '../../k3s/operation/run.ts';
 import type { RunCommand } from '../command.ts';
-import { driveApply } from '../drive.ts';
 import { exit } from '../exit-codes.ts';
 import { listInstead } from '../list-instead.ts';
-import { playbookRun } from '../playbook-run.ts';
 
 /** The one bundled playbook that has no command of its own. */
 const bundled = 'system-upgrade.yml';

@@ -1,6 +1,6 @@
-import { clusterRun } from '../cluster-run.ts';
+import { clusterRun } from '../../k3s/operation/cluster-run.ts';
+import { driveAsking } from '../../k3s/operation/run.ts';
 import type { RunCommand } from '../command.ts';
-import { driveAsking } from '../drive.ts';
 
 /** Reboots the nodes, servers one at a time. */
 export const reboot: RunCommand = async (invocation) => {

@@ -5,14 +5,14 @@ import type { Host } from '../../engine/fleet.ts';
 import { type K3sNode, k3sNodes } from '../../k3s/facts/nodes.ts';
 import { type Cluster, requireServer } from '../../k3s/inventory/cluster.ts';
 import { settingsOf } from '../../k3s/inventory/settings.ts';
+import { type OpenedFleet, openFleet, viewOf } from '../../k3s/load/load-cluster.ts';
 import { addressOf, k3sNode, nodeNameOf } from '../../k3s/node/node.ts';
+import { clusterRun, toleratedByExisting } from '../../k3s/operation/cluster-run.ts';
+import { accessTo } from '../../k3s/operation/connect.ts';
 import { askHosts, asRoot, type HostAnswers } from '../../k3s/operation/query-hosts.ts';
-import { accessTo } from '../access.ts';
-import { clusterRun, toleratedByExisting } from '../cluster-run.ts';
+import { driveAsking, drivePlan } from '../../k3s/operation/run.ts';
 import type { Invocation, RunCommand } from '../command.ts';
-import { driveAsking, drivePlan } from '../drive.ts';
 import { exit } from '../exit-codes.ts';
-import { type OpenedFleet, openFleet, viewOf } from '../open-fleet.ts';
 
 /** Removes hosts from their cluster and uninstalls k3s there. */
 export const remove: RunCommand = async (invocation) => {

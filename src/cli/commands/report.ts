@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { usageError } from '../../core/errors.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import type { StampedEvent } from '../../engine/event.ts';
+import { journalFolder } from '../../k3s/operation/journals.ts';
 import { htmlReport } from '../../ui/html.ts';
 import type { RunCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';
-import { journalFolder } from '../journal-folder.ts';
 
 /** Draws a journal as an HTML timeline. */
 export const report: RunCommand = async ({ arguments: [named], flags, console }) => {

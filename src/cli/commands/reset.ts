@@ -1,8 +1,8 @@
 import { count, nameList, oneLine } from '../../core/wording.ts';
-import { clusterRun } from '../cluster-run.ts';
+import { clusterRun } from '../../k3s/operation/cluster-run.ts';
+import { drivePlan } from '../../k3s/operation/run.ts';
 import type { RunCommand } from '../command.ts';
 import { driveConfirming } from '../confirm-cluster.ts';
-import { drivePlan } from '../drive.ts';
 
 /** Removes k3s and all data of the cluster, after the user has typed its name. */
 export const reset: RunCommand = async (invocation) => {

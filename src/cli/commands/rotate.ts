@@ -1,16 +1,16 @@
 import { resolve } from 'node:path';
 import { FleetError } from '../../core/errors.ts';
+import { type OpenedFleet, openFleet } from '../../k3s/load/load-cluster.ts';
 import { ownServerOf } from '../../k3s/node/own-server.ts';
+import { type ClusterRun, clusterRun } from '../../k3s/operation/cluster-run.ts';
+import { accessTo } from '../../k3s/operation/connect.ts';
 import { askHosts, asRoot } from '../../k3s/operation/query-hosts.ts';
+import { driveAsking } from '../../k3s/operation/run.ts';
 import { encryptionStatus } from '../../k3s/rotation/facts/encryption.ts';
-import { accessTo } from '../access.ts';
-import { type ClusterRun, clusterRun } from '../cluster-run.ts';
-import { type SeenServer, seenServers, speaker } from '../cluster-servers.ts';
+import { type SeenServer, seenServers, speaker } from '../../k3s/snapshots/server-states.ts';
+import { tokenNote } from '../../k3s/snapshots/token-file.ts';
 import type { Invocation, RunCommand } from '../command.ts';
-import { driveAsking } from '../drive.ts';
 import { type ExitCode, exit } from '../exit-codes.ts';
-import { type OpenedFleet, openFleet } from '../open-fleet.ts';
-import { tokenNote } from '../token-note.ts';
 
 const subjects: Readonly<Record<string, RunCommand>> = {
   certs,

@@ -2,13 +2,13 @@ import { checkArguments } from '../../ansible/steps/read-arguments.ts';
 import { shellStep } from '../../ansible/steps/shell.ts';
 import { usageError } from '../../core/errors.ts';
 import type { AnyStep } from '../../engine/step.ts';
+import { openFleet } from '../../k3s/load/load-cluster.ts';
+import { becomeFrom } from '../../k3s/operation/connect.ts';
+import { driveApply, drivePlan } from '../../k3s/operation/run.ts';
+import { singleStep } from '../../k3s/operation/single-step.ts';
 import { AdhocRenderer } from '../../ui/adhoc.ts';
-import { becomeFrom } from '../access.ts';
 import type { Invocation, RunCommand } from '../command.ts';
-import { driveApply, drivePlan } from '../drive.ts';
 import { exit } from '../exit-codes.ts';
-import { openFleet } from '../open-fleet.ts';
-import { singleStep } from '../single-step.ts';
 
 /** Runs one command, or one step, on the hosts of a pattern. */
 export const run: RunCommand = async (invocation) => {

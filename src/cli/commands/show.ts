@@ -11,7 +11,7 @@ export const show: RunCommand = async (invocation) => {
   invocation.console.note(oneLine(`Saved at ${plan.at} by fleet ${plan.fleet}.`));
   if (plan.rollout === undefined) for (const { events } of plan.clusters) await replay(invocation, events);
   else {
-    const { showPlans } = await import('../saved-plan/several-clusters.ts');
+    const { showPlans } = await import('../../gitops/saved-plan/several-clusters.ts');
     await showPlans(invocation, plan, plan.rollout);
   }
   return exit.ok;

@@ -1,19 +1,24 @@
 import { FleetError } from '../../core/errors.ts';
 import { formatBytes } from '../../core/wording.ts';
+import { type OpenedFleet, openFleet } from '../../k3s/load/load-cluster.ts';
+import { driveApply, driveAsking, drivePlan } from '../../k3s/operation/run.ts';
+import { singleStep } from '../../k3s/operation/single-step.ts';
+import { fetchSnapshot } from '../../k3s/snapshots/download.ts';
+import { tellSchedule } from '../../k3s/snapshots/list-schedules.ts';
+import { restoreSnapshot } from '../../k3s/snapshots/restore.ts';
+import {
+  refuseWithoutSnapshots,
+  type SeenServer,
+  seenServers,
+  speaker,
+} from '../../k3s/snapshots/server-states.ts';
 import { k3sSnapshotStep } from '../../k3s/snapshots/snapshot.ts';
 import { k3sSnapshotAbsentStep } from '../../k3s/snapshots/snapshot-absent.ts';
 import { commandsUseObjectStore, usesObjectStore } from '../../k3s/snapshots/snapshot-folder.ts';
 import { sqliteNotStored } from '../../k3s/snapshots/snapshot-schedule.ts';
-import { columnText } from '../../ui/table.ts';
-import { refuseWithoutSnapshots, type SeenServer, seenServers, speaker } from '../cluster-servers.ts';
+import { columnText } from '../../ui/column-text.ts';
 import type { Invocation, RunCommand } from '../command.ts';
-import { driveApply, driveAsking, drivePlan } from '../drive.ts';
 import { type ExitCode, exit } from '../exit-codes.ts';
-import { type OpenedFleet, openFleet } from '../open-fleet.ts';
-import { singleStep } from '../single-step.ts';
-import { fetchSnapshot } from '../snapshot-fetch.ts';
-import { restoreSnapshot } from '../snapshot-restore.ts';
-import { tellSchedule } from '../snapshot-schedule.ts';
 
 const actions: Readonly<Record<string, RunCommand>> = {
   save,

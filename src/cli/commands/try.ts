@@ -6,6 +6,9 @@ import { readNamedFile } from '../../core/readable.ts';
 import { quote, sh } from '../../core/shell.ts';
 import { count } from '../../core/wording.ts';
 import { saveFile } from '../../engine/actions/save.ts';
+import { serverCountFault } from '../../k3s/inventory/first-inventory.ts';
+import { clusterRun } from '../../k3s/operation/cluster-run.ts';
+import { driveApply } from '../../k3s/operation/run.ts';
 import type { K3sArch } from '../../k3s/rules/version.ts';
 import { clusterFiles, forgetContext, forgetFolder, keyIn } from '../../try/cluster-folder.ts';
 import {
@@ -29,12 +32,9 @@ import { inotifyInstances } from '../../try/machine-container.ts';
 import { cachedRelease, type Release, releaseFrom } from '../../try/release.ts';
 import { supplyScript } from '../../try/supply.ts';
 import { PullBoard } from '../../ui/pull-board.ts';
-import { clusterRun } from '../cluster-run.ts';
 import { type Invocation, OwnFlags, type RunCommand } from '../command.ts';
 import type { Console } from '../console.ts';
-import { driveApply } from '../drive.ts';
 import { type ExitCode, exit } from '../exit-codes.ts';
-import { serverCountFault } from '../first-inventory.ts';
 
 const defaultName = 'fleet-try';
 

@@ -1,10 +1,10 @@
 import { readPlan } from '../../gitops/saved-plan/format.ts';
+import { siteRun, upAsSaved } from '../../gitops/saved-plan/one-cluster.ts';
+import { driveAsking } from '../../k3s/operation/run.ts';
 import type { Invocation, RunCommand } from '../command.ts';
-import { driveAsking } from '../drive.ts';
 import { type ExitCode, exit } from '../exit-codes.ts';
 import { listInstead } from '../list-instead.ts';
-import { siteRun, upAsSaved } from '../saved-plan/one-cluster.ts';
-import { asPlanned } from '../saved-plan/options.ts';
+import { asPlanned } from '../saved-plan-flags.ts';
 
 /** Brings the cluster to the state that the inventory describes, or does what a saved plan says. */
 export const up: RunCommand = async (invocation) => {
@@ -20,6 +20,6 @@ async function upSaved(invocation: Invocation, path: string): Promise<ExitCode> 
   const planned = await asPlanned(invocation, plan);
   const [only] = plan.clusters;
   if (plan.rollout === undefined && only !== undefined) return upAsSaved(planned, only, { plan, path });
-  const { overClusters } = await import('../clusters/over-clusters.ts');
+  const { overClusters } = await import('../all-clusters.ts');
   return overClusters(planned, { name: 'up', groups: ['run', 'waves'] }, up, { plan, path });
 }

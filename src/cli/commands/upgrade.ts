@@ -5,8 +5,12 @@ import { releaseAt, wantedRelease } from '../../k3s/facts/release.ts';
 import { serverData } from '../../k3s/facts/server-data.ts';
 import { firstNodeOf } from '../../k3s/inventory/cluster.ts';
 import { settingsOf } from '../../k3s/inventory/settings.ts';
+import { type OpenedFleet, openFleet } from '../../k3s/load/load-cluster.ts';
 import { k3sNode } from '../../k3s/node/node.ts';
+import { clusterRun, siteVars } from '../../k3s/operation/cluster-run.ts';
+import { accessTo } from '../../k3s/operation/connect.ts';
 import { askHosts, asRoot } from '../../k3s/operation/query-hosts.ts';
+import { driveApply, driveAsking, drivePlan } from '../../k3s/operation/run.ts';
 import { type UpgradePath, upgradePath } from '../../k3s/rules/upgrade-path.ts';
 import {
   compareVersions,
@@ -16,12 +20,8 @@ import {
   parseVersion,
   whyNotUpgrade,
 } from '../../k3s/rules/version.ts';
-import { accessTo } from '../access.ts';
-import { clusterRun, siteVars } from '../cluster-run.ts';
 import type { Invocation, RunCommand } from '../command.ts';
-import { driveApply, driveAsking, drivePlan } from '../drive.ts';
 import { type ExitCode, exit } from '../exit-codes.ts';
-import { type OpenedFleet, openFleet } from '../open-fleet.ts';
 
 /** Upgrades the whole cluster, one minor version at a time. */
 export const upgrade: RunCommand = async (invocation) => {

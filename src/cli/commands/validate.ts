@@ -8,15 +8,15 @@ import type { Fleet } from '../../engine/fleet.ts';
 import { type Cluster, clusterOf, clustersOf } from '../../k3s/inventory/cluster.ts';
 import { validateFleet } from '../../k3s/inventory/validate.ts';
 import { ifReadable } from '../../k3s/inventory/variable-fault.ts';
+import { loadInventory } from '../../k3s/load/load-cluster.ts';
+import { noteVarsNearby, playbookFolder } from '../../k3s/load/vars-nearby.ts';
 import { faultView, sortFaults } from '../../ui/fault-view.ts';
 import { safeJson } from '../../ui/json.ts';
+import { checkLocalFiles } from '../../validate/local-files.ts';
+import { checkedOf } from '../../validate/not-checked.ts';
 import type { RunCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';
-import { checkLocalFiles } from '../local-files.ts';
-import { checkedOf } from '../not-checked.ts';
-import { loadInventory } from '../open-fleet.ts';
 import type { Settings } from '../settings.ts';
-import { noteVarsNearby, playbookFolder } from '../vars-nearby.ts';
 
 /** Reports all errors of the inventory and of the files that it names at once, without connecting. */
 export const validate: RunCommand = async (invocation, member?: Member) => {

@@ -1,7 +1,7 @@
 import type { StampedEvent } from '../../engine/event.ts';
+import { showPlan } from '../../k3s/operation/run.ts';
 import { JsonRenderer } from '../../ui/json.ts';
 import type { Invocation } from '../command.ts';
-import { showPlan } from '../drive.ts';
 import { type ExitCode, exit } from '../exit-codes.ts';
 
 /** Shows the events of a saved plan as `plan` showed them, with the exit code that it had. */

@@ -1,0 +1,145 @@
+import { isAbsolute, relative } from 'node:path';
+import { readExtraVars } from '../ansible/inventory/extra-vars.ts';
+import { Findings } from '../ansible/inventory/findings.ts';
+import { realFiles } from '../ansible/inventory/inventory-files.ts';
+import { InventoryReader } from '../ansible/inventory/inventory-reader.ts';
+import { Vault } from '../ansible/inventory/vault.ts';
+import { usageError } from '../core/errors.ts';
+import { portablePath } from '../core/local-system.ts';
+import { quote } from '../core/shell.ts';
+import type { PlanOptions, SavedPlan } from '../gitops/saved-plan/format.ts';
+import { variableInfo } from '../k3s/inventory/variables.ts';
+import { defaultInventory } from '../k3s/load/load-cluster.ts';
+import { type Invocation, OwnFlags } from './command.ts';
+import { settingsFrom } from './settings.ts';
+
+/**
+ * The flags that decide what a plan does, by key. How fleet logs in and opens vaults is not saved: it may differ on the machine that
+ * runs the plan.
+ */
+const shared = ['limit', 'cluster', 'playbookDir', 'all', 'waves', 'tags', 'skipTags'];
+/** The plan names the clusters that this chose. It is only repeated in advice. */
+const choosing = ['since'];
+const ofPlan = ['startAt', 'tolerateDown', 'forceBootstrap', 'now', 'allowRemovedApis', 'prune'];
+
+/** Those that may be given again: for a checkout that has moved, or to run a plan outside of the maintenance window. */
+const givenAgain = ['playbookDir', 'now'];
+
+/** The flags of a plan as they are saved. */
+export async function optionsOf({ typed, flags, settings }: Invocation): Promise<PlanOptions> {
+  const inventory = settings.inventory.length > 0 ? settings.inventory : [defaultInventory];
+  const extraVars = await Promise.all(
+    settings.extraVars.map(async (one) =>
+      one.startsWith('@')
+        ? `@${portable(one.slice(1))}`
+        : (await namesIn(one)).filter((name) => !isForLogin(name)),
+    ),
+  );
+  const given = Object.entries({
+    ...chosen(typed, [...shared, ...choosing]),
+    ...chosen(flags.values, ofPlan),
+  }).map(([key, value]) => [key, ['playbookDir', 'waves'].includes(key) ? portable(String(value)) : value]);
+  return {
+    inventory: inventory.map(portable),
+    ...(Object.fromEntries(given) as PlanOptions),
+    ...(extraVars.length === 0 ? {} : { extraVars: extraVars.flat() }),
+  };
+}
+
+function chosen(
+  values: Readonly<Record<string, unknown>>,
+  keys: readonly string[],
+): Readonly<Record<string, unknown>> {
+  return Object.fromEntries(keys.flatMap((key) => (values[key] === undefined ? [] : [[key, values[key]]])));
+}
+
+/** A path within the current folder, relative to it: the plan may run in another checkout. */
+function portable(path: string): string {
+  if (path.includes(',')) return path;
+  if (!isAbsolute(path)) return portablePath(path);
+  const inside = relative(process.cwd(), path);
+  return inside === '' ? '.' : inside.startsWith('..') ? path : portablePath(inside);
+}
+
+/** The names of the variables in an argument of `-e` that is no file. */
+async function namesIn(argument: string): Promise<readonly string[]> {
+  const reader = new InventoryReader(realFiles, new Vault([]), new Findings());
+  return [...(await readExtraVars([argument], reader)).keys()];
+}
+
+function isForLogin(variable: string): boolean {
+  return variableInfo(variable)?.scope === 'connection';
+}
+
+/** @throws FleetError if a flag beside the name of a saved plan would change what it does */
+export function refuseOtherPlan({ typed, flags }: Pick<Invocation, 'typed' | 'flags'>): void {
+  const given = { ...typed, ...flags.values };
+  const fixed = [...shared, ...ofPlan, 'step', 'fromStart', 'listHosts', 'listSteps', 'listTags'];
+  const wrong = fixed.find((key) => given[key] !== undefined && !givenAgain.includes(key));
+  if (wrong === undefined) return;
+  throw usageError({
+    code: 'PLAN_FIXED',
+    message: `${flagOf(wrong)} cannot be given for a saved plan, which runs as it was made`,
+    fix: `Leave it out, or save a new plan with it: fleet plan ${flagOf(wrong)} … --out FILE`,
+  });
+}
+
+/**
+ * The command line of the plan, with the flags that say how to log in, to open vaults and to show the run.
+ * @throws FleetError if a flag would change the plan, or if a variable of `-e` is missing
+ */
+export async function asPlanned(invocation: Invocation, plan: SavedPlan): Promise<Invocation> {
+  refuseOtherPlan(invocation);
+  const { typed, flags } = invocation;
+  const extraVars = await extraVarsFor(plan, invocation.settings.extraVars);
+  return {
+    ...invocation,
+    arguments: [],
+    settings: settingsFrom(
+      { ...chosen(plan.options, ['inventory', ...shared]), ...typed, extraVars },
+      process.env,
+    ),
+    flags: new OwnFlags({ ...chosen(plan.options, ofPlan), ...flags.values }),
+  };
+}
+
+/** The arguments of `-e` in the order in which they were given for the plan, because later ones win. */
+async function extraVarsFor({ options }: SavedPlan, given: readonly string[]): Promise<readonly string[]> {
+  const saved = [options.extraVars ?? []].flat().map(String);
+  const byName = new Map<string, string>();
+  for (const argument of given)
+    for (const name of argument.startsWith('@') ? [argument] : await namesIn(argument))
+      byName.set(name, argument);
+  const missing = saved.filter((name) => !name.startsWith('@') && !byName.has(name));
+  if (missing.length > 0)
+    throw usageError({
+      code: 'PLAN_VARIABLES',
+      message: `the plan was made with -e ${missing.join(', ')}, whose values are not saved`,
+      fix: `Give them again: ${missing.map((name) => `-e ${name}=…`).join(' ')}`,
+    });
+  const added = [...byName.keys()].find((name) => !saved.includes(name) && !isForLogin(name));
+  if (added !== undefined)
+    throw usageError({
+      code: 'PLAN_FIXED',
+      message: `the plan was made without -e ${added}`,
+      fix: 'Leave it out, or save a new plan with it.',
+    });
+  return [...new Set([...saved.map((name) => byName.get(name) ?? name), ...given])];
+}
+
+/** The command that makes the plan anew, for advice. */
+export function planCommand({ options }: Pick<SavedPlan, 'options'>, path: string): string {
+  const words = Object.entries(options).flatMap(([key, value]) => {
+    if (value === true) return flagOf(key);
+    const values = [value].flat();
+    return values.map((one) => {
+      const isName = key === 'extraVars' && !one.startsWith('@');
+      return `${flagOf(key)} ${isName ? `${one}=…` : quote(one)}`;
+    });
+  });
+  return ['fleet plan', ...words, '--out', quote(path)].join(' ');
+}
+
+function flagOf(key: string): string {
+  return `--${key.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
+}

@@ -1,0 +1,228 @@
+import { basename, extname, resolve } from 'node:path';
+import pLimit from 'p-limit';
+import { folderEntries, wavesFileNames } from '../ansible/inventory/folder-entries.ts';
+import { type InventoryFiles, realFiles } from '../ansible/inventory/inventory-files.ts';
+import type { LoadedFleet } from '../ansible/inventory/loaded-fleet.ts';
+import { forOne } from '../cli/clusters/for-one.ts';
+import type { Invocation } from '../cli/command.ts';
+import {
+  asFleetErrors,
+  type Fault,
+  FleetError,
+  FleetErrors,
+  formatPlace,
+  usageError,
+} from '../core/errors.ts';
+import { expandHome } from '../core/local-system.ts';
+import { kept } from '../core/once-per.ts';
+import type { Host } from '../engine/fleet.ts';
+import { SettingValues } from '../engine/setting-values.ts';
+import type { ChangedFiles } from '../gitops/since/changed-files.ts';
+import { changedFileOf } from '../gitops/since/used-files.ts';
+import { type Cluster, clustersOf } from '../k3s/inventory/cluster.ts';
+import { noCluster } from '../k3s/inventory/no-cluster.ts';
+import { validateFleet } from '../k3s/inventory/validate.ts';
+import { ifReadable } from '../k3s/inventory/variable-fault.ts';
+import { confined, loadInventory } from '../k3s/load/load-cluster.ts';
+import { inputsOf } from './inputs.ts';
+import type { Member } from './member.ts';
+import { type Claim, claimsOf, sharedClaims } from './shared-addresses.ts';
+import { type Machine, Machines, machineOf } from './shared-machines.ts';
+
+/** Inventories that are loaded at the same time: some are programs that ask a server. */
+const LOADED_AT_ONCE = 8;
+
+/** What must be known of the clusters before the first one is worked on. */
+export interface Reading {
+  /** Whether settings are checked too, as for a command that changes clusters. */
+  readonly checks: boolean;
+  /** Codes of errors that a command for existing clusters accepts. */
+  readonly tolerates: readonly string[];
+  /** Whether addresses and names are compared between the clusters. */
+  readonly compares?: boolean;
+  /** The waves file that is followed, which is no inventory. */
+  readonly wavesFile?: string;
+  /** What else decides what is done to a cluster; absent if no record is kept. */
+  readonly commandLine?: unknown;
+  /** With `--since`: what has changed. */
+  readonly changed?: ChangedFiles;
+}
+
+/**
+ * Every cluster of `-i … --all`: each file and each folder directly in a folder is one inventory, and every cluster of it is a member.
+ * @throws FleetErrors if two have the same name
+ */
+export async function readMembers(
+  invocation: Invocation,
+  named: readonly string[],
+  reading: Reading,
+): Promise<readonly Member[]> {
+  const isInventory = ({ path }: Inventory): boolean =>
+    reading.wavesFile === undefined || resolve(path) !== resolve(reading.wavesFile);
+  const files = invocation.settings.noPrograms ? confined(named).files : realFiles;
+  const found = await Promise.all(named.map((source) => inventoriesIn(source, files)));
+  const inventories = found.flat().filter(isInventory);
+  const limit = pLimit(LOADED_AT_ONCE);
+  const read = await Promise.all(
+    inventories.map((path) => limit(() => membersIn(invocation, path, reading))),
+  );
+  const known = new Machines();
+  const checked = read
+    .flat()
+    .map(({ machines, ...member }) => ({ member, twice: known.add(member.name, machines) }));
+  const warnings = new Map<string, Fault[]>();
+  for (const { clusters, warning } of sharedClaims(read.flat()))
+    for (const name of clusters) kept(warnings, name, () => []).push(warning);
+  const all = checked.map(({ member: { claims: _claims, ...member }, twice }) => ({
+    ...member,
+    errors: [...member.errors, ...twice],
+    conflicts: {
+      errors: [...twice, ...(known.ofEarlier.get(member.name) ?? [])],
+      warnings: warnings.get(member.name) ?? [],
+    },
+  }));
+  // A wrong path on the command line is no broken inventory.
+  const errors = all.flatMap((member) => member.errors);
+  FleetErrors.throwIfAny(errors.filter(({ code }) => code === 'INVENTORY_NOT_FOUND'));
+  refuseSharedNames(all);
+  return all;
+}
+
+interface Inventory {
+  readonly path: string;
+  /** What its cluster is called if it is the only one: `shop-01` for `clusters/shop-01.yml`. */
+  readonly name: string;
+}
+
+/** @throws FleetError CLUSTERS_NONE */
+export async function inventoriesIn(
+  source: string,
+  files: InventoryFiles = realFiles,
+): Promise<readonly Inventory[]> {
+  const path = expandHome(source);
+  if ((await files.kind(path)) !== 'folder') return [{ path: source, name: withoutEnding(source) }];
+  const found: Inventory[] = [];
+  for await (const { name, path: at, kind } of folderEntries(path, files))
+    if (kind !== 'skipped' && !wavesFileNames.includes(name))
+      found.push({ path: at, name: kind === 'folder' ? name : withoutEnding(name) });
+  if (found.length > 0) return found;
+  throw usageError({
+    code: 'CLUSTERS_NONE',
+    message: `there is no inventory in the folder ${source}`,
+    fix: 'With --all, each file and each folder in it is the inventory of one cluster or several.',
+    where: { file: path },
+  });
+}
+
+function withoutEnding(path: string): string {
+  const name = basename(path);
+  return basename(name, extname(name));
+}
+
+interface ReadMember extends Member {
+  readonly machines: readonly Machine[];
+  readonly claims: readonly Claim[];
+}
+
+async function membersIn(
+  invocation: Invocation,
+  { path: inventory, name }: Inventory,
+  reading: Reading,
+): Promise<readonly ReadMember[]> {
+  const nowhere = { write: () => {} };
+  const own = forOne(invocation, { inventory }, { out: nowhere, err: nowhere });
+  // Only this console knows the secrets of the inventory, which errors may quote.
+  const shown = (error: FleetError): FleetError =>
+    new FleetError(own.console.withoutSecrets(error.within({ where: { file: inventory } }).toFault()));
+  try {
+    const fleet = await loadInventory(own);
+    const clusters = clustersOf(fleet);
+    if (clusters.length === 0) throw noCluster(fleet);
+    const { changed } = reading;
+    const changedFiles = await Promise.all(
+      clusters.map((cluster) => (changed === undefined ? undefined : changedFileOf(fleet, cluster, changed))),
+    );
+    const isOnly = clusters.length === 1 && !inventory.includes(',');
+    return clusters.map((cluster, index) => {
+      const changedFile = changedFiles[index];
+      const errors = reading.checks ? errorsOf(fleet, cluster, reading.tolerates).map(shown) : [];
+      const machines = cluster.nodes.flatMap((host) => machineOf(host, inventory));
+      const member = {
+        ...memberOf(fleet, inventory, cluster, reading),
+        ...(changedFile === undefined ? {} : { changedFile }),
+        errors,
+        machines,
+        claims: reading.compares === true ? structuredClone(claimsOf(cluster, inventory)) : [],
+      };
+      if (!isOnly) return { ...member, cluster: member.name };
+      const hasContext = cluster.servers.some(({ vars }) => vars.has('cluster_context'));
+      return { ...member, name, where: { file: inventory }, ...(hasContext ? {} : { context: name }) };
+    });
+  } catch (error) {
+    const errors = asFleetErrors(error).map(shown);
+    return [
+      {
+        name,
+        labels: {},
+        inventory,
+        otherNames: [],
+        where: { file: inventory },
+        errors,
+        machines: [],
+        claims: [],
+        isUnread: true,
+      },
+    ];
+  }
+}
+
+function memberOf(
+  fleet: LoadedFleet,
+  inventory: string,
+  cluster: Cluster,
+  reading: Reading,
+): Omit<Member, 'errors'> {
+  const [first] = cluster.nodes;
+  const { where = { file: inventory } } = fleet.groups.get(cluster.name) ?? {};
+  const plain = {
+    name: cluster.name,
+    labels: (first && ifReadable(() => new SettingValues(first).dict('cluster_labels'))) ?? {},
+    inventory,
+    otherNames: first === undefined ? [] : otherNamesOf(first),
+    where,
+    ...(reading.commandLine === undefined
+      ? {}
+      : { inputs: inputsOf(cluster, fleet.folders.at(-1) ?? '.', reading.commandLine) }),
+  };
+  // Texts that were cut out of a file keep the whole file in memory. These are copies.
+  return JSON.parse(JSON.stringify(plain)) as typeof plain;
+}
+
+function otherNamesOf(server: Host): readonly string[] {
+  const context = ifReadable(() => server.vars.get('cluster_context'));
+  return [...(typeof context === 'string' ? [context] : []), ...server.groups];
+}
+
+function errorsOf(fleet: LoadedFleet, cluster: Cluster, tolerates: readonly string[]): readonly FleetError[] {
+  const { errors } = validateFleet(fleet, { cluster: cluster.name, asksHosts: true });
+  return errors.filter(({ code }) => !tolerates.includes(code));
+}
+
+function refuseSharedNames(members: readonly Member[]): void {
+  const known = new Map<string, Member>();
+  const errors: FleetError[] = [];
+  for (const member of members) {
+    const other = known.get(member.name);
+    if (other === undefined) known.set(member.name, member);
+    else
+      errors.push(
+        usageError({
+          code: 'CLUSTER_TWICE',
+          message: `two clusters are called "${member.name}": in ${formatPlace(other.where)} and in ${formatPlace(member.where)}`,
+          fix: 'Rename one: a cluster is called like its file or folder, or like its group if the inventory has several.',
+          where: member.where,
+        }),
+      );
+  }
+  FleetErrors.throwIfAny(errors);
+}

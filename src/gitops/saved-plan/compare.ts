@@ -1,0 +1,114 @@
+import { groupBy } from '../../core/grouping.ts';
+import { nameList, oneLine, taskTitle } from '../../core/wording.ts';
+import { Approval } from '../../engine/approval/approval.ts';
+import { groupDangers } from '../../engine/approval/danger-groups.ts';
+import {
+  compareDecisions,
+  type Decision,
+  type Difference,
+  decisionsOf,
+} from '../../engine/approval/decisions.ts';
+import type { EventOf, StampedEvent } from '../../engine/event.ts';
+import { faultIn } from '../../engine/event-error.ts';
+import type { PlannedCluster } from './format.ts';
+
+const words = { new: 'new', gone: 'not needed any more', other: 'would do something else' } as const;
+
+/** How a plan that was just made differs from the saved one, a sentence for each kind of difference; empty if both do the same. */
+export function differencesFrom(saved: PlannedCluster, now: PlannedCluster): readonly string[] {
+  const faults = now.events.flatMap((event) => faultIn(event) ?? []);
+  if (faults.length > 0)
+    // Without these hosts all else differs too.
+    return [
+      ...new Set(
+        faults.map(({ host, message }) => (host === undefined ? message : `${host} has failed: ${message}`)),
+      ),
+    ].map(oneLine);
+  if (saved.tokenDigest !== now.tokenDigest) return ['the cluster has another token in the inventory'];
+  const [before, after] = [decisionsOf(saved.events), decisionsOf(now.events)];
+  const decisions = compareDecisions(before, after);
+  if (before.length > 0 && after.length === 0)
+    return [
+      'nothing is left to change: another run has done it, or the inventory does not ask for it any more',
+    ];
+  const differences = [
+    ...tasksText(withoutConsequences(decisions, after)),
+    ...orderText(wavesIn(saved.events), wavesIn(now.events)),
+  ];
+  return differences.length > 0 ? differences : [...settingsText(saved, now), ...newDangers(saved, now)];
+}
+
+/** Tasks that are known only after apply have no digests, but their dangers can differ. */
+function newDangers(saved: PlannedCluster, now: PlannedCluster): readonly string[] {
+  const approval = new Approval(saved.events);
+  const unnamed = now.events.flatMap((event) =>
+    event.kind === 'task-finished' && event.knownAfterApply === true
+      ? approval.unnamed(event.dangers ?? [], event).map((danger) => ({ ...danger, host: event.host }))
+      : [],
+  );
+  return groupDangers(unnamed).map(({ text }) => `new: ${text}`);
+}
+
+/** One more change may leave all tasks after it undecided, which says nothing about them. */
+function withoutConsequences(
+  differences: readonly Difference[],
+  now: readonly Decision[],
+): readonly Difference[] {
+  const keyOf = ({ host, play, task, item }: Omit<Decision, 'digest'>): string =>
+    JSON.stringify([host, play, task, item]);
+  const undecided = new Set(now.filter(({ digest }) => digest === undefined).map(keyOf));
+  const certain = differences.filter((one) => !undecided.has(keyOf(one)));
+  return certain.length > 0 ? certain : differences;
+}
+
+function tasksText(differences: readonly Difference[]): readonly string[] {
+  return groupBy(differences, (one) => JSON.stringify([one.kind, one.play, taskTitle(one)])).map((group) => {
+    const [first] = group;
+    const hosts = group.map(({ host }) => oneLine(host));
+    return `${words[first.kind]}: ${taskTitle(first)} (${nameList(hosts)})`;
+  });
+}
+
+type Planned = EventOf<'waves-planned'>;
+
+function wavesIn(events: readonly StampedEvent[]): Planned | undefined {
+  return events.findLast((event) => event.kind === 'waves-planned');
+}
+
+function orderText(before: Planned | undefined, now: Planned | undefined): readonly string[] {
+  const [earlier, later] = [before, now].map((planned) =>
+    (planned?.waves ?? []).map(({ wave, hosts }) => `${wave} ${hosts.join(', ')}`).join('; then '),
+  );
+  return [
+    ...(earlier === later ? [] : [`another order: ${later || 'nothing'}, not ${earlier || 'nothing'}`]),
+    ...changedNames(before?.strangers, now?.strangers, 'in the cluster, but not in the inventory'),
+    ...changedNames(hostsIn(before), hostsIn(now), 'left out'),
+  ].map(oneLine);
+}
+
+function hostsIn(planned: Planned | undefined): readonly string[] | undefined {
+  return planned?.leftOut.map(({ host }) => host);
+}
+
+function changedNames(
+  before: readonly string[] = [],
+  now: readonly string[] = [],
+  how: string,
+): readonly string[] {
+  const added = now.filter((name) => !before.includes(name));
+  const gone = before.filter((name) => !now.includes(name));
+  return [
+    ...(added.length === 0 ? [] : [`${how}: ${nameList(added)}`]),
+    ...(gone.length === 0 ? [] : [`no longer ${how}: ${nameList(gone)}`]),
+  ];
+}
+
+/** Tasks that are only decided after changes before them have no digests. */
+function settingsText(saved: PlannedCluster, now: PlannedCluster): readonly string[] {
+  const changed = Object.keys({ ...saved.variableDigests, ...now.variableDigests }).filter(
+    (name) => saved.variableDigests?.[name] !== now.variableDigests?.[name],
+  );
+  return changed.length === 0
+    ? []
+    : [`other values, which tasks read that are decided during the run: ${nameList(changed)}`];
+}

@@ -1,0 +1,38 @@
+import { controlPaths, writtenSetting } from '../../clusters/inputs.ts';
+import type { KeyedDigests } from '../../core/keyed-digest.ts';
+import { secretsIn, withSecretsRevealed } from '../../core/secret.ts';
+import { jsonText } from '../../core/whole-number.ts';
+import { decisionsOf } from '../../engine/approval/decisions.ts';
+import type { StampedEvent } from '../../engine/event.ts';
+import { allVariables } from '../../k3s/inventory/variables.ts';
+import type { ClusterRun } from '../../k3s/operation/cluster-run.ts';
+
+/** Variables that decide what is done to a node. Paths of this machine do not: the files that they name are in the plan. */
+const deciding = allVariables()
+  .filter(({ scope, name }) => !['connection', 'control'].includes(scope) && name !== 'ansible_connection')
+  .map(({ name }) => name)
+  .filter((name) => !controlPaths.includes(name));
+
+/**
+ * Digests of these variables, each for all hosts, by which a change is found that concerns only tasks that are not decided yet.
+ * @returns `undefined` if all tasks are
+ */
+export function digestsOfVariables(
+  { fleet, plays, leaders = [] }: ClusterRun,
+  digests: KeyedDigests,
+  events: readonly StampedEvent[],
+): Readonly<Record<string, string>> | undefined {
+  if (decisionsOf(events).every(({ digest }) => digest !== undefined)) return undefined;
+  const names = new Set([...leaders, ...plays.flatMap(({ hosts }) => hosts.map(({ name }) => name))]);
+  const hosts = [...names].sort().flatMap((name) => fleet.hosts.get(name) ?? []);
+  return Object.fromEntries(
+    deciding.flatMap((variable) => {
+      const values = hosts
+        .filter(({ vars }) => vars.has(variable))
+        .map((host) => [host.name, writtenSetting(host, variable)]);
+      const secrets = secretsIn(values).flatMap(({ parts }) => parts);
+      const text = jsonText(withSecretsRevealed(values));
+      return values.length === 0 ? [] : [[variable, digests.of(text, secrets)]];
+    }),
+  );
+}

@@ -1,0 +1,59 @@
+import { dirname, join, relative, resolve } from 'node:path';
+import { isFolder } from '../../ansible/inventory/control-machine.ts';
+import type { LoadedFleet } from '../../ansible/inventory/loaded-fleet.ts';
+import { isBundledFolder } from '../../ansible/playbook/bundled.ts';
+import { playbookNearby } from '../../ansible/playbook/playbook-folder.ts';
+import type { Console } from '../../cli/console.ts';
+import type { Settings } from '../../cli/settings.ts';
+import { usageError } from '../../core/errors.ts';
+import { oncePer } from '../../core/once-per.ts';
+import { quote } from '../../core/shell.ts';
+import { visible } from '../../core/terminal-text.ts';
+
+/**
+ * The folder of the playbook as the user named it: that of a playbook of their own, or `--playbook-dir`. `undefined` if it must be
+ * searched.
+ * @throws FleetError (usage)
+ */
+export function playbookFolder(
+  { playbookDir }: Pick<Settings, 'playbookDir'>,
+  playbook: string | undefined,
+  env: Readonly<Record<string, string | undefined>> = process.env,
+): string | undefined {
+  if (playbook !== undefined && !isBundledFolder(dirname(playbook))) {
+    if (playbookDir === undefined) return dirname(playbook);
+    throw usageError({
+      code: 'FLAG_MEANINGLESS',
+      message: `--playbook-dir is for commands without a playbook; ${playbook} has a folder of its own`,
+      fix: 'Leave out --playbook-dir.',
+    });
+  }
+  const named = playbookDir ?? (env.ANSIBLE_PLAYBOOK_DIR || undefined);
+  if (named === undefined || isFolder(resolve(named))) return named;
+  throw usageError({
+    code: 'PLAYBOOK_DIR',
+    message: `there is no folder ${named}, which ${playbookDir === undefined ? 'ANSIBLE_PLAYBOOK_DIR' : '--playbook-dir'} names`,
+    fix: 'Name the folder that has the group_vars or host_vars of your playbook.',
+  });
+}
+
+/** The inventory with the variables beside the user's playbook, and with warnings of variables that may be meant for it too. */
+export async function withVarsNearby(fleet: LoadedFleet, cwd = process.cwd()): Promise<LoadedFleet> {
+  const { found, unclear } = playbookNearby(fleet, fleet.folders, cwd);
+  const read = found === undefined ? fleet : await fleet.beside(found.folder);
+  const named = (folder: string): string => quote(relative(cwd, folder) || '.');
+  return read.withWarnings(
+    unclear.map(({ folder, files }) =>
+      usageError({
+        code: 'VARS_NOT_READ',
+        message: `fleet cannot tell whether these variables are for this cluster, and does not read them: ${files.map((file) => join(folder, file)).join(', ')}`,
+        fix: `Use --playbook-dir ${named(folder)} to read them, or --playbook-dir ${named(found?.folder ?? fleet.folders.at(-1) ?? cwd)} if they are for others.`,
+      }),
+    ),
+  );
+}
+
+/** Says once that a command uses variables from beside the playbook that fleet found. */
+export const noteVarsNearby = oncePer((console: Console, folder: string): void =>
+  console.note(`The variables beside your playbook in ${visible(folder)} are used as well.`),
+);

@@ -1,0 +1,157 @@
+import { posix } from 'node:path';
+import { curlWord } from '../../ansible/steps/download.ts';
+import type { Invocation } from '../../cli/command.ts';
+import { holders } from '../../cli/commands/snapshot.ts';
+import { FleetError } from '../../core/errors.ts';
+import { Secret } from '../../core/secret.ts';
+import { type ShellScript, sh } from '../../core/shell.ts';
+import type { OpenedFleet } from '../load/load-cluster.ts';
+import { writtenSettings } from '../node/written-settings.ts';
+import { accessTo } from '../operation/connect.ts';
+import { askHosts, asRoot } from '../operation/query-hosts.ts';
+import { isSet } from '../rules/effective-setting.ts';
+import { type ObjectStore, objectStoreOf, presignedUrl, settingsSecretOf } from '../rules/object-store.ts';
+import { type S3Secret, s3Secret } from './facts/s3-secret.ts';
+import type { StoredSnapshot } from './facts/snapshots.ts';
+import type { SeenServer } from './server-states.ts';
+import { k3sSetting } from './snapshot-folder.ts';
+
+/** Where a snapshot is read from, on a server. */
+export interface SnapshotSource {
+  /** For messages. */
+  readonly what: string;
+  /** Prints the snapshot. */
+  readonly read: ShellScript;
+  /** Prints its sha256, if that is known without reading the snapshot. */
+  readonly sum: ShellScript | undefined;
+  /** Its size in bytes; 0 if unknown. */
+  readonly sizeBytes: number;
+}
+
+/** How long the signed URL of an object is valid. */
+const presignedS = 600;
+
+/**
+ * Prefers a server's disk to the object store, because it needs no other machine.
+ * @throws FleetError SNAPSHOT_UNKNOWN or OBJECT_STORE_UNKNOWN
+ */
+export async function sourceOf(
+  invocation: Invocation,
+  opened: OpenedFleet,
+  servers: readonly SeenServer[],
+  name: string,
+): Promise<{ readonly holder: SeenServer; readonly at: Date; readonly from: SnapshotSource }> {
+  const keeper = servers.find((server) => server.stored.some((one) => one.name === name));
+  const isOnDisk = servers.some(({ snapshots }) => snapshots?.files.some((file) => file.name === name));
+  const stored = keeper?.stored.find((one) => one.name === name);
+  if (keeper !== undefined && stored !== undefined && !isOnDisk) {
+    const store = await storeOf(invocation, opened, keeper, stored);
+    const environment = proxySettings(store, writtenSettings(keeper.node).env);
+    return { holder: keeper, at: stored.at, from: storedSource(store, stored, environment) };
+  }
+  const [holder] = holders(servers, name);
+  const file = holder?.snapshots?.files.find((one) => one.name === name);
+  if (holder?.snapshots === undefined || file === undefined)
+    throw new RangeError(`${name} has a holder and none`);
+  const path = posix.join(holder.snapshots.folder, name);
+  const from = {
+    what: path,
+    read: sh`cat -- ${path}`,
+    sum: sh`sha256sum -- ${path}`,
+    sizeBytes: file.sizeBytes,
+  };
+  return { holder, at: file.at, from };
+}
+
+/** The object store of the inventory, or of the Secret that it names. @throws FleetError OBJECT_STORE_UNKNOWN */
+async function storeOf(
+  invocation: Invocation,
+  opened: OpenedFleet,
+  { host, node }: SeenServer,
+  { location }: StoredSnapshot,
+): Promise<ObjectStore> {
+  // An empty region has a meaning of its own.
+  const inInventory = (name: string): string | undefined =>
+    k3sSetting(node, name) ??
+    (name === 'etcd-s3-region' && isSet(name, writtenSettings(node)) ? '' : undefined);
+  const secret = settingsSecretOf(inInventory);
+  let settings = inInventory;
+  if (secret !== undefined) {
+    const fact = s3Secret(secret);
+    const [answer] = await askHosts(
+      await accessTo(opened, invocation),
+      new Map([[host.name, [fact]]]),
+      asRoot,
+    );
+    const found: S3Secret = answer?.of(fact) ?? new Map();
+    settings = (name) => found.get(name)?.reveal();
+  }
+  const store = objectStoreOf(settings);
+  const because = 'because' in store ? store.because : whyUnreadable(store);
+  if ('because' in store || because !== undefined) {
+    throw new FleetError({
+      code: 'OBJECT_STORE_UNKNOWN',
+      message: `${location} is in the object store alone, and fleet cannot fetch it: ${because}`,
+      fix: 'Fetch it with the tools of the object store.',
+    });
+  }
+  invocation.console.redactor.add(new Secret(store.secretKey));
+  return store;
+}
+
+function whyUnreadable({ endpoint, endpointCa = '/' }: ObjectStore): string | undefined {
+  if (!endpointCa.startsWith('/')) return 'etcd-s3-endpoint-ca is no file on the server';
+  return endpoint.startsWith('s3express-') ? 'S3 Express needs a session for every download' : undefined;
+}
+
+/**
+ * The proxy that k3s uses for the store: the one of etcd-s3-proxy, else those among the variables of the service. Without either, the
+ * environment of the login counts.
+ */
+function proxySettings({ proxy }: ObjectStore, service: ReadonlyMap<string, string>): ShellScript {
+  const names = ['http_proxy', 'https_proxy', 'no_proxy'];
+  const ofService = names.map((name) => service.get(name.toUpperCase()) || service.get(name) || '');
+  const values = proxy === undefined ? ofService : proxy === 'none' ? ['', '', ''] : [proxy, proxy, ''];
+  if (proxy === undefined && ofService.every((value) => value === '')) return sh``;
+  const [http = '', https = '', spared = ''] = values;
+  return sh`unset HTTPS_PROXY NO_PROXY ALL_PROXY all_proxy
+export http_proxy=${http} https_proxy=${https} no_proxy=${spared}
+`;
+}
+
+/**
+ * A server downloads it through a signed URL, because that server has written to the object store and so can reach it. The keys stay
+ * on this machine, and the URL does not appear among arguments.
+ */
+function storedSource(
+  store: ObjectStore,
+  { name, location, sizeBytes }: StoredSnapshot,
+  environment: ShellScript,
+): SnapshotSource {
+  const bucket = `s3://${store.bucket}/`;
+  // k3s records where it has put a snapshot. The folder may have changed since.
+  const url = location.startsWith(bucket)
+    ? presignedUrl({ ...store, folder: '' }, location.slice(bucket.length), new Date(), presignedS)
+    : presignedUrl(store, name, new Date(), presignedS);
+  const options = [
+    `url = ${curlWord(url)}`,
+    ...(store.endpointCa === undefined ? [] : [`cacert = ${curlWord(store.endpointCa)}`]),
+    ...(store.skipVerify ? ['insecure'] : []),
+  ].join('\n');
+  const trust = [
+    ...(store.endpointCa === undefined ? [] : [`--ca-certificate=${store.endpointCa}`]),
+    ...(store.skipVerify ? ['--no-check-certificate'] : []),
+  ];
+  return {
+    what: location,
+    sizeBytes,
+    sum: undefined,
+    // 22 is an answer with an error, whose text is asked for again.
+    read: sh`${environment}if command -v curl > /dev/null; then
+printf '%s\n' ${options} | curl -sSf -K - || { c=$?
+[ $c != 22 ] || printf '%s\n' ${options} | curl -sS -K - | head -c 2000 >&2
+exit $c; }
+elif command -v wget > /dev/null; then printf '%s\n' ${url} | wget -q ${trust} -i - -O -
+else echo 'neither curl nor wget is there' >&2; exit 1; fi`,
+  };
+}

@@ -1,0 +1,55 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { usageError } from '../../core/errors.ts';
+import type { Secret } from '../../core/secret.ts';
+import { whyFailed } from '../../core/system-failure.ts';
+import { uniqueName } from '../inventory/own-names.ts';
+import type { NodeSettings } from '../inventory/settings.ts';
+import { variableInfo } from '../inventory/variables.ts';
+import type { OpenedFleet } from '../load/load-cluster.ts';
+import { passwordOf } from '../rules/membership.ts';
+import type { SeenServer } from './server-states.ts';
+
+const folder = '.fleet';
+
+/**
+ * The file for a token that the user has to put into the inventory; empty if the inventory has no token. A file with the token of another
+ * cluster is never taken: it may be the only copy.
+ */
+export function tokenNote(
+  { node: { settings }, data, oldTokens }: Pick<SeenServer, 'node' | 'data' | 'oldTokens'>,
+  { fleet, cluster }: Pick<OpenedFleet, 'fleet' | 'cluster'>,
+): string {
+  if (settings.token === undefined) return '';
+  const known = [data?.token, ...oldTokens.map(({ token }) => token)];
+  const isOwn = (path: string): boolean => holdsOneOf(path, known);
+  // Earlier versions gave all clusters without a `cluster_context` the same file.
+  const earlier = join(folder, `${settings.clusterContext.replaceAll(/[^\w.-]/g, '_')}.token`);
+  const name = nameOf(settings, uniqueName(fleet, cluster()));
+  for (let number = 1; ; number += 1) {
+    const path = join(folder, `${name}${number === 1 ? '' : `-${number}`}.token`);
+    if (isOwn(path)) return path;
+    if (!existsSync(path)) return isOwn(earlier) ? earlier : path;
+  }
+}
+
+/** Clusters without a name of their own share the default. */
+function nameOf({ clusterContext }: NodeSettings, unique: string): string {
+  const isDefault = clusterContext === variableInfo('cluster_context')?.default;
+  return (isDefault ? unique : clusterContext).replaceAll(/[^\p{L}\p{N}_.-]/gu, '_');
+}
+
+function holdsOneOf(path: string, tokens: readonly (Secret | undefined)[]): boolean {
+  if (!existsSync(path)) return false;
+  try {
+    const noted = readFileSync(path, 'utf8').trim();
+    return tokens.some((token) => token !== undefined && passwordOf(token) === noted);
+  } catch (thrown) {
+    throw usageError({
+      code: 'FILE_UNREADABLE',
+      message: `cannot read ${path}: ${whyFailed(thrown)}`,
+      where: { file: path },
+      fix: 'Check its permissions.',
+    });
+  }
+}

@@ -1,0 +1,46 @@
+import type { NodeStatus } from '../k3s/status/node-status.ts';
+import type { Palette } from './color.ts';
+import { type Cell, columnText } from './column-text.ts';
+
+/** Every release of k3s renews certificates at a restart within this many days before they expire; newer ones do so from 120 days on. */
+const RENEWABLE_DAYS = 90;
+
+/** The table that `fleet status` prints. */
+export function statusTable(statuses: readonly NodeStatus[], palette: Palette): string {
+  const rows = statuses.map((one): (string | Cell)[] => [
+    one.host,
+    one.role,
+    readiness(one),
+    one.running ?? '-',
+    one.installed === one.running || one.installed === undefined
+      ? (one.installed ?? '-')
+      : { text: one.installed, paint: 'yellow' },
+    { text: one.service, paint: one.service === 'active' ? 'green' : 'red' },
+    one.voter === undefined ? '-' : one.voter ? 'voter' : { text: 'learner', paint: 'yellow' },
+    certificate(one.certificateDays),
+    drift(one.drift),
+  ]);
+  return columnText(
+    ['HOST', 'ROLE', 'READY', 'RUNNING', 'INSTALLED', 'SERVICE', 'ETCD', 'CERTIFICATES', 'DRIFT'],
+    rows,
+    palette,
+  );
+}
+
+function readiness(one: NodeStatus): Cell {
+  if (one.error !== undefined) return { text: 'unreachable', paint: 'red' };
+  if (one.ready === undefined) return { text: 'unknown', paint: 'yellow' };
+  if (!one.ready) return { text: 'not ready', paint: 'red' };
+  return one.cordoned ? { text: 'ready, cordoned', paint: 'yellow' } : { text: 'ready', paint: 'green' };
+}
+
+function certificate(days: number | undefined): string | Cell {
+  if (days === undefined) return '-';
+  if (days < 0) return { text: `ended ${-days} days ago`, paint: 'red' };
+  return days < RENEWABLE_DAYS ? { text: `${days} days, restart renews`, paint: 'yellow' } : `${days} days`;
+}
+
+function drift(steps: number | undefined): string | Cell {
+  if (steps === undefined) return '?';
+  return steps === 0 ? { text: 'none', paint: 'green' } : { text: `${steps} to change`, paint: 'yellow' };
+}

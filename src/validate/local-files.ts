@@ -1,0 +1,188 @@
+import { existsSync } from 'node:fs';
+import { isAbsolute, join, resolve, sep } from 'node:path';
+import { candidatesFor } from '../ansible/facts/control-file.ts';
+import type { Confinement } from '../ansible/inventory/confinement.ts';
+import type { LoadedFleet } from '../ansible/inventory/loaded-fleet.ts';
+import type { Decrypt } from '../cli/vault-text.ts';
+import { FleetError, usageError } from '../core/errors.ts';
+import { expandHome } from '../core/local-system.ts';
+import { whyFailed } from '../core/system-failure.ts';
+import type { Host } from '../engine/fleet.ts';
+import { SettingValues } from '../engine/setting-values.ts';
+import { type HostView, viewOf } from '../engine/step.ts';
+import { checkChartFile } from '../k3s/charts/chart-check.ts';
+import { chartFileCandidates, pathsOf } from '../k3s/charts/chart-files.ts';
+import { installScript } from '../k3s/facts/install-script.ts';
+import type { Cluster } from '../k3s/inventory/cluster.ts';
+import { SharedFindings } from '../k3s/inventory/shared-findings.ts';
+import { chartsOf } from '../k3s/inventory/techno-tim/merged-charts.ts';
+import { ifReadable } from '../k3s/inventory/variable-fault.ts';
+import {
+  airgapManifests,
+  localManifests,
+  manifestCandidates,
+  manifestErrors,
+} from '../k3s/manifests/facts/local-manifests.ts';
+import { ownAuthorities } from '../k3s/rotation/facts/own-authorities.ts';
+
+/** A file or directory of this machine that a variable names. */
+interface LocalFile {
+  readonly variable: string;
+  readonly named: string;
+  /** Where a run searches it, in order. */
+  readonly candidates: readonly string[];
+  /** Reads it as a run does. @throws FleetError */
+  readonly check: () => Promise<readonly FleetError[]>;
+  /** For what is usually kept out of a repository: how to get it. Then its absence is a warning. */
+  readonly ifAbsent?: string;
+}
+
+/**
+ * Opens the files of this machine that a run would read for the clusters.
+ * @param confinement with `--no-programs`: files outside of the project are reported as FILE_OUTSIDE, and not touched
+ */
+export async function checkLocalFiles(
+  fleet: LoadedFleet,
+  clusters: readonly Cluster[],
+  { confinement, decrypt }: { readonly confinement: Confinement | undefined; readonly decrypt: Decrypt },
+): Promise<SharedFindings> {
+  const findings = new SharedFindings();
+  const checked = new Set<string>();
+  const searchPath = [join(fleet.playbookFolder, 'files'), fleet.playbookFolder];
+  for (const { nodes, servers } of clusters) {
+    for (const host of nodes) {
+      const view = { ...viewOf(host, fleet), searchPath, decrypt };
+      const files = [
+        ...filesOfNode(host, confinement !== undefined),
+        ...(servers.includes(host) ? filesOfServer(host, view, confinement !== undefined) : []),
+        ...(host === servers[0] ? filesOfCharts(host, view) : []),
+      ];
+      for (const file of files) {
+        const key = JSON.stringify([file.variable, file.candidates]);
+        if (checked.has(key)) continue;
+        checked.add(key);
+        const where = host.vars.where(file.variable);
+        for (const error of await errorsOf(file, confinement))
+          findings.report(
+            error.code === 'FILE_ABSENT' ? 'warning' : 'error',
+            error.within({ host: host.name, where }),
+          );
+      }
+    }
+  }
+  return findings;
+}
+
+async function errorsOf(
+  file: LocalFile,
+  confinement: Confinement | undefined,
+): Promise<readonly FleetError[]> {
+  const { variable, named, candidates, check, ifAbsent } = file;
+  try {
+    if (confinement?.leadsOutside(candidates) === true)
+      throw usageError({
+        code: 'FILE_OUTSIDE',
+        message: `"${variable}": ${named} leads out of the project, and is not read`,
+        fix: 'Put the file itself there, or run `fleet validate` without --no-programs where you trust it.',
+      });
+    if (ifAbsent !== undefined && !candidates.some((path) => existsSync(path)))
+      throw usageError({
+        code: 'FILE_ABSENT',
+        message: `"${variable}": ${named} does not exist on this machine`,
+        fix: ifAbsent,
+      });
+    return await check();
+  } catch (error) {
+    if (error instanceof FleetError) return [usageError(error.toFault())];
+    if (!(error instanceof Error && 'syscall' in error)) throw error;
+    const message = `"${variable}": cannot read ${named}: ${whyFailed(error)}`;
+    return [usageError({ code: 'FILE_UNREADABLE', message, fix: 'Check the path and its permissions.' })];
+  }
+}
+
+function textOf(host: Host, variable: string): string | undefined {
+  return host.vars.has(variable) ? ifReadable(() => new SettingValues(host).text(variable)) : undefined;
+}
+
+function filesOfNode(host: Host, isConfined: boolean): readonly LocalFile[] {
+  const files: LocalFile[] = [];
+  const script = textOf(host, 'k3s_install_script');
+  if (script !== undefined && !/^https?:/.test(script)) {
+    const sha256 = textOf(host, 'k3s_install_sha256')?.trim().toLowerCase();
+    const { read } = installScript({ from: script, ...(sha256 === undefined ? {} : { sha256 }) });
+    files.push({
+      variable: 'k3s_install_script',
+      named: script,
+      candidates: [isAbsolute(script) ? script : `${process.cwd()}${sep}${script}`],
+      check: noErrors(read),
+    });
+  }
+  const airgap = textOf(host, 'airgap_dir');
+  if (airgap !== undefined)
+    files.push({
+      variable: 'airgap_dir',
+      named: airgap,
+      candidates: [resolve(airgap)],
+      check: async () => (await airgapManifests(airgap).read()).flatMap(manifestErrors),
+      ifAbsent: 'Correct the path, or fill it before a run: fleet airgap pull',
+    });
+  // The check of a pull request has no keys.
+  for (const variable of isConfined ? [] : ['ansible_ssh_private_key_file', 'ansible_private_key_file']) {
+    const key = textOf(host, variable);
+    // ssh fills in tokens such as %h.
+    if (key === undefined || /[%$]/.test(key)) continue;
+    const ifAbsent = 'Correct the path, unless fleet runs on another machine.';
+    files.push({
+      variable,
+      named: key,
+      candidates: [resolve(expandHome(key))],
+      check: async () => [],
+      ifAbsent,
+    });
+  }
+  return files;
+}
+
+function filesOfServer(host: Host, view: HostView, isConfined: boolean): readonly LocalFile[] {
+  const manifests = (ifReadable(() => new SettingValues(host).list('extra_manifests')) ?? []).map(
+    (named): LocalFile => ({
+      variable: 'extra_manifests',
+      named,
+      candidates: manifestCandidates(named, view),
+      check: async () => (await localManifests([named], view).read()).flatMap(manifestErrors),
+    }),
+  );
+  const caDir = textOf(host, 'ca_dir');
+  if (caDir === undefined) return manifests;
+  const candidates = candidatesFor(caDir, view.searchPath, 'files');
+  const ifAbsent = isConfined
+    ? { ifAbsent: 'Correct the path, unless its keys are kept out of the repository.' }
+    : {};
+  return [
+    ...manifests,
+    {
+      variable: 'ca_dir',
+      named: caDir,
+      candidates,
+      check: noErrors(ownAuthorities(candidates).read),
+      ...ifAbsent,
+    },
+  ];
+}
+
+function filesOfCharts(host: Host, view: HostView): readonly LocalFile[] {
+  const charts = (ifReadable(() => chartsOf(host)) ?? []).filter(({ state }) => state === 'present');
+  return charts.flatMap((chart) =>
+    pathsOf(chart).map((named) => ({
+      variable: 'charts',
+      named,
+      candidates: chartFileCandidates(named, view),
+      check: noErrors(() => checkChartFile(named, chart, view)),
+    })),
+  );
+}
+
+/** For a reader that throws its error. */
+function noErrors(read: () => Promise<unknown>): LocalFile['check'] {
+  return () => read().then(() => []);
+}

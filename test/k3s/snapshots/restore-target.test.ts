@@ -1,0 +1,98 @@
+import { execFileSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { nameOnServer, refuseOtherDatastore } from '../../../src/cli/snapshot-kind.ts';
+import { wantedRestore } from '../../../src/k3s/snapshots/restore-target.ts';
+import type { SeenServer } from '../../../src/k3s/snapshots/server-states.ts';
+import { emptyFolder, fleet } from '../../cli/run-fleet.ts';
+
+const now = new Date('2026-11-21T00:30:00Z');
+
+function server(name: string, files: readonly string[], pending?: SeenServer['restore']): SeenServer {
+  return {
+    host: { name },
+    there: { args: ['server'] },
+    snapshots: { folder: '/snapshots', files: files.map((file) => ({ name: file, sizeBytes: 1, at: now })) },
+    restore: pending ?? { pending: undefined, movedAside: [], keptFolders: [] },
+  } as unknown as SeenServer;
+}
+
+describe('the server for a restore', () => {
+  const servers = [server('s1', ['weekly-s1-1']), server('s2', ['nightly-s2-1'])];
+
+  it('is the one that has the snapshot', () => {
+    expect(wantedRestore('nightly-s2-1', false, servers, now)).toMatchObject({
+      target: { host: { name: 's2' } },
+      stamp: '20261121-003000',
+      goesOn: false,
+    });
+  });
+
+  it('is the first server for a file of this machine', () => {
+    const file = join(emptyFolder(), 'nightly-x-1');
+    writeFileSync(file, 'x');
+    expect(wantedRestore(file, false, servers, now)).toMatchObject({
+      target: { host: { name: 's1' } },
+      snapshot: 'nightly-x-1',
+      file,
+    });
+  });
+
+  it('continues an interrupted restore of the same snapshot, with its timestamp', () => {
+    const pending = { stamp: '20261120-000000', snapshot: 'weekly-s1-1', phase: 'reset' as const };
+    const seen = [servers[0], server('s2', ['weekly-s1-1'], { pending, movedAside: [], keptFolders: [] })];
+    expect(wantedRestore('weekly-s1-1', false, seen as SeenServer[], now)).toMatchObject({
+      target: { host: { name: 's2' } },
+      stamp: '20261120-000000',
+      goesOn: true,
+    });
+  });
+
+  it('is an error if there is none, with the most similar name', () => {
+    expect(() => wantedRestore('nightly-s2-2', false, servers, now)).toThrow(
+      expect.objectContaining({ code: 'SNAPSHOT_UNKNOWN', fix: expect.stringContaining('nightly-s2-1') }),
+    );
+  });
+});
+
+describe('a snapshot of SQLite', () => {
+  it('is recognized by its content if its file was renamed', () => {
+    const folder = emptyFolder();
+    writeFileSync(join(folder, 'state.db'), 'x');
+    for (const [how, name] of [
+      ['-cf', 'plain'],
+      ['-czf', 'packed'],
+    ] as const)
+      execFileSync('tar', [how, join(folder, name), '-C', folder, 'state.db']);
+    writeFileSync(join(folder, 'etcd'), 'x');
+    const named = ['plain', 'packed', 'etcd'].map((name) => nameOnServer(join(folder, name), name));
+    expect(named).toEqual(['plain.sqlite.tar', 'packed.sqlite.tar', 'etcd']);
+  });
+
+  it.each([
+    ['a-1.sqlite.tar', 'sqlite', false],
+    ['a-1.sqlite.tar.gz', 'etcd', true],
+    ['a-1', 'sqlite', true],
+    ['a-1.zip', 'etcd', false],
+    ['a-1.sqlite.tar', 'none', false],
+  ])('%s on a server with %s: refused %s', (name, datastore, isRefused) => {
+    const node = {
+      config: {},
+      own: {},
+      extraArgs: [],
+      settings: { extraInstallEnvs: {}, extraServiceEnvs: [] },
+    };
+    const target = { ...server('s1', []), data: { datastore }, node } as unknown as SeenServer;
+    const restore = () => refuseOtherDatastore(name, target);
+    if (isRefused) expect(restore).toThrow(expect.objectContaining({ code: 'OTHER_DATASTORE' }));
+    else expect(restore).not.toThrow();
+  });
+});
+
+describe('the command line', () => {
+  it('lists its subcommands', () => {
+    expect(fleet(['snapshot', 'burn']).err).toContain('save, ls, list, get, delete, schedule, restore');
+    expect(fleet(['rotate', 'tyres']).err).toContain('certs, token, encryption-keys, ca');
+  });
+});

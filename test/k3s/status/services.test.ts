@@ -1,0 +1,160 @@
+import { describe, expect, it } from 'vitest';
+import type { NotRunning } from '../../../src/k3s/status/facts/pods.ts';
+import type { NodeStatus } from '../../../src/k3s/status/node-status.ts';
+import type { ClusterSeen, SeenChart, SeenServices } from '../../../src/k3s/status/observe-cluster.ts';
+import { missingIn } from '../../../src/k3s/status/problems.ts';
+import { untilWell } from '../../../src/k3s/status/wait.ts';
+import { createPalette } from '../../../src/ui/color.ts';
+import { servicesText } from '../../../src/ui/status-services.ts';
+
+const chart = (name: string, more: Partial<SeenChart> = {}): SeenChart => ({
+  ...{ name, namespace: 'kube-system', targetNamespace: name, chart: name, version: '1.2.3' },
+  ...{ state: 'deployed', reason: '', owner: 'fleet', ...more },
+});
+
+const stuck = (name: string, more: Partial<NotRunning> = {}): NotRunning => ({
+  ...{ kind: 'Deployment', namespace: 'shop', name, ready: 0, wanted: 2 },
+  ...{ reason: 'it ends with exit code 1 (3 restarts)', isStarting: false, ...more },
+});
+
+const node: NodeStatus = {
+  ...{
+    host: 'server-1',
+    node: 'server-1',
+    role: 'server',
+    installed: 'v1.36.3+k3s1',
+    running: 'v1.36.3+k3s1',
+  },
+  ...{ service: 'active', ready: true, voter: true, cordoned: false, certificateDays: 300, drift: undefined },
+};
+
+function seen(services: Partial<SeenServices> = {}, more: Partial<ClusterSeen> = {}): ClusterSeen {
+  return {
+    ...{ apiAnswers: true, nodes: [node], strangers: [], several: undefined, failures: [] },
+    api: { url: 'https://10.0.0.1:6443', server: 'server-1', virtual: [] },
+    services: { charts: [], pods: [], addresses: [], ...services },
+    ...more,
+  };
+}
+
+const shown = (one: ClusterSeen): readonly string[] => servicesText(one, createPalette(false)).split('\n');
+
+describe('below the nodes', () => {
+  it('a cluster with nothing on it has one line', () => {
+    expect(shown(seen())).toEqual(['API        https://10.0.0.1:6443 on server-1']);
+  });
+
+  it('charts that are deployed share a line; those of k3s are only shown when they fail', () => {
+    const charts = [
+      chart('cert-manager'),
+      chart('metallb'),
+      chart('rancher', { state: 'failed', reason: 'context deadline exceeded' }),
+      chart('traefik', { owner: 'k3s' }),
+    ];
+    expect(shown(seen({ charts })).slice(1)).toEqual([
+      'Charts     cert-manager 1.2.3, metallb 1.2.3: deployed',
+      '           rancher 1.2.3: failed: context deadline exceeded',
+    ]);
+  });
+
+  it('pods have at most ten lines, and those that only lack a node share one', () => {
+    const pods = [
+      ...['a', 'b'].map((name) => stuck(name, { node: 'agent-1', reason: 'the node agent-1 is not ready' })),
+      ...Array.from({ length: 11 }, (_, index) => stuck(`web-${index}`)),
+      stuck('new', { isStarting: true }),
+    ];
+    const lines = shown(seen({ pods })).slice(1);
+    expect(lines).toHaveLength(11);
+    expect(lines[0]).toBe('Pods       2 workloads: the node agent-1 is not ready');
+    expect(lines[1]).toBe('           shop/web-0: 0 of 2 run, it ends with exit code 1 (3 restarts)');
+    expect(lines[10]).toBe('           and 2 more workloads');
+  });
+
+  it('addresses say where a name has to lead', () => {
+    const named = { namespace: 'shop', name: 'web' } as const;
+    const addresses = [
+      { ...named, kind: 'Ingress', urls: ['https://shop.example.org'], addresses: ['10.0.0.40'] },
+      { ...named, kind: 'Service', urls: ['http://10.0.0.4'], addresses: ['10.0.0.4', '10.0.0.40'] },
+      { ...named, kind: 'Service', urls: [], addresses: [] },
+    ] as const;
+    expect(shown(seen({ addresses })).slice(1)).toEqual([
+      'Addresses  shop/web: https://shop.example.org (10.0.0.40)',
+      '           shop/web: http://10.0.0.4 (10.0.0.40)',
+      '           shop/web: no address yet',
+    ]);
+  });
+
+  it.each([
+    [['server-2'], 'on server-2'],
+    [[], 'on no server'],
+    [undefined, 'on no server that answers'],
+    [['server-1', 'server-2'], 'on server-1, server-2 at once'],
+  ])('a virtual address that %j hold is %s', (heldBy, where) => {
+    const api = { url: 'https://10.0.0.10:6443', virtual: [{ address: '10.0.0.10', heldBy }] };
+    expect(shown(seen({}, { api }))).toEqual([`API        https://10.0.0.10:6443 ${where}`]);
+  });
+
+  it('text of the cluster cannot fake a line or reach the terminal', () => {
+    const [line] = shown(seen({ pods: [stuck('web', { reason: 'a\nPods  \u001b[31mb' })] })).slice(1);
+    expect(line).toBe('Pods       shop/web: 0 of 2 run, a ⏎ Pods  \\u001b[31mb');
+  });
+});
+
+describe('--wait', () => {
+  it('waits for all of it', () => {
+    const service = { kind: 'Service', namespace: 'shop', name: 'web', urls: [], addresses: [] } as const;
+    const bad = seen(
+      {
+        charts: [chart('metallb', { state: 'installing' })],
+        pods: [stuck('new', { isStarting: true })],
+        addresses: [service],
+      },
+      {
+        nodes: [{ ...node, ready: false, reason: 'its k3s is inactive' }],
+        api: { url: 'https://10.0.0.10:6443', virtual: [{ address: '10.0.0.10', heldBy: [] }] },
+      },
+    );
+    expect(missingIn(bad)).toEqual([
+      'server-1 is not ready: its k3s is inactive',
+      '10.0.0.10 is on no server',
+      'the chart metallb is being installed',
+      'shop/new: 0 of 2 run, it ends with exit code 1 (3 restarts)',
+      'the load balancer shop/web has no address',
+    ]);
+    expect(missingIn(seen({ charts: [chart('metallb')] }))).toEqual([]);
+    expect(missingIn(seen({}, { services: undefined, servicesError: 'timeout' }))).toHaveLength(1);
+  });
+
+  it('ends with the first look at which nothing is missing, and tells what was', async () => {
+    const looks = [seen({ pods: [stuck('web')] }), seen()];
+    const told: string[] = [];
+    const last = await untilWell(
+      { look: async () => looks.shift() ?? seen() },
+      { forMs: 60_000, everyMs: 1 },
+      (text) => void told.push(text),
+    );
+    expect(missingIn(last)).toEqual([]);
+    expect(told).toEqual([
+      'waiting for up to 1m: shop/web: 0 of 2 run, it ends with exit code 1 (3 restarts)',
+    ]);
+  });
+
+  it.each([
+    ['executing "web/templates/a.yaml" at <.Values.a.b>: nil pointer evaluating interface {}.b', 1],
+    ['failed calling webhook "webhook.cert-manager.io"', 2],
+    ['execution error at (traefik/templates/validate.yaml): Required CRDs are missing', 2],
+  ])('for a chart that fails with %s it looks %i times', async (reason, times) => {
+    const looks = [seen({ charts: [chart('web', { state: 'failed', reason })] }), seen()];
+    await untilWell({ look: async () => looks.shift() ?? seen() }, { forMs: 60_000, everyMs: 1 }, () => {});
+    expect(2 - looks.length).toBe(times);
+  });
+
+  it('gives up after its time with what is still missing', async () => {
+    const last = await untilWell(
+      { look: async () => seen({ pods: [stuck('web')] }) },
+      { forMs: 5, everyMs: 1 },
+      () => {},
+    );
+    expect(missingIn(last)).toHaveLength(1);
+  });
+});
