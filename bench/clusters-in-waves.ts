@@ -2,17 +2,18 @@
  * `upgrade --all` over 10,000 inventories in one folder, with a runner that returns at once: what it takes to read them, to check them and
  * to put them into waves, and the memory that is kept for clusters that wait or have ended.
  */
+
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { overClusters } from '../src/cli/all-clusters.ts';
-import type { RunCommand } from '../src/cli/command.ts';
+import { loadAll } from '../src/cli/all-clusters.ts';
 import { Console } from '../src/cli/console.ts';
 import { exit } from '../src/cli/exit-codes.ts';
 import { parseCommandLine } from '../src/cli/parse.ts';
 import { settingsFrom } from '../src/cli/settings.ts';
+import type { MemberOperation } from '../src/clusters/run-on-member.ts';
 import { digits, megabytes, table } from './figures.ts';
 
 const CLUSTERS = 10_000;
@@ -70,7 +71,7 @@ function writeInventories(folder: string, count: number): void {
 }
 
 /** The command as `fleet` itself starts it, but for what it does to a cluster. */
-async function upgrade(folder: string, run: RunCommand): Promise<void> {
+async function upgrade(folder: string, operation: MemberOperation): Promise<void> {
   const { command, own, shared } = parseCommandLine(['upgrade', '--all', '--yes', '-i', folder]);
   const settings = settingsFrom(shared, {});
   const errors: string[] = [];
@@ -80,11 +81,16 @@ async function upgrade(folder: string, run: RunCommand): Promise<void> {
     env: {},
   };
   const console = new Console(settings, streams);
-  const code = await overClusters(
-    { arguments: [], trailing: undefined, typed: {}, settings, flags: own, console },
+  const all = await loadAll({
     command,
-    run,
-  );
+    arguments: [],
+    trailing: undefined,
+    typed: {},
+    settings,
+    flags: own,
+    console,
+  });
+  const code = await all.change(operation);
   if (code !== exit.ok) throw new Error(`it ended with exit code ${code}: ${errors.join('')}`);
 }
 
@@ -94,7 +100,7 @@ async function measured(folder: string): Promise<Figures> {
   writeInventories('few', 20);
   writeInventories('many', CLUSTERS);
   // What is loaded and compiled once belongs to no cluster.
-  await upgrade('few', async () => exit.ok);
+  await upgrade('few', async () => ({ status: 'unchanged' }));
   const before = kept();
   let since = { at: performance.now(), cpu: process.cpuUsage() };
   const moment = (): Moment => {
@@ -112,7 +118,7 @@ async function measured(folder: string): Promise<Figures> {
   await upgrade('many', async () => {
     begun += 1;
     if (begun === 1 || begun === CLUSTERS) moments.push(moment());
-    return exit.ok;
+    return { status: 'unchanged' };
   });
   const [read, worked] = moments;
   if (read === undefined || worked === undefined) throw new Error(`only ${begun} clusters were worked on`);

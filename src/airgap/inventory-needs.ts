@@ -1,59 +1,59 @@
 import { hostFacts } from '../ansible/facts/host.ts';
-import type { Invocation } from '../cli/command.ts';
 import type { Host } from '../engine/fleet.ts';
 import { SettingValues } from '../engine/setting-values.ts';
+import { viewOf } from '../engine/step.ts';
 import { installedBinary } from '../k3s/facts/binary.ts';
 import { hasPolicyPackage } from '../k3s/host/selinux-obstacles.ts';
 import type { Chart } from '../k3s/inventory/charts/chart.ts';
 import { clusterOf, clustersOf } from '../k3s/inventory/cluster.ts';
 import { chartsOf } from '../k3s/inventory/techno-tim/merged-charts.ts';
-import { type OpenedFleet, openFleet, viewOf } from '../k3s/load/load-cluster.ts';
-import { accessTo } from '../k3s/operation/connect.ts';
-import { askHosts } from '../k3s/operation/query-hosts.ts';
+import type { OperationContext } from '../k3s/operation/context.ts';
+import type { LoadedCluster } from '../k3s/operation/loaded-cluster.ts';
+import { queryHosts } from '../k3s/operation/query-hosts.ts';
 import { type SelinuxTarget, selinuxTarget } from '../k3s/rules/selinux-source.ts';
 import { archOf, type K3sArch } from '../k3s/rules/version.ts';
 import type { ClusterContent } from './cluster-wish.ts';
 import { type RegistriesFile, registriesIn, withFilesHere } from './registries-file.ts';
 
-/** Nodes are often out of reach of the machine that has internet. */
-const patienceMs = 5000;
-
-/** What the inventory says of a bundle. Flags of the command win over all of it. */
-export interface InventoryWish {
+/** What the clusters of an inventory need in a bundle. Explicit options take precedence. */
+export interface InventoryNeeds {
   /** `airgap_dir`, if all clusters have the same. */
   readonly folder: string | undefined;
   /** Releases and channels. */
   readonly versions: readonly string[];
   /** The releases that hosts run. */
   readonly running: readonly string[];
-  /** Those of the hosts that answered. */
+  /** Of the reachable hosts. */
   readonly architectures: readonly K3sArch[];
-  /** The systems of those with SELinux. */
+  /** The systems of the hosts with SELinux. */
   readonly selinux: readonly SelinuxTarget[];
-  /** Hosts that did not answer, or were not asked. */
-  readonly silent: readonly string[];
-  /** Why the first of them did not. */
-  readonly becauseSilent: string | undefined;
+  /** Hosts that were unreachable, or not queried. */
+  readonly unreachable: readonly string[];
+  /** The error of the first of them. */
+  readonly unreachableReason: string | undefined;
   readonly clusters: readonly ClusterContent[];
   readonly registries: RegistriesFile | undefined;
-  /** Packages that nodes need from their own system, for people. */
+  /** Packages that nodes need from their distribution, as text for users. */
   readonly packages: readonly string[];
   /** The value of a variable about downloads. */
   text(variable: string): string | undefined;
 }
 
-/**
- * Reads the inventory, and asks its hosts for their architecture and system.
- * @param asks whether anything is left to be asked
- */
-export async function wishOfInventory(asInvoked: Invocation, asks: boolean): Promise<InventoryWish> {
-  const settings = { ...asInvoked.settings, dialTimeoutMs: asInvoked.settings.timeoutMs ?? patienceMs };
-  const invocation = { ...asInvoked, settings };
-  // Settings of hosts that do not answer may need facts of them, and most settings do not matter here.
-  const opened = await openFleet(invocation, { needsCluster: true, tolerates: ['TEMPLATE_NEEDS_FACTS'] });
-  const { fleet, decrypt } = opened;
-  const limited = new Set(opened.hostsOf(undefined).map(({ name }) => name));
-  const named = settings.cluster === undefined ? clustersOf(fleet) : [clusterOf(fleet, settings.cluster)];
+/** Nodes are often unreachable from the machine that has internet access. */
+export const pullDialTimeoutMs = 5000;
+
+/** Settings of unreachable hosts may need their facts, and most settings do not matter for a bundle. */
+export const toleratedByPull: readonly string[] = ['TEMPLATE_NEEDS_FACTS'];
+
+/** @param queries whether the hosts are queried for their architecture, system and k3s version */
+export async function needsOfInventory(
+  loaded: LoadedCluster,
+  queries: boolean,
+  context: OperationContext,
+): Promise<InventoryNeeds> {
+  const { fleet, decrypt, options } = loaded;
+  const limited = new Set(loaded.hostsOf(undefined).map(({ name }) => name));
+  const named = options.cluster === undefined ? clustersOf(fleet) : [clusterOf(fleet, options.cluster)];
   const clusters = named.filter((cluster) => cluster.nodes.some(({ name }) => limited.has(name)));
   const nodes = clusters.flatMap((cluster) => cluster.nodes).filter(({ name }) => limited.has(name));
   const servers = clusters.flatMap((cluster) => cluster.nodes.slice(0, 1));
@@ -65,8 +65,8 @@ export async function wishOfInventory(asInvoked: Invocation, asks: boolean): Pro
   const folders = textsOf('airgap_dir');
   const charts = servers.flatMap(chartsOf);
   return {
-    ...(await answersOf(asks ? nodes : [], opened, invocation)),
-    ...(asks ? {} : { silent: nodes.map(({ name }) => name) }),
+    ...(await hostProperties(loaded, queries ? nodes : [], context)),
+    ...(queries ? {} : { unreachable: nodes.map(({ name }) => name) }),
     folder: folders.length === 1 ? folders[0] : undefined,
     versions: textsOf('k3s_version', nodes),
     clusters: servers.map((host) => ({
@@ -91,21 +91,19 @@ function isLonghorn({ source }: Chart): boolean {
   return source.from === 'repository' && source.chart === 'longhorn';
 }
 
-async function answersOf(
+async function hostProperties(
+  loaded: LoadedCluster,
   hosts: readonly Host[],
-  opened: OpenedFleet,
-  invocation: Invocation,
-): Promise<Pick<InventoryWish, 'running' | 'architectures' | 'selinux' | 'silent' | 'becauseSilent'>> {
-  const answers =
-    hosts.length === 0
-      ? []
-      : await askHosts(
-          await accessTo(opened, invocation),
-          new Map(hosts.map(({ name }) => [name, [hostFacts, installedBinary]])),
-        );
-  const known = answers.flatMap((answer) => answer.of(hostFacts) ?? []);
+  context: OperationContext,
+): Promise<
+  Pick<InventoryNeeds, 'running' | 'architectures' | 'selinux' | 'unreachable' | 'unreachableReason'>
+> {
+  const queried = await queryHosts(loaded, context, hosts, () => ({ hostFacts, installedBinary }), {
+    asRoot: false,
+  });
+  const known = queried.flatMap(({ facts }) => facts.hostFacts ?? []);
   return {
-    running: [...new Set(answers.flatMap((answer) => answer.of(installedBinary)?.version?.text ?? []))],
+    running: [...new Set(queried.flatMap(({ facts }) => facts.installedBinary?.version?.text ?? []))],
     architectures: [...new Set(known.flatMap(({ architecture }) => archOf(architecture) ?? []))],
     selinux: [
       ...new Set(
@@ -114,8 +112,8 @@ async function answersOf(
         ),
       ),
     ],
-    silent: answers.flatMap((answer) => (answer.of(hostFacts) === undefined ? [answer.host] : [])),
-    becauseSilent: answers.flatMap((answer) => answer.errorOf(hostFacts)?.message ?? [])[0],
+    unreachable: queried.flatMap(({ host, facts }) => (facts.hostFacts === undefined ? [host.name] : [])),
+    unreachableReason: queried.flatMap(({ result }) => result.errorOf(hostFacts)?.message ?? [])[0],
   };
 }
 

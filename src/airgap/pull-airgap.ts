@@ -1,28 +1,26 @@
 import { stat } from 'node:fs/promises';
-import type { Invocation, OwnFlags } from '../cli/command.ts';
-import type { Console } from '../cli/console.ts';
-import { type ExitCode, exit } from '../cli/exit-codes.ts';
-import { type FleetError, usageError } from '../core/errors.ts';
+import { type Fault, type FleetError, usageError } from '../core/errors.ts';
 import { fleetFileName, platformHere } from '../core/fleet-file.ts';
 import { hostsInWords } from '../core/host-names.ts';
 import { readNamedFile } from '../core/readable.ts';
-import { count, formatBytes } from '../core/wording.ts';
-import { commaParts, listed } from '../core/words.ts';
+import { listed } from '../core/words.ts';
 import { Web } from '../engine/http/web.ts';
 import type { WebOptions } from '../engine/http/web-retry.ts';
 import type { ClusterNeeds } from '../k3s/airgap/wanted-images.ts';
+import type { AirgapBundle } from '../k3s/facts/airgap-bundle.ts';
 import { bundleOf } from '../k3s/facts/airgap-inspection.ts';
 import { variableInfo } from '../k3s/inventory/variables.ts';
+import { note, type OperationContext, type OperationNotice } from '../k3s/operation/context.ts';
+import type { LoadedCluster } from '../k3s/operation/loaded-cluster.ts';
 import { type ImageName, imagesInList, imageText, parseImageName } from '../k3s/rules/image-name.ts';
 import { type SelinuxTarget, selinuxTargets } from '../k3s/rules/selinux-source.ts';
 import type { K3sArch } from '../k3s/rules/version.ts';
-import { safeJson } from '../ui/json.ts';
-import { PullBoard } from '../ui/pull-board.ts';
 import { parseChart } from './charts.ts';
 import { chartsOf, differentCharts, imagesOfClusters } from './cluster-wish.ts';
-import { type InventoryWish, wishOfInventory } from './inventory-needs.ts';
+import { type InventoryNeeds, needsOfInventory } from './inventory-needs.ts';
 import { type PullWish, pullBundle } from './pull.ts';
 import { type FleetWish, parseFleet } from './pull-fleet.ts';
+import type { PullProgress } from './pull-place.ts';
 import type { SelinuxWish } from './pull-selinux.ts';
 import { readRegistriesFile } from './registries-file.ts';
 import { type Channels, needsChannels, parseChannels, wantedReleases } from './releases.ts';
@@ -34,108 +32,136 @@ const knownArchitectures: readonly K3sArch[] = ['amd64', 'arm64', 'arm'];
 /** Those of nearly all machines. */
 const usualArchitectures: readonly K3sArch[] = ['amd64', 'arm64'];
 
-/** Fetches releases and what else is wanted into a folder: by flags, or all that the clusters of an inventory need. */
-export async function pull(invocation: Invocation): Promise<ExitCode> {
-  const { flags, settings, console, typed } = invocation;
-  const isLeftToAsk = ['arch', 'selinux'].some((flag) => flags.list(flag).length === 0);
-  // Only a typed -i: the environment and ansible.cfg must not change what a command without it does.
-  const inventory =
-    typed.inventory === undefined
-      ? undefined
-      : await wishOfInventory(invocation, isLeftToAsk || flags.has('upgradePath'));
-  const caFile = flags.text('caFile');
-  const options = {
-    ...(caFile === undefined ? {} : { caFiles: [caFile] }),
-    fix: 'Check the address, the network and HTTPS_PROXY, then run the same command again: it continues where it stopped.',
-    onRetry: (text: string) => console.note(text),
-  };
-  const wish = await pullWish(invocation, inventory, options);
-  if (inventory !== undefined) noteSilent(inventory, wish, console);
-  const unknown: Pick<ClusterNeeds, 'unknown' | 'online'>[] = [];
-  const moreImages: PullWish['moreImages'] = async (files) => {
-    const release = wish.versions.at(-1)?.text;
-    const found = await imagesOfClusters(inventory?.clusters ?? [], wish.folder, files, release);
-    unknown.push(found);
-    return found;
-  };
-  const isNew = (await bundleOf(wish.folder)) === undefined;
-  const board = new PullBoard(console, settings.quiet || settings.output === 'json');
-  try {
-    const bundle = await pullBundle(inventory === undefined ? wish : { ...wish, moreImages }, options, {
-      onProgress: (progress) => board.show(progress),
-      onNote: (text) => console.note(text),
-    });
-    board.end();
-    const bytes = bundle.files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
-    console.result(
-      settings.output === 'json'
-        ? safeJson(bundle, 2)
-        : `${wish.folder} holds ${bundle.versions.join(', ')} for ${bundle.architectures.join(', ')}: ${count(bundle.files.length, 'file')}, ${formatBytes(bytes)}`,
-    );
-    for (const needs of unknown) warnOfUnknown(needs, console);
-    if (isNew && wish.fleet?.length === 0)
-      console.note(
-        'fleet itself is not in the folder, because this one needs Node: name a file without Node with --fleet.',
-      );
-    if (inventory !== undefined) noteRest(inventory, wish.folder, console);
-    return exit.ok;
-  } finally {
-    board.end();
-  }
+/** Whatever is not set comes from the inventory, from the existing bundle, or from the defaults. */
+export interface PullOptions {
+  readonly folder?: string;
+  /** Versions, minors or channels. */
+  readonly versions: readonly string[];
+  /** Also the newest version of each minor in between. */
+  readonly upgradePath: boolean;
+  readonly architectures: readonly string[];
+  readonly artifactUrl?: string;
+  readonly channelsUrl?: string;
+  readonly installScript?: string;
+  readonly caFile?: string;
+  /** Image names, or files that list them. */
+  readonly images: readonly string[];
+  readonly registriesFile?: string;
+  readonly charts: readonly string[];
+  readonly manifests: readonly string[];
+  /** Systems such as `el9`. */
+  readonly selinux: readonly string[];
+  readonly selinuxUrl?: string;
+  /** As `SYSTEM=URL`. */
+  readonly rpmRepositories: readonly string[];
+  readonly rpmKeys: readonly string[];
+  /** Paths or URLs of fleet as a single file. */
+  readonly fleetFiles: readonly string[];
+  readonly concurrency: number;
+  readonly signKeyFile?: string;
+  readonly onProgress?: (progress: PullProgress) => void;
 }
 
-/** What flags and inventory ask for. @throws FleetError for a wrong flag */
-async function pullWish(
-  { arguments: [, path], flags }: Invocation,
-  inventory: InventoryWish | undefined,
-  options: WebOptions,
+export interface PulledBundle {
+  readonly folder: string;
+  readonly bundle: AirgapBundle;
+  /** What the bundle lacks, and what is left for the user to do. */
+  readonly notices: readonly OperationNotice[];
+}
+
+/** Downloads k3s and all else that the options name, or that the clusters of an inventory need, into a directory. */
+export async function pullAirgap(
+  loaded: LoadedCluster | undefined,
+  options: PullOptions,
+  context: OperationContext,
+): Promise<PulledBundle> {
+  const needsHosts =
+    options.architectures.length === 0 || options.selinux.length === 0 || options.upgradePath;
+  const inventory = loaded && (await needsOfInventory(loaded, needsHosts, context));
+  const onNote = (text: string): void => note(context, text);
+  const web = {
+    ...(options.caFile === undefined ? {} : { caFiles: [options.caFile] }),
+    fix: 'Check the address, the network and HTTPS_PROXY, then run the same command again: it continues where it stopped.',
+    onRetry: onNote,
+  };
+  const request = await pullRequest(options, inventory, web);
+  const { folder } = request;
+  if (inventory !== undefined) noteAssumptions(inventory, request, context);
+  const notices: OperationNotice[] = [];
+  const moreImages: PullWish['moreImages'] = async (files) => {
+    const found = await imagesOfClusters(
+      inventory?.clusters ?? [],
+      folder,
+      files,
+      request.versions.at(-1)?.text,
+    );
+    notices.push(...missingImages(found).map((warning) => ({ kind: 'notice', warning }) as const));
+    return found;
+  };
+  const isNew = (await bundleOf(folder)) === undefined;
+  const bundle = await pullBundle(inventory === undefined ? request : { ...request, moreImages }, web, {
+    onProgress: options.onProgress,
+    onNote,
+  });
+  const advise = (message: string): void => void notices.push({ kind: 'note', message });
+  if (isNew && request.fleet?.length === 0)
+    advise(
+      'fleet itself is not in the folder, because this one needs Node: name a file without Node with --fleet.',
+    );
+  if (inventory !== undefined && inventory.packages.length > 0)
+    advise(`Nodes install these from the package mirror of their system: ${inventory.packages.join(', ')}`);
+  if (inventory !== undefined && inventory.folder === undefined)
+    advise(`Now set airgap_dir: ${folder} in the inventory.`);
+  return { folder, bundle, notices };
+}
+
+async function pullRequest(
+  options: PullOptions,
+  inventory: InventoryNeeds | undefined,
+  web: WebOptions,
 ): Promise<PullWish> {
-  const url = (flag: string, variable: string): string =>
-    flags.text(flag) ?? inventory?.text(variable) ?? String(variableInfo(variable)?.default);
-  const atOnce = Number(flags.text('jobs') ?? 4);
-  if (!Number.isInteger(atOnce) || atOnce < 1) throw misuse('--jobs takes a whole number from 1', '--jobs 4');
-  const folder = flags.text('out') ?? path ?? inventory?.folder ?? defaultFolder;
+  const { upgradePath, registriesFile } = options;
+  const url = (variable: string): string =>
+    inventory?.text(variable) ?? String(variableInfo(variable)?.default);
+  const folder = options.folder ?? inventory?.folder ?? defaultFolder;
   const before = await bundleOf(folder);
-  const named = flags.list('version').flatMap(commaParts);
-  const upgradePath = flags.has('upgradePath');
+
   const ofClusters = [...(upgradePath ? (inventory?.running ?? []) : []), ...(inventory?.versions ?? [])];
-  // Without --version, an existing bundle keeps its releases.
-  const wanted = [named, ofClusters, before?.versions ?? ['stable']].find((some) => some.length > 0) ?? [];
-  const channelsUrl = url('channelsUrl', 'channels_url');
-  const channels: Channels = needsChannels(wanted, upgradePath)
-    ? parseChannels(await new Web(options).text(channelsUrl), channelsUrl)
+  // Otherwise an existing bundle keeps its versions.
+  const requested =
+    [options.versions, ofClusters, before?.versions ?? ['stable']].find((some) => some.length > 0) ?? [];
+  const channelsUrl = options.channelsUrl ?? url('channels_url');
+  const channels: Channels = needsChannels(requested, upgradePath)
+    ? parseChannels(await new Web(web).text(channelsUrl), channelsUrl)
     : new Map();
-  const versions = wantedReleases(wanted, channels, upgradePath);
-  const registriesFile = flags.text('registries');
+  const versions = wantedReleases(requested, channels, upgradePath);
+
   return {
     folder,
     versions,
-    ...architecturesOf(flags.list('arch').flatMap(commaParts), before?.architectures, inventory),
-    artifactUrl: url('artifactUrl', 'artifact_url'),
-    installScript:
-      flags.text('installScript') ??
-      inventory?.text('k3s_install_script') ??
-      url('installScript', 'k3s_install_url'),
-    atOnce,
-    signKeyFile: flags.text('signKey'),
-    images: await imagesNamed(flags.list('images')),
+    ...architecturesOf(options.architectures, before?.architectures, inventory),
+    artifactUrl: options.artifactUrl ?? url('artifact_url'),
+    installScript: options.installScript ?? inventory?.text('k3s_install_script') ?? url('k3s_install_url'),
+    atOnce: options.concurrency,
+    signKeyFile: options.signKeyFile,
+    images: await imagesNamed(options.images),
     charts: differentCharts([
-      ...flags.list('chart').map(parseChart),
+      ...options.charts.map(parseChart),
       ...(await Promise.all(inventory?.clusters.map(chartsOf) ?? [])).flat(),
     ]),
-    manifests: flags.list('manifest'),
-    fleet: await fleetWishes(flags.list('fleet')),
+    manifests: options.manifests,
+    fleet: await fleetFiles(options.fleetFiles),
     registries:
       registriesFile === undefined ? inventory?.registries : await readRegistriesFile(registriesFile),
-    selinux: selinuxWish(flags, inventory),
+    selinux: selinuxRequest(options, inventory),
   };
 }
 
-/** Says what is assumed of hosts that could not be asked. */
-function noteSilent(
-  { silent, becauseSilent }: InventoryWish,
+/** Reports what is assumed of unreachable hosts. */
+function noteAssumptions(
+  { unreachable, unreachableReason }: InventoryNeeds,
   { architectures, areArchitecturesAssumed, selinux }: PullWish,
-  console: Console,
+  context: OperationContext,
 ): void {
   const notes = [
     ...(areArchitecturesAssumed === true
@@ -145,41 +171,34 @@ function noteSilent(
       ? ['no packages for SELinux are fetched (name the systems with --selinux)']
       : []),
   ];
-  if (becauseSilent !== undefined && notes.length > 0)
-    console.note(`${hostsInWords(silent)} could not be asked (${becauseSilent}): ${notes.join('; ')}`);
+  if (unreachableReason !== undefined && notes.length > 0)
+    note(
+      context,
+      `${hostsInWords(unreachable)} could not be asked (${unreachableReason}): ${notes.join('; ')}`,
+    );
 }
 
-function warnOfUnknown(
-  { unknown, online }: Pick<ClusterNeeds, 'unknown' | 'online'>,
-  console: Console,
-): void {
-  for (const { by, because } of unknown)
-    console.warn({
+function missingImages({ unknown, online }: Pick<ClusterNeeds, 'unknown' | 'online'>): readonly Fault[] {
+  return [
+    ...unknown.map(({ by, because }) => ({
       code: 'AIRGAP_IMAGES',
       message: `the images of ${by} are not known: ${because}`,
       fix: because.includes('no Helm')
         ? 'Install helm and run the same command again, or name them with --images.'
         : 'Name them with --images.',
-    });
-  for (const { by, chart } of online)
-    console.warn({
+    })),
+    ...online.map(({ by, chart }) => ({
       code: 'AIRGAP_CHART_ONLINE',
       message: `${by} has k3s install ${chart}, which nodes without internet cannot reach`,
       fix: 'List the chart under charts in the inventory instead: then it is in the folder.',
-    });
-}
-
-/** What is left to do for the clusters. */
-function noteRest({ packages, folder: set }: InventoryWish, folder: string, console: Console): void {
-  if (packages.length > 0)
-    console.note(`Nodes install these from the package mirror of their system: ${packages.join(', ')}`);
-  if (set === undefined) console.note(`Now set airgap_dir: ${folder} in the inventory.`);
+    })),
+  ];
 }
 
 /** Names of images, or files that list them. */
 async function imagesNamed(named: readonly string[]): Promise<readonly ImageName[]> {
   const texts = await Promise.all(
-    named.flatMap(commaParts).map(async (name) => {
+    named.map(async (name) => {
       const isFile = (await stat(name).catch(() => undefined))?.isFile() === true;
       return isFile ? imagesInList(await readNamedFile(name)) : [name];
     }),
@@ -189,21 +208,21 @@ async function imagesNamed(named: readonly string[]): Promise<readonly ImageName
 }
 
 /** fleet itself for other machines: the named files, and this very one if it runs without Node. */
-async function fleetWishes(named: readonly string[]): Promise<readonly FleetWish[]> {
-  const wishes = named.map(parseFleet);
+async function fleetFiles(named: readonly string[]): Promise<readonly FleetWish[]> {
+  const files = named.map(parseFleet);
   const { isSea } = await import('node:sea');
   const platform = isSea() ? platformHere() : undefined;
-  if (platform === undefined || wishes.some((wish) => wish.platform === platform)) return wishes;
-  return [{ source: process.execPath, name: fleetFileName(platform), platform }, ...wishes];
+  if (platform === undefined || files.some((given) => given.platform === platform)) return files;
+  return [{ source: process.execPath, name: fleetFileName(platform), platform }, ...files];
 }
 
-/** The systems of hosts with SELinux count if no flag names others. */
-function selinuxWish(flags: OwnFlags, wish: InventoryWish | undefined): SelinuxWish | undefined {
-  const named = flags.list('selinux').flatMap(commaParts).map(targetNamed);
-  const targets = named.length > 0 ? named : (wish?.selinux ?? []);
-  const repository = wish?.text('selinux_repo_url');
+/** The systems of hosts with SELinux count unless the options name others. */
+function selinuxRequest(options: PullOptions, given: InventoryNeeds | undefined): SelinuxWish | undefined {
+  const named = options.selinux.map(targetNamed);
+  const targets = named.length > 0 ? named : (given?.selinux ?? []);
+  const repository = given?.text('selinux_repo_url');
   const distribution = new Map<SelinuxTarget, readonly string[]>();
-  for (const text of flags.list('rpmRepo')) {
+  for (const text of options.rpmRepositories) {
     const [, system = '', repository = ''] = /^([^=]+)=(https?:\/\/.+)$/.exec(text) ?? [];
     if (repository === '')
       throw misuse(
@@ -217,18 +236,18 @@ function selinuxWish(flags: OwnFlags, wish: InventoryWish | undefined): SelinuxW
   if (without !== undefined)
     throw misuse(`--rpm-repo names ${without}, and --selinux does not`, `--selinux ${without}`);
   if (targets.length === 0) {
-    if (flags.text('selinuxUrl') === undefined && flags.list('rpmKey').length === 0) return undefined;
+    if (options.selinuxUrl === undefined && options.rpmKeys.length === 0) return undefined;
     throw misuse('--selinux-url and --rpm-key say how, and --selinux is missing', '--selinux el9');
   }
   return {
     targets: [...new Set(targets)],
-    policyUrl: flags.text('selinuxUrl'),
+    policyUrl: options.selinuxUrl,
     policy:
-      repository === undefined || flags.text('selinuxUrl') !== undefined
+      repository === undefined || options.selinuxUrl !== undefined
         ? undefined
-        : { repository, key: wish?.text('selinux_repo_key') },
+        : { repository, key: given?.text('selinux_repo_key') },
     distribution,
-    keys: flags.list('rpmKey'),
+    keys: options.rpmKeys,
   };
 }
 
@@ -244,7 +263,7 @@ function targetNamed(name: string): SelinuxTarget {
 function architecturesOf(
   named: readonly string[],
   before: readonly K3sArch[] | undefined,
-  inventory: InventoryWish | undefined,
+  inventory: InventoryNeeds | undefined,
 ): Pick<PullWish, 'architectures' | 'areArchitecturesAssumed'> {
   const chosen = named.map((name) => {
     const arch = knownArchitectures.find((each) => each === name);
@@ -255,15 +274,14 @@ function architecturesOf(
   if (chosen.length > 0) return { architectures: [...new Set(chosen)] };
   const earlier = before === undefined || before.length === 0 ? undefined : before;
   if (inventory === undefined) return { architectures: earlier ?? ['amd64'] };
-  const { silent, architectures } = inventory;
-  if (silent.length === 0 && architectures.length > 0) return { architectures };
+  const { unreachable, architectures } = inventory;
+  if (unreachable.length === 0 && architectures.length > 0) return { architectures };
   return {
     architectures: [...new Set([...architectures, ...(earlier ?? usualArchitectures)])],
     areArchitecturesAssumed: true,
   };
 }
 
-/** An error in a flag. */
 export function misuse(message: string, example: string): FleetError {
   return usageError({
     code: 'FLAG_VALUE',

@@ -1,155 +1,147 @@
 import { resolve } from 'node:path';
 import { changeClusters } from '../clusters/change-clusters.ts';
-import { chooseClusters } from '../clusters/choose.ts';
-import { lookAtClusters } from '../clusters/inspect-clusters.ts';
-import type { Member } from '../clusters/member.ts';
-import { inOrder } from '../clusters/order.ts';
-import { readMembers } from '../clusters/read-members.ts';
-import { DoneRecord } from '../clusters/record.ts';
-import { oneWave, readWaves, wavesFileOf } from '../clusters/waves-file.ts';
-import { type FleetError, FleetErrors, usageError } from '../core/errors.ts';
-import { version } from '../core/fleet-version.ts';
-import { driftOfAll } from '../gitops/drift/check-drift.ts';
+import type { ClusterRow } from '../clusters/cluster-row.ts';
+import type { ClustersContext, MemberResult } from '../clusters/context.ts';
+import { inspectClusters, overallStatus } from '../clusters/inspect-clusters.ts';
 import {
-  type Approved,
-  plannedMembers,
-  savePlans,
-  upClustersAsSaved,
-} from '../gitops/saved-plan/several-clusters.ts';
-import { lookSince, touchedClusters } from '../gitops/since/since.ts';
-import { confined, inventorySources } from '../k3s/load/load-cluster.ts';
-import { toleratedByExisting } from '../k3s/operation/cluster-run.ts';
-import { typedPasswords } from '../k3s/operation/connect.ts';
-import { settingsFor } from './clusters/for-one.ts';
-import type { Command, Invocation, OwnFlags, RunCommand } from './command.ts';
-import type { ExitCode } from './exit-codes.ts';
-import { refuseOtherPlan } from './saved-plan-flags.ts';
-import { tellComparison } from './since.ts';
+  type ClusterOrder,
+  type ClusterSet,
+  type ClusterSetOptions,
+  loadClusters,
+  orderClusters,
+} from '../clusters/load-clusters.ts';
+import { DoneRecord } from '../clusters/record.ts';
+import type { MemberOperation } from '../clusters/run-on-member.ts';
+import { version } from '../core/fleet-version.ts';
+import { type Comparison, loadClustersSince } from '../gitops/since/since.ts';
+import { statePaints, stateWords } from '../ui/clusters-states.ts';
+import type { Palette } from '../ui/color.ts';
+import { safeJson } from '../ui/json.ts';
+import { type Cell, columnText } from '../ui/table.ts';
+import { clustersContext, clustersText } from './clusters-context.ts';
+import type { Invocation } from './command.ts';
+import { type ExitCode, exitCodeOfRun } from './exit-codes.ts';
+import type { OwnFlags } from './flags.ts';
+import { inventoryOptions, noticeContext } from './options.ts';
+import { printComparison } from './since.ts';
 
-/** Flags that ask or print for one cluster, by key. */
-const forOneOnly: Readonly<Record<string, string>> = {
-  step: '--step',
-  listHosts: '--list-hosts',
-  listSteps: '--list-steps',
-  listTags: '--list-tags',
-  print: '--print',
-};
-
-/**
- * A command with `--all`: on every cluster of the inventories, or on those that `--cluster` chooses.
- * @param approved for `up` with a saved plan, which chooses the clusters
- */
-export async function overClusters(
-  invocation: Invocation,
-  { name, groups }: Pick<Command, 'name' | 'groups'>,
-  run: RunCommand,
-  approved?: Approved,
-): Promise<ExitCode> {
-  const { settings, flags } = invocation;
-  refuseAction(name, invocation.arguments);
-  if (name === 'up' && invocation.arguments.length > 0) refuseOtherPlan(invocation);
-  const planFile = name === 'plan' ? flags.text('out') : undefined;
-  const named = inventorySources(invocation);
-  const since = settings.since === undefined ? undefined : await lookSince(invocation, settings.since, named);
-  const inventories = since?.left ?? named;
-  const hasWaves = groups.includes('waves');
-  const changes = groups.includes('run') && name !== 'plan' && !settings.check;
-  const isValidate = name === 'validate';
-  const file = hasWaves || isValidate ? wavesFileOf(settings.waves, inventories) : undefined;
-  const written =
-    file === undefined
-      ? oneWave
-      : await readWaves(file, settings.noPrograms ? confined(named).files : undefined);
-  const waves = isValidate ? oneWave : written;
-  const { extraVars, limit, tags, skipTags } = settings;
-  const all = await readMembers(invocation, inventories, {
-    checks: changes,
-    compares: ['validate', 'check', 'plan', 'up'].includes(name),
-    ...(since === undefined ? {} : { changed: since.changed }),
-    ...(file === undefined ? {} : { wavesFile: file }),
-    tolerates: ['up', 'upgrade'].includes(name) ? [] : toleratedByExisting,
-    ...((changes || approved !== undefined) && hasWaves
-      ? { commandLine: [version, decidingFlags(flags), extraVars, limit, tags, skipTags] }
-      : {}),
-  });
-  const wanted =
-    approved !== undefined
-      ? plannedMembers(all, approved)
-      : settings.cluster === undefined
-        ? all
-        : chooseClusters(all, settings.cluster);
-  const { touched: chosen, comparison } = since
-    ? touchedClusters(wanted, since, { ...settings, inventory: named })
-    : { touched: wanted };
-  if (comparison !== undefined) tellComparison(invocation, comparison, isValidate);
-  for (const warning of new Set(chosen.flatMap(({ conflicts }) => conflicts?.warnings ?? [])))
-    invocation.console.warn(warning);
-  // The labels of an inventory that was not read are unknown.
-  if (isValidate && all.length > 0 && !all.some(({ isUnread }) => isUnread)) inOrder(all, all, written);
-  if (name === 'drift') return driftOfAll(invocation, { inventories, all, chosen });
-  const [only] = chosen;
-  // The command shows one cluster in full.
-  const isForPlan = planFile !== undefined || approved !== undefined;
-  if (only !== undefined && only.name === settings.cluster && settings.output !== 'json' && !isForPlan)
-    return run({ ...invocation, settings: settingsFor(settings, only) });
-  refuseForOne(invocation);
-  if (changes) FleetErrors.throwIfAny(errorsOf(chosen));
-  // No inventory is wrong by itself if two share a machine.
-  else if (isValidate)
-    FleetErrors.throwIfAny([...new Set(chosen.flatMap(({ conflicts }) => conflicts?.errors ?? []))]);
-  await typedPasswords(invocation);
-  const work = {
-    invocation,
-    command: name,
-    run,
-    waves,
-    batches: all.length === 0 ? [] : inOrder(chosen, all, waves),
-    ...(comparison === undefined ? {} : { comparison }),
-  };
-  if (approved !== undefined) return upClustersAsSaved(work, approved);
-  if (planFile !== undefined) return savePlans(work, planFile);
-  if (!changes) return lookAtClusters(work);
-  return changeClusters({
-    ...work,
-    ...(hasWaves
-      ? { record: new DoneRecord(name, [inventories.map((path) => resolve(path)), settings.cluster]) }
-      : {}),
-  });
+/** Columns for a report, which replace those about nodes. */
+interface Columns<Report> {
+  readonly head: readonly string[];
+  readonly cells: (report: Report) => readonly string[];
 }
 
-/** Flags that say what a run may do, not what is done. With them a run continues where one without them stopped. */
+/** The clusters of `--all`, and the ways to run a command on them. */
+export class AllClusters {
+  readonly context: ClustersContext;
+
+  constructor(
+    private readonly invocation: Invocation,
+    readonly set: ClusterSet,
+    private readonly comparison: Comparison | undefined,
+  ) {
+    this.context = clustersContext(invocation, comparison);
+  }
+
+  order(): ClusterOrder {
+    return orderClusters(this.set);
+  }
+
+  /** Changes the clusters, or only plans with `fleet plan` and `--check`. */
+  async change(operation: MemberOperation): Promise<ExitCode> {
+    const { command, settings } = this.invocation;
+    const order = this.order();
+    if (!this.set.changes)
+      return exitCodeOfRun(
+        overallStatus(await inspectClusters({ ...order, kind: 'plan' }, operation, this.context)),
+      );
+    const rollout = [this.set.inventory.sources.map((path) => resolve(path)), settings.cluster];
+    const record = command.groups.includes('waves') ? new DoneRecord(command.name, rollout) : undefined;
+    const options = { record, fromStart: settings.fromStart, approved: settings.yes };
+    return exitCodeOfRun(await changeClusters(order, operation, options, this.context));
+  }
+
+  /** Prints a line for each cluster, or one JSON document with all reports. */
+  async query<Report>(
+    operation: MemberOperation<Report>,
+    columns?: Columns<Report>,
+    order = this.order(),
+  ): Promise<readonly MemberResult<unknown>[]> {
+    const { settings, console } = this.invocation;
+    const isJson = settings.output === 'json';
+    const cells = new Map<string, readonly string[]>();
+    const results = await inspectClusters<Report>(
+      { ...order, kind: 'query' },
+      async (target, context) => {
+        const { report, ...outcome } = await operation(target, context);
+        if (report !== undefined && columns !== undefined)
+          cells.set(target.member.name, columns.cells(report));
+        // The reports of thousands of clusters are kept only if they are printed.
+        return isJson ? { ...outcome, report } : outcome;
+      },
+      this.context,
+    );
+    const rows = results.map(({ row }) => row);
+    if (isJson) {
+      const clusters = results.map(({ row, report }) => ({ ...row, result: report }));
+      console.asIs(safeJson({ compared: this.comparison, clusters }, 2));
+    } else if (rows.length > 0 || this.comparison === undefined) {
+      console.asIs(
+        columns === undefined
+          ? clustersText(rows, console)
+          : reportsText(rows, columns.head, cells, console.outPalette),
+      );
+    }
+    return results;
+  }
+}
+
+/** Loads every cluster of the inventories, and chooses by `--cluster` and `--since`. */
+export async function loadAll(invocation: Invocation): Promise<AllClusters> {
+  const { command, settings, flags, console } = invocation;
+  const { name, groups } = command;
+  const { extraVars, limit, tags, skipTags, since } = settings;
+  const inventory = inventoryOptions(invocation);
+  const hasWaves = groups.includes('waves');
+  const keepsRecord = hasWaves && name !== 'plan';
+  const options: ClusterSetOptions = {
+    command: name,
+    changes: groups.includes('run') && name !== 'plan' && !settings.check,
+    followsWaves: hasWaves || name === 'validate',
+    wavesFile: settings.waves,
+    fingerprint: keepsRecord ? [version, decidingFlags(flags), extraVars, limit, tags, skipTags] : undefined,
+  };
+  const { set, comparison } =
+    since === undefined
+      ? { set: await loadClusters(inventory, options), comparison: undefined }
+      : await loadClustersSince(inventory, { ...options, commit: since }, noticeContext(invocation));
+  if (comparison !== undefined) printComparison(invocation, comparison, name === 'validate');
+  for (const warning of new Set(set.chosen.flatMap(({ conflicts }) => conflicts?.warnings ?? [])))
+    console.warn(warning);
+  return new AllClusters(invocation, set, comparison);
+}
+
+function reportsText(
+  rows: readonly ClusterRow[],
+  head: readonly string[],
+  cells: ReadonlyMap<string, readonly string[]>,
+  palette: Palette,
+): string {
+  return columnText(
+    ['CLUSTER', 'STATE', ...head, 'REASON'],
+    rows.map(({ name, state, fault }): (string | Cell)[] => [
+      name,
+      { text: stateWords[state], paint: statePaints[state] },
+      ...(cells.get(name) ?? head.map(() => '-')),
+      fault === undefined ? '' : `${fault.code}: ${fault.message}`,
+    ]),
+    palette,
+  );
+}
+
+/** Flags that permit something and do not change the result. A run with them resumes where one without them stopped. */
 const permissions = ['now', 'tolerateDown', 'forceBootstrap', 'allowRemovedApis'];
 
 function decidingFlags({ values }: OwnFlags): readonly (readonly [string, unknown])[] {
   return Object.entries(values).filter(([key]) => !permissions.includes(key));
-}
-
-/** Only one action of `snapshot` makes sense for several clusters. */
-function refuseAction(command: string, [action = '']: readonly string[]): void {
-  if (command !== 'snapshot' || action === 'save') return;
-  throw usageError({
-    code: 'UNKNOWN_FLAG',
-    message: `fleet snapshot ${action} has no flag --all`,
-    fix: 'Name one inventory with -i, and its cluster with --cluster if it has several.',
-  });
-}
-
-function refuseForOne({ flags }: Invocation): void {
-  const [, given] = Object.entries(forOneOnly).find(([key]) => flags.has(key)) ?? [];
-  if (given === undefined) return;
-  throw usageError({
-    code: 'FLAG_MEANINGLESS',
-    message: `${given} is for one cluster`,
-    fix: 'Choose one by its name: --cluster NAME.',
-  });
-}
-
-/** Files that several inventories share have their errors once. */
-function errorsOf(members: readonly Member[]): readonly FleetError[] {
-  const errors = new Map<string, FleetError>();
-  for (const error of members.flatMap((member) => member.errors)) {
-    const { code, message, where } = error;
-    errors.set(JSON.stringify([code, message, where]), error);
-  }
-  return [...errors.values()];
 }

@@ -1,36 +1,158 @@
+import { setMaxListeners } from 'node:events';
 import type { ClusterRow } from '../clusters/cluster-row.ts';
+import type { ClustersContext, Pass, PassObserver } from '../clusters/context.ts';
+import { membersOf } from '../clusters/load-clusters.ts';
+import type { Redactor } from '../core/secret.ts';
+import { indent, oneLine } from '../core/wording.ts';
+import type { StampedEvent } from '../engine/event.ts';
+import type { Comparison } from '../gitops/since/since.ts';
 import { ClustersJson } from '../ui/clusters-json.ts';
 import { ClustersLines } from '../ui/clusters-lines.ts';
+import { wavesText } from '../ui/clusters-order.ts';
 import { clustersTable } from '../ui/clusters-table.ts';
 import type { ClustersView } from '../ui/clusters-view.ts';
-import { columnText } from '../ui/column-text.ts';
+import { comparisonText } from '../ui/comparison-text.ts';
+import { faultView } from '../ui/fault-view.ts';
+import { briefPlanText, planText } from '../ui/plan-summary-text.ts';
+import { columnText } from '../ui/table.ts';
 import type { Invocation } from './command.ts';
+import { writePlansComment } from './comment.ts';
 import type { Console } from './console.ts';
+import { listenForInterrupts } from './interrupts.ts';
+import { noticeContext } from './options.ts';
+import { canAsk, confirmChange, confirmContinue } from './prompt.ts';
 import { isWatched } from './renderer-for.ts';
 
-/** How a command over several clusters is shown while it runs. */
-export async function viewFor(
-  { settings, console }: Pick<Invocation, 'settings' | 'console'>,
-  {
-    command,
-    planOnly,
-    isSilent,
-  }: {
-    readonly command: string;
-    readonly planOnly: boolean;
-    /** Whether the result is a single document. */
-    readonly isSilent: boolean;
-  },
-): Promise<ClustersView> {
-  if (isSilent) return noView;
-  if (settings.output === 'json') return new ClustersJson({ out: console.out, command });
+/** Shows operations on several clusters on this terminal, asks their questions, and stops them on Ctrl-C. */
+export function clustersContext(invocation: Invocation, comparison?: Comparison): ClustersContext {
+  const { settings, console } = invocation;
+  const [stopStarting, stopRunning] = [new AbortController(), new AbortController()];
+  setMaxListeners(0, stopRunning.signal);
+  const observe = async (pass: Pass): Promise<PassObserver> => {
+    // `--since` has said already that no cluster is left.
+    const isEmpty = settings.output === 'text' && comparison !== undefined && pass.batches.length === 0;
+    const view = isEmpty ? undefined : await viewFor(invocation, pass);
+    const plans = pass.kind === 'plan' && !isEmpty ? planPrinter(invocation, pass, comparison) : undefined;
+    const running = new Map<string, Redactor>();
+    const onFirstInterrupt = (): void => {
+      stopStarting.abort();
+      view?.stopping();
+      if (running.size > 0)
+        console.note(
+          'Press Ctrl-C again to stop after the running actions, and a third time to stop at once.',
+        );
+    };
+    // Without changes nothing has to be finished: the first Ctrl-C ends fleet.
+    const stopListening = listenForInterrupts(
+      ...(pass.kind === 'change' ? [onFirstInterrupt, () => stopRunning.abort()] : []),
+    );
+    console.drawnBy(view);
+    view?.begin(membersOf(pass).map(({ name }) => name));
+    return {
+      started: (name, redactor) => {
+        running.set(name, redactor);
+        console.redactorsInWork.add(redactor);
+        view?.working(name);
+      },
+      event: (name, event) => view?.event(name, event),
+      ended: ({ row }, { plan, notices, exception }) => {
+        if (settings.debug && exception !== undefined) console.note(console.stack(exception));
+        view?.ended(row);
+        if (settings.verbose && notices.length > 0) {
+          const lines = notices.map((one) =>
+            one.kind === 'note'
+              ? one.message
+              : faultView(console.withoutSecrets(one.warning), console.errPalette, 'warning'),
+          );
+          console.note(`${oneLine(row.name)} said:\n${indent(lines.join('\n'), '  ')}`);
+        }
+        plans?.add(row, plan);
+        const redactor = running.get(row.name);
+        if (redactor !== undefined) console.redactorsInWork.delete(redactor);
+        running.delete(row.name);
+      },
+      paused: (after, until) => view?.paused(after, until),
+      stopped: (rule) => view?.stopped(rule),
+      end: async () => {
+        await view?.end();
+        console.drawnBy(undefined);
+        stopListening();
+        await plans?.end();
+      },
+    };
+  };
+  return {
+    emit: noticeContext(invocation).emit,
+    observe,
+    confirm:
+      canAsk() && settings.output !== 'json' ? (question) => confirmChange(console, question) : undefined,
+    confirmPause:
+      canAsk() && settings.output === 'text'
+        ? (question) => console.aside(() => confirmContinue(question))
+        : undefined,
+    signal: stopStarting.signal,
+    stopRunning: stopRunning.signal,
+  };
+}
+
+/** `undefined` if the output is one JSON document. */
+async function viewFor(
+  { settings, console }: Invocation,
+  { kind, command }: Pass,
+): Promise<ClustersView | undefined> {
+  if (settings.output === 'json')
+    return kind === 'query' ? undefined : new ClustersJson({ out: console.out, command });
+  const planOnly = kind !== 'change';
   const options = { command, planOnly, palette: console.errPalette };
   if (isWatched(console) && !settings.quiet) {
     const { ClustersTerminal } = await import('../ui/clusters-terminal.ts');
     return new ClustersTerminal({ ...options, screen: process.stderr });
   }
-  // A table follows a plan and says the rest.
+  // After a plan, a table shows the rest.
   return new ClustersLines({ ...options, out: console.err, quiet: settings.quiet || planOnly });
+}
+
+/** Prints the order of the clusters, each plan when it is ready, and a table; or all of it as one comment. */
+function planPrinter(
+  invocation: Invocation,
+  pass: Pass,
+  comparison: Comparison | undefined,
+): { add(row: ClusterRow, plan: readonly StampedEvent[]): void; end(): Promise<void> } | undefined {
+  const { settings, console } = invocation;
+  if (settings.output === 'json') return undefined;
+  const isComment = settings.output === 'markdown';
+  const palette = console.outPalette;
+  const ended = new Map<string, { readonly row: ClusterRow; readonly events: readonly StampedEvent[] }>();
+  if (!isComment) console.result(`${wavesText(pass.batches, pass.waves)}\n`);
+  return {
+    add: (row, plan) => {
+      const events = !isComment
+        ? []
+        : row.state === 'well'
+          ? plan.filter(({ kind }) => kind === 'warning')
+          : plan;
+      ended.set(row.name, { row, events });
+      if (isComment || plan.length === 0) return;
+      const text = settings.diff ? planText(plan, settings, palette) : briefPlanText(plan, palette);
+      if (text !== '') console.asIs(`${palette.bold(`${oneLine(row.name)}:`)}\n${text}\n`);
+    },
+    end: async () => {
+      const all = membersOf(pass).flatMap(({ name }) => ended.get(name) ?? []);
+      if (!isComment)
+        return console.asIs(
+          clustersText(
+            all.map(({ row }) => row),
+            console,
+          ),
+        );
+      const plans = all.map(({ row: { name, fault }, events }) => ({ name, events, fault }));
+      await writePlansComment(
+        invocation,
+        plans,
+        comparison === undefined ? [] : comparisonText(comparison).split('\n'),
+      );
+    },
+  };
 }
 
 /** A line for each cluster, as wide as the terminal. */
@@ -38,14 +160,3 @@ export function clustersText(rows: readonly ClusterRow[], { out, outPalette }: C
   const table = clustersTable(rows, out.isTTY === true ? process.stdout.columns : undefined);
   return columnText(table.head, table.rows, outPalette);
 }
-
-const noView: ClustersView = {
-  begin() {},
-  working() {},
-  event() {},
-  ended() {},
-  paused() {},
-  stopping() {},
-  stopped() {},
-  async end() {},
-};

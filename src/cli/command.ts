@@ -1,11 +1,9 @@
-import type { Approval } from '../engine/approval/approval.ts';
-import type { Renderer } from '../ui/renderer.ts';
 import type { Console } from './console.ts';
 import type { ExitCode } from './exit-codes.ts';
-import type { Flag, FlagGroup } from './flags.ts';
+import type { Flag, FlagGroup, OwnFlags } from './flags.ts';
 import type { Settings } from './settings.ts';
 
-/** A command as data: parsing, help, completion and the reference page are drawn from it; its code is loaded when it runs. */
+/** A command as data: parsing, help, completion and the reference page are generated from it. Its code is in `commandLoaders`. */
 export interface Command {
   readonly name: string;
   /** One sentence without a full stop at the start of the help. */
@@ -22,7 +20,6 @@ export interface Command {
   /** Values of `--output` that only some commands know. */
   readonly formats?: readonly string[];
   readonly hidden?: true;
-  readonly load: () => Promise<RunCommand>;
 }
 
 /** A command in the catalogue, which leaves out what it does not take. */
@@ -38,6 +35,7 @@ export interface Argument {
 
 /** The parsed command line. */
 export interface Invocation {
+  readonly command: Pick<Command, 'name' | 'groups'>;
   readonly arguments: readonly string[];
   /** The words after `--`; `undefined` without a `--`. */
   readonly trailing: readonly string[] | undefined;
@@ -47,14 +45,6 @@ export interface Invocation {
   /** The command's own flags. */
   readonly flags: OwnFlags;
   readonly console: Console;
-  /** Set if the command works on one cluster of several: who draws its runs, and what stops them. */
-  readonly within?: {
-    readonly renderer: Renderer;
-    /** Fires once: running actions are finished, and no other is begun. */
-    readonly signal: AbortSignal;
-    /** Of the plan that was shown before the question about all clusters. */
-    readonly approval?: Approval | undefined;
-  };
 }
 
 export type RunCommand = (invocation: Invocation) => Promise<ExitCode>;
@@ -65,22 +55,3 @@ export type AboutFleet = (
     readonly console: Pick<Console, 'outPalette' | 'result'>;
   },
 ) => Promise<ExitCode>;
-
-/** Typed reading of a command's own flags. */
-export class OwnFlags {
-  constructor(readonly values: Readonly<Record<string, unknown>>) {}
-
-  has(key: string): boolean {
-    return this.values[key] === true;
-  }
-
-  text(key: string): string | undefined {
-    const value = this.values[key];
-    return typeof value === 'string' ? value : undefined;
-  }
-
-  list(key: string): readonly string[] {
-    const value = this.values[key];
-    return Array.isArray(value) ? value.map(String) : [];
-  }
-}

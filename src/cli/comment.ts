@@ -27,25 +27,11 @@ function isLabel(text: string): boolean {
 export async function writeComment(invocation: Invocation, events: readonly StampedEvent[]): Promise<void> {
   const sources = events.flatMap((event) => (event.kind === 'run-started' ? event.sources : []));
   const name = invocation.settings.cluster ?? sources.join(', ');
-  await write(invocation, [{ name, events }]);
+  await writePlansComment(invocation, [{ name, events }]);
 }
 
-/**
- * @param order the names of all clusters, in the order in which they are shown
- * @param remarks which clusters were left out, and why
- */
-export async function writeClustersComment(
-  invocation: Invocation,
-  plans: readonly PlannedCluster[],
-  order: readonly string[],
-  remarks: readonly string[],
-): Promise<void> {
-  const place = new Map(order.map((name, index) => [name, index]));
-  const sorted = plans.toSorted((a, b) => (place.get(a.name) ?? 0) - (place.get(b.name) ?? 0));
-  await write(invocation, sorted, remarks);
-}
-
-async function write(
+/** @param remarks which clusters were left out, and why */
+export async function writePlansComment(
   { console, flags }: Invocation,
   plans: readonly PlannedCluster[],
   remarks: readonly string[] = [],

@@ -2,8 +2,7 @@ import type { Fault, FleetError } from '../core/errors.ts';
 import { kept } from '../core/once-per.ts';
 import { Redactor, Secret } from '../core/secret.ts';
 import { stackOf } from '../core/stack-of.ts';
-import { originOf } from '../engine/event.ts';
-import { withoutQuotedSecrets } from '../k3s/operation/quoted-secrets.ts';
+import { maskFault } from '../k3s/operation/quoted-secrets.ts';
 import { createPalette, type Palette, wantsColor } from '../ui/color.ts';
 import { faultsView, faultView } from '../ui/fault-view.ts';
 import { safeJson } from '../ui/json.ts';
@@ -11,7 +10,7 @@ import type { Renderer, Sink } from '../ui/renderer.ts';
 import { askSecret } from './prompt.ts';
 import type { Settings } from './settings.ts';
 
-/** A stream of the process, or what catches the output of one command among several. */
+/** A stream of the process, or its replacement in a test. */
 export interface Outlet extends Sink {
   readonly isTTY?: boolean;
   readonly columns?: number;
@@ -28,20 +27,16 @@ export class Console {
   /** Those of the clusters in work, from any of which an unexpected error may come. */
   readonly redactorsInWork = new Set<Redactor>();
   /** Asks for the passphrase of a private key, with the drawing of a run suspended. Always the same function: see `keysOpenedBy`. */
-  readonly askPassphrase: (question: string) => Promise<Secret>;
+  readonly askPassphrase = (question: string): Promise<Secret> =>
+    this.aside(async () => new Secret(await askSecret(question)));
   readonly #quiet: boolean;
-  readonly #typed: Map<string, Promise<Secret>>;
-  #renderer: Renderer | undefined;
+  readonly #typed = new Map<string, Promise<Secret>>();
+  #renderer: Pick<Renderer, 'print' | 'aside'> | undefined;
 
-  /** @param of the console of a command over several clusters, of which this one serves one: the user is asked only once for all */
   constructor(
     settings: Pick<Settings, 'color' | 'quiet'>,
     process: { readonly stdout: Outlet; readonly stderr: Outlet; readonly env: NodeJS.ProcessEnv },
-    of?: Console,
   ) {
-    this.#typed = of === undefined ? new Map() : of.#typed;
-    this.askPassphrase =
-      of?.askPassphrase ?? ((question) => this.aside(async () => new Secret(await askSecret(question))));
     this.out = process.stdout;
     this.err = process.stderr;
     const { env } = process;
@@ -55,7 +50,7 @@ export class Console {
   }
 
   /** Sets the renderer of the current run; `undefined` after the run. */
-  drawnBy(renderer: Renderer | undefined): void {
+  drawnBy(renderer: Pick<Renderer, 'print' | 'aside'> | undefined): void {
     this.#renderer = renderer;
   }
 
@@ -109,16 +104,14 @@ export class Console {
   }
 
   errors(errors: readonly FleetError[]): void {
+    if (errors.length === 0) return;
     const faults = errors.map((error) => this.withoutSecrets(error.toFault()));
     this.#print(faultsView(faults, this.errPalette));
   }
 
   /** An error or warning as it may be shown. */
   withoutSecrets(fault: Fault): Fault {
-    return [this.redactor, ...this.redactorsInWork].reduce(
-      (masked, redactor) => redactor.maskDeep(masked, originOf),
-      withoutQuotedSecrets(fault),
-    );
+    return maskFault(fault, this.redactor, ...this.redactorsInWork);
   }
 
   /** The stack of an error as it may be shown. */
@@ -130,7 +123,7 @@ export class Console {
   }
 
   #print(text: string): void {
-    const masked = `${this.redactor.mask(text, 'own')}\n`;
+    const masked = `${[this.redactor, ...this.redactorsInWork].reduce((rest, redactor) => redactor.mask(rest, 'own'), text)}\n`;
     if (this.#renderer?.print === undefined) this.err.write(masked);
     else this.#renderer.print(masked);
   }

@@ -1,3 +1,4 @@
+import type { RolloutStatus } from '../clusters/change-clusters.ts';
 import type { FleetError } from '../core/errors.ts';
 
 /** The exit codes that scripts and CI rely on. docs/reference/exit-codes.md is generated from this table. */
@@ -64,4 +65,17 @@ export function exitCodeOf(errors: readonly FleetError[]): ExitCode {
   if (errors.some(({ blame }) => blame === 'fleet')) return exit.defect;
   if (errors.some(({ code }) => code === 'PLAN_STALE')) return exit.stale;
   return errors.every(({ blame }) => blame === 'usage') ? exit.usage : exit.failed;
+}
+
+export function exitCodeOfRun(status: RolloutStatus): ExitCode {
+  const codes = {
+    unchanged: exit.ok,
+    changed: exit.ok,
+    declined: exit.ok,
+    'would-change': exit.changes,
+    failed: exit.failed,
+    stopped: exit.stopped,
+    interrupted: exit.interrupted,
+  };
+  return codes[status];
 }

@@ -166,3 +166,22 @@ export function flagKey(flag: Flag): string {
 export function takesValue(flag: Flag): boolean {
   return flag.flags.includes('<');
 }
+
+/** Typed reading of a command's own flags. */
+export class OwnFlags {
+  constructor(readonly values: Readonly<Record<string, unknown>>) {}
+
+  has(key: string): boolean {
+    return this.values[key] === true;
+  }
+
+  text(key: string): string | undefined {
+    const value = this.values[key];
+    return typeof value === 'string' ? value : undefined;
+  }
+
+  list(key: string): readonly string[] {
+    const value = this.values[key];
+    return Array.isArray(value) ? value.map(String) : [];
+  }
+}

@@ -1,19 +1,43 @@
 import type { CompiledPlay } from '../ansible/playbook/compile-play.ts';
 import { listingOf } from '../ansible/playbook/listing.ts';
 import { indent, oneLine } from '../core/wording.ts';
+import { loadCluster } from '../k3s/load/load-cluster.ts';
+import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
+import { prepareUp } from '../k3s/up/up.ts';
 import type { Invocation } from './command.ts';
+import { type ExitCode, exit } from './exit-codes.ts';
+import { onlyOne } from './one-or-all.ts';
+import { noticeContext, runOptions } from './options.ts';
 
-/** For `--list-hosts`, `--list-steps` and `--list-tags`: prints the list; whether it did. */
-export function listInstead(
+export function listsInstead({ flags }: Invocation): boolean {
+  return ['listHosts', 'listSteps', 'listTags'].some((key) => flags.has(key));
+}
+
+/** Lists the playbook of `up`. */
+export function listSteps(invocation: Invocation, command: 'plan' | 'up'): Promise<ExitCode> {
+  const one = async (inventory: InventoryOptions): Promise<ExitCode> => {
+    const context = noticeContext(invocation);
+    const { plays } = await prepareUp(
+      await loadCluster(inventory, context),
+      command,
+      runOptions(invocation),
+      context,
+    );
+    return printListing(invocation, plays);
+  };
+  return onlyOne(invocation, one);
+}
+
+/** `--list-hosts`, `--list-steps` and `--list-tags` */
+export function printListing(
   { flags, settings, console }: Invocation,
   plays: readonly CompiledPlay[],
-): boolean {
+): ExitCode {
   const wants = { hosts: flags.has('listHosts'), steps: flags.has('listSteps'), tags: flags.has('listTags') };
-  if (!wants.hosts && !wants.steps && !wants.tags) return false;
   const listing = listingOf(plays);
   if (settings.output === 'json') {
     console.json(listing);
-    return true;
+    return exit.ok;
   }
   const { bold, dim } = console.outPalette;
   const text = listing.map((play) =>
@@ -32,5 +56,5 @@ export function listInstead(
     ].join('\n'),
   );
   console.result(text.join('\n\n'));
-  return true;
+  return exit.ok;
 }

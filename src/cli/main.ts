@@ -1,8 +1,4 @@
 #!/usr/bin/env node
-/**
- * The entry of `fleet`. `--version` imports almost nothing: scripts ask for it often, and it should take no longer than starting
- * Node.
- */
 import * as nodeModule from 'node:module';
 
 /** Exists from Node 22.1 on, and the types are those of Node 20. */

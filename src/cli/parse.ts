@@ -1,9 +1,9 @@
 import { CommanderError, Option, Command as Parser } from 'commander';
 import { type FleetError, usageError } from '../core/errors.ts';
 import { nearest } from '../core/nearest.ts';
-import { type Command, OwnFlags } from './command.ts';
+import type { Command } from './command.ts';
 import { commands, findCommand, flagsOf } from './commands.ts';
-import { type Flag, flagGroups, flagKey, flagName } from './flags.ts';
+import { type Flag, flagGroups, flagKey, flagName, OwnFlags } from './flags.ts';
 import { unknownCommand } from './unknown-command.ts';
 
 export interface Parsed {

@@ -1,6 +1,9 @@
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
+import type { PromptQuestion } from '../ansible/playbook/vars-prompt.ts';
 import { usageError } from '../core/errors.ts';
+import { Secret } from '../core/secret.ts';
+import { oneLine } from '../core/wording.ts';
 import { Interrupted } from '../k3s/operation/context.ts';
 
 /** Whether there is a terminal to ask on. Questions go to stderr, so stdout may be redirected. */
@@ -51,4 +54,58 @@ function readLine(prompt: string, output: NodeJS.WritableStream): Promise<string
       lines.close();
     });
   });
+}
+
+/** Asks whether a paused rollout continues. Ctrl-C counts as no, because no action is running. */
+export function confirmContinue(question: string): Promise<boolean> {
+  return confirm(oneLine(question)).catch((thrown: unknown) => {
+    if (thrown instanceof Interrupted) return false;
+    throw thrown;
+  });
+}
+
+/** `--step`: asks before each step; answers are no, yes, and yes to all that follow. Hosts ask one after the other. */
+export function stepByStep(
+  aside: (ask: () => Promise<string>) => Promise<string>,
+): (name: string) => Promise<boolean> {
+  if (!canAsk()) {
+    throw usageError({
+      code: 'NOBODY_TO_ASK',
+      message: '--step asks before each step, and there is no terminal to ask on',
+      fix: 'Run it on a terminal, or leave out --step.',
+    });
+  }
+  let skipsQuestions = false;
+  let last: Promise<unknown> = Promise.resolve();
+  return (name) => {
+    const answered = last.then(async () => {
+      if (skipsQuestions) return true;
+      const answer = await aside(() => ask(`Run ${oneLine(name)}? (N)o, (y)es, (c)ontinue to the end`));
+      skipsQuestions = /^c/i.test(answer);
+      return skipsQuestions || /^y/i.test(answer);
+    });
+    last = answered.catch(() => {});
+    return answered;
+  };
+}
+
+/** `vars_prompt`. Private answers are Secrets. */
+export async function promptVariable(question: PromptQuestion): Promise<string | Secret> {
+  if (!question.isPrivate) return ask(question.text, question.byDefault);
+  for (;;) {
+    const answer = await askSecret(question.text);
+    if (!question.confirm || answer === (await askSecret(`${question.text} (again)`)))
+      return new Secret(answer);
+    process.stderr.write('The two differ.\n');
+  }
+}
+
+/** The question after a plan. */
+export async function confirmChange(
+  console: { note(text: string): void },
+  question: string,
+): Promise<boolean> {
+  if (await confirm(`\n${question}`)) return true;
+  console.note('Nothing was changed.');
+  return false;
 }

@@ -6,29 +6,29 @@ import type { Console } from './console.ts';
 import type { Settings } from './settings.ts';
 
 /** Chooses how a run is shown: JSON lines on request, a live list on a terminal, otherwise plain lines. */
-export async function rendererFor(
+export async function rendererFactory(
   settings: Pick<Settings, 'output' | 'quiet' | 'verbose' | 'diff' | 'yes'>,
   console: Console,
-  { planOnly }: { readonly planOnly: boolean },
-): Promise<Renderer> {
+): Promise<(planOnly: boolean) => Renderer> {
   const { out, err, errPalette: palette } = console;
   const announces = settings.yes;
-  if (settings.output === 'json') return new JsonRenderer(out);
-  if (settings.quiet) return new QuietRenderer({ out: err, palette });
+  if (settings.output === 'json') return () => new JsonRenderer(out);
+  if (settings.quiet) return () => new QuietRenderer({ out: err, palette });
   // The live list has no room for unchanged steps and differences.
   if (isWatched(console) && !settings.verbose && !settings.diff) {
     // Only a stream of the process itself can be a terminal.
     const { TerminalRenderer } = await import('../ui/terminal.ts');
-    return new TerminalRenderer({ screen: process.stderr, palette, planOnly, announces });
+    return (planOnly) => new TerminalRenderer({ screen: process.stderr, palette, planOnly, announces });
   }
-  return new PlainRenderer({
-    out: err,
-    palette,
-    verbose: settings.verbose,
-    diff: settings.diff,
-    planOnly,
-    announces,
-  });
+  return (planOnly) =>
+    new PlainRenderer({
+      out: err,
+      palette,
+      verbose: settings.verbose,
+      diff: settings.diff,
+      planOnly,
+      announces,
+    });
 }
 
 /** Whether a person sees the output at once, so that it may be redrawn. */

@@ -4,6 +4,7 @@ import { commentOnErrors, refuseLabel, type TellErrors } from './comment.ts';
 import { Console } from './console.ts';
 import { type ExitCode, exit, exitCodeOf } from './exit-codes.ts';
 import { commandText } from './help-text.ts';
+import { commandLoaders } from './load-command.ts';
 import { parseCommandLine } from './parse.ts';
 import { type Settings, settingsFrom } from './settings.ts';
 
@@ -35,8 +36,10 @@ export async function runCommandLine(argv: readonly string[]): Promise<ExitCode>
       return exit.ok;
     }
     refuseLabel(parsed);
-    const run = await parsed.command.load();
+    const run = await commandLoaders[parsed.command.name]?.();
+    if (run === undefined) throw new Error(`the command ${parsed.command.name} has no code`);
     const invocation = {
+      command: parsed.command,
       arguments: parsed.arguments,
       trailing: parsed.trailing,
       flags: parsed.own,
@@ -44,16 +47,12 @@ export async function runCommandLine(argv: readonly string[]): Promise<ExitCode>
       typed: parsed.shared,
       console,
     };
-    if (!all.all) {
-      refuseWavesAlone(all);
-      if (all.since !== undefined) {
-        const { isTouched } = await import('../gitops/since/since.ts');
-        if (!(await isTouched(invocation, parsed.command.name, all.since))) return exit.ok;
-      }
-      return await run(invocation);
+    if (!all.all) refuseWavesAlone(all);
+    if (!all.all && all.since !== undefined) {
+      const { isTouched } = await import('./since.ts');
+      if (!(await isTouched(invocation, all.since))) return exit.ok;
     }
-    const { overClusters } = await import('./all-clusters.ts');
-    return await overClusters(invocation, parsed.command, run);
+    return await run(invocation);
   } catch (thrown) {
     if (thrown instanceof Interrupted) return exit.interrupted;
     const errors = asFleetErrors(thrown);

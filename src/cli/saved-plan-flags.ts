@@ -6,11 +6,12 @@ import { InventoryReader } from '../ansible/inventory/inventory-reader.ts';
 import { Vault } from '../ansible/inventory/vault.ts';
 import { usageError } from '../core/errors.ts';
 import { portablePath } from '../core/local-system.ts';
-import { quote } from '../core/shell.ts';
 import type { PlanOptions, SavedPlan } from '../gitops/saved-plan/format.ts';
+import { flagOf } from '../gitops/saved-plan/format.ts';
 import { variableInfo } from '../k3s/inventory/variables.ts';
-import { defaultInventory } from '../k3s/load/load-cluster.ts';
-import { type Invocation, OwnFlags } from './command.ts';
+import type { Invocation } from './command.ts';
+import { OwnFlags } from './flags.ts';
+import { defaultInventory } from './options.ts';
 import { settingsFrom } from './settings.ts';
 
 /**
@@ -125,21 +126,4 @@ async function extraVarsFor({ options }: SavedPlan, given: readonly string[]): P
       fix: 'Leave it out, or save a new plan with it.',
     });
   return [...new Set([...saved.map((name) => byName.get(name) ?? name), ...given])];
-}
-
-/** The command that makes the plan anew, for advice. */
-export function planCommand({ options }: Pick<SavedPlan, 'options'>, path: string): string {
-  const words = Object.entries(options).flatMap(([key, value]) => {
-    if (value === true) return flagOf(key);
-    const values = [value].flat();
-    return values.map((one) => {
-      const isName = key === 'extraVars' && !one.startsWith('@');
-      return `${flagOf(key)} ${isName ? `${one}=…` : quote(one)}`;
-    });
-  });
-  return ['fleet plan', ...words, '--out', quote(path)].join(' ');
-}
-
-function flagOf(key: string): string {
-  return `--${key.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
 }

@@ -3,7 +3,7 @@ import { usageError } from '../core/errors.ts';
 import { checkTimeoutFactor } from '../core/timeout-factor.ts';
 import { commaParts } from '../core/words.ts';
 import type { ColorChoice } from '../ui/color.ts';
-import { OwnFlags } from './command.ts';
+import { OwnFlags } from './flags.ts';
 
 /** The shared flags, checked and typed. */
 export type Settings = Readonly<ReturnType<typeof settingsFrom>>;
@@ -46,8 +46,6 @@ export function settingsFrom(options: Readonly<Record<string, unknown>>, env: En
     hostKeyChecking: flags.text('hostKeyChecking') as 'strict' | 'accept-new' | 'off' | undefined,
     forks,
     timeoutMs: timeout === undefined ? undefined : timeout * 1000,
-    /** How long a host may take to answer at all. Set by commands that must not wait for hosts that are down. */
-    dialTimeoutMs: undefined as number | undefined,
     tags: flags.list('tags').flatMap(commaParts),
     skipTags: flags.list('skipTags').flatMap(commaParts),
     check: flags.has('check'),

@@ -1,4 +1,6 @@
 import type { Fault, FleetError, Place } from '../core/errors.ts';
+import { Redactor } from '../core/secret.ts';
+import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
 
 /** A cluster of a command over several. Thousands of them are kept, so it holds nothing of the loaded inventory. */
 export interface Member {
@@ -24,4 +26,20 @@ export interface Member {
   readonly conflicts?: { readonly errors: readonly FleetError[]; readonly warnings: readonly Fault[] };
   /** The inventory could not be read: which clusters it has, and their labels, is unknown. */
   readonly isUnread?: true;
+}
+
+/** The options that load one member alone. It gets its own redactor, so that thousands of clusters do not pile up secrets in one. */
+export function inventoryOfMember(
+  options: InventoryOptions,
+  { inventory, cluster, context }: Pick<Member, 'inventory' | 'cluster' | 'context'>,
+  redactor = new Redactor(),
+): InventoryOptions {
+  const named = context === undefined ? [] : [JSON.stringify({ cluster_context: context })];
+  return {
+    ...options,
+    sources: [inventory],
+    cluster,
+    extraVars: [...named, ...(options.extraVars ?? [])],
+    redactor,
+  };
 }

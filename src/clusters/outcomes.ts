@@ -1,64 +1,76 @@
 import type { Fault } from '../core/errors.ts';
-import type { ClusterDrift } from '../gitops/drift/cluster-drift.ts';
 import type { Finding } from '../k3s/preflight/finding.ts';
 import { compareVersions, parseVersion } from '../k3s/rules/version.ts';
+import type { CertificateStatus } from '../k3s/status/certificate-status.ts';
 import type { NodeStatus } from '../k3s/status/node-status.ts';
-import type { ClusterRow } from './cluster-row.ts';
+import type { ClusterStatus, StatusReport } from '../k3s/status/status.ts';
+import type { MemberOutcome } from './context.ts';
 
-/** What the JSON of a command tells about its cluster. */
-type Told = Partial<Pick<ClusterRow, 'versions' | 'nodes' | 'drift' | 'fault'>>;
-
-/** By command. Commands that are not here only end well or badly. */
-const readers: Readonly<Record<string, (document: never) => Told>> = {
-  status: toldByStatus,
-  check: toldByCheck,
-  certs: toldByCerts,
-  validate: ({ errors: [fault] }: { readonly errors: readonly Fault[] }) => ({ fault }),
-  drift: ({ errors: [fault], ...drift }: ClusterDrift) => ({
-    fault,
-    drift: drift.new.length + drift.known.length,
-  }),
-};
-
-export function toldBy(command: string, document: unknown): Told {
-  return document === undefined ? {} : (readers[command]?.(document as never) ?? {});
-}
-
-function toldByStatus({
-  apiAnswers,
-  nodes,
-  missing: [missing],
-  errors: [error] = [],
-}: {
-  readonly apiAnswers: boolean;
-  readonly nodes: readonly NodeStatus[];
-  readonly missing: readonly string[];
-  readonly errors?: readonly Fault[];
-}): Told {
+export function statusOutcome({ isHealthy, report }: ClusterStatus): MemberOutcome<StatusReport> {
+  const {
+    apiAnswers,
+    nodes,
+    missing: [problem],
+    errors: [error],
+  } = report;
   const versions = [...new Set(nodes.flatMap(({ running }) => running ?? []))];
   const drifts = nodes.flatMap(({ drift }) => drift ?? []);
-  return {
+  const summary = {
     versions: versions
       .flatMap((version) => parseVersion(version) ?? [])
       .sort((a, b) => compareVersions(b, a))
       .map(({ text }) => text),
     nodes: { ready: nodes.filter(({ ready }) => ready === true).length, all: nodes.length },
     ...(drifts.length === 0 ? {} : { drift: drifts.reduce((sum, steps) => sum + steps, 0) }),
-    fault: whyNotWell(nodes, apiAnswers) ?? error ?? (missing === undefined ? undefined : notWell(missing)),
+    fault:
+      nodeProblem(nodes, apiAnswers) ??
+      error ??
+      (problem === undefined ? undefined : workloadProblem(problem)),
+  };
+  return { status: isHealthy ? 'unchanged' : 'failed', report, summary };
+}
+
+export function checkOutcome(
+  findings: readonly Finding[],
+): MemberOutcome<{ readonly findings: readonly Finding[] }> {
+  const report = { findings };
+  const error = findings.find(({ severity }) => severity === 'error');
+  if (error === undefined) return { status: 'unchanged', report };
+  const { check, evidence: message, fix, host } = error;
+  return {
+    status: 'failed',
+    report,
+    summary: { fault: { code: check.toUpperCase().replaceAll('-', '_'), message, fix, host } },
   };
 }
 
-/** The first host that does not answer. */
-function away(nodes: readonly Pick<NodeStatus, 'host' | 'error' | 'errorCode' | 'fix'>[]): Fault | undefined {
+export function certificatesOutcome({
+  isHealthy,
+  nodes,
+}: CertificateStatus): MemberOutcome<Pick<CertificateStatus, 'nodes'>> {
+  const report = { nodes };
+  if (isHealthy) return { status: 'unchanged', report };
+  const fault = firstUnreachable(nodes) ?? {
+    code: 'CERTIFICATE_ENDED',
+    message: 'its certificates have expired',
+    fix: 'k3s renews them when it starts: fleet restart.',
+    host: nodes.find(({ certificates: [first] }) => first !== undefined && first.days < 0)?.host,
+  };
+  return { status: 'failed', report, summary: { fault } };
+}
+
+function firstUnreachable(
+  nodes: readonly Pick<NodeStatus, 'host' | 'error' | 'errorCode' | 'fix'>[],
+): Fault | undefined {
   const [first] = nodes.flatMap(({ host, error: message, errorCode: code, fix }) =>
     message === undefined || code === undefined ? [] : [{ code, message, fix, host }],
   );
   return first;
 }
 
-function whyNotWell(nodes: readonly NodeStatus[], apiAnswers: boolean): Fault | undefined {
-  const unreached = away(nodes);
-  if (unreached !== undefined) return unreached;
+function nodeProblem(nodes: readonly NodeStatus[], apiAnswers: boolean): Fault | undefined {
+  const unreachable = firstUnreachable(nodes);
+  if (unreachable !== undefined) return unreachable;
   if (!apiAnswers)
     return {
       code: 'API_AWAY',
@@ -76,34 +88,6 @@ function whyNotWell(nodes: readonly NodeStatus[], apiAnswers: boolean): Fault | 
 }
 
 /** With --wait only: without it, a cluster with ready nodes has not failed. */
-function notWell(message: string): Fault {
+function workloadProblem(message: string): Fault {
   return { code: 'NOT_WELL', message, fix: 'Run fleet status for this cluster alone, which shows the rest.' };
-}
-
-function toldByCheck({ findings }: { readonly findings: readonly Finding[] }): Told {
-  const found = findings.find(({ severity }) => severity === 'error');
-  if (found === undefined) return {};
-  const { check, evidence: message, fix, host } = found;
-  return { fault: { code: check.toUpperCase().replaceAll('-', '_'), message, fix, host } };
-}
-
-function toldByCerts({
-  nodes,
-}: {
-  readonly nodes: readonly (Pick<NodeStatus, 'host' | 'error' | 'errorCode' | 'fix'> & {
-    readonly certificates: readonly { readonly days: number }[];
-  })[];
-}): Told {
-  const unreached = away(nodes);
-  if (unreached !== undefined) return { fault: unreached };
-  const ended = nodes.find(({ certificates: [first] }) => first !== undefined && first.days < 0);
-  if (ended === undefined) return {};
-  return {
-    fault: {
-      code: 'CERTIFICATE_ENDED',
-      message: 'its certificates have expired',
-      fix: 'k3s renews them when it starts: fleet restart.',
-      host: ended.host,
-    },
-  };
 }

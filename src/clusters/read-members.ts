@@ -3,8 +3,6 @@ import pLimit from 'p-limit';
 import { folderEntries, wavesFileNames } from '../ansible/inventory/folder-entries.ts';
 import { type InventoryFiles, realFiles } from '../ansible/inventory/inventory-files.ts';
 import type { LoadedFleet } from '../ansible/inventory/loaded-fleet.ts';
-import { forOne } from '../cli/clusters/for-one.ts';
-import type { Invocation } from '../cli/command.ts';
 import {
   asFleetErrors,
   type Fault,
@@ -17,23 +15,24 @@ import { expandHome } from '../core/local-system.ts';
 import { kept } from '../core/once-per.ts';
 import type { Host } from '../engine/fleet.ts';
 import { SettingValues } from '../engine/setting-values.ts';
-import type { ChangedFiles } from '../gitops/since/changed-files.ts';
-import { changedFileOf } from '../gitops/since/used-files.ts';
 import { type Cluster, clustersOf } from '../k3s/inventory/cluster.ts';
 import { noCluster } from '../k3s/inventory/no-cluster.ts';
 import { validateFleet } from '../k3s/inventory/validate.ts';
 import { ifReadable } from '../k3s/inventory/variable-fault.ts';
-import { confined, loadInventory } from '../k3s/load/load-cluster.ts';
+import { confined, readInventory } from '../k3s/load/read-inventory.ts';
+import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
+import { maskFault } from '../k3s/operation/quoted-secrets.ts';
 import { inputsOf } from './inputs.ts';
 import type { Member } from './member.ts';
+import { inventoryOfMember } from './member.ts';
 import { type Claim, claimsOf, sharedClaims } from './shared-addresses.ts';
 import { type Machine, Machines, machineOf } from './shared-machines.ts';
 
-/** Inventories that are loaded at the same time: some are programs that ask a server. */
+/** Concurrent loads: some inventories are programs that query a server. */
 const LOADED_AT_ONCE = 8;
 
-/** What must be known of the clusters before the first one is worked on. */
-export interface Reading {
+/** What is checked and computed for each cluster before the first operation starts. */
+export interface ReadOptions {
   /** Whether settings are checked too, as for a command that changes clusters. */
   readonly checks: boolean;
   /** Codes of errors that a command for existing clusters accepts. */
@@ -42,10 +41,10 @@ export interface Reading {
   readonly compares?: boolean;
   /** The waves file that is followed, which is no inventory. */
   readonly wavesFile?: string;
-  /** What else decides what is done to a cluster; absent if no record is kept. */
-  readonly commandLine?: unknown;
-  /** With `--since`: what has changed. */
-  readonly changed?: ChangedFiles;
+  /** The options that affect the result, for `Member.inputs`. Absent if no record is kept. */
+  readonly fingerprint?: unknown;
+  /** Finds a changed file that a cluster may use. */
+  readonly changedFileOf?: (fleet: LoadedFleet, cluster: Cluster) => Promise<string | undefined>;
 }
 
 /**
@@ -53,19 +52,16 @@ export interface Reading {
  * @throws FleetErrors if two have the same name
  */
 export async function readMembers(
-  invocation: Invocation,
-  named: readonly string[],
-  reading: Reading,
+  options: InventoryOptions,
+  reading: ReadOptions,
 ): Promise<readonly Member[]> {
   const isInventory = ({ path }: Inventory): boolean =>
     reading.wavesFile === undefined || resolve(path) !== resolve(reading.wavesFile);
-  const files = invocation.settings.noPrograms ? confined(named).files : realFiles;
-  const found = await Promise.all(named.map((source) => inventoriesIn(source, files)));
+  const files = options.noPrograms ? confined(options.sources).files : realFiles;
+  const found = await Promise.all(options.sources.map((source) => inventoriesIn(source, files)));
   const inventories = found.flat().filter(isInventory);
   const limit = pLimit(LOADED_AT_ONCE);
-  const read = await Promise.all(
-    inventories.map((path) => limit(() => membersIn(invocation, path, reading))),
-  );
+  const read = await Promise.all(inventories.map((path) => limit(() => membersIn(options, path, reading))));
   const known = new Machines();
   const checked = read
     .flat()
@@ -125,27 +121,26 @@ interface ReadMember extends Member {
 }
 
 async function membersIn(
-  invocation: Invocation,
+  options: InventoryOptions,
   { path: inventory, name }: Inventory,
-  reading: Reading,
+  reading: ReadOptions,
 ): Promise<readonly ReadMember[]> {
-  const nowhere = { write: () => {} };
-  const own = forOne(invocation, { inventory }, { out: nowhere, err: nowhere });
-  // Only this console knows the secrets of the inventory, which errors may quote.
-  const shown = (error: FleetError): FleetError =>
-    new FleetError(own.console.withoutSecrets(error.within({ where: { file: inventory } }).toFault()));
+  const own = inventoryOfMember(options, { inventory });
+  // Only this redactor knows the secrets of the inventory, which errors may quote.
+  const masked = (error: FleetError): FleetError =>
+    new FleetError(maskFault(error.within({ where: { file: inventory } }).toFault(), own.redactor));
   try {
-    const fleet = await loadInventory(own);
+    const fleet = await readInventory(own);
     const clusters = clustersOf(fleet);
     if (clusters.length === 0) throw noCluster(fleet);
-    const { changed } = reading;
+
     const changedFiles = await Promise.all(
-      clusters.map((cluster) => (changed === undefined ? undefined : changedFileOf(fleet, cluster, changed))),
+      clusters.map((cluster) => reading.changedFileOf?.(fleet, cluster)),
     );
     const isOnly = clusters.length === 1 && !inventory.includes(',');
     return clusters.map((cluster, index) => {
       const changedFile = changedFiles[index];
-      const errors = reading.checks ? errorsOf(fleet, cluster, reading.tolerates).map(shown) : [];
+      const errors = reading.checks ? errorsOf(fleet, cluster, reading.tolerates).map(masked) : [];
       const machines = cluster.nodes.flatMap((host) => machineOf(host, inventory));
       const member = {
         ...memberOf(fleet, inventory, cluster, reading),
@@ -159,7 +154,7 @@ async function membersIn(
       return { ...member, name, where: { file: inventory }, ...(hasContext ? {} : { context: name }) };
     });
   } catch (error) {
-    const errors = asFleetErrors(error).map(shown);
+    const errors = asFleetErrors(error).map(masked);
     return [
       {
         name,
@@ -180,7 +175,7 @@ function memberOf(
   fleet: LoadedFleet,
   inventory: string,
   cluster: Cluster,
-  reading: Reading,
+  reading: ReadOptions,
 ): Omit<Member, 'errors'> {
   const [first] = cluster.nodes;
   const { where = { file: inventory } } = fleet.groups.get(cluster.name) ?? {};
@@ -190,11 +185,11 @@ function memberOf(
     inventory,
     otherNames: first === undefined ? [] : otherNamesOf(first),
     where,
-    ...(reading.commandLine === undefined
+    ...(reading.fingerprint === undefined
       ? {}
-      : { inputs: inputsOf(cluster, fleet.folders.at(-1) ?? '.', reading.commandLine) }),
+      : { inputs: inputsOf(cluster, fleet.folders.at(-1) ?? '.', reading.fingerprint) }),
   };
-  // Texts that were cut out of a file keep the whole file in memory. These are copies.
+  // Substrings keep their whole file in memory, so they are copied.
   return JSON.parse(JSON.stringify(plain)) as typeof plain;
 }
 

@@ -1,115 +1,113 @@
-import { Caught, forOne } from '../cli/clusters/for-one.ts';
-import { RunWatch } from '../cli/clusters/run-watch.ts';
-import type { Invocation } from '../cli/command.ts';
-import { type ExitCode, exit, exitCodeOf } from '../cli/exit-codes.ts';
 import { asFleetErrors, type Fault } from '../core/errors.ts';
-import { indent, oneLine } from '../core/wording.ts';
 import type { Approval } from '../engine/approval/approval.ts';
 import type { StampedEvent } from '../engine/event.ts';
-import type { ShownFault } from '../engine/event-error.ts';
-import { changesByHost } from '../engine/plan-counts.ts';
-import { Interrupted } from '../k3s/operation/context.ts';
-import type { ClustersView } from '../ui/clusters-view.ts';
+import { faultIn } from '../engine/event-error.ts';
+import { countPlan } from '../engine/plan-counts.ts';
+import {
+  Interrupted,
+  isNotice,
+  type OperationContext,
+  type OperationEvent,
+  type OperationNotice,
+} from '../k3s/operation/context.ts';
+import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
+import { maskFault } from '../k3s/operation/quoted-secrets.ts';
+import type { ApprovalOptions, RunOutcome } from '../k3s/operation/run.ts';
 import type { ClusterRow, ClusterState } from './cluster-row.ts';
-import type { Member } from './member.ts';
-import { toldBy } from './outcomes.ts';
+import type { MemberDetails, MemberOutcome, MemberResult, Pass, PassObserver } from './context.ts';
+import { inventoryOfMember, type Member } from './member.ts';
 
-/** What a command did to one cluster. */
-export interface Worked {
-  readonly row: ClusterRow;
-  readonly code: ExitCode;
-  /** What the command prints as JSON, if it prints one document. */
-  readonly result?: unknown;
-  /** The events of a plan. */
-  readonly planned: readonly StampedEvent[];
-}
+/** An operation on one of several clusters. It loads the cluster itself, and never asks. */
+export type MemberOperation<Report = undefined> = (
+  target: {
+    readonly member: Member;
+    readonly inventory: InventoryOptions;
+    readonly approval: ApprovalOptions;
+  },
+  context: OperationContext,
+) => Promise<MemberOutcome<Report>>;
 
-/** A command, or what is done instead for each cluster. */
-export type RunOnCluster = (invocation: Invocation, member: Member) => Promise<ExitCode>;
+/** Error codes of a run that must wait, which is no failure. */
+const postponing: ReadonlySet<string> = new Set(['OUTSIDE_WINDOW', 'PAUSED']);
 
-/** Runs a command on one cluster as if it were typed for it alone, and catches all that it says. */
-export async function workOn(
+/** Runs an operation on one cluster. Its errors become part of the result. */
+export async function runOnMember<Report>(
   member: Member,
+  operation: MemberOperation<Report>,
   {
-    invocation,
-    command,
-    run,
-    view,
+    pass,
+    observer,
     signal,
     approval,
   }: {
-    readonly invocation: Invocation;
-    readonly command: string;
-    readonly run: RunOnCluster;
-    readonly view: ClustersView;
+    readonly pass: Pass;
+    readonly observer: PassObserver;
     readonly signal: AbortSignal;
-    readonly approval?: Approval | undefined;
+    readonly approval?: Approval;
   },
-): Promise<Worked> {
-  const isPlan = command === 'plan' || invocation.settings.check;
-  const watch = new RunWatch(member.name, view, isPlan);
-  const [out, err] = [new Caught(), new Caught()];
-  const own = forOne(invocation, member, { out, err });
-  const { redactorsInWork } = invocation.console;
-  redactorsInWork.add(own.console.redactor);
-  view.working(member.name);
-  let fault: Fault | undefined;
-  let code: ExitCode;
-  try {
-    code = await run({ ...own, within: { renderer: watch, signal, approval } }, member);
-  } catch (thrown) {
-    const errors = asFleetErrors(thrown);
-    code = thrown instanceof Interrupted ? exit.interrupted : exitCodeOf(errors);
-    fault = own.console.withoutSecrets(errors[0].toFault());
-    watch.fault ??= fault;
-    if (invocation.settings.debug) invocation.console.note(own.console.stack(thrown));
-  }
-  redactorsInWork.delete(own.console.redactor);
-  const result = out.text === '' ? undefined : (JSON.parse(out.text) as unknown);
-  const { fault: told, ...seen } = toldBy(command, result);
-  const isPlanned = isPlan && (code === exit.ok || code === exit.changes);
-  const drift = isPlanned ? sumOf(changesByHost(watch.planned)) : seen.drift;
-  const state = stateOf(code, watch, drift);
-  const reason = ['failed', 'postponed'].includes(state)
-    ? (fault ?? watch.fault ?? told ?? unexplained(command, code))
-    : watch.held && shownOnly(watch.held);
+): Promise<{ readonly result: MemberResult<Report>; readonly details: MemberDetails }> {
+  const isPlan = pass.kind === 'plan';
+  const inventory = inventoryOfMember(pass.inventory, member);
+  const plan: StampedEvent[] = [];
+  const notices: OperationNotice[] = [];
+  let firstError: Fault | undefined;
+  let closedWindow: Fault | undefined;
+  const emit = (event: OperationEvent): void => {
+    if (isNotice(event)) notices.push(event);
+    if (isNotice(event) || event.kind === 'plan-ready') return;
+    if (isPlan) plan.push(event);
+    if (firstError === undefined || postponing.has(firstError.code))
+      firstError = faultIn(event) ?? firstError;
+    if (event.kind === 'warning' && event.code === 'OUTSIDE_WINDOW')
+      closedWindow = { code: event.code, message: event.message, fix: event.fix, host: event.host };
+    observer.event(member.name, event);
+  };
+  observer.started(member.name, inventory.redactor);
+  let exception: unknown;
+  let thrown: readonly Fault[] = [];
+  const target = { member, inventory, approval: { dryRun: isPlan, approved: approval ?? true } };
+  const { status, report, summary } = await operation(target, { emit, signal }).catch(
+    (error: unknown): MemberOutcome<Report> => {
+      if (error instanceof Interrupted) return { status: 'interrupted' };
+      exception = error;
+      thrown = asFleetErrors(error).map((one) => maskFault(one.toFault(), inventory.redactor));
+      return { status: 'failed' };
+    },
+  );
+  const { fault: reported, ...figures } = summary ?? {};
+  const isPlanned = isPlan && (status === 'unchanged' || status === 'would-change');
+  const drift = isPlanned ? countPlan(plan).toChange : figures.drift;
+  const fault =
+    status === 'failed' ? (thrown[0] ?? firstError ?? reported ?? unexplained(pass.command)) : closedWindow;
   const row: ClusterRow = {
     name: member.name,
     labels: member.labels,
     inventory: member.inventory,
     ...(member.cluster === undefined ? {} : { isOneOfSeveral: true }),
-    state,
+    state: stateOf(status, firstError ?? thrown[0], drift),
     versions: [],
-    ...seen,
+    ...figures,
     ...(drift === undefined ? {} : { drift }),
-    ...(reason === undefined ? {} : { fault: reason }),
+    ...(fault === undefined ? {} : { fault }),
   };
-  view.ended(row);
-  if (invocation.settings.verbose && err.text !== '')
-    invocation.console.note(`${oneLine(member.name)} said:\n${indent(err.text, '  ')}`);
-  return { row, code, result, planned: watch.planned };
+  const [result, details] = [
+    { row, status, report, thrown },
+    { plan, notices, exception },
+  ];
+  observer.ended(result, details);
+  return { result, details };
 }
 
-function stateOf(code: ExitCode, watch: RunWatch, drift = 0): ClusterState {
-  if (code === exit.interrupted) return 'working';
-  if (code === exit.changes) return 'changed';
-  if (code !== exit.ok) return watch.isPostponed ? 'postponed' : 'failed';
-  return watch.hasChanged || drift > 0 ? 'changed' : 'well';
+function stateOf(status: RunOutcome['status'], error: Fault | undefined, drift = 0): ClusterState {
+  if (status === 'interrupted') return 'working';
+  if (status === 'failed') return postponing.has(error?.code ?? '') ? 'postponed' : 'failed';
+  return status === 'changed' || status === 'would-change' || drift > 0 ? 'changed' : 'well';
 }
 
-/** Without what else an event has. */
-function shownOnly({ code, message, fix, host }: ShownFault): Fault {
-  return { code, message, fix, host };
-}
-
-function sumOf(counts: ReadonlyMap<string, number>): number {
-  return [...counts.values()].reduce((sum, each) => sum + each, 0);
-}
-
-function unexplained(command: string, code: ExitCode): Fault {
+function unexplained(command: string): Fault {
   return {
     code: 'COMMAND_FAILED',
-    message: `fleet ${command} ended with exit code ${code}`,
+    message: `fleet ${command} failed`,
     fix: 'Run it for this cluster alone, which shows more.',
   };
 }

@@ -1,6 +1,6 @@
 import type { NodeStatus } from '../k3s/status/node-status.ts';
 import type { Palette } from './color.ts';
-import { type Cell, columnText } from './column-text.ts';
+import { type Cell, columnText } from './table.ts';
 
 /** Every release of k3s renews certificates at a restart within this many days before they expire; newer ones do so from 120 days on. */
 const RENEWABLE_DAYS = 90;

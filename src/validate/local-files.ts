@@ -3,7 +3,6 @@ import { isAbsolute, join, resolve, sep } from 'node:path';
 import { candidatesFor } from '../ansible/facts/control-file.ts';
 import type { Confinement } from '../ansible/inventory/confinement.ts';
 import type { LoadedFleet } from '../ansible/inventory/loaded-fleet.ts';
-import type { Decrypt } from '../cli/vault-text.ts';
 import { FleetError, usageError } from '../core/errors.ts';
 import { expandHome } from '../core/local-system.ts';
 import { whyFailed } from '../core/system-failure.ts';
@@ -23,6 +22,7 @@ import {
   manifestCandidates,
   manifestErrors,
 } from '../k3s/manifests/facts/local-manifests.ts';
+import type { Decrypt } from '../k3s/operation/loaded-cluster.ts';
 import { ownAuthorities } from '../k3s/rotation/facts/own-authorities.ts';
 
 /** A file or directory of this machine that a variable names. */

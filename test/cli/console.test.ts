@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Console } from '../../src/cli/console.ts';
-import { Secret } from '../../src/core/secret.ts';
+import { Redactor, Secret } from '../../src/core/secret.ts';
 
 describe('a secret that the user types', () => {
   const fresh = (): { console: Console; asked: string[]; ask: (question: string) => Promise<string> } => {
@@ -35,9 +35,9 @@ describe('a secret that the user types', () => {
 
 it('hides the secrets of all clusters in work in an error that may come from any of them', () => {
   const console = new Console({ color: 'never', quiet: false }, process);
-  const ofCluster = new Console({ color: 'never', quiet: false }, process, console);
-  ofCluster.redactor.add(new Secret('correct-horse-battery'));
-  console.redactorsInWork.add(ofCluster.redactor);
+  const ofCluster = new Redactor();
+  ofCluster.add(new Secret('correct-horse-battery'));
+  console.redactorsInWork.add(ofCluster);
   const fault = { code: 'INTERNAL', message: 'there is a bug in fleet: correct-horse-battery' };
   expect(console.withoutSecrets(fault).message).toBe('there is a bug in fleet: [secret]');
   expect(console.stack(new Error('correct-horse-battery'))).not.toContain('horse');

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { commands } from '../../src/cli/commands.ts';
 import { commandText } from '../../src/cli/help-text.ts';
+import { commandLoaders } from '../../src/cli/load-command.ts';
 import { createPalette } from '../../src/ui/color.ts';
 import { fleet } from './run-fleet.ts';
 
@@ -30,7 +31,7 @@ test('help of an unknown command is an error', () => {
 
 test.each(commands)('the code of $name can be loaded', async (command) => {
   expect(commandText(command, createPalette(false))).toContain(command.summary);
-  expect(await command.load()).toBeTypeOf('function');
+  expect(await commandLoaders[command.name]?.()).toBeTypeOf('function');
 });
 
 test('the version is one line', () => {

@@ -8,15 +8,19 @@ const folders = [
   'ui',
   'try',
   'gitops',
+  'validate',
   'clusters',
   'airgap',
   'k3s/load',
   'k3s/all-steps',
+  'k3s/adhoc',
+  'k3s/lifecycle',
   'k3s/status',
   'k3s/removal',
   'k3s/rotation',
   'k3s/snapshots',
   'k3s/upgrade',
+  'k3s/up',
   'k3s/rollout',
   'k3s/preflight',
   'k3s/kubeconfig',
@@ -98,6 +102,32 @@ describe('the folders under src/', () => {
         ),
     );
     expect(offenders).toEqual([]);
+  });
+
+  it('keep cli/ thin', () => {
+    const lines = files
+      .filter((file) => folderOf(file) === 'cli')
+      .map((file) => (texts.get(file) ?? '').split('\n').length - 1);
+    expect(lines.reduce((sum, count) => sum + count)).toBeLessThanOrEqual(6500);
+  });
+
+  it('parse the command line, read the terminal and handle signals in cli/ alone', () => {
+    const offenders = files.filter(
+      (file) =>
+        folderOf(file) !== 'cli' &&
+        /\b(?:Invocation|OwnFlags|ExitCode)\b|from '(?:commander|node:readline)|\bprocess\.(?:argv|stdin|exitCode|chdir|on\(|once\()/.test(
+          texts.get(file) ?? '',
+        ),
+    );
+    expect(offenders).toEqual([]);
+  });
+
+  it('start no run and query no host from cli/, which would bypass the checks of the operations', () => {
+    const internals =
+      /\b(?:openRun|applyRun|confirmAndApply|prepareClusterRun|queryHosts|withHostQueries|connectionsTo)\b/;
+    expect(files.filter((file) => folderOf(file) === 'cli' && internals.test(texts.get(file) ?? ''))).toEqual(
+      [],
+    );
   });
 
   it('quote for a shell in one place', () => {

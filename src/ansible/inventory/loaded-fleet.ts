@@ -2,6 +2,7 @@ import { dirname, isAbsolute } from 'node:path';
 import type { FleetError } from '../../core/errors.ts';
 import { portablePath } from '../../core/local-system.ts';
 import type { Fleet, Group, Host, Variables } from '../../engine/fleet.ts';
+import type { WrittenValue } from '../../engine/written-value.ts';
 import type { ControlMachine } from '../jinja/control-machine.ts';
 import type { Lookup } from '../jinja/scope.ts';
 import { selectHosts } from './host-selection.ts';
@@ -117,6 +118,17 @@ export class LoadedFleet implements Fleet {
 
   withWarnings(more: readonly FleetError[]): LoadedFleet {
     return new LoadedFleet({ ...this.parts, warnings: [...this.warnings, ...more] });
+  }
+
+  /** The same fleet with more variables of the highest precedence. */
+  withExtraVars(vars: Readonly<Record<string, unknown>>): LoadedFleet {
+    const more = Object.entries(vars).map(
+      ([name, value]) => [name, { value, where: { file: '-e' } }] as const,
+    );
+    return new LoadedFleet({
+      ...this.parts,
+      extra: new Map<string, WrittenValue>([...this.parts.extra, ...more]),
+    });
   }
 
   /** The same fleet with facts of its hosts. Variables of the inventory override them. */

@@ -141,5 +141,4 @@ export const airgapCommand: CatalogueEntry = {
     'fleet airgap pack ./airgap --out /media/stick/k3s.tar --split 3900M',
     'fleet airgap unpack /media/stick/k3s.tar --out ./airgap',
   ],
-  load: async () => (await import('../commands/airgap.ts')).airgap,
 };

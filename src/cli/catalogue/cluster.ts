@@ -72,7 +72,6 @@ export const clusterCommands: readonly CatalogueEntry[] = [
       'fleet plan --out lab.plan',
       'fleet plan --all -i clusters --since origin/main --output markdown > comment.md',
     ],
-    load: async () => (await import('../commands/plan.ts')).plan,
   },
   {
     name: 'up',
@@ -87,7 +86,6 @@ export const clusterCommands: readonly CatalogueEntry[] = [
     groups: inWaves,
     flags: [...startAt, tolerateDown, forceBootstrap, now, allowRemovedApis, prune],
     examples: ['fleet up', 'fleet up --yes --diff', 'fleet up --limit agent3', 'fleet up lab.plan'],
-    load: async () => (await import('../commands/up.ts')).up,
   },
   {
     name: 'show',
@@ -100,7 +98,6 @@ export const clusterCommands: readonly CatalogueEntry[] = [
     flags: [diffFlag, commentLabel],
     formats: ['markdown'],
     examples: ['fleet show lab.plan', 'fleet show lab.plan --output json'],
-    load: async () => (await import('../commands/show.ts')).show,
   },
   {
     name: 'upgrade',
@@ -120,7 +117,6 @@ export const clusterCommands: readonly CatalogueEntry[] = [
       allowRemovedApis,
     ],
     examples: ['fleet upgrade --to v1.34.1+k3s1', 'fleet upgrade --to stable --upgrade-path auto --check'],
-    load: async () => (await import('../commands/upgrade.ts')).upgrade,
   },
   {
     name: 'check',
@@ -130,7 +126,6 @@ export const clusterCommands: readonly CatalogueEntry[] = [
       'agents reach the API. Errors end with exit code 1.',
     groups: lookingAtSeveral,
     examples: ['fleet check', 'fleet check --output json'],
-    load: async () => (await import('../commands/check.ts')).check,
   },
   {
     name: 'status',
@@ -159,7 +154,6 @@ export const clusterCommands: readonly CatalogueEntry[] = [
       'fleet status --wait --timeout 30m',
       'fleet status --all -i clusters/ --out clusters.html',
     ],
-    load: async () => (await import('../commands/status.ts')).status,
   },
   {
     name: 'drift',
@@ -182,7 +176,6 @@ export const clusterCommands: readonly CatalogueEntry[] = [
       'fleet drift --report drift.json --output line',
       'fleet drift --all -i clusters/ --report drift.json',
     ],
-    load: async () => (await import('../commands/drift.ts')).drift,
   },
   {
     name: 'run',
@@ -199,7 +192,6 @@ export const clusterCommands: readonly CatalogueEntry[] = [
       'fleet run server -- uptime',
       "fleet run -b -m service -a 'name=k3s-agent state=restarted' agent",
     ],
-    load: async () => (await import('../commands/run.ts')).run,
   },
   {
     name: 'play',
@@ -208,7 +200,6 @@ export const clusterCommands: readonly CatalogueEntry[] = [
     groups: all,
     flags: [...startAt, ...become, now],
     examples: ['fleet play harden.yml', 'fleet play harden.yml --check --diff'],
-    load: async () => (await import('../commands/play.ts')).play,
   },
   {
     name: 'kubeconfig',
@@ -219,6 +210,5 @@ export const clusterCommands: readonly CatalogueEntry[] = [
     groups: allOfSeveral,
     flags: [{ flags: '--print', description: 'Print it to stdout, write nothing.' }],
     examples: ['fleet kubeconfig', 'fleet kubeconfig --print > lab.yaml'],
-    load: async () => (await import('../commands/kubeconfig.ts')).kubeconfig,
   },
 ];

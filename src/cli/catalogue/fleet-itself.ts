@@ -8,7 +8,6 @@ export const commandsAboutFleet: readonly CatalogueEntry[] = [
     arguments: [{ name: '[step]', description: 'The step. Default: a list of all.', completes: 'step' }],
     groups: ['output'],
     examples: ['fleet doc', 'fleet doc service'],
-    load: async () => (await import('../commands/doc.ts')).doc,
   },
   {
     name: 'explain',
@@ -22,7 +21,6 @@ export const commandsAboutFleet: readonly CatalogueEntry[] = [
     ],
     groups: ['output'],
     examples: ['fleet explain', 'fleet explain api_endpoint', 'fleet explain mtu'],
-    load: async () => (await import('../commands/explain.ts')).explain,
   },
   {
     name: 'report',
@@ -46,7 +44,6 @@ export const commandsAboutFleet: readonly CatalogueEntry[] = [
       'fleet report --out run.html',
       'fleet report .fleet/journal/20261120-120000-1f3a5c-home.jsonl > run.html',
     ],
-    load: async () => (await import('../commands/report.ts')).report,
   },
   {
     name: 'completion',
@@ -64,7 +61,6 @@ export const commandsAboutFleet: readonly CatalogueEntry[] = [
       'fleet completion fish | source',
       'fleet completion powershell | Out-String | Invoke-Expression',
     ],
-    load: async () => (await import('../commands/completion.ts')).completion,
   },
   {
     name: 'help',
@@ -72,7 +68,6 @@ export const commandsAboutFleet: readonly CatalogueEntry[] = [
     arguments: [{ name: '[command]', description: 'The command.', completes: 'command' }],
     groups: ['output'],
     examples: ['fleet help up'],
-    load: async () => (await import('../commands/help.ts')).help,
   },
   {
     name: '__complete',
@@ -81,6 +76,5 @@ export const commandsAboutFleet: readonly CatalogueEntry[] = [
     groups: [],
     examples: [],
     hidden: true,
-    load: async () => (await import('../commands/complete.ts')).complete,
   },
 ];

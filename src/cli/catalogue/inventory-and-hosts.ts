@@ -47,7 +47,6 @@ export const inventoryCommands: readonly CatalogueEntry[] = [
       'fleet init --server debian@10.0.0.1 --agent 10.0.0.2 --agent 10.0.0.3',
       'fleet init --ci github --out .github/workflows/fleet.yml',
     ],
-    load: async () => (await import('../commands/init.ts')).init,
   },
   {
     name: 'validate',
@@ -58,7 +57,6 @@ export const inventoryCommands: readonly CatalogueEntry[] = [
       'fleet validate -i production.yml --output json',
       'fleet validate --all -i clusters --since origin/main --no-programs',
     ],
-    load: async () => (await import('../commands/validate.ts')).validate,
   },
   {
     name: 'inventory',
@@ -73,7 +71,6 @@ export const inventoryCommands: readonly CatalogueEntry[] = [
       { flags: '--reveal', description: 'Show secret values instead of [secret].' },
     ],
     examples: ['fleet inventory --graph', 'fleet inventory --host server1'],
-    load: async () => (await import('../commands/inventory.ts')).inventory,
   },
   {
     name: 'ping',
@@ -81,7 +78,6 @@ export const inventoryCommands: readonly CatalogueEntry[] = [
     arguments: [pattern],
     groups: looking,
     examples: ['fleet ping', 'fleet ping agent'],
-    load: async () => (await import('../commands/ping.ts')).ping,
   },
   {
     name: 'facts',
@@ -89,6 +85,5 @@ export const inventoryCommands: readonly CatalogueEntry[] = [
     arguments: [pattern],
     groups: looking,
     examples: ['fleet facts server1', 'fleet facts --output json'],
-    load: async () => (await import('../commands/facts.ts')).facts,
   },
 ];

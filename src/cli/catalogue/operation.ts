@@ -12,7 +12,6 @@ export const operationCommands: readonly CatalogueEntry[] = [
       { flags: '--confirm <cluster>', description: 'The name of the cluster, for use without a terminal.' },
     ],
     examples: ['fleet reset', 'fleet reset --yes --confirm lab'],
-    load: async () => (await import('../commands/reset.ts')).reset,
   },
   {
     name: 'remove',
@@ -36,7 +35,6 @@ export const operationCommands: readonly CatalogueEntry[] = [
       },
     ],
     examples: ['fleet remove agent-3', 'fleet remove server-3 --yes', 'fleet remove --gone old-agent'],
-    load: async () => (await import('../commands/remove.ts')).remove,
   },
   {
     name: 'stop',
@@ -47,14 +45,12 @@ export const operationCommands: readonly CatalogueEntry[] = [
     groups: inWaves,
     flags: [{ flags: '--pods', description: 'Also kill the containers, without a graceful shutdown.' }],
     examples: ['fleet stop', 'fleet stop --pods --yes', 'fleet stop --limit agent-2'],
-    load: async () => (await import('../commands/bundled.ts')).stop,
   },
   {
     name: 'start',
     summary: 'Start k3s where it is stopped, all servers together',
     groups: allOfSeveral,
     examples: ['fleet start'],
-    load: async () => (await import('../commands/bundled.ts')).start,
   },
   {
     name: 'restart',
@@ -63,7 +59,6 @@ export const operationCommands: readonly CatalogueEntry[] = [
       'Each server restarts after the previous one is ready and a voter again; then the agents, in batches of `agent_batch`.',
     groups: inWaves,
     examples: ['fleet restart', 'fleet restart --limit server --yes'],
-    load: async () => (await import('../commands/bundled.ts')).restart,
   },
   {
     name: 'repair',
@@ -73,7 +68,6 @@ export const operationCommands: readonly CatalogueEntry[] = [
       '`up` does the same, but keeps partial uploads and resumes them.',
     groups: all,
     examples: ['fleet repair', 'fleet repair --check'],
-    load: async () => (await import('../commands/bundled.ts')).repair,
   },
   {
     name: 'reboot',
@@ -91,7 +85,6 @@ export const operationCommands: readonly CatalogueEntry[] = [
       tolerateDown,
     ],
     examples: ['fleet reboot --if-needed', 'fleet reboot --limit agent', 'fleet reboot --yes'],
-    load: async () => (await import('../commands/reboot.ts')).reboot,
   },
   {
     name: 'snapshot',
@@ -164,7 +157,6 @@ export const operationCommands: readonly CatalogueEntry[] = [
       'fleet snapshot restore before-migration-server1-1763682000',
       'fleet snapshot restore /backup/nightly-server1-1763682000 --gone server2 --gone server3',
     ],
-    load: async () => (await import('../commands/snapshot.ts')).snapshot,
   },
   {
     name: 'certs',
@@ -173,7 +165,6 @@ export const operationCommands: readonly CatalogueEntry[] = [
       'Warns about certificates that expire within 30 days. Exit code 1 if one has expired or a node does not answer.',
     groups: lookingAtSeveral,
     examples: ['fleet certs', 'fleet certs --output json'],
-    load: async () => (await import('../commands/certs.ts')).certs,
   },
   {
     name: 'rotate',
@@ -204,6 +195,5 @@ export const operationCommands: readonly CatalogueEntry[] = [
       'fleet rotate encryption-keys',
       'fleet rotate ca --path ./new-ca',
     ],
-    load: async () => (await import('../commands/rotate.ts')).rotate,
   },
 ];

@@ -43,5 +43,4 @@ export const tryCommand: CatalogueEntry = {
     'fleet try --from airgap --name offline',
     'fleet try down',
   ],
-  load: async () => (await import('../commands/try.ts')).tryOut,
 };

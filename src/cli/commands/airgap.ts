@@ -1,15 +1,23 @@
-import { packBundle, unpackBundle } from '../../airgap/pack.ts';
+import { pullDialTimeoutMs, toleratedByPull } from '../../airgap/inventory-needs.ts';
+import { unpackBundle } from '../../airgap/pack.ts';
+import { packVerified } from '../../airgap/pack-verified.ts';
 import { pruneBundle } from '../../airgap/prune.ts';
-import { defaultFolder, misuse, pull } from '../../airgap/pull-airgap.ts';
+import { defaultFolder, misuse, type PullOptions, pullAirgap } from '../../airgap/pull-airgap.ts';
 import { verifyFolder } from '../../airgap/verify.ts';
-import { FleetError, usageError } from '../../core/errors.ts';
-import { formatBytes } from '../../core/wording.ts';
+import { usageError } from '../../core/errors.ts';
+import { count, formatBytes } from '../../core/wording.ts';
+import { commaParts } from '../../core/words.ts';
 import { airgapFolder } from '../../k3s/facts/airgap-folder.ts';
 import { bundleOf } from '../../k3s/facts/airgap-inspection.ts';
+import { loadCluster } from '../../k3s/load/load-cluster.ts';
+import { withConnection } from '../../k3s/operation/loaded-cluster.ts';
 import { safeJson } from '../../ui/json.ts';
+import { PullBoard } from '../../ui/pull-board.ts';
+import { type Cell, columnText } from '../../ui/table.ts';
 import type { Invocation, RunCommand } from '../command.ts';
 import { type ExitCode, exit } from '../exit-codes.ts';
 import { flagGroups, flagKey, flagName } from '../flags.ts';
+import { inventoryOptions, noticeContext } from '../options.ts';
 
 const actions: Readonly<Record<string, RunCommand>> = { pull, verify, ls, prune, pack, unpack };
 
@@ -38,6 +46,54 @@ function refuseInventoryFlags({ typed }: Invocation): void {
     message: `--${flagName(meaningless)} is about an inventory, which only fleet airgap pull reads, and only with -i`,
     fix: 'Leave it out, or write for example fleet airgap pull -i inventory.yml.',
   });
+}
+
+async function pull(invocation: Invocation): Promise<ExitCode> {
+  const { flags, settings, console, typed } = invocation;
+  const concurrency = Number(flags.text('jobs') ?? 4);
+  if (!Number.isInteger(concurrency) || concurrency < 1)
+    throw misuse('--jobs takes a whole number from 1', '--jobs 4');
+  const context = noticeContext(invocation);
+  const connection = { dialTimeoutMs: settings.timeoutMs ?? pullDialTimeoutMs };
+  // Only a typed -i counts: the environment and ansible.cfg must not change what the command does without it.
+  const loaded =
+    typed.inventory === undefined
+      ? undefined
+      : await loadCluster(withConnection(inventoryOptions(invocation), connection), context, {
+          tolerates: toleratedByPull,
+        });
+  const board = new PullBoard(console, settings.quiet || settings.output === 'json');
+  const options: PullOptions = {
+    folder: flags.text('out') ?? invocation.arguments[1],
+    versions: flags.list('version').flatMap(commaParts),
+    upgradePath: flags.has('upgradePath'),
+    architectures: flags.list('arch').flatMap(commaParts),
+    artifactUrl: flags.text('artifactUrl'),
+    channelsUrl: flags.text('channelsUrl'),
+    installScript: flags.text('installScript'),
+    caFile: flags.text('caFile'),
+    images: flags.list('images').flatMap(commaParts),
+    registriesFile: flags.text('registries'),
+    charts: flags.list('chart'),
+    manifests: flags.list('manifest'),
+    selinux: flags.list('selinux').flatMap(commaParts),
+    selinuxUrl: flags.text('selinuxUrl'),
+    rpmRepositories: flags.list('rpmRepo'),
+    rpmKeys: flags.list('rpmKey'),
+    fleetFiles: flags.list('fleet'),
+    concurrency,
+    signKeyFile: flags.text('signKey'),
+    onProgress: (progress) => board.show(progress),
+  };
+  const { folder, bundle, notices } = await pullAirgap(loaded, options, context).finally(() => board.end());
+  const bytes = bundle.files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+  console.result(
+    settings.output === 'json'
+      ? safeJson(bundle, 2)
+      : `${folder} holds ${bundle.versions.join(', ')} for ${bundle.architectures.join(', ')}: ${count(bundle.files.length, 'file')}, ${formatBytes(bytes)}`,
+  );
+  for (const notice of notices) context.emit(notice);
+  return exit.ok;
 }
 
 async function verify({
@@ -115,19 +171,8 @@ async function pack({
   settings,
   console,
 }: Invocation): Promise<ExitCode> {
-  const verdict = await verifyFolder(path);
-  if (!verdict.isRight) {
-    throw new FleetError({
-      code: 'BUNDLE_DAMAGED',
-      message: `${path} is not right: ${verdict.files
-        .filter(({ state }) => state !== 'right')
-        .map(({ path: name, because }) => `${name}: ${because}`)
-        .join('; ')}`,
-      fix: 'Nothing was packed. Pull the same again, then pack.',
-    });
-  }
   const out = flags.text('out') ?? `${path.replace(/\/+$/, '')}.tar`;
-  const written = await packBundle(path, out, sizeOf(flags.text('split')));
+  const written = await packVerified(path, out, sizeOf(flags.text('split')));
   console.result(settings.output === 'json' ? safeJson({ written }, 2) : written.join('\n'));
   return exit.ok;
 }

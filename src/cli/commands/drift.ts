@@ -1,45 +1,70 @@
-import { join } from 'node:path';
 import { FleetError } from '../../core/errors.ts';
-import { fileNameFor } from '../../engine/run-id.ts';
-import { compareLooks } from '../../gitops/drift/compare.ts';
-import { describeCluster, isAbout, lookAt, readCluster } from '../../gitops/drift/detect.ts';
-import { driftFolder, readReport, reportOfOthers, writeReport } from '../../gitops/drift/report-file.ts';
-import { variableInfo } from '../../k3s/inventory/variables.ts';
-import type { ClusterRun } from '../../k3s/operation/cluster-run.ts';
-import { driftLine } from '../../ui/drift-line.ts';
-import { driftView } from '../../ui/drift-view.ts';
-import type { RunCommand } from '../command.ts';
-import { driftCode, showDrift } from '../drift/show.ts';
+import { checkDrift, checkDriftOfAll } from '../../gitops/drift/check-drift.ts';
+import type { ClusterDrift } from '../../gitops/drift/cluster-drift.ts';
+import { loadCluster } from '../../k3s/load/load-cluster.ts';
+import type { InventoryOptions } from '../../k3s/operation/loaded-cluster.ts';
+import { driftLine, driftLineOfAll } from '../../ui/drift-line.ts';
+import { driftsView, driftView } from '../../ui/drift-view.ts';
+import { safeJson } from '../../ui/json.ts';
+import type { Invocation, RunCommand } from '../command.ts';
+import { type ExitCode, exit } from '../exit-codes.ts';
 import { listenForInterrupts } from '../interrupts.ts';
+import { withAllClusters } from '../one-or-all.ts';
+import { inventoryOptions, noticeContext } from '../options.ts';
 
-/** Tells what differs from the inventory since the last look, and keeps this one for the next. Changes no host. */
-export const drift: RunCommand = async (invocation) => {
+/** Reports drift from the inventory since the last check. */
+export const drift: RunCommand = (invocation) => {
   const { settings, flags, console } = invocation;
-  const read = await readCluster(invocation);
-  const path = flags.text('report') ?? join(driftFolder, `${fileNameFor(read.run.cluster ?? '')}.json`);
-  const report = await readReport(path);
-  const name = nameOf(read.run);
-  const cluster = describeCluster(name, report.salt, read);
-  const [last, ...others] = report.clusters;
-  if (others.length > 0) throw reportOfOthers(path, report, `${name} alone`);
-  if (last !== undefined && !isAbout(last, cluster)) throw reportOfOthers(path, report, name);
-  // Nothing has to be finished: the first Ctrl-C ends fleet.
-  const stopListening = listenForInterrupts();
-  const look = await lookAt(invocation, cluster).finally(stopListening);
-  const { drift: found, next } = compareLooks(last, look);
-  showDrift(invocation, [found], {
-    json: () => found,
-    line: () => driftLine(found),
-    text: () => driftView(found, console.outPalette),
+  const options = { reportFile: flags.text('report'), forks: settings.forks };
+  const one = async (inventory: InventoryOptions): Promise<ExitCode> => {
+    const context = noticeContext(invocation);
+    const loaded = await loadCluster(inventory, context);
+    // Nothing has to be finished: the first Ctrl-C ends fleet.
+    const { drift: found, saveBaseline } = await checkDrift(loaded, options, context).finally(
+      listenForInterrupts(),
+    );
+    showDrift(invocation, [found], {
+      json: () => found,
+      line: () => driftLine(found),
+      text: () => driftView(found, console.outPalette),
+    });
+    if (settings.output !== 'json') console.errors(found.errors.map((fault) => new FleetError(fault)));
+    await saveBaseline();
+    return driftCode([found]);
+  };
+  if (!settings.all) return one(inventoryOptions(invocation));
+  return withAllClusters(invocation, async (all) => {
+    const { clusters, left, saveBaseline } = await checkDriftOfAll(all.set, options, all.context);
+    const drifts = clusters.map((cluster) => cluster.drift);
+    showDrift(invocation, drifts, {
+      json: () => ({ clusters: clusters.map(({ row, drift: result }) => ({ ...row, result })), left }),
+      line: () => driftLineOfAll(drifts, left),
+      text: () => driftsView(drifts, left, console.outPalette),
+    });
+    await saveBaseline();
+    return driftCode(drifts, left.length > 0);
   });
-  if (settings.output !== 'json' && found.errors.length > 0)
-    console.errors(found.errors.map((fault) => new FleetError(fault)));
-  // After the result: if fleet is killed in between, the same drift is told again, and none is lost.
-  await writeReport(path, { salt: report.salt, clusters: [next] });
-  return driftCode([found]);
 };
 
-/** Without a `cluster_context` of its own a cluster shares the default with others. */
-function nameOf({ clusterName, cluster = clusterName }: ClusterRun): string {
-  return clusterName === variableInfo('cluster_context')?.default ? cluster : clusterName;
+/** Prints a result as `--output` says. Its secrets are masked already. */
+function showDrift(
+  { settings: { output }, console }: Pick<Invocation, 'settings' | 'console'>,
+  all: readonly ClusterDrift[],
+  as: { readonly json: () => unknown; readonly line: () => string; readonly text: () => string },
+): void {
+  console.asIs(output === 'json' ? safeJson(as.json(), 2) : output === 'line' ? as.line() : as.text());
+  if (output === 'text' && all.some((drift) => drift.new.length + drift.known.length > 0))
+    console.note(
+      'To see each difference: fleet plan --diff. To make the hosts as the inventory says: fleet up.',
+    );
+}
+
+/** @param isLeft whether a cluster of the last report is not there any more */
+function driftCode(all: readonly ClusterDrift[], isLeft = false): ExitCode {
+  const has = (kind: 'new' | 'known' | 'gone' | 'errors'): boolean =>
+    all.some((drift) => drift[kind].length > 0);
+  if (has('errors')) return exit.failed;
+  if (has('new')) return exit.changes;
+  if (has('gone') || isLeft) return exit.driftGone;
+  return has('known') ? exit.driftKnown : exit.ok;
 }

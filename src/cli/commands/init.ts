@@ -17,8 +17,9 @@ import {
 import { variableInfo } from '../../k3s/inventory/variables.ts';
 import { parseChannels, releaseOn } from '../../k3s/rules/channels.ts';
 import { isChannel } from '../../k3s/rules/version.ts';
-import type { OwnFlags, RunCommand } from '../command.ts';
+import type { RunCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';
+import type { OwnFlags } from '../flags.ts';
 import { ask, canAsk } from '../prompt.ts';
 import { givePipeline } from './init-pipeline.ts';
 

@@ -6,15 +6,19 @@ import { withSecretsAs } from '../../core/secret.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { visible } from '../../core/terminal-text.ts';
 import type { Host } from '../../engine/fleet.ts';
-import { loadInventory } from '../../k3s/load/load-cluster.ts';
+import { readInventory } from '../../k3s/load/read-inventory.ts';
+import { warnAll } from '../../k3s/operation/context.ts';
 import { safeJson } from '../../ui/json.ts';
 import type { Invocation, RunCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';
+import { inventoryOptions, noticeContext } from '../options.ts';
 
 /** Shows the inventory as a tree or as Ansible lists it, or the variables of a host. */
 export const inventory: RunCommand = async (invocation) => {
   const { flags, console, settings } = invocation;
-  const fleet = await loadInventory(invocation);
+  const fleet = await readInventory(inventoryOptions(invocation), {
+    onUnreadable: (warnings) => warnAll(noticeContext(invocation), warnings),
+  });
   for (const warning of fleet.warnings) console.warn(warning.toFault());
   const reveals = flags.has('reveal');
   // Names stay as they are. The net is for a secret that a variable with another name repeats.

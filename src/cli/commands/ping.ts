@@ -1,45 +1,37 @@
-import { identity } from '../../ansible/facts/identity.ts';
 import { formatDuration } from '../../core/duration-text.ts';
-import { openFleet } from '../../k3s/load/load-cluster.ts';
-import { accessTo } from '../../k3s/operation/connect.ts';
-import { askHosts, asRoot } from '../../k3s/operation/query-hosts.ts';
-import { type Cell, columnText } from '../../ui/column-text.ts';
+import { pingHosts } from '../../k3s/adhoc/hosts.ts';
+import { loadCluster } from '../../k3s/load/load-cluster.ts';
+import { type Cell, columnText } from '../../ui/table.ts';
 import type { RunCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';
+import { inventoryOptions, noticeContext } from '../options.ts';
 
 /** Logs in on every host and becomes root there. */
 export const ping: RunCommand = async (invocation) => {
-  const {
-    arguments: [pattern],
-    settings,
-    console,
-  } = invocation;
-  const opened = await openFleet(invocation, { needsCluster: false });
-  const hosts = opened.hostsOf(pattern);
-  const answers = await askHosts(
-    await accessTo(opened, invocation),
-    new Map(hosts.map((host) => [host.name, [identity]])),
-    asRoot,
-  );
-  const failures = answers.flatMap((answer) => answer.errorOf(identity) ?? []);
+  const { settings, console } = invocation;
+  const context = noticeContext(invocation);
+  const loaded = await loadCluster(inventoryOptions(invocation), context, { needsCluster: false });
+  const hosts = await pingHosts(loaded, { pattern: invocation.arguments[0] }, context);
+  const errors = hosts.flatMap(({ error }) => error ?? []);
   if (settings.output === 'json') {
-    const data = answers.map((answer) => ({
-      host: answer.host,
-      ok: answer.failed === undefined,
-      durationMs: answer.durationMs,
-      ...(answer.of(identity) ?? {}),
-      ...(answer.failed === undefined ? {} : { error: answer.failed.toFault() }),
-    }));
-    console.json(data);
+    console.json(
+      hosts.map(({ host, isReachable, durationMs, identity, error }) => ({
+        host,
+        ok: isReachable,
+        durationMs,
+        ...identity,
+        ...(isReachable ? {} : { error: error?.toFault() }),
+      })),
+    );
   } else {
-    const rows = answers.map((answer): (string | Cell)[] => {
-      const me = answer.of(identity);
-      const state: Cell =
-        me === undefined ? { text: 'failed', paint: 'red' } : { text: 'ok', paint: 'green' };
-      return [answer.host, state, me?.user ?? '', formatDuration(answer.durationMs)];
-    });
+    const rows = hosts.map(({ host, identity, durationMs }): (string | Cell)[] => [
+      host,
+      identity === undefined ? { text: 'failed', paint: 'red' } : { text: 'ok', paint: 'green' },
+      identity?.user ?? '',
+      formatDuration(durationMs),
+    ]);
     console.result(columnText(['HOST', 'ANSWER', 'AS', 'TOOK'], rows, console.outPalette));
-    if (failures.length > 0) console.errors(failures);
+    console.errors(errors);
   }
-  return failures.length === 0 ? exit.ok : exit.failed;
+  return errors.length === 0 ? exit.ok : exit.failed;
 };

@@ -2,40 +2,36 @@ import { checkArguments } from '../../ansible/steps/read-arguments.ts';
 import { shellStep } from '../../ansible/steps/shell.ts';
 import { usageError } from '../../core/errors.ts';
 import type { AnyStep } from '../../engine/step.ts';
-import { openFleet } from '../../k3s/load/load-cluster.ts';
-import { becomeFrom } from '../../k3s/operation/connect.ts';
-import { driveApply, drivePlan } from '../../k3s/operation/run.ts';
-import { singleStep } from '../../k3s/operation/single-step.ts';
+import { runStep } from '../../k3s/adhoc/step.ts';
+import { loadCluster } from '../../k3s/load/load-cluster.ts';
 import { AdhocRenderer } from '../../ui/adhoc.ts';
 import type { Invocation, RunCommand } from '../command.ts';
-import { exit } from '../exit-codes.ts';
+import { exit, exitCodeOfRun } from '../exit-codes.ts';
+import { operate } from '../operate.ts';
+import { inventoryOptions, noticeContext, runOptions } from '../options.ts';
 
 /** Runs one command, or one step, on the hosts of a pattern. */
 export const run: RunCommand = async (invocation) => {
-  const { settings, flags, console } = invocation;
+  const { settings, console } = invocation;
   const { step, args } = await wantedStep(invocation);
   const faults = checkArguments(step, args);
   if (faults.length > 0) {
     console.errors(faults);
     return exit.usage;
   }
-  const opened = await openFleet(invocation, { needsCluster: false });
-  const hosts = opened.hostsOf(invocation.arguments[0]);
-  const wanted = await singleStep(invocation, opened, {
-    command: 'run',
-    step,
-    args,
-    hosts,
-    become: becomeFrom(flags),
+  const [pattern] = invocation.arguments;
+  const loaded = await loadCluster(inventoryOptions(invocation), noticeContext(invocation), {
+    needsCluster: false,
   });
-  if (settings.check) return drivePlan(invocation, wanted);
-  if (settings.output === 'json') return driveApply(invocation, wanted);
   const { out, err, outPalette, errPalette } = console;
-  return driveApply(
-    invocation,
-    wanted,
-    new AdhocRenderer({ out, err, outPalette, errPalette, isOneHost: hosts.length === 1 }),
-  );
+  const isOneHost = loaded.hostsOf(pattern).length === 1;
+  const renderer =
+    settings.output === 'json'
+      ? undefined
+      : new AdhocRenderer({ out, err, outPalette, errPalette, isOneHost });
+  const options = { ...runOptions(invocation), step, args, pattern };
+  const { status } = await operate(invocation, (context) => runStep(loaded, options, context), { renderer });
+  return exitCodeOfRun(status);
 };
 
 /** `-- CMD` is the shell step; `-m STEP -a ARGS` any other. */

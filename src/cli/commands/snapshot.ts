@@ -1,24 +1,21 @@
-import { FleetError } from '../../core/errors.ts';
-import { formatBytes } from '../../core/wording.ts';
-import { type OpenedFleet, openFleet } from '../../k3s/load/load-cluster.ts';
-import { driveApply, driveAsking, drivePlan } from '../../k3s/operation/run.ts';
-import { singleStep } from '../../k3s/operation/single-step.ts';
-import { fetchSnapshot } from '../../k3s/snapshots/download.ts';
-import { tellSchedule } from '../../k3s/snapshots/list-schedules.ts';
-import { restoreSnapshot } from '../../k3s/snapshots/restore.ts';
-import {
-  refuseWithoutSnapshots,
-  type SeenServer,
-  seenServers,
-  speaker,
-} from '../../k3s/snapshots/server-states.ts';
-import { k3sSnapshotStep } from '../../k3s/snapshots/snapshot.ts';
-import { k3sSnapshotAbsentStep } from '../../k3s/snapshots/snapshot-absent.ts';
-import { commandsUseObjectStore, usesObjectStore } from '../../k3s/snapshots/snapshot-folder.ts';
-import { sqliteNotStored } from '../../k3s/snapshots/snapshot-schedule.ts';
-import { columnText } from '../../ui/column-text.ts';
+import { FleetError, usageError } from '../../core/errors.ts';
+import { readNamedFile } from '../../core/readable.ts';
+import { Secret } from '../../core/secret.ts';
+import { formatBytes, nameList } from '../../core/wording.ts';
+import { loadCluster } from '../../k3s/load/load-cluster.ts';
+import { deleteSnapshot } from '../../k3s/snapshots/delete.ts';
+import { downloadSnapshot } from '../../k3s/snapshots/download.ts';
+import { listSnapshots } from '../../k3s/snapshots/list.ts';
+import { listSchedules } from '../../k3s/snapshots/list-schedules.ts';
+import { type RestoreOutcome, restoreSnapshot, undoRestore } from '../../k3s/snapshots/restore.ts';
+import { saveSnapshot } from '../../k3s/snapshots/save.ts';
+import type { TokenKeys } from '../../k3s/snapshots/sealed-token.ts';
+import { type Cell, columnText } from '../../ui/table.ts';
 import type { Invocation, RunCommand } from '../command.ts';
 import { type ExitCode, exit } from '../exit-codes.ts';
+import { runChange } from '../operate.ts';
+import { inventoryOptions, noticeContext } from '../options.ts';
+import { askSecret, canAsk } from '../prompt.ts';
 
 const actions: Readonly<Record<string, RunCommand>> = {
   save,
@@ -26,13 +23,20 @@ const actions: Readonly<Record<string, RunCommand>> = {
   list: ls,
   get,
   delete: remove,
-  schedule: tellSchedule,
+  schedule,
   restore,
 };
 
 /** Snapshots of the cluster's database: etcd, or SQLite of a single server. */
 export const snapshot: RunCommand = async (invocation) => {
   const [name = ''] = invocation.arguments;
+  if (invocation.settings.all && name !== 'save') {
+    throw usageError({
+      code: 'UNKNOWN_FLAG',
+      message: `fleet snapshot ${name} has no flag --all`,
+      fix: 'Name one inventory with -i, and its cluster with --cluster if it has several.',
+    });
+  }
   const action = Object.hasOwn(actions, name) ? actions[name] : undefined;
   if (action !== undefined) return action(invocation);
   throw new FleetError({
@@ -42,128 +46,6 @@ export const snapshot: RunCommand = async (invocation) => {
     blame: 'usage',
   });
 };
-
-async function save(invocation: Invocation): Promise<ExitCode> {
-  const { arguments: words, settings, console } = invocation;
-  const [, name] = words;
-  if (name !== undefined && !/^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/.test(name)) {
-    throw new FleetError({
-      code: 'SNAPSHOT_NAME',
-      message: `${JSON.stringify(name)} cannot be the name of a snapshot`,
-      fix: 'Use letters, digits, dots and dashes.',
-      blame: 'usage',
-    });
-  }
-  const opened = await openFleet(invocation, { needsCluster: true });
-  const servers = await seenServers(invocation, opened);
-  refuseWithoutSnapshots(servers);
-  // Unlike etcd, SQLite can be saved without an API.
-  const onSqlite = servers.find(({ data }) => data?.datastore === 'sqlite');
-  const { host } = onSqlite ?? speaker(servers);
-  const wanted = await singleStep(invocation, opened, {
-    command: 'snapshot',
-    name: 'Save a snapshot',
-    step: k3sSnapshotStep,
-    args: { name },
-    hosts: [host],
-    become: { enabled: true },
-    cluster: opened.cluster(),
-  });
-  if (settings.check) return drivePlan(invocation, wanted);
-  const code = await driveApply(invocation, wanted);
-  if (code !== exit.ok || settings.output === 'json') return code;
-  const now = (await seenServers(invocation, opened)).find((server) => server.host === host);
-  const newest = now?.snapshots?.files.at(-1);
-  if (newest !== undefined) {
-    console.result(newest.name);
-    const stored = now?.stored.find(({ name: its }) => its === newest.name);
-    console.note(
-      stored === undefined
-        ? `It is on ${host.name} alone. Keep a copy elsewhere: fleet snapshot get ${newest.name}`
-        : `It is on ${host.name}, and as ${stored.location} in the object store.`,
-    );
-    const notStored = onSqlite === undefined ? undefined : sqliteNotStored(onSqlite.node, host.name);
-    if (notStored !== undefined) console.warn(notStored);
-    else if (
-      onSqlite === undefined &&
-      now !== undefined &&
-      usesObjectStore(now.node) &&
-      !commandsUseObjectStore(now.node)
-    ) {
-      console.warn({
-        code: 'NOT_IN_OBJECT_STORE',
-        message: `${host.name} has etcd-s3 among its arguments, where k3s finds it only for the snapshots that it makes by itself: this one is not in the object store`,
-        fix: 'Move the etcd-s3 settings to server_config_yaml.',
-      });
-    }
-  }
-  return code;
-}
-
-async function ls(invocation: Invocation): Promise<ExitCode> {
-  const { settings, console } = invocation;
-  const opened = await openFleet(invocation, { needsCluster: true });
-  const servers = await seenServers(invocation, opened);
-  refuseWithoutSnapshots(servers);
-  const onDisk = servers.flatMap(({ host, snapshots }) =>
-    (snapshots?.files ?? []).map((file) => ({
-      ...file,
-      on: host.name,
-      location: `${snapshots?.folder}/${file.name}`,
-    })),
-  );
-  const stored = (servers.find((server) => server.stored.length > 0)?.stored ?? []).map((file) => ({
-    ...file,
-    on: 's3',
-  }));
-  const all = [...onDisk, ...stored].sort((a, b) => a.at.getTime() - b.at.getTime());
-  if (settings.output === 'json') {
-    console.json({ snapshots: all.map((one) => ({ ...one, at: one.at.toISOString() })) });
-  } else if (all.length === 0) console.note('There is no snapshot yet. Save one: fleet snapshot save');
-  else {
-    console.result(
-      columnText(
-        ['NAME', 'ON', 'SIZE', 'SAVED', 'LOCATION'],
-        all.map(({ name, on, sizeBytes, at, location }) => [
-          name,
-          on,
-          formatBytes(sizeBytes),
-          minute(at),
-          location,
-        ]),
-        console.outPalette,
-      ),
-    );
-  }
-  return tellFailed(invocation, servers);
-}
-
-async function get(invocation: Invocation): Promise<ExitCode> {
-  const opened = await openFleet(invocation, { needsCluster: true });
-  const servers = await seenServers(invocation, opened);
-  refuseWithoutSnapshots(servers);
-  return fetchSnapshot(invocation, opened, servers, nameFrom(invocation));
-}
-
-async function remove(invocation: Invocation): Promise<ExitCode> {
-  const name = nameFrom(invocation);
-  const opened = await openFleet(invocation, { needsCluster: true });
-  const wanted = await singleStep(invocation, opened, {
-    command: 'snapshot',
-    name: 'Delete the snapshot',
-    step: k3sSnapshotAbsentStep,
-    args: { name },
-    hosts: deletersOf(await seenServers(invocation, opened), name).map(({ host }) => host),
-    become: { enabled: true },
-    cluster: opened.cluster(),
-  });
-  return driveAsking(invocation, wanted, 'Delete it for good?');
-}
-
-async function restore(invocation: Invocation): Promise<ExitCode> {
-  const opened: OpenedFleet = await openFleet(invocation, { needsCluster: true });
-  return restoreSnapshot(invocation, opened, await seenServers(invocation, opened));
-}
 
 function nameFrom({ arguments: [, name] }: Invocation): string {
   if (name !== undefined) return name;
@@ -175,37 +57,170 @@ function nameFrom({ arguments: [, name] }: Invocation): string {
   });
 }
 
-/** The servers that delete a snapshot: those that have it on disk, or, for one in the object store only, a server that lists it. */
-function deletersOf(servers: readonly SeenServer[], name: string): readonly SeenServer[] {
-  const keepers = servers.filter(({ snapshots }) => snapshots?.files.some((file) => file.name === name));
-  const witness = servers.find(
-    ({ stored, node }) => commandsUseObjectStore(node) && stored.some((file) => file.name === name),
-  );
-  return keepers.length === 0 && witness !== undefined ? [witness] : holders(servers, name);
+/** `2026-11-21 00:30` in UTC. */
+function minute(at: Date): string {
+  return `${at.toISOString().slice(0, 16).replace('T', ' ')} UTC`;
 }
 
-/** The servers that have a snapshot of this name on their disk. @throws FleetError SNAPSHOT_UNKNOWN */
-export function holders(servers: readonly SeenServer[], name: string): readonly SeenServer[] {
-  const found = servers.filter(
-    ({ snapshots }) => snapshots?.files.some((file) => file.name === name) === true,
-  );
-  if (found.length > 0) return found;
-  throw new FleetError({
-    code: 'SNAPSHOT_UNKNOWN',
-    message: `no server has a snapshot called ${JSON.stringify(name)}`,
-    fix: 'See fleet snapshot ls.',
-    blame: 'usage',
+function save(invocation: Invocation): Promise<ExitCode> {
+  const { settings, console } = invocation;
+  return runChange(invocation, {
+    operation: (loaded, options, context) =>
+      saveSnapshot(loaded, { ...options, name: invocation.arguments[1] }, context),
+    onSuccess: ({ snapshot: saved }) => {
+      if (saved === undefined || settings.output === 'json') return;
+      const { name, host, objectStoreLocation, warning } = saved;
+      console.result(name);
+      console.note(
+        objectStoreLocation === undefined
+          ? `It is on ${host} alone. Keep a copy elsewhere: fleet snapshot get ${name}`
+          : `It is on ${host}, and as ${objectStoreLocation} in the object store.`,
+      );
+      if (warning !== undefined) console.warn(warning);
+    },
   });
 }
 
-/** Reports the servers that could not be asked. */
-export function tellFailed({ console }: Invocation, servers: readonly SeenServer[]): ExitCode {
-  const failed = servers.flatMap((server) => server.failed ?? []);
-  if (failed.length > 0) console.errors(failed);
-  return failed.length > 0 ? exit.failed : exit.ok;
+async function ls(invocation: Invocation): Promise<ExitCode> {
+  const { settings, console } = invocation;
+  const context = noticeContext(invocation);
+  const { snapshots, errors } = await listSnapshots(
+    await loadCluster(inventoryOptions(invocation), context),
+    context,
+  );
+  if (settings.output === 'json') console.json({ snapshots });
+  else if (snapshots.length === 0) console.note('There is no snapshot yet. Save one: fleet snapshot save');
+  else {
+    const rows = snapshots.map(({ name, on, sizeBytes, at, location }) => [
+      name,
+      on,
+      formatBytes(sizeBytes),
+      minute(at),
+      location,
+    ]);
+    console.result(columnText(['NAME', 'ON', 'SIZE', 'SAVED', 'LOCATION'], rows, console.outPalette));
+  }
+  console.errors(errors);
+  return errors.length > 0 ? exit.failed : exit.ok;
 }
 
-/** `2026-11-21 00:30` in UTC. */
-export function minute(at: Date): string {
-  return `${at.toISOString().slice(0, 16).replace('T', ' ')} UTC`;
+async function get(invocation: Invocation): Promise<ExitCode> {
+  const { flags, console } = invocation;
+  const options = {
+    ...tokenKeys(invocation),
+    name: nameFrom(invocation),
+    directory: flags.text('to'),
+    withoutToken: flags.has('withoutToken'),
+  };
+  const context = noticeContext(invocation);
+  const { path, tokenFile } = await downloadSnapshot(
+    await loadCluster(inventoryOptions(invocation), context),
+    options,
+    context,
+  );
+  console.result(path);
+  console.note(
+    tokenFile === undefined
+      ? 'The token of the cluster is not with it: without that token the snapshot opens nowhere else.'
+      : `${tokenFile} holds the token that opens it, encrypted. It restores with: fleet snapshot restore ${path}`,
+  );
+  return exit.ok;
+}
+
+function remove(invocation: Invocation): Promise<ExitCode> {
+  const name = nameFrom(invocation);
+  return runChange(invocation, {
+    operation: (loaded, options, context) => deleteSnapshot(loaded, { ...options, name }, context),
+  });
+}
+
+async function schedule(invocation: Invocation): Promise<ExitCode> {
+  const { settings, console } = invocation;
+  const context = noticeContext(invocation);
+  const { servers, warnings, errors } = await listSchedules(
+    await loadCluster(inventoryOptions(invocation), context),
+    context,
+  );
+  if (settings.output === 'json') console.json({ servers });
+  else {
+    const rows = servers.map(({ host, cron, keep, last, failed, objectStore, folder }): (string | Cell)[] => {
+      const saved = last === undefined ? '-' : minute(new Date(last));
+      return [
+        host,
+        cron ?? { text: 'switched off', paint: 'yellow' },
+        String(keep),
+        failed === undefined ? saved : { text: `FAILED; last saved: ${saved}`, paint: 'red' },
+        objectStore ?? '-',
+        folder ?? '-',
+      ];
+    });
+    console.result(
+      columnText(['HOST', 'SCHEDULE', 'KEEPS', 'LAST', 'OBJECT STORE', 'FOLDER'], rows, console.outPalette),
+    );
+    console.note(
+      'Change it in server_config_yaml (etcd-snapshot-schedule-cron, etcd-snapshot-retention, etcd-s3 …), then run fleet up.',
+    );
+  }
+  for (const warning of warnings) console.warn(warning);
+  console.errors(errors);
+  return errors.length > 0 ? exit.failed : exit.ok;
+}
+
+function restore(invocation: Invocation): Promise<ExitCode> {
+  const { flags, settings, console } = invocation;
+  const gone = flags.list('gone');
+  const own = {
+    ...tokenKeys(invocation),
+    snapshot: invocation.arguments[1],
+    s3: flags.has('s3'),
+    gone,
+    tokenFile: flags.text('token'),
+  };
+  return runChange<RestoreOutcome>(invocation, {
+    asksForName: true,
+    operation: (loaded, options, context) =>
+      (flags.has('back') ? undoRestore : restoreSnapshot)(loaded, { ...options, ...own }, context),
+    onSuccess: ({ restored }) => {
+      if (restored === undefined) return;
+      const { keptDatabases, undoSnapshot, skippedHosts, tokenFile } = restored;
+      if (settings.output === 'text') {
+        const kept = keptDatabases.map(({ host, path }) => `  ${host}: ${path}`);
+        if (kept.length > 0)
+          console.note(`The previous databases are kept until you delete them:\n${kept.join('\n')}`);
+        if (undoSnapshot !== undefined) console.note(`To undo this: fleet snapshot restore ${undoSnapshot}`);
+        if (skippedHosts.length > 0)
+          console.note(
+            `${nameList(skippedHosts, 12)} had no k3s and took no part. To join the cluster again: fleet up.`,
+          );
+        if (gone.length > 0)
+          console.note(
+            `Take ${nameList(gone, 12)} out of the inventory, or put new machines in their place; then run fleet up.`,
+          );
+      }
+      if (tokenFile !== undefined)
+        console.note(
+          `The cluster has the token of the snapshot again, which is now in ${tokenFile} (only you can read it). If the inventory has another, put this one in its place: until then fleet up refuses.`,
+        );
+    },
+  });
+}
+
+/** The passphrase comes from --passphrase-file, from FLEET_SNAPSHOT_PASSPHRASE, or from the terminal. */
+function tokenKeys({ flags, console }: Invocation): TokenKeys {
+  const passphrase = async (sealedFile?: string): Promise<Secret | undefined> => {
+    const file = flags.text('passphraseFile');
+    const given =
+      file === undefined
+        ? process.env.FLEET_SNAPSHOT_PASSPHRASE
+        : (await readNamedFile(file)).replace(/\r?\n$/, '');
+    if (given) return new Secret(given);
+    if (!canAsk()) return undefined;
+    if (sealedFile !== undefined) return new Secret(await askSecret(`Passphrase of ${sealedFile}`));
+    for (;;) {
+      const typed = await askSecret('Passphrase for the token of the cluster');
+      if (typed !== '' && typed === (await askSecret('The same passphrase again'))) return new Secret(typed);
+      console.note('The two differ, or are empty.');
+    }
+  };
+  return { recipients: flags.list('recipient'), identityFile: flags.text('identity'), passphrase };
 }

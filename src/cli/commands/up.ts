@@ -1,25 +1,36 @@
 import { readPlan } from '../../gitops/saved-plan/format.ts';
-import { siteRun, upAsSaved } from '../../gitops/saved-plan/one-cluster.ts';
-import { driveAsking } from '../../k3s/operation/run.ts';
+import { applySavedPlan } from '../../gitops/saved-plan/one-cluster.ts';
+import { applyCluster } from '../../k3s/up/up.ts';
 import type { Invocation, RunCommand } from '../command.ts';
-import { type ExitCode, exit } from '../exit-codes.ts';
-import { listInstead } from '../list-instead.ts';
+import { type ExitCode, exitCodeOfRun } from '../exit-codes.ts';
+import { listSteps, listsInstead } from '../list-instead.ts';
+import { withAllClusters } from '../one-or-all.ts';
+import { runChange } from '../operate.ts';
+import { runOptions } from '../options.ts';
 import { asPlanned } from '../saved-plan-flags.ts';
 
-/** Brings the cluster to the state that the inventory describes, or does what a saved plan says. */
-export const up: RunCommand = async (invocation) => {
-  const [file] = invocation.arguments;
-  if (file !== undefined) return upSaved(invocation, file);
-  const wanted = await siteRun(invocation, 'up');
-  if (listInstead(invocation, wanted.plays)) return exit.ok;
-  return driveAsking(invocation, wanted);
+/** Brings the cluster to the state that the inventory describes, or applies a saved plan. */
+export const up: RunCommand = (invocation) => {
+  const [path] = invocation.arguments;
+  if (path !== undefined) return upSaved(invocation, path);
+  return listsInstead(invocation)
+    ? listSteps(invocation, 'up')
+    : runChange(invocation, { operation: applyCluster });
 };
 
-async function upSaved(invocation: Invocation, path: string): Promise<ExitCode> {
+async function upSaved(typed: Invocation, path: string): Promise<ExitCode> {
   const plan = await readPlan(path);
-  const planned = await asPlanned(invocation, plan);
-  const [only] = plan.clusters;
-  if (plan.rollout === undefined && only !== undefined) return upAsSaved(planned, only, { plan, path });
-  const { overClusters } = await import('../all-clusters.ts');
-  return overClusters(planned, { name: 'up', groups: ['run', 'waves'] }, up, { plan, path });
+  const invocation = await asPlanned(typed, plan);
+  const [saved] = plan.clusters;
+  if (plan.rollout === undefined && saved !== undefined)
+    return runChange(invocation, {
+      operation: (loaded, options, context) =>
+        applySavedPlan(loaded, { ...options, plan, path, saved }, context),
+    });
+  const { applySavedPlans } = await import('../../gitops/saved-plan/several-clusters.ts');
+  // The plan names its clusters.
+  const unfiltered = { ...invocation, settings: { ...invocation.settings, cluster: undefined } };
+  return withAllClusters(unfiltered, async (all) =>
+    exitCodeOfRun(await applySavedPlans(all.set, { ...runOptions(invocation), plan, path }, all.context)),
+  );
 }

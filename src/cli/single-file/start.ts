@@ -1,7 +1,3 @@
-/**
- * The entry of the file without Node: unpacks the npm package that the file holds, and starts the command in it. So all of fleet works
- * with real files, as it does when installed by npm.
- */
 import * as nodeModule from 'node:module';
 import { join } from 'node:path';
 import { getAsset, getRawAsset } from 'node:sea';

@@ -1,117 +1,120 @@
 import { join, relative, resolve } from 'node:path';
-import pLimit from 'p-limit';
-import { withView } from '../../cli/clusters/with-view.ts';
-import { viewFor } from '../../cli/clusters-context.ts';
-import type { Invocation, RunCommand } from '../../cli/command.ts';
-import { driftCode, showDrift } from '../../cli/drift/show.ts';
-import { type ExitCode, exit } from '../../cli/exit-codes.ts';
-import { listenForInterrupts } from '../../cli/interrupts.ts';
 import type { ClusterRow } from '../../clusters/cluster-row.ts';
-import type { Member } from '../../clusters/member.ts';
-import { workOn } from '../../clusters/run-on-member.ts';
-import { oneWave } from '../../clusters/waves-file.ts';
+import type { ClustersContext } from '../../clusters/context.ts';
+import { inspectClusters } from '../../clusters/inspect-clusters.ts';
+import { type ClusterSet, orderClusters } from '../../clusters/load-clusters.ts';
+import type { FleetError } from '../../core/errors.ts';
 import { nameList } from '../../core/wording.ts';
 import { fileNameFor } from '../../engine/run-id.ts';
-import { typedPasswords } from '../../k3s/operation/connect.ts';
-import { driftLineOfAll } from '../../ui/drift-line.ts';
-import { driftsView } from '../../ui/drift-view.ts';
-import { safeJson } from '../../ui/json.ts';
+import { firstNodeOf } from '../../k3s/inventory/cluster.ts';
+import { uniqueName } from '../../k3s/inventory/own-names.ts';
+import { settingsOf } from '../../k3s/inventory/settings.ts';
+import { variableInfo } from '../../k3s/inventory/variables.ts';
+import { loadCluster } from '../../k3s/load/load-cluster.ts';
+import type { OperationContext } from '../../k3s/operation/context.ts';
+import type { LoadedCluster } from '../../k3s/operation/loaded-cluster.ts';
 import type { ClusterDrift } from './cluster-drift.ts';
 import { compareLooks } from './compare.ts';
-import { describeCluster, isAbout, lookAt, readCluster } from './detect.ts';
+import { detectDrift, isAbout, prepareDrift } from './detect.ts';
 import { driftFolder, type LastLook, readReport, reportOfOthers, writeReport } from './report-file.ts';
 
-/** `fleet drift --all`: one report for all clusters. Those that `--cluster` does not choose keep their part of it. */
-export async function driftOfAll(
-  invocation: Invocation,
-  {
-    inventories,
-    all,
-    chosen,
-  }: {
-    readonly inventories: readonly string[];
-    readonly all: readonly Member[];
-    readonly chosen: readonly Member[];
-  },
-): Promise<ExitCode> {
-  const { settings, flags, console } = invocation;
-  const path =
-    flags.text('report') ?? join(driftFolder, `${fileNameFor(`all-${placesOf(inventories)}`)}.json`);
+export interface DriftOptions {
+  /** Holds the baseline. Default: a file in .fleet/drift. */
+  readonly reportFile?: string;
+  readonly forks?: number;
+}
+
+interface Baseline {
+  /** Makes this result the next baseline. Call it after reporting the result: then a crash repeats drift, and never loses any. */
+  saveBaseline(): Promise<void>;
+}
+
+/** Compares the drift of a cluster from its inventory with the last check. Changes no host. */
+export async function checkDrift(
+  loaded: LoadedCluster,
+  { reportFile, forks }: DriftOptions,
+  context: OperationContext,
+): Promise<Baseline & { readonly drift: ClusterDrift }> {
+  const unique = uniqueName(loaded.fleet, loaded.cluster());
+  const { clusterContext } = settingsOf(firstNodeOf(loaded.cluster()));
+  // Clusters without their own `cluster_context` share the default.
+  const name = clusterContext === variableInfo('cluster_context')?.default ? unique : clusterContext;
+  const path = reportFile ?? join(driftFolder, `${fileNameFor(unique)}.json`);
   const report = await readReport(path);
-  const known = new Map(report.clusters.map((one) => [one.name, one]));
-  const refuse = (): never => {
-    throw reportOfOthers(path, report, nameList(all.map(({ name }) => name)));
-  };
-  // An inventory that cannot be read may hold any cluster.
-  const isSure = !all.some(({ isUnread }) => isUnread === true);
-  if (known.size > 0 && isSure && !all.some(({ name }) => known.has(name))) refuse();
+  const {
+    salt,
+    clusters: [last, ...others],
+  } = report;
+  const target = await prepareDrift(loaded, { name, salt, forks }, context);
+  if (others.length > 0) throw reportOfOthers(path, report, `${name} alone`);
+  if (last !== undefined && !isAbout(last, target)) throw reportOfOthers(path, report, name);
+  const { drift, next } = compareLooks(last, await detectDrift(target, context));
+  return { drift, saveBaseline: () => writeReport(path, { salt, clusters: [next] }) };
+}
 
-  await typedPasswords(invocation);
-  const view = await viewFor(invocation, {
-    command: 'drift',
-    planOnly: true,
-    isSilent: settings.output === 'json',
-  });
-  const looks = new Map<string, Looked>();
-  const lookAtOne = async (member: Member): Promise<void> => {
-    const last = known.get(member.name);
-    let next = last;
-    let isOurs: boolean | undefined;
-    const run: RunCommand = async (own) => {
-      const cluster = describeCluster(member.name, report.salt, await readCluster(own));
-      isOurs = last && isAbout(last, cluster);
-      const compared = compareLooks(isOurs === true ? last : undefined, await lookAt(own, cluster));
-      next = compared.next;
-      own.console.asIs(safeJson(compared.drift));
-      const { errors, new: added, known: old } = compared.drift;
-      return errors.length > 0 ? exit.failed : added.length + old.length > 0 ? exit.changes : exit.ok;
-    };
-    const { row, result } = await workOn(member, { invocation, command: 'drift', run, view, signal: never });
-    const drift = (result as ClusterDrift | undefined) ?? notSeen(row, last);
-    looks.set(member.name, { row, drift, next, isOurs });
-  };
-  // Nothing has to be finished: the first Ctrl-C ends fleet.
-  const stopListening = listenForInterrupts();
-  const limit = pLimit(oneWave.atOnce);
-  const names = chosen.map(({ name }) => name);
-  await withView(view, console, names, () => limit.map(chosen, lookAtOne)).finally(stopListening);
+export interface DriftOfAll extends Baseline {
+  readonly clusters: readonly { readonly row: ClusterRow; readonly drift: ClusterDrift }[];
+  /** Clusters of the last report that no longer exist. */
+  readonly left: readonly string[];
+}
 
-  const looked = names.flatMap((name) => looks.get(name) ?? []);
-  const hasOurs = looked.some(({ isOurs }) => isOurs === true);
-  if (!hasOurs && looked.some(({ isOurs }) => isOurs === false)) refuse();
-  const there = new Set(all.map(({ name }) => name));
-  const left = isSure ? [...known.keys()].filter((name) => !there.has(name)) : [];
-  const drifts = looked.map(({ drift }) => drift);
-  showDrift(invocation, drifts, {
-    json: () => ({ clusters: looked.map(({ row, drift }) => ({ ...row, result: drift })), left }),
-    line: () => driftLineOfAll(drifts, left),
-    text: () => driftsView(drifts, left, console.outPalette),
-  });
-  const clusters = [...new Set([...known.keys(), ...names])].flatMap((name) =>
-    left.includes(name) ? [] : (looks.get(name)?.next ?? known.get(name) ?? []),
+/** The same with one report for all clusters. Those that are not chosen keep their part of it. */
+export async function checkDriftOfAll(
+  set: ClusterSet,
+  { reportFile, forks }: DriftOptions,
+  context: ClustersContext,
+): Promise<DriftOfAll> {
+  // Relative paths, so that two directories have two reports.
+  const places = set.inventory.sources.map((source) => relative('.', resolve(source)) || '.').join(' ');
+  const path = reportFile ?? join(driftFolder, `${fileNameFor(`all-${places}`)}.json`);
+  const report = await readReport(path);
+  const { salt } = report;
+  const baselines = new Map(report.clusters.map((one) => [one.name, one]));
+  const names = set.all.map(({ name }) => name);
+  const foreignReport = (): FleetError => reportOfOthers(path, report, nameList(names));
+  // An unreadable inventory may hold any cluster.
+  const areAllKnown = !set.all.some(({ isUnread }) => isUnread === true);
+  if (baselines.size > 0 && areAllKnown && !names.some((name) => baselines.has(name))) throw foreignReport();
+  const updated = new Map<string, LastLook>();
+  /** For each cluster with a baseline of its name: whether that is the same cluster. */
+  const matches = new Set<boolean>();
+  const results = await inspectClusters<ClusterDrift>(
+    { ...orderClusters(set), kind: 'query' },
+    async ({ member: { name }, inventory }, own) => {
+      const target = await prepareDrift(await loadCluster(inventory, own), { name, salt, forks }, own);
+      const last = baselines.get(name);
+      const isSame = last !== undefined && isAbout(last, target);
+      if (last !== undefined) matches.add(isSame);
+      const { drift, next } = compareLooks(isSame ? last : undefined, await detectDrift(target, own));
+      updated.set(name, next);
+      const [fault] = drift.errors;
+      const differences = drift.new.length + drift.known.length;
+      return {
+        status: fault === undefined ? 'unchanged' : 'failed',
+        report: drift,
+        summary: { fault, drift: differences },
+      };
+    },
+    context,
   );
-  // After the result: if fleet is killed in between, the same drift is told again, and none is lost.
-  await writeReport(path, { salt: report.salt, clusters });
-  return driftCode(drifts, left.length > 0);
-}
-
-interface Looked {
-  readonly row: ClusterRow;
-  readonly drift: ClusterDrift;
-  readonly next: LastLook | undefined;
-  /** False if the report has another cluster of the same name; `undefined` if it has none, or if nothing is known of this one. */
-  readonly isOurs: boolean | undefined;
-}
-
-const never = new AbortController().signal;
-
-/** The inventories as they are named from here, so that two folders have two reports. */
-function placesOf(inventories: readonly string[]): string {
-  return inventories.map((path) => relative('.', resolve(path)) || '.').join(' ');
+  if (matches.has(false) && !matches.has(true)) throw foreignReport();
+  const existing = new Set(names);
+  const left = areAllKnown ? [...baselines.keys()].filter((name) => !existing.has(name)) : [];
+  const next = [...new Set([...baselines.keys(), ...results.map(({ row }) => row.name)])].flatMap((name) =>
+    left.includes(name) ? [] : (updated.get(name) ?? baselines.get(name) ?? []),
+  );
+  return {
+    clusters: results.map(({ row, report: drift }) => ({
+      row,
+      drift: drift ?? unchecked(row, baselines.get(row.name)),
+    })),
+    left,
+    saveBaseline: () => writeReport(path, { salt, clusters: next }),
+  };
 }
 
 /** Nothing is known of a cluster whose inventory has an error. */
-function notSeen({ name, fault }: ClusterRow, last: LastLook | undefined): ClusterDrift {
+function unchecked({ name, fault }: ClusterRow, last: LastLook | undefined): ClusterDrift {
   return {
     cluster: name,
     ...(last === undefined ? {} : { lastLook: last.at }),

@@ -1,5 +1,6 @@
 import { access } from 'node:fs/promises';
 import { type Static, Type } from '@sinclair/typebox';
+import { isDict } from '../../core/dict.ts';
 import { type FleetError, usageError } from '../../core/errors.ts';
 import { newSalt } from '../../core/keyed-digest.ts';
 import { readNamedFile } from '../../core/readable.ts';
@@ -58,9 +59,8 @@ export type DriftReport = Pick<Static<typeof reportSchema>, 'salt' | 'clusters'>
 export async function readReport(path: string): Promise<DriftReport> {
   if (!(await isThere(path))) return { salt: newSalt(), clusters: [] };
   const found = parsed(path, await readNamedFile(path));
-  if (typeof found !== 'object' || found === null || !('kind' in found) || found.kind !== 'drift')
-    throw noReport(path, 'it was not written by fleet drift');
-  if ('format' in found && typeof found.format === 'number' && found.format > format)
+  if (!isDict(found) || found.kind !== 'drift') throw noReport(path, 'it was not written by fleet drift');
+  if (typeof found.format === 'number' && found.format > format)
     throw usageError({
       code: 'DRIFT_REPORT_FORMAT',
       message: `the drift report ${path} has format ${found.format}, and this fleet knows only format ${format}`,

@@ -1,7 +1,9 @@
 import { type Static, Type } from '@sinclair/typebox';
+import { isDict } from '../../core/dict.ts';
 import { type FleetError, usageError } from '../../core/errors.ts';
 import { version } from '../../core/fleet-version.ts';
 import { readNamedFile } from '../../core/readable.ts';
+import { quote } from '../../core/shell.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import { writeWhole } from '../../engine/actions/save.ts';
 import { eventSchemas, type StampedEvent } from '../../engine/event.ts';
@@ -134,7 +136,7 @@ function parsed(text: string): unknown {
 }
 
 function isHeader(value: unknown): value is { readonly format: unknown; readonly fleet: unknown } {
-  return typeof value === 'object' && value !== null && 'format' in value && 'fleet' in value;
+  return isDict(value) && 'format' in value && 'fleet' in value;
 }
 
 /** By kind. Fields that are unknown here are allowed: a later fleet may add some without another format. */
@@ -150,4 +152,21 @@ function eventFault({ clusters }: SavedPlan): string | undefined {
       if (fault !== undefined) return `event ${event.sequence} of ${name}: ${fault}`;
     }
   return undefined;
+}
+
+/** The command that makes the plan again. */
+export function planCommand({ options }: Pick<SavedPlan, 'options'>, path: string): string {
+  const words = Object.entries(options).flatMap(([key, value]) => {
+    if (value === true) return flagOf(key);
+    const values = [value].flat();
+    return values.map((one) => {
+      const isName = key === 'extraVars' && !one.startsWith('@');
+      return `${flagOf(key)} ${isName ? `${one}=…` : quote(one)}`;
+    });
+  });
+  return ['fleet plan', ...words, '--out', quote(path)].join(' ');
+}
+
+export function flagOf(key: string): string {
+  return `--${key.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
 }

@@ -1,46 +1,56 @@
-import type { Invocation } from '../../cli/command.ts';
-import { type ExitCode, exit } from '../../cli/exit-codes.ts';
-import { optionsOf, planCommand } from '../../cli/saved-plan-flags.ts';
 import { FleetError } from '../../core/errors.ts';
 import { KeyedDigests, newSalt } from '../../core/keyed-digest.ts';
 import type { StampedEvent } from '../../engine/event.ts';
-import { type ClusterRun, clusterRun, siteVars } from '../../k3s/operation/cluster-run.ts';
-import { driveApproved, drivePlan } from '../../k3s/operation/run.ts';
+import type { ClusterRun } from '../../k3s/operation/cluster-run.ts';
+import type { OperationContext } from '../../k3s/operation/context.ts';
+import type { LoadedCluster } from '../../k3s/operation/loaded-cluster.ts';
+import { planRun, type RunOutcome, verifyAndApply } from '../../k3s/operation/run.ts';
+import { prepareUp, type UpOptions } from '../../k3s/up/up.ts';
 import { differencesFrom } from './compare.ts';
-import { type PlannedCluster, type SavedPlan, writePlan } from './format.ts';
+import { type PlannedCluster, type PlanOptions, planCommand, type SavedPlan, writePlan } from './format.ts';
 import { digestsOfVariables } from './variable-digests.ts';
 
-/** The run that `plan` shows and `up` carries out. */
-export function siteRun(invocation: Invocation, command: 'plan' | 'up'): Promise<ClusterRun> {
-  return clusterRun(invocation, { command, playbook: 'site', vars: siteVars(invocation.flags) });
+/** A saved plan, and its file. */
+export interface PlanFile {
+  readonly plan: SavedPlan;
+  readonly path: string;
 }
 
-/** Shows a plan and saves it, unless a host failed. */
-export async function savePlan(invocation: Invocation, run: ClusterRun, path: string): Promise<ExitCode> {
+export interface SavePlanOptions extends UpOptions {
+  readonly path: string;
+  /** Stored in the file, so that the plan can be made again. */
+  readonly stored: PlanOptions;
+}
+
+/** Plans `up` and saves the plan. @throws FleetError PLAN_NOT_SAVED if a host failed */
+export async function savePlan(
+  loaded: LoadedCluster,
+  options: SavePlanOptions,
+  context: OperationContext,
+): Promise<RunOutcome> {
   const salt = newSalt();
-  let planned: PlannedCluster | undefined;
-  const code = await planCluster(invocation, run, salt, (made) => {
-    planned = made;
-  });
-  if (code === exit.interrupted) return code;
-  if (planned === undefined) throw notSaved(path, 'the plan has errors');
-  const options = await optionsOf(invocation);
-  await writePlan(path, { options, salt, clusters: [{ name: run.clusterName, ...planned }] });
-  noteSaved(invocation, path);
-  return code;
+  const { outcome, name, planned } = await planWithDigests(loaded, { ...options, salt }, context);
+  if (outcome.status === 'interrupted') return outcome;
+  if (planned === undefined) throw notSaved(options.path, 'the plan has errors');
+  await writePlan(options.path, { options: options.stored, salt, clusters: [{ name, ...planned }] });
+  return outcome;
 }
 
-/** @param keep called only if no host failed */
-export function planCluster(
-  invocation: Invocation,
-  run: ClusterRun,
-  salt: string,
-  keep: (planned: PlannedCluster) => void,
-): Promise<ExitCode> {
-  const digests = new KeyedDigests(salt, run.digestKey);
-  return drivePlan(invocation, { ...run, digests }, (events, { failed }) => {
-    if (failed.size === 0) keep(plannedCluster(run, digests, events));
-  });
+/** @returns `planned` only if the plan is complete */
+export async function planWithDigests(
+  loaded: LoadedCluster,
+  options: UpOptions & { readonly salt: string },
+  context: OperationContext,
+): Promise<{ readonly outcome: RunOutcome; readonly name: string; readonly planned?: PlannedCluster }> {
+  const run = await prepareUp(loaded, 'plan', options, context);
+  const digests = new KeyedDigests(options.salt, run.digestKey);
+  const outcome = await planRun({ ...run, digests }, context);
+  const isComplete = outcome.status === 'unchanged' || outcome.status === 'would-change';
+  return {
+    outcome,
+    name: run.clusterName,
+    planned: isComplete ? plannedCluster(run, digests, outcome.plan) : undefined,
+  };
 }
 
 function plannedCluster(
@@ -64,31 +74,27 @@ export function notSaved(path: string, reason: string): FleetError {
   });
 }
 
-export function noteSaved({ console }: Pick<Invocation, 'console'>, path: string): void {
-  console.note(`Saved ${path}. To carry out exactly this: fleet up ${path}`);
-}
-
 /** Plans again, and applies the plan if it does the same as the saved one. @throws FleetError PLAN_STALE */
-export async function upAsSaved(
-  invocation: Invocation,
-  saved: PlannedCluster,
-  { plan, path }: { readonly plan: SavedPlan; readonly path: string },
-): Promise<ExitCode> {
-  const run = await siteRun(invocation, 'up');
+export async function applySavedPlan(
+  loaded: LoadedCluster,
+  options: UpOptions & PlanFile & { readonly saved: PlannedCluster },
+  context: OperationContext,
+): Promise<RunOutcome> {
+  const { saved, plan, path } = options;
+  const run = await prepareUp(loaded, 'up', options, context);
   const digests = new KeyedDigests(plan.salt, run.digestKey);
-  return driveApproved(invocation, { ...run, digests }, (events) => {
+  const verify = (events: readonly StampedEvent[]): void => {
     const differences = differencesFrom(saved, plannedCluster(run, digests, events));
     if (differences.length > 0) throw stale(differences, plan, path);
     const held = events.find((event) => event.kind === 'warning' && event.code === 'OUTSIDE_WINDOW');
-    // Otherwise hosts would be prepared now, and the plan would not fit any more when it opens.
-    if (held?.kind === 'warning' && !invocation.settings.check)
-      throw new FleetError({ ...held, blame: 'run' });
-  });
+    // Otherwise hosts would be prepared now, and the plan would be stale when the window opens.
+    if (held?.kind === 'warning' && !options.dryRun) throw new FleetError({ ...held, blame: 'run' });
+  };
+  return verifyAndApply({ ...run, digests }, verify, options, context);
 }
 
 const SHOWN = 20;
 
-/** Its exit code is 4. */
 export function stale(differences: readonly string[], plan: SavedPlan, path: string): FleetError {
   const shown = differences.slice(0, SHOWN);
   const more = differences.length - shown.length;

@@ -1,47 +1,66 @@
-import type { Invocation } from '../../cli/command.ts';
-import { type ExitCode, exit } from '../../cli/exit-codes.ts';
-import { replay } from '../../cli/saved-plan/replay.ts';
-import { optionsOf, planCommand } from '../../cli/saved-plan-flags.ts';
-import { changeClusters } from '../../clusters/change-clusters.ts';
-import { lookAtClusters, type Work } from '../../clusters/inspect-clusters.ts';
+import { changeClusters, type RolloutStatus } from '../../clusters/change-clusters.ts';
+import type { ClustersContext } from '../../clusters/context.ts';
+import { inspectClusters, overallStatus } from '../../clusters/inspect-clusters.ts';
+import {
+  type ClusterOrder,
+  type ClusterSet,
+  filterOrder,
+  membersOf,
+  orderClusters,
+} from '../../clusters/load-clusters.ts';
 import type { Member } from '../../clusters/member.ts';
 import { DoneRecord } from '../../clusters/record.ts';
+import type { MemberOperation } from '../../clusters/run-on-member.ts';
 import { FleetError } from '../../core/errors.ts';
 import { newSalt } from '../../core/keyed-digest.ts';
+import { Redactor } from '../../core/secret.ts';
 import { nameList, oneLine } from '../../core/wording.ts';
+import { loadCluster } from '../../k3s/load/load-cluster.ts';
+import type { UpOptions } from '../../k3s/up/up.ts';
 import type { PlannedCluster, Rollout, SavedPlan } from './format.ts';
-import { writePlan } from './format.ts';
-import { noteSaved, notSaved, planCluster, siteRun, stale, upAsSaved } from './one-cluster.ts';
+import { planCommand, writePlan } from './format.ts';
+import {
+  applySavedPlan,
+  notSaved,
+  type PlanFile,
+  planWithDigests,
+  type SavePlanOptions,
+  stale,
+} from './one-cluster.ts';
 
-/** A saved plan, and the file that it is in. */
-export interface Approved {
-  readonly plan: SavedPlan;
-  readonly path: string;
-}
-
-/** `fleet plan --all --out FILE` */
-export async function savePlans(work: Work, path: string): Promise<ExitCode> {
+/** Plans all clusters, and saves the plans with their order. @throws FleetError PLAN_NOT_SAVED if a cluster failed */
+export async function savePlans(
+  order: ClusterOrder,
+  options: SavePlanOptions,
+  context: ClustersContext,
+): Promise<RolloutStatus> {
   const salt = newSalt();
-  const planned = new Map<string, PlannedCluster>();
-  const code = await lookAtClusters({
-    ...work,
-    run: async (own, { name }) =>
-      planCluster(own, await siteRun(own, 'plan'), salt, (made) => planned.set(name, made)),
-  });
-  const members = work.batches.flatMap(({ clusters }) => clusters);
-  const failed = members.filter(({ name }) => !planned.has(name)).map(({ name }) => oneLine(name));
-  if (failed.length > 0) throw notSaved(path, `there are errors in ${nameList(failed)}`);
-  await writePlan(path, {
-    options: await optionsOf(work.invocation),
+  const plans = new Map<string, PlannedCluster>();
+  const results = await inspectClusters(
+    { ...order, kind: 'plan' },
+    async ({ member, inventory }, own) => {
+      const { outcome, planned } = await planWithDigests(
+        await loadCluster(inventory, own),
+        { ...options, salt },
+        own,
+      );
+      if (planned !== undefined) plans.set(member.name, planned);
+      return outcome;
+    },
+    context,
+  );
+  const failed = membersOf(order).flatMap(({ name }) => (plans.has(name) ? [] : oneLine(name)));
+  if (failed.length > 0) throw notSaved(options.path, `there are errors in ${nameList(failed)}`);
+  await writePlan(options.path, {
+    options: options.stored,
     salt,
-    rollout: rolloutOf(work),
-    clusters: [...planned].map(([name, one]) => ({ name, ...one })),
+    rollout: rolloutOf(order),
+    clusters: [...plans].map(([name, one]) => ({ name, ...one })),
   });
-  noteSaved(work.invocation, path);
-  return code;
+  return overallStatus(results);
 }
 
-function rolloutOf({ batches, waves: { atOnce, stopAfter, waves } }: Work): Rollout {
+function rolloutOf({ batches, waves: { atOnce, stopAfter, waves } }: ClusterOrder): Rollout {
   return {
     atOnce,
     ...(stopAfter === undefined ? {} : { stopAfter }),
@@ -59,59 +78,49 @@ function rolloutOf({ batches, waves: { atOnce, stopAfter, waves } }: Work): Roll
 }
 
 /** The clusters of a plan, whatever others there are now. @throws FleetError PLAN_STALE if one is gone */
-export function plannedMembers(all: readonly Member[], { plan, path }: Approved): readonly Member[] {
-  const wanted = plan.rollout?.batches.flatMap(({ clusters }) => clusters) ?? [];
-  const found = wanted.map(
-    // An inventory that cannot be read has errors to tell, and is not gone.
+function plannedMembers(all: readonly Member[], { plan, path }: PlanFile): readonly Member[] {
+  const planned = plan.rollout?.batches.flatMap(({ clusters }) => clusters) ?? [];
+  const found = planned.map(
+    // An unreadable inventory has errors to report, and is not gone.
     ({ name, inventory }) =>
       all.find((member) => member.name === name) ??
       all.find((member) => member.isUnread === true && member.inventory === inventory),
   );
-  const gone = wanted.filter((_, index) => found[index] === undefined).map(({ name }) => oneLine(name));
+  const gone = planned.filter((_, index) => found[index] === undefined).map(({ name }) => oneLine(name));
   if (gone.length > 0) throw stale([`no inventory any more: ${nameList(gone)}`], plan, path);
   return all.filter((member) => found.includes(member));
 }
 
-/** `fleet up FILE` for a plan of several clusters: looks at all before it changes the first, and at each again when its turn comes. */
-export async function upClustersAsSaved(work: Work, approved: Approved): Promise<ExitCode> {
-  const { plan, path } = approved;
-  const order = orderDifferences(plan.rollout, rolloutOf(work));
-  if (order.length > 0) throw stale(order, plan, path);
+/** Verifies the saved plans of all clusters before it changes the first, and each again when its turn comes. @throws FleetError PLAN_STALE */
+export async function applySavedPlans(
+  set: ClusterSet,
+  options: UpOptions & PlanFile,
+  context: ClustersContext,
+): Promise<RolloutStatus> {
+  const { plan, path } = options;
+  const order = orderClusters({ ...set, chosen: plannedMembers(set.all, options) });
+  const differences = orderDifferences(plan.rollout, rolloutOf(order));
+  if (differences.length > 0) throw stale(differences, plan, path);
   const clusters = new Map(plan.clusters.map((cluster) => [cluster.name, cluster]));
-  const run: Work['run'] = (own, { name }) => {
+  const operation: MemberOperation = async ({ member: { name }, inventory, approval }, own) => {
     const saved = clusters.get(name);
     if (saved === undefined) throw new Error(`${name} is not in the plan`);
-    return upAsSaved(own, saved, approved);
+    return applySavedPlan(await loadCluster(inventory, own), { ...options, ...approval, saved }, own);
   };
-
-  // What an earlier run of this plan has done is not to be done any more, and no difference.
+  // Clusters that an earlier run of this plan has completed would count as stale.
   const record = new DoneRecord('up', plan.salt);
   await record.read();
-  const batches = work.batches
-    .map((batch) => ({
-      ...batch,
-      clusters: batch.clusters.filter((one) => record.doneAt(one) === undefined),
-    }))
-    .filter((batch) => batch.clusters.length > 0);
-  const looked = await lookAtClusters({
-    ...work,
-    command: 'plan',
-    batches,
-    run,
-    invocation: withSettings(work.invocation, { check: true }),
-  });
-  if (looked === exit.stale)
+  const pending = filterOrder(order, (member) => record.doneAt(member) === undefined);
+  const results = await inspectClusters({ ...pending, command: 'plan', kind: 'plan' }, operation, context);
+  if (results.some(({ thrown }) => thrown.some(({ code }) => code === 'PLAN_STALE')))
     throw new FleetError({
       code: 'PLAN_STALE',
       message: 'the saved plan does not fit all clusters any more, and none was changed',
       fix: `Undo what differs and run it again, or save a new plan and have it approved: ${planCommand(plan, path)}`,
     });
-  if (looked !== exit.changes || work.invocation.settings.check) return looked;
-  return changeClusters({ ...work, run, record, invocation: withSettings(work.invocation, { yes: true }) });
-}
-
-function withSettings(invocation: Invocation, more: Partial<Invocation['settings']>): Invocation {
-  return { ...invocation, settings: { ...invocation.settings, ...more } };
+  const status = overallStatus(results);
+  if (status !== 'would-change' || options.dryRun) return status;
+  return changeClusters(order, operation, { record, approved: true }, context);
 }
 
 function orderDifferences(saved: Rollout | undefined, now: Rollout): readonly string[] {
@@ -130,13 +139,18 @@ function orderDifferences(saved: Rollout | undefined, now: Rollout): readonly st
   return rulesIn(saved) === rulesIn(now) ? [] : ['other pauses or limits in the waves file'];
 }
 
-/** `fleet show FILE`: what `plan --all` printed. */
-export async function showPlans(invocation: Invocation, plan: SavedPlan, rollout: Rollout): Promise<void> {
+/** Reports the saved plans as if they were being made. */
+export async function replayPlans(
+  plan: SavedPlan,
+  rollout: Rollout,
+  context: ClustersContext,
+): Promise<void> {
   const { atOnce, stopAfter, waves, batches } = rollout;
   const events = new Map(plan.clusters.map((cluster) => [cluster.name, cluster.events]));
-  await lookAtClusters({
-    invocation,
+  const pass = {
+    kind: 'plan' as const,
     command: 'plan',
+    inventory: { sources: [], redactor: new Redactor() },
     // Only their number is shown.
     waves: { atOnce, stopAfter, waves: Array.from({ length: waves }, () => ({ clusters: 'all' })) },
     batches: batches.map(({ clusters, pause, ...batch }) => ({
@@ -149,6 +163,12 @@ export async function showPlans(invocation: Invocation, plan: SavedPlan, rollout
         errors: [],
       })),
     })),
-    run: (own, { name }) => replay(own, events.get(name) ?? []),
-  });
+  };
+  const replay: MemberOperation = async ({ member }, { emit }) => {
+    const saved = events.get(member.name) ?? [];
+    for (const event of saved) emit(event);
+    const end = saved.findLast((event) => event.kind === 'run-finished');
+    return { status: end?.status === 'unchanged' ? 'unchanged' : 'would-change' };
+  };
+  await inspectClusters(pass, replay, context);
 }

@@ -1,43 +1,69 @@
 import { join, relative, resolve } from 'node:path';
-import { stateOf } from '../../ansible/inventory/control-machine.ts';
+import { isFolder, stateOf } from '../../ansible/inventory/control-machine.ts';
 import { wavesFileNames } from '../../ansible/inventory/folder-entries.ts';
-import type { Invocation } from '../../cli/command.ts';
-import { Console } from '../../cli/console.ts';
-import type { Settings } from '../../cli/settings.ts';
-import { type Comparison, foldersOf, noteLimits, tellComparison } from '../../cli/since.ts';
+import { type ClusterSet, type ClusterSetOptions, loadClusters } from '../../clusters/load-clusters.ts';
 import type { Member } from '../../clusters/member.ts';
 import { inventoriesIn } from '../../clusters/read-members.ts';
 import { FleetError } from '../../core/errors.ts';
 import { expandHome } from '../../core/local-system.ts';
+import { nameList, oneLine } from '../../core/wording.ts';
 import { clusterOf, clustersOf } from '../../k3s/inventory/cluster.ts';
-import { defaultInventory, loadInventory } from '../../k3s/load/load-cluster.ts';
-import { safeJson } from '../../ui/json.ts';
+import { readInventory } from '../../k3s/load/read-inventory.ts';
+import { note, type OperationContext } from '../../k3s/operation/context.ts';
+import type { InventoryOptions } from '../../k3s/operation/loaded-cluster.ts';
 import { ChangedFiles, differencesSince } from './changed-files.ts';
 import { type GoneInventory, goneInventories } from './gone-inventories.ts';
 import { changedFileOf } from './used-files.ts';
 
-/** What `--since` knows before the inventories are read. */
-export interface Since {
+/** Which clusters use files that differ from a commit. */
+export interface Comparison {
+  /** The commit as it was named. */
   readonly commit: string;
+  /** Clusters that use a changed file, with one of these. */
+  readonly touched: Readonly<Record<string, string>>;
+  readonly untouched: readonly string[];
+  readonly gone: readonly GoneInventory[];
+}
+
+/** The folders whose working trees are compared: those of the inventories. A list of hosts has none. */
+function foldersOf(sources: readonly string[]): readonly string[] {
+  return sources.map((source) => {
+    const path = resolve(expandHome(source));
+    if (isFolder(path)) return path;
+    return source.includes(',') ? process.cwd() : resolve(path, '..');
+  });
+}
+
+interface Since {
   readonly changed: ChangedFiles;
   readonly gone: readonly GoneInventory[];
-  /** The inventories that are there. */
+  /** The inventories that still exist. */
   readonly left: readonly string[];
 }
 
-/** @throws FleetError if git cannot compare */
-export async function lookSince(
-  invocation: Invocation,
+/** @param all whether each entry of a directory is an inventory @throws FleetError if git cannot compare */
+async function changesSince(
   commit: string,
   sources: readonly string[],
+  all: boolean,
+  context: Pick<OperationContext, 'emit'>,
 ): Promise<Since> {
-  const { all } = invocation.settings;
   const differences = await differencesSince(commit, foldersOf(sources));
-  noteLimits(invocation, commit, differences);
+  const { submodules, lacksHistory } = differences;
+  if (submodules.length > 0)
+    note(
+      context,
+      `Files in submodules are not looked at, so each of them counts as changed: ${nameList(submodules.map((path) => oneLine(relative(process.cwd(), path))))}`,
+    );
+  if (lacksHistory)
+    note(
+      context,
+      `Git does not know where this branch parted from ${oneLine(commit)}, so that later changes there count too. In a shallow clone, \`git fetch --unshallow\` brings the history.`,
+    );
   const gone = await goneInventories(sources, differences, all, (name) => wavesFileNames.includes(name));
   const left = [];
   for (const source of sources) if (await isLeft(source, gone, all)) left.push(source);
-  return { commit, changed: new ChangedFiles(differences), gone, left };
+  return { changed: new ChangedFiles(differences), gone, left };
 }
 
 /** A path that is missing without having been deleted is a typing error, which the command itself reports. */
@@ -54,13 +80,24 @@ async function isLeft(source: string, gone: readonly GoneInventory[], all: boole
   }
 }
 
-/** The clusters that use a changed file, or may do so. */
-export function touchedClusters(
-  members: readonly Member[],
-  { commit, changed, gone }: Since,
-  settings: Settings,
-): { readonly touched: readonly Member[]; readonly comparison: Comparison } {
-  const common = commonFile(settings, changed, foldersOf(settings.inventory));
+/** Like `loadClusters`, and chooses only the clusters that may use a file which differs from the commit. */
+export async function loadClustersSince(
+  inventory: InventoryOptions,
+  options: ClusterSetOptions & { readonly commit: string },
+  context: Pick<OperationContext, 'emit'>,
+): Promise<{ readonly set: ClusterSet; readonly comparison: Comparison }> {
+  const { commit, wavesFile } = options;
+  const { changed, gone, left } = await changesSince(commit, inventory.sources, true, context);
+  const set = await loadClusters(
+    { ...inventory, sources: left },
+    { ...options, changedFileOf: (fleet, cluster) => changedFileOf(fleet, cluster, changed) },
+  );
+  const members = set.chosen;
+  const wavesFiles =
+    wavesFile === undefined
+      ? foldersOf(inventory.sources).flatMap((folder) => wavesFileNames.map((name) => join(folder, name)))
+      : [wavesFile];
+  const common = commonFile(inventory, changed, wavesFiles);
   const fileOf = (member: Member): string | undefined => {
     // Of two clusters with one machine, the change may be in the other.
     const isUnclear = member.isUnread || member.errors.some(({ code }) => code === 'MACHINE_TWICE');
@@ -72,7 +109,7 @@ export function touchedClusters(
     relative(process.cwd(), resolve(fileOf(member) ?? '')),
   ]);
   return {
-    touched,
+    set: { ...set, chosen: touched },
     comparison: {
       commit,
       touched: Object.fromEntries(files) as Record<string, string>,
@@ -82,16 +119,14 @@ export function touchedClusters(
   };
 }
 
-/** A changed file of the command line itself: it matters to every cluster. */
+/** A changed file that the options name, which matters to every cluster. */
 function commonFile(
-  { waves, extraVars, limit, vaultPasswordFiles, vaultIds }: Settings,
+  { extraVars = [], limit, vaultPasswordFiles = [], vaultIds = [] }: InventoryOptions,
   changed: ChangedFiles,
-  folders: readonly string[],
+  wavesFiles: readonly string[],
 ): string | undefined {
   const files = [
-    ...(waves === undefined
-      ? folders.flatMap((folder) => wavesFileNames.map((name) => join(folder, name)))
-      : [waves]),
+    ...wavesFiles,
     ...[...extraVars, ...(limit?.split(/[,:]/) ?? [])].flatMap((one) =>
       one.startsWith('@') ? one.slice(1) : [],
     ),
@@ -102,39 +137,27 @@ function commonFile(
 }
 
 /**
- * For a command on one inventory: whether there is something to do. If not, it says so.
+ * The comparison for one inventory, if none of its clusters uses a changed file; otherwise `undefined`.
  * @throws FleetError if git cannot compare
  */
-export async function isTouched(invocation: Invocation, command: string, commit: string): Promise<boolean> {
-  const { settings, console } = invocation;
-  // The command itself reads the inventory again, and prints its warnings.
-  const nowhere = { write: () => {} };
-  const silent = new Console(settings, { stdout: nowhere, stderr: nowhere, env: process.env }, console);
-  const quietly = { settings, console: silent };
-  const sources = settings.inventory.length > 0 ? settings.inventory : [defaultInventory];
-  const since = await lookSince(invocation, commit, sources);
-  const { changed, gone, left } = since;
-  const untouched: string[] = [];
-  if (left.length > 0) {
-    if (commonFile({ ...settings, waves: '' }, changed, []) !== undefined) return true;
-    try {
-      const fleet = await loadInventory(quietly);
-      const { cluster } = settings;
-      const clusters = cluster === undefined ? clustersOf(fleet) : [clusterOf(fleet, cluster)];
-      if (clusters.length === 0) return true;
-      for (const one of clusters) {
-        if ((await changedFileOf(fleet, one, changed)) !== undefined) return true;
-        untouched.push(one.name);
-      }
-    } catch {
-      // The command itself reports what is wrong with the inventory.
-      return true;
-    }
+export async function untouchedSince(
+  inventory: InventoryOptions,
+  commit: string,
+  context: Pick<OperationContext, 'emit'>,
+): Promise<Comparison | undefined> {
+  const { changed, gone, left } = await changesSince(commit, inventory.sources, false, context);
+  if (left.length === 0) return { commit, touched: {}, untouched: [], gone };
+  if (commonFile(inventory, changed, []) !== undefined) return undefined;
+  try {
+    const fleet = await readInventory(inventory);
+    const clusters =
+      inventory.cluster === undefined ? clustersOf(fleet) : [clusterOf(fleet, inventory.cluster)];
+    if (clusters.length === 0) return undefined;
+    for (const cluster of clusters)
+      if ((await changedFileOf(fleet, cluster, changed)) !== undefined) return undefined;
+    return { commit, touched: {}, untouched: clusters.map(({ name }) => name), gone };
+  } catch {
+    // The operation that follows reports the errors of the inventory.
+    return undefined;
   }
-  const comparison = { commit, touched: {}, untouched, gone };
-  const isDocument = command === 'validate';
-  tellComparison(invocation, comparison, isDocument);
-  if (settings.output === 'json' && isDocument)
-    console.asIs(safeJson({ errors: [], warnings: [], notChecked: [], compared: comparison }, 2));
-  return false;
 }

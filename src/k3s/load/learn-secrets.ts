@@ -1,6 +1,7 @@
 import { VaultText } from '../../ansible/inventory/vault-text.ts';
 import { withSecretPlaces } from '../../ansible/jinja/secretly.ts';
 import { hasTemplate } from '../../ansible/jinja/template-text.ts';
+import { isDict } from '../../core/dict.ts';
 import { type Redactor, Secret } from '../../core/secret.ts';
 import { isSecretName } from '../../core/secret-places.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
@@ -47,6 +48,5 @@ function learnValue(value: unknown, redactor: Redactor): void {
       // Without its password the text stays encrypted, so it cannot leak.
     }
   } else if (Array.isArray(value)) for (const item of value) learnValue(item, redactor);
-  else if (value !== null && typeof value === 'object' && Object.getPrototypeOf(value) === Object.prototype)
-    for (const item of Object.values(value)) learnValue(item, redactor);
+  else if (isDict(value)) for (const item of Object.values(value)) learnValue(item, redactor);
 }

@@ -3,12 +3,9 @@ import { isFolder } from '../../ansible/inventory/control-machine.ts';
 import type { LoadedFleet } from '../../ansible/inventory/loaded-fleet.ts';
 import { isBundledFolder } from '../../ansible/playbook/bundled.ts';
 import { playbookNearby } from '../../ansible/playbook/playbook-folder.ts';
-import type { Console } from '../../cli/console.ts';
-import type { Settings } from '../../cli/settings.ts';
 import { usageError } from '../../core/errors.ts';
-import { oncePer } from '../../core/once-per.ts';
 import { quote } from '../../core/shell.ts';
-import { visible } from '../../core/terminal-text.ts';
+import type { InventoryOptions } from '../operation/loaded-cluster.ts';
 
 /**
  * The folder of the playbook as the user named it: that of a playbook of their own, or `--playbook-dir`. `undefined` if it must be
@@ -16,7 +13,7 @@ import { visible } from '../../core/terminal-text.ts';
  * @throws FleetError (usage)
  */
 export function playbookFolder(
-  { playbookDir }: Pick<Settings, 'playbookDir'>,
+  { playbookDir }: Pick<InventoryOptions, 'playbookDir'>,
   playbook: string | undefined,
   env: Readonly<Record<string, string | undefined>> = process.env,
 ): string | undefined {
@@ -52,8 +49,3 @@ export async function withVarsNearby(fleet: LoadedFleet, cwd = process.cwd()): P
     ),
   );
 }
-
-/** Says once that a command uses variables from beside the playbook that fleet found. */
-export const noteVarsNearby = oncePer((console: Console, folder: string): void =>
-  console.note(`The variables beside your playbook in ${visible(folder)} are used as well.`),
-);

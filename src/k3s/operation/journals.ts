@@ -1,2 +1,73 @@
-/** Where runs are kept, below the folder in which fleet is run. */
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { isDict } from '../../core/dict.ts';
+import { usageError } from '../../core/errors.ts';
+import { whyFailed } from '../../core/system-failure.ts';
+import type { StampedEvent } from '../../engine/event.ts';
+
+/** Relative to the working directory. */
 export const journalFolder = '.fleet/journal';
+
+export function lastJournal(): string {
+  const names = journals();
+  const last = names.at(-1);
+  if (last === undefined) {
+    throw usageError({
+      code: 'NO_JOURNAL',
+      message: `there is no run in ${journalFolder}`,
+      fix: 'Run this where `fleet up` was run, or name a journal file.',
+    });
+  }
+  return join(journalFolder, last);
+}
+
+function journals(): string[] {
+  try {
+    return readdirSync(journalFolder)
+      .filter((name) => name.endsWith('.jsonl'))
+      .sort();
+  } catch {
+    return [];
+  }
+}
+
+/** A run can be named by its identifier. */
+export function journalPath(named: string): string {
+  return journals().includes(`${named}.jsonl`) ? join(journalFolder, `${named}.jsonl`) : named;
+}
+
+export function readJournal(path: string): StampedEvent[] {
+  let text: string;
+  try {
+    text = readFileSync(path, 'utf8');
+  } catch (error) {
+    throw usageError({
+      code: 'JOURNAL_UNREADABLE',
+      message: `the journal ${path} cannot be read: ${whyFailed(error)}`,
+      fix: `Journals are in ${journalFolder}.`,
+    });
+  }
+  const lines = text.split('\n').filter((line) => line.trim() !== '');
+  return lines.flatMap((line, index) => {
+    const event = parseEvent(line);
+    if (event !== undefined) return [event];
+    // A killed run may leave an incomplete last line.
+    if (index === lines.length - 1 && index > 0) return [];
+    throw usageError({
+      code: 'JOURNAL_UNREADABLE',
+      message: 'this line is not an event',
+      where: { file: path, line: index + 1 },
+      fix: 'Name a .jsonl file that fleet wrote.',
+    });
+  });
+}
+
+function parseEvent(line: string): StampedEvent | undefined {
+  try {
+    const value: unknown = JSON.parse(line);
+    const isEvent = isDict(value) && 'kind' in value && typeof value.at === 'string';
+    return isEvent ? (value as StampedEvent) : undefined;
+  } catch {
+    return undefined;
+  }
+}

@@ -4,107 +4,104 @@ import { isBundledFolder } from '../../ansible/playbook/bundled.ts';
 import { compilePlaybook } from '../../ansible/playbook/compile.ts';
 import type { CompiledPlay } from '../../ansible/playbook/compile-play.ts';
 import { listingOf } from '../../ansible/playbook/listing.ts';
-import type { PromptQuestion } from '../../ansible/playbook/vars-prompt.ts';
 import { readArguments } from '../../ansible/steps/read-arguments.ts';
-import type { Invocation } from '../../cli/command.ts';
-import type { Console } from '../../cli/console.ts';
-import { ask, askSecret, canAsk, confirm } from '../../cli/prompt.ts';
-import type { Settings } from '../../cli/settings.ts';
 import { usageError } from '../../core/errors.ts';
-import { Secret } from '../../core/secret.ts';
-import { oneLine } from '../../core/wording.ts';
-import { stepsHere } from '../all-steps/steps-here.ts';
-import { defaultInventory, type OpenedFleet, openFleet } from '../load/load-cluster.ts';
-import { clusterWaves } from '../rollout/cluster-waves.ts';
-import { accessTo, becomeFrom } from './connect.ts';
-import { Interrupted } from './context.ts';
+import type { TaskBecome } from '../../engine/play.ts';
+import { connectionsTo } from './connect.ts';
+import { type OperationContext, warn } from './context.ts';
 import { earlierTaskNames } from './earlier-task-names.ts';
-import type { Wanted } from './run.ts';
+import type { InventoryOptions, LoadedCluster } from './loaded-cluster.ts';
+import type { ApprovalOptions, PreparedRun } from './run.ts';
 
-/** A run of a playbook, ready to be driven. */
-export interface PlaybookRun extends Wanted {
+export interface PlaybookOptions extends ApprovalOptions {
+  readonly tags?: readonly string[];
+  readonly skipTags?: readonly string[];
+  /** The name of the first task to run. */
+  readonly startAt?: string;
+  readonly forks?: number;
+  /** For tasks that name no user. */
+  readonly become?: TaskBecome;
+  /** Continue without unreachable nodes, as long as the servers keep their quorum. */
+  readonly tolerateDown?: boolean;
+  /** Start a new cluster although servers that may hold one are unreachable. */
+  readonly forceBootstrap?: boolean;
+  /** Ignore maintenance windows. */
+  readonly now?: boolean;
+  /** Start new servers at the same time. */
+  readonly joinsTogether?: boolean;
+  /** The upgrades that follow this run, which its plan names. */
+  readonly laterVersions?: readonly string[];
+  /** The value of `ansible_diff_mode`. */
+  readonly diff?: boolean;
+  /** Sets `ansible_verbosity`. */
+  readonly verbose?: boolean;
+}
+
+export interface PlaybookRun extends PreparedRun {
   readonly plays: readonly CompiledPlay[];
 }
 
-/** Reads the inventory and the playbook, and reports all errors of both before any connection. */
-export async function playbookRun(
-  invocation: Invocation,
-  what: {
-    readonly command: string;
-    readonly path: string;
-    readonly isShipped?: true;
-    readonly leaders?: readonly string[];
-    /** As with `--tolerate-down`. */
-    readonly toleratesDown?: true;
-    /** New nodes start at the same time. */
-    readonly joinsTogether?: boolean;
-    readonly laterVersions?: readonly string[] | undefined;
-  },
-  opened?: OpenedFleet,
+/** Compiles a playbook, and reports all its errors before any connection. */
+export async function preparePlaybook(
+  loaded: LoadedCluster,
+  {
+    command,
+    path,
+    isForCluster = false,
+  }: { readonly command: string; readonly path: string; readonly isForCluster?: boolean },
+  options: PlaybookOptions,
+  context: OperationContext,
 ): Promise<PlaybookRun> {
-  const { settings, flags, console } = invocation;
-  const fleet = opened ?? (await openFleet(invocation, { playbook: what.path, needsCluster: false }));
-  const named = flags.text('startAt');
-  const startAt = (what.isShipped && named && earlierTaskNames.get(named)) ?? named;
-  const steps = await stepsHere(dirname(resolve(what.path)));
-  // The commands for a cluster open the fleet themselves, and leave out the hosts of other clusters.
-  const isLimited = opened !== undefined || settings.limit !== undefined;
-  const plays = await compilePlaybook(what.path, {
-    fleet: fleet.fleet,
-    scope: fleet.scope,
-    steps,
-    fleetBeside: fleet.beside,
+  const { tags = [], skipTags = [], startAt, tolerateDown = false, forceBootstrap = false } = options;
+  const hostNames = (): readonly string[] => loaded.hostsOf().map(({ name }) => name);
+  const isLimited = loaded.options.limit !== undefined;
+  const plays = await compilePlaybook(path, {
+    fleet: loaded.fleet,
+    scope: loaded.scope,
+    steps: await loaded.steps(dirname(resolve(path))),
+    fleetBeside: loaded.beside,
     // Paths in the user's variables are relative to the user's playbook.
-    ...(isBundledFolder(dirname(what.path))
-      ? { playbookFolder: String(fleet.scope.get('playbook_dir')) }
-      : {}),
-    extraVars: fleet.extraVars,
-    tags: settings.tags,
-    skipTags: settings.skipTags,
-    commandLine: commandLineVariables(settings),
+    ...(isBundledFolder(dirname(path)) ? { playbookFolder: String(loaded.scope.get('playbook_dir')) } : {}),
+    extraVars: loaded.extraVars,
+    tags,
+    skipTags,
+    commandLine: magicVariables(loaded.options, options),
     onWarning: (warning) => {
       // The bundled playbooks name both groups, and a cluster may have no agent.
-      if (what.isShipped !== true || warning.code !== 'HOSTS_UNKNOWN') console.warn(warning);
+      if (!isForCluster || warning.code !== 'HOSTS_UNKNOWN') warn(context, warning);
     },
-    startAt,
-    become: becomeFrom(flags),
+    startAt: (isForCluster ? earlierTaskNames.get(startAt ?? '') : undefined) ?? startAt,
+    become: options.become,
     // Without a limit a play may name a localhost that is not in the inventory.
-    limit: isLimited ? new Set(fleet.hostsOf(undefined).map((host) => host.name)) : undefined,
-    decrypt: fleet.decrypt,
-    prompt: canAsk() ? askFor : undefined,
+    limit: isForCluster || isLimited ? new Set(hostNames()) : undefined,
+    decrypt: loaded.decrypt,
+    prompt: context.promptVariable,
   });
-  requireTagged(plays, settings.tags);
-  const tolerateDown = what.toleratesDown ?? flags.has('tolerateDown');
-  const forceBootstrap = flags.has('forceBootstrap');
-  const isRolling = plays.some(({ strategy }) => strategy === 'rolling');
-  const limit = settings.limit === undefined ? undefined : fleet.hostsOf(undefined).map(({ name }) => name);
+  requireTagged(plays, tags);
+  const waves = plays.some(({ strategy }) => strategy === 'rolling')
+    ? await loaded.waves(loaded.cluster(), {
+        tolerateDown,
+        forceBootstrap,
+        limit: isLimited ? hostNames() : undefined,
+        atAnyTime: options.now === true,
+        joinsTogether: options.joinsTogether,
+        laterVersions: options.laterVersions,
+      })
+    : undefined;
   return {
-    command: what.command,
-    fleet: fleet.fleet,
+    command,
+    fleet: loaded.fleet,
     plays,
-    waves: isRolling
-      ? clusterWaves(fleet.fleet, fleet.cluster(), {
-          tolerateDown,
-          forceBootstrap,
-          limit,
-          atAnyTime: flags.has('now'),
-          joinsTogether: what.joinsTogether,
-          laterVersions: what.laterVersions,
-          clock: () => new Date(),
-        })
-      : undefined,
-    mayBeDown: tolerateDown ? fleet.cluster().nodes.map(({ name }) => name) : undefined,
-    open: await accessTo(fleet, invocation, remoteUsersOf(plays)),
+    waves,
+    mayBeDown: tolerateDown ? loaded.cluster().nodes.map(({ name }) => name) : undefined,
+    open: await connectionsTo(loaded, context, { remoteUsers: remoteUsersOf(plays) }),
     checkArgs: readArguments,
-    extraVars: { ...(forceBootstrap ? { force_bootstrap: true } : {}), ...fleet.extraVars },
-    decrypt: fleet.decrypt,
-    confirmPause:
-      canAsk() && settings.output === 'text'
-        ? (question) => console.aside(() => goesOn(question))
-        : undefined,
-    confirmTask: flags.has('step') ? stepByStep(console) : undefined,
-    forks: settings.forks,
-    leaders: what.leaders,
+    extraVars: { ...(forceBootstrap ? { force_bootstrap: true } : {}), ...loaded.extraVars },
+    decrypt: loaded.decrypt,
+    redactor: loaded.options.redactor,
+    confirmPause: context.confirmPause,
+    confirmTask: context.confirmTask,
+    forks: options.forks,
   };
 }
 
@@ -125,22 +122,24 @@ function requireTagged(plays: readonly CompiledPlay[], tags: readonly string[]):
   });
 }
 
-/** Ansible's variables about the command line. `ansible_limit` and `ansible_forks` are defined only if the flag is given. */
-function commandLineVariables(settings: Settings): Readonly<Record<string, unknown>> {
-  const sources = settings.inventory.length > 0 ? settings.inventory : [defaultInventory];
+/** Ansible's variables about the run. `ansible_limit` and `ansible_forks` are defined only if the option is set. */
+function magicVariables(
+  { sources, limit, connection = {} }: InventoryOptions,
+  { diff = false, verbose, forks }: PlaybookOptions,
+): Readonly<Record<string, unknown>> {
   return {
     [CONNECTION_KEYWORDS]: {
-      ansible_connection: settings.connection,
-      ansible_user: settings.user,
-      ansible_private_key_file: settings.privateKey,
+      ansible_connection: connection.type,
+      ansible_user: connection.user,
+      ansible_private_key_file: connection.privateKey,
     },
-    ansible_diff_mode: settings.diff,
-    ansible_verbosity: settings.verbose ? 1 : 0,
+    ansible_diff_mode: diff,
+    ansible_verbosity: verbose ? 1 : 0,
     ansible_inventory_sources: sources.map((source) => (source.includes(',') ? source : resolve(source))),
     // fleet has no config file.
     ansible_config_file: null,
-    ...(settings.limit === undefined ? {} : { ansible_limit: settings.limit }),
-    ...(settings.forks === undefined ? {} : { ansible_forks: settings.forks }),
+    ...(limit === undefined ? {} : { ansible_limit: limit }),
+    ...(forks === undefined ? {} : { ansible_forks: forks }),
   };
 }
 
@@ -152,48 +151,4 @@ function remoteUsersOf(plays: readonly CompiledPlay[]): ReadonlyMap<string, stri
     for (const { name } of hosts) if (!users.has(name)) users.set(name, remoteUser);
   }
   return users;
-}
-
-/** Asks whether a paused rollout continues. Ctrl-C counts as no, because no action is running. */
-function goesOn(question: string): Promise<boolean> {
-  return confirm(oneLine(question)).catch((thrown: unknown) => {
-    if (thrown instanceof Interrupted) return false;
-    throw thrown;
-  });
-}
-
-/** `--step`: asks before each step; answers are no, yes, and yes to all that follow. Hosts ask one after the other. */
-function stepByStep(console: Console): (name: string) => Promise<boolean> {
-  if (!canAsk()) {
-    throw usageError({
-      code: 'NOBODY_TO_ASK',
-      message: '--step asks before each step, and there is no terminal to ask on',
-      fix: 'Run it on a terminal, or leave out --step.',
-    });
-  }
-  let goesOn = false;
-  let last: Promise<unknown> = Promise.resolve();
-  return (name) => {
-    const answered = last.then(async () => {
-      if (goesOn) return true;
-      const answer = await console.aside(() =>
-        ask(`Run ${oneLine(name)}? (N)o, (y)es, (c)ontinue to the end`),
-      );
-      goesOn = /^c/i.test(answer);
-      return goesOn || /^y/i.test(answer);
-    });
-    last = answered.catch(() => {});
-    return answered;
-  };
-}
-
-/** `vars_prompt`. Private answers are Secrets. */
-async function askFor(question: PromptQuestion): Promise<string | Secret> {
-  if (!question.isPrivate) return ask(question.text, question.byDefault);
-  for (;;) {
-    const answer = await askSecret(question.text);
-    if (!question.confirm || answer === (await askSecret(`${question.text} (again)`)))
-      return new Secret(answer);
-    process.stderr.write('The two differ.\n');
-  }
 }

@@ -1,121 +1,172 @@
+import { setMaxListeners } from 'node:events';
 import { deferred } from '../../core/deferred.ts';
 import { formatDeadline } from '../../core/duration-text.ts';
 import { FleetError } from '../../core/errors.ts';
 import { slowHostAdvice } from '../../core/timeout-factor.ts';
 import type { Fact } from '../../engine/fact.ts';
 import type { Known } from '../../engine/facts/fact-store.ts';
-import { type OpenConnection, Sessions } from '../../engine/hosts/sessions.ts';
+import type { Host } from '../../engine/fleet.ts';
+import type { HostSession } from '../../engine/hosts/host-session.ts';
+import { Sessions } from '../../engine/hosts/sessions.ts';
 import type { TaskBecome } from '../../engine/play.ts';
+import { connectionsTo } from './connect.ts';
+import { type OperationContext, unlessAborted } from './context.ts';
+import type { LoadedCluster } from './loaded-cluster.ts';
 
-/** The answers of a host; `failed` if it could not be asked at all. */
-export class HostAnswers {
+/** The facts that one host has returned. */
+export class QueryResult {
   constructor(
     readonly host: string,
     private readonly known: ReadonlyMap<string, Known>,
-    /** For connecting and asking together. */
+    /** For connecting and querying together. */
     readonly durationMs: number,
+    /** Set if the host was unreachable. */
     readonly failed?: FleetError,
   ) {}
 
-  /** The value of a fact; `undefined` if it was not asked or its answer could not be parsed. */
-  of<Value>(fact: Fact<Value>): Value | undefined {
-    const known = this.known.get(fact.key);
+  /** `undefined` if the fact was not queried, or its output could not be parsed. */
+  of<Value>(fact: Fact<Value> | undefined): Value | undefined {
+    const known = fact && this.known.get(fact.key);
     return known !== undefined && 'value' in known ? (known.value as Value) : undefined;
   }
 
-  /** Why a fact has no value: the host could not be asked, or its answer could not be parsed. */
+  /** Why a fact has no value. */
   errorOf(fact: Fact<unknown>): FleetError | undefined {
     const known = this.known.get(fact.key);
     return known !== undefined && 'error' in known ? known.error : this.failed;
   }
 }
 
-/** For facts that only root can read. */
-export const asRoot: TaskBecome = { enabled: true };
+type ValueOf<Queried> = Queried extends Fact<infer Value> ? Value : undefined;
 
-/** Facts for a host after its first answers, in a second trip. */
-export type AskMore = (answers: HostAnswers) => readonly Fact<unknown>[];
+export interface QueriedHost<Facts> {
+  readonly host: Host;
+  readonly facts: { readonly [Name in keyof Facts]: ValueOf<Facts[Name]> | undefined };
+  readonly result: QueryResult;
+}
 
-/** Asks all hosts at once, each in one round trip, then disconnects. Changes nothing. */
-export async function askHosts(
-  open: OpenConnection,
-  questions: ReadonlyMap<string, readonly Fact<unknown>[]>,
-  become?: TaskBecome,
-): Promise<readonly HostAnswers[]> {
-  const asker = new HostAsker(open, become);
+/** Queries all hosts at once, in one round trip each, and disconnects. Changes nothing. @throws Interrupted */
+export async function queryHosts<Facts extends { readonly [Name in keyof Facts]: Fact<unknown> | undefined }>(
+  loaded: Pick<LoadedCluster, 'fleet' | 'options'>,
+  context: OperationContext,
+  hosts: readonly Host[],
+  factsOf: (host: Host) => Facts,
+  { asRoot = true } = {},
+): Promise<readonly QueriedHost<Facts>[]> {
+  if (hosts.length === 0) return [];
+  const queries = hosts.map((host) => ({
+    host,
+    named: Object.entries<Fact<unknown> | undefined>(factsOf(host)),
+  }));
+  return withHostQueries(loaded, context, asRoot, (query) =>
+    Promise.all(
+      queries.map(async ({ host, named }) => {
+        const result = await query.host(
+          host.name,
+          named.map(([, fact]) => fact),
+        );
+        const facts = Object.fromEntries(named.map(([name, fact]) => [name, result.of(fact)]));
+        return { host, facts: facts as QueriedHost<Facts>['facts'], result };
+      }),
+    ),
+  );
+}
+
+/** Queries hosts repeatedly over the same connections: a new one may need a password, or a touch on a security key. @throws Interrupted */
+export async function withHostQueries<Result>(
+  loaded: Pick<LoadedCluster, 'fleet' | 'options'>,
+  context: OperationContext,
+  asRoot: boolean,
+  use: (query: HostQueries) => Promise<Result>,
+): Promise<Result> {
+  // Also ends logins that are still pending when the queries are over.
+  const logins = new AbortController();
+  setMaxListeners(0, logins.signal);
+  const sessions = new Sessions(await connectionsTo(loaded, context, { signal: logins.signal }), () => {});
   try {
-    return await asker.ask(questions);
+    return await unlessAborted(context.signal, () =>
+      use(new HostQueries(sessions, asRoot ? { enabled: true } : undefined)),
+    );
   } finally {
-    await asker.close();
+    logins.abort();
+    await sessions.close();
   }
 }
 
-/** Asks hosts as often as wanted over the same connections: a new one may need a password, or a touch on a security key. */
-export class HostAsker {
-  readonly #sessions: Sessions;
-  readonly #become: TaskBecome | undefined;
+interface QueryOptions {
+  /** Facts for a second round trip, chosen from the results of the first. */
+  readonly followUp?: (result: QueryResult) => readonly Fact<unknown>[];
+  /** After this time the host counts as unreachable. Default: the timeouts of the connection. */
+  readonly timeoutMs?: number;
+}
 
-  constructor(open: OpenConnection, become?: TaskBecome) {
-    this.#sessions = new Sessions(open, () => {});
-    this.#become = become;
+export class HostQueries {
+  constructor(
+    private readonly sessions: Sessions,
+    private readonly become: TaskBecome | undefined,
+  ) {}
+
+  /** Drops all cached facts, and allows new attempts to reach hosts. */
+  refresh(): void {
+    this.sessions.forgetAll();
   }
 
-  /**
-   * Asks all hosts at once, each in one round trip.
-   * @param patienceMs a host that has not answered after this time counts as out of reach; without it, the deadlines of the connection count
-   */
-  async ask(
-    questions: ReadonlyMap<string, readonly Fact<unknown>[]>,
-    { more = () => [], patienceMs }: { readonly more?: AskMore; readonly patienceMs?: number } = {},
-  ): Promise<readonly HostAnswers[]> {
-    this.#sessions.forgetAll();
-    return Promise.all(
-      [...questions].map(([host, facts]) => {
-        const answers = this.#askHost(host, facts, more);
-        return patienceMs === undefined ? answers : orSilent(host, answers, patienceMs);
-      }),
+  session(host: string): HostSession {
+    return this.sessions.of(host, this.become);
+  }
+
+  host(
+    host: string,
+    facts: readonly (Fact<unknown> | undefined)[],
+    { followUp, timeoutMs }: QueryOptions = {},
+  ): Promise<QueryResult> {
+    const result = this.#query(
+      host,
+      facts.filter((fact) => fact !== undefined),
+      followUp,
     );
+    return timeoutMs === undefined ? result : withTimeout(host, result, timeoutMs);
   }
 
-  async close(): Promise<void> {
-    await this.#sessions.close();
-  }
-
-  async #askHost(host: string, facts: readonly Fact<unknown>[], more: AskMore): Promise<HostAnswers> {
+  async #query(
+    host: string,
+    facts: readonly Fact<unknown>[],
+    followUp: QueryOptions['followUp'],
+  ): Promise<QueryResult> {
     const startedAt = Date.now();
     try {
-      const session = this.#sessions.of(host, this.#become);
+      const session = this.session(host);
       await session.connect();
       const known = await session.ask(facts);
-      const first = new HostAnswers(host, known, Date.now() - startedAt);
-      const others = more(first);
-      if (others.length === 0) return first;
-      const all = new Map([...known, ...(await session.ask(others))]);
-      return new HostAnswers(host, all, Date.now() - startedAt);
+      const first = new QueryResult(host, known, Date.now() - startedAt);
+      const more = followUp?.(first) ?? [];
+      if (more.length === 0) return first;
+      const all = new Map([...known, ...(await session.ask(more))]);
+      return new QueryResult(host, all, Date.now() - startedAt);
     } catch (thrown) {
-      return new HostAnswers(host, new Map(), Date.now() - startedAt, unreachable(host, thrown));
+      return new QueryResult(host, new Map(), Date.now() - startedAt, unreachable(host, thrown));
     }
   }
 }
 
-/** The answers of a host, or that it has given none in time. It is still asked, so that a later question finds it connected. */
-async function orSilent(
+/** The query continues after the timeout, so that a later one finds the host connected. */
+async function withTimeout(
   host: string,
-  answers: Promise<HostAnswers>,
-  patienceMs: number,
-): Promise<HostAnswers> {
-  const silent = deferred<HostAnswers>();
+  result: Promise<QueryResult>,
+  timeoutMs: number,
+): Promise<QueryResult> {
+  const timedOut = deferred<QueryResult>();
   const timer = setTimeout(() => {
     const error = new FleetError({
       code: 'HOST_UNREACHABLE',
-      message: `${host} has not answered for ${formatDeadline(patienceMs)}`,
+      message: `${host} has not answered for ${formatDeadline(timeoutMs)}`,
       fix: `See whether it is up (fleet ping ${host}). ${slowHostAdvice}`,
       host,
     });
-    silent.resolve(new HostAnswers(host, new Map(), patienceMs, error));
-  }, patienceMs);
+    timedOut.resolve(new QueryResult(host, new Map(), timeoutMs, error));
+  }, timeoutMs);
   try {
-    return await Promise.race([answers, silent.promise]);
+    return await Promise.race([result, timedOut.promise]);
   } finally {
     clearTimeout(timer);
   }

@@ -1,6 +1,8 @@
 import { readFileSync } from 'node:fs';
 import type { Fault } from '../../core/errors.ts';
+import type { Redactor } from '../../core/secret.ts';
 import { isSecretName, MASK, secretSpans } from '../../core/secret-places.ts';
+import { originOf } from '../../engine/event.ts';
 
 /** Errors that quote what cannot be read. All others come later, and quote variables without their secrets. */
 const quoting = /^(?:INI|YAML)_|_YAML$/;
@@ -9,7 +11,7 @@ const quoting = /^(?:INI|YAML)_|_YAML$/;
  * An error in a user's file without what it quotes from the place of a secret. A password with an open quote, a blank or a brace
  * becomes part of such a message before anything knows that it is a password; its line in the file tells.
  */
-export function withoutQuotedSecrets(fault: Fault): Fault {
+function withoutQuotedSecrets(fault: Fault): Fault {
   const { code, message, where } = fault;
   if (where?.line === undefined || !quoting.test(code)) return fault;
   const [before, secret] = secretIn(where.file, where.line);
@@ -60,4 +62,12 @@ function secretIn(file: string, line: number): readonly [before: string, secret:
     span === undefined ? (named?.index ?? 0) + (named?.[0].length ?? 0) : Math.max(0, span[0] - start);
   const secret = row.slice(at).trim();
   return secret === '' ? [] : [row.slice(0, at), secret];
+}
+
+/** An error or warning with all secrets masked that these redactors know, or that it quotes from a file. */
+export function maskFault(fault: Fault, ...redactors: readonly Redactor[]): Fault {
+  return redactors.reduce(
+    (masked, redactor) => redactor.maskDeep(masked, originOf),
+    withoutQuotedSecrets(fault),
+  );
 }

@@ -1,19 +1,18 @@
 import { readArguments } from '../../ansible/steps/read-arguments.ts';
-import type { Invocation } from '../../cli/command.ts';
 import type { Host } from '../../engine/fleet.ts';
 import type { TaskBecome } from '../../engine/play.ts';
 import type { AnyStep } from '../../engine/step.ts';
 import type { Cluster } from '../inventory/cluster.ts';
 import { uniqueName } from '../inventory/own-names.ts';
-import type { OpenedFleet } from '../load/load-cluster.ts';
-import { accessTo } from './connect.ts';
-import type { Wanted } from './run.ts';
+import { connectionsTo } from './connect.ts';
+import type { OperationContext } from './context.ts';
+import type { LoadedCluster } from './loaded-cluster.ts';
+import type { PreparedRun } from './run.ts';
 
 /** A run of one step on some hosts, without a playbook around it. */
-export async function singleStep(
-  invocation: Invocation,
-  opened: OpenedFleet,
-  what: {
+export async function prepareStep(
+  loaded: LoadedCluster,
+  task: {
     readonly command: string;
     readonly step: AnyStep;
     readonly args: unknown;
@@ -24,34 +23,35 @@ export async function singleStep(
     /** The cluster that the hosts belong to, if the command is one for clusters. */
     readonly cluster?: Cluster;
   },
-): Promise<Wanted> {
-  const { forks } = invocation.settings;
-  const name = what.name ?? what.step.name;
+  { forks }: { readonly forks?: number },
+  context: OperationContext,
+): Promise<PreparedRun> {
+  const name = task.name ?? task.step.name;
   return {
-    command: what.command,
-    ...(what.cluster === undefined ? {} : { cluster: uniqueName(opened.fleet, what.cluster) }),
-    fleet: opened.fleet,
+    command: task.command,
+    ...(task.cluster === undefined ? {} : { cluster: uniqueName(loaded.fleet, task.cluster) }),
+    fleet: loaded.fleet,
     plays: [
       {
         name,
-        hosts: what.hosts,
+        hosts: task.hosts,
         tasks: [
           {
             kind: 'task',
             name,
-            step: what.step,
-            args: what.args,
+            step: task.step,
+            args: task.args,
             tags: [],
             when: [],
             vars: {},
             ignoreErrors: false,
             notify: [],
             listen: [],
-            runOnce: what.runOnce ?? false,
+            runOnce: task.runOnce ?? false,
             environment: {},
             noLog: false,
             searchPath: [process.cwd()],
-            become: what.become,
+            become: task.become,
           },
         ],
         handlers: [],
@@ -60,10 +60,11 @@ export async function singleStep(
         anyErrorsFatal: false,
       },
     ],
-    open: await accessTo(opened, invocation),
+    open: await connectionsTo(loaded, context),
     checkArgs: readArguments,
-    extraVars: opened.extraVars,
-    decrypt: opened.decrypt,
+    extraVars: loaded.extraVars,
+    decrypt: loaded.decrypt,
+    redactor: loaded.options.redactor,
     forks,
   };
 }

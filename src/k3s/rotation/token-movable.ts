@@ -3,12 +3,12 @@ import { argumentsOf, flag, text } from '../../ansible/steps/arguments.ts';
 import { ask, askOn } from '../../engine/fact.ts';
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { serverData } from '../facts/server-data.ts';
+import { tokenRotation } from '../facts/token-rotation.ts';
 import { k3sNode } from '../node/node.ts';
 import { inDataFolder } from '../node/questions.ts';
 import { writtenTokens } from '../node/written-token.ts';
 import { caHashOf, passwordOf } from '../rules/membership.ts';
 import { configPath } from '../rules/paths.ts';
-import { tokenRotation } from './facts/token-rotation.ts';
 
 const args = argumentsOf(['from'], {
   from: text('The server that creates the new token, or has created it.'),

@@ -6,6 +6,7 @@ import { ask, askControl } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import { type ServerData, serverData } from '../facts/server-data.ts';
+import { rotationMarker, type TokenRotation, tokenRotation } from '../facts/token-rotation.ts';
 import { k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { ownServerOf } from '../node/own-server.ts';
@@ -13,7 +14,6 @@ import { askServerData, askService } from '../node/questions.ts';
 import { passwordOf } from '../rules/membership.ts';
 import { ownServerCommand } from '../rules/own-server.ts';
 import { oldTokensFolder } from '../snapshots/facts/old-tokens.ts';
-import { rotationMarker, type TokenRotation, tokenRotation } from './facts/token-rotation.ts';
 
 interface Seen {
   readonly data: ServerData;

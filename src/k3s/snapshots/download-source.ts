@@ -1,19 +1,19 @@
 import { posix } from 'node:path';
 import { curlWord } from '../../ansible/steps/download.ts';
-import type { Invocation } from '../../cli/command.ts';
-import { holders } from '../../cli/commands/snapshot.ts';
 import { FleetError } from '../../core/errors.ts';
 import { Secret } from '../../core/secret.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
-import type { OpenedFleet } from '../load/load-cluster.ts';
 import { writtenSettings } from '../node/written-settings.ts';
-import { accessTo } from '../operation/connect.ts';
-import { askHosts, asRoot } from '../operation/query-hosts.ts';
+import type { OperationContext } from '../operation/context.ts';
+import type { LoadedCluster } from '../operation/loaded-cluster.ts';
+import { queryHosts } from '../operation/query-hosts.ts';
 import { isSet } from '../rules/effective-setting.ts';
-import { type ObjectStore, objectStoreOf, presignedUrl, settingsSecretOf } from '../rules/object-store.ts';
-import { type S3Secret, s3Secret } from './facts/s3-secret.ts';
+import { objectStoreOf, presignedUrl, settingsSecretOf } from '../rules/object-store.ts';
+import type { ObjectStore } from '../rules/object-store-place.ts';
+import { s3Secret } from './facts/s3-secret.ts';
 import type { StoredSnapshot } from './facts/snapshots.ts';
-import type { SeenServer } from './server-states.ts';
+import type { ServerState } from './server-states.ts';
+import { serversWith, unknownSnapshot } from './server-states.ts';
 import { k3sSetting } from './snapshot-folder.ts';
 
 /** Where a snapshot is read from, on a server. */
@@ -36,23 +36,22 @@ const presignedS = 600;
  * @throws FleetError SNAPSHOT_UNKNOWN or OBJECT_STORE_UNKNOWN
  */
 export async function sourceOf(
-  invocation: Invocation,
-  opened: OpenedFleet,
-  servers: readonly SeenServer[],
+  loaded: LoadedCluster,
+  servers: readonly ServerState[],
   name: string,
-): Promise<{ readonly holder: SeenServer; readonly at: Date; readonly from: SnapshotSource }> {
+  context: OperationContext,
+): Promise<{ readonly holder: ServerState; readonly at: Date; readonly from: SnapshotSource }> {
   const keeper = servers.find((server) => server.stored.some((one) => one.name === name));
-  const isOnDisk = servers.some(({ snapshots }) => snapshots?.files.some((file) => file.name === name));
+  const [holder] = serversWith(servers, name);
   const stored = keeper?.stored.find((one) => one.name === name);
-  if (keeper !== undefined && stored !== undefined && !isOnDisk) {
-    const store = await storeOf(invocation, opened, keeper, stored);
+  if (keeper !== undefined && stored !== undefined && holder === undefined) {
+    const store = await storeOf(loaded, keeper, stored, context);
     const environment = proxySettings(store, writtenSettings(keeper.node).env);
     return { holder: keeper, at: stored.at, from: storedSource(store, stored, environment) };
   }
-  const [holder] = holders(servers, name);
+
   const file = holder?.snapshots?.files.find((one) => one.name === name);
-  if (holder?.snapshots === undefined || file === undefined)
-    throw new RangeError(`${name} has a holder and none`);
+  if (holder?.snapshots === undefined || file === undefined) throw unknownSnapshot(name);
   const path = posix.join(holder.snapshots.folder, name);
   const from = {
     what: path,
@@ -65,26 +64,20 @@ export async function sourceOf(
 
 /** The object store of the inventory, or of the Secret that it names. @throws FleetError OBJECT_STORE_UNKNOWN */
 async function storeOf(
-  invocation: Invocation,
-  opened: OpenedFleet,
-  { host, node }: SeenServer,
+  loaded: LoadedCluster,
+  { host, node }: ServerState,
   { location }: StoredSnapshot,
+  context: OperationContext,
 ): Promise<ObjectStore> {
-  // An empty region has a meaning of its own.
+  // An empty region differs from an unset one.
   const inInventory = (name: string): string | undefined =>
     k3sSetting(node, name) ??
     (name === 'etcd-s3-region' && isSet(name, writtenSettings(node)) ? '' : undefined);
   const secret = settingsSecretOf(inInventory);
   let settings = inInventory;
   if (secret !== undefined) {
-    const fact = s3Secret(secret);
-    const [answer] = await askHosts(
-      await accessTo(opened, invocation),
-      new Map([[host.name, [fact]]]),
-      asRoot,
-    );
-    const found: S3Secret = answer?.of(fact) ?? new Map();
-    settings = (name) => found.get(name)?.reveal();
+    const [server] = await queryHosts(loaded, context, [host], () => ({ values: s3Secret(secret) }));
+    settings = (name) => server?.facts.values?.get(name)?.reveal();
   }
   const store = objectStoreOf(settings);
   const because = 'because' in store ? store.because : whyUnreadable(store);
@@ -95,7 +88,7 @@ async function storeOf(
       fix: 'Fetch it with the tools of the object store.',
     });
   }
-  invocation.console.redactor.add(new Secret(store.secretKey));
+  loaded.options.redactor.add(new Secret(store.secretKey));
   return store;
 }
 
@@ -146,7 +139,7 @@ function storedSource(
     what: location,
     sizeBytes,
     sum: undefined,
-    // 22 is an answer with an error, whose text is asked for again.
+    // Exit code 22 is an HTTP error; a second request fetches its body.
     read: sh`${environment}if command -v curl > /dev/null; then
 printf '%s\n' ${options} | curl -sSf -K - || { c=$?
 [ $c != 22 ] || printf '%s\n' ${options} | curl -sS -K - | head -c 2000 >&2

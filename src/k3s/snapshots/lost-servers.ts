@@ -1,17 +1,15 @@
-import type { Invocation } from '../../cli/command.ts';
 import { usageError } from '../../core/errors.ts';
 import { Secret } from '../../core/secret.ts';
 import { installation } from '../facts/installation.ts';
-import { type OpenedFleet, viewOf } from '../load/load-cluster.ts';
-import { k3sNode } from '../node/node.ts';
 import { k3sSetting } from '../node/written-settings.ts';
-import { accessTo } from '../operation/connect.ts';
-import { askHosts, asRoot } from '../operation/query-hosts.ts';
+import type { OperationContext } from '../operation/context.ts';
+import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
+import { queryHosts } from '../operation/query-hosts.ts';
 import { passwordOf } from '../rules/membership.ts';
-import type { SeenServer } from './server-states.ts';
+import type { ServerState } from './server-states.ts';
 
 /** Whether no server has data of the cluster, or had none when the unfinished restore began. */
-export function areAllLost(servers: readonly SeenServer[]): boolean {
+export function areAllLost(servers: readonly ServerState[]): boolean {
   const pending = servers.find(({ restore }) => restore?.pending !== undefined)?.restore?.pending;
   return pending === undefined
     ? servers.every(({ data }) => data?.datastore === 'none')
@@ -20,29 +18,18 @@ export function areAllLost(servers: readonly SeenServer[]): boolean {
 
 /** The token of a cluster that has lost its servers: from the inventory, else from an agent that joined with it. */
 export async function survivingToken(
-  invocation: Invocation,
-  opened: OpenedFleet,
-  { node }: SeenServer,
+  loaded: LoadedCluster,
+  { node }: ServerState,
+  context: OperationContext,
 ): Promise<Secret | undefined> {
   const { token, isTokenForNew } = node.settings;
   if (token !== undefined && !isTokenForNew) return token;
   const written = k3sSetting(node, 'token');
   if (written !== undefined) return new Secret(written);
-  const asked = new Map(
-    opened.cluster().agents.map((host) => {
-      const { systemdDir } = k3sNode(viewOf(host, opened.fleet)).settings;
-      return [host.name, installation('agent', systemdDir)] as const;
-    }),
-  );
-  const answers = await askHosts(
-    await accessTo(opened, invocation),
-    new Map([...asked].map(([name, fact]) => [name, [fact]])),
-    asRoot,
-  );
-  const held = answers.flatMap((answer) => {
-    const fact = asked.get(answer.host);
-    return (fact && answer.of(fact)?.env.get('K3S_TOKEN')) ?? [];
-  });
+  const agents = await queryHosts(loaded, context, loaded.cluster().agents, (host) => ({
+    installed: installation('agent', nodeViewOf(loaded, host).settings.systemdDir),
+  }));
+  const held = agents.flatMap(({ facts }) => facts.installed?.env.get('K3S_TOKEN') ?? []);
   // A token for agents alone has the user `node`, and opens no snapshot.
   return held.find((one) => !/^K10[0-9a-f]{64}::(?!server:)/.test(one.reveal())) ?? token;
 }

@@ -1,20 +1,24 @@
-import { existsSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
-import { nameOnServer } from '../../cli/snapshot-kind.ts';
-import { usageError } from '../../core/errors.ts';
+import { constants, gunzipSync } from 'node:zlib';
+import { FleetError, usageError } from '../../core/errors.ts';
 import { nearest } from '../../core/nearest.ts';
-import type { SeenServer } from './server-states.ts';
+import { oneLine } from '../../core/wording.ts';
+import { k3sSetting } from '../node/written-settings.ts';
+import { isSqliteSnapshot, sqliteSuffix } from './rules/sqlite-snapshot.ts';
+import type { ServerState } from './server-states.ts';
+import { serversWith } from './server-states.ts';
 
-/** What is restored, and where. */
-export interface RestoreWanted {
-  readonly target: SeenServer;
+/** The snapshot to restore, and the server to restore it on. */
+export interface RestoreTarget {
+  readonly target: ServerState;
   readonly snapshot: string;
   /** A file of the control node. */
   readonly file: string | undefined;
   readonly stored: boolean;
   readonly stamp: string;
   /** Whether an earlier run began it. */
-  readonly goesOn: boolean;
+  readonly resumes: boolean;
 }
 
 /**
@@ -22,12 +26,12 @@ export interface RestoreWanted {
  * timestamp.
  * @throws FleetError SNAPSHOT_UNKNOWN
  */
-export function wantedRestore(
+export function restoreTargetOf(
   given: string | undefined,
   stored: boolean,
-  servers: readonly SeenServer[],
+  servers: readonly ServerState[],
   now: Date,
-): RestoreWanted {
+): RestoreTarget {
   if (given === undefined) {
     throw usageError({
       code: 'MISSING_ARGUMENT',
@@ -39,8 +43,8 @@ export function wantedRestore(
   const snapshot = file === undefined ? given : nameOnServer(file, basename(file));
   const candidates =
     file === undefined && !stored
-      ? servers.filter(({ snapshots }) => snapshots?.files.some(({ name }) => name === snapshot) === true)
-      : [...servers.filter(({ there }) => there?.args !== undefined), ...servers];
+      ? serversWith(servers, snapshot)
+      : [...servers.filter(({ installed }) => installed?.args !== undefined), ...servers];
   const begun = servers.find(({ restore }) => restore?.pending?.snapshot === snapshot);
   const target = begun ?? candidates[0];
   if (target === undefined) {
@@ -53,10 +57,56 @@ export function wantedRestore(
     });
   }
   const stamp = begun?.restore?.pending?.stamp ?? stampOf(now);
-  return { target, snapshot, file, stored, stamp, goesOn: begun !== undefined };
+  return { target, snapshot, file, stored, stamp, resumes: begun !== undefined };
 }
 
 /** `20261121-003000`, in UTC. */
 function stampOf(now: Date): string {
   return now.toISOString().slice(0, 19).replaceAll(/[-:]/g, '').replace('T', '-');
+}
+
+/** The name of a local snapshot on the server. SQLite snapshots are recognized by their suffix, which the local file may have lost. */
+export function nameOnServer(file: string, name: string): string {
+  return isSqliteSnapshot(name) || !holdsSqlite(file) ? name : `${name}${sqliteSuffix(false)}`;
+}
+
+/** Whether the file is a tar, compressed or not, that begins with the database. */
+function holdsSqlite(file: string): boolean {
+  const start = Buffer.alloc(4096);
+  const open = openSync(file, 'r');
+  try {
+    const length = readSync(open, start);
+    const isCompressed = start.readUInt16BE() === 0x1f8b;
+    const header = isCompressed
+      ? gunzipSync(start.subarray(0, length), { finishFlush: constants.Z_SYNC_FLUSH })
+      : start;
+    return header.toString('latin1', 0, 9) === 'state.db\0';
+  } catch {
+    return false;
+  } finally {
+    closeSync(open);
+  }
+}
+
+/**
+ * k3s can restore a snapshot only to the kind of datastore that it came from.
+ * @throws FleetError OTHER_DATASTORE
+ */
+export function refuseOtherDatastore(snapshot: string, { data, host, node }: ServerState): void {
+  const isOfSqlite = isSqliteSnapshot(snapshot);
+  const willBeEtcd = data?.datastore === 'none' && k3sSetting(node, 'cluster-init') === 'true';
+  if (isOfSqlite ? data?.datastore !== 'etcd' && !willBeEtcd : data?.datastore !== 'sqlite') return;
+  throw new FleetError({
+    code: 'OTHER_DATASTORE',
+    message: isOfSqlite
+      ? `${oneLine(snapshot)} is a snapshot of SQLite, and ${host.name} uses etcd`
+      : `${oneLine(snapshot)} is no snapshot of SQLite, which ${host.name} uses`,
+    fix:
+      data?.datastore === 'none'
+        ? 'Take cluster-init out of server_config_yaml and restore. To move to etcd afterwards, set it again and run fleet up.'
+        : isOfSqlite
+          ? 'Restore it on a single server without cluster-init: fleet reset, take cluster-init out of server_config_yaml, fleet up, and restore. To return to etcd then, set cluster-init again and run fleet up.'
+          : 'Convert the server to etcd first: set `cluster-init: true` in server_config_yaml and run fleet up.',
+    blame: 'usage',
+  });
 }

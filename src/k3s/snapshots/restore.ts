@@ -1,150 +1,179 @@
 import { existsSync } from 'node:fs';
-import { hostsWithoutK3s } from '../../cli/blank-hosts.ts';
-import type { Invocation } from '../../cli/command.ts';
-import { driveConfirming } from '../../cli/confirm-cluster.ts';
-import { type ExitCode, exit } from '../../cli/exit-codes.ts';
-import { refuseOtherDatastore } from '../../cli/snapshot-kind.ts';
 import { FleetError } from '../../core/errors.ts';
 import type { Secret } from '../../core/secret.ts';
 import { nameList, oneLine } from '../../core/wording.ts';
-import type { OpenedFleet } from '../load/load-cluster.ts';
-import { clusterRun } from '../operation/cluster-run.ts';
-import { drivePlan } from '../operation/run.ts';
+import { installation } from '../facts/installation.ts';
+import { prepareClusterRun } from '../operation/cluster-run.ts';
+import type { OperationContext } from '../operation/context.ts';
+import { type LoadedCluster, nodeViewOf, refuseLimit } from '../operation/loaded-cluster.ts';
+import type { PlaybookOptions } from '../operation/playbook-run.ts';
+import { queryHosts } from '../operation/query-hosts.ts';
+import { confirmByNameAndApply, type RunOutcome, succeeded } from '../operation/run.ts';
 import { passwordOf } from '../rules/membership.ts';
 import { objectStoreOf } from '../rules/object-store.ts';
 import { tokenAt } from './facts/old-tokens.ts';
 import { areAllLost, survivingToken, tokenForEmptyServer } from './lost-servers.ts';
-import { type RestoreWanted, wantedRestore } from './restore-target.ts';
+import { type RestoreTarget, refuseOtherDatastore, restoreTargetOf } from './restore-target.ts';
 import { isSqliteSnapshot } from './rules/sqlite-snapshot.ts';
-import { openToken, tokenSuffix } from './sealed-token.ts';
-import { refuseWithoutSnapshots, type SeenServer, seenServers } from './server-states.ts';
+import { openToken, type TokenKeys, tokenSuffix } from './sealed-token.ts';
+import { queryServers, refuseWithoutSnapshots, type ServerState } from './server-states.ts';
 import { k3sSetting, usesObjectStore } from './snapshot-folder.ts';
-import { tokenNote } from './token-file.ts';
+import { tokenFileOf } from './token-file.ts';
 
-/** Resets the whole cluster to a snapshot, or undoes a failed restore. */
+export interface RestoreOptions extends PlaybookOptions, TokenKeys {
+  /** The name of a snapshot, or a local file. */
+  readonly snapshot?: string;
+  /** The snapshot is in the object store. */
+  readonly s3?: boolean;
+  /** Hosts that are permanently lost. Their Nodes leave the cluster. */
+  readonly gone?: readonly string[];
+  /** A file with the token of the snapshot, sealed or plain. Default: the one beside the snapshot. */
+  readonly tokenFile?: string;
+}
+
+export interface RestoreOutcome extends RunOutcome {
+  /** Set after a successful restore. */
+  readonly restored?: {
+    /** The previous databases, which stay until the user deletes them. */
+    readonly keptDatabases: readonly { readonly host: string; readonly path: string }[];
+    /** The snapshot of the state before the restore. */
+    readonly undoSnapshot: string | undefined;
+    /** Hosts without k3s, which took no part. */
+    readonly skippedHosts: readonly string[];
+    /** The local file with the restored token, if the inventory may have another one. */
+    readonly tokenFile: string | undefined;
+  };
+}
+
+/** Resets the whole cluster to a snapshot. Requires the name of the cluster. */
 export async function restoreSnapshot(
-  invocation: Invocation,
-  opened: OpenedFleet,
-  seen: readonly SeenServer[],
-): Promise<ExitCode> {
-  const { settings, flags, console } = invocation;
-  if (settings.limit !== undefined) {
-    throw usage(
-      'LIMIT_MEANINGLESS',
-      'a restore is about the whole cluster',
-      'Leave out --limit; name machines that are gone for good with --gone.',
-    );
-  }
-  const gone = flags.list('gone');
-  const servers = presentServers(opened, seen, gone);
+  loaded: LoadedCluster,
+  options: RestoreOptions,
+  context: OperationContext,
+): Promise<RestoreOutcome> {
+  const { gone = [] } = options;
+  const { servers, withoutK3s } = await participants(loaded, gone, context);
+  const isLost = areAllLost(servers);
+  const request = restoreTargetOf(options.snapshot, options.s3 === true, servers, new Date());
+  const { target, snapshot } = request;
+  const targetName = target.host.name;
+  const skippedHosts = withoutK3s.filter((name) => name !== targetName);
+  refuseOtherDatastore(snapshot, target);
+  if (request.stored) refuseWithoutObjectStore(target);
+  const token = isLost
+    ? tokenForEmptyServer(await tokenOfLost(loaded, request, options, context), oneLine(snapshot), targetName)
+    : await tokenFor(request, options);
+  if (token !== undefined) loaded.options.redactor.add(token);
+  const tokenFile = fileForToken(target, loaded, token);
+  const vars = {
+    restore_target: targetName,
+    restore_snapshot: snapshot,
+    ...(request.file === undefined ? {} : { restore_file: request.file }),
+    restore_stored: request.stored,
+    restore_sqlite: isSqliteSnapshot(snapshot),
+    restore_stamp: request.stamp,
+    restore_goes_on: request.resumes,
+    restore_gone: gone,
+    restore_lost: isLost,
+    restore_installs: target.installed?.args === undefined,
+    // All unreachable servers are in `gone`.
+    ...(isLost ? { force_bootstrap: true } : {}),
+    restore_note: tokenFile,
+    ...(token === undefined ? {} : { restore_token: token }),
+  };
+  const remaining = withoutHosts(loaded, [...gone, ...skippedHosts]);
+  const run = await prepareClusterRun(
+    remaining,
+    { command: 'snapshot', playbook: 'restore', vars },
+    options,
+    context,
+  );
+  const texts = {
+    summary: 'fleet snapshot restore resets a whole cluster',
+    question: isLost
+      ? `This restores ${oneLine(snapshot)} on ${targetName}, which has no data, and restarts the agents: all later changes are undone.`
+      : `This stops the servers and resets the cluster to ${oneLine(snapshot)} on ${targetName}: all later changes are undone. The current databases are kept aside.`,
+  };
+  const outcome = await confirmByNameAndApply({ ...run, mayBeDown: gone }, texts, options, context);
+  if (options.dryRun || !succeeded(outcome)) return outcome;
+  // Not cancellable: the caller must learn where the token is.
+  const after = await queryServers(withoutHosts(loaded, gone), {
+    ...context,
+    signal: new AbortController().signal,
+  });
+  const restored = {
+    keptDatabases: after.flatMap(({ host, restore }) =>
+      (restore?.keptFolders ?? []).map((path) => ({ host: host.name, path })),
+    ),
+    undoSnapshot: after
+      .flatMap(({ snapshots }) => snapshots?.files ?? [])
+      .findLast(({ name }) => name.startsWith('before-restore-'))?.name,
+    skippedHosts,
+    tokenFile: tokenFile || undefined,
+  };
+  return { ...outcome, restored };
+}
+
+/** The servers that take part in a restore, and the reachable hosts without k3s, such as reinstalled machines. */
+async function participants(
+  loaded: LoadedCluster,
+  gone: readonly string[],
+  context: OperationContext,
+): Promise<{ readonly servers: readonly ServerState[]; readonly withoutK3s: readonly string[] }> {
+  refuseLimit(
+    loaded,
+    'a restore is about the whole cluster',
+    'Leave out --limit; name machines that are gone for good with --gone.',
+  );
+  const servers = presentServers(loaded, await queryServers(loaded, context), gone);
   // Halfway through a restore a server has no database, as if it were external.
   if (servers.every(({ restore }) => restore?.pending === undefined)) refuseWithoutSnapshots(servers);
-  const withoutK3s = await hostsWithoutK3s(
-    invocation,
-    opened,
-    opened.cluster().nodes.filter(({ name }) => !gone.includes(name)),
+  const nodes = await queryHosts(loaded, context, withoutHosts(loaded, gone).cluster().nodes, (host) => {
+    const { role, settings } = nodeViewOf(loaded, host);
+    return { installed: installation(role, settings.systemdDir) };
+  });
+  const withoutK3s = nodes.flatMap(({ host, facts: { installed } }) =>
+    installed !== undefined && installed.args === undefined && !installed.otherRole ? host.name : [],
   );
-  const isLost = areAllLost(servers);
-  if (flags.has('back')) {
-    const taking = servers
-      .filter(({ restore }) => restore?.pending !== undefined)
-      .map(({ host }) => host.name);
-    return goBack(
-      invocation,
-      withoutHosts(opened, [...gone, ...withoutK3s.filter((name) => !taking.includes(name))]),
-      servers,
-    );
-  }
-  const wanted = wantedRestore(invocation.arguments[1], flags.has('s3'), servers, new Date());
-  const target = wanted.target.host.name;
-  const blank = withoutK3s.filter((name) => name !== target);
-  const remaining = withoutHosts(opened, [...gone, ...blank]);
-  refuseOtherDatastore(wanted.snapshot, wanted.target);
-  if (wanted.stored) refuseWithoutObjectStore(wanted.target);
-  const token = isLost
-    ? tokenForEmptyServer(await tokenOfLost(invocation, opened, wanted), oneLine(wanted.snapshot), target)
-    : await tokenFor(invocation, wanted);
-  if (token !== undefined) console.redactor.add(token);
-  const note = noteFor(wanted.target, opened, token);
-  const restore = await clusterRun(
-    invocation,
-    {
-      command: 'snapshot',
-      playbook: 'restore',
-      vars: {
-        restore_target: target,
-        restore_snapshot: wanted.snapshot,
-        ...(wanted.file === undefined ? {} : { restore_file: wanted.file }),
-        restore_stored: wanted.stored,
-        restore_sqlite: isSqliteSnapshot(wanted.snapshot),
-        restore_stamp: wanted.stamp,
-        restore_goes_on: wanted.goesOn,
-        restore_gone: gone,
-        restore_lost: isLost,
-        restore_installs: wanted.target.there?.args === undefined,
-        // Servers that do not answer were named by --gone.
-        ...(isLost ? { force_bootstrap: true } : {}),
-        restore_note: note,
-        ...(token === undefined ? {} : { restore_token: token }),
-      },
-    },
-    remaining,
-  );
-  const run = { ...restore, mayBeDown: gone };
-  if (settings.check) return drivePlan(invocation, run);
-  const code = await driveConfirming(
-    invocation,
-    run,
-    'fleet snapshot restore resets a whole cluster',
-    isLost
-      ? `This restores ${oneLine(wanted.snapshot)} on ${target}, which has no data, and restarts the agents: all later changes are undone.`
-      : `This stops the servers and resets the cluster to ${oneLine(wanted.snapshot)} on ${wanted.target.host.name}: all later changes are undone. The current databases are kept aside.`,
-  );
-  if (code === exit.ok && settings.output === 'text') await tellKept(invocation, opened, gone, blank);
-  if (code === exit.ok && note !== '') {
-    console.note(
-      `The cluster has the token of the snapshot again, which is now in ${note} (only you can read it). If the inventory has another, put this one in its place: until then fleet up refuses.`,
-    );
-  }
-  return code;
+  return { servers, withoutK3s };
 }
 
 /** The file for the token of the snapshot, if the inventory or a later rotation may have another one. */
-function noteFor(target: SeenServer, opened: OpenedFleet, token: Secret | undefined): string {
-  const note = tokenNote(target, opened);
+function fileForToken(target: ServerState, loaded: LoadedCluster, token: Secret | undefined): string {
+  const file = tokenFileOf(target, loaded);
   const inInventory = target.node.settings.token;
   if (token === undefined || inInventory === undefined) return '';
-  return passwordOf(token) !== passwordOf(inInventory) || existsSync(note) ? note : '';
+  return passwordOf(token) !== passwordOf(inInventory) || existsSync(file) ? file : '';
 }
 
-/** The servers that take part. @throws FleetError for one that does not answer and is not named by --gone */
+/** The servers that take part. @throws FleetError for an unreachable one that is not in `gone` */
 function presentServers(
-  opened: OpenedFleet,
-  seen: readonly SeenServer[],
+  loaded: LoadedCluster,
+  states: readonly ServerState[],
   gone: readonly string[],
-): readonly SeenServer[] {
-  const names = opened.cluster().nodes.map(({ name }) => name);
+): readonly ServerState[] {
+  const names = loaded.cluster().nodes.map(({ name }) => name);
   const unknown = gone.find((name) => !names.includes(name));
   if (unknown !== undefined) {
     throw usage('HOST_UNKNOWN', `${unknown} is no host of the cluster`, 'See fleet inventory --graph.');
   }
-  const servers = seen.filter(({ host }) => !gone.includes(host.name));
-  const silent = servers.filter(({ failed }) => failed !== undefined);
-  if (silent.length > 0) {
+  const servers = states.filter(({ host }) => !gone.includes(host.name));
+  const unreachable = servers.filter(({ failed }) => failed !== undefined);
+  if (unreachable.length > 0) {
     throw new FleetError({
       code: 'SERVERS_SILENT',
-      message: `${nameList(silent.map(({ host }) => host.name))} cannot be asked (${silent[0]?.failed?.message}): a server that still runs would keep the old database beside the restored one`,
-      fix: `Bring the machines back; or, if they are off and gone for good: ${silent.map(({ host }) => `--gone ${host.name}`).join(' ')}`,
+      message: `${nameList(unreachable.map(({ host }) => host.name))} cannot be asked (${unreachable[0]?.failed?.message}): a server that still runs would keep the old database beside the restored one`,
+      fix: `Bring the machines back; or, if they are off and gone for good: ${unreachable.map(({ host }) => `--gone ${host.name}`).join(' ')}`,
     });
   }
-  const answering = gone.find((name) =>
-    seen.some(({ host, failed }) => host.name === name && failed === undefined),
+  const reachable = gone.find((name) =>
+    states.some(({ host, failed }) => host.name === name && failed === undefined),
   );
-  if (answering !== undefined) {
+  if (reachable !== undefined) {
     throw usage(
       'HOST_ALIVE',
-      `${answering} answers, so it is not gone`,
-      `Leave out --gone ${answering}: it takes part in the restore.`,
+      `${reachable} answers, so it is not gone`,
+      `Leave out --gone ${reachable}: it takes part in the restore.`,
     );
   }
   if (servers.length === 0)
@@ -157,14 +186,14 @@ function presentServers(
 }
 
 /** The inventory without machines that are gone. */
-function withoutHosts(opened: OpenedFleet, gone: readonly string[]): OpenedFleet {
-  if (gone.length === 0) return opened;
+function withoutHosts(loaded: LoadedCluster, gone: readonly string[]): LoadedCluster {
+  if (gone.length === 0) return loaded;
   const stays = ({ name }: { readonly name: string }): boolean => !gone.includes(name);
   return {
-    ...opened,
-    hostsOf: (pattern) => opened.hostsOf(pattern).filter(stays),
+    ...loaded,
+    hostsOf: (pattern) => loaded.hostsOf(pattern).filter(stays),
     cluster: () => {
-      const cluster = opened.cluster();
+      const cluster = loaded.cluster();
       return {
         ...cluster,
         servers: cluster.servers.filter(stays),
@@ -176,7 +205,7 @@ function withoutHosts(opened: OpenedFleet, gone: readonly string[]): OpenedFleet
 }
 
 /** During a restore there is no API to read a Secret from. @throws FleetError OBJECT_STORE_UNKNOWN */
-function refuseWithoutObjectStore({ node, host }: SeenServer): void {
+function refuseWithoutObjectStore({ node, host }: ServerState): void {
   const store = usesObjectStore(node)
     ? objectStoreOf((name) => k3sSetting(node, name))
     : { because: 'etcd-s3 is not set' };
@@ -189,41 +218,44 @@ function refuseWithoutObjectStore({ node, host }: SeenServer): void {
 }
 
 /** The token that opens the snapshot, if it differs from the cluster's. */
-async function tokenFor(invocation: Invocation, wanted: RestoreWanted): Promise<Secret | undefined> {
-  const named = invocation.flags.text('token');
-  if (named !== undefined) return openToken(named, invocation);
-  if (wanted.file !== undefined) {
-    const beside = `${wanted.file}${tokenSuffix}`;
-    return existsSync(beside) ? openToken(beside, invocation) : undefined;
+async function tokenFor(request: RestoreTarget, options: RestoreOptions): Promise<Secret | undefined> {
+  if (options.tokenFile !== undefined) return openToken(options.tokenFile, options);
+  if (request.file !== undefined) {
+    const beside = `${request.file}${tokenSuffix}`;
+    return existsSync(beside) ? openToken(beside, options) : undefined;
   }
-  const { snapshots, stored } = wanted.target;
-  const file = (wanted.stored ? stored : snapshots?.files)?.find(({ name }) => name === wanted.snapshot);
-  return file === undefined ? undefined : tokenAt(wanted.target.oldTokens, file.at);
+  const { snapshots, stored } = request.target;
+  const file = (request.stored ? stored : snapshots?.files)?.find(({ name }) => name === request.snapshot);
+  return file === undefined ? undefined : tokenAt(request.target.oldTokens, file.at);
 }
 
-/** Nobody needs the passphrase of a sealed token while the inventory or an agent has a token. A wrong one does not open the snapshot. */
+/** The passphrase of a sealed token is optional while the inventory or an agent has a token: a wrong token cannot decrypt the snapshot. */
 async function tokenOfLost(
-  invocation: Invocation,
-  opened: OpenedFleet,
-  wanted: RestoreWanted,
+  loaded: LoadedCluster,
+  request: RestoreTarget,
+  options: RestoreOptions,
+  context: OperationContext,
 ): Promise<Secret | undefined> {
-  const surviving = await survivingToken(invocation, opened, wanted.target);
+  const surviving = await survivingToken(loaded, request.target, context);
   try {
-    return (await tokenFor(invocation, wanted)) ?? surviving;
+    return (await tokenFor(request, options)) ?? surviving;
   } catch (thrown) {
-    const isOptional = surviving !== undefined && invocation.flags.text('token') === undefined;
+    const isOptional = surviving !== undefined && options.tokenFile === undefined;
     if (isOptional && thrown instanceof FleetError && thrown.code === 'NO_PASSPHRASE') return surviving;
     throw thrown;
   }
 }
 
 /** Undoes a restore that failed before it replaced any data. */
-async function goBack(
-  invocation: Invocation,
-  opened: OpenedFleet,
-  servers: readonly SeenServer[],
-): Promise<ExitCode> {
-  const target = servers.find(({ restore }) => restore?.pending !== undefined);
+export async function undoRestore(
+  loaded: LoadedCluster,
+  options: RestoreOptions,
+  context: OperationContext,
+): Promise<RunOutcome> {
+  const { gone = [] } = options;
+  const { servers, withoutK3s } = await participants(loaded, gone, context);
+  const begun = servers.filter(({ restore }) => restore?.pending !== undefined);
+  const [target] = begun;
   const pending = target?.restore?.pending;
   // The other servers of etcd have joined the restored one, but a single one on SQLite can always return.
   if (
@@ -243,52 +275,24 @@ async function goBack(
           : `Finish it first: fleet snapshot restore ${pending.snapshot}`,
     });
   }
-  const run = await clusterRun(
-    invocation,
-    {
-      command: 'snapshot',
-      playbook: 'restore-back',
-      vars: {
-        restore_stamp: pending.stamp,
-        restore_target: target.host.name,
-        restore_lost: pending.isOnEmpty === true,
-      },
-    },
-    opened,
+  const skipped = withoutK3s.filter((name) => !begun.some(({ host }) => host.name === name));
+  const vars = {
+    restore_stamp: pending.stamp,
+    restore_target: target.host.name,
+    restore_lost: pending.isOnEmpty === true,
+  };
+  const playbook = { command: 'snapshot', playbook: 'restore-back', vars };
+  const run = await prepareClusterRun(
+    withoutHosts(loaded, [...gone, ...skipped]),
+    playbook,
+    options,
+    context,
   );
-  if (invocation.settings.check) return drivePlan(invocation, run);
-  return driveConfirming(
-    invocation,
-    run,
-    'fleet snapshot restore --back starts the previous cluster again',
-    `This puts the databases back that were moved aside for ${oneLine(pending.snapshot)}.`,
-  );
-}
-
-async function tellKept(
-  invocation: Invocation,
-  opened: OpenedFleet,
-  gone: readonly string[],
-  blank: readonly string[],
-): Promise<void> {
-  const { console } = invocation;
-  const servers = (await seenServers(invocation, opened)).filter(({ failed }) => failed === undefined);
-  const kept = servers.flatMap(({ host, restore }) =>
-    (restore?.keptFolders ?? []).map((folder) => `  ${host.name}: ${folder}`),
-  );
-  const before = servers
-    .flatMap(({ snapshots }) => snapshots?.files ?? [])
-    .findLast(({ name }) => name.startsWith('before-restore-'));
-  if (kept.length > 0)
-    console.note(`The previous databases are kept until you delete them:\n${kept.join('\n')}`);
-  if (before !== undefined) console.note(`To undo this: fleet snapshot restore ${before.name}`);
-  if (blank.length > 0)
-    console.note(`${nameList(blank, 12)} had no k3s and took no part. To join the cluster again: fleet up.`);
-  if (gone.length > 0) {
-    console.note(
-      `Take ${nameList(gone, 12)} out of the inventory, or put new machines in their place; then run fleet up.`,
-    );
-  }
+  const texts = {
+    summary: 'fleet snapshot restore --back starts the previous cluster again',
+    question: `This puts the databases back that were moved aside for ${oneLine(pending.snapshot)}.`,
+  };
+  return confirmByNameAndApply(run, texts, options, context);
 }
 
 function usage(code: string, message: string, fix: string): FleetError {

@@ -1,5 +1,3 @@
-import type { Invocation } from '../../cli/command.ts';
-import { askSecret, canAsk } from '../../cli/prompt.ts';
 import { type FleetError, usageError } from '../../core/errors.ts';
 import { readNamedFile } from '../../core/readable.ts';
 import { Secret } from '../../core/secret.ts';
@@ -7,27 +5,25 @@ import { Secret } from '../../core/secret.ts';
 /** Appended to a snapshot's file name, this names the file with its token. */
 export const tokenSuffix = '.token.age';
 
-/** What opens a sealed token: a passphrase, or the keys of these age recipients. */
+/** How a token is encrypted. */
 export type Seal = { readonly passphrase: Secret } | { readonly recipients: readonly string[] };
 
-/**
- * How the command line wants a token encrypted: for age recipients, or with a passphrase from a file, from
- * FLEET_SNAPSHOT_PASSPHRASE, or asked for twice.
- * @throws FleetError NO_PASSPHRASE where nobody can be asked
- */
-export async function sealFrom({ flags, console }: Invocation): Promise<Seal> {
-  const recipients = flags.list('recipient');
+/** The keys of a sealed token. */
+export interface TokenKeys {
+  /** Public age keys to encrypt for, instead of a passphrase. */
+  readonly recipients?: readonly string[];
+  /** An age key file to decrypt with, instead of a passphrase. */
+  readonly identityFile?: string;
+  /** Called only if a passphrase is needed. @param file the token to decrypt; absent when one is encrypted */
+  readonly passphrase?: (file?: string) => Promise<Secret | undefined>;
+}
+
+/** @throws FleetError NO_PASSPHRASE */
+export async function sealFrom({ recipients = [], passphrase }: TokenKeys): Promise<Seal> {
   if (recipients.length > 0) return { recipients };
-  const given = await givenPassphrase(flags.text('passphraseFile'));
+  const given = await passphrase?.();
   if (given !== undefined) return { passphrase: given };
-  if (!canAsk())
-    throw noPassphrase('Without its token a snapshot can be restored only on the cluster it was made on');
-  for (;;) {
-    const passphrase = await askSecret('Passphrase for the token of the cluster');
-    if (passphrase !== '' && passphrase === (await askSecret('The same passphrase again')))
-      return { passphrase: new Secret(passphrase) };
-    console.note('The two differ, or are empty.');
-  }
+  throw noPassphrase('Without its token a snapshot can be restored only on the cluster it was made on');
 }
 
 /** The token as an age file in its text form: `age --decrypt` opens it too. */
@@ -52,15 +48,19 @@ export async function sealToken(token: Secret, seal: Seal): Promise<string> {
  * The token in a file that `sealToken` or age itself made, or in one that has nothing else, such as `server/token`.
  * @throws FleetError NO_PASSPHRASE, PASSPHRASE_WRONG or FILE_UNREADABLE
  */
-export async function openToken(path: string, { flags }: Invocation): Promise<Secret> {
+export async function openToken(
+  path: string,
+  { identityFile: identity, passphrase }: TokenKeys,
+): Promise<Secret> {
   const { armor, Decrypter } = await import('age-encryption');
   const text = await readNamedFile(path);
   if (/^\S+$/.test(text.trim())) return new Secret(text.trim());
   const decrypter = new Decrypter();
-  const identity = flags.text('identity');
-  if (identity === undefined)
-    decrypter.addPassphrase((await passphraseFor(path, flags.text('passphraseFile'))).reveal());
-  else for (const key of identitiesIn(await readNamedFile(identity))) decrypter.addIdentity(key);
+  if (identity === undefined) {
+    const given = await passphrase?.(path);
+    if (given === undefined) throw noPassphrase(`${path} holds the token of the snapshot, encrypted`);
+    decrypter.addPassphrase(given.reveal());
+  } else for (const key of identitiesIn(await readNamedFile(identity))) decrypter.addIdentity(key);
   try {
     const opened = await decrypter.decrypt(armor.decode(text), 'text');
     return new Secret(opened.trim());
@@ -80,21 +80,6 @@ function identitiesIn(text: string): readonly string[] {
     .split('\n')
     .map((line) => line.trim())
     .filter((line) => line.startsWith('AGE-SECRET-KEY-'));
-}
-
-async function passphraseFor(path: string, file: string | undefined): Promise<Secret> {
-  const given = await givenPassphrase(file);
-  if (given !== undefined) return given;
-  if (!canAsk()) throw noPassphrase(`${path} holds the token of the snapshot, encrypted`);
-  return new Secret(await askSecret(`Passphrase of ${path}`));
-}
-
-async function givenPassphrase(file: string | undefined): Promise<Secret | undefined> {
-  const text =
-    file === undefined
-      ? process.env.FLEET_SNAPSHOT_PASSPHRASE
-      : (await readNamedFile(file)).replace(/\r?\n$/, '');
-  return text === undefined || text === '' ? undefined : new Secret(text);
 }
 
 function noPassphrase(why: string): FleetError {

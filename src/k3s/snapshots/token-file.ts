@@ -6,9 +6,9 @@ import { whyFailed } from '../../core/system-failure.ts';
 import { uniqueName } from '../inventory/own-names.ts';
 import type { NodeSettings } from '../inventory/settings.ts';
 import { variableInfo } from '../inventory/variables.ts';
-import type { OpenedFleet } from '../load/load-cluster.ts';
+import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import { passwordOf } from '../rules/membership.ts';
-import type { SeenServer } from './server-states.ts';
+import type { ServerState } from './server-states.ts';
 
 const folder = '.fleet';
 
@@ -16,9 +16,9 @@ const folder = '.fleet';
  * The file for a token that the user has to put into the inventory; empty if the inventory has no token. A file with the token of another
  * cluster is never taken: it may be the only copy.
  */
-export function tokenNote(
-  { node: { settings }, data, oldTokens }: Pick<SeenServer, 'node' | 'data' | 'oldTokens'>,
-  { fleet, cluster }: Pick<OpenedFleet, 'fleet' | 'cluster'>,
+export function tokenFileOf(
+  { node: { settings }, data, oldTokens }: Pick<ServerState, 'node' | 'data' | 'oldTokens'>,
+  { fleet, cluster }: Pick<LoadedCluster, 'fleet' | 'cluster'>,
 ): string {
   if (settings.token === undefined) return '';
   const known = [data?.token, ...oldTokens.map(({ token }) => token)];

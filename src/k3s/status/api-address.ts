@@ -2,47 +2,46 @@ import type { Fact } from '../../engine/fact.ts';
 import { heldApiVips } from '../api-vip/facts/api-vip.ts';
 import { type Cluster, firstNodeOf } from '../inventory/cluster.ts';
 import { settingsOf } from '../inventory/settings.ts';
-import { type OpenedFleet, viewOf } from '../load/load-cluster.ts';
 import { addressOf, clientUrl, endpointPort, httpsUrl, virtualAddresses } from '../node/api-address.ts';
-import { k3sNode } from '../node/node.ts';
-import type { HostAnswers } from '../operation/query-hosts.ts';
+import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
+import type { QueryResult } from '../operation/query-hosts.ts';
 import { normalAddresses } from '../rules/cidr.ts';
 
 /** Where kubectl reaches the API. */
 export interface ApiAddress {
   /** As in the kubeconfig that fleet writes. */
   readonly url: string | undefined;
-  /** The server whose own address that is. */
+  /** The server that has this address. */
   readonly server?: string;
-  /** Addresses that move between servers, and which hold them now. */
+  /** The virtual IPs, and the servers that hold them. */
   readonly virtual: readonly VirtualAddress[];
 }
 
 export interface VirtualAddress {
   readonly address: string;
-  /** One, unless something is wrong; `undefined` if not all servers have been asked and none of the others holds it. */
+  /** One, unless something is wrong; `undefined` if no queried server holds it, and not all were queried. */
   readonly heldBy: readonly string[] | undefined;
 }
 
-/** For servers; `undefined` if the cluster has no virtual address. */
-export function vipQuestion(cluster: Cluster): Fact<readonly string[]> | undefined {
+/** For servers; `undefined` if the cluster has no virtual IP. */
+export function vipFact(cluster: Cluster): Fact<readonly string[]> | undefined {
   const addresses = virtualAddresses(cluster);
   return addresses.length === 0 ? undefined : heldApiVips(addresses);
 }
 
-/** @param answers of hosts that belong to the cluster */
+/** @param results of hosts that belong to the cluster */
 export function apiAddress(
-  opened: OpenedFleet,
+  loaded: LoadedCluster,
   vip: Fact<readonly string[]> | undefined,
-  answers: readonly HostAnswers[],
+  results: readonly QueryResult[],
   isLimited: boolean,
 ): ApiAddress {
-  const cluster = opened.cluster();
+  const cluster = loaded.cluster();
   const { servers } = cluster;
-  const node = k3sNode(viewOf(firstNodeOf(cluster), opened.fleet));
+  const node = nodeViewOf(loaded, firstNodeOf(cluster));
   const url = clientUrl(node);
   const reached = servers.filter((host) => settingsOf(host).kubeconfigServer === url);
-  // Several have one address where something balances the load between them.
+  // Servers behind a load balancer share one address.
   const server =
     reached.length === 0
       ? servers.find((host) => httpsUrl(addressOf(host), endpointPort(node)) === url)
@@ -50,12 +49,12 @@ export function apiAddress(
         ? reached[0]
         : undefined;
   const held = new Map(
-    answers.flatMap((answer) => {
-      const addresses = vip && answer.of(vip);
-      return addresses === undefined ? [] : [[answer.host, addresses] as const];
+    results.flatMap((result) => {
+      const addresses = result.of(vip);
+      return addresses === undefined ? [] : [[result.host, addresses] as const];
     }),
   );
-  const areAllAsked = !isLimited && servers.every(({ name }) => held.has(name));
+  const areAllQueried = !isLimited && servers.every(({ name }) => held.has(name));
   return {
     url,
     ...(server === undefined ? {} : { server: server.name }),
@@ -63,7 +62,7 @@ export function apiAddress(
       const holders = [...held].filter(([, addresses]) => addresses.includes(address)).map(([host]) => host);
       return {
         address: normalAddresses(address),
-        heldBy: holders.length === 0 && !areAllAsked ? undefined : holders,
+        heldBy: holders.length === 0 && !areAllQueried ? undefined : holders,
       };
     }),
   };

@@ -5,13 +5,13 @@ import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import { type InUse, inUse } from '../facts/in-use.ts';
 import { type K3sNode, type K3sNodes, k3sNodes } from '../facts/nodes.ts';
 import { type ServerData, serverData } from '../facts/server-data.ts';
-import { type OpenedFleet, viewOf } from '../load/load-cluster.ts';
 import { withOwnVote } from '../node/cluster-nodes.ts';
 import { whyNotReady } from '../node/facts/ready.ts';
-import { type K3sNodeView, k3sNode, nodeNameOf } from '../node/node.ts';
+import { type K3sNodeView, nodeNameOf } from '../node/node.ts';
 import { ownNodeOf } from '../node/questions.ts';
 import { bringsItsOwnNetwork } from '../node/readiness.ts';
-import type { HostAnswers } from '../operation/query-hosts.ts';
+import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
+import type { QueryResult } from '../operation/query-hosts.ts';
 import { movedMember } from '../preflight/facts/member-address.ts';
 import { movedEvidence } from '../preflight/moved-findings.ts';
 import type { Role } from '../rules/paths.ts';
@@ -19,17 +19,17 @@ import type { FailedSnapshot } from '../snapshots/facts/failed-snapshot.ts';
 import { scheduleFailureOf } from '../snapshots/schedule-failure.ts';
 import { certificateExpiry } from './facts/certificates.ts';
 
-/** One node, by the inventory, the host and the API. */
+/** One node, as the inventory, the host and the API describe it. */
 export interface NodeStatus {
   readonly host: string;
   /** The name of its Node object. */
   readonly node: string;
   readonly role: Role;
   readonly installed: string | undefined;
-  /** The release of its kubelet; `undefined` if k3s does not run there, or the host does not answer. */
+  /** The version of its kubelet; `undefined` if k3s is not running or the host is unreachable. */
   readonly running: string | undefined;
   readonly service: InUse['state'] | 'unknown';
-  /** `undefined` if no API answers, or the host does not: the API shows a dead node as Ready for 40 s. */
+  /** `undefined` if the API or the host is unreachable: the API shows a dead node as Ready for 40 s. */
   readonly ready: boolean | undefined;
   /** Why it is not ready. */
   readonly reason?: string;
@@ -38,7 +38,7 @@ export interface NodeStatus {
   readonly certificateDays: number | undefined;
   /** How many steps `fleet up` would change; `undefined` if no plan could be made. */
   readonly drift: number | undefined;
-  /** Why the host does not answer, with the code of the error and what to do. */
+  /** Why the host is unreachable. */
   readonly error?: string;
   readonly errorCode?: string;
   readonly fix?: string;
@@ -46,8 +46,8 @@ export interface NodeStatus {
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 
-/** What `status` asks a host. */
-export interface StatusQuestions {
+/** The facts that `status` queries on a host. */
+export interface StatusFacts {
   readonly binary: Fact<InstalledBinary>;
   readonly service: Fact<InUse>;
   readonly certificates: ReturnType<typeof certificateExpiry>;
@@ -59,8 +59,8 @@ export interface StatusQuestions {
   readonly data: Fact<ServerData> | undefined;
 }
 
-export function statusQuestions(opened: OpenedFleet, host: Host, role: Role): StatusQuestions {
-  const node = k3sNode(viewOf(host, opened.fleet));
+export function statusFacts(loaded: LoadedCluster, host: Host, role: Role): StatusFacts {
+  const node = nodeViewOf(loaded, host);
   return {
     binary: installedBinary,
     service: inUse(role, node.settings.systemdDir),
@@ -73,28 +73,27 @@ export function statusQuestions(opened: OpenedFleet, host: Host, role: Role): St
   };
 }
 
-export function nodeStatus(about: {
-  opened: OpenedFleet;
+export function nodeStatus(input: {
+  loaded: LoadedCluster;
   host: Host;
   role: Role;
-  answer: HostAnswers;
-  asked: StatusQuestions;
+  result: QueryResult;
+  facts: StatusFacts;
   nodes: readonly K3sNode[] | undefined;
   /** A server whose cluster is not the one that `nodes` belong to. */
   isElsewhere: boolean;
-  drift: number | undefined;
 }): NodeStatus {
-  const { answer, asked, host, role, nodes, opened } = about;
-  const view = k3sNode(viewOf(host, opened.fleet));
-  const name = nodeNameOf(view, answer.of(hostFacts)?.hostname ?? host.name);
-  const expiry = answer.of(asked.certificates);
-  const own = asked.nodes && answer.of(asked.nodes);
-  const found = about.isElsewhere ? undefined : nodes?.find((one) => one.name === name);
+  const { result, facts, host, role, nodes, loaded } = input;
+  const view = nodeViewOf(loaded, host);
+  const name = nodeNameOf(view, result.of(hostFacts)?.hostname ?? host.name);
+  const expiry = result.of(facts.certificates);
+  const own = result.of(facts.nodes);
+  const found = input.isElsewhere ? undefined : nodes?.find((one) => one.name === name);
   // While one etcd member is dead, the API can report that a healthy one does not vote.
   const node = found && own !== undefined && 'nodes' in own ? withOwnVote(found) : found;
-  const service = answer.of(asked.service);
+  const service = result.of(facts.service);
   const runs = service?.state === 'active';
-  const moved = asked.moved && answer.of(asked.moved);
+  const moved = result.of(facts.moved);
   const reason =
     moved !== undefined
       ? `${movedEvidence(moved.from)} (fleet check says what to do)`
@@ -102,14 +101,14 @@ export function nodeStatus(about: {
         ? undefined
         : role === 'agent' && runs && own !== undefined && 'unavailable' in own
           ? `the API does not answer: ${own.unavailable}`
-          : about.isElsewhere
+          : input.isElsewhere
             ? 'it has a cluster of its own'
             : withNetworkHint(whyNotReady(node, service), view);
   return {
     host: host.name,
     node: name,
     role,
-    installed: answer.of(asked.binary)?.version?.text,
+    installed: result.of(facts.binary)?.version?.text,
     running: runs ? node?.version : undefined,
     service: service?.state ?? 'unknown',
     ready: service === undefined || nodes === undefined ? undefined : reason === undefined,
@@ -118,10 +117,10 @@ export function nodeStatus(about: {
     cordoned: node?.unschedulable ?? false,
     certificateDays:
       expiry === undefined ? undefined : Math.floor((expiry.at.getTime() - Date.now()) / DAY_MS),
-    drift: answer.failed === undefined ? about.drift : undefined,
-    ...(answer.failed === undefined
+    drift: undefined,
+    ...(result.failed === undefined
       ? {}
-      : { error: answer.failed.message, errorCode: answer.failed.code, fix: answer.failed.fix }),
+      : { error: result.failed.message, errorCode: result.failed.code, fix: result.failed.fix }),
   };
 }
 

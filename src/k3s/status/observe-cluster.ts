@@ -1,11 +1,11 @@
 import type { Fault, FleetError } from '../../core/errors.ts';
 import type { Fact } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
+import { viewOf } from '../../engine/step.ts';
 import { type HelmChart, helmCharts } from '../charts/facts/helm-charts.ts';
 import { clusterServices } from '../facts/cluster-services.ts';
 import { type K3sNode, k3sNodes } from '../facts/nodes.ts';
 import { firstNodeOf } from '../inventory/cluster.ts';
-import { type OpenedFleet, viewOf } from '../load/load-cluster.ts';
 import {
   type ManifestState,
   type ManifestStates,
@@ -13,164 +13,157 @@ import {
 } from '../manifests/facts/manifest-states.ts';
 import { manifestsFolder } from '../node/manifests-folder.ts';
 import { serversSeen } from '../node/membership.ts';
-import type { HostAnswers, HostAsker } from '../operation/query-hosts.ts';
+import type { LoadedCluster } from '../operation/loaded-cluster.ts';
+import type { HostQueries, QueryResult } from '../operation/query-hosts.ts';
 import { type SeveralClusters, severalClusters } from '../rules/membership.ts';
 import type { Role } from '../rules/paths.ts';
 import { scheduleError } from '../snapshots/schedule-failure.ts';
-import { type ApiAddress, apiAddress, vipQuestion } from './api-address.ts';
+import { type ApiAddress, apiAddress, vipFact } from './api-address.ts';
 import { type ServedAddress, servedAddresses } from './facts/cluster-services-addresses.ts';
 import { type NotRunning, podsNotRunning } from './facts/pods.ts';
-import { type NodeStatus, nodeStatus, type StatusQuestions, statusQuestions } from './node-status.ts';
+import { type NodeStatus, nodeStatus, type StatusFacts, statusFacts } from './node-status.ts';
 import { quorumWarning } from './quorum-warning.ts';
 
-/** What one look at a cluster has found. */
-export interface ClusterSeen {
+/** The state of a cluster at one moment. */
+export interface ObservedCluster {
   readonly apiAnswers: boolean;
   /** Without their drift. */
   readonly nodes: readonly NodeStatus[];
-  /** Nodes of the cluster that are not in the inventory; known only if every host answered. */
-  readonly strangers: readonly string[];
+  /** Nodes of the cluster that are not in the inventory; known only if every host is reachable. */
+  readonly unmanagedNodes: readonly string[];
   readonly several: SeveralClusters | undefined;
   readonly failures: readonly FleetError[];
   /** Of servers whose last scheduled snapshot has failed. */
   readonly snapshotErrors?: readonly FleetError[];
   readonly quorum?: Fault | undefined;
   readonly api: ApiAddress;
-  /** `undefined` if no API has told. */
-  readonly services: SeenServices | undefined;
-  /** Why the API that answers has not told its services. */
+  /** `undefined` if no API has listed them. */
+  readonly services: ObservedServices | undefined;
+  /** Why a reachable API did not list the workloads. */
   readonly servicesError?: string;
 }
 
 /** Without its values, which can be secret. */
-export type SeenChart = Pick<
+export type ObservedChart = Pick<
   HelmChart,
   'name' | 'namespace' | 'targetNamespace' | 'chart' | 'version' | 'state' | 'reason' | 'owner'
 >;
 
-/** What a cluster is there for. */
-export interface SeenServices {
-  readonly charts: readonly SeenChart[];
+/** The workloads of a cluster. */
+export interface ObservedServices {
+  readonly charts: readonly ObservedChart[];
   readonly manifests?: readonly ManifestState[];
   /** Workloads of which not all pods run. */
   readonly pods: readonly NotRunning[];
   readonly addresses: readonly ServedAddress[];
 }
 
-interface Asked {
+interface Target {
   readonly host: Host;
   readonly role: Role;
-  readonly asked: StatusQuestions;
+  readonly facts: StatusFacts;
 }
 
-/** Looks at the nodes of a cluster, and through one server at what runs on them. */
-export class ClusterLook {
-  readonly #asked: readonly Asked[];
+/** Queries the nodes of a cluster, and its workloads through one server. */
+export class ClusterObserver {
+  readonly #targets: readonly Target[];
   readonly #isLimited: boolean;
   readonly #vip: Fact<readonly string[]> | undefined;
 
   constructor(
-    private readonly opened: OpenedFleet,
-    private readonly asker: HostAsker,
+    private readonly loaded: LoadedCluster,
+    private readonly queries: HostQueries,
   ) {
-    const cluster = opened.cluster();
-    const limited = new Set(opened.hostsOf(undefined));
+    const cluster = loaded.cluster();
+    const limited = new Set(loaded.hostsOf(undefined));
     const nodes = [
       ...cluster.servers.map((host): [Host, Role] => [host, 'server']),
       ...cluster.agents.map((host): [Host, Role] => [host, 'agent']),
     ];
-    this.#asked = nodes
+    this.#targets = nodes
       .filter(([host]) => limited.has(host))
-      .map(([host, role]) => ({ host, role, asked: statusQuestions(opened, host, role) }));
-    this.#isLimited = this.#asked.length < nodes.length;
-    this.#vip = vipQuestion(cluster);
+      .map(([host, role]) => ({ host, role, facts: statusFacts(loaded, host, role) }));
+    this.#isLimited = this.#targets.length < nodes.length;
+    this.#vip = vipFact(cluster);
   }
 
-  /** Whether one of the hosts can ask the API. */
-  get asksServer(): boolean {
-    return this.#asked.some(({ asked }) => asked.nodes !== undefined);
+  /** Whether one of the hosts can query the API. */
+  get reachesApi(): boolean {
+    return this.#targets.some(({ facts }) => facts.nodes !== undefined);
   }
 
-  /** @param patienceMs see `HostAsker.ask` */
-  async look(patienceMs?: number): Promise<ClusterSeen> {
-    let teller: HostAnswers['host'] | undefined;
-    const answers = await this.asker.ask(
-      new Map(this.#asked.map((one) => [one.host.name, this.#questionsFor(one)])),
-      {
-        ...(patienceMs === undefined ? {} : { patienceMs }),
-        // What runs in the cluster is asked of one server only: of the first one whose API answers.
-        more: (answer) => {
-          if (teller !== undefined || nodesToldBy(answer) === undefined) return [];
-          teller = answer.host;
-          return [clusterServices, helmCharts, this.#manifestsOf(answer.host)];
-        },
-      },
+  /** @param timeoutMs after this time a host counts as unreachable */
+  async observe(timeoutMs?: number): Promise<ObservedCluster> {
+    let apiServer: string | undefined;
+    // Workloads are queried through one server only: the first whose API responds.
+    const followUp = (result: QueryResult): readonly Fact<unknown>[] => {
+      if (apiServer !== undefined || listedNodes(result) === undefined) return [];
+      apiServer = result.host;
+      return [clusterServices, helmCharts, this.#manifestsOf(result.host)];
+    };
+    this.queries.refresh();
+    const results = await Promise.all(
+      this.#targets.map(({ host, role, facts }) => {
+        const all = [...Object.values(facts), role === 'server' ? this.#vip : undefined];
+        return this.queries.host(host.name, all, { followUp, timeoutMs });
+      }),
     );
-    const answersOf = new Map(answers.map((answer) => [answer.host, answer]));
+    const resultOf = new Map(results.map((result) => [result.host, result]));
     const several = severalClusters(
       serversSeen(
         new Map(
-          this.#asked.map(({ host, asked: { data } }) => [
-            host.name,
-            data && answersOf.get(host.name)?.of(data),
-          ]),
+          this.#targets.map(({ host, facts: { data } }) => [host.name, resultOf.get(host.name)?.of(data)]),
         ),
       ),
     );
-    const ofCluster = answers.filter(({ host }) => several === undefined || several.largest.includes(host));
-    const found =
-      ofCluster.map(nodesToldBy).find((nodes) => nodes !== undefined) ?? this.#ownNodes(answersOf);
-    const nodes = this.#asked.flatMap((one) => {
-      const answer = answersOf.get(one.host.name);
-      if (answer === undefined) return [];
+    const ofCluster = results.filter(({ host }) => several === undefined || several.largest.includes(host));
+    const found = ofCluster.map(listedNodes).find((nodes) => nodes !== undefined) ?? this.#ownNodes(resultOf);
+    const nodes = this.#targets.flatMap((one) => {
+      const result = resultOf.get(one.host.name);
+      if (result === undefined) return [];
       const isElsewhere = several?.others.includes(one.host.name) === true;
-      const { opened } = this;
-      return [nodeStatus({ ...one, opened, answer, nodes: found, isElsewhere, drift: undefined })];
+
+      return [nodeStatus({ ...one, loaded: this.loaded, result, nodes: found, isElsewhere })];
     });
-    const told = ofCluster.find(({ host }) => host === teller);
+    const listed = ofCluster.find(({ host }) => host === apiServer);
     return {
       apiAnswers: found !== undefined,
       nodes,
-      strangers: this.#isLimited ? [] : strangers(found, nodes),
+      unmanagedNodes: this.#isLimited ? [] : unmanagedNodes(found, nodes),
       several,
-      failures: answers.flatMap((answer) => answer.failed ?? []),
-      snapshotErrors: this.#asked.flatMap(({ host: { name }, asked: { snapshotFailure } }) => {
-        const failed = snapshotFailure && answersOf.get(name)?.of(snapshotFailure);
+      failures: results.flatMap((result) => result.failed ?? []),
+      snapshotErrors: this.#targets.flatMap(({ host: { name }, facts: { snapshotFailure } }) => {
+        const failed = resultOf.get(name)?.of(snapshotFailure);
         return failed === undefined ? [] : [scheduleError(name, failed)];
       }),
       quorum: found && quorumWarning(found, nodes),
-      api: apiAddress(this.opened, this.#vip, ofCluster, this.#isLimited),
-      ...servicesIn(told, told && this.#manifestsOf(told.host), unreadyNodes(found, nodes)),
+      api: apiAddress(this.loaded, this.#vip, ofCluster, this.#isLimited),
+      ...servicesIn(listed, listed && this.#manifestsOf(listed.host), unreadyNodes(found, nodes)),
     };
   }
 
   /** Agents of a server that is managed elsewhere may each read their own Node, and no other. */
-  #ownNodes(answers: ReadonlyMap<string, HostAnswers>): readonly K3sNode[] | undefined {
-    const read = this.#asked.flatMap(({ host, role, asked: { nodes } }) => {
-      const own = role === 'agent' ? nodes && answers.get(host.name)?.of(nodes) : undefined;
+  #ownNodes(results: ReadonlyMap<string, QueryResult>): readonly K3sNode[] | undefined {
+    const read = this.#targets.flatMap(({ host, role, facts: { nodes } }) => {
+      const own = role === 'agent' ? results.get(host.name)?.of(nodes) : undefined;
       return own !== undefined && 'nodes' in own ? [own.nodes] : [];
     });
     return read.length === 0 ? undefined : read.flat();
   }
 
   #manifestsOf(server: string): Fact<ManifestStates> {
-    const { fleet } = this.opened;
-    const host = fleet.hosts.get(server) ?? firstNodeOf(this.opened.cluster());
+    const { fleet } = this.loaded;
+    const host = fleet.hosts.get(server) ?? firstNodeOf(this.loaded.cluster());
     return manifestStates(manifestsFolder(viewOf(host, fleet)));
   }
-
-  #questionsFor({ role, asked }: Asked): readonly Fact<unknown>[] {
-    const questions = [...Object.values(asked), role === 'server' ? this.#vip : undefined];
-    return questions.filter((fact) => fact !== undefined);
-  }
 }
 
-function nodesToldBy(answer: HostAnswers): readonly K3sNode[] | undefined {
-  const told = answer.of(k3sNodes);
-  return told !== undefined && 'nodes' in told ? told.nodes : undefined;
+function listedNodes(result: QueryResult): readonly K3sNode[] | undefined {
+  const listed = result.of(k3sNodes);
+  return listed !== undefined && 'nodes' in listed ? listed.nodes : undefined;
 }
 
-function strangers(
+function unmanagedNodes(
   nodes: readonly K3sNode[] | undefined,
   statuses: readonly NodeStatus[],
 ): readonly string[] {
@@ -191,15 +184,15 @@ function unreadyNodes(
 }
 
 function servicesIn(
-  answer: HostAnswers | undefined,
+  result: QueryResult | undefined,
   manifestsFact: Fact<ManifestStates> | undefined,
   unready: ReadonlySet<string>,
-): Pick<ClusterSeen, 'services' | 'servicesError'> {
-  if (answer === undefined || manifestsFact === undefined) return { services: undefined };
-  const manifests = answer.of(manifestsFact);
-  const [services, charts] = [answer.of(clusterServices), answer.of(helmCharts)];
+): Pick<ObservedCluster, 'services' | 'servicesError'> {
+  if (result === undefined || manifestsFact === undefined) return { services: undefined };
+  const manifests = result.of(manifestsFact);
+  const [services, charts] = [result.of(clusterServices), result.of(helmCharts)];
   const error =
-    answer.errorOf(clusterServices) ?? answer.errorOf(helmCharts) ?? answer.errorOf(manifestsFact);
+    result.errorOf(clusterServices) ?? result.errorOf(helmCharts) ?? result.errorOf(manifestsFact);
   if (services === undefined || charts === undefined || manifests === undefined)
     return { services: undefined, servicesError: error?.message ?? 'no answer' };
   if ('unavailable' in services) return { services: undefined, servicesError: services.unavailable };
@@ -215,7 +208,7 @@ function servicesIn(
   };
 }
 
-function withoutValues(found: HelmChart): SeenChart {
+function withoutValues(found: HelmChart): ObservedChart {
   const { name, namespace, targetNamespace, chart, version, state, reason, owner } = found;
   return { name, namespace, targetNamespace, chart, version, state, reason, owner };
 }

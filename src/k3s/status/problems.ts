@@ -1,5 +1,10 @@
-import { podLines, short } from '../../ui/status-services.ts';
-import type { ClusterSeen } from './observe-cluster.ts';
+import { FleetError } from '../../core/errors.ts';
+import { groupBy } from '../../core/grouping.ts';
+import { count, oneLine } from '../../core/wording.ts';
+import { willLast } from '../charts/chart-faults.ts';
+import { describedManifests, manifestFailure } from '../manifests/applied-manifests.ts';
+import type { NotRunning } from './facts/pods.ts';
+import type { ObservedChart, ObservedCluster, ObservedServices } from './observe-cluster.ts';
 
 const inWords = {
   installing: 'is being installed',
@@ -7,9 +12,9 @@ const inWords = {
   removing: 'is being uninstalled',
 } as const;
 
-/** What keeps a cluster from being well, in the order of `fleet status`. Empty if all of it is. */
-export function missingIn(seen: ClusterSeen): readonly string[] {
-  const { nodes, services, servicesError, apiAnswers, api } = seen;
+/** The reasons why a cluster is unhealthy, in the order of `fleet status`. */
+export function healthProblems(observed: ObservedCluster): readonly string[] {
+  const { nodes, services, servicesError, apiAnswers, api } = observed;
   return [
     ...nodes.flatMap(({ host, ready, reason, error }) => {
       if (error !== undefined) return `${host} does not answer`;
@@ -40,4 +45,67 @@ export function missingIn(seen: ClusterSeen): readonly string[] {
         : [],
     ),
   ];
+}
+
+/** Without pods that are just starting. */
+export function shownPods(pods: readonly NotRunning[]): readonly NotRunning[] {
+  return pods.filter(({ isStarting }) => !isStarting);
+}
+
+/** Whether no retry of Helm can help. In a new cluster, k3s' Traefik fails until its second chart is installed. */
+export function hasFailedForGood({ state, reason }: ObservedChart): boolean {
+  return state === 'failed' && willLast(reason) && !reason.includes('Required CRDs are missing');
+}
+
+/** The manifests and charts that have failed, with the whole reason. */
+export function serviceErrors({ charts, manifests = [] }: ObservedServices): readonly FleetError[] {
+  const isFailed = (chart: ObservedChart): boolean =>
+    chart.owner === 'k3s' ? hasFailedForGood(chart) : chart.state === 'failed';
+  return [
+    ...manifests
+      .filter(({ state }) => state === 'failed')
+      .map((one) => manifestFailure(describedManifests([one]))),
+    ...charts.filter(isFailed).map(({ name, namespace, reason }) => ({
+      code: 'CHART_FAILED',
+      message: `Helm could not install ${name}: ${reason}`,
+      fix: `Correct the chart or its values, and run fleet up. Helm's log: kubectl logs -n ${namespace} job/helm-install-${name}`,
+    })),
+  ].map((fault) => new FleetError(fault));
+}
+
+/** A line for each workload; those that wait for the same node share one. */
+export function podLines(
+  pods: readonly NotRunning[],
+  paint: (text: string) => string = (text) => text,
+): readonly string[] {
+  const byNode = groupBy(pods, ({ node, namespace, name, kind }) => node ?? `${namespace}/${name} ${kind}`);
+  return byNode.map((alike) => {
+    const [first] = alike;
+    if (first.node !== undefined && alike.length > 1)
+      return `${count(alike.length, 'workload')}: ${paint(short(first.reason))}`;
+    const { namespace, name, ready, wanted, reason } = first;
+    const runs = wanted === undefined ? '' : `${ready} of ${wanted} run, `;
+    return `${oneLine(`${namespace}/${name}`)}: ${runs}${paint(short(reason))}`;
+  });
+}
+
+/** Of pods and addresses; the others are counted. */
+const mostLines = 10;
+
+/** The first lines, and how many others there are. */
+export function atMost(lines: readonly string[], noun: string): readonly string[] {
+  const rest = lines.length - mostLines;
+  return rest <= 0
+    ? lines
+    : [...lines.slice(0, mostLines), `and ${rest} more ${noun}${rest === 1 ? '' : 's'}`];
+}
+
+/** The longest reason that is shown in full. */
+const longestReason = 160;
+
+/** One line, cut in the middle: most reasons begin with the action and end with the cause. */
+export function short(reason: string): string {
+  const line = oneLine(reason);
+  if (line.length <= longestReason) return line;
+  return `${line.slice(0, longestReason / 2)} … ${line.slice(-longestReason / 2)}`;
 }

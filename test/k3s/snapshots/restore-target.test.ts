@@ -2,37 +2,40 @@ import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { nameOnServer, refuseOtherDatastore } from '../../../src/cli/snapshot-kind.ts';
-import { wantedRestore } from '../../../src/k3s/snapshots/restore-target.ts';
-import type { SeenServer } from '../../../src/k3s/snapshots/server-states.ts';
+import {
+  nameOnServer,
+  refuseOtherDatastore,
+  restoreTargetOf,
+} from '../../../src/k3s/snapshots/restore-target.ts';
+import type { ServerState } from '../../../src/k3s/snapshots/server-states.ts';
 import { emptyFolder, fleet } from '../../cli/run-fleet.ts';
 
 const now = new Date('2026-11-21T00:30:00Z');
 
-function server(name: string, files: readonly string[], pending?: SeenServer['restore']): SeenServer {
+function server(name: string, files: readonly string[], pending?: ServerState['restore']): ServerState {
   return {
     host: { name },
-    there: { args: ['server'] },
+    installed: { args: ['server'] },
     snapshots: { folder: '/snapshots', files: files.map((file) => ({ name: file, sizeBytes: 1, at: now })) },
     restore: pending ?? { pending: undefined, movedAside: [], keptFolders: [] },
-  } as unknown as SeenServer;
+  } as unknown as ServerState;
 }
 
 describe('the server for a restore', () => {
   const servers = [server('s1', ['weekly-s1-1']), server('s2', ['nightly-s2-1'])];
 
   it('is the one that has the snapshot', () => {
-    expect(wantedRestore('nightly-s2-1', false, servers, now)).toMatchObject({
+    expect(restoreTargetOf('nightly-s2-1', false, servers, now)).toMatchObject({
       target: { host: { name: 's2' } },
       stamp: '20261121-003000',
-      goesOn: false,
+      resumes: false,
     });
   });
 
   it('is the first server for a file of this machine', () => {
     const file = join(emptyFolder(), 'nightly-x-1');
     writeFileSync(file, 'x');
-    expect(wantedRestore(file, false, servers, now)).toMatchObject({
+    expect(restoreTargetOf(file, false, servers, now)).toMatchObject({
       target: { host: { name: 's1' } },
       snapshot: 'nightly-x-1',
       file,
@@ -42,15 +45,15 @@ describe('the server for a restore', () => {
   it('continues an interrupted restore of the same snapshot, with its timestamp', () => {
     const pending = { stamp: '20261120-000000', snapshot: 'weekly-s1-1', phase: 'reset' as const };
     const seen = [servers[0], server('s2', ['weekly-s1-1'], { pending, movedAside: [], keptFolders: [] })];
-    expect(wantedRestore('weekly-s1-1', false, seen as SeenServer[], now)).toMatchObject({
+    expect(restoreTargetOf('weekly-s1-1', false, seen as ServerState[], now)).toMatchObject({
       target: { host: { name: 's2' } },
       stamp: '20261120-000000',
-      goesOn: true,
+      resumes: true,
     });
   });
 
   it('is an error if there is none, with the most similar name', () => {
-    expect(() => wantedRestore('nightly-s2-2', false, servers, now)).toThrow(
+    expect(() => restoreTargetOf('nightly-s2-2', false, servers, now)).toThrow(
       expect.objectContaining({ code: 'SNAPSHOT_UNKNOWN', fix: expect.stringContaining('nightly-s2-1') }),
     );
   });
@@ -83,7 +86,7 @@ describe('a snapshot of SQLite', () => {
       extraArgs: [],
       settings: { extraInstallEnvs: {}, extraServiceEnvs: [] },
     };
-    const target = { ...server('s1', []), data: { datastore }, node } as unknown as SeenServer;
+    const target = { ...server('s1', []), data: { datastore }, node } as unknown as ServerState;
     const restore = () => refuseOtherDatastore(name, target);
     if (isRefused) expect(restore).toThrow(expect.objectContaining({ code: 'OTHER_DATASTORE' }));
     else expect(restore).not.toThrow();

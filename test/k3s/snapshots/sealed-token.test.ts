@@ -2,16 +2,13 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { describe, expect, it } from 'vitest';
-import { type Invocation, OwnFlags } from '../../../src/cli/command.ts';
 import { Secret } from '../../../src/core/secret.ts';
-import { openToken, sealFrom, sealToken } from '../../../src/k3s/snapshots/sealed-token.ts';
+import { openToken, sealFrom, sealToken, type TokenKeys } from '../../../src/k3s/snapshots/sealed-token.ts';
 import { emptyFolder } from '../../cli/run-fleet.ts';
 
 const token = new Secret(`K10${'a'.repeat(64)}::server:password`);
 
-function invocation(flags: Readonly<Record<string, unknown>>): Invocation {
-  return { flags: new OwnFlags(flags) } as unknown as Invocation;
-}
+const withPassphrase = (text: string): TokenKeys => ({ passphrase: async () => new Secret(text) });
 
 function fileWith(text: string): string {
   const path = join(emptyFolder(), 'file');
@@ -21,12 +18,11 @@ function fileWith(text: string): string {
 
 describe('a token beside its snapshot', () => {
   it('opens with its passphrase, and with no other', async () => {
-    const passphraseFile = fileWith('correct horse\n');
-    const sealed = await sealToken(token, await sealFrom(invocation({ passphraseFile })));
+    const sealed = await sealToken(token, await sealFrom(withPassphrase('correct horse')));
     expect(sealed).toMatch(/^-----BEGIN AGE ENCRYPTED FILE-----/);
     const path = fileWith(sealed);
-    expect((await openToken(path, invocation({ passphraseFile }))).reveal()).toBe(token.reveal());
-    await expect(openToken(path, invocation({ passphraseFile: fileWith('another') }))).rejects.toMatchObject({
+    expect((await openToken(path, withPassphrase('correct horse'))).reveal()).toBe(token.reveal());
+    await expect(openToken(path, withPassphrase('another'))).rejects.toMatchObject({
       code: 'PASSPHRASE_WRONG',
     });
     // Thrice a key from a passphrase, which is slow on purpose.
@@ -34,13 +30,13 @@ describe('a token beside its snapshot', () => {
 
   it('opens with the key of its recipient', async () => {
     const identity = await generateIdentity();
-    const seal = await sealFrom(invocation({ recipient: [await identityToRecipient(identity)] }));
+    const seal = await sealFrom({ recipients: [await identityToRecipient(identity)] });
     const path = fileWith(await sealToken(token, seal));
     const key = fileWith(`# created: today\n${identity}\n`);
-    expect((await openToken(path, invocation({ identity: key }))).reveal()).toBe(token.reveal());
+    expect((await openToken(path, { identityFile: key })).reveal()).toBe(token.reveal());
   });
 
   it('is not written if no passphrase can be asked for', async () => {
-    await expect(sealFrom(invocation({}))).rejects.toMatchObject({ code: 'NO_PASSPHRASE' });
+    await expect(sealFrom({})).rejects.toMatchObject({ code: 'NO_PASSPHRASE' });
   });
 });

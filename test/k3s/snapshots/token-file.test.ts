@@ -5,7 +5,7 @@ import { loadFleet } from '../../../src/ansible/inventory/load-fleet.ts';
 import { Secret } from '../../../src/core/secret.ts';
 import { clustersOf } from '../../../src/k3s/inventory/cluster.ts';
 import { settingsOf } from '../../../src/k3s/inventory/settings.ts';
-import { tokenNote } from '../../../src/k3s/snapshots/token-file.ts';
+import { tokenFileOf } from '../../../src/k3s/snapshots/token-file.ts';
 import { emptyFolder } from '../../cli/run-fleet.ts';
 
 const full = (password: string): Secret => new Secret(`K10${'a'.repeat(64)}::server:${password}`);
@@ -34,8 +34,8 @@ async function noteOf(inventory: string, { now, old = [] }: Tokens, vars = 'toke
     node: { settings: settingsOf(server) },
     data: { token: full(now) },
     oldTokens: old.map((password) => ({ until: new Date(), token: full(password) })),
-  } as unknown as Parameters<typeof tokenNote>[0];
-  return tokenNote(seen, { fleet, cluster: () => cluster });
+  } as unknown as Parameters<typeof tokenFileOf>[0];
+  return tokenFileOf(seen, { fleet, cluster: () => cluster });
 }
 
 function noted(path: string, token: string): void {

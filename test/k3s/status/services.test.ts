@@ -1,13 +1,17 @@
 import { describe, expect, it } from 'vitest';
 import type { NotRunning } from '../../../src/k3s/status/facts/pods.ts';
 import type { NodeStatus } from '../../../src/k3s/status/node-status.ts';
-import type { ClusterSeen, SeenChart, SeenServices } from '../../../src/k3s/status/observe-cluster.ts';
-import { missingIn } from '../../../src/k3s/status/problems.ts';
-import { untilWell } from '../../../src/k3s/status/wait.ts';
+import type {
+  ObservedChart,
+  ObservedCluster,
+  ObservedServices,
+} from '../../../src/k3s/status/observe-cluster.ts';
+import { healthProblems } from '../../../src/k3s/status/problems.ts';
+import { untilHealthy } from '../../../src/k3s/status/wait.ts';
 import { createPalette } from '../../../src/ui/color.ts';
 import { servicesText } from '../../../src/ui/status-services.ts';
 
-const chart = (name: string, more: Partial<SeenChart> = {}): SeenChart => ({
+const chart = (name: string, more: Partial<ObservedChart> = {}): ObservedChart => ({
   ...{ name, namespace: 'kube-system', targetNamespace: name, chart: name, version: '1.2.3' },
   ...{ state: 'deployed', reason: '', owner: 'fleet', ...more },
 });
@@ -28,16 +32,20 @@ const node: NodeStatus = {
   ...{ service: 'active', ready: true, voter: true, cordoned: false, certificateDays: 300, drift: undefined },
 };
 
-function seen(services: Partial<SeenServices> = {}, more: Partial<ClusterSeen> = {}): ClusterSeen {
+function seen(
+  services: Partial<ObservedServices> = {},
+  more: Partial<ObservedCluster> = {},
+): ObservedCluster {
   return {
-    ...{ apiAnswers: true, nodes: [node], strangers: [], several: undefined, failures: [] },
+    ...{ apiAnswers: true, nodes: [node], unmanagedNodes: [], several: undefined, failures: [] },
     api: { url: 'https://10.0.0.1:6443', server: 'server-1', virtual: [] },
     services: { charts: [], pods: [], addresses: [], ...services },
     ...more,
   };
 }
 
-const shown = (one: ClusterSeen): readonly string[] => servicesText(one, createPalette(false)).split('\n');
+const shown = (one: ObservedCluster): readonly string[] =>
+  servicesText(one, createPalette(false)).split('\n');
 
 describe('below the nodes', () => {
   it('a cluster with nothing on it has one line', () => {
@@ -114,26 +122,26 @@ describe('--wait', () => {
         api: { url: 'https://10.0.0.10:6443', virtual: [{ address: '10.0.0.10', heldBy: [] }] },
       },
     );
-    expect(missingIn(bad)).toEqual([
+    expect(healthProblems(bad)).toEqual([
       'server-1 is not ready: its k3s is inactive',
       '10.0.0.10 is on no server',
       'the chart metallb is being installed',
       'shop/new: 0 of 2 run, it ends with exit code 1 (3 restarts)',
       'the load balancer shop/web has no address',
     ]);
-    expect(missingIn(seen({ charts: [chart('metallb')] }))).toEqual([]);
-    expect(missingIn(seen({}, { services: undefined, servicesError: 'timeout' }))).toHaveLength(1);
+    expect(healthProblems(seen({ charts: [chart('metallb')] }))).toEqual([]);
+    expect(healthProblems(seen({}, { services: undefined, servicesError: 'timeout' }))).toHaveLength(1);
   });
 
   it('ends with the first look at which nothing is missing, and tells what was', async () => {
     const looks = [seen({ pods: [stuck('web')] }), seen()];
     const told: string[] = [];
-    const last = await untilWell(
-      { look: async () => looks.shift() ?? seen() },
+    const last = await untilHealthy(
+      { observe: async () => looks.shift() ?? seen() },
       { forMs: 60_000, everyMs: 1 },
       (text) => void told.push(text),
     );
-    expect(missingIn(last)).toEqual([]);
+    expect(healthProblems(last)).toEqual([]);
     expect(told).toEqual([
       'waiting for up to 1m: shop/web: 0 of 2 run, it ends with exit code 1 (3 restarts)',
     ]);
@@ -145,16 +153,20 @@ describe('--wait', () => {
     ['execution error at (traefik/templates/validate.yaml): Required CRDs are missing', 2],
   ])('for a chart that fails with %s it looks %i times', async (reason, times) => {
     const looks = [seen({ charts: [chart('web', { state: 'failed', reason })] }), seen()];
-    await untilWell({ look: async () => looks.shift() ?? seen() }, { forMs: 60_000, everyMs: 1 }, () => {});
+    await untilHealthy(
+      { observe: async () => looks.shift() ?? seen() },
+      { forMs: 60_000, everyMs: 1 },
+      () => {},
+    );
     expect(2 - looks.length).toBe(times);
   });
 
   it('gives up after its time with what is still missing', async () => {
-    const last = await untilWell(
-      { look: async () => seen({ pods: [stuck('web')] }) },
+    const last = await untilHealthy(
+      { observe: async () => seen({ pods: [stuck('web')] }) },
       { forMs: 5, everyMs: 1 },
       () => {},
     );
-    expect(missingIn(last)).toHaveLength(1);
+    expect(healthProblems(last)).toHaveLength(1);
   });
 });

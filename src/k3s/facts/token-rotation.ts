@@ -1,5 +1,5 @@
-import { sh } from '../../../core/shell.ts';
-import type { Fact } from '../../../engine/fact.ts';
+import { sh } from '../../core/shell.ts';
+import type { Fact } from '../../engine/fact.ts';
 
 /** The state of a token rotation from this server: `begun`, then `rotated` once k3s has generated the new token. */
 export type TokenRotation = 'none' | 'begun' | 'rotated';

@@ -1,0 +1,21 @@
+import { FleetError } from '../core/errors.ts';
+import { packBundle } from './pack.ts';
+import { verifyFolder } from './verify.ts';
+
+/** Packs a bundle into one file or several parts, unless it is damaged. @returns the files */
+export async function packVerified(
+  folder: string,
+  out: string,
+  partBytes: number | undefined,
+): Promise<readonly string[]> {
+  const { isRight, files } = await verifyFolder(folder);
+  if (isRight) return packBundle(folder, out, partBytes);
+  const damaged = files
+    .filter(({ state }) => state !== 'right')
+    .map(({ path, because }) => `${path}: ${because}`);
+  throw new FleetError({
+    code: 'BUNDLE_DAMAGED',
+    message: `${folder} is not right: ${damaged.join('; ')}`,
+    fix: 'Nothing was packed. Pull the same again, then pack.',
+  });
+}

@@ -1,0 +1,60 @@
+import { inventoryOfMember } from '../clusters/member.ts';
+import { usageError } from '../core/errors.ts';
+import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
+import type { AllClusters } from './all-clusters.ts';
+import type { Invocation } from './command.ts';
+import { type ExitCode, exit } from './exit-codes.ts';
+import { inventoryOptions } from './options.ts';
+
+/** Runs a command on one cluster, or with `--all` on several. If `--cluster` names one of these exactly, it is shown in full. */
+export async function oneOrAll(
+  invocation: Invocation,
+  one: (inventory: InventoryOptions) => Promise<ExitCode>,
+  several: (all: AllClusters) => Promise<ExitCode>,
+): Promise<ExitCode> {
+  const { settings, console } = invocation;
+  if (!settings.all) return one(inventoryOptions(invocation));
+  return withAllClusters(invocation, (all) => {
+    const [first] = all.set.chosen;
+    const isNamed = first !== undefined && first.name === settings.cluster && settings.output !== 'json';
+    if (isNamed) return one(inventoryOfMember(all.set.inventory, first, console.redactor));
+    refuseForOne(invocation);
+    return several(all);
+  });
+}
+
+/** The code for several clusters is loaded only here. */
+export async function withAllClusters(
+  invocation: Invocation,
+  use: (all: AllClusters) => Promise<ExitCode>,
+): Promise<ExitCode> {
+  const { loadAll } = await import('./all-clusters.ts');
+  return use(await loadAll(invocation));
+}
+
+/** Flags that ask or print for one cluster, by key. */
+const forOneOnly: Readonly<Record<string, string>> = {
+  step: '--step',
+  listHosts: '--list-hosts',
+  listSteps: '--list-steps',
+  listTags: '--list-tags',
+  print: '--print',
+};
+
+export function refuseForOne({ flags }: Invocation): void {
+  const [, given] = Object.entries(forOneOnly).find(([key]) => flags.has(key)) ?? [];
+  if (given === undefined) return;
+  throw usageError({
+    code: 'FLAG_MEANINGLESS',
+    message: `${given} is for one cluster`,
+    fix: 'Choose one by its name: --cluster NAME.',
+  });
+}
+
+/** For the flags in `forOneOnly`, which `oneOrAll` refuses for several clusters. */
+export function onlyOne(
+  invocation: Invocation,
+  one: (inventory: InventoryOptions) => Promise<ExitCode>,
+): Promise<ExitCode> {
+  return oneOrAll(invocation, one, async () => exit.usage);
+}

@@ -1,0 +1,65 @@
+import { FleetError } from '../../core/errors.ts';
+import { requireServer } from '../inventory/cluster.ts';
+import { clientUrl } from '../node/api-address.ts';
+import type { OperationContext } from '../operation/context.ts';
+import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
+import type { PlaybookOptions } from '../operation/playbook-run.ts';
+import { queryHosts } from '../operation/query-hosts.ts';
+import { applyRun, type RunOutcome } from '../operation/run.ts';
+import { prepareStep } from '../operation/single-step.ts';
+import { serverKubeconfig } from './facts/kubeconfig.ts';
+import { k3sKubeconfigStep } from './kubeconfig.ts';
+import { entryFromK3s, mergeKubeconfig } from './rules/kubeconfig.ts';
+
+/** Merges the kubeconfig of the cluster into the user's. */
+export async function installKubeconfig(
+  loaded: LoadedCluster,
+  options: PlaybookOptions,
+  context: OperationContext,
+): Promise<RunOutcome> {
+  const cluster = loaded.cluster();
+  requireServer(cluster, 'fleet kubeconfig');
+  const task = {
+    command: 'kubeconfig',
+    name: 'Merge the kubeconfig',
+    step: k3sKubeconfigStep,
+    args: {},
+    hosts: cluster.servers,
+    runOnce: true,
+    become: { enabled: true },
+    cluster,
+  };
+  return applyRun(await prepareStep(loaded, task, options, context), options, context);
+}
+
+/** The kubeconfig of the first server that has one, with the name and address of the inventory. */
+export async function fetchKubeconfig(loaded: LoadedCluster, context: OperationContext): Promise<string> {
+  requireServer(loaded.cluster(), 'fleet kubeconfig');
+  const servers = await queryHosts(loaded, context, loaded.cluster().servers, () => ({
+    text: serverKubeconfig,
+  }));
+  const { host, facts } = servers.find((server) => server.facts.text !== undefined) ?? {};
+  const text = facts?.text;
+  if (host === undefined || text === undefined) {
+    const [failed] = servers.flatMap(({ result }) => result.failed ?? []);
+    throw (
+      failed ??
+      new FleetError({
+        code: 'NO_KUBECONFIG',
+        message: 'no server has a kubeconfig yet',
+        fix: 'Bring the servers up first: fleet up.',
+      })
+    );
+  }
+  const node = nodeViewOf(loaded, host);
+  const entry = entryFromK3s(text.reveal(), node.settings.clusterContext, clientUrl(node));
+  if (entry === undefined) {
+    throw new FleetError({
+      code: 'NO_KUBECONFIG',
+      message: `the kubeconfig of ${host.name} holds no cluster`,
+      fix: 'Look at /etc/rancher/k3s/k3s.yaml there.',
+      host: host.name,
+    });
+  }
+  return mergeKubeconfig(undefined, entry);
+}

@@ -1,0 +1,216 @@
+import { type HostName, hostName } from '../../ansible/facts/host-name.ts';
+import { FleetError, usageError } from '../../core/errors.ts';
+import { count, nameList, oneLine } from '../../core/wording.ts';
+import type { Host } from '../../engine/fleet.ts';
+import { viewOf } from '../../engine/step.ts';
+import { type K3sNode, k3sNodes } from '../../k3s/facts/nodes.ts';
+import { type Cluster, requireServer } from '../../k3s/inventory/cluster.ts';
+import { settingsOf } from '../../k3s/inventory/settings.ts';
+import { addressOf, k3sNode, nodeNameOf } from '../../k3s/node/node.ts';
+import { confirmPlaybook } from '../operation/cluster-run.ts';
+import { note, type OperationContext, warn } from '../operation/context.ts';
+import { type LoadedCluster, refuseLimit } from '../operation/loaded-cluster.ts';
+import type { PlaybookOptions } from '../operation/playbook-run.ts';
+import { queryHosts } from '../operation/query-hosts.ts';
+import type { RunOutcome } from '../operation/run.ts';
+
+export interface RemoveOptions extends PlaybookOptions {
+  /** Hosts or groups of the inventory; with `gone` also names of Nodes that are not in it. */
+  readonly hosts: readonly string[];
+  /** Delete the Nodes of hosts that are unreachable or not in the inventory, even if they are Ready. */
+  readonly gone?: boolean;
+}
+
+export interface RemoveOutcome extends RunOutcome {
+  /** The hosts that the user must delete from the inventory: otherwise `up` adds them again. */
+  readonly hosts: readonly string[];
+}
+
+/** Removes hosts from their cluster and uninstalls k3s on them. */
+export async function removeNodes(
+  loaded: LoadedCluster,
+  options: RemoveOptions,
+  context: OperationContext,
+): Promise<RemoveOutcome> {
+  refuseLimit(loaded, 'fleet remove does not take --limit', 'Name the hosts as arguments.');
+  const cluster = loaded.cluster();
+  requireServer(cluster, 'fleet remove');
+  const named = namedIn(options.hosts, loaded, cluster);
+  const observed = await observe(loaded, named.hosts, context);
+  const { staying, leaving, unreachable, gone } = removalOf(named, cluster, observed, options.gone === true);
+  for (const host of unreachable) {
+    const node = observed.nodeNameOf(host);
+    note(
+      context,
+      `${oneLine(host.name)} does not answer: ${node === undefined ? 'the cluster has no Node of it' : `its Node ${node} is removed`}, and what is installed on it stays there.`,
+    );
+  }
+  const endpoint = leaving.find(isEndpoint);
+  if (endpoint !== undefined) {
+    warn(context, {
+      code: 'ENDPOINT_LEAVES',
+      message: `api_endpoint is ${endpoint.name} itself: kubectl, and nodes that start before the next fleet up, look for the API there`,
+      fix: 'Take it out of the inventory, give api_endpoint to another server if it names this one, and run fleet up.',
+    });
+  }
+  const vars = {
+    leaving: leaving.map(({ name }) => name),
+    staying,
+    speaker: gone.length === 0 ? [] : staying.slice(0, 1),
+    gone,
+  };
+  const playbook = { command: 'remove', playbook: 'remove', vars, question: 'Remove them?' };
+  const outcome = await confirmPlaybook(loaded, playbook, options, context);
+  return { ...outcome, hosts: [...leaving, ...unreachable].map(({ name }) => name) };
+}
+
+/** The named hosts of the cluster, and the names that match no host. */
+interface Named {
+  readonly hosts: readonly Host[];
+  readonly others: readonly string[];
+}
+
+function namedIn(words: readonly string[], { fleet }: LoadedCluster, cluster: Cluster): Named {
+  const hosts = new Set<Host>();
+  const others: string[] = [];
+  for (const word of words) {
+    const found = fleet.hosts.has(word) || fleet.groups.has(word) ? fleet.select(word) : [];
+    for (const host of found) {
+      if (!cluster.nodes.includes(host)) {
+        throw usage(
+          'NOT_A_K3S_NODE',
+          `${host.name} is no node of the cluster ${cluster.name}`,
+          'See `fleet inventory --graph`.',
+        );
+      }
+      hosts.add(host);
+    }
+    if (found.length === 0) others.push(word);
+  }
+  return { hosts: [...hosts], others };
+}
+
+/** The state of the cluster before the removal. */
+interface Observed {
+  /** Servers that stay and whose API answers. */
+  readonly staying: readonly string[];
+  readonly nodes: readonly K3sNode[];
+  /** Set for an unreachable host. */
+  readonly errorOf: (host: Host) => FleetError | undefined;
+  readonly nodeNameOf: (host: Host) => string | undefined;
+}
+
+async function observe(
+  loaded: LoadedCluster,
+  leaving: readonly Host[],
+  context: OperationContext,
+): Promise<Observed> {
+  const { servers } = loaded.cluster();
+  const hosts = await queryHosts(loaded, context, [...new Set([...servers, ...leaving])], (host) => ({
+    hostName,
+    api: servers.includes(host) ? k3sNodes : undefined,
+  }));
+  const staying = hosts.flatMap(({ host, facts: { api } }) =>
+    api !== undefined && 'nodes' in api && !leaving.includes(host)
+      ? [{ name: host.name, nodes: api.nodes }]
+      : [],
+  );
+  const nodes = staying[0]?.nodes ?? [];
+  const byHost = new Map(hosts.map((queried) => [queried.host, queried]));
+  return {
+    staying: staying.map(({ name }) => name),
+    nodes,
+    errorOf: (host) => byHost.get(host)?.result.failed,
+    nodeNameOf: (host) => nodeOf(host, loaded, nodes, byHost.get(host)?.facts.hostName),
+  };
+}
+
+/** Finds the Node by the host's own name, or, if the host is unreachable, by its inventory name or address. */
+function nodeOf(
+  host: Host,
+  loaded: LoadedCluster,
+  nodes: readonly K3sNode[],
+  reported: HostName | undefined,
+): string | undefined {
+  const view = viewOf(host, loaded.fleet);
+  const name = nodeNameOf(k3sNode(view), reported?.inUse ?? host.name);
+  const known = nodes.find((node) => node.name === name);
+  if (known !== undefined || reported !== undefined) return known?.name;
+  return nodes.find((node) => node.addresses.includes(addressOf(view)))?.name;
+}
+
+/** The hosts and nodes to remove, by what has to be done to them. */
+interface Removal {
+  /** The reachable servers that stay. */
+  readonly staying: readonly string[];
+  /** Reachable hosts: k3s is uninstalled there. */
+  readonly leaving: readonly Host[];
+  /** Unreachable hosts of the inventory. */
+  readonly unreachable: readonly Host[];
+  /** Nodes to delete without touching their machines. */
+  readonly gone: readonly string[];
+}
+
+/** @throws FleetError for hosts that must not be removed, or only with --gone */
+function removalOf(named: Named, cluster: Cluster, observed: Observed, isGone: boolean): Removal {
+  if (cluster.servers.every((host) => named.hosts.includes(host))) {
+    throw new FleetError({
+      code: 'LAST_SERVER',
+      message: `without ${nameList(cluster.servers.map(({ name }) => name))} the cluster has no server`,
+      fix: 'fleet reset removes a whole cluster.',
+    });
+  }
+  const { staying } = observed;
+  if (staying.length === 0) {
+    const unreachableServers = cluster.servers.filter((host) => observed.errorOf(host) !== undefined);
+    throw new FleetError({
+      code: 'NO_SERVER_ANSWERS',
+      message: 'none of the remaining servers answers, so nothing can be removed from the cluster',
+      fix: `Bring the servers up first: fleet start. If most of them are gone for good, restore a snapshot on the rest: fleet snapshot restore NAME${unreachableServers.map(({ name }) => ` --gone ${name}`).join('')}`,
+    });
+  }
+  const leaving = named.hosts.filter((host) => observed.errorOf(host) === undefined);
+  const unreachable = named.hosts.filter((host) => !leaving.includes(host));
+  const gone = named.others.map((word) => unmanagedNode(word, observed.nodes, isGone));
+  for (const host of unreachable) {
+    const name = observed.nodeNameOf(host);
+    if (name === undefined) continue;
+    const node = observed.nodes.find((one) => one.name === name);
+    if (node?.ready === true && !isGone) {
+      throw new FleetError({
+        code: 'HOST_ALIVE',
+        message: `${host.name} cannot be reached (${observed.errorOf(host)?.message}), but its node ${name} is Ready: k3s runs there and would stay`,
+        fix: 'Make it reachable, so that k3s can be uninstalled; or remove only its Node with --gone.',
+        host: host.name,
+      });
+    }
+    gone.push(name);
+  }
+  return { staying, leaving, unreachable, gone };
+}
+
+function unmanagedNode(word: string, nodes: readonly K3sNode[], isGone: boolean): string {
+  const isNode = nodes.some((node) => node.name === word);
+  if (isNode && isGone) return word;
+  throw usage(
+    'HOST_UNKNOWN',
+    isNode
+      ? `${word} is a node of the cluster, but not in the inventory`
+      : `${word} is neither in the inventory nor a node of the cluster`,
+    isNode
+      ? 'Add --gone to remove it from the cluster; what is installed on it stays there.'
+      : `The cluster has ${count(nodes.length, 'node')}: ${nameList(
+          nodes.map(({ name }) => name),
+          12,
+        )}.`,
+  );
+}
+
+function isEndpoint(host: Host): boolean {
+  const { apiEndpoint } = settingsOf(host);
+  return apiEndpoint !== undefined && [addressOf(host), host.name].includes(apiEndpoint);
+}
+
+function usage(code: string, message: string, fix: string): FleetError {
+  return usageError({ code, message, fix });
+}

@@ -1,0 +1,69 @@
+import { type Fault, usageError } from '../../core/errors.ts';
+import type { OperationContext } from '../operation/context.ts';
+import type { LoadedCluster } from '../operation/loaded-cluster.ts';
+import type { PlaybookOptions } from '../operation/playbook-run.ts';
+import { applyRun, type RunOutcome, succeeded } from '../operation/run.ts';
+import { prepareStep } from '../operation/single-step.ts';
+import { queryServers, readyServer, refuseWithoutSnapshots, type ServerState } from './server-states.ts';
+import { k3sSnapshotStep } from './snapshot.ts';
+import { commandsUseObjectStore, usesObjectStore } from './snapshot-folder.ts';
+import { sqliteNotStored } from './snapshot-schedule.ts';
+
+export interface SavedSnapshot {
+  readonly name: string;
+  readonly host: string;
+  /** Its URL, if it was uploaded to the object store too. */
+  readonly objectStoreLocation: string | undefined;
+  /** Why it is not in the object store that the inventory configures. */
+  readonly warning: Fault | undefined;
+}
+
+/** Saves a snapshot on one server. @param options.name the prefix of its name */
+export async function saveSnapshot(
+  loaded: LoadedCluster,
+  options: PlaybookOptions & { readonly name?: string },
+  context: OperationContext,
+): Promise<RunOutcome & { readonly snapshot?: SavedSnapshot }> {
+  const { name } = options;
+  if (name !== undefined && !/^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/.test(name)) {
+    throw usageError({
+      code: 'SNAPSHOT_NAME',
+      message: `${JSON.stringify(name)} cannot be the name of a snapshot`,
+      fix: 'Use letters, digits, dots and dashes.',
+    });
+  }
+  const servers = await queryServers(loaded, context);
+  refuseWithoutSnapshots(servers);
+  // Unlike etcd, SQLite can be saved without an API.
+  const server = servers.find(({ data }) => data?.datastore === 'sqlite') ?? readyServer(servers);
+  const { host } = server;
+  const task = {
+    command: 'snapshot',
+    name: 'Save a snapshot',
+    step: k3sSnapshotStep,
+    args: { name },
+    hosts: [host],
+    become: { enabled: true },
+    cluster: loaded.cluster(),
+  };
+  const outcome = await applyRun(await prepareStep(loaded, task, options, context), options, context);
+  if (options.dryRun || !succeeded(outcome)) return outcome;
+  const after = (await queryServers(loaded, context)).find((one) => one.host === host);
+  const newest = after?.snapshots?.files.at(-1)?.name;
+  if (newest === undefined) return outcome;
+  const objectStoreLocation = after?.stored.find((stored) => stored.name === newest)?.location;
+  return {
+    ...outcome,
+    snapshot: { name: newest, host: host.name, objectStoreLocation, warning: notUploaded(server) },
+  };
+}
+
+function notUploaded({ host, node, data }: ServerState): Fault | undefined {
+  if (data?.datastore === 'sqlite') return sqliteNotStored(node, host.name);
+  if (!usesObjectStore(node) || commandsUseObjectStore(node)) return undefined;
+  return {
+    code: 'NOT_IN_OBJECT_STORE',
+    message: `${host.name} has etcd-s3 among its arguments, where k3s finds it only for the snapshots that it makes by itself: this one is not in the object store`,
+    fix: 'Move the etcd-s3 settings to server_config_yaml.',
+  };
+}

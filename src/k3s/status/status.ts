@@ -1,0 +1,168 @@
+import { formatDeadline } from '../../core/duration-text.ts';
+import { type Fault, FleetError, usageError } from '../../core/errors.ts';
+import { oneLine } from '../../core/wording.ts';
+import { changesByHost } from '../../engine/plan-counts.ts';
+import { prepareClusterRun } from '../operation/cluster-run.ts';
+import { Interrupted, note, type OperationContext, withNoticesOnly } from '../operation/context.ts';
+import { type LoadedCluster, withConnection } from '../operation/loaded-cluster.ts';
+import { withHostQueries } from '../operation/query-hosts.ts';
+import { maskFault } from '../operation/quoted-secrets.ts';
+import { planRun } from '../operation/run.ts';
+import type { ApiAddress } from './api-address.ts';
+import type { NotRunning } from './facts/pods.ts';
+import type { NodeStatus } from './node-status.ts';
+import { ClusterObserver, type ObservedCluster, type ObservedServices } from './observe-cluster.ts';
+import { atMost, healthProblems, serviceErrors, shownPods } from './problems.ts';
+import { isHopeless, untilHealthy } from './wait.ts';
+
+/** Long enough for one lost packet, which TCP retransmits after a second. */
+export const statusDialTimeoutMs = 2_000;
+
+/** Warnings of a plan about objects in the cluster that differ from the inventory and that `fleet up` leaves alone. */
+const driftWarnings: ReadonlySet<string> = new Set([
+  'CHART_KEPT',
+  'MANIFEST_DATA_KEPT',
+  'MANIFEST_LEFT',
+  'MANIFEST_NAME',
+  'ADDON_NOT_RUNNING',
+]);
+
+export interface StatusOptions {
+  /** Wait this long for the cluster to become healthy, including its pods, charts and load balancers. */
+  readonly waitMs?: number;
+  readonly forks?: number;
+}
+
+/** The document of `fleet status --output json`. Secrets are masked. */
+export interface StatusReport extends Partial<Omit<ObservedServices, 'pods'>> {
+  readonly cluster: string;
+  readonly apiAnswers: boolean;
+  readonly nodes: readonly NodeStatus[];
+  /** Nodes that are not in the inventory. */
+  readonly strangers: readonly string[];
+  readonly warnings: readonly Fault[];
+  /** Failed manifests, charts and scheduled snapshots. */
+  readonly errors: readonly Fault[];
+  readonly api: ApiAddress;
+  readonly pods: readonly Omit<NotRunning, 'isStarting'>[] | undefined;
+  /** The problems that `waitMs` waits for. */
+  readonly missing: readonly string[];
+}
+
+export interface ClusterStatus {
+  readonly isHealthy: boolean;
+  readonly report: StatusReport;
+  readonly observed: ObservedCluster;
+  /** False if no plan could be made. */
+  readonly isDriftKnown: boolean;
+  /** Set if the wait timed out. */
+  readonly timeout: FleetError | undefined;
+}
+
+/** The nodes of a cluster with their versions, etcd state, certificates and drift, and its workloads. Changes nothing. */
+export async function clusterStatus(
+  given: LoadedCluster,
+  options: StatusOptions,
+  context: OperationContext,
+): Promise<ClusterStatus> {
+  const { connection = {}, redactor } = given.options;
+  const dialTimeoutMs = connection.dialTimeoutMs ?? connection.timeoutMs ?? statusDialTimeoutMs;
+  const loaded = { ...given, options: withConnection(given.options, { dialTimeoutMs }) };
+  const { waitMs } = options;
+  const observing = withHostQueries(loaded, context, true, (queries) => {
+    const observer = new ClusterObserver(loaded, queries);
+    if (waitMs === undefined) return observer.observe();
+    if (!observer.reachesApi)
+      throw usageError({
+        code: 'FLAG_MEANINGLESS',
+        message: '--wait asks a server of the cluster, and --limit leaves out all of them',
+        fix: 'Leave --limit out, or add a server to it.',
+      });
+    return untilHealthy(observer, { forMs: waitMs, signal: context.signal }, (text) => note(context, text));
+  });
+  if (waitMs !== undefined) await observing;
+  const planning = driftOf(loaded, options, context);
+  // Both must have closed their connections before either error is thrown.
+  await Promise.allSettled([observing, planning]);
+  const [observed, drift] = [await observing, await planning];
+  const report = redactor.maskDeep(reportOf(loaded, observed, drift), () => 'own');
+  const { missing, errors, nodes, apiAnswers } = report;
+  const areReady = apiAnswers && nodes.every(({ ready, error }) => ready === true && error === undefined);
+  const hasTimedOut = waitMs !== undefined && missing.length > 0 && !isHopeless(observed);
+  return {
+    isHealthy: errors.length === 0 && (waitMs === undefined ? areReady : missing.length === 0),
+    report,
+    observed,
+    isDriftKnown: drift !== undefined,
+    timeout: hasTimedOut ? stillUnhealthy(missing, waitMs) : undefined,
+  };
+}
+
+function reportOf(loaded: LoadedCluster, observed: ObservedCluster, drift: Drift | undefined): StatusReport {
+  const { apiAnswers, several, quorum, services, snapshotErrors = [] } = observed;
+  const isStarting = ({ service }: NodeStatus): boolean => service === 'activating';
+  const isApiStarting = !apiAnswers && observed.nodes.some((one) => one.role === 'server' && isStarting(one));
+  const errors = [...snapshotErrors, ...(services === undefined ? [] : serviceErrors(services))];
+  return {
+    cluster: loaded.cluster().name,
+    apiAnswers,
+    // A plan counts a k3s that is still starting, and all objects that its API cannot list yet, as changes.
+    nodes: observed.nodes.map((one) =>
+      one.error === undefined && !isStarting(one) && !isApiStarting
+        ? { ...one, drift: drift?.changes.get(one.host) ?? (drift && 0) }
+        : one,
+    ),
+    strangers: observed.unmanagedNodes,
+    warnings: [
+      ...(several === undefined
+        ? []
+        : [{ code: 'TWO_CLUSTERS', message: several.because, fix: several.fix }]),
+      ...(quorum === undefined ? [] : [quorum]),
+      ...(drift?.warnings ?? []),
+    ],
+    errors: errors.map((error) => maskFault(error.toFault(), loaded.options.redactor)),
+    api: observed.api,
+    charts: services?.charts,
+    manifests: services?.manifests,
+    pods: services && shownPods(services.pods).map(({ isStarting: _never, ...pod }) => pod),
+    addresses: services?.addresses,
+    missing: healthProblems(observed),
+  };
+}
+
+function stillUnhealthy(problems: readonly string[], waitMs: number): FleetError {
+  return new FleetError({
+    code: 'NOT_WELL',
+    message: `the cluster is not well after ${formatDeadline(waitMs)}:\n${atMost(problems.map(oneLine), 'fault').join('\n')}`,
+    fix: 'Mend what is named, then run the same command again. --timeout 30m waits longer.',
+  });
+}
+
+interface Drift {
+  /** How many steps would change, by host. */
+  readonly changes: ReadonlyMap<string, number>;
+  readonly warnings: readonly Fault[];
+}
+
+/** Plans `up` without the unreachable hosts. `undefined` if the plan fails. */
+async function driftOf(
+  loaded: LoadedCluster,
+  { forks }: StatusOptions,
+  context: OperationContext,
+): Promise<Drift | undefined> {
+  const run = await prepareClusterRun(
+    loaded,
+    { command: 'status', playbook: 'site' },
+    { forks, tolerateDown: true },
+    context,
+  );
+  const { status, plan } = await planRun(run, withNoticesOnly(context));
+  if (status === 'interrupted') throw new Interrupted();
+  if (plan.some(({ kind }) => kind === 'run-failed' || kind === 'host-failed')) return undefined;
+  const warnings = plan.flatMap((event) =>
+    event.kind === 'warning' && driftWarnings.has(event.code)
+      ? [{ code: event.code, host: event.host, message: event.message, fix: event.fix }]
+      : [],
+  );
+  return { changes: changesByHost(plan), warnings };
+}

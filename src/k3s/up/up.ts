@@ -1,0 +1,49 @@
+import { FleetErrors } from '../../core/errors.ts';
+import { type ClusterRun, prepareClusterRun } from '../operation/cluster-run.ts';
+import type { OperationContext } from '../operation/context.ts';
+import type { LoadedCluster } from '../operation/loaded-cluster.ts';
+import type { PlaybookOptions } from '../operation/playbook-run.ts';
+import { confirmAndApply, planRun, type RunOutcome } from '../operation/run.ts';
+
+export interface UpOptions extends PlaybookOptions {
+  /** Remove nodes that are missing from the inventory. */
+  readonly prune?: boolean;
+  /** Continue although manifests use APIs that the k3s version does not serve. */
+  readonly allowRemovedApis?: boolean;
+}
+
+/** Builds or changes the cluster to match the inventory. With `dryRun` it only plans. */
+export async function applyCluster(
+  loaded: LoadedCluster,
+  options: UpOptions,
+  context: OperationContext,
+): Promise<RunOutcome> {
+  return confirmAndApply(await prepareUp(loaded, 'up', options, context), 'Do it?', options, context);
+}
+
+/** Plans what `applyCluster` would change. */
+export async function planChanges(
+  loaded: LoadedCluster,
+  options: UpOptions,
+  context: OperationContext,
+): Promise<RunOutcome> {
+  return planRun(await prepareUp(loaded, 'plan', options, context), context);
+}
+
+export async function prepareUp(
+  loaded: LoadedCluster,
+  command: 'plan' | 'up',
+  options: UpOptions,
+  context: OperationContext,
+): Promise<ClusterRun> {
+  FleetErrors.throwIfAny(loaded.toleratedErrors);
+  return prepareClusterRun(loaded, { command, playbook: 'site', vars: siteVars(options) }, options, context);
+}
+
+/** The options as variables of site.yml. */
+export function siteVars({ prune, allowRemovedApis }: UpOptions): Readonly<Record<string, unknown>> {
+  return {
+    ...(prune ? { prune_nodes: true } : {}),
+    ...(allowRemovedApis ? { allow_removed_apis: true } : {}),
+  };
+}

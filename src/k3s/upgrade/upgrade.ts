@@ -1,0 +1,153 @@
+import { FleetError, FleetErrors } from '../../core/errors.ts';
+import { k3sNodes } from '../../k3s/facts/nodes.ts';
+import { releaseAt, wantedRelease } from '../../k3s/facts/release.ts';
+import { serverData } from '../../k3s/facts/server-data.ts';
+import { firstNodeOf } from '../../k3s/inventory/cluster.ts';
+import { settingsOf } from '../../k3s/inventory/settings.ts';
+import { type UpgradePath, upgradePath } from '../../k3s/rules/upgrade-path.ts';
+import {
+  compareVersions,
+  isChannel,
+  type K3sVersion,
+  mustParseVersion,
+  parseVersion,
+  whyNotUpgrade,
+} from '../../k3s/rules/version.ts';
+import { prepareClusterRun } from '../operation/cluster-run.ts';
+import { note, type OperationContext } from '../operation/context.ts';
+import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
+import { queryHosts } from '../operation/query-hosts.ts';
+import { confirmAndApply, type RunOutcome, succeeded } from '../operation/run.ts';
+import { siteVars, type UpOptions } from '../up/up.ts';
+
+export interface UpgradeOptions extends UpOptions {
+  /** A version or channel. Default: `k3s_version`. */
+  readonly to?: string;
+  /** Needed to cross several minor versions: the intermediate versions, or `auto` for the newest of each minor. */
+  readonly upgradePath?: 'auto' | readonly string[];
+}
+
+/** Upgrades the cluster, one minor version at a time. Each version is a run; a dry run plans only the first. */
+export async function upgradeCluster(
+  loaded: LoadedCluster,
+  options: UpgradeOptions,
+  context: OperationContext,
+): Promise<RunOutcome> {
+  const withVersion = async (version: string): Promise<LoadedCluster> => {
+    const pinned = await loaded.withVariables({ k3s_version: version }, context);
+    FleetErrors.throwIfAny(pinned.toleratedErrors);
+    return pinned;
+  };
+  const target = options.to === undefined ? loaded : await withVersion(options.to);
+  const versions = await versionsToInstall(target, options, context);
+  const isPath = versions.length > 1;
+  if (isPath) note(context, `${versions.length} upgrades, one after the other: ${versions.join(', then ')}.`);
+  let outcome: RunOutcome = { status: 'unchanged', errors: [], plan: [] };
+  for (const [index, version] of versions.entries()) {
+    const later = versions.slice(index + 1);
+    // The first plan with changes names the later upgrades, so its approval covers them.
+    const isCovered: boolean = outcome.status === 'changed';
+    const own = isCovered ? { ...options, approved: true } : { ...options, laterVersions: later };
+    // The requirements of the last version are checked before the first one is installed.
+    const vars = { ...siteVars(options), upgrade_target: versions.at(-1) };
+    const run = await prepareClusterRun(
+      await withVersion(version),
+      { command: 'upgrade', playbook: 'upgrade', vars },
+      own,
+      context,
+    );
+    if (isPath && !options.dryRun) note(context, `Upgrade ${index + 1} of ${versions.length}: ${version}`);
+    const question = later.length > 0 ? `Do it, and the ${later.length} after it?` : 'Do it?';
+    const current = await confirmAndApply(run, question, own, context);
+    if (options.dryRun && later.length > 0)
+      note(context, `These releases follow, each with a plan of its own: ${later.join(', ')}.`);
+    if (options.dryRun || !succeeded(current)) return current;
+    if (!isCovered) outcome = current;
+  }
+  return outcome;
+}
+
+/** @throws FleetError UPGRADE_PATH for a downgrade, or if intermediate versions are needed without `upgradePath` */
+async function versionsToInstall(
+  loaded: LoadedCluster,
+  options: UpgradeOptions,
+  context: OperationContext,
+): Promise<readonly string[]> {
+  const cluster = loaded.cluster();
+  const { k3sVersion, channelsUrl, airgapDir } = settingsOf(firstNodeOf(cluster));
+  // Agents may skip minor versions.
+  if (cluster.servers.length === 0) return [k3sVersion];
+  const to = await wantedRelease(k3sVersion, channelsUrl, airgapDir).read();
+  const { running, hasEtcd } = await runningVersions(loaded, context);
+  // The run resolves the channel again, for each node, and never goes back.
+  if (isChannel(k3sVersion) && running.some((from) => compareVersions(from, to) >= 0)) return [k3sVersion];
+  const backwards = running.map((from) => whyNotUpgrade(from, to)).find((why) => why?.isBackwards);
+  const path = upgradePath(running, to, hasEtcd);
+  if (backwards !== undefined)
+    throw new FleetError({ code: 'UPGRADE_PATH', message: backwards.because, fix: backwards.fix });
+  if (path.between.length === 0) return [to.text];
+  const way = options.upgradePath;
+  if (way === undefined) throw intermediateVersionsNeeded(path);
+  const named = way === 'auto' ? [] : way;
+  const stops = path.between.map(async (stop) => {
+    const name = named.find((text) => text === stop.minor || text.startsWith(`${stop.minor}.`));
+    if (name === undefined || name === stop.minor) return releaseAt(stop, channelsUrl, airgapDir);
+    const release = mustParseVersion(name);
+    if (stop.accepts(release)) return release;
+    throw new FleetError({
+      code: 'UPGRADE_PATH',
+      message: `the way to ${to.text} cannot lead through ${name}: ${readyEtcd}`,
+      fix: `Name another release instead: ${stop.release}.`,
+      blame: 'usage',
+    });
+  });
+  return [...(await Promise.all(stops)), to].map(({ text }) => text);
+}
+
+const readyEtcd =
+  'only etcd 3.5.26 can be upgraded to 3.6. From others, servers that were removed from the cluster come back as members of etcd';
+
+function intermediateVersionsNeeded({ from, between, to }: UpgradePath): FleetError {
+  const releases = [...between.map(({ minor, release }) => release ?? minor), to.text].join(', ');
+  const ahead = to.minor - from.minor;
+  const ready = between.find(({ release }) => release !== undefined)?.release;
+  const why = ready === undefined ? '' : ` (${ready}: ${readyEtcd})`;
+  return new FleetError({
+    code: 'UPGRADE_PATH',
+    message:
+      ahead > 1
+        ? `the servers run ${from.text}, and ${to.text} is ${ahead} minor versions ahead; a control plane takes them one at a time: ${releases}${why}`
+        : `the servers run ${from.text}, and the way to ${to.text} leads through another release${why}`,
+    fix: `Let fleet do them one after the other with --upgrade-path auto, or name the releases: --upgrade-path ${ready ?? `${between[0]?.minor}.2+k3s1`}.`,
+  });
+}
+
+/** The versions of the servers, from the first API that responds, and whether they have embedded etcd. */
+async function runningVersions(
+  loaded: LoadedCluster,
+  context: OperationContext,
+): Promise<{ readonly running: readonly K3sVersion[]; readonly hasEtcd: boolean }> {
+  const servers = await queryHosts(loaded, context, loaded.cluster().servers, (host) => ({
+    api: k3sNodes,
+    data: serverData(nodeViewOf(loaded, host).settings.k3sServerLocation),
+  }));
+  const hasEtcd = servers.some(({ facts }) => facts.data?.datastore === 'etcd');
+  for (const {
+    facts: { api },
+  } of servers) {
+    if (api === undefined || !('nodes' in api)) continue;
+    const running = api.nodes
+      .filter((node) => node.controlPlane)
+      .flatMap((node) => parseVersion(node.version) ?? []);
+    return { running, hasEtcd };
+  }
+  const [failed] = servers.flatMap(({ result }) => result.failed ?? []);
+  throw (
+    failed ??
+    new FleetError({
+      code: 'NOT_UPGRADABLE',
+      message: 'no server answers, so the running version is unknown',
+      fix: 'Bring the cluster up first: fleet up.',
+    })
+  );
+}

@@ -1,0 +1,173 @@
+import { existsSync } from 'node:fs';
+import { join, relative, resolve } from 'node:path';
+import type { PullProgress } from '../airgap/pull-place.ts';
+import { formatDuration } from '../core/duration-text.ts';
+import { usageError } from '../core/errors.ts';
+import { readNamedFile } from '../core/readable.ts';
+import { sh } from '../core/shell.ts';
+import { count } from '../core/wording.ts';
+import { saveFile } from '../engine/actions/save.ts';
+import { serverCountFault } from '../k3s/inventory/first-inventory.ts';
+import { loadCluster } from '../k3s/load/load-cluster.ts';
+import { note, type OperationContext } from '../k3s/operation/context.ts';
+import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
+import type { RunOutcome } from '../k3s/operation/run.ts';
+import type { K3sArch } from '../k3s/rules/version.ts';
+import { applyCluster } from '../k3s/up/up.ts';
+import { clusterFiles, keyIn } from './cluster-folder.ts';
+import {
+  containedMachines,
+  containerName,
+  inOrder,
+  type Machine,
+  makeMachines,
+  networkOf,
+  openMachines,
+  planMachines,
+  portsOf,
+  startMachines,
+} from './containers.ts';
+import { checkEngine, findDocker, k3sArchOf } from './engine.ts';
+import { machineImage } from './image.ts';
+import { inotifyParameter, raiseInotifyLimit } from './inotify-limit.ts';
+import { inventoryOf, isOfTry, machinesIn, releaseIn, withMachines } from './inventory.ts';
+import { inotifyInstances } from './machine-container.ts';
+import { cachedRelease, type Release, releaseFrom } from './release.ts';
+import { supplyScript } from './supply.ts';
+
+export interface TryOptions {
+  readonly name: string;
+  /** Default: as many as existing are, at least one. */
+  readonly servers?: number;
+  readonly agents?: number;
+  /** A version or channel. */
+  readonly k3sVersion?: string;
+  /** An airgap bundle to take k3s from. */
+  readonly from?: string;
+  readonly image?: string;
+  /** For the inventory that is written. Its connection timeout also limits the boot of a machine. */
+  readonly inventory: Omit<InventoryOptions, 'sources'>;
+  readonly onDownload: (progress: PullProgress) => void;
+}
+
+export interface TryOutcome extends RunOutcome {
+  /** Relative to the working directory. */
+  readonly inventoryPath: string;
+  /** The machine whose failure does the least harm. */
+  readonly lastMachine: string;
+}
+
+/** Creates or starts the containers of a cluster, writes their inventory, and applies it. */
+export async function startTryCluster(options: TryOptions, context: OperationContext): Promise<TryOutcome> {
+  const cluster = options.name;
+  const engine = await findDocker();
+  const arch = k3sArchOf(engine);
+  const all = await containedMachines();
+  const existing = all.filter((machine) => machine.cluster === cluster);
+  // A cluster that an older release made may work on such an engine.
+  if (existing.length === 0) await checkEngine(engine);
+  const folder = existing[0]?.folder ?? resolve(cluster);
+  const path = join(folder, clusterFiles.inventory);
+  const before = existsSync(path) ? await readNamedFile(path) : undefined;
+  if (before !== undefined && !isOfTry(before))
+    throw usageError({
+      code: 'FILE_EXISTS',
+      message: `${path} is an inventory that fleet try has not written`,
+      fix: 'Choose another name with --name, or run it in another folder.',
+    });
+  const known = before === undefined ? existing : machinesIn(before);
+  const counts = machineCounts(options, known);
+  const release = await releaseFor(options, arch, before, context);
+  const others = all.filter((machine) => machine.cluster !== cluster).flatMap(portsOf);
+  const machines = [...known, ...(await planMachines(counts, known, await networkOf(cluster), others))];
+
+  // Written before existing are containers: whatever interrupts this, the next fleet try continues with the same addresses and ports.
+  const publicKey = await keyIn(folder);
+  const text =
+    before === undefined ? inventoryOf(cluster, machines, release) : withMachines(before, machines, release);
+  if (text !== before) await saveFile({ kind: 'save', path, content: text, mode: '0600' });
+
+  const missing = machines.filter(({ name }) => !existing.some((machine) => machine.name === name));
+  const stopped = existing.filter(({ isRunning }) => !isRunning);
+  const image =
+    missing.length === 0 ? '' : (options.image ?? (await machineImage((text) => note(context, text))));
+  const begun = performance.now();
+  const starting = count(missing.length + stopped.length, 'machine');
+  if (missing.length + stopped.length > 0) note(context, `Starting ${starting}`);
+  await makeMachines(missing, { cluster, image, folder, releases: release?.folder });
+  await startMachines(cluster, stopped);
+  const supply = release === undefined ? sh`` : await supplyScript(release, arch);
+  const hostKeys = await openMachines(
+    cluster,
+    machines,
+    publicKey,
+    supply,
+    options.inventory.connection?.timeoutMs,
+  );
+  await ensureInotifyLimit(cluster, machines, context);
+  if (missing.length + stopped.length > 0)
+    note(context, `${starting} started in ${formatDuration(performance.now() - begun)}`);
+  await saveFile({
+    kind: 'save',
+    path: join(folder, clusterFiles.knownHosts),
+    content: `${hostKeys.join('\n')}\n`,
+    mode: '0600',
+  });
+  const inventoryPath = relative(process.cwd(), path);
+  const loaded = await loadCluster({ ...options.inventory, sources: [inventoryPath] }, context);
+  // The machines serve nothing else, so no question is asked and new nodes start together.
+  const outcome = await applyCluster(loaded, { approved: true, joinsTogether: true }, context);
+  return { ...outcome, inventoryPath, lastMachine: inOrder(machines).at(-1)?.name ?? '' };
+}
+
+/** One machine fits into the kernel's default limit for inotify instances; several k3s do not. */
+async function ensureInotifyLimit(
+  cluster: string,
+  [first, second]: readonly Machine[],
+  context: OperationContext,
+): Promise<void> {
+  if (first === undefined || second === undefined) return;
+  const before = await raiseInotifyLimit(containerName(cluster, first));
+  if (before !== undefined)
+    note(
+      context,
+      `${inotifyParameter} of this machine is now ${inotifyInstances.enough} (was ${before}; fleet try down restores it): several k3s need more`,
+    );
+}
+
+/**  @throws FleetError for numbers that make no cluster */
+function machineCounts(
+  options: TryOptions,
+  known: readonly Machine[],
+): Readonly<Record<Machine['role'], number>> {
+  const numberOf = (role: Machine['role'], byDefault: number): number => {
+    const existing = known.filter((machine) => machine.role === role).length;
+    const requested = options[`${role}s`] ?? Math.max(existing, byDefault);
+    if (requested >= existing) return requested;
+    throw usageError({
+      code: 'TOO_MANY_MACHINES',
+      message: `the cluster has ${count(existing, role)} already, not ${requested}`,
+      fix: 'Begin anew: fleet try down, then fleet try.',
+    });
+  };
+  const counts = { server: numberOf('server', 1), agent: numberOf('agent', 0) };
+  const problem = serverCountFault(counts.server);
+  if (problem === undefined) return counts;
+  throw usageError({ code: 'SERVER_COUNT', message: problem, fix: 'Choose 1, 3 or 5 with --servers.' });
+}
+
+/** The version in the options, or else the one in the inventory. */
+async function releaseFor(
+  { from, k3sVersion: version, onDownload }: TryOptions,
+  arch: K3sArch,
+  inventory: string | undefined,
+  context: OperationContext,
+): Promise<Release | undefined> {
+  if (from !== undefined) return releaseFrom(from, version);
+  if (inventory !== undefined && version === undefined) return releaseIn(inventory);
+
+  return cachedRelease(version ?? 'stable', arch, {
+    onProgress: onDownload,
+    onNote: (text) => note(context, text),
+  });
+}

@@ -1,0 +1,117 @@
+import { Confinement } from '../ansible/inventory/confinement.ts';
+import type { LoadedFleet } from '../ansible/inventory/loaded-fleet.ts';
+import { type ClusterOrder, type ClusterSet, orderClusters } from '../clusters/load-clusters.ts';
+import type { Member } from '../clusters/member.ts';
+import { inOrder } from '../clusters/order.ts';
+import { claimsOf, sharedClaims } from '../clusters/shared-addresses.ts';
+import { Machines, machineOf } from '../clusters/shared-machines.ts';
+import { oneWave } from '../clusters/waves-file.ts';
+import { asFleetErrors, type Fault, type FleetError, FleetErrors, usageError } from '../core/errors.ts';
+import type { Fleet } from '../engine/fleet.ts';
+import { type Cluster, clusterOf, clustersOf } from '../k3s/inventory/cluster.ts';
+import { validateFleet } from '../k3s/inventory/validate.ts';
+import { ifReadable } from '../k3s/inventory/variable-fault.ts';
+import { decrypterOf, readInventory } from '../k3s/load/read-inventory.ts';
+import { playbookFolder } from '../k3s/load/vars-nearby.ts';
+import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
+import { maskFault } from '../k3s/operation/quoted-secrets.ts';
+import { checkLocalFiles } from './local-files.ts';
+import { type Checked, checkedOf } from './not-checked.ts';
+
+/** The document of `fleet validate --output json`. Secrets are masked. */
+export interface ValidationReport {
+  readonly valid: boolean;
+  readonly errors: readonly Fault[];
+  readonly warnings: readonly Fault[];
+  /** Parts that `noPrograms` kept from being read, then settings that need facts of the hosts. */
+  readonly notChecked: readonly Fault[];
+}
+
+export interface Validation {
+  readonly report: ValidationReport;
+  /** `undefined` if the inventory could not be read. */
+  readonly fleet: LoadedFleet | undefined;
+  /** How many entries of `notChecked` are due to `noPrograms`. */
+  readonly unread: number;
+}
+
+/**
+ * Finds all errors of an inventory and of the local files that it names, without connecting.
+ * @param conflicts with the clusters of other inventories, if those were compared
+ */
+export async function validateInventory(
+  options: InventoryOptions,
+  conflicts?: Member['conflicts'],
+): Promise<Validation> {
+  const masked = (all: readonly FleetError[]): readonly Fault[] =>
+    all.map((one) => maskFault(one.toFault(), options.redactor));
+  const reportOf = ({ errors, warnings, notChecked }: Checked): ValidationReport => ({
+    valid: errors.length === 0,
+    errors: masked(errors),
+    warnings: masked(warnings),
+    notChecked: masked(notChecked),
+  });
+  let warnings: readonly FleetError[] = [];
+  try {
+    const fleet = await readInventory(options, {
+      onUnreadable: (found) => {
+        warnings = found;
+      },
+    });
+    const { cluster } = options;
+    const found = validateFleet(fleet, cluster === undefined ? {} : { cluster });
+    const isRefused = found.errors.some(({ code }) =>
+      ['CLUSTERS_MERGED', 'INVENTORY_TOO_LARGE'].includes(code),
+    );
+    const chosen = isRefused
+      ? []
+      : (ifReadable(() => (cluster === undefined ? clustersOf(fleet) : [clusterOf(fleet, cluster)])) ?? []);
+    const projects = [...fleet.sources, ...[playbookFolder(options, undefined) ?? []].flat()];
+    const files = await checkLocalFiles(fleet, chosen, {
+      confinement: options.noPrograms ? new Confinement(projects, process.cwd()) : undefined,
+      decrypt: decrypterOf(fleet.vault, options.redactor),
+    });
+    const shared = conflicts ?? conflictsIn(chosen, fleet);
+    const checked = checkedOf(
+      {
+        errors: [...found.errors, ...files.errors, ...shared.errors],
+        warnings: [...found.warnings, ...files.warnings, ...shared.warnings.map((one) => usageError(one))],
+      },
+      fleet,
+    );
+    const report = reportOf({ ...checked, notChecked: [...checked.notChecked, ...found.unasked] });
+    return { report, fleet, unread: checked.notChecked.length };
+  } catch (thrown) {
+    const errors = asFleetErrors(thrown);
+    if (errors.some(({ blame }) => blame === 'fleet')) throw thrown;
+    return { report: reportOf({ errors, warnings, notChecked: [] }), fleet: undefined, unread: 0 };
+  }
+}
+
+/** @throws FleetErrors if the waves file does not fit, or inventories share a machine */
+export function orderForValidation(set: ClusterSet): ClusterOrder {
+  const { all, chosen, waves } = set;
+  // The labels of an unreadable inventory are unknown.
+  if (all.length > 0 && !all.some(({ isUnread }) => isUnread)) inOrder(all, all, waves);
+  // Neither inventory is wrong by itself if two share a machine.
+  FleetErrors.throwIfAny([...new Set(chosen.flatMap(({ conflicts }) => conflicts?.errors ?? []))]);
+  return orderClusters({ ...set, waves: oneWave });
+}
+
+function conflictsIn(
+  clusters: readonly Cluster[],
+  { sources: [inventory = ''] }: Fleet,
+): NonNullable<Member['conflicts']> {
+  if (clusters.length < 2) return { errors: [], warnings: [] };
+  const machines = new Machines();
+  const claims = clusters.map((cluster) => ({ name: cluster.name, claims: claimsOf(cluster, inventory) }));
+  return {
+    errors: clusters.flatMap(({ name, nodes }) =>
+      machines.add(
+        name,
+        nodes.flatMap((host) => machineOf(host, inventory)),
+      ),
+    ),
+    warnings: sharedClaims(claims).map(({ warning }) => warning),
+  };
+}
