@@ -2,7 +2,7 @@ import { isIPv6 } from 'node:net';
 import { join } from 'node:path';
 import { FleetError } from '../core/errors.ts';
 import { userName } from '../core/local-system.ts';
-import { kept } from '../core/once-per.ts';
+import { kept, oncePer } from '../core/once-per.ts';
 import type { Secret } from '../core/secret.ts';
 import { scaled } from '../core/timeout-factor.ts';
 import { jsonText } from '../core/whole-number.ts';
@@ -152,10 +152,12 @@ async function resolve(settings: ConnectionSettings, options: ResolveOptions): P
   };
 }
 
-const configFiles = new Map<string, SshConfigFile>();
+/** Shared by the hosts of one run. A later run in the same process reads the files again. */
+const configFilesOf = oncePer((_run: object) => new Map<string, SshConfigFile>());
+
 function configFile(path: string, options: ResolveOptions): SshConfigFile {
   const file = path === 'none' ? path : ownPath(path, ownMachine(options));
-  return kept(configFiles, file, () => new SshConfigFile({ file }));
+  return kept(configFilesOf(options.sshConfig ?? options), file, () => new SshConfigFile({ file }));
 }
 
 async function complete(

@@ -180,3 +180,16 @@ describe('resolveTarget', () => {
     expect((await resolve({ ansible_connection: 'smart' })).transport).toBe('ssh2');
   });
 });
+
+test('a config file that -F names is read again by the next run of a long-lived process', async () => {
+  const file = join(dir, 'rewritten');
+  const addressNow = async (address: string): Promise<string> => {
+    writeFileSync(file, `Host web\n  HostName ${address}\n`, { mode: 0o600 });
+    const sshConfig = new SshConfigFile({ file: 'none' });
+    return formatAddress(
+      await resolveTarget({ name: 'web', ansible_ssh_common_args: `-F ${file}` }, { sshConfig }),
+    );
+  };
+  expect(await addressNow('127.0.0.2')).toContain('127.0.0.2');
+  expect(await addressNow('127.0.0.3')).toContain('127.0.0.3');
+});
