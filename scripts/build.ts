@@ -1,5 +1,3 @@
-/** Bundles the sources into dist/, with the types of what users import, and writes schemas/. Run by tsx: `npm run build`. */
-
 import { execFileSync } from 'node:child_process';
 import { renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -20,7 +18,7 @@ execFileSync(process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '
   cwd: root,
   stdio: 'inherit',
 });
-copyDeclarations(all, needed, ['ansible/kit/step-kit.d.ts', 'ansible/kit/step-harness.d.ts']);
+copyDeclarations(all, needed, ['index.d.ts', 'ansible/kit/step-kit.d.ts', 'ansible/kit/step-harness.d.ts']);
 // Last and at once, so that a broken build is not taken for a whole one. What changes during a build is newer than its beginning.
 utimesSync(needed, begun, begun);
 renameSync(needed, join(root, 'dist/types'));

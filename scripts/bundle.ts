@@ -1,7 +1,3 @@
-/**
- * Bundles the sources with esbuild, split along dynamic imports so that a command loads only what it needs: what users install,
- * and what the tests of the command line run.
- */
 import { chmodSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
@@ -83,6 +79,7 @@ export async function bundle(dist: string): Promise<{ readonly files: number; re
     ...common,
     entryPoints: {
       fleet: 'src/cli/main.ts',
+      index: 'src/index.ts',
       // What a user's own steps and their tests import: fleet-k3s/steps and fleet-k3s/testing.
       steps: 'src/ansible/kit/step-kit.ts',
       testing: 'src/ansible/kit/step-harness.ts',

@@ -1,14 +1,22 @@
-/**
- * fleet as npm installs it, each time in a folder of its own. The packed file is installed with an empty cache and without a network, because
- * the package needs no other. An installation from git also builds, with packages from the cache that `npm ci` filled.
- */
 import { execFile, execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { parse } from 'yaml';
 import { version } from '../../src/core/fleet-version.ts';
+import { testedReleases } from '../fleet/k3s-artifacts.ts';
+import { startUpgradeLab, type UpgradeLab } from '../up/upgrade-lab.ts';
 import { withOwnLock } from './run-fleet.ts';
 
 const root = join(import.meta.dirname, '..', '..');
@@ -60,6 +68,28 @@ function run(command: string, ...args: readonly string[]) {
 
 function installed(...args: readonly string[]) {
   return run(join(project, 'node_modules/.bin/fleet'), ...args);
+}
+
+/** Compiles files of the project with strict types. */
+function compile(files: readonly string[]): void {
+  writeFileSync(
+    join(project, 'tsconfig.json'),
+    JSON.stringify({
+      compilerOptions: {
+        strict: true,
+        module: 'NodeNext',
+        target: 'ES2023',
+        types: ['node'],
+        typeRoots: [join(root, 'node_modules/@types')],
+      },
+      files,
+    }),
+  );
+  expect(run(process.execPath, join(root, 'node_modules/typescript/bin/tsc'))).toEqual({
+    code: 0,
+    out: '',
+    err: '',
+  });
 }
 
 const itsVersion = { code: 0, out: `${version}\n`, err: '' };
@@ -201,24 +231,91 @@ const steps: StepFile = ({ defineStep, args, text, ask, facts, unchanged }) => [
 console.log(stepsUnderTest(steps).motd?.plan({ line: 'x' }, { motd: { text: 'hello' } }).because);
 `,
     );
-    writeFileSync(
-      join(project, 'tsconfig.json'),
-      JSON.stringify({
-        compilerOptions: {
-          strict: true,
-          module: 'NodeNext',
-          target: 'ES2023',
-          types: ['node'],
-          typeRoots: [join(root, 'node_modules/@types')],
-        },
-        files: ['motd.ts'],
-      }),
-    );
-    expect(run(process.execPath, join(root, 'node_modules/typescript/bin/tsc'))).toEqual({
-      code: 0,
-      out: '',
-      err: '',
-    });
+    compile(['motd.ts']);
     expect(run(process.execPath, 'motd.js')).toEqual({ code: 0, out: 'hello\n', err: '' });
+  });
+});
+
+describe.skipIf(testedReleases.secondMinor === '')('the library', () => {
+  const { first, patch, minor, secondMinor } = testedReleases;
+  let lab: UpgradeLab;
+
+  /** What docs/library.md does not show. It exits by itself only if no handle is left. */
+  const rest = `import assert from 'node:assert/strict';
+import * as fleet from 'fleet-k3s';
+
+const state = () => JSON.stringify([process.env, process.cwd(), process.eventNames(), process.exitCode]);
+const before = state();
+const cluster = await fleet.loadCluster('inventory.yml', { extraVars: { k3s_version: '${patch}' } });
+assert.deepEqual(await fleet.plan(cluster), { changes: [], dangers: [], errors: [] });
+
+const modes: string[] = [];
+const emit = (event: fleet.FleetEvent) => event.kind === 'run-started' && modes.push(event.mode);
+await assert.rejects(fleet.upgrade(cluster, { to: '${secondMinor}', upgradePath: ['${minor}'], confirm: () => false, emit }), { code: 'NOT_CONFIRMED' });
+assert.deepEqual(modes, ['plan']);
+await assert.rejects(fleet.removeNodes(cluster, { hosts: ['server-1'], confirm: () => true }), { code: 'LAST_SERVER' });
+
+const snapshot = (await fleet.listSnapshots(cluster)).snapshots.find(({ name }) => name.startsWith('before-release'))?.name ?? '';
+const named = { clusterName: cluster.name, confirm: ({ dangers }: fleet.Plan) => dangers.length > 0 };
+assert.equal((await fleet.restoreSnapshot(cluster, { ...named, snapshot })).changed, true);
+
+const failure = new Error('the log is full');
+const failing = (event: fleet.FleetEvent) => {
+  if (event.kind === 'task-started') throw failure;
+};
+await assert.rejects(fleet.reset(cluster, { ...named, emit: failing }), failure);
+// The lock of the stopped run is released.
+assert.deepEqual(await fleet.reset(cluster, named), { changed: true });
+assert.equal(state(), before);
+`;
+
+  beforeAll(async () => {
+    const page = readFileSync(join(root, 'docs/library.md'), 'utf8');
+    const examples = [...page.matchAll(/```ts\n(\/\/ (\S+)\n.*?)```/gs)].map(
+      ([, text = '', name = '']) => [name, text] as const,
+    );
+    expect(examples).toHaveLength(3);
+    const files = new Map([...examples, ['rest.ts', rest]]);
+    for (const [name, text] of files) writeFileSync(join(project, name), text);
+    compile([...files.keys()]);
+    lab = await startUpgradeLab({ servers: 1 }, [first, patch, minor, secondMinor]);
+    cpSync(lab.nodes.inventoryPath, join(lab.cli.folder, 'inventory.yml'));
+  });
+
+  afterAll(() => lab?.stop());
+
+  /** Asynchronous, because this process serves the downloads. @throws unless it exits with 0 and an empty stderr */
+  async function output(file: string, ...args: readonly string[]): Promise<string> {
+    const options = { cwd: lab.cli.folder, env: { PATH: env.PATH, HOME: lab.cli.home } };
+    const { stdout, stderr } = await promisify(execFile)(
+      process.execPath,
+      [join(project, file), ...args],
+      options,
+    );
+    expect(stderr).toBe('');
+    return stdout;
+  }
+
+  test('applies an inventory', async () => {
+    expect(await output('apply.js')).toMatch(/^(server-1: .+\n)+\S+ was changed\n$/);
+  });
+
+  test('checks two clusters with the same host name at once', async () => {
+    const { k3s_cluster: group } = parse(readFileSync(lab.nodes.inventoryPath, 'utf8'));
+    const vars = { ...group.vars, ...group.children.server.hosts['server-1'] };
+    const sites = [
+      { name: 'north', vars },
+      { name: 'south', vars: { ...vars, ansible_host: '127.0.0.1', ansible_port: 1 } },
+    ];
+    writeFileSync(join(lab.cli.folder, 'sites.json'), JSON.stringify(sites));
+    expect(await output('check-sites.js')).toMatch(/^north: healthy\nsouth: server-1 does not answer.*\n$/);
+  });
+
+  test('saves a snapshot and upgrades', async () => {
+    expect(await output('upgrade.js', patch)).toMatch(/^saved before-release\S+\nupgraded\n$/);
+  });
+
+  test('stops at a declined plan, restores and resets, and leaves the process as it was', async () => {
+    expect(await output('rest.js')).toBe('');
   });
 });

@@ -5,6 +5,7 @@ import { describe, expect, it } from 'vitest';
 /** From the top down; a folder may import itself and the folders below it. `docs/architecture.md` says what each is for. */
 const folders = [
   'cli',
+  'library',
   'ui',
   'try',
   'gitops',
@@ -63,6 +64,7 @@ function importsOf(file: string): string[] {
 }
 
 function folderOf(file: string): string {
+  if (file === 'index.ts') return 'library';
   return folders.find((folder) => file.startsWith(`${folder}/`)) ?? `no folder: ${file}`;
 }
 
@@ -115,7 +117,7 @@ describe('the folders under src/', () => {
     const offenders = files.filter(
       (file) =>
         folderOf(file) !== 'cli' &&
-        /\b(?:Invocation|OwnFlags|ExitCode)\b|from '(?:commander|node:readline)|\bprocess\.(?:argv|stdin|exitCode|chdir|on\(|once\()/.test(
+        /\b(?:OwnFlags|exitCodeOf\w*)\b|from '(?:commander|node:readline)|\bprocess\.(?:argv|stdin|exitCode|chdir|on\(|once\()/.test(
           texts.get(file) ?? '',
         ),
     );
@@ -148,7 +150,9 @@ describe('the folders under src/', () => {
   });
 
   it('hold no folder without a name for what is in it', () => {
-    const vague = files.filter((file) => /(^|\/)(utils?|helpers?|common|misc|types|index)\.ts$/.test(file));
+    const vague = files.filter((file) =>
+      /(^|\/)(utils?|helpers?|common|misc|types)\.ts$|\/index\.ts$/.test(file),
+    );
     expect(vague).toEqual([]);
   });
 

@@ -1,0 +1,185 @@
+import type { StampedEvent } from '../engine/event.ts';
+import type { ErrorDetails } from './fleet-error.ts';
+
+/** The content of a YAML inventory: groups with `hosts`, `vars` and `children`. */
+export type Inventory = Readonly<Record<string, unknown>>;
+
+/** A cluster from `loadCluster`. It holds no connection, and need not be closed. */
+export interface Cluster {
+  /** Its `cluster_context`. */
+  readonly name: string;
+  readonly servers: readonly string[];
+  readonly agents: readonly string[];
+}
+
+/** An event of docs/reference/events.md, or a message from outside of a run. */
+export type FleetEvent =
+  | StampedEvent
+  | { readonly kind: 'note'; readonly message: string }
+  | { readonly kind: 'notice'; readonly warning: ErrorDetails };
+
+export interface OperationOptions {
+  /** If it throws or rejects, the operation stops as after an abort, and rejects with that error. */
+  readonly emit?: (event: FleetEvent) => unknown;
+  /** Running actions finish, no other one starts, and the operation rejects with the code ABORTED. */
+  readonly signal?: AbortSignal;
+}
+
+export interface LoadOptions extends OperationOptions {
+  /** Required if the inventory has several clusters. */
+  readonly cluster?: string;
+  /** A host pattern. */
+  readonly limit?: string;
+  /** Variables with the highest precedence. */
+  readonly extraVars?: Readonly<Record<string, unknown>>;
+  readonly vaultPassword?: string;
+}
+
+export interface PlannedChange {
+  readonly host: string;
+  readonly task: string;
+  readonly item?: string;
+  readonly reason: string;
+  /** The task is decided only after an earlier change. */
+  readonly knownAfterApply: boolean;
+}
+
+/** A change that deletes, interrupts, downgrades or creates a cluster, or a host that is left out. */
+export interface Danger {
+  readonly kind: 'removes' | 'interrupts' | 'downgrades' | 'creates' | 'leaves out';
+  readonly description: string;
+}
+
+export interface Plan {
+  readonly changes: readonly PlannedChange[];
+  readonly dangers: readonly Danger[];
+  /** Hosts that failed during the plan. If the plan is confirmed anyway, the others are changed. */
+  readonly errors: readonly ErrorDetails[];
+}
+
+/** Only `true` applies the plan. The run then stops before any danger that the plan did not name. */
+export type Confirm = (plan: Plan) => boolean | Promise<boolean>;
+
+export interface PlanOptions extends OperationOptions {
+  /** Continue without unreachable nodes, as long as the servers keep their quorum. */
+  readonly tolerateDown?: boolean;
+  /** Start a new cluster although servers that may hold one are unreachable. */
+  readonly forceBootstrap?: boolean;
+  /** Remove nodes that are missing from the inventory. */
+  readonly prune?: boolean;
+  /** Ignore maintenance windows. */
+  readonly now?: boolean;
+  /** Continue although manifests use APIs that the k3s version does not serve. */
+  readonly allowRemovedApis?: boolean;
+}
+
+export interface ApplyOptions extends PlanOptions {
+  readonly confirm: Confirm;
+}
+
+export interface UpgradeOptions
+  extends Pick<ApplyOptions, 'emit' | 'signal' | 'confirm' | 'now' | 'allowRemovedApis'> {
+  /** A version or channel. Default: `k3s_version`. */
+  readonly to?: string;
+  /** Required to cross several minor versions: the intermediate versions, or `auto` for the newest of each minor. */
+  readonly upgradePath?: 'auto' | readonly string[];
+}
+
+export interface RemoveOptions extends OperationOptions {
+  readonly confirm: Confirm;
+  /** Hosts or groups of the inventory. */
+  readonly hosts: readonly string[];
+  /** Delete the Nodes of hosts that are unreachable or not in the inventory. k3s stays installed on them. */
+  readonly gone?: boolean;
+}
+
+export interface ResetOptions extends OperationOptions {
+  readonly confirm: Confirm;
+  /** Must equal the name of the cluster. */
+  readonly clusterName: string;
+}
+
+export interface RestoreOptions extends ResetOptions {
+  /** The name of a snapshot on a server, or the path of a local file. */
+  readonly snapshot: string;
+  /** The snapshot is in the object store. */
+  readonly s3?: boolean;
+  /** Hosts that are permanently lost. */
+  readonly gone?: readonly string[];
+  /** A file with the token of the snapshot. Default: SNAPSHOT.token.age beside a local file. */
+  readonly tokenFile?: string;
+  /** Decrypts the token file. */
+  readonly passphrase?: string;
+}
+
+export interface Result {
+  readonly changed: boolean;
+}
+
+export interface RestoreResult extends Result {
+  /** The snapshot of the state before the restore. */
+  readonly undoSnapshot?: string;
+  /** Hosts without k3s. `apply` joins them again. */
+  readonly skippedHosts: readonly string[];
+  /** A local file with the restored token, which must replace the one in the inventory. */
+  readonly tokenFile?: string;
+}
+
+export interface StatusOptions extends OperationOptions {
+  /** Wait up to this long until nodes are ready, charts deployed, pods running, and load balancers have addresses. */
+  readonly waitMs?: number;
+}
+
+export interface NodeStatus {
+  readonly host: string;
+  /** The name of its Node object. */
+  readonly node: string;
+  readonly role: 'server' | 'agent';
+  /** `undefined` if the host or the API is unreachable. */
+  readonly ready?: boolean;
+  readonly cordoned: boolean;
+  /** The k3s version that is running. */
+  readonly version?: string;
+  /** How many tasks `apply` would change. `undefined` if no plan could be made. */
+  readonly pendingChanges?: number;
+}
+
+export interface Status {
+  /** The API responds, all nodes are ready, and no manifest, chart or scheduled snapshot has failed. With `waitMs` also: no problems. */
+  readonly healthy: boolean;
+  readonly nodes: readonly NodeStatus[];
+  /** Nodes that are not in the inventory. */
+  readonly unmanagedNodes: readonly string[];
+  /** Everything that `waitMs` waits for, as text. */
+  readonly problems: readonly string[];
+  /** Unreachable hosts, and failed manifests, charts and scheduled snapshots. */
+  readonly errors: readonly ErrorDetails[];
+  readonly warnings: readonly ErrorDetails[];
+}
+
+export interface SaveSnapshotOptions extends OperationOptions {
+  /** The prefix of its name. */
+  readonly name?: string;
+}
+
+export interface SavedSnapshot {
+  readonly name: string;
+  readonly host: string;
+}
+
+export interface Snapshot {
+  readonly name: string;
+  /** Absent for a snapshot in the object store. */
+  readonly host?: string;
+  /** A path on the host, or an `s3://` URL. */
+  readonly location: string;
+  readonly sizeBytes: number;
+  readonly createdAt: Date;
+}
+
+export interface SnapshotList {
+  /** Oldest first. */
+  readonly snapshots: readonly Snapshot[];
+  /** Unreachable servers, whose snapshots are missing from the list. */
+  readonly errors: readonly ErrorDetails[];
+}

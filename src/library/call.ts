@@ -1,0 +1,133 @@
+import { asFleetErrors, type Fault, FleetErrors, usageError } from '../core/errors.ts';
+import { groupBy } from '../core/grouping.ts';
+import type { StampedEvent } from '../engine/event.ts';
+import {
+  Interrupted,
+  type OperationContext,
+  type OperationEvent,
+  type PlanReady,
+} from '../k3s/operation/context.ts';
+import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
+import { maskFault } from '../k3s/operation/quoted-secrets.ts';
+import type { RunOutcome } from '../k3s/operation/run.ts';
+import { summarizePlan } from '../ui/plan-summary.ts';
+import type { Confirm, FleetEvent, OperationOptions, Plan } from './api.ts';
+import { type ErrorDetails, FleetError } from './fleet-error.ts';
+import { isInObject } from './inventory-source.ts';
+
+/** Runs an operation for a user of the library: adapts the callbacks, masks secrets, and turns every failure into one error. */
+export async function call<Result>(
+  inventory: InventoryOptions,
+  { emit, confirm, signal }: OperationOptions & { readonly confirm?: Confirm },
+  operation: (context: OperationContext) => Promise<Result>,
+): Promise<Result> {
+  const stop = new AbortController();
+  const abort = (): void => stop.abort();
+  let isOver = false;
+  let callbackFailure: { readonly error: unknown } | undefined;
+  // An exception must not unwind through the engine, which would leave locks and half a change behind.
+  const onCallbackError = (error: unknown): void => {
+    callbackFailure ??= { error };
+    abort();
+  };
+  const context: OperationContext = {
+    signal: stop.signal,
+    emit: async (event) => {
+      if (emit === undefined || isOver || callbackFailure !== undefined || event.kind === 'plan-ready')
+        return;
+      try {
+        await emit(publicEvent(event, inventory));
+      } catch (error) {
+        onCallbackError(error);
+      }
+    },
+    confirm: async (request) => {
+      try {
+        return (await confirm?.(planOf(request.plan))) === true;
+      } catch (error) {
+        onCallbackError(error);
+        return false;
+      }
+    },
+  };
+  signal?.addEventListener('abort', abort, { once: true });
+  try {
+    if (signal?.aborted) throw new Interrupted();
+    const result = await operation(context);
+    if (callbackFailure === undefined) return result;
+  } catch (thrown) {
+    if (callbackFailure === undefined) throw publicError(thrown, inventory);
+  } finally {
+    isOver = true;
+    signal?.removeEventListener('abort', abort);
+  }
+  throw callbackFailure.error;
+}
+
+/** @throws unless the run has planned or applied everything */
+export function requireSuccess<Outcome extends RunOutcome>(outcome: Outcome): Outcome {
+  if (outcome.status === 'interrupted') throw new Interrupted();
+  FleetErrors.throwIfAny(outcome.status === 'failed' ? outcome.errors : []);
+  if (outcome.status !== 'declined') return outcome;
+  throw usageError({
+    code: 'NOT_CONFIRMED',
+    message: 'the plan was not confirmed, and nothing was changed',
+    fix: 'Return true from `confirm` to apply it.',
+  });
+}
+
+export function publicError(thrown: unknown, inventory: InventoryOptions): FleetError {
+  if (thrown instanceof Interrupted)
+    return new FleetError([
+      {
+        code: 'ABORTED',
+        message: 'the operation was aborted',
+        fix: 'Call it again to resume: it continues where it stopped.',
+      },
+    ]);
+  const [first, ...more] = asFleetErrors(thrown);
+  return new FleetError([detailsOf(first, inventory), ...more.map((error) => detailsOf(error, inventory))]);
+}
+
+export function detailsOf(
+  { code, message, fix, host, step, where }: Fault,
+  inventory: InventoryOptions,
+): ErrorDetails {
+  const place = where === undefined || isInObject(where, inventory) ? undefined : where;
+  return maskFault({ code, message, fix, host, step, where: place }, inventory.redactor);
+}
+
+function publicEvent(event: Exclude<OperationEvent, PlanReady>, inventory: InventoryOptions): FleetEvent {
+  if (event.kind === 'note') return { kind: 'note', message: inventory.redactor.mask(event.message, 'own') };
+  if (event.kind === 'notice') return { kind: 'notice', warning: detailsOf(event.warning, inventory) };
+  // A copy, because the approval is derived from the same events.
+  return structuredClone(event);
+}
+
+export function planOf(events: readonly StampedEvent[]): Plan {
+  const { dangers, faults } = summarizePlan(events);
+  // A failed task and its failed host report the same error.
+  const errors = groupBy(faults, ({ code, host, message }) => JSON.stringify([code, host, message]));
+  return {
+    changes: events.flatMap((event) =>
+      event.kind === 'task-finished' && (event.status === 'would-change' || event.status === 'changed')
+        ? {
+            host: event.host,
+            task: event.task,
+            item: event.item,
+            reason: event.because,
+            knownAfterApply: event.knownAfterApply === true,
+          }
+        : [],
+    ),
+    dangers: dangers.map(({ kind, text }) => ({ kind, description: text })),
+    errors: errors.map(([{ code, message, fix, host, step, where }]) => ({
+      code,
+      message,
+      fix,
+      host,
+      step,
+      where,
+    })),
+  };
+}

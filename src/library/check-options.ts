@@ -1,0 +1,54 @@
+import { isDict } from '../core/dict.ts';
+import { type FleetError, usageError } from '../core/errors.ts';
+import { listed } from '../core/words.ts';
+import type { OperationOptions } from './api.ts';
+
+const isString = (value: unknown): boolean => typeof value === 'string' && value !== '';
+const isStrings = (value: unknown): boolean => Array.isArray(value) && value.every(isString);
+
+const types = {
+  'a string': isString,
+  'a boolean': (value) => typeof value === 'boolean',
+  'a function': (value) => typeof value === 'function',
+  'an object': isDict,
+  'an AbortSignal': (value) => value instanceof AbortSignal,
+  'a number above 0': (value) => typeof value === 'number' && value > 0 && Number.isFinite(value),
+  'a list of strings': isStrings,
+  'a list of at least one string': (value) => Array.isArray(value) && value.length > 0 && isStrings(value),
+  '"auto" or a list of strings': (value) => value === 'auto' || isStrings(value),
+} satisfies Readonly<Record<string, (value: unknown) => boolean>>;
+
+type OptionType = keyof typeof types;
+
+/** The type of each option besides `emit` and `signal`. A required one is wrapped in a list. */
+export type OptionTypes<Options> = {
+  readonly [Name in Exclude<keyof Options, keyof OperationOptions>]-?: undefined extends Options[Name]
+    ? OptionType
+    : readonly [OptionType];
+};
+
+/** Checks at run time, for JavaScript callers: an ignored `dryRun: true` must not change a cluster. Values may be secrets, and are not quoted. */
+export function checkOptions<Options>(call: string, options: Options, own: OptionTypes<Options>): void {
+  const known: Readonly<Record<string, OptionType | readonly [OptionType]>> = {
+    emit: 'a function',
+    signal: 'an AbortSignal',
+    ...own,
+  };
+  const invalid = (problem: string): FleetError =>
+    usageError({
+      code: 'OPTION_INVALID',
+      message: `${call}(): ${problem}`,
+      fix: `Its options are ${listed(Object.keys(known))}.`,
+    });
+  const given: unknown = options ?? {};
+  if (!isDict(given)) throw invalid('the options must be an object');
+  const unknown = Object.keys(given).find((name) => !Object.hasOwn(known, name));
+  if (unknown !== undefined) throw invalid(`there is no option "${unknown}"`);
+  for (const [name, entry] of Object.entries(known)) {
+    const type = typeof entry === 'string' ? entry : entry[0];
+    if (given[name] === undefined && typeof entry !== 'string')
+      throw invalid(`the option "${name}" is required`);
+    if (given[name] !== undefined && !types[type](given[name]))
+      throw invalid(`the option "${name}" must be ${type}`);
+  }
+}

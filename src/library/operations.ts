@@ -1,0 +1,248 @@
+import { FleetError, usageError } from '../core/errors.ts';
+import { Redactor, Secret } from '../core/secret.ts';
+import { firstNodeOf } from '../k3s/inventory/cluster.ts';
+import { settingsOf } from '../k3s/inventory/settings.ts';
+import { loadCluster as load } from '../k3s/load/load-cluster.ts';
+import { type OperationContext, unlessAborted, warn } from '../k3s/operation/context.ts';
+import { type LoadedCluster, toleratedByExisting } from '../k3s/operation/loaded-cluster.ts';
+import type { RunOutcome } from '../k3s/operation/run.ts';
+import { removeNodes as remove } from '../k3s/removal/remove.ts';
+import { resetCluster } from '../k3s/removal/reset.ts';
+import { listSnapshots as list } from '../k3s/snapshots/list.ts';
+import { restoreSnapshot as restore } from '../k3s/snapshots/restore.ts';
+import { saveSnapshot as save } from '../k3s/snapshots/save.ts';
+import { clusterStatus } from '../k3s/status/status.ts';
+import { applyCluster, planChanges } from '../k3s/up/up.ts';
+import { upgradeCluster } from '../k3s/upgrade/upgrade.ts';
+import type {
+  ApplyOptions,
+  Cluster,
+  Inventory,
+  LoadOptions,
+  OperationOptions,
+  Plan,
+  PlanOptions,
+  RemoveOptions,
+  ResetOptions,
+  RestoreOptions,
+  RestoreResult,
+  Result,
+  SavedSnapshot,
+  SaveSnapshotOptions,
+  SnapshotList,
+  Status,
+  StatusOptions,
+  UpgradeOptions,
+} from './api.ts';
+import { call, detailsOf, planOf, publicError, requireSuccess } from './call.ts';
+import { checkOptions, type OptionTypes } from './check-options.ts';
+import { jsonOfData, sourceOptions } from './inventory-source.ts';
+
+/** Keeps the inventory, with its secrets, out of the objects that users hold and may log. */
+const loadedClusters = new WeakMap<Cluster, LoadedCluster>();
+
+/** Reads and validates an inventory: a file, directory or program, or an object. Connects only if settings use facts of the hosts. */
+export async function loadCluster(
+  inventory: string | Inventory,
+  options: LoadOptions = {},
+): Promise<Cluster> {
+  const source = checked(() => {
+    checkOptions('loadCluster', options, {
+      cluster: 'a string',
+      limit: 'a string',
+      extraVars: 'an object',
+      vaultPassword: 'a string',
+    });
+    const { cluster, limit, extraVars, vaultPassword } = options;
+    return {
+      ...sourceOptions(inventory),
+      cluster,
+      limit,
+      extraVars: extraVars === undefined ? [] : [jsonOfData(extraVars, 'extraVars')],
+      askVaultPassword: vaultPassword !== undefined,
+      promptVaultPassword: vaultPassword === undefined ? undefined : async () => vaultPassword,
+      redactor: new Redactor(),
+    };
+  });
+  return call(source, options, async (context) => {
+    const loaded = await unlessAborted(context.signal, () =>
+      load(source, context, { tolerates: toleratedByExisting }),
+    );
+    const found = loaded.cluster();
+    const cluster = Object.freeze({
+      name: settingsOf(firstNodeOf(found)).clusterContext,
+      servers: found.servers.map(({ name }) => name),
+      agents: found.agents.map(({ name }) => name),
+    });
+    loadedClusters.set(cluster, loaded);
+    return cluster;
+  });
+}
+
+const planTypes: OptionTypes<PlanOptions> = {
+  tolerateDown: 'a boolean',
+  forceBootstrap: 'a boolean',
+  prune: 'a boolean',
+  now: 'a boolean',
+  allowRemovedApis: 'a boolean',
+};
+
+const resetTypes: OptionTypes<ResetOptions> = { confirm: ['a function'], clusterName: ['a string'] };
+
+/** The changes that `apply` would make. Changes nothing. */
+export function plan(cluster: Cluster, options: PlanOptions = {}): Promise<Plan> {
+  return operate('plan', cluster, options, planTypes, async (loaded, context) =>
+    planOf(requireSuccess(await planChanges(loaded, options, context)).plan),
+  );
+}
+
+/** Builds or changes the cluster to match the inventory, like `fleet up`. */
+export function apply(cluster: Cluster, options: ApplyOptions): Promise<Result> {
+  return operate(
+    'apply',
+    cluster,
+    options,
+    { ...planTypes, confirm: ['a function'] },
+    async (loaded, context) => resultOf(await applyCluster(loaded, options, context)),
+  );
+}
+
+/** The health of the cluster. An unhealthy cluster is a result, not an error. */
+export function status(cluster: Cluster, options: StatusOptions = {}): Promise<Status> {
+  return operate('status', cluster, options, { waitMs: 'a number above 0' }, async (loaded, context) => {
+    const { isHealthy, report, observed } = await clusterStatus(loaded, options, context);
+    return {
+      healthy: isHealthy,
+      nodes: report.nodes.map(({ host, node, role, ready, cordoned, running, drift }) => ({
+        host,
+        node,
+        role,
+        ready,
+        cordoned,
+        version: running,
+        pendingChanges: drift,
+      })),
+      unmanagedNodes: report.strangers,
+      problems: report.missing,
+      errors: [...observed.failures, ...report.errors].map((error) => detailsOf(error, loaded.options)),
+      warnings: report.warnings.map((warning) => detailsOf(warning, loaded.options)),
+    };
+  });
+}
+
+/** Upgrades k3s: saves a snapshot, then upgrades the servers one at a time, then the agents. */
+export function upgrade(cluster: Cluster, options: UpgradeOptions): Promise<Result> {
+  const types: OptionTypes<UpgradeOptions> = {
+    confirm: ['a function'],
+    to: 'a string',
+    upgradePath: '"auto" or a list of strings',
+    now: 'a boolean',
+    allowRemovedApis: 'a boolean',
+  };
+  return operate('upgrade', cluster, options, types, async (loaded, context) =>
+    resultOf(await upgradeCluster(loaded, options, context)),
+  );
+}
+
+/** Saves a snapshot of the datastore on a server. It needs no confirmation. */
+export function saveSnapshot(cluster: Cluster, options: SaveSnapshotOptions = {}): Promise<SavedSnapshot> {
+  return operate('saveSnapshot', cluster, options, { name: 'a string' }, async (loaded, context) => {
+    const { snapshot } = requireSuccess(await save(loaded, options, context));
+    if (snapshot === undefined)
+      throw new FleetError({
+        code: 'SNAPSHOT_NOT_LISTED',
+        message: 'the snapshot was saved, but its server did not list it afterwards',
+        fix: 'List the snapshots to find its name.',
+      });
+    if (snapshot.warning !== undefined) warn(context, snapshot.warning);
+    return { name: snapshot.name, host: snapshot.host };
+  });
+}
+
+/** The snapshots on all servers and in the object store. */
+export function listSnapshots(cluster: Cluster, options: OperationOptions = {}): Promise<SnapshotList> {
+  return operate('listSnapshots', cluster, options, {}, async (loaded, context) => {
+    const { snapshots, errors } = await list(loaded, context);
+    return {
+      snapshots: snapshots.map(({ name, on, location, sizeBytes, at }) => ({
+        name,
+        ...(location.startsWith('s3://') ? {} : { host: on }),
+        location,
+        sizeBytes,
+        createdAt: at,
+      })),
+      errors: errors.map((error) => detailsOf(error, loaded.options)),
+    };
+  });
+}
+
+/** Resets the whole cluster to a snapshot. All later changes to the cluster are lost. */
+export function restoreSnapshot(cluster: Cluster, options: RestoreOptions): Promise<RestoreResult> {
+  const types: OptionTypes<RestoreOptions> = {
+    ...resetTypes,
+    snapshot: ['a string'],
+    s3: 'a boolean',
+    gone: 'a list of strings',
+    tokenFile: 'a string',
+    passphrase: 'a string',
+  };
+  return operate('restoreSnapshot', cluster, options, types, async (loaded, context) => {
+    const secret = options.passphrase === undefined ? undefined : new Secret(options.passphrase);
+    const outcome = await restore(loaded, { ...options, passphrase: async () => secret }, context);
+    const { undoSnapshot, skippedHosts = [], tokenFile } = outcome.restored ?? {};
+    return { ...resultOf(outcome), undoSnapshot, skippedHosts, tokenFile };
+  });
+}
+
+/** Drains nodes, deletes them from the cluster and uninstalls k3s. Take them out of the inventory afterwards, or `apply` adds them again. */
+export function removeNodes(cluster: Cluster, options: RemoveOptions): Promise<Result> {
+  const types: OptionTypes<RemoveOptions> = {
+    confirm: ['a function'],
+    hosts: ['a list of at least one string'],
+    gone: 'a boolean',
+  };
+  return operate('removeNodes', cluster, options, types, async (loaded, context) =>
+    resultOf(await remove(loaded, options, context)),
+  );
+}
+
+/** Removes k3s and all data of the cluster from its hosts. */
+export function reset(cluster: Cluster, options: ResetOptions): Promise<Result> {
+  return operate('reset', cluster, options, resetTypes, async (loaded, context) =>
+    resultOf(await resetCluster(loaded, options, context)),
+  );
+}
+
+/** Checks the arguments first, so that no unknown option reaches an operation. */
+async function operate<Options extends OperationOptions, Value>(
+  name: string,
+  cluster: Cluster,
+  options: Options,
+  types: NoInfer<OptionTypes<Options>>,
+  operation: (loaded: LoadedCluster, context: OperationContext) => Promise<Value>,
+): Promise<Value> {
+  const loaded = checked(() => {
+    checkOptions(name, options, types);
+    const found = loadedClusters.get(cluster);
+    if (found !== undefined) return found;
+    throw usageError({
+      code: 'OPTION_INVALID',
+      message: `${name}(): the first argument is not a loaded cluster`,
+      fix: 'Pass the result of `await loadCluster(…)`.',
+    });
+  });
+  return call(loaded.options, options, (context) => operation(loaded, context));
+}
+
+/** For checks of arguments, which quote no values. */
+function checked<Value>(check: () => Value): Value {
+  try {
+    return check();
+  } catch (thrown) {
+    throw publicError(thrown, { sources: [], redactor: new Redactor() });
+  }
+}
+
+function resultOf(outcome: RunOutcome): Result {
+  return { changed: requireSuccess(outcome).status === 'changed' };
+}
