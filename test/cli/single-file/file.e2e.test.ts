@@ -15,6 +15,8 @@ import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import about from '../../../package.json' with { type: 'json' };
 import { releasesIn } from '../../airgap/releases-folder.ts';
+import { runCommand } from '../../fleet/docker.ts';
+import { nodeImage } from '../../fleet/image.ts';
 import { startReleaseServer } from '../../fleet/release-server.ts';
 import { type Ended, emptyFolder, withOwnLock } from '../run-fleet.ts';
 import { builtFile } from './built-file.ts';
@@ -168,4 +170,22 @@ describe('fleet as one file', () => {
     const path = join(person.folder, 'bundle', 'fleet', basename(file));
     expect(spawnSync(path, ['--version'], { env: person.env, encoding: 'utf8' }).stdout).toBe(itsVersion.out);
   });
+});
+
+it('needs no package beyond those of a minimal Debian', async () => {
+  const image = await nodeImage('plain');
+  const script =
+    'fleet --version && fleet init --server 127.0.0.1 --k3s-version v1.35.0+k3s1 > /dev/null && fleet validate';
+  const flags = [
+    '--rm',
+    '--network',
+    'none',
+    '--volume',
+    `${file}:/usr/local/bin/fleet:ro`,
+    '--workdir',
+    '/srv',
+  ];
+  const ended = await runCommand('docker', ['run', ...flags, image, 'sh', '-c', script]);
+  expect(ended.code, ended.stdout + ended.stderr).toBe(0);
+  expect(ended.stdout).toContain(`${about.version}\n`);
 });

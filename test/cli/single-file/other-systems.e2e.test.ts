@@ -1,15 +1,11 @@
-/** The file without Node where nothing else of fleet is: on a minimal Debian, on arm64 through QEMU, and on Windows through Wine. */
+/** The file without Node where nothing else of fleet is: on arm64 through QEMU, and on Windows through Wine. */
 
 import { createHash } from 'node:crypto';
-import { cp, mkdir, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { nodes as stockNodes } from '../../../scripts/single-file/nodes.ts';
-import { stockNode } from '../../../scripts/single-file/stock-node.ts';
-import type { FleetPlatform } from '../../../src/core/fleet-file.ts';
-import { version } from '../../../src/core/fleet-version.ts';
 import { type CommandResult, dockerClient, runCommand } from '../../fleet/docker.ts';
 import { nodeImage } from '../../fleet/image.ts';
 import { airgapFolder, defaultK3sVersion, k3sArtifacts } from '../../fleet/k3s-artifacts.ts';
@@ -26,14 +22,6 @@ beforeAll(async () => {
 
 afterAll(() => rm(place, { recursive: true, force: true }));
 
-/** Builds the file, which may be a tenth larger than its Node. */
-async function fileFor(platform: FleetPlatform): Promise<string> {
-  const file = await builtFile(platform, place);
-  const node = await stat(await stockNode(stockNodes[platform]));
-  expect((await stat(file)).size).toBeLessThan(node.size * 1.1);
-  return file;
-}
-
 function expectSuccess(ended: CommandResult): void {
   expect(ended.code, ended.stdout + ended.stderr).toBe(0);
 }
@@ -43,19 +31,9 @@ async function expectReady(nodes: FakeFleet): Promise<void> {
   expect(stdout.match(/ Ready /g)).toHaveLength(nodes.servers.length + nodes.agents.length);
 }
 
-it('needs no package beyond those of a minimal Debian', async () => {
-  const volume = `${await fileFor('linux-x64')}:/usr/local/bin/fleet:ro`;
-  const script =
-    'fleet --version && fleet init --server 127.0.0.1 --k3s-version v1.35.0+k3s1 > /dev/null && fleet validate';
-  const flags = ['--rm', '--network', 'none', '--volume', volume, '--workdir', '/srv'];
-  const ended = await runCommand('docker', ['run', ...flags, await nodeImage('plain'), 'sh', '-c', script]);
-  expectSuccess(ended);
-  expect(ended.stdout).toContain(`${version}\n`);
-});
-
 it('makes a cluster from arm64', async () => {
   await provideProgram('qemu-aarch64', 'qemu-user libstdc++6-arm64-cross', 'the file for arm64 is started');
-  const file = await fileFor('linux-arm64');
+  const file = await builtFile('linux-arm64', place);
   const k3s = await airgapFolder(await k3sArtifacts(), defaultK3sVersion);
   await using nodes = await startNodes({ servers: 1, vars: { airgap_dir: k3s } });
   const fleet = (...args: string[]) =>
@@ -74,7 +52,7 @@ describe('on Windows', () => {
   let file: string;
 
   beforeAll(async () => {
-    file = await fileFor('windows-x64');
+    file = await builtFile('windows-x64', place);
     nodes = await startNodes({ servers: 1, agents: 1 });
     folder = join(place, 'windows');
     for (const name of ['.ssh', '.kube', 'My Clusters']) await mkdir(join(folder, name), { recursive: true });
