@@ -117,4 +117,6 @@ export interface WaveSource {
   /** The facts that `next` will ask for, by host, so that they are asked in the same trip as all others. */
   look(play: Play): ReadonlyMap<string, readonly Fact<unknown>[]>;
   next(outlook: Outlook): Promise<Rollout | Stop>;
+  /** Whether the run continues if all hosts of this play failed before it. Default: it ends before its first change. */
+  continuesWithout?(play: Play): boolean;
 }

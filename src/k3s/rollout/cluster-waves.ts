@@ -106,6 +106,11 @@ class ClusterWaveSource implements WaveSource {
     return { ...plan, waves, failed: out };
   }
 
+  /** The servers can be restored or finish a rotation although no agent is reachable. */
+  continuesWithout(play: Play): boolean {
+    return inPlaceWork(play) !== undefined && !play.hosts.some(({ name }) => this.#isServer(name));
+  }
+
   #isServer(name: string): boolean {
     return this.cluster.servers.some((host) => host.name === name);
   }

@@ -623,6 +623,18 @@ describe('restarts, rotations, restores and system upgrades', () => {
     expect(await wavesOf(playbook, { ...servers, hosts: {}, ...situation })).toEqual(waves);
   });
 
+  it('continue without any agent, unlike other rollouts, but not without their servers', async () => {
+    const { source, play } = await Round.of(whole);
+    const agents = play.hosts.filter(({ name }) => name.startsWith('a'));
+    const vars = { rollout_in_place: 'restart k3s' };
+    const plays = [
+      { ...play, vars, hosts: agents },
+      { ...play, hosts: agents },
+      { ...play, vars },
+    ];
+    expect(plays.map((one) => source.continuesWithout?.(one))).toEqual([true, false, false]);
+  });
+
   it('end at the first failure, also of an agent', async () => {
     const situation = { ...whole, vars: { max_unavailable: 4 }, failed: ['a1'] };
     expect(await wavesOf('restart', situation)).toEqual(['stop ']);
