@@ -55,6 +55,11 @@ export const errorTexts: Readonly<Record<string, { readonly message?: string; re
   },
   K3S_SETTING: { fix: 'Correct the word at that place; the error names what k3s takes.' },
   LEFT_OUT: { fix: 'Make the host reachable, then run the same command again.' },
+  LIMIT_MEANINGLESS: {
+    message:
+      'A removal, a restore or a rotation of the token, the CAs or the encryption keys cannot be limited to some hosts.',
+    fix: 'Leave out --limit.',
+  },
   MANIFEST_FAILED: { message: 'k3s cannot apply a manifest; the error has its reason.' },
   MINOR_SKIPPED: {
     message:

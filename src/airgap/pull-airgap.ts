@@ -65,7 +65,7 @@ export interface PullOptions {
 export interface PulledBundle {
   readonly folder: string;
   readonly bundle: AirgapBundle;
-  /** What the bundle lacks, and what is left for the user to do. */
+  /** Missing images, and the next steps for the user. */
   readonly notices: readonly OperationNotice[];
 }
 
@@ -157,7 +157,7 @@ async function pullRequest(
   };
 }
 
-/** Reports what is assumed of unreachable hosts. */
+/** Reports the assumptions about unreachable hosts. */
 function noteAssumptions(
   { unreachable, unreachableReason }: InventoryNeeds,
   { architectures, areArchitecturesAssumed, selinux }: PullWish,

@@ -45,6 +45,8 @@ export async function operate<Result>(
   const notices = noticeContext(invocation);
   const abort = new AbortController();
   let renderer: Renderer | undefined;
+  // Dangers are announced as they begin if no plan has shown them: also in the later runs of an upgrade.
+  let announces = runOptions(invocation).approved === true;
   let stopListening: (() => void) | undefined;
   // Some events take a moment to show. Later events and questions wait for them.
   let shown: Promise<void> = Promise.resolve();
@@ -61,7 +63,9 @@ export async function operate<Result>(
     if (event.kind === 'run-started') {
       stopListening ??= listenForInterrupts(onInterrupt);
       renderer =
-        (event.mode === 'apply' ? presentation.renderer : undefined) ?? makeRenderer(event.mode === 'plan');
+        (event.mode === 'apply' ? presentation.renderer : undefined) ??
+        makeRenderer({ planOnly: event.mode === 'plan', announces });
+      announces ||= event.mode === 'apply';
       console.drawnBy(renderer);
     }
     renderer?.handle(event);

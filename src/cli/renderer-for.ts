@@ -7,27 +7,26 @@ import type { Settings } from './settings.ts';
 
 /** Chooses how a run is shown: JSON lines on request, a live list on a terminal, otherwise plain lines. */
 export async function rendererFactory(
-  settings: Pick<Settings, 'output' | 'quiet' | 'verbose' | 'diff' | 'yes'>,
+  settings: Pick<Settings, 'output' | 'quiet' | 'verbose' | 'diff'>,
   console: Console,
-): Promise<(planOnly: boolean) => Renderer> {
+): Promise<(run: { readonly planOnly: boolean; readonly announces: boolean }) => Renderer> {
   const { out, err, errPalette: palette } = console;
-  const announces = settings.yes;
+
   if (settings.output === 'json') return () => new JsonRenderer(out);
   if (settings.quiet) return () => new QuietRenderer({ out: err, palette });
   // The live list has no room for unchanged steps and differences.
   if (isWatched(console) && !settings.verbose && !settings.diff) {
     // Only a stream of the process itself can be a terminal.
     const { TerminalRenderer } = await import('../ui/terminal.ts');
-    return (planOnly) => new TerminalRenderer({ screen: process.stderr, palette, planOnly, announces });
+    return (run) => new TerminalRenderer({ screen: process.stderr, palette, ...run });
   }
-  return (planOnly) =>
+  return (run) =>
     new PlainRenderer({
       out: err,
       palette,
       verbose: settings.verbose,
       diff: settings.diff,
-      planOnly,
-      announces,
+      ...run,
     });
 }
 

@@ -73,7 +73,7 @@ function isForLogin(variable: string): boolean {
 }
 
 /** @throws FleetError if a flag beside the name of a saved plan would change what it does */
-export function refuseOtherPlan({ typed, flags }: Pick<Invocation, 'typed' | 'flags'>): void {
+function refuseOtherPlan({ typed, flags }: Invocation): void {
   const given = { ...typed, ...flags.values };
   const fixed = [...shared, ...ofPlan, 'step', 'fromStart', 'listHosts', 'listSteps', 'listTags'];
   const wrong = fixed.find((key) => given[key] !== undefined && !givenAgain.includes(key));

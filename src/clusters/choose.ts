@@ -5,8 +5,8 @@ import { nameList } from '../core/wording.ts';
 import type { Member } from './member.ts';
 
 /**
- * The clusters that `--cluster` means in a command over several, in their own order: the one with exactly this name, or else those of a
- * pattern as for `--limit`, in which names, groups and labels (`site=north`) may stand. An inventory that could not be read may hold
+ * The clusters that `--cluster` selects with `--all`, in their original order: the one with exactly this name, or else those of a
+ * pattern as for `--limit`, which may contain names, groups and labels (`site=north`). An inventory that could not be read may hold
  * one of them, and is chosen too.
  * @throws FleetError CLUSTER_UNKNOWN
  */

@@ -1,6 +1,6 @@
 import type { Fault } from '../core/errors.ts';
 
-/** How a cluster is, or how work on it ended, in a command over several clusters. */
+/** The state of a cluster, or the outcome of an operation on it. */
 export type ClusterState =
   | 'waiting'
   | 'working'
@@ -12,7 +12,7 @@ export type ClusterState =
   | 'postponed'
   | 'failed';
 
-/** What tables and pages over several clusters show of one. */
+/** One cluster in a table or page of several. */
 export interface ClusterRow {
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
@@ -26,6 +26,6 @@ export interface ClusterRow {
   readonly nodes?: { readonly ready: number; readonly all: number };
   /** How many steps `fleet up` would change. */
   readonly drift?: number;
-  /** The first error, or why it is not well. */
+  /** The first error, or the reason why it is unhealthy. */
   readonly fault?: Fault;
 }

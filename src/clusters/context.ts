@@ -56,7 +56,7 @@ export interface MemberOutcome<Report> extends Pick<RunOutcome, 'status'> {
   readonly summary?: Partial<Pick<ClusterRow, 'versions' | 'nodes' | 'drift' | 'fault'>>;
 }
 
-/** What is kept of each cluster. Secrets are masked. */
+/** The result for one cluster. Secrets are masked. */
 export interface MemberResult<Report> extends Pick<MemberOutcome<Report>, 'status' | 'report'> {
   readonly row: ClusterRow;
   /** The errors that the operation threw. */

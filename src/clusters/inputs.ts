@@ -20,9 +20,9 @@ export const controlPaths: readonly string[] = [
 ];
 
 /**
- * A hash of all that decides what a command does to a cluster: the values of fleet's variables on each node, the local files that they
+ * A hash of all inputs of an operation on a cluster: the values of fleet's variables on each node, the local files that they
  * name, and the command line. Templates are filled in, because they may read the environment.
- * @param folder that of the inventory
+ * @param folder the directory of the inventory
  */
 export function inputsOf(cluster: Cluster, folder: string, commandLine: unknown): string {
   const names = allVariables().map(({ name }) => name);
@@ -50,7 +50,7 @@ export function writtenSetting({ vars }: Host, name: string): unknown {
 /** Larger files, such as images, are known by their size and time. */
 const READ_UP_TO_BYTES = 4 * 1024 * 1024;
 
-/** Identifies a local file or folder that a variable names. `undefined` if there is nothing that may be looked at. */
+/** Identifies a local file or folder that a variable names. `undefined` if it cannot be read. */
 function stampOf(path: string, folder: string): string | undefined {
   const named = expandHome(path);
   for (const candidate of [resolve(folder, named), resolve(named)]) {
@@ -60,7 +60,7 @@ function stampOf(path: string, folder: string): string | undefined {
       const names = readdirSync(candidate).sort();
       return JSON.stringify(names.map((name) => [name, stampOfFile(join(candidate, name))]));
     } catch {
-      // The command itself tells what is missing.
+      // The operation reports missing files.
     }
   }
   return undefined;

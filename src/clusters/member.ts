@@ -20,9 +20,9 @@ export interface Member {
   readonly inputs?: string;
   /** With `--since`: a changed file that it may use. */
   readonly changedFile?: string;
-  /** Why nothing can be done to it. */
+  /** Errors that prevent any operation. */
   readonly errors: readonly FleetError[];
-  /** What it has in common with other clusters, if they were compared: machines are errors, addresses and names warnings. */
+  /** Conflicts with other clusters, if they were compared: machines are errors, addresses and names warnings. */
   readonly conflicts?: { readonly errors: readonly FleetError[]; readonly warnings: readonly Fault[] };
   /** The inventory could not be read: which clusters it has, and their labels, is unknown. */
   readonly isUnread?: true;

@@ -14,13 +14,13 @@ export interface Batch {
   readonly wave: number;
   readonly clusters: readonly Member[];
   readonly pause?: RolloutPause;
-  /** After so many failures in the wave no other cluster begins. */
+  /** After so many failures in the wave no other cluster starts. */
   readonly stopAfter?: number;
 }
 
 /**
  * The order in which the chosen clusters are changed.
- * @param all every cluster of the inventories: a wave may have none of the chosen ones, but what it names must exist
+ * @param all every cluster of the inventories: a wave may have none of the chosen ones, but its names must exist
  * @throws FleetErrors WAVES_FILE if the waves do not fit the clusters
  */
 export function inOrder(

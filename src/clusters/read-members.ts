@@ -31,7 +31,7 @@ import { type Machine, Machines, machineOf } from './shared-machines.ts';
 /** Concurrent loads: some inventories are programs that query a server. */
 const LOADED_AT_ONCE = 8;
 
-/** What is checked and computed for each cluster before the first operation starts. */
+/** Checks and hashes for each cluster, before the first operation starts. */
 export interface ReadOptions {
   /** Whether settings are checked too, as for a command that changes clusters. */
   readonly checks: boolean;
@@ -86,7 +86,7 @@ export async function readMembers(
 
 interface Inventory {
   readonly path: string;
-  /** What its cluster is called if it is the only one: `shop-01` for `clusters/shop-01.yml`. */
+  /** The name of its cluster, if it has only one: `shop-01` for `clusters/shop-01.yml`. */
   readonly name: string;
 }
 

@@ -7,7 +7,7 @@ import { schemaFault } from '../k3s/facts/schema-fault.ts';
 import type { Member } from './member.ts';
 
 /** Where records are kept, below the folder in which fleet is run. */
-export const recordFolder = '.fleet/waves';
+const recordFolder = '.fleet/waves';
 
 /** A pause between waves may take a week. */
 const KEPT_MS = 14 * 24 * 3_600_000;
@@ -22,20 +22,20 @@ const doneSchema = Type.Object({
 });
 
 /**
- * The clusters that a command over several has done, until none is left. Each has a file of its own, written aside and renamed: a
+ * The completed clusters of an unfinished rollout. Each has a separate file, written atomically: a
  * killed run leaves no half of one, and runs at the same time do not overwrite each other.
  */
 export class DoneRecord {
   readonly #folder: string;
   readonly #done = new Map<string, { readonly inputs: string; readonly at: Date }>();
 
-  /** @param rollout what tells this command from others with a record in the same folder */
+  /** @param rollout distinguishes this rollout from others in the same directory */
   constructor(command: string, rollout: unknown, folder = recordFolder) {
     this.#folder = join(folder, `${command}-${digest(JSON.stringify(rollout))}`);
   }
 
   /**
-   * Reads what earlier runs have done, unless nothing was added for two weeks: then the command begins anew. Files that cannot be read
+   * Reads the record, unless nothing was added for two weeks: then the rollout starts over. Files that cannot be read
    * count as not there: their clusters run again.
    */
   async read(now = new Date()): Promise<void> {
@@ -53,7 +53,7 @@ export class DoneRecord {
     await this.remove();
   }
 
-  /** When a cluster was done; `undefined` if it was not, or if what is to be done there has changed since. */
+  /** When a cluster was completed; `undefined` if it was not, or if its inputs have changed since. */
   doneAt({ name, inputs }: Member): Date | undefined {
     const known = this.#done.get(name);
     return known !== undefined && known.inputs === inputs ? known.at : undefined;

@@ -9,12 +9,12 @@ export type End = 'done' | 'failed' | 'postponed' | 'interrupted';
 export interface RollOutOptions {
   readonly batches: readonly Batch[];
   readonly atOnce: number;
-  /** After so many failures no other cluster begins. */
+  /** After so many failures no other cluster starts. */
   readonly stopAfter?: number;
   /** When an earlier run finished a cluster; `undefined` for one that is left. */
   readonly doneAt: (member: Member) => Date | undefined;
   readonly work: (member: Member) => Promise<End>;
-  /** @param ended when the last cluster of the batch was done, and whether that was in this run. @returns whether to go on */
+  /** @param ended when the last cluster of the batch was done, and whether that was in this run. @returns whether to continue */
   readonly pause: (
     pause: RolloutPause,
     batch: Batch,
@@ -22,13 +22,13 @@ export interface RollOutOptions {
   ) => Promise<boolean>;
   /** Called once. @param rule for users: `3 clusters have failed` */
   readonly onStopped: (rule: string) => void;
-  /** When it fires, no other cluster begins. */
+  /** When it fires, no other cluster starts. */
   readonly signal: AbortSignal;
 }
 
 /**
  * Works on the clusters that are left, batch by batch and some side by side.
- * @returns whether every cluster was begun
+ * @returns whether every cluster was started
  */
 export async function rollOut(options: RollOutOptions): Promise<boolean> {
   const { batches, signal, stopAfter = Number.POSITIVE_INFINITY } = options;

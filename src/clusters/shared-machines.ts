@@ -5,7 +5,7 @@ import { connectionSettingsOf } from '../engine/hosts/connection-settings.ts';
 import { ifReadable } from '../k3s/inventory/variable-fault.ts';
 import type { ConnectionSettings } from '../ssh/read-settings.ts';
 
-/** A node, and what tells its machine from others. */
+/** A node, and the key that identifies its machine. */
 export interface Machine {
   readonly host: string;
   readonly address: string;

@@ -45,7 +45,7 @@ interface Keyword {
   readonly schema: TSchema;
   /** The end of the sentence `"NAME" must be …`. */
   readonly expects: string;
-  /** What is checked here if the parts of the value are checked on their own. */
+  /** Replaces `schema` if the items of the value are checked separately. */
   readonly outside?: TSchema;
 }
 

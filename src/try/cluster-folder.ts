@@ -38,7 +38,7 @@ export async function keyIn(folder: string): Promise<string> {
   return pair.public;
 }
 
-/** Deletes what `fleet try` wrote into a folder, and the folder if it is then empty. */
+/** Deletes the files of `fleet try` in a folder, and the folder if it is then empty. */
 export async function forgetFolder(folder: string): Promise<void> {
   for (const name of Object.values(clusterFiles)) await rm(join(folder, name), { force: true });
   await rmdir(folder).catch(() => {});

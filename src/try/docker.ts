@@ -15,7 +15,7 @@ export interface DockerOptions {
   readonly script?: { readonly container: string; readonly purpose: string };
 }
 
-/** What the program `docker` prints. @throws FleetError NO_DOCKER, DOCKER_UNSUPPORTED, DOCKER_FAILED */
+/** The output of `docker`. @throws FleetError NO_DOCKER, DOCKER_UNSUPPORTED, DOCKER_FAILED */
 export async function docker(args: readonly string[], options: DockerOptions = {}): Promise<string> {
   const ask = async (): Promise<string> => {
     const { stdout, stderr, failure } = await runProgram('docker', args, {
@@ -60,29 +60,29 @@ function timedOut(args: readonly string[], { script }: DockerOptions, reason: st
 
 /**
  * The error if it means that Docker cannot be used at all.
- * @param said what the program printed; `undefined` if there is no such program
+ * @param stderr the stderr of docker; `undefined` if there is no such program
  */
-export function whyUnusable(said: string | undefined): FleetError | undefined {
+export function whyUnusable(stderr: string | undefined): FleetError | undefined {
   const unusable = (message: string, fix: string): FleetError =>
     new FleetError({ code: 'NO_DOCKER', message, fix, blame: 'usage' });
-  if (said === undefined)
+  if (stderr === undefined)
     return unusable(
       'fleet try makes machines out of containers, and there is no program docker here',
       'Install Docker Engine or Docker Desktop: https://docs.docker.com/get-started/get-docker/ (Podman is not supported)',
     );
-  if (/cannot connect to podman/i.test(said)) return podmanUnsupported();
-  if (/permission denied/i.test(said) && /docker(?: daemon| API|\.sock|_engine)/i.test(said))
+  if (/cannot connect to podman/i.test(stderr)) return podmanUnsupported();
+  if (/permission denied/i.test(stderr) && /docker(?: daemon| API|\.sock|_engine)/i.test(stderr))
     return unusable(
       'this user may not use Docker',
       'Add the user to the group docker and log in again, or run fleet try with sudo.',
     );
   if (
     /cannot connect to the docker daemon|failed to connect to the docker API|error during connect|docker daemon is not running/i.test(
-      said,
+      stderr,
     )
   )
     return unusable(
-      `Docker does not run, or not where DOCKER_HOST says: ${said.trim()}`,
+      `Docker does not run, or not where DOCKER_HOST says: ${stderr.trim()}`,
       'Start Docker Desktop, or the service: sudo systemctl start docker',
     );
   return undefined;

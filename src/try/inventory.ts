@@ -24,7 +24,7 @@ export function inventoryOf(cluster: string, machines: readonly Machine[], relea
     ansible_ssh_common_args: `-o 'UserKnownHostsFile="{{ inventory_dir }}/${clusterFiles.knownHosts}"' -o StrictHostKeyChecking=yes`,
     ...(release === undefined ? {} : versionVars(release)),
     cluster_context: cluster,
-    // Swap is that of the machine on which the containers run.
+    // Swap belongs to the host of the containers.
     swap: 'keep',
   };
   const children = { server: hostsOf('server'), agent: hostsOf('agent') };

@@ -1,9 +1,9 @@
 /**
- * How a container behaves like a machine: an init system as its first process, and what that needs of Docker. `fleet try` and the
+ * How a container behaves like a machine: an init system as its first process, with the Docker settings for it. `fleet try` and the
  * tests start their nodes this way; the image of both is in try/.
  */
 
-/** What a container may do, as Docker's command line calls it. */
+/** The privileges of a container, named after Docker's flags. */
 export interface ContainerRights {
   readonly privileged?: true;
   readonly capAdd?: readonly string[];
@@ -11,7 +11,7 @@ export interface ContainerRights {
   readonly securityOpt?: readonly string[];
 }
 
-/** What systemd needs in a container, narrowest first. Which of them an engine allows, only a try can tell. */
+/** The privileges for systemd, narrowest first. Only an attempt shows which ones an engine allows. */
 export const machineRights = {
   /** Works where `privileged` does not, because the caller itself lacks CAP_SYS_RESOURCE. */
   capabilities: {
@@ -30,7 +30,7 @@ export const machineRights = {
 export const runFolder = { path: '/run', options: 'rw,nosuid,nodev,mode=755' };
 
 /**
- * systemd, k3s and pods hold inotify instances, of which the kernel allows one user 128 unless told, in all containers together. Without
+ * systemd, k3s and pods hold inotify instances, of which the kernel allows one user 128 by default, in all containers together. Without
  * any left they fail with nothing in their logs, or with "too many open files".
  */
 export const inotifyInstances = { file: '/proc/sys/fs/inotify/max_user_instances', enough: 8192 };
@@ -45,7 +45,7 @@ export function addressIn(subnet: string, nth: number): string {
   return [24, 16, 8, 0].map((shift) => Math.floor(number / 2 ** shift) % 256).join('.');
 }
 
-/** What makes, asks and removes one network. */
+/** Creates, inspects and removes one network. */
 export interface NetworkMaker {
   create(subnet?: { readonly subnet: string; readonly gateway: string }): Promise<void>;
   subnets(): Promise<readonly string[]>;

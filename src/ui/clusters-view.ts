@@ -2,7 +2,7 @@ import type { ClusterRow } from '../clusters/cluster-row.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import type { Renderer } from './renderer.ts';
 
-/** Shows a command over several clusters while it runs. What it is given has no secrets any more. */
+/** Shows a command over several clusters while it runs. Secrets are masked in its input. */
 export interface ClustersView extends Pick<Renderer, 'print' | 'aside'> {
   /** @param names all clusters, in the order in which they are planned */
   begin(names: readonly string[]): void;
@@ -14,7 +14,7 @@ export interface ClustersView extends Pick<Renderer, 'print' | 'aside'> {
   paused(after: string, until?: Date): void;
   /** Ctrl-C was pressed: running clusters are finished. */
   stopping(): void;
-  /** The rule for stopping holds: no other cluster is begun. @param rule for users: `3 clusters have failed` */
+  /** The stop rule applies: no other cluster starts. @param rule for users: `3 clusters have failed` */
   stopped(rule: string): void;
   /** Resolves when all is on the screen. */
   end(): Promise<void>;

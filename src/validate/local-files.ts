@@ -33,7 +33,7 @@ interface LocalFile {
   readonly candidates: readonly string[];
   /** Reads it as a run does. @throws FleetError */
   readonly check: () => Promise<readonly FleetError[]>;
-  /** For what is usually kept out of a repository: how to get it. Then its absence is a warning. */
+  /** For a file that is usually kept out of a repository: how to get it. Then its absence is a warning. */
   readonly ifAbsent?: string;
 }
 

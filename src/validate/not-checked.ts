@@ -14,7 +14,7 @@ const ofMissing: ReadonlySet<string> = new Set([
 
 /** The findings about an inventory of which parts may be unread, because of `--no-programs`. */
 export interface Checked extends Pick<ValidationResult, 'errors' | 'warnings'> {
-  /** What nobody knows to be right or wrong. */
+  /** Findings that depend on unread files. */
   readonly notChecked: readonly FleetError[];
 }
 

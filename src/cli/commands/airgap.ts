@@ -18,22 +18,16 @@ import type { Invocation, RunCommand } from '../command.ts';
 import { type ExitCode, exit } from '../exit-codes.ts';
 import { flagGroups, flagKey, flagName } from '../flags.ts';
 import { inventoryOptions, noticeContext } from '../options.ts';
+import { actionNamed } from '../unknown-command.ts';
 
 const actions: Readonly<Record<string, RunCommand>> = { pull, verify, ls, prune, pack, unpack };
 
 /** Makes, checks and packs folders for nodes without internet access. */
 export const airgap: RunCommand = async (invocation) => {
   const [name = ''] = invocation.arguments;
-  const action = Object.hasOwn(actions, name) ? actions[name] : undefined;
-  if (action !== undefined) {
-    if (name !== 'pull' || invocation.typed.inventory === undefined) refuseInventoryFlags(invocation);
-    return action(invocation);
-  }
-  throw usageError({
-    code: 'UNKNOWN_ACTION',
-    message: `fleet airgap cannot ${JSON.stringify(name)}`,
-    fix: `It can: ${Object.keys(actions).join(', ')}. See \`fleet help airgap\`.`,
-  });
+  const action = actionNamed('airgap', actions, name);
+  if (name !== 'pull' || invocation.typed.inventory === undefined) refuseInventoryFlags(invocation);
+  return action(invocation);
 };
 
 /** @throws FleetError for flags that only an inventory gives a meaning */

@@ -8,6 +8,7 @@ import {
 import type { Invocation, RunCommand } from '../command.ts';
 import type { ExitCode } from '../exit-codes.ts';
 import { existingCluster, runChange } from '../operate.ts';
+import { actionNamed } from '../unknown-command.ts';
 
 const subjects: Readonly<Record<string, RunCommand>> = {
   certs: (invocation) =>
@@ -28,14 +29,7 @@ export const rotate: RunCommand = async (invocation) => {
       blame: 'usage',
     });
   }
-  const subject = Object.hasOwn(subjects, name) ? subjects[name] : undefined;
-  if (subject !== undefined) return subject(invocation);
-  throw new FleetError({
-    code: 'UNKNOWN_ACTION',
-    message: `fleet rotate cannot rotate ${JSON.stringify(name)}`,
-    fix: `It can: ${Object.keys(subjects).join(', ')}. See \`fleet help rotate\`.`,
-    blame: 'usage',
-  });
+  return actionNamed('rotate', subjects, name, 'rotate ')(invocation);
 };
 
 function token(invocation: Invocation): Promise<ExitCode> {

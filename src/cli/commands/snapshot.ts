@@ -16,6 +16,7 @@ import { type ExitCode, exit } from '../exit-codes.ts';
 import { runChange } from '../operate.ts';
 import { inventoryOptions, noticeContext } from '../options.ts';
 import { askSecret, canAsk } from '../prompt.ts';
+import { actionNamed } from '../unknown-command.ts';
 
 const actions: Readonly<Record<string, RunCommand>> = {
   save,
@@ -37,14 +38,7 @@ export const snapshot: RunCommand = async (invocation) => {
       fix: 'Name one inventory with -i, and its cluster with --cluster if it has several.',
     });
   }
-  const action = Object.hasOwn(actions, name) ? actions[name] : undefined;
-  if (action !== undefined) return action(invocation);
-  throw new FleetError({
-    code: 'UNKNOWN_ACTION',
-    message: `fleet snapshot cannot ${JSON.stringify(name)}`,
-    fix: `It can: ${Object.keys(actions).join(', ')}. See \`fleet help snapshot\`.`,
-    blame: 'usage',
-  });
+  return actionNamed('snapshot', actions, name)(invocation);
 };
 
 function nameFrom({ arguments: [, name] }: Invocation): string {

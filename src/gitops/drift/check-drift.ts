@@ -14,9 +14,9 @@ import { loadCluster } from '../../k3s/load/load-cluster.ts';
 import type { OperationContext } from '../../k3s/operation/context.ts';
 import type { LoadedCluster } from '../../k3s/operation/loaded-cluster.ts';
 import type { ClusterDrift } from './cluster-drift.ts';
-import { compareLooks } from './compare.ts';
+import { compareWithBaseline } from './compare.ts';
 import { detectDrift, isAbout, prepareDrift } from './detect.ts';
-import { driftFolder, type LastLook, readReport, reportOfOthers, writeReport } from './report-file.ts';
+import { type Baseline, driftFolder, readReport, reportOfOthers, writeReport } from './report-file.ts';
 
 export interface DriftOptions {
   /** Holds the baseline. Default: a file in .fleet/drift. */
@@ -24,7 +24,7 @@ export interface DriftOptions {
   readonly forks?: number;
 }
 
-interface Baseline {
+interface SavesBaseline {
   /** Makes this result the next baseline. Call it after reporting the result: then a crash repeats drift, and never loses any. */
   saveBaseline(): Promise<void>;
 }
@@ -34,7 +34,7 @@ export async function checkDrift(
   loaded: LoadedCluster,
   { reportFile, forks }: DriftOptions,
   context: OperationContext,
-): Promise<Baseline & { readonly drift: ClusterDrift }> {
+): Promise<SavesBaseline & { readonly drift: ClusterDrift }> {
   const unique = uniqueName(loaded.fleet, loaded.cluster());
   const { clusterContext } = settingsOf(firstNodeOf(loaded.cluster()));
   // Clusters without their own `cluster_context` share the default.
@@ -48,11 +48,11 @@ export async function checkDrift(
   const target = await prepareDrift(loaded, { name, salt, forks }, context);
   if (others.length > 0) throw reportOfOthers(path, report, `${name} alone`);
   if (last !== undefined && !isAbout(last, target)) throw reportOfOthers(path, report, name);
-  const { drift, next } = compareLooks(last, await detectDrift(target, context));
+  const { drift, next } = compareWithBaseline(last, await detectDrift(target, context));
   return { drift, saveBaseline: () => writeReport(path, { salt, clusters: [next] }) };
 }
 
-export interface DriftOfAll extends Baseline {
+export interface DriftOfAll extends SavesBaseline {
   readonly clusters: readonly { readonly row: ClusterRow; readonly drift: ClusterDrift }[];
   /** Clusters of the last report that no longer exist. */
   readonly left: readonly string[];
@@ -75,7 +75,7 @@ export async function checkDriftOfAll(
   // An unreadable inventory may hold any cluster.
   const areAllKnown = !set.all.some(({ isUnread }) => isUnread === true);
   if (baselines.size > 0 && areAllKnown && !names.some((name) => baselines.has(name))) throw foreignReport();
-  const updated = new Map<string, LastLook>();
+  const updated = new Map<string, Baseline>();
   /** For each cluster with a baseline of its name: whether that is the same cluster. */
   const matches = new Set<boolean>();
   const results = await inspectClusters<ClusterDrift>(
@@ -85,7 +85,7 @@ export async function checkDriftOfAll(
       const last = baselines.get(name);
       const isSame = last !== undefined && isAbout(last, target);
       if (last !== undefined) matches.add(isSame);
-      const { drift, next } = compareLooks(isSame ? last : undefined, await detectDrift(target, own));
+      const { drift, next } = compareWithBaseline(isSame ? last : undefined, await detectDrift(target, own));
       updated.set(name, next);
       const [fault] = drift.errors;
       const differences = drift.new.length + drift.known.length;
@@ -114,7 +114,7 @@ export async function checkDriftOfAll(
 }
 
 /** Nothing is known of a cluster whose inventory has an error. */
-function unchecked({ name, fault }: ClusterRow, last: LastLook | undefined): ClusterDrift {
+function unchecked({ name, fault }: ClusterRow, last: Baseline | undefined): ClusterDrift {
   return {
     cluster: name,
     ...(last === undefined ? {} : { lastLook: last.at }),

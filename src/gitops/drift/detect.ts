@@ -11,8 +11,9 @@ import { type ClusterRun, prepareClusterRun } from '../../k3s/operation/cluster-
 import { Interrupted, type OperationContext } from '../../k3s/operation/context.ts';
 import type { LoadedCluster } from '../../k3s/operation/loaded-cluster.ts';
 import { planRun } from '../../k3s/operation/run.ts';
-import { type FoundItem, keyOf, type Look } from './compare.ts';
-import type { LastLook } from './report-file.ts';
+import { decisionKey } from '../decision-key.ts';
+import type { DriftCheck, FoundItem } from './compare.ts';
+import type { Baseline } from './report-file.ts';
 
 /** A cluster whose plan is prepared, before any connection. */
 export interface DriftTarget {
@@ -20,7 +21,7 @@ export interface DriftTarget {
   readonly run: ClusterRun;
   readonly digests: KeyedDigests;
   /** How the report identifies the cluster. */
-  readonly about: Omit<LastLook, 'drift' | 'at'>;
+  readonly about: Omit<Baseline, 'drift' | 'at'>;
 }
 
 /** Prepares the plan of `up`, in which hosts may be down. @param salt of the report */
@@ -65,7 +66,7 @@ function publicDigests(salt: string): KeyedDigests {
 
 /** Whether the report is about this cluster: it has one of its machines, or its token. */
 export function isAbout(
-  last: LastLook,
+  last: Baseline,
   { about, run }: Pick<DriftTarget, 'about'> & { readonly run: Pick<ClusterRun, 'digestKey'> },
 ): boolean {
   const hasToken = run.digestKey !== '' && last.key === about.key;
@@ -76,7 +77,7 @@ export function isAbout(
 export async function detectDrift(
   { loaded, run, digests, about }: DriftTarget,
   context: OperationContext,
-): Promise<Look> {
+): Promise<DriftCheck> {
   const { status, plan: events } = await planRun({ ...run, digests }, context);
   if (status === 'interrupted') throw new Interrupted();
   const checked = new Set(run.plays.flatMap(({ hosts }) => hosts.map(({ name }) => name)));
@@ -122,10 +123,10 @@ const preparing: ReadonlySet<string> = new Set(['k3s_keep', 'k3s_saved_before', 
 function foundIn(events: readonly StampedEvent[]): readonly FoundItem[] {
   const own = events.filter((event) => event.kind !== 'task-finished' || !preparing.has(event.step));
   const reasons = new Map<string, string>();
-  for (const event of own) if (event.kind === 'task-finished') reasons.set(keyOf(event), event.because);
+  for (const event of own) if (event.kind === 'task-finished') reasons.set(decisionKey(event), event.because);
   const changes = decisionsOf(own).filter(({ digest }) => digest !== undefined);
   return [
-    ...changes.map((change) => ({ ...change, because: reasons.get(keyOf(change)) ?? '' })),
+    ...changes.map((change) => ({ ...change, because: reasons.get(decisionKey(change)) ?? '' })),
     ...events.flatMap((event) =>
       event.kind === 'warning' && leftAlone.has(event.code)
         ? { host: '', play: '', task: event.message }
@@ -156,7 +157,7 @@ function overIn(
     if (event.kind !== 'task-finished') continue;
     const isDone = event.status === 'unchanged' || event.status === 'skipped';
     // A playbook may have several tasks of one name.
-    ends.set(keyOf(event), isDone && ends.get(keyOf(event)) !== false);
+    ends.set(decisionKey(event), isDone && ends.get(decisionKey(event)) !== false);
   }
   return (item) => {
     if (item.host === '')
@@ -164,6 +165,6 @@ function overIn(
     if (!scope.nodes.has(item.host)) return true;
     if (!scope.checked.has(item.host) || failed.has(item.host)) return false;
     // An error on one host may have ended the plan for all, before the task was checked.
-    return ends.get(keyOf(item)) ?? isWhole;
+    return ends.get(decisionKey(item)) ?? isWhole;
   };
 }

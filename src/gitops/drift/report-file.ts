@@ -17,7 +17,7 @@ const format = 1;
 const time = Type.String({ pattern: '^\\d{4}-\\d\\d-\\d\\dT\\d\\d:\\d\\d:\\d\\d' });
 
 const knownItem = Type.Object({
-  /** Empty for what concerns the cluster as a whole. */
+  /** Empty for cluster-wide drift. */
   host: Type.String(),
   play: Type.String(),
   task: Type.String(),
@@ -26,15 +26,15 @@ const knownItem = Type.Object({
   since: time,
 });
 
-const lastLook = Type.Object({
+const baseline = Type.Object({
   name: Type.String(),
-  /** The version of fleet that looked: another one may describe the same change differently. */
+  /** The version of fleet that checked: another one may describe the same change differently. */
   fleet: Type.String(),
   at: time,
   /** Digests of its token and of its settings. */
   key: Type.String(),
   settings: Type.String(),
-  /** A digest for each machine, by which the cluster is known again. */
+  /** A digest for each machine, which identifies the cluster. */
   machines: Type.Array(Type.String()),
   drift: Type.Array(knownItem),
 });
@@ -44,12 +44,12 @@ const reportSchema = Type.Object({
   format: Type.Literal(format),
   /** For `KeyedDigests`. */
   salt: Type.String({ minLength: 1 }),
-  clusters: Type.Array(lastLook),
+  clusters: Type.Array(baseline),
 });
 
 export type KnownItem = Static<typeof knownItem>;
-/** What is kept of the last look at a cluster. */
-export type LastLook = Static<typeof lastLook>;
+/** The stored result of the last check of a cluster. */
+export type Baseline = Static<typeof baseline>;
 export type DriftReport = Pick<Static<typeof reportSchema>, 'salt' | 'clusters'>;
 
 /**

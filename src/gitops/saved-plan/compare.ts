@@ -10,6 +10,7 @@ import {
 } from '../../engine/approval/decisions.ts';
 import type { EventOf, StampedEvent } from '../../engine/event.ts';
 import { faultIn } from '../../engine/event-error.ts';
+import { decisionKey } from '../decision-key.ts';
 import type { PlannedCluster } from './format.ts';
 
 const words = { new: 'new', gone: 'not needed any more', other: 'would do something else' } as const;
@@ -54,10 +55,8 @@ function withoutConsequences(
   differences: readonly Difference[],
   now: readonly Decision[],
 ): readonly Difference[] {
-  const keyOf = ({ host, play, task, item }: Omit<Decision, 'digest'>): string =>
-    JSON.stringify([host, play, task, item]);
-  const undecided = new Set(now.filter(({ digest }) => digest === undefined).map(keyOf));
-  const certain = differences.filter((one) => !undecided.has(keyOf(one)));
+  const undecided = new Set(now.filter(({ digest }) => digest === undefined).map(decisionKey));
+  const certain = differences.filter((one) => !undecided.has(decisionKey(one)));
   return certain.length > 0 ? certain : differences;
 }
 

@@ -9,7 +9,7 @@ import { writeWhole } from '../../engine/actions/save.ts';
 import { eventSchemas, type StampedEvent } from '../../engine/event.ts';
 import { schemaFault } from '../../k3s/facts/schema-fault.ts';
 
-/** Raised when an older fleet would misunderstand a file. This fleet must go on reading all earlier formats. */
+/** Raised when an older fleet would misunderstand a file. This fleet must keep reading all earlier formats. */
 const FORMAT = 1;
 
 const names = Type.Array(Type.String());
@@ -19,7 +19,7 @@ const clusterSchema = Type.Object({
   name: Type.String(),
   /** As `--output json` prints them, with digests. */
   events: Type.Array(Type.Object({ kind: Type.String(), at: Type.String(), sequence: Type.Integer() })),
-  /** A digest that tells whether the token, the key of all digests, is the same. */
+  /** A digest that shows whether the token, the key of all digests, is the same. */
   tokenDigest: Type.String(),
   /** Digests of the variables that the hosts have; only if some tasks are decided after changes before them. */
   variableDigests: Type.Optional(Type.Record(Type.String(), Type.String())),
@@ -74,7 +74,7 @@ export interface PlannedCluster {
   readonly variableDigests?: Readonly<Record<string, string>>;
 }
 
-/** What `fleet plan --out` writes. */
+/** The file of `fleet plan --out`. */
 export interface SavedPlan extends Omit<Static<typeof planSchema>, 'clusters'> {
   readonly clusters: readonly (PlannedCluster & { readonly name: string })[];
 }

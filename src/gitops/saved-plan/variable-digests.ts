@@ -7,7 +7,7 @@ import type { StampedEvent } from '../../engine/event.ts';
 import { allVariables } from '../../k3s/inventory/variables.ts';
 import type { ClusterRun } from '../../k3s/operation/cluster-run.ts';
 
-/** Variables that decide what is done to a node. Paths of this machine do not: the files that they name are in the plan. */
+/** Variables that affect a node. Paths of this machine do not: the files that they name are in the plan. */
 const deciding = allVariables()
   .filter(({ scope, name }) => !['connection', 'control'].includes(scope) && name !== 'ansible_connection')
   .map(({ name }) => name)

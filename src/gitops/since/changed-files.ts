@@ -6,7 +6,7 @@ import { pathKey, portablePath } from '../../core/local-system.ts';
 import { beginningOf } from './commit.ts';
 import { git } from './git.ts';
 
-/** What differs between a commit and the working trees, with full paths. */
+/** The differences between a commit and the working trees, with full paths. */
 export interface Differences {
   readonly changed: readonly string[];
   /** Those that may lead to other files: links, submodules, and repositories that are not a part of this one. */
@@ -19,7 +19,7 @@ export interface Differences {
   readonly submodules: readonly string[];
   /** The commit that each working tree is compared with. */
   readonly commits: ReadonlyMap<string, string>;
-  /** The history is too short to tell the changes of this branch from those of others. */
+  /** The history is too short to find the merge base. */
   readonly lacksHistory: boolean;
 }
 
@@ -46,7 +46,7 @@ export async function differencesSince(named: string, folders: readonly string[]
   };
 }
 
-/** The root of the working tree. A deleted folder was in that of the folder above it. */
+/** The root of the working tree. For a deleted directory, that is found from its parent. */
 async function topOf(folder: string): Promise<string> {
   let there = folder;
   while (!isFolder(there) && there !== dirname(there)) there = dirname(there);
@@ -100,7 +100,7 @@ interface Entry {
   readonly modes: string;
 }
 
-/** The answer of `git diff --raw -z`: `:MODE MODE HASH HASH STATUS`, then the path or both. */
+/** The output of `git diff --raw -z`: `:MODE MODE HASH HASH STATUS`, then the path or both. */
 function* entriesOf(parts: readonly string[]): Generator<Entry> {
   for (let at = 0; parts[at]?.startsWith(':'); ) {
     const [before, after, , , status = ''] = (parts[at] ?? '').slice(1).split(' ');
@@ -172,7 +172,7 @@ export class ChangedFiles {
   /** The text that a deleted file had. */
   async textBefore(path: string): Promise<string> {
     const tops = [...this.differences.commits.keys()].filter((top) => path.startsWith(join(top, sep)));
-    // A submodule has a working tree of its own inside of the other.
+    // A submodule has its own working tree inside the outer one.
     const [top] = tops.toSorted((a, b) => b.length - a.length);
     if (top === undefined) return '';
     const name = `${this.differences.commits.get(top)}:${portablePath(relative(top, path))}`;

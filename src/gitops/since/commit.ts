@@ -2,10 +2,10 @@ import { usageError } from '../../core/errors.ts';
 import { quote } from '../../core/shell.ts';
 import { git } from './git.ts';
 
-/** Where a comparison begins. */
+/** The base of a comparison. */
 export interface Beginning {
   readonly commit: string;
-  /** The history ends before the branches parted: what others changed since then counts too. */
+  /** The history has no merge base, so later changes of other branches count too. */
   readonly isLatest: boolean;
 }
 

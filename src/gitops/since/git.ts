@@ -7,7 +7,7 @@ const LONGEST_MS = 120_000;
 const LARGEST_ANSWER = 256 * 1024 * 1024;
 
 /**
- * What git tells its hooks about the repository that calls them. The folder of the inventory decides here, unless somebody named a
+ * The variables that git sets for its hooks. The folder of the inventory decides here, unless somebody named a
  * working tree.
  */
 const ofHooks = ['GIT_DIR', 'GIT_INDEX_FILE', 'GIT_PREFIX', 'GIT_COMMON_DIR', 'GIT_OBJECT_DIRECTORY'];
@@ -19,7 +19,7 @@ function environment(): NodeJS.ProcessEnv {
   return { ...env, LC_ALL: 'C', GIT_TERMINAL_PROMPT: '0', GIT_OPTIONAL_LOCKS: '0' };
 }
 
-/** What git prints in a folder; `undefined` if it ends with exit code 1, which means no. @throws FleetError */
+/** The output of git in a directory; `undefined` if it ends with exit code 1, which means no. @throws FleetError */
 export async function git(folder: string, ...args: readonly string[]): Promise<string | undefined> {
   const { stdout, stderr, failure } = await runProgram('git', ['-C', folder, ...args], {
     env: environment(),

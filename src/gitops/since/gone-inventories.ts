@@ -16,7 +16,7 @@ export interface GoneInventory {
 /**
  * The inventories of `-i` that are gone.
  * @param inFolders whether each file and each folder in a folder is an inventory, as with `--all`
- * @param isOther tells by their name files that are no inventory
+ * @param isOther recognizes files that are not inventories
  */
 export async function goneInventories(
   sources: readonly string[],
@@ -35,7 +35,7 @@ export async function goneInventories(
     else if (inFolders) {
       for (const name of await inventoriesBefore(top, below)) {
         const [file, shown] = [join(top, name), join(source, name)];
-        // What is left of a folder is still an inventory.
+        // A partly deleted directory is still an inventory.
         if (isOther(name) || stateOf(file).kind !== 'missing') continue;
         found.push(goneAt(shown, file, gone));
       }

@@ -11,7 +11,6 @@ import type { Decrypt, InventoryOptions, LoadedCluster } from '../operation/load
 import { learnSecrets } from './learn-secrets.ts';
 import { readInventory, vaultDecrypter } from './read-inventory.ts';
 
-/** What a command needs of the inventory. */
 export interface InventoryRequirements {
   /** Default: true. */
   readonly needsCluster?: boolean;

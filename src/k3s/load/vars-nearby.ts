@@ -8,7 +8,7 @@ import { quote } from '../../core/shell.ts';
 import type { InventoryOptions } from '../operation/loaded-cluster.ts';
 
 /**
- * The folder of the playbook as the user named it: that of a playbook of their own, or `--playbook-dir`. `undefined` if it must be
+ * The folder of the playbook as the user named it: the one of a custom playbook, or `--playbook-dir`. `undefined` if it must be
  * searched.
  * @throws FleetError (usage)
  */

@@ -54,7 +54,7 @@ export interface ConnectionOptions {
   readonly promptPassphrase?: AskSecret;
 }
 
-/** What the planner needs to know besides the cluster. */
+/** The options of the planner. */
 export interface RolloutOptions {
   readonly tolerateDown: boolean;
   readonly forceBootstrap: boolean;

@@ -4,12 +4,12 @@ import type { Redactor } from '../../core/secret.ts';
 import { isSecretName, MASK, secretSpans } from '../../core/secret-places.ts';
 import { originOf } from '../../engine/event.ts';
 
-/** Errors that quote what cannot be read. All others come later, and quote variables without their secrets. */
+/** Syntax errors, which quote the file. All others come later, and quote variables without their secrets. */
 const quoting = /^(?:INI|YAML)_|_YAML$/;
 
 /**
- * An error in a user's file without what it quotes from the place of a secret. A password with an open quote, a blank or a brace
- * becomes part of such a message before anything knows that it is a password; its line in the file tells.
+ * Masks the secrets that a syntax error quotes. A password with an open quote, a blank or a brace
+ * becomes part of such a message before anything knows that it is a password; its line in the file shows that.
  */
 function withoutQuotedSecrets(fault: Fault): Fault {
   const { code, message, where } = fault;
@@ -41,7 +41,7 @@ function isNameIn(line: string, word: string): boolean {
   );
 }
 
-/** A line of a file, split where its first secret begins. Behind it nothing is sure. */
+/** A line of a file, split where its first secret begins. All of the rest may be secret. */
 function secretIn(file: string, line: number): readonly [before: string, secret: string] | readonly [] {
   let text: string;
   try {

@@ -33,7 +33,7 @@ export function tokenFileOf(
   }
 }
 
-/** Clusters without a name of their own share the default. */
+/** Clusters without a `cluster_context` share the default. */
 function nameOf({ clusterContext }: NodeSettings, unique: string): string {
   const isDefault = clusterContext === variableInfo('cluster_context')?.default;
   return (isDefault ? unique : clusterContext).replaceAll(/[^\p{L}\p{N}_.-]/gu, '_');

@@ -8,7 +8,7 @@ import { hasFailedForGood, healthProblems } from './problems.ts';
 export const usualWaitMs = scaled(10 * 60_000);
 /** Each poll costs a server about a second of work. */
 const pollIntervalMs = 3_000;
-/** How long a host may take to answer; kubectl gives up after 10 s. */
+/** How long a host may take to respond; kubectl gives up after 10 s. */
 const hostTimeoutMs = scaled(30_000);
 /** Further problems are only counted. */
 const mostReported = 3;
