@@ -14,10 +14,12 @@ for (const [path, text] of schemas()) writeFileSync(join(root, path), text);
 
 const [all, needed] = [join(root, '.cache/declarations'), join(root, '.cache/types')];
 for (const folder of [all, needed]) rmSync(folder, { recursive: true, force: true });
-execFileSync(process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '-p', 'tsconfig.types.json'], {
-  cwd: root,
-  stdio: 'inherit',
-});
+// The library imports nearly all of src/. Its public types are written out, so it is compiled without its imports.
+for (const project of ['tsconfig.types.json', 'scripts/tsconfig.library.json'])
+  execFileSync(process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '-p', project], {
+    cwd: root,
+    stdio: 'inherit',
+  });
 copyDeclarations(all, needed, ['index.d.ts', 'ansible/kit/step-kit.d.ts', 'ansible/kit/step-harness.d.ts']);
 // Last and at once, so that a broken build is not taken for a whole one. What changes during a build is newer than its beginning.
 utimesSync(needed, begun, begun);
