@@ -1,22 +1,14 @@
-import { open } from 'node:fs/promises';
 import { join } from 'node:path';
+import { writeAtomically } from '../core/atomic-write.ts';
 import { usageError } from '../core/errors.ts';
-import { replaceFile } from '../core/local-system.ts';
+import { partOf } from '../engine/http/web.ts';
 import { type AirgapBundle, type BundleFile, bundleListName } from '../k3s/facts/airgap-bundle.ts';
 import { bundleOf } from '../k3s/facts/airgap-inspection.ts';
 import { compareVersions, type K3sArch, mustParseVersion } from '../k3s/rules/version.ts';
 
 /** Writes a file so that it is complete or absent, also after a power cut. */
 export async function writeWhole(path: string, content: string | Buffer, mode = 0o644): Promise<void> {
-  const temporary = `${path}.new`;
-  const handle = await open(temporary, 'w', mode);
-  try {
-    await handle.writeFile(content);
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
-  await replaceFile(temporary, path);
+  await writeAtomically(path, content, mode, partOf(path));
 }
 
 /** The list for these files, with their versions and architectures. */

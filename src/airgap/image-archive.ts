@@ -1,7 +1,6 @@
 import { createReadStream } from 'node:fs';
-import { open, rm } from 'node:fs/promises';
+import { writeAtomically } from '../core/atomic-write.ts';
 import { FleetError } from '../core/errors.ts';
-import { replaceFile } from '../core/local-system.ts';
 import { tarEnd, tarHeader, tarPadding } from '../core/tar.ts';
 import { partOf } from '../engine/http/web.ts';
 import { readSize } from '../engine/transfer/local-file.ts';
@@ -94,38 +93,29 @@ export async function writeImageArchive(
       Layers: layers.map(({ digest }) => place(digest)),
     },
   ];
-  const part = partOf(path);
-  const handle = await open(part, 'w', 0o644);
-  try {
-    const add = async (entry: string, bytes: Buffer): Promise<void> => {
-      await handle.writeFile(tarHeader({ name: entry, sizeBytes: bytes.length }, 0o644, new Date(0)));
-      await handle.writeFile(bytes);
-      await handle.writeFile(tarPadding(bytes.length));
-    };
-    await add('oci-layout', Buffer.from('{"imageLayoutVersion":"1.0.0"}'));
-    await add('index.json', Buffer.from(text));
-    await add('manifest.json', Buffer.from(JSON.stringify(forDocker)));
-    for (const { digest, bytes } of [...indexes, manifest]) await add(place(digest), bytes);
-    const blobs = new Map([config, ...layers].map((blob) => [blob.digest, blob]));
+  const header = (name: string, sizeBytes: number): Buffer =>
+    tarHeader({ name, sizeBytes }, 0o644, new Date(0));
+  const file = (name: string, bytes: Buffer): readonly Buffer[] => [
+    header(name, bytes.length),
+    bytes,
+    tarPadding(bytes.length),
+  ];
+  const blobs = new Map([config, ...layers].map((blob) => [blob.digest, blob]));
+  async function* tar(): AsyncGenerator<Buffer> {
+    yield* file('oci-layout', Buffer.from('{"imageLayoutVersion":"1.0.0"}'));
+    yield* file('index.json', Buffer.from(text));
+    yield* file('manifest.json', Buffer.from(JSON.stringify(forDocker)));
+    for (const { digest, bytes } of [...indexes, manifest]) yield* file(place(digest), bytes);
     for (const { digest, size } of blobs.values()) {
-      await handle.writeFile(tarHeader({ name: place(digest), sizeBytes: size }, 0o644, new Date(0)));
-      let written = 0;
-      for await (const chunk of createReadStream(blobAt(digest), { highWaterMark: readSize })) {
-        await handle.writeFile(chunk as Buffer);
-        written += (chunk as Buffer).length;
-      }
-      if (written !== size) throw wrongSize(image, digest, size, written);
-      await handle.writeFile(tarPadding(size));
+      yield header(place(digest), size);
+      const blob = createReadStream(blobAt(digest), { highWaterMark: readSize });
+      yield* blob;
+      if (blob.bytesRead !== size) throw wrongSize(image, digest, size, blob.bytesRead);
+      yield tarPadding(size);
     }
-    await handle.writeFile(tarEnd);
-    await handle.sync();
-  } catch (error) {
-    await rm(part, { force: true });
-    throw error;
-  } finally {
-    await handle.close();
+    yield tarEnd;
   }
-  await replaceFile(part, path);
+  await writeAtomically(path, tar(), 0o644, partOf(path));
 }
 
 function wrongSize(image: ImageName, digest: string, said: number, found: number): FleetError {

@@ -1,10 +1,11 @@
 import { createReadStream } from 'node:fs';
 import { type FileHandle, open, readdir, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { writeAtomically } from '../core/atomic-write.ts';
 import { FleetError, usageError } from '../core/errors.ts';
-import { replaceFile } from '../core/local-system.ts';
 import { makeFolder } from '../core/make-folder.ts';
 import { filesInTar, invalidTar, tarEnd, tarHeader, tarPadding } from '../core/tar.ts';
+import { partOf } from '../engine/http/web.ts';
 import { readSize } from '../engine/transfer/local-file.ts';
 import { bundleListName } from '../k3s/facts/airgap-bundle.ts';
 import { mustHaveList } from './bundle-list.ts';
@@ -64,15 +65,7 @@ export async function unpackBundle(path: string, folder: string): Promise<void> 
       throw invalidTar(`it has a file outside the folder: ${JSON.stringify(name)}`);
     const target = join(folder, name);
     makeFolder(dirname(target));
-    const temporary = join(dirname(target), `.${basename(target)}.part`);
-    const handle = await open(temporary, 'w', (mode & 0o111) === 0 ? 0o644 : 0o755);
-    try {
-      for await (const bytes of content) await handle.writeFile(bytes);
-      await handle.sync();
-    } finally {
-      await handle.close();
-    }
-    await replaceFile(temporary, target);
+    await writeAtomically(target, content, (mode & 0o111) === 0 ? 0o644 : 0o755, partOf(target));
   }
 }
 

@@ -210,7 +210,7 @@ export function hexOf(digest: string): string {
   });
 }
 
-export function digestOf(bytes: Buffer): string {
+function digestOf(bytes: Buffer): string {
   return `sha256:${sha256Of(bytes)}`;
 }
 

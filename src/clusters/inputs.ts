@@ -2,11 +2,11 @@ import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expandHome } from '../core/local-system.ts';
+import { ifReadable } from '../core/or-else.ts';
 import { withSecretsRevealed } from '../core/secret.ts';
 import { jsonText } from '../core/whole-number.ts';
 import type { Host } from '../engine/fleet.ts';
 import type { Cluster } from '../k3s/inventory/cluster.ts';
-import { ifReadable } from '../k3s/inventory/variable-fault.ts';
 import { allVariables } from '../k3s/inventory/variables.ts';
 
 /** Variables whose levels add up. */

@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import { type Fault, formatPlace, type Place } from '../core/errors.ts';
 import { groupBy } from '../core/grouping.ts';
+import { ifReadable } from '../core/or-else.ts';
 import { connectionSettingsOf } from '../engine/hosts/connection-settings.ts';
 import { SettingValues } from '../engine/setting-values.ts';
 import type { Chart } from '../k3s/inventory/charts/chart.ts';
@@ -12,7 +13,6 @@ import {
 import type { Cluster } from '../k3s/inventory/cluster.ts';
 import { apiEndpointOf } from '../k3s/inventory/settings.ts';
 import { chartsOf } from '../k3s/inventory/techno-tim/merged-charts.ts';
-import { ifReadable } from '../k3s/inventory/variable-fault.ts';
 import { variableInfo } from '../k3s/inventory/variables.ts';
 import { isLoopback } from '../k3s/node/api-address.ts';
 import { routeTo } from './shared-machines.ts';

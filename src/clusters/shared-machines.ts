@@ -1,8 +1,8 @@
 import { type FleetError, formatPlace, type Place, usageError } from '../core/errors.ts';
 import { kept } from '../core/once-per.ts';
+import { ifReadable } from '../core/or-else.ts';
 import type { Host } from '../engine/fleet.ts';
 import { connectionSettingsOf } from '../engine/hosts/connection-settings.ts';
-import { ifReadable } from '../k3s/inventory/variable-fault.ts';
 import type { ConnectionSettings } from '../ssh/read-settings.ts';
 
 /** A node, and the key that identifies its machine. */

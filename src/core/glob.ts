@@ -7,7 +7,7 @@ export function globMatcher(glob: string): (candidate: string) => boolean {
       if (token.startsWith('*')) return '.*';
       if (token === '?') return '.';
       if (set !== undefined) return `[${not === '!' ? '^' : ''}${set.replace(/[\\\]^]/g, '\\$&')}]`;
-      return token.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
+      return escapeRegExp(token);
     },
   );
   try {
@@ -16,4 +16,16 @@ export function globMatcher(glob: string): (candidate: string) => boolean {
   } catch {
     return (candidate) => candidate === glob;
   }
+}
+
+/** A pattern in which only `*` and `?` are special, as in ssh_config. */
+export function wildcardRegExp(pattern: string, flags = ''): RegExp {
+  const source = pattern.replace(/[*?]|[^*?]+/g, (part) =>
+    part === '*' ? '.*' : part === '?' ? '.' : escapeRegExp(part),
+  );
+  return new RegExp(`^${source}$`, flags);
+}
+
+export function escapeRegExp(text: string): string {
+  return text.replace(/[.*+?^${}()|[\]\\/-]/g, '\\$&');
 }

@@ -2,9 +2,11 @@
  * What differs between Linux, macOS and Windows on the machine on which fleet runs. Paths of that machine are made with `node:path`,
  * which knows its system, and paths on hosts with `posix` of it.
  */
+
 import { access, constants, rename } from 'node:fs/promises';
 import { homedir, userInfo } from 'node:os';
 import { basename, delimiter, join, resolve } from 'node:path';
+import { orElse } from './or-else.ts';
 import { retry } from './retry.ts';
 
 type System = NodeJS.Platform;
@@ -12,12 +14,12 @@ type System = NodeJS.Platform;
 /** The home folder, or the root where nobody knows one: in a container that runs as a user without a name. */
 export function homeFolder(): string {
   // An empty HOME would make paths relative.
-  return answerOf(homedir) || listedHome() || resolve('/');
+  return orElse(homedir, '') || listedHome() || resolve('/');
 }
 
 /** The home folder in the system's list of users, whatever HOME says; empty for a user without a name. */
 export function listedHome(): string {
-  return answerOf(() => userInfo().homedir);
+  return orElse(() => userInfo().homedir, '');
 }
 
 /** The user's name, or the number of one that has none. */
@@ -27,15 +29,7 @@ export function userName(): string {
 
 /** The user's name; empty for a user without one. */
 export function listedName(): string {
-  return answerOf(() => userInfo().username);
-}
-
-function answerOf(ask: () => string): string {
-  try {
-    return ask();
-  } catch {
-    return '';
-  }
+  return orElse(() => userInfo().username, '');
 }
 
 /** A path of this machine with `~` replaced by the home folder. */

@@ -1,3 +1,4 @@
+import { escapeRegExp } from './glob.ts';
 /**
  * Where a text comes from. `outside`: a host, a program or a file. `own`: fleet's sentences and those of the user, in which a
  * password like `raspberry` may be an ordinary word. `error`: a sentence of fleet, and below it what a program said. `name`: a
@@ -42,8 +43,4 @@ export function anyOf(texts: readonly string[]): string {
     .sort((a, b) => b.length - a.length)
     .map(escapeRegExp)
     .join('|');
-}
-
-function escapeRegExp(text: string): string {
-  return text.replace(/[.*+?^${}()|[\]\\/-]/g, '\\$&');
 }

@@ -1,5 +1,6 @@
 import { inspect } from 'node:util';
 import { commonWords } from './common-words.ts';
+import { orElse } from './or-else.ts';
 import { base64Forms, formsOf } from './secret-forms.ts';
 import { MASK, secretSpans } from './secret-places.ts';
 import { anyOf, asAnnounced, asWords, byLine, ENDS, isWordLike, type Origin } from './secret-search.ts';
@@ -147,11 +148,7 @@ function unescaped(text: string): string {
 }
 
 function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
+  return orElse(() => decodeURIComponent(text), text);
 }
 
 /** Base64 over several lines, as `base64` and `openssl` wrap it; the line ends as they are, or as JSON writes them. */

@@ -12,3 +12,8 @@ export function truthOf(value: unknown): boolean | undefined {
   const word = String(value).trim().toLowerCase();
   return allTrue.has(word) ? true : allFalse.has(word) ? false : undefined;
 }
+
+/** The forms in which YAML 1.1 knows a word. */
+export function spellings(word: string): readonly string[] {
+  return [word, `${word.charAt(0).toUpperCase()}${word.slice(1)}`, word.toUpperCase()];
+}

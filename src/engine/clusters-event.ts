@@ -9,7 +9,7 @@ import { durationMs, event, fault } from './event-parts.ts';
 const cluster = Type.String({ description: 'Name of the cluster.' });
 
 /** How a cluster can be when a command over several has ended. */
-export const clusterEnds = ['well', 'changed', 'postponed', 'failed'] as const;
+const clusterEnds = ['well', 'changed', 'postponed', 'failed'] as const;
 
 export const clustersEventSchemas = [
   event('clusters-compared', 'The first event with `--since`: which clusters use files that have changed.', {

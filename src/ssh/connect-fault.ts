@@ -28,33 +28,29 @@ export function socketFault(target: Target, error: NodeJS.ErrnoException): Fleet
     case 'EAI_AGAIN':
     case 'EAI_NONAME':
     case 'ENODATA':
-      return new FleetError(
-        {
-          code: 'HOST_NAME_UNRESOLVED',
-          host: target.name,
-          message: `the name ${JSON.stringify(target.hostName)} of ${target.name} does not resolve${error.code === 'EAI_AGAIN' ? ' (the name server does not answer)' : ''}`,
-          fix: `Set ansible_host of ${target.name} to its address, or correct the name.`,
-        },
-        { cause: error },
-      );
+      return new FleetError({
+        code: 'HOST_NAME_UNRESOLVED',
+        host: target.name,
+        message: `the name ${JSON.stringify(target.hostName)} of ${target.name} does not resolve${error.code === 'EAI_AGAIN' ? ' (the name server does not answer)' : ''}`,
+        fix: `Set ansible_host of ${target.name} to its address, or correct the name.`,
+        cause: error,
+      });
     case 'ETIMEDOUT':
       return connectTimedOut(target, 'the network did not answer');
     case 'ECONNRESET':
     case 'EPIPE':
       return dropped(target, error);
     default:
-      return new FleetError(
-        {
-          code: 'HOST_UNREACHABLE',
-          host: target.name,
-          message: `${target.name} cannot be reached at ${address}: ${reasonOf(error)}`,
-          fix:
-            error.code === 'ECONNREFUSED'
-              ? `Start sshd on the host, or correct ansible_port of ${target.name} (now ${target.port}).`
-              : `Check that the host is up and on the network; \`${sshCommand(target)}\` tries the same.`,
-        },
-        { cause: error },
-      );
+      return new FleetError({
+        code: 'HOST_UNREACHABLE',
+        host: target.name,
+        message: `${target.name} cannot be reached at ${address}: ${reasonOf(error)}`,
+        fix:
+          error.code === 'ECONNREFUSED'
+            ? `Start sshd on the host, or correct ansible_port of ${target.name} (now ${target.port}).`
+            : `Check that the host is up and on the network; \`${sshCommand(target)}\` tries the same.`,
+        cause: error,
+      });
   }
 }
 
@@ -85,15 +81,13 @@ export function connectTimedOut(target: Target, where: string): FleetError {
  * @param greeting what the server sent instead of its version
  */
 export function dropped(target: Target, error: Error, greeting = ''): FleetError {
-  return new FleetError(
-    {
-      code: 'CONNECT_DROPPED',
-      host: target.name,
-      message: `${target.name} (${formatAddress(target)}) closed the connection before login: ${error.message}${said(greeting)}`,
-      fix: `sshd may be overloaded (MaxStartups), or shut this address out for a while after refused logins (PerSourcePenalties): see \`journalctl -u ssh\` on the host; \`${sshCommand(target)}\` tries the same.`,
-    },
-    { cause: error },
-  );
+  return new FleetError({
+    code: 'CONNECT_DROPPED',
+    host: target.name,
+    message: `${target.name} (${formatAddress(target)}) closed the connection before login: ${error.message}${said(greeting)}`,
+    fix: `sshd may be overloaded (MaxStartups), or shut this address out for a while after refused logins (PerSourcePenalties): see \`journalctl -u ssh\` on the host; \`${sshCommand(target)}\` tries the same.`,
+    cause: error,
+  });
 }
 
 export function proxyCommandFault(target: Target, complaint: string): FleetError {
@@ -112,17 +106,15 @@ export function jumpRefused(
 ): FleetError {
   // SSH_OPEN_ADMINISTRATIVELY_PROHIBITED (RFC 4254, 5.1); sshd's own words are only "open failed".
   const prohibited = error.reason === 1 || /prohibited/i.test(`${error.message} ${error.reason}`);
-  return new FleetError(
-    {
-      code: prohibited ? 'JUMP_REFUSED' : 'HOST_UNREACHABLE',
-      host: target.name,
-      message: `the jump host ${jump.alias} did not connect to ${formatAddress(target)}: ${error.message}`,
-      fix: prohibited
-        ? `Allow forwarding on ${jump.alias} (AllowTcpForwarding, PermitOpen in its sshd_config).`
-        : `Check from ${jump.alias} whether ${target.name} is up and sshd listens on port ${target.port}.`,
-    },
-    { cause: error },
-  );
+  return new FleetError({
+    code: prohibited ? 'JUMP_REFUSED' : 'HOST_UNREACHABLE',
+    host: target.name,
+    message: `the jump host ${jump.alias} did not connect to ${formatAddress(target)}: ${error.message}`,
+    fix: prohibited
+      ? `Allow forwarding on ${jump.alias} (AllowTcpForwarding, PermitOpen in its sshd_config).`
+      : `Check from ${jump.alias} whether ${target.name} is up and sshd listens on port ${target.port}.`,
+    cause: error,
+  });
 }
 
 export function authFailed(
@@ -132,36 +124,32 @@ export function authFailed(
   cause: Error,
 ): FleetError {
   const tooMany = /too many authentication failures/i.test(cause.message);
-  return new FleetError(
-    {
-      code: 'AUTH_FAILED',
-      host: target.name,
-      message: `${target.name} refused the login of ${target.user}; tried ${tried.length === 0 ? 'nothing, because there is no key, no agent and no password' : tried.join(', ')}${tooMany ? ' (the server stopped after too many)' : ''}`,
-      fix: [
-        `Try \`${sshCommand(target)}\`.`,
-        tooMany ? 'Set the right key (ansible_ssh_private_key_file) and set IdentitiesOnly=yes.' : '',
-        ...hints,
-        target.transport === 'openssh' || target.mayUseOpenssh
-          ? ''
-          : 'Certificates and FIDO keys need ssh_transport: openssh.',
-      ]
-        .filter((part) => part !== '')
-        .join(' '),
-    },
-    { cause },
-  );
+  return new FleetError({
+    code: 'AUTH_FAILED',
+    host: target.name,
+    message: `${target.name} refused the login of ${target.user}; tried ${tried.length === 0 ? 'nothing, because there is no key, no agent and no password' : tried.join(', ')}${tooMany ? ' (the server stopped after too many)' : ''}`,
+    fix: [
+      `Try \`${sshCommand(target)}\`.`,
+      tooMany ? 'Set the right key (ansible_ssh_private_key_file) and set IdentitiesOnly=yes.' : '',
+      ...hints,
+      target.transport === 'openssh' || target.mayUseOpenssh
+        ? ''
+        : 'Certificates and FIDO keys need ssh_transport: openssh.',
+    ]
+      .filter((part) => part !== '')
+      .join(' '),
+    cause,
+  });
 }
 
 export function algorithmsUnsupported(target: Target, error: Error): FleetError {
-  return new FleetError(
-    {
-      code: 'ALGORITHMS_UNSUPPORTED',
-      host: target.name,
-      message: `${target.name} and fleet's own SSH have no algorithm in common (${error.message.replace(/^Handshake failed: /, '')})`,
-      fix: `Set ssh_transport: openssh for ${target.name}: the system's ssh knows post-quantum and other algorithms.`,
-    },
-    { cause: error },
-  );
+  return new FleetError({
+    code: 'ALGORITHMS_UNSUPPORTED',
+    host: target.name,
+    message: `${target.name} and fleet's own SSH have no algorithm in common (${error.message.replace(/^Handshake failed: /, '')})`,
+    fix: `Set ssh_transport: openssh for ${target.name}: the system's ssh knows post-quantum and other algorithms.`,
+    cause: error,
+  });
 }
 
 /** Why a host key is refused, with the line of known_hosts and the command that corrects it. `key` is base64. */

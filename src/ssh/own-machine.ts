@@ -1,7 +1,7 @@
 import type { SpawnOptions } from 'node:child_process';
 import { join } from 'node:path';
 import { usageError } from '../core/errors.ts';
-import { expandHome, homeFolder, listedName, userName } from '../core/local-system.ts';
+import { expandHome, homeFolder, listedName, portablePath, userName } from '../core/local-system.ts';
 import { quote } from '../core/shell.ts';
 
 /**
@@ -72,7 +72,7 @@ export function ownPath(path: string, machine: OwnMachine): string {
 
 /** The path of an `Include`, which may have backslashes on Windows. */
 export function includePath(word: string, { platform }: OwnMachine): string {
-  return platform === 'win32' ? word.replaceAll('\\', '/') : word;
+  return portablePath(word, platform);
 }
 
 /** The paths in a line of `ssh -G`, which may have spaces and no quotes. */

@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, isAbsolute, join } from 'node:path';
+import { wildcardRegExp } from '../core/glob.ts';
 import { kept } from '../core/once-per.ts';
 import { splitWords } from '../core/words.ts';
 import { includePath, type OwnMachine, ownPath, sharedSshFolder } from './own-machine.ts';
@@ -131,7 +132,7 @@ export class ConfigScan {
     const line = isNegated ? -this.#line : this.#line;
     const plain = (isNegated ? pattern.slice(1) : pattern).toLowerCase();
     if (plain === '*') return;
-    if (/[*?]/.test(plain)) this.#patterns.push({ glob: globOf(plain), line });
+    if (/[*?]/.test(plain)) this.#patterns.push({ glob: wildcardRegExp(plain, 'i'), line });
     else kept(this.#names, plain, () => new Set()).add(line);
   }
 
@@ -170,13 +171,5 @@ function includedFiles(word: string, from: string, machine: OwnMachine): readonl
 
 /** Matches ssh's patterns with `*` and `?`. A leading `!` is ignored: the caller excludes the host. */
 export function matchesGlob(pattern: string, text: string): boolean {
-  return globOf(pattern.startsWith('!') ? pattern.slice(1) : pattern).test(text);
-}
-
-function globOf(pattern: string): RegExp {
-  const source = pattern
-    .replace(/[.+^${}()|[\]\\]/g, '\\$&')
-    .replaceAll('*', '.*')
-    .replaceAll('?', '.');
-  return new RegExp(`^${source}$`, 'i');
+  return wildcardRegExp(pattern.startsWith('!') ? pattern.slice(1) : pattern, 'i').test(text);
 }

@@ -6,7 +6,7 @@ import type { StampedEvent } from '../engine/event.ts';
 import { faultIn, type ShownFault } from '../engine/event-error.ts';
 import { dangersBegun } from './dangers.ts';
 import { progressText } from './play-board.ts';
-import { dispatch, type EventHandlers, type StampedEventOf, untoldProgress } from './renderer.ts';
+import { dispatch, type EventHandlers, type StampedEventOf, taskKey, untoldProgress } from './renderer.ts';
 
 type AtWork = StampedEventOf<'task-started' | 'task-waiting' | 'task-progress'>;
 
@@ -106,8 +106,4 @@ export class ClusterWork {
       text: detail === undefined ? text : `${text} · ${detail}`,
     });
   }
-}
-
-function taskKey(event: { host: string; task: string; item?: string }): string {
-  return JSON.stringify([event.host, event.task, event.item]);
 }

@@ -9,7 +9,14 @@ import { dangersBegun, dangersView } from './dangers.ts';
 import { diffView } from './diff-view.ts';
 import { faultView } from './fault-view.ts';
 import { recapView } from './recap.ts';
-import { dispatch, type EventHandlers, type Renderer, type Sink, type StampedEventOf } from './renderer.ts';
+import {
+  dispatch,
+  type EventHandlers,
+  type Renderer,
+  type Sink,
+  type StampedEventOf,
+  taskKey,
+} from './renderer.ts';
 import { pausedLine, wavesView } from './waves-view.ts';
 
 export interface PlainOptions {
@@ -207,10 +214,6 @@ export class PlainRenderer implements Renderer {
     this.#heading = undefined;
     this.#out.write(`${text}\n`);
   }
-}
-
-function taskKey(event: { host: string; task: string; item?: string }): string {
-  return JSON.stringify([event.host, event.task, event.item]);
 }
 
 function progressSuffix(event: StampedEventOf<'task-progress'>): string {

@@ -28,7 +28,7 @@ export function briefPlanText(events: readonly StampedEvent[], palette: Palette)
  * A short plan for the terminal: dangers first.
  * @param hint how to see more, if there is more to see
  */
-export function summaryText(summary: PlanSummary, palette: Palette, hint = ''): string {
+function summaryText(summary: PlanSummary, palette: Palette, hint = ''): string {
   const { dangers, work, remarks, faults, counts } = summary;
   const isEmpty = counts.toChange + counts.undecided === 0;
   const paragraphs = [

@@ -53,3 +53,7 @@ export function dispatch<Result>(handlers: EventHandlers<Result>, event: Stamped
   const handler = handlers[event.kind] as (event: StampedEvent) => Result;
   return handler(event);
 }
+
+export function taskKey(event: { host: string; task: string; item?: string }): string {
+  return JSON.stringify([event.host, event.task, event.item]);
+}

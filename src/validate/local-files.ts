@@ -5,6 +5,7 @@ import type { Confinement } from '../ansible/inventory/confinement.ts';
 import type { LoadedFleet } from '../ansible/inventory/loaded-fleet.ts';
 import { FleetError, usageError } from '../core/errors.ts';
 import { expandHome } from '../core/local-system.ts';
+import { ifReadable } from '../core/or-else.ts';
 import { whyFailed } from '../core/system-failure.ts';
 import type { Host } from '../engine/fleet.ts';
 import { SettingValues } from '../engine/setting-values.ts';
@@ -15,7 +16,6 @@ import { installScript } from '../k3s/facts/install-script.ts';
 import type { Cluster } from '../k3s/inventory/cluster.ts';
 import { SharedFindings } from '../k3s/inventory/shared-findings.ts';
 import { chartsOf } from '../k3s/inventory/techno-tim/merged-charts.ts';
-import { ifReadable } from '../k3s/inventory/variable-fault.ts';
 import {
   airgapManifests,
   localManifests,

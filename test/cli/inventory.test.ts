@@ -1,9 +1,9 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { encryptVault } from '../../src/ansible/inventory/vault.ts';
 import { completions } from '../../src/cli/commands/complete.ts';
 import { Secret } from '../../src/core/secret.ts';
+import { encryptVault } from '../ansible/inventory/encrypt-vault.ts';
 import { emptyFolder, fleet } from './run-fleet.ts';
 
 const token = 'correct-horse-battery-staple';

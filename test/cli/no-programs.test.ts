@@ -1,8 +1,8 @@
 import { chmodSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { encryptVault } from '../../src/ansible/inventory/vault.ts';
 import { Secret } from '../../src/core/secret.ts';
+import { encryptVault } from '../ansible/inventory/encrypt-vault.ts';
 import { type Ended, emptyFolder, fleet } from './run-fleet.ts';
 
 /** Loaded into fleet's process: writes down each program that it starts and each connection that it opens, and prevents them. */

@@ -3,8 +3,8 @@ import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
 import { stringify } from 'yaml';
-import { encryptVault } from '../../src/ansible/inventory/vault.ts';
 import { Secret } from '../../src/core/secret.ts';
+import { encryptVault } from '../ansible/inventory/encrypt-vault.ts';
 import { emptyFolder, fleet } from './run-fleet.ts';
 
 type Files = Readonly<Record<string, string | Buffer>>;

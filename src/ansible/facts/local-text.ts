@@ -13,15 +13,13 @@ export function localSecretText(path: string): ControlFact<Secret | undefined> {
         return new Secret(await readFile(path, 'utf8'));
       } catch (cause) {
         if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-        throw new FleetError(
-          {
-            code: 'FILE_UNREADABLE',
-            message: `cannot read ${path}: ${whyFailed(cause)}`,
-            where: { file: path },
-            fix: 'Check its permissions.',
-          },
-          { cause },
-        );
+        throw new FleetError({
+          code: 'FILE_UNREADABLE',
+          message: `cannot read ${path}: ${whyFailed(cause)}`,
+          where: { file: path },
+          fix: 'Check its permissions.',
+          cause,
+        });
       }
     },
   };

@@ -2,6 +2,7 @@ import { lstatSync, readdirSync, realpathSync, type Stats, statSync } from 'node
 import { dirname, join, parse } from 'node:path';
 import { globMatcher } from '../../core/glob.ts';
 import { homeFolder, portablePath } from '../../core/local-system.ts';
+import { orElse } from '../../core/or-else.ts';
 import type { ControlMachine, PathState } from '../jinja/control-machine.ts';
 
 /** A pattern that matches more files is a mistake. */
@@ -42,8 +43,8 @@ export function fileAccesses(): number {
 
 export function stateOf(path: string): PathState {
   accesses += 1;
-  const own = statOf(() => lstatSync(path));
-  const target = statOf(() => statSync(path));
+  const own = orElse(() => lstatSync(path), undefined);
+  const target = orElse(() => statSync(path), undefined);
   return {
     kind:
       target === undefined ? 'missing' : target.isFile() ? 'file' : target.isDirectory() ? 'folder' : 'other',
@@ -65,23 +66,15 @@ export function isFolder(path: string): boolean {
 
 /** Whether everybody may create files in a folder, as in /tmp. */
 export function isShared(folder: string): boolean {
-  const mode = statOf(() => statSync(folder))?.mode ?? 0;
+  const mode = orElse(() => statSync(folder), undefined)?.mode ?? 0;
   // Without the sticky bit it is a folder on a file system that has no permissions, such as /mnt/c.
   return (mode & 0o1002) === 0o1002;
 }
 
 /** Whether the folder is on another device than its parent, or is the root. */
 function isMountPoint(path: string, own: Stats): boolean {
-  const above = statOf(() => lstatSync(join(path, '..')));
+  const above = orElse(() => lstatSync(join(path, '..')), undefined);
   return above !== undefined && (above.dev !== own.dev || above.ino === own.ino);
-}
-
-function statOf(ask: () => Stats): Stats | undefined {
-  try {
-    return ask();
-  } catch {
-    return undefined;
-  }
 }
 
 /** As in Python, only the part of the path that exists is resolved. */
@@ -122,9 +115,5 @@ export function matching(pattern: string): readonly string[] {
 
 /** The names in a folder; none if it cannot be read. */
 export function entriesOf(folder: string): readonly string[] {
-  try {
-    return readdirSync(folder);
-  } catch {
-    return [];
-  }
+  return orElse(() => readdirSync(folder), []);
 }

@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { homeFolder } from '../../core/local-system.ts';
+import { orElse } from '../../core/or-else.ts';
 import type { Fleet } from '../../engine/fleet.ts';
 import { isTemplate } from '../jinja/template-text.ts';
 import { HostVariables } from './host-variables.ts';
@@ -55,7 +56,7 @@ export function wordsInProject(sources: readonly string[], own: ReadonlySet<stri
   const ownPaths = new Set([...own].map(realPath));
   let left = mostFiles;
   const read = (folder: string, depth: number): void => {
-    for (const entry of entriesOf(folder)) {
+    for (const entry of orElse(() => readdirSync(folder, { withFileTypes: true }), [])) {
       if (left <= 0) return;
       const path = join(folder, entry.name);
       if (entry.isDirectory()) {
@@ -87,26 +88,10 @@ function projectOf(source: string): string | undefined {
   return start;
 }
 
-function entriesOf(folder: string) {
-  try {
-    return readdirSync(folder, { withFileTypes: true });
-  } catch {
-    return [];
-  }
-}
-
 function textOf(path: string): string {
-  try {
-    return statSync(path).size > largestFile ? '' : readFileSync(path, 'utf8');
-  } catch {
-    return '';
-  }
+  return orElse(() => (statSync(path).size > largestFile ? '' : readFileSync(path, 'utf8')), '');
 }
 
 function realPath(path: string): string {
-  try {
-    return realpathSync(path);
-  } catch {
-    return path;
-  }
+  return orElse(() => realpathSync(path), path);
 }

@@ -1,6 +1,7 @@
 import { statSync } from 'node:fs';
 import { hostname, userInfo } from 'node:os';
 import { dirname, join } from 'node:path';
+import { orElse } from '../../core/or-else.ts';
 import type { Variables } from '../../engine/fleet.ts';
 import type { ControlMachine } from '../jinja/control-machine.ts';
 import { DateTime } from '../jinja/date-time.ts';
@@ -70,9 +71,5 @@ function localTime(at: Date): DateTime {
 /** Node knows only the name of the current user. Ansible gives the number too if it finds no name. */
 function ownerName(uid: number): string | number {
   if (uid === 0) return 'root';
-  try {
-    return uid === process.getuid?.() ? userInfo().username : uid;
-  } catch {
-    return uid;
-  }
+  return orElse(() => (uid === process.getuid?.() ? userInfo().username : uid), uid);
 }

@@ -1,11 +1,4 @@
-import {
-  createCipheriv,
-  createDecipheriv,
-  createHmac,
-  pbkdf2Sync,
-  randomBytes,
-  timingSafeEqual,
-} from 'node:crypto';
+import { createDecipheriv, createHmac, pbkdf2Sync, timingSafeEqual } from 'node:crypto';
 import { type FleetError, type Place, usageError } from '../../core/errors.ts';
 import { Secret } from '../../core/secret.ts';
 import { bytesOf, decodeUtf8 } from '../../core/user-text.ts';
@@ -18,8 +11,6 @@ export interface VaultPassword {
 
 const HEADER = /^\$ANSIBLE_VAULT;(\d+\.\d+);(\w+)(?:;([^\s;]+))?\s*\r?\n?/;
 const ITERATIONS = 10_000;
-const LINE = 80;
-
 /** Whether a text is encrypted by ansible-vault. */
 export function isVaultText(text: string): boolean {
   return text.startsWith('$ANSIBLE_VAULT;');
@@ -94,7 +85,7 @@ function damaged(message: string, where: Place | undefined): FleetError {
   });
 }
 
-function keysOf(password: Secret, salt: Buffer): { cipher: Buffer; hmac: Buffer; iv: Buffer } {
+export function keysOf(password: Secret, salt: Buffer): { cipher: Buffer; hmac: Buffer; iv: Buffer } {
   const derived = pbkdf2Sync(bytesOf(password.reveal()), salt, ITERATIONS, 80, 'sha256');
   return { cipher: derived.subarray(0, 32), hmac: derived.subarray(32, 64), iv: derived.subarray(64, 80) };
 }
@@ -107,23 +98,4 @@ function open(password: Secret, salt: Buffer, mac: Buffer, body: Buffer): string
   const plain = Buffer.concat([decipher.update(body), decipher.final()]);
   const padding = plain.at(-1) ?? 0;
   return decodeUtf8(plain.subarray(0, plain.length - padding));
-}
-
-/** Encrypts as ansible-vault does: format 1.1, or 1.2 if an id is given. */
-export function encryptVault(text: string, password: Secret, id?: string): string {
-  const salt = randomBytes(32);
-  const keys = keysOf(password, salt);
-  const plain = Buffer.from(text);
-  const padding = 16 - (plain.length % 16);
-  const cipher = createCipheriv('aes-256-ctr', keys.cipher, keys.iv);
-  const body = Buffer.concat([
-    cipher.update(Buffer.concat([plain, Buffer.alloc(padding, padding)])),
-    cipher.final(),
-  ]);
-  const mac = createHmac('sha256', keys.hmac).update(body).digest();
-  const inner = [salt, mac, body].map((part) => part.toString('hex')).join('\n');
-  const hex = Buffer.from(inner).toString('hex');
-  const rows = hex.match(new RegExp(`.{1,${LINE}}`, 'g')) ?? [];
-  const header = id === undefined ? '$ANSIBLE_VAULT;1.1;AES256' : `$ANSIBLE_VAULT;1.2;AES256;${id}`;
-  return `${[header, ...rows].join('\n')}\n`;
 }

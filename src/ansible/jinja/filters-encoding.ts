@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { orElse } from '../../core/or-else.ts';
 import { SourceText } from '../../core/source-text.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { readJson } from '../../core/whole-number.ts';
@@ -96,11 +97,7 @@ function toYaml(value: unknown, args: FilterArguments, indent: number, usual: Ya
 export const ENCODING_FILTERS: Readonly<Record<string, Filter>> = {
   urlencode: onValue(urlEncode),
   urldecode: onValue((value) => {
-    try {
-      return decodeURIComponent(toText(value).replaceAll('+', ' '));
-    } catch {
-      return toText(value);
-    }
+    return orElse(() => decodeURIComponent(toText(value).replaceAll('+', ' ')), toText(value));
   }),
   urlsplit: onValue((value, args) => {
     const parts = urlParts(toText(value));

@@ -1,3 +1,4 @@
+import { orElse } from '../../core/or-else.ts';
 import { type Dict, dictGet, isMapping } from './value.ts';
 
 /** Names that the kernel, udev and VPNs give to network interfaces. */
@@ -12,12 +13,8 @@ const interfaceName =
  */
 export function missingInterface(name: string, read: (name: string) => unknown): string | undefined {
   const lookup = (other: string): unknown => {
-    try {
-      return read(other);
-    } catch {
-      // A hint must not fail a template that gives the missing name a default.
-      return undefined;
-    }
+    // A hint must not fail a template that gives the missing name a default.
+    return orElse(() => read(other), undefined);
   };
   const prefix = name.startsWith('ansible_') ? 'ansible_' : '';
   const wanted = name.slice(prefix.length);

@@ -1,11 +1,10 @@
-import { falseWords, trueWords } from '../../core/truth.ts';
+import { falseWords, spellings, trueWords } from '../../core/truth.ts';
 import { type WholeNumber, wholeNumber } from '../../core/whole-number.ts';
 
 const BOOLEANS: ReadonlyMap<string, boolean> = new Map(
-  [...trueWords, ...falseWords].flatMap((word) => {
-    const forms = [word, word.charAt(0).toUpperCase() + word.slice(1), word.toUpperCase()];
-    return forms.map((form): [string, boolean] => [form, trueWords.includes(word)]);
-  }),
+  [...trueWords, ...falseWords].flatMap((word) =>
+    spellings(word).map((form): [string, boolean] => [form, trueWords.includes(word)]),
+  ),
 );
 
 const FLOAT =

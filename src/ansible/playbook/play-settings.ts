@@ -1,4 +1,5 @@
 import { meant } from '../../core/nearest.ts';
+import { orElse } from '../../core/or-else.ts';
 import { truthOf } from '../../core/truth.ts';
 import type { Play } from '../../engine/play.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
@@ -26,11 +27,7 @@ export function strategyOf(context: Context, words: Words): NonNullable<Play['st
 export function nameOf(context: Context, words: Words): string | undefined {
   const name = textOf(words, 'name');
   if (!hasTemplate(name)) return name;
-  try {
-    return String(context.scope.template(name));
-  } catch {
-    return name;
-  }
+  return orElse(() => String(context.scope.template(name)), name);
 }
 
 /** A boolean of the play itself, its template filled in. */

@@ -1,5 +1,6 @@
 import { readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { orElse } from '../../core/or-else.ts';
 import type { Fleet } from '../../engine/fleet.ts';
 import { entriesOf, isFile, isFolder, isShared, stateOf } from '../inventory/control-machine.ts';
 import { selectHosts } from '../inventory/host-selection.ts';
@@ -139,12 +140,8 @@ function playbookIn(folder: string, fleet: Fleet): string | undefined {
 
 function patternsOf(path: string): readonly unknown[] {
   if (!isFile(path) || statSync(path).size > LARGEST_PLAYBOOK) return [];
-  try {
-    return patternsIn(readFileSync(path, 'utf8'), path);
-  } catch {
-    // It cannot be read.
-    return [];
-  }
+  // It cannot be read.
+  return orElse(() => patternsIn(readFileSync(path, 'utf8'), path), []);
 }
 
 /** The `hosts` of the plays in the text of a file; none if it is no playbook. */

@@ -1,5 +1,5 @@
 import { dirname } from 'node:path';
-import { FleetError } from '../../core/errors.ts';
+import { ifReadable } from '../../core/or-else.ts';
 import type { Variables } from '../../engine/fleet.ts';
 import type { Play } from '../../engine/play.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
@@ -30,7 +30,7 @@ export class VarsFiles {
       known.map((item) => attemptUnlessCreated(context, item.place, () => this.#read(item, scope)) ?? {}),
     );
     const guessing = scope.with(allVars(inherited)).with(this.fixed);
-    this.guessed = merged(this.#late.map((item) => quietly(() => this.#read(item, guessing)) ?? {}));
+    this.guessed = merged(this.#late.map((item) => ifReadable(() => this.#read(item, guessing)) ?? {}));
   }
 
   static of(context: Context, node: Located | undefined): VarsFiles {
@@ -42,7 +42,7 @@ export class VarsFiles {
     for (const item of this.#late) {
       const checked = new Set<string>();
       for (const scope of scopes) {
-        const names = quietly(() => this.#names(item, scope));
+        const names = ifReadable(() => this.#names(item, scope));
         const id = JSON.stringify(names);
         if (names === undefined || checked.has(id)) continue;
         checked.add(id);
@@ -60,7 +60,7 @@ export class VarsFiles {
         let values: Values = {};
         for (const item of items) {
           const inner = scope.with(values);
-          const names = hasFacts ? this.#names(item, inner) : quietly(() => this.#names(item, inner));
+          const names = hasFacts ? this.#names(item, inner) : ifReadable(() => this.#names(item, inner));
           if (names !== undefined) values = { ...values, ...this.#first(item, names) };
         }
         return Object.fromEntries(Object.entries(values).filter(([name]) => !Object.hasOwn(roleVars, name)));
@@ -80,7 +80,7 @@ export class VarsFiles {
     const { file, compilation } = this.context;
     const folders = [`${dirname(file)}/vars`, dirname(file)];
     for (const name of names.slice(0, -1)) {
-      const path = quietly(() => locate(name, folders, item.place));
+      const path = ifReadable(() => locate(name, folders, item.place));
       if (path !== undefined) return variablesOfFile(path, compilation.files);
     }
     return variablesOfFile(locate(names.at(-1) ?? '', folders, item.place), compilation.files);
@@ -89,13 +89,4 @@ export class VarsFiles {
 
 function merged(values: readonly Values[]): Values {
   return Object.assign({}, ...values) as Values;
-}
-
-function quietly<Value>(act: () => Value): Value | undefined {
-  try {
-    return act();
-  } catch (error) {
-    if (error instanceof FleetError) return undefined;
-    throw error;
-  }
 }

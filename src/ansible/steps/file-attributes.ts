@@ -116,7 +116,7 @@ export function exactMode(mode: string, now: string, isDirectory: boolean): stri
 }
 
 /** Whether an owner or group is the wanted one, by name or by number. True if none is wanted. */
-export function sameOwner(wanted: string | undefined, name: string, id: number | undefined): boolean {
+function sameOwner(wanted: string | undefined, name: string, id: number | undefined): boolean {
   return wanted === undefined || wanted === name || (/^\d+$/.test(wanted) && Number(wanted) === id);
 }
 

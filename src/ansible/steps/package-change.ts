@@ -1,4 +1,4 @@
-import { globMatcher } from '../../core/glob.ts';
+import { globMatcher, wildcardRegExp } from '../../core/glob.ts';
 import type { Action, Run } from '../../engine/action.ts';
 import {
   type Change,
@@ -207,12 +207,7 @@ function ageText(seconds: number): string {
  * release.
  */
 export function matchesVersion(installed: string, wanted: string): boolean {
-  const pattern = new RegExp(
-    `^${wanted
-      .replace(/[.+^${}()|[\]\\]/g, '\\$&')
-      .replaceAll('*', '.*')
-      .replaceAll('?', '.')}$`,
-  );
+  const pattern = wildcardRegExp(wanted);
   const withoutEpoch = installed.replace(/^\d+:/, '');
   const withoutRelease = withoutEpoch.replace(/-[^-]*$/, '');
   return [installed, withoutEpoch, withoutRelease].some((form) => pattern.test(form));

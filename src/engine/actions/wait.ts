@@ -117,15 +117,13 @@ export function keepAnswer(
 
 /** Has the code of the connection's error, so that nothing more is tried on the host. */
 function gone({ what }: Wait, host: string, cause: FleetError, silentMs: number): FleetError {
-  return new FleetError(
-    {
-      code: cause.code,
-      message: `the host has been out of reach for ${Math.round(silentMs / 1000)} s, during the wait for ${what}: ${cause.message}`,
-      host,
-      fix: `Look at the machine: its power, its console, its network. When it is up, run the same command again: it continues where it stopped. ${slowHostAdvice}`,
-    },
-    { cause },
-  );
+  return new FleetError({
+    code: cause.code,
+    message: `the host has been out of reach for ${Math.round(silentMs / 1000)} s, during the wait for ${what}: ${cause.message}`,
+    host,
+    fix: `Look at the machine: its power, its console, its network. When it is up, run the same command again: it continues where it stopped. ${slowHostAdvice}`,
+    cause,
+  });
 }
 
 async function giveUp(wait: Wait, session: HostSession, code: string, reason: string): Promise<FleetError> {

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { kept } from '../../core/once-per.ts';
+import { groupBy } from '../../core/grouping.ts';
 import { lines, quote, raw, type ShellScript, sh } from '../../core/shell.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import { changedMeanwhile } from '../action.ts';
@@ -35,17 +35,16 @@ export function guardScript(guards: readonly Guard[]): ShellScript {
   // No output can contain it, so that a wildcard cannot reach into the output of another fact.
   const separator = randomBytes(8).toString('hex');
   const ended = sh`echo ${separator}"$?"`;
-  const kinds = new Map<string, Guard[]>();
-  for (const guard of guards) kept(kinds, guard.recheck.sh?.text ?? kindOf(guard.fact), () => []).push(guard);
-  const scripts = [...kinds.values()].map((alike): ShellScript => {
-    const { fact, recheck } = alike[0] as Guard;
+  const kinds = groupBy(guards, ({ fact, recheck }) => recheck.sh?.text ?? kindOf(fact));
+  const scripts = kinds.map((alike): ShellScript => {
+    const { fact, recheck } = alike[0];
     if (recheck.sh !== undefined) return lines(...alike.flatMap(() => [recheck.sh as ShellScript, ended]));
     if (fact.ofMany === undefined) return lines(sh`(eval ${fact.sh.text})`, ended);
     const { before = raw(':'), each } = fact.ofMany;
     const subjects = alike.map((one) => one.fact.ofMany?.about ?? '');
     return lines(sh`set -- ${subjects}`, before, raw('for p; do'), each, ended, raw('done'));
   });
-  const pattern = [...kinds.values()]
+  const pattern = kinds
     .flat()
     .map(({ recheck: { expected, code } }) => `${expected.map(quote).join('*')}${separator}${code}`)
     .join(quote('\n'));

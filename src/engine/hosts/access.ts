@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { usageError } from '../../core/errors.ts';
 import { kept } from '../../core/once-per.ts';
+import { orElse } from '../../core/or-else.ts';
 import { sh } from '../../core/shell.ts';
 import { ConnectionPool, type PoolOptions } from '../../ssh/connect.ts';
 import type { Become } from '../../ssh/connection.ts';
@@ -83,18 +84,10 @@ const bootIdFile = '/proc/sys/kernel/random/boot_id';
  * False where the control node is not Linux.
  */
 export function sharesKernel(): Fact<boolean> {
-  const own = ownBootId();
+  const own = orElse(() => readFileSync(bootIdFile, 'utf8').trim(), undefined);
   return {
     key: 'fleet:boot-id',
     sh: sh`read -r id < ${bootIdFile} && echo "$id"`,
     parse: ({ stdout }) => stdout.trim() === own,
   };
-}
-
-function ownBootId(): string | undefined {
-  try {
-    return readFileSync(bootIdFile, 'utf8').trim();
-  } catch {
-    return undefined;
-  }
 }

@@ -1,6 +1,7 @@
 import pLimit, { type LimitFunction } from 'p-limit';
 import { FleetError } from '../../core/errors.ts';
-import { kept } from '../../core/once-per.ts';
+import { groupBy } from '../../core/grouping.ts';
+import { retry } from '../../core/retry.ts';
 import { quote, type ShellScript } from '../../core/shell.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { scaled } from '../../core/timeout-factor.ts';
@@ -247,16 +248,14 @@ export class HostSession {
   /** Tries to connect for a minute. @throws the last failure */
   async reconnect(): Promise<void> {
     const deadline = Date.now() + scaled(reconnectForMs);
-    for (;;) {
+    const attempt = async (): Promise<void> => {
       this.tryAgain();
-      try {
-        await this.#openShell();
-        return;
-      } catch (error) {
-        if (Date.now() + reconnectEveryMs > deadline) throw error;
-      }
-      await new Promise((resolve) => setTimeout(resolve, reconnectEveryMs));
-    }
+      await this.#openShell();
+    };
+    await retry(attempt, (error) => {
+      if (Date.now() + reconnectEveryMs > deadline) throw error;
+      return reconnectEveryMs;
+    });
   }
 
   /** Closes the connection. The next call opens a new one. */
@@ -281,7 +280,5 @@ export function alikeTogether<Query>(
   queries: readonly Query[],
   factOf: (query: Query) => Fact<unknown>,
 ): readonly Query[] {
-  const kinds = new Map<string, Query[]>();
-  for (const query of queries) kept(kinds, kindOf(factOf(query)), () => []).push(query);
-  return [...kinds.values()].flat();
+  return groupBy(queries, (query) => kindOf(factOf(query))).flat();
 }

@@ -1,4 +1,5 @@
 import { usageError } from '../../core/errors.ts';
+import { orElse } from '../../core/or-else.ts';
 import { withFloats } from '../../core/whole-float.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import { asData } from '../as-data.ts';
@@ -47,12 +48,8 @@ export function includedPasses(
 
 /** The condition that guards a list which does not exist, as in `when: users is defined`. */
 function unmetWithoutItem({ when }: Task | DynamicInclude, scope: Variables): string | undefined {
-  try {
-    return firstUnmet(when, scope);
-  } catch {
-    // The error of the list explains more.
-    return undefined;
-  }
+  // The error of the list explains more.
+  return orElse(() => firstUnmet(when, scope), undefined);
 }
 
 function variablesByItem(entry: Task | DynamicInclude, scope: Variables): readonly TaskResult[] {

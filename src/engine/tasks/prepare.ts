@@ -1,3 +1,4 @@
+import { orElse } from '../../core/or-else.ts';
 import { type Secret, secretsIn } from '../../core/secret.ts';
 import { withFloats } from '../../core/whole-float.ts';
 import { type Questions, withCorrections } from '../fact.ts';
@@ -95,9 +96,5 @@ function hostAsWritten(host: Host): Host {
 /** The name of a task with its templates filled in, or as written if that fails: a name must not stop the work. */
 export function templatedName(task: Task, scope: Variables): string {
   if (!task.name.includes('{')) return task.name;
-  try {
-    return String(scope.template(task.name, task.where));
-  } catch {
-    return task.name;
-  }
+  return orElse(() => String(scope.template(task.name, task.where)), task.name);
 }

@@ -1,9 +1,9 @@
-import { createHash, randomBytes } from 'node:crypto';
-import { open, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { createHash } from 'node:crypto';
+import { open, readFile, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
+import { writeAtomically } from '../../core/atomic-write.ts';
 import { cacheFolder } from '../../core/cache-folder.ts';
 import { FleetError } from '../../core/errors.ts';
-import { replaceFile } from '../../core/local-system.ts';
 import { makeFolder } from '../../core/make-folder.ts';
 import { kept } from '../../core/once-per.ts';
 import { whyFailed } from '../../core/system-failure.ts';
@@ -105,14 +105,11 @@ async function keptOf(
   const before = await readFile(place, 'utf8').catch(() => '');
   if (form.test(before)) return before;
   const found = await compute();
-  const temporary = `${place}.${randomBytes(6).toString('hex')}`;
   try {
     makeFolder(dirname(place), 0o700);
-    await writeFile(temporary, found, { mode: 0o600 });
-    await replaceFile(temporary, place);
+    await writeAtomically(place, found, 0o600);
   } catch {
     // Without a writable home the sum is computed again in the next run.
-    await rm(temporary, { force: true }).catch(() => {});
   }
   return found;
 }

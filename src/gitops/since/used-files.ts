@@ -6,9 +6,9 @@ import { realFiles } from '../../ansible/inventory/inventory-files.ts';
 import type { LoadedFleet } from '../../ansible/inventory/loaded-fleet.ts';
 import { patternsIn } from '../../ansible/playbook/playbook-folder.ts';
 import { expandHome, portablePath } from '../../core/local-system.ts';
+import { ifReadable } from '../../core/or-else.ts';
 import { withSecretsRevealed } from '../../core/secret.ts';
 import type { Cluster } from '../../k3s/inventory/cluster.ts';
-import { ifReadable } from '../../k3s/inventory/variable-fault.ts';
 import { allVariables } from '../../k3s/inventory/variables.ts';
 import type { ChangedFiles } from './changed-files.ts';
 

@@ -34,16 +34,14 @@ export function airgapFolder(folder: string): ControlFact<readonly AirgapFile[]>
       try {
         return await filesIn(folder, '');
       } catch (cause) {
-        throw new FleetError(
-          {
-            code: 'AIRGAP_DIR',
-            message: `airgap_dir ${folder} cannot be read`,
-            where: { file: folder },
-            fix: 'Set it to a folder with the k3s binary, the image archives and k3s-install.sh.',
-            blame: 'usage',
-          },
-          { cause },
-        );
+        throw new FleetError({
+          code: 'AIRGAP_DIR',
+          message: `airgap_dir ${folder} cannot be read`,
+          where: { file: folder },
+          fix: 'Set it to a folder with the k3s binary, the image archives and k3s-install.sh.',
+          blame: 'usage',
+          cause,
+        });
       }
     },
   };

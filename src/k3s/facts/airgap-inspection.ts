@@ -60,15 +60,13 @@ export async function bundleOf(folder: string): Promise<AirgapBundle | undefined
   const path = join(folder, bundleListName);
   const text = await readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return undefined;
-    throw new FleetError(
-      {
-        code: 'AIRGAP_BUNDLE',
-        message: `${path} cannot be read: ${error.message}`,
-        where: { file: path },
-        fix: 'Check its permissions.',
-      },
-      { cause: error },
-    );
+    throw new FleetError({
+      code: 'AIRGAP_BUNDLE',
+      message: `${path} cannot be read: ${error.message}`,
+      where: { file: path },
+      fix: 'Check its permissions.',
+      cause: error,
+    });
   });
   return text === undefined ? undefined : parseBundle(text, path);
 }

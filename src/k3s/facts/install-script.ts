@@ -34,15 +34,13 @@ export function installScript(source: InstallScriptSource): ControlFact<string> 
 
 async function readScript(path: string): Promise<string> {
   const bytes = await readFile(path).catch((cause) => {
-    throw new FleetError(
-      {
-        code: 'FILE_UNREADABLE',
-        message: `cannot read the k3s install script ${path}`,
-        where: { file: path },
-        fix: 'Save https://get.k3s.io there, or correct k3s_install_script.',
-      },
-      { cause },
-    );
+    throw new FleetError({
+      code: 'FILE_UNREADABLE',
+      message: `cannot read the k3s install script ${path}`,
+      where: { file: path },
+      fix: 'Save https://get.k3s.io there, or correct k3s_install_script.',
+      cause,
+    });
   });
   return plainTextOf(bytes, path);
 }

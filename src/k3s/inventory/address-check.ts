@@ -1,11 +1,12 @@
 import { isIP } from 'node:net';
 import { whyNotAnAddress } from '../../core/host-address.ts';
+import { ifReadable } from '../../core/or-else.ts';
 import { connectionSettingsOf } from '../../engine/hosts/connection-settings.ts';
 import { parseApiEndpoint } from '../rules/api-endpoint.ts';
 import { readCidr } from '../rules/cidr.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 import type { SharedFindings } from './shared-findings.ts';
-import { ifReadable, variableFault } from './variable-fault.ts';
+import { variableFault } from './variable-fault.ts';
 import { sourcesOf, type WrittenNode } from './written-node.ts';
 
 /** Checks the form of the addresses in a node's variables. */

@@ -1,4 +1,5 @@
 import { basename } from 'node:path';
+import { ifReadable } from '../../core/or-else.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
 import { connectionSettingsOf } from '../../engine/hosts/connection-settings.ts';
 import { disabledComponents, manifestFault } from '../rules/addons.ts';
@@ -15,7 +16,7 @@ import { checkNodeNames } from './node-name-check.ts';
 import { checkK3sSettings } from './settings-check.ts';
 import type { SharedFindings } from './shared-findings.ts';
 import { checkTechnoTim } from './techno-tim/check.ts';
-import { ifReadable, variableFault } from './variable-fault.ts';
+import { variableFault } from './variable-fault.ts';
 import { sourcesOf, type WrittenNode, writtenNode } from './written-node.ts';
 
 /** Checks the nodes of a cluster together, and their settings against what their k3s release accepts. */

@@ -1,10 +1,11 @@
 import { usageError } from '../../core/errors.ts';
+import { groupBy } from '../../core/grouping.ts';
 import { oncePer } from '../../core/once-per.ts';
+import { ifReadable } from '../../core/or-else.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
 import { hasLikelyServers, noCluster } from './no-cluster.ts';
 import { isOfTechnoTim } from './techno-tim/values.ts';
-import { ifReadable } from './variable-fault.ts';
 
 /** One k3s cluster of an inventory. */
 export interface Cluster {
@@ -95,13 +96,8 @@ function findClusters(fleet: Fleet): readonly Cluster[] {
   const usual = usualGroups(fleet);
   const nodes = [...fleet.hosts.values()].flatMap((host) => nodeOf(host, usual));
   const servers = nodes.filter((node) => node.isServer);
-  const bySignature = new Map<string, Node[]>();
-  for (const node of [...servers, ...agentsOfOutsideServers(fleet, nodes)]) {
-    const signature = signatureOf(node);
-    bySignature.set(signature, [...(bySignature.get(signature) ?? []), node]);
-  }
+  const parts = groupBy([...servers, ...agentsOfOutsideServers(fleet, nodes)], signatureOf);
   refuseMixedGroups(fleet, servers);
-  const parts = [...bySignature.values()];
   const taken = new Set<string>();
   return parts.map((members) => {
     const others = parts.filter((part) => part !== members).flat();

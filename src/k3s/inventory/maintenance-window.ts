@@ -1,3 +1,4 @@
+import { orElse } from '../../core/or-else.ts';
 /** Hours on certain days of the week in which nodes may be restarted. */
 export interface MaintenanceWindow {
   /** As written in the inventory. */
@@ -130,9 +131,8 @@ function daysOf(first: string | undefined, last: string | undefined): readonly n
 }
 
 function isZone(zone: string): boolean {
-  try {
-    return new Intl.DateTimeFormat('en', { timeZone: zone }).resolvedOptions().timeZone !== '';
-  } catch {
-    return false;
-  }
+  return orElse(
+    () => new Intl.DateTimeFormat('en', { timeZone: zone }).resolvedOptions().timeZone !== '',
+    false,
+  );
 }

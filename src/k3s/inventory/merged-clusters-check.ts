@@ -4,12 +4,12 @@ import type { Declarations } from '../../ansible/inventory/inventory-draft.ts';
 import { LoadedFleet } from '../../ansible/inventory/loaded-fleet.ts';
 import { VaultText } from '../../ansible/inventory/vault-text.ts';
 import { type FleetError, usageError } from '../../core/errors.ts';
+import { ifReadable } from '../../core/or-else.ts';
 import { quote } from '../../core/shell.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import { listed } from '../../core/words.ts';
 import type { Fleet } from '../../engine/fleet.ts';
 import type { Cluster } from './cluster.ts';
-import { ifReadable } from './variable-fault.ts';
 
 /** Variables that a cluster has one value of. */
 const identity = ['token', 'k3s_token', 'cluster_context', 'api_endpoint', 'api_vip', 'apiserver_endpoint'];

@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import { type Network, parseNetwork } from '../../core/ip.ts';
+import { ifReadable } from '../../core/or-else.ts';
 import { loginAndAddress } from '../../engine/hosts/connection-settings.ts';
 import { otherApiVip, readApiVip } from '../rules/api-vip.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
@@ -15,7 +16,7 @@ import {
 import { parseVersion } from '../rules/version.ts';
 import type { SharedFindings } from './shared-findings.ts';
 import { podNetworks } from './techno-tim/values.ts';
-import { ifReadable, variableFault } from './variable-fault.ts';
+import { variableFault } from './variable-fault.ts';
 import { sourcesOf, type WrittenNode } from './written-node.ts';
 
 /**

@@ -1,6 +1,6 @@
 import { type FleetError, usageError } from '../../core/errors.ts';
+import { ifReadable } from '../../core/or-else.ts';
 import type { Fleet, Group } from '../../engine/fleet.ts';
-import { ifReadable } from './variable-fault.ts';
 
 /** Names that other tools and people give to the groups of servers and of agents, without a prefix such as `k3s_`. */
 const serverNames = /^(?:masters?|servers?|control_?planes?|controllers?|managers?)$/;

@@ -1,8 +1,9 @@
+import { ifReadable } from '../../core/or-else.ts';
 import { withHostName } from '../rules/command-line.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 import { nodeNameProblem } from '../rules/node-name.ts';
 import type { SharedFindings } from './shared-findings.ts';
-import { ifReadable, variableFault } from './variable-fault.ts';
+import { variableFault } from './variable-fault.ts';
 import { sourcesOf, type WrittenNode } from './written-node.ts';
 
 /** The kernel's limit for a host name. */

@@ -1,3 +1,4 @@
+import { ifReadable } from '../../core/or-else.ts';
 import { splitLine } from '../../core/words.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { SettingValues } from '../../engine/setting-values.ts';
@@ -8,7 +9,7 @@ import { supportedReleases } from '../rules/supported-releases.ts';
 import { isChannel, type K3sVersion, mustParseVersion, parseVersion } from '../rules/version.ts';
 import { placeInside } from './place-inside.ts';
 import type { SharedFindings } from './shared-findings.ts';
-import { ifReadable, variableFault } from './variable-fault.ts';
+import { variableFault } from './variable-fault.ts';
 
 /** Reports what k3s would refuse, ignore or misread in the settings of a node, with the place of the wrong word. */
 export function checkK3sSettings(host: Host, role: Role, findings: SharedFindings): void {

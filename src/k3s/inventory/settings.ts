@@ -1,5 +1,6 @@
 import { usageError } from '../../core/errors.ts';
 import { oncePer } from '../../core/once-per.ts';
+import { ifReadable } from '../../core/or-else.ts';
 import type { Secret } from '../../core/secret.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { SettingValues } from '../../engine/setting-values.ts';
@@ -12,7 +13,7 @@ import { nodeMarksOf } from './node-marks.ts';
 import { parsePause, pausePoints, type RolloutPauses } from './rollout-pauses.ts';
 import { chartsOf } from './techno-tim/merged-charts.ts';
 import { hasTokenForNew, podNetworks, serverArguments } from './techno-tim/values.ts';
-import { ifReadable, variableFault } from './variable-fault.ts';
+import { variableFault } from './variable-fault.ts';
 import { variableInfo } from './variables.ts';
 
 /** The settings of one k3s node in the inventory, with defaults. Texts may contain secrets from a vault. */

@@ -1,10 +1,11 @@
 import { HostVariables } from '../../ansible/inventory/host-variables.ts';
 import { wordsInProject, wordsInTemplates } from '../../ansible/inventory/names-in-use.ts';
 import { formatPlace } from '../../core/errors.ts';
+import { ifReadable } from '../../core/or-else.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
 import type { SharedFindings } from './shared-findings.ts';
 import { isOtherName, likelyMeant, whyWrong } from './variable-check.ts';
-import { ifReadable, variableFault } from './variable-fault.ts';
+import { variableFault } from './variable-fault.ts';
 
 /**
  * Warns of variables whose names are almost those of fleet. Only if renaming them would help: nothing else uses the name, it is a

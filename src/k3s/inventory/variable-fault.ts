@@ -1,4 +1,4 @@
-import { type Fault, FleetError, usageError } from '../../core/errors.ts';
+import { type Fault, type FleetError, usageError } from '../../core/errors.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { originOf } from './techno-tim/values.ts';
 
@@ -11,14 +11,4 @@ export function variableFault(host: Pick<Host, 'name' | 'vars'>, name: string, f
   const message =
     origin === undefined ? fault.message : fault.message.replace(`"${name}"`, `"${origin}" (${name})`);
   return usageError({ ...fault, message, host: host.name, where: fault.where ?? host.vars.where(name) });
-}
-
-/** What `read` returns, or `undefined` if a variable has a fault: `checkHost` reports that one. */
-export function ifReadable<Value>(read: () => Value): Value | undefined {
-  try {
-    return read();
-  } catch (error) {
-    if (error instanceof FleetError) return undefined;
-    throw error;
-  }
 }

@@ -1,3 +1,4 @@
+import { ifReadable } from '../../core/or-else.ts';
 import { splitWords } from '../../core/words.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { SettingValues } from '../../engine/setting-values.ts';
@@ -5,7 +6,6 @@ import { configOf } from '../rules/config-text.ts';
 import type { SettingSources } from '../rules/effective-setting.ts';
 import { splitAssignment } from '../rules/env-file.ts';
 import type { Role } from '../rules/paths.ts';
-import { ifReadable } from './variable-fault.ts';
 
 /** A node with the settings of k3s that the inventory has for it. Variables with a fault count as not set. */
 export interface WrittenNode {

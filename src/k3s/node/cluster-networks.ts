@@ -1,9 +1,9 @@
 import { isIPv6 } from 'node:net';
 import type { HostFacts } from '../../ansible/facts/host.ts';
 import { oncePer } from '../../core/once-per.ts';
+import { ifReadable } from '../../core/or-else.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
 import { type HostView, viewOf } from '../../engine/step.ts';
-import { ifReadable } from '../inventory/variable-fault.ts';
 import { cidrText } from '../rules/cidr.ts';
 import { configOf } from '../rules/config-text.ts';
 import { type NetworkSettings, networkSettings, networksOf } from '../rules/network-settings.ts';

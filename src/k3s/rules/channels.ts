@@ -14,14 +14,12 @@ export function parseChannels(text: string, url: string): Channels {
       ),
     );
   } catch (cause) {
-    throw new FleetError(
-      {
-        code: 'CHANNELS_UNREADABLE',
-        message: `${url} did not answer with a list of channels`,
-        fix: 'Give exact versions, or correct the address (channels_url, --channels-url).',
-      },
-      { cause },
-    );
+    throw new FleetError({
+      code: 'CHANNELS_UNREADABLE',
+      message: `${url} did not answer with a list of channels`,
+      fix: 'Give exact versions, or correct the address (channels_url, --channels-url).',
+      cause,
+    });
   }
 }
 

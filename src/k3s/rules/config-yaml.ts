@@ -1,5 +1,6 @@
 import { isAlias, isMap, isScalar, isSeq, type LineCounter, type Node, Scalar } from 'yaml';
 import { readYaml, type SyntaxFinding } from '../../ansible/jinja/yaml-read.ts';
+import { spellings } from '../../core/truth.ts';
 
 /** One `name: value` of a config file of k3s. */
 export interface ConfigEntry {
@@ -76,10 +77,6 @@ const words: ReadonlyMap<string, boolean | null> = new Map([
   ...['n', 'no', 'false', 'off'].flatMap((word) => spellings(word).map((one) => [one, false] as const)),
   ...['', '~', ...spellings('null')].map((one) => [one, null] as const),
 ]);
-
-function spellings(word: string): readonly string[] {
-  return [word, `${word.charAt(0).toUpperCase()}${word.slice(1)}`, word.toUpperCase()];
-}
 
 /** Of whole numbers beyond this one, k3s keeps 17 digits. */
 const longestWhole = 2n ** 64n - 1n;

@@ -4,7 +4,6 @@ export interface PageElement {
   className: string;
   value: string;
   hidden: boolean;
-  tabIndex: number;
   readonly firstElementChild: PageElement | null;
   readonly nextElementSibling: PageElement | null;
   readonly style: { top: string; height: string; setProperty(name: string, value: string): void };

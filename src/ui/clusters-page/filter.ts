@@ -1,4 +1,5 @@
 import type { ClusterRow } from '../../clusters/cluster-row.ts';
+import { orElse } from '../../core/or-else.ts';
 import type { ShownFault } from '../../engine/event-error.ts';
 
 /** A cluster as the page over all clusters has it. Its texts are safe to show. */
@@ -127,11 +128,7 @@ export function clusterFilter(
   }
 
   function decoded(text: string): string {
-    try {
-      return decodeURIComponent(text);
-    } catch {
-      return text;
-    }
+    return orElse(() => decodeURIComponent(text), text);
   }
 
   return {

@@ -1,9 +1,9 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { encryptVault } from '../../../src/ansible/inventory/vault.ts';
 import { Secret } from '../../../src/core/secret.ts';
 import { type Ended, emptyFolder, fleet } from '../../cli/run-fleet.ts';
+import { encryptVault } from '../inventory/encrypt-vault.ts';
 
 // The hosts are this machine, and only root can take its lock.
 const isRoot = process.getuid?.() === 0;

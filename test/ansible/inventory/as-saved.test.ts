@@ -4,10 +4,10 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { withLimitFiles } from '../../../src/ansible/inventory/limit-file.ts';
 import { type LoadOptions, loadFleet } from '../../../src/ansible/inventory/load-fleet.ts';
-import { encryptVault } from '../../../src/ansible/inventory/vault.ts';
 import { PlaybookFiles } from '../../../src/ansible/playbook/files.ts';
 import { asFleetErrors, formatPlace } from '../../../src/core/errors.ts';
 import { Secret } from '../../../src/core/secret.ts';
+import { encryptVault } from './encrypt-vault.ts';
 
 let folder = '';
 beforeEach(() => {

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { inventoryList } from '../../../src/ansible/inventory/render.ts';
-import { encryptVault } from '../../../src/ansible/inventory/vault.ts';
 import { Secret } from '../../../src/core/secret.ts';
 import { jsonText, readJson } from '../../../src/core/whole-number.ts';
+import { encryptVault } from './encrypt-vault.ts';
 import { load } from './files-in-memory.ts';
 
 const sealed = encryptVault('opened', new Secret('sesame'));

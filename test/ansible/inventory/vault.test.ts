@@ -1,10 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { inventoryList } from '../../../src/ansible/inventory/render.ts';
-import { encryptVault, isVaultText, Vault } from '../../../src/ansible/inventory/vault.ts';
+import { isVaultText, Vault } from '../../../src/ansible/inventory/vault.ts';
 import { asFleetErrors, formatPlace } from '../../../src/core/errors.ts';
 import { Redactor, Secret } from '../../../src/core/secret.ts';
 import { settingsOf } from '../../../src/k3s/inventory/settings.ts';
 import { learnSecrets } from '../../../src/k3s/load/learn-secrets.ts';
+import { encryptVault } from './encrypt-vault.ts';
 import { load } from './files-in-memory.ts';
 
 /** Encrypted by ansible-vault of ansible-core 2.14 with the passwords `pass-one` and, under the id prod, `pass-two`. */

@@ -1,8 +1,7 @@
-import { randomBytes } from 'node:crypto';
-import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { writeAtomically } from '../../../core/atomic-write.ts';
 import { cacheFolder } from '../../../core/cache-folder.ts';
-import { findProgram, isExecutable, replaceFile } from '../../../core/local-system.ts';
+import { findProgram, isExecutable } from '../../../core/local-system.ts';
 import { makeFolder } from '../../../core/make-folder.ts';
 import { kept } from '../../../core/once-per.ts';
 import { filesInTar } from '../../../core/tar.ts';
@@ -52,7 +51,8 @@ async function unpack(archive: string, path: string): Promise<boolean> {
     try {
       for await (const file of filesInTar(unpacked(content))) {
         if (file.name !== placeInImage) continue;
-        await writeProgram(path, file.content);
+        makeFolder(join(path, '..'), 0o700);
+        await writeAtomically(path, file.content, 0o700);
         return true;
       }
     } catch (error) {
@@ -61,20 +61,4 @@ async function unpack(archive: string, path: string): Promise<boolean> {
     }
   }
   return false;
-}
-
-async function writeProgram(path: string, content: AsyncIterable<Buffer>): Promise<void> {
-  makeFolder(join(path, '..'), 0o700);
-  const temporary = `${path}.${randomBytes(6).toString('hex')}`;
-  try {
-    const handle = await open(temporary, 'w', 0o700);
-    try {
-      for await (const bytes of content) await handle.writeFile(bytes);
-    } finally {
-      await handle.close();
-    }
-    await replaceFile(temporary, path);
-  } finally {
-    await rm(temporary, { force: true });
-  }
 }

@@ -11,7 +11,7 @@ import { knownCharts } from './known-charts.ts';
 const usualTimeoutS = 300;
 
 /** The keys of every entry in `charts`. */
-export const chartKeys = [
+const chartKeys = [
   'name',
   'repository',
   'chart',

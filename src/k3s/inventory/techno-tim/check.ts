@@ -1,7 +1,8 @@
 import type { Fault } from '../../../core/errors.ts';
+import { ifReadable } from '../../../core/or-else.ts';
 import type { Host, Variables } from '../../../engine/fleet.ts';
 import type { SharedFindings } from '../shared-findings.ts';
-import { ifReadable, variableFault } from '../variable-fault.ts';
+import { variableFault } from '../variable-fault.ts';
 import { isRouted } from './implied.ts';
 import { isOfTechnoTim, PlaybookValues } from './values.ts';
 

@@ -1,8 +1,8 @@
 import type { Implied } from '../../../ansible/inventory/host-variables.ts';
 import { oncePer } from '../../../core/once-per.ts';
+import { ifReadable } from '../../../core/or-else.ts';
 import type { Variables } from '../../../engine/fleet.ts';
 import type { WrittenValue } from '../../../engine/written-value.ts';
-import { ifReadable } from '../variable-fault.ts';
 import { chartsOfTechnoTim } from './charts.ts';
 import { isOfTechnoTim, PlaybookValues } from './values.ts';
 

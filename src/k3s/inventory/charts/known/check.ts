@@ -1,5 +1,6 @@
 import { FleetError } from '../../../../core/errors.ts';
 import { parseNetwork } from '../../../../core/ip.ts';
+import { ifReadable } from '../../../../core/or-else.ts';
 import { loginAndAddress } from '../../../../engine/hosts/connection-settings.ts';
 import { disabledComponents } from '../../../rules/addons.ts';
 import { effectiveSetting, settingValues } from '../../../rules/effective-setting.ts';
@@ -7,7 +8,7 @@ import { defaultNetworks } from '../../../rules/network-needs.ts';
 import { parseVersion } from '../../../rules/version.ts';
 import { type NodeSettings, settingsOf } from '../../settings.ts';
 import type { SharedFindings } from '../../shared-findings.ts';
-import { ifReadable, variableFault } from '../../variable-fault.ts';
+import { variableFault } from '../../variable-fault.ts';
 import { sourcesOf, type WrittenNode } from '../../written-node.ts';
 import type { Chart } from '../chart.ts';
 import { bgpFaults, chartFaults, type TakenNetwork } from './faults.ts';

@@ -1,9 +1,9 @@
 import { isDict } from '../../../../core/dict.ts';
+import { ifReadable } from '../../../../core/or-else.ts';
 import { commaParts } from '../../../../core/words.ts';
 import { effectiveSetting, settingValues } from '../../../rules/effective-setting.ts';
 import { type NodeMarks, parseLabel, parseTaint, type Taint } from '../../../rules/node-marks.ts';
 import { nodeMarksOf } from '../../node-marks.ts';
-import { ifReadable } from '../../variable-fault.ts';
 import { sourcesOf, type WrittenNode } from '../../written-node.ts';
 import type { Values } from '../merged-values.ts';
 
