@@ -13,18 +13,17 @@ import {
 } from '../core/errors.ts';
 import { expandHome } from '../core/local-system.ts';
 import { kept } from '../core/once-per.ts';
+import { ifReadable } from '../core/or-else.ts';
 import type { Host } from '../engine/fleet.ts';
 import { SettingValues } from '../engine/setting-values.ts';
 import { type Cluster, clustersOf } from '../k3s/inventory/cluster.ts';
 import { noCluster } from '../k3s/inventory/no-cluster.ts';
 import { validateFleet } from '../k3s/inventory/validate.ts';
-import { ifReadable } from '../k3s/inventory/variable-fault.ts';
 import { confined, readInventory } from '../k3s/load/read-inventory.ts';
 import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
 import { maskFault } from '../k3s/operation/quoted-secrets.ts';
 import { inputsOf } from './inputs.ts';
-import type { Member } from './member.ts';
-import { inventoryOfMember } from './member.ts';
+import { inventoryOfMember, type Member } from './member.ts';
 import { type Claim, claimsOf, sharedClaims } from './shared-addresses.ts';
 import { type Machine, Machines, machineOf } from './shared-machines.ts';
 

@@ -6,13 +6,12 @@ const source = resolve(import.meta.dirname, '../../src');
 
 /** With type imports and dynamic imports. */
 function importsOf(file: string): readonly string[] {
-  const matches = readFileSync(join(source, file), 'utf8').matchAll(
-    /(?:from|import)\s*\(?\s*'(\.[^']+\.ts)'/g,
-  );
+  const code = readFileSync(join(source, file), 'utf8').replace(/^ *(?:\/\*\*|\* |\/\/).*/gm, '');
+  const matches = code.matchAll(/(?:from|import)\s*\(?\s*'(\.[^']+\.ts)'/g);
   return [...matches].map(([, target = '']) => join(file, '..', target));
 }
 
-test('no files below the command line import each other in a circle', () => {
+test('no files import each other in a circle', () => {
   const circles: string[] = [];
   const visited = new Set<string>();
   const visit = (file: string, path: readonly string[]): void => {
@@ -22,7 +21,7 @@ test('no files below the command line import each other in a circle', () => {
     for (const target of importsOf(file)) visit(target, [...path, file]);
   };
   for (const file of readdirSync(source, { recursive: true, encoding: 'utf8' }))
-    if (file.endsWith('.ts') && !file.startsWith('cli/')) visit(file, []);
+    if (file.endsWith('.ts')) visit(file, []);
   expect(visited.size).toBeGreaterThan(500);
   expect(circles).toEqual([]);
 });

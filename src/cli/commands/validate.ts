@@ -1,17 +1,10 @@
 import { overallStatus } from '../../clusters/inspect-clusters.ts';
 import { FleetError, FleetErrors } from '../../core/errors.ts';
+import { ifReadable } from '../../core/or-else.ts';
 import { count } from '../../core/wording.ts';
 import type { Fleet } from '../../engine/fleet.ts';
 import { clustersOf } from '../../k3s/inventory/cluster.ts';
-import { ifReadable } from '../../k3s/inventory/variable-fault.ts';
 import { type InventoryOptions, varsNearbyText } from '../../k3s/operation/loaded-cluster.ts';
-import { Confinement } from '../../ansible/inventory/confinement.ts';
-import type { Member } from '../../clusters/member.ts';
-import { claimsOf, sharedClaims } from '../../clusters/shared-addresses.ts';
-import { Machines, machineOf } from '../../clusters/shared-machines.ts';
-import { asFleetErrors, usageError } from '../../core/errors.ts';
-import { type Cluster, clusterOf } from '../../k3s/inventory/cluster.ts';
-import { validateFleet } from '../../k3s/inventory/validate.ts';
 import { faultView, sortFaults } from '../../ui/fault-view.ts';
 import { safeJson } from '../../ui/json.ts';
 import {
