@@ -137,7 +137,9 @@ class FleetRun implements Run {
   }
 
   /** All hosts of a rolling play have failed and said why. The planner would refuse for the same reason. */
-  #hasLostAll(context: RunContext, { strategy, hosts }: Play): boolean {
+  #hasLostAll(context: RunContext, play: Play): boolean {
+    const { strategy, hosts } = play;
+    if (this.options.waves?.continuesWithout?.(play) === true) return false;
     const isLost = ({ name }: Host): boolean =>
       context.stateOf(name).failed !== undefined && !this.#firstLook.isLeftOut(name);
     return strategy === 'rolling' && hosts.length > 0 && hosts.every(isLost);

@@ -119,6 +119,14 @@ describe('a rolling play', () => {
     expect(waves.rounds).toEqual([]);
   });
 
+  it('lets the run continue without all its hosts if the source says so', async () => {
+    const waves = Object.assign(new InOrder(hosts), { continuesWithout: () => true });
+    const book = `${play('- command: "true"')}${rolling(once).replace('hosts: all', 'hosts: c')}${play('- debug: {msg: after}')}`;
+    const { result, events } = await applied(await here(), book, { hosts, waves, unreachable: ['c'] });
+    expect([...result.failed.keys()]).toEqual(['c']);
+    expect(only(events, 'play-started')).toHaveLength(3);
+  });
+
   it('does not list hosts in its result that only answered questions', async () => {
     const asked: Fact<string> = { key: 'test:asked', sh: raw('echo'), parse: () => 'yes' };
     const book = rolling(once).replace('hosts: all', 'hosts: a');
