@@ -1,7 +1,7 @@
 import type { Fault } from '../../core/errors.ts';
 import { listed } from '../../core/words.ts';
 import type { K3sNode } from '../facts/nodes.ts';
-import { quorumOf } from '../rules/quorum.ts';
+import { spareVotes } from '../planner/may-server-stop.ts';
 import type { NodeStatus } from './node-status.ts';
 
 /** Warns if etcd has lost members, and has none to spare. */
@@ -13,7 +13,8 @@ export function quorumWarning(nodes: readonly K3sNode[], statuses: readonly Node
     return own === undefined ? !ready : own.voter !== true;
   });
   const voting = members.length - down.length;
-  if (down.length === 0 || voting > quorumOf(members.length)) return undefined;
+  const spare = spareVotes(new Map(members.map((node) => [node.name, !down.includes(node)])));
+  if (down.length === 0 || spare > 0) return undefined;
   const names = listed(down.map(({ name }) => name));
   return {
     code: 'ETCD_DEGRADED',
