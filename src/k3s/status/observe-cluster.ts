@@ -3,7 +3,6 @@ import type { Fact } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { viewOf } from '../../engine/step.ts';
 import { type HelmChart, helmCharts } from '../charts/facts/helm-charts.ts';
-import { clusterServices } from '../facts/cluster-services.ts';
 import { type K3sNode, k3sNodes } from '../facts/nodes.ts';
 import { firstNodeOf } from '../inventory/cluster.ts';
 import {
@@ -19,6 +18,7 @@ import { type SeveralClusters, severalClusters } from '../rules/membership.ts';
 import type { Role } from '../rules/paths.ts';
 import { scheduleError } from '../snapshots/schedule-failure.ts';
 import { type ApiAddress, apiAddress, vipFact } from './api-address.ts';
+import { clusterServices } from './facts/cluster-services.ts';
 import { type ServedAddress, servedAddresses } from './facts/cluster-services-addresses.ts';
 import { type NotRunning, podsNotRunning } from './facts/pods.ts';
 import { type NodeStatus, nodeStatus, type StatusFacts, statusFacts } from './node-status.ts';

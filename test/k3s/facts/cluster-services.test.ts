@@ -3,7 +3,7 @@ import {
   parseClusterServices,
   type ServedObject,
   type ServedSpec,
-} from '../../../src/k3s/facts/cluster-services.ts';
+} from '../../../src/k3s/status/facts/cluster-services.ts';
 import { servedAddresses } from '../../../src/k3s/status/facts/cluster-services-addresses.ts';
 import { nowS, served, type Wanted } from './served-objects.ts';
 

@@ -1,4 +1,4 @@
-import type { ServedObject } from '../../../src/k3s/facts/cluster-services.ts';
+import type { ServedObject } from '../../../src/k3s/status/facts/cluster-services.ts';
 
 /** Now, in the tests that judge how long something has lasted. */
 export const nowS = 1_800_000_000;

@@ -1,5 +1,5 @@
 import { isIPv6 } from 'node:net';
-import type { ClusterServices, ServedObject, ServedSpec } from '../../facts/cluster-services.ts';
+import type { ClusterServices, ServedObject, ServedSpec } from './cluster-services.ts';
 
 /** An Ingress or a service with a load balancer, and where users reach it. */
 export interface ServedAddress {

@@ -1,5 +1,5 @@
-import type { ServedObject } from '../../facts/cluster-services.ts';
 import { secondsOf } from '../../facts/kubectl-get.ts';
+import type { ServedObject } from './cluster-services.ts';
 
 /** Why a pod does not run, in words. */
 export interface PodTrouble {

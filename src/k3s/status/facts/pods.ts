@@ -1,6 +1,6 @@
 import { jobLabel } from '../../charts/facts/helm-charts.ts';
-import type { ClusterServices, ServedObject } from '../../facts/cluster-services.ts';
 import { objectReady } from '../../rules/object-readiness.ts';
+import type { ClusterServices, ServedObject } from './cluster-services.ts';
 import { type PodTrouble, podTrouble } from './pods-trouble.ts';
 
 /** A workload of which not all pods run, or a pod without one. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { ServedObject } from '../../../../src/k3s/facts/cluster-services.ts';
+import type { ServedObject } from '../../../../src/k3s/status/facts/cluster-services.ts';
 import { type NotRunning, podsNotRunning } from '../../../../src/k3s/status/facts/pods.ts';
 import { podTrouble } from '../../../../src/k3s/status/facts/pods-trouble.ts';
 import { ago, nowS, podOfWeb, served, type Wanted } from '../../facts/served-objects.ts';

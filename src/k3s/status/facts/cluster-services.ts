@@ -1,8 +1,7 @@
-import { linesOf } from '../../ansible/facts/answer-lines.ts';
-import { sh } from '../../core/shell.ts';
-import type { Fact } from '../../engine/fact.ts';
-import type { Answer } from '../../ssh/connection.ts';
-import type { ObjectWithStatus } from '../rules/object-readiness.ts';
+import { linesOf } from '../../../ansible/facts/answer-lines.ts';
+import { sh } from '../../../core/shell.ts';
+import type { Fact } from '../../../engine/fact.ts';
+import type { Answer } from '../../../ssh/connection.ts';
 import {
   annotation,
   condition,
@@ -13,8 +12,9 @@ import {
   type RowOf,
   stringAt,
   timeAt,
-} from './kubectl-get.ts';
-import { lastError } from './last-error.ts';
+} from '../../facts/kubectl-get.ts';
+import { lastError } from '../../facts/last-error.ts';
+import type { ObjectWithStatus } from '../../rules/object-readiness.ts';
 
 type Texts = Readonly<Record<string, string>>;
 
