@@ -195,6 +195,9 @@ func TestKubectlGet(t *testing.T) {
 	for call, own := range map[string]bool{
 		"get --raw /readyz --request-timeout=10s":            true,
 		"get nodes --field-selector metadata.name=a -o ROWS": true,
+		"get deployments.apps,pods -n kube-system -o ROWS":   true,
+		"get pods -A -l a=b -o ROWS":                         true,
+		"get pods,widgets.example.com -A -o ROWS":            false,
 		"get nodes":                         false,
 		"get nodes a -o ROWS":               false,
 		"get pods -o ROWS":                  false,
@@ -215,12 +218,13 @@ func TestKubectlGet(t *testing.T) {
 	}
 	template, _ := parseTemplate(rows)
 	list := `{"items":[{"metadata":{"name":"a","labels":{"y":"<1>","x":2}},"spec":{}}]}`
-	if out, ok := printNodes(template, []byte(list)); !ok || string(out) != "a\t{\"x\":2,\"y\":\"\\u003c1\\u003e\"}\n" {
-		t.Errorf("printed %q", out)
+	var out bytes.Buffer
+	if !printItems(&out, template, []byte(list)) || out.String() != "a\t{\"x\":2,\"y\":\"\\u003c1\\u003e\"}\n" {
+		t.Errorf("printed %q", &out)
 	}
-	for _, unusual := range []string{`{"items":[]}`, `{"items":[{"metadata":{"name":null}}]}`, `{"metadata":{"continue":"x"},"items":[{"metadata":{"name":"a"}}]}`} {
-		if out, ok := printNodes(template, []byte(unusual)); ok {
-			t.Errorf("%s: printed %q", unusual, out)
+	for _, unusual := range []string{`{"items":[{"metadata":{"name":null}}]}`, `{"metadata":{"continue":"x"},"items":[{"metadata":{"name":"a"}}]}`} {
+		if printItems(&out, template, []byte(unusual)) {
+			t.Errorf("%s was printed", unusual)
 		}
 	}
 }
