@@ -258,7 +258,9 @@ describe('three servers and two agents', () => {
     // Nothing listens on port 1.
     const unreached = `ansible_host: 127.0.0.1\n          ansible_port: 1`;
     await writeFile(inventory, lab.nodes.inventoryText().replace(`ansible_host: ${address}`, unreached));
-    const second = await lab.cli.run(['restart', '--yes', '--limit', 'agent-2', '--output', 'json'], {
+    // agent-1 may be NotReady by now, which must not be the reason for the refusal.
+    const restart = ['restart', '--yes', '--limit', 'agent-2', '-e', 'max_unavailable=2'];
+    const second = await lab.cli.run([...restart, '--output', 'json'], {
       inventory,
       expect: 1,
     });
