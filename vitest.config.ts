@@ -43,8 +43,8 @@ export default defineConfig({
           exclude: tier === '2' ? [...mainJobTests] : [],
           testTimeout: 1_200_000,
           hookTimeout: 1_200_000,
-          // Each waits for its nodes a large part of the time: four keep two processors busy.
-          maxWorkers: 4,
+          // Each waits for its nodes a large part of the time: five keep two processors busy.
+          maxWorkers: 5,
           // Importing testcontainers and the sources anew takes 2 s for each file.
           isolate: false,
           // After the unit tests, which report faults in minutes.
