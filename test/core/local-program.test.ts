@@ -1,6 +1,6 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import {
   type ProgramOptions,
@@ -71,4 +71,13 @@ test('on Windows a program is found by its suffix', async () => {
   writeFileSync(join(directory, 'helm.exe'), '', { mode: 0o700 });
   expect(await findProgram('helm', { Path: directory }, 'win32')).toBe(join(directory, 'helm.exe'));
   expect(await findProgram('helm', { PATH: directory }, 'linux')).toBeUndefined();
+});
+
+test('only ssh/ starts programs by itself, because loading execa would delay every run', () => {
+  const source = join(import.meta.dirname, '../../src');
+  const importers = readdirSync(source, { recursive: true, encoding: 'utf8' }).filter(
+    (file) =>
+      file.endsWith('.ts') && /'(?:node:child_process|execa)'/.test(readFileSync(join(source, file), 'utf8')),
+  );
+  expect(importers.filter((file) => dirname(file) !== 'ssh')).toEqual([join('core', 'local-program.ts')]);
 });
