@@ -256,16 +256,17 @@ assert.deepEqual(modes, ['plan']);
 await assert.rejects(fleet.removeNodes(cluster, { hosts: ['server-1'], confirm: () => true }), { code: 'LAST_SERVER' });
 
 const snapshot = (await fleet.listSnapshots(cluster)).snapshots.find(({ name }) => name.startsWith('before-release'))?.name ?? '';
-const named = { clusterName: cluster.name, confirm: ({ dangers }: fleet.Plan) => dangers.length > 0 };
-assert.equal((await fleet.restoreSnapshot(cluster, { ...named, snapshot })).changed, true);
-
+const restore = { snapshot, clusterName: cluster.name, confirm: () => true };
 const failure = new Error('the log is full');
 const failing = (event: fleet.FleetEvent) => {
   if (event.kind === 'task-started') throw failure;
 };
-await assert.rejects(fleet.reset(cluster, { ...named, emit: failing }), failure);
-// The lock of the stopped run is released.
-assert.deepEqual(await fleet.reset(cluster, named), { changed: true });
+await assert.rejects(fleet.restoreSnapshot(cluster, { ...restore, emit: failing }), failure);
+// The stopped run has released its lock, and the next one resumes.
+assert.equal((await fleet.restoreSnapshot(cluster, restore)).changed, true);
+
+const confirm = ({ dangers }: fleet.Plan) => dangers.some(({ kind }) => kind === 'removes');
+assert.deepEqual(await fleet.reset(cluster, { clusterName: cluster.name, confirm }), { changed: true });
 assert.equal(state(), before);
 `;
 
