@@ -2,7 +2,8 @@ import { resolve } from 'node:path';
 import { changeClusters } from '../clusters/change-clusters.ts';
 import type { ClusterRow } from '../clusters/cluster-row.ts';
 import type { ClustersContext, MemberResult } from '../clusters/context.ts';
-import { inspectClusters, overallStatus } from '../clusters/inspect-clusters.ts';
+import { overallStatus } from '../clusters/context.ts';
+import { inspectClusters } from '../clusters/inspect-clusters.ts';
 import {
   type ClusterOrder,
   type ClusterSet,

@@ -69,3 +69,11 @@ export interface MemberDetails {
   readonly notices: readonly OperationNotice[];
   readonly exception: unknown;
 }
+
+/** A postponed cluster is no failure. */
+export function overallStatus(
+  results: readonly MemberResult<unknown>[],
+): 'failed' | 'would-change' | 'unchanged' {
+  if (results.some(({ row }) => row.state === 'failed')) return 'failed';
+  return results.some(({ status }) => status === 'would-change') ? 'would-change' : 'unchanged';
+}

@@ -28,11 +28,3 @@ export function inspectClusters<Report>(
     }),
   );
 }
-
-/** A postponed cluster is no failure. */
-export function overallStatus(
-  results: readonly MemberResult<unknown>[],
-): 'failed' | 'would-change' | 'unchanged' {
-  if (results.some(({ row }) => row.state === 'failed')) return 'failed';
-  return results.some(({ status }) => status === 'would-change') ? 'would-change' : 'unchanged';
-}

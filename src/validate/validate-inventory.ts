@@ -1,12 +1,9 @@
 import { Confinement } from '../ansible/inventory/confinement.ts';
 import type { LoadedFleet } from '../ansible/inventory/loaded-fleet.ts';
-import { type ClusterOrder, type ClusterSet, orderClusters } from '../clusters/load-clusters.ts';
 import type { Member } from '../clusters/member.ts';
-import { inOrder } from '../clusters/order.ts';
 import { claimsOf, sharedClaims } from '../clusters/shared-addresses.ts';
 import { Machines, machineOf } from '../clusters/shared-machines.ts';
-import { oneWave } from '../clusters/waves-file.ts';
-import { asFleetErrors, type Fault, type FleetError, FleetErrors, usageError } from '../core/errors.ts';
+import { asFleetErrors, type Fault, type FleetError, usageError } from '../core/errors.ts';
 import { ifReadable } from '../core/or-else.ts';
 import type { Fleet } from '../engine/fleet.ts';
 import { type Cluster, clusterOf, clustersOf } from '../k3s/inventory/cluster.ts';
@@ -86,16 +83,6 @@ export async function validateInventory(
     if (errors.some(({ blame }) => blame === 'fleet')) throw thrown;
     return { report: reportOf({ errors, warnings, notChecked: [] }), fleet: undefined, unread: 0 };
   }
-}
-
-/** @throws FleetErrors if the waves file does not fit, or inventories share a machine */
-export function orderForValidation(set: ClusterSet): ClusterOrder {
-  const { all, chosen, waves } = set;
-  // The labels of an unreadable inventory are unknown.
-  if (all.length > 0 && !all.some(({ isUnread }) => isUnread)) inOrder(all, all, waves);
-  // Neither inventory is wrong by itself if two share a machine.
-  FleetErrors.throwIfAny([...new Set(chosen.flatMap(({ conflicts }) => conflicts?.errors ?? []))]);
-  return orderClusters({ ...set, waves: oneWave });
 }
 
 function conflictsIn(

@@ -1,4 +1,4 @@
-import { overallStatus } from '../../clusters/inspect-clusters.ts';
+import { overallStatus } from '../../clusters/context.ts';
 import { statusOutcome } from '../../clusters/outcomes.ts';
 import { FleetError, usageError } from '../../core/errors.ts';
 import { loadCluster } from '../../k3s/load/load-cluster.ts';

@@ -1,4 +1,4 @@
-import { overallStatus } from '../../clusters/inspect-clusters.ts';
+import { overallStatus } from '../../clusters/context.ts';
 import { FleetError, FleetErrors } from '../../core/errors.ts';
 import { ifReadable } from '../../core/or-else.ts';
 import { count } from '../../core/wording.ts';
@@ -7,11 +7,7 @@ import { clustersOf } from '../../k3s/inventory/cluster.ts';
 import { type InventoryOptions, varsNearbyText } from '../../k3s/operation/loaded-cluster.ts';
 import { faultView, sortFaults } from '../../ui/fault-view.ts';
 import { safeJson } from '../../ui/json.ts';
-import {
-  orderForValidation,
-  type ValidationReport,
-  validateInventory,
-} from '../../validate/validate-inventory.ts';
+import { type ValidationReport, validateInventory } from '../../validate/validate-inventory.ts';
 import type { Invocation, RunCommand } from '../command.ts';
 import { type ExitCode, exit } from '../exit-codes.ts';
 import { oneOrAll } from '../one-or-all.ts';
@@ -22,6 +18,7 @@ export const validate: RunCommand = (invocation) =>
     invocation,
     (inventory) => validateOne(invocation, inventory),
     async (all) => {
+      const { orderForValidation } = await import('../../validate/validation-order.ts');
       const results = await all.query(
         async ({ inventory, member }) => {
           const report = sorted((await validateInventory(inventory, member.conflicts)).report);

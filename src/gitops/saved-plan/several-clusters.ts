@@ -1,6 +1,7 @@
 import { changeClusters, type RolloutStatus } from '../../clusters/change-clusters.ts';
 import type { ClustersContext } from '../../clusters/context.ts';
-import { inspectClusters, overallStatus } from '../../clusters/inspect-clusters.ts';
+import { overallStatus } from '../../clusters/context.ts';
+import { inspectClusters } from '../../clusters/inspect-clusters.ts';
 import {
   type ClusterOrder,
   type ClusterSet,
