@@ -156,11 +156,11 @@ class Readings {
 
 /** Works on new nodes at a distance, and removes them. */
 async function onNodes(
-  wanted: Parameters<typeof startNodes>[0],
+  desired: Parameters<typeof startNodes>[0],
   distance: number,
   work: (nodes: FakeFleet, inventory: string) => Promise<void>,
 ): Promise<void> {
-  const nodes = await startNodes(wanted);
+  const nodes = await startNodes(desired);
   const away = distance === 0 ? undefined : await distantInventory(nodes, distance);
   try {
     // A real k3s must find no registry.

@@ -14,11 +14,11 @@ const mitogenPlugins = '/usr/lib/python3/dist-packages/ansible_mitogen/plugins/s
 
 /** Installs Ansible with its collections, mitogen and rsync from Debian if they are missing. */
 export async function provideAnsible(): Promise<void> {
-  const wanted = [
+  const desired = [
     ...['/usr/bin/ansible-playbook', '/usr/bin/ansible-community', '/usr/bin/ssh', '/usr/bin/rsync'],
     mitogenPlugins,
   ];
-  if (wanted.every((file) => existsSync(file))) return;
+  if (desired.every((file) => existsSync(file))) return;
   const script = path.join(fleetTestDirectory, 'install-packages.sh');
   const packages = ['ansible', 'ansible-mitogen', 'openssh-client', 'rsync'];
   const { code } = await runCommand('sh', [script, 'fleet is compared with Ansible', ...packages], {

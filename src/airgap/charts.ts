@@ -28,7 +28,7 @@ interface ChartLogin {
 }
 
 /** A Helm chart and its source. */
-export type ChartWish = ChartLogin &
+export type ChartRequest = ChartLogin &
   (
     | ({
         readonly name: string;
@@ -41,7 +41,7 @@ export type ChartWish = ChartLogin &
       ))
     | /** The address of an archive. */ { readonly url: string }
   );
-type NamedChart = Exclude<ChartWish, { readonly url: string }>;
+type NamedChart = Exclude<ChartRequest, { readonly url: string }>;
 
 /** A chart whose version is known, ready to be fetched. */
 interface FoundChart {
@@ -56,7 +56,7 @@ const largestChartBytes = 32 * 1024 * 1024;
 const chartLayer = 'application/vnd.cncf.helm.chart.content.v1.tar+gzip';
 
 /** `oci://HOST/PATH/NAME@VERSION`, `https://HOST/PATH/NAME@VERSION` or `ALIAS/NAME@VERSION`. @throws FleetError CHART_NAME */
-export function parseChart(text: string): ChartWish {
+export function parseChart(text: string): ChartRequest {
   const [, place = '', name = '', version = ''] = /^(.+)\/([A-Za-z0-9][\w.-]*)@([\w.+-]+)$/.exec(text) ?? [];
   const isUrl = /^https?:\/\/[^/@]+/.test(place);
   if (place.startsWith('oci://')) return { name, version, oci: `${place.slice('oci://'.length)}/${name}` };
@@ -74,7 +74,7 @@ export function parseChart(text: string): ChartWish {
  * @throws FleetErrors
  */
 export async function pullCharts(
-  charts: readonly ChartWish[],
+  charts: readonly ChartRequest[],
   registries: Registries,
   options: WebOptions,
   place: PullPlace,
@@ -98,7 +98,7 @@ export async function pullCharts(
 
 /** Nobody publishes a sum for such a chart, so its bytes are taken as they are. */
 async function atAddress(
-  { url, credentials, caFile }: ChartWish & { readonly url: string },
+  { url, credentials, caFile }: ChartRequest & { readonly url: string },
   options: WebOptions,
   { limit, onNote }: PullPlace,
 ): Promise<FoundChart> {
@@ -222,10 +222,10 @@ function entryIn(
   url: string,
   chart: NamedChart,
 ): { readonly version: string; readonly url: string; readonly sha256: string | undefined } {
-  const { name, version: wanted } = chart;
+  const { name, version: desired } = chart;
   let all: readonly ChartEntry[];
   try {
-    all = chartEntries(index, name, isVersion(wanted) ? wanted : undefined);
+    all = chartEntries(index, name, isVersion(desired) ? desired : undefined);
   } catch {
     throw wrong(
       `${url} is not a list of charts`,
@@ -239,7 +239,7 @@ function entryIn(
   );
   const found = all.find((entry) => String(entry.version) === chosen) ?? {};
   // Some repositories write a `v` that the wish does not have.
-  const version = isVersion(wanted) ? wanted : chosen;
+  const version = isVersion(desired) ? desired : chosen;
   const [first] = Array.isArray(found.urls) ? (found.urls as unknown[]) : [];
   if (typeof first !== 'string') {
     throw wrong(`${url} has no address for ${name} ${version}`, 'Report it to the owner of the repository.');
@@ -263,8 +263,8 @@ function chosenIn(versions: readonly string[], { name, version }: NamedChart, wh
 }
 
 /** Whether a wish is one version, and no range. */
-function isVersion(wanted: string | undefined): wanted is string {
-  return wanted !== undefined && /^v?\d+\.\d+\.\d+(?:[-+][\w.+-]+)?$/.test(wanted);
+function isVersion(desired: string | undefined): desired is string {
+  return desired !== undefined && /^v?\d+\.\d+\.\d+(?:[-+][\w.+-]+)?$/.test(desired);
 }
 
 function wrong(message: string, fix: string): FleetError {

@@ -9,7 +9,7 @@ import { airgapFolder } from '../k3s/facts/airgap-folder.ts';
 import type { Chart } from '../k3s/inventory/charts/chart.ts';
 import { airgapManifests, localManifests } from '../k3s/manifests/facts/local-manifests.ts';
 import { parseImageName } from '../k3s/rules/image-name.ts';
-import type { ChartWish } from './charts.ts';
+import type { ChartRequest } from './charts.ts';
 import type { MoreImages } from './pull.ts';
 
 /** What the inventory says of one cluster, as far as a bundle needs it. */
@@ -22,9 +22,9 @@ export interface ClusterContent {
 }
 
 /** The charts that have to be downloaded for a cluster. @throws FleetError FILE_UNREADABLE */
-export async function chartsOf({ charts, host }: ClusterContent): Promise<readonly ChartWish[]> {
+export async function chartsOf({ charts, host }: ClusterContent): Promise<readonly ChartRequest[]> {
   const files = await chartFiles(charts, host).read();
-  return charts.flatMap((chart): readonly ChartWish[] => {
+  return charts.flatMap((chart): readonly ChartRequest[] => {
     const { source, access, state } = chart;
     if (state === 'absent' || !isRemote(source)) return [];
     const { username, password, caFile } = access;
@@ -33,15 +33,15 @@ export async function chartsOf({ charts, host }: ClusterContent): Promise<readon
       caFile: caFile === undefined ? undefined : fileOf(caFile, chart, files).path,
     };
     if (source.from === 'address') return [{ ...login, url: source.url }];
-    const wanted = namedChart(source);
+    const desired = namedChart(source);
     return source.from === 'repository'
-      ? [{ ...login, ...wanted, repository: source.url }]
-      : [{ ...login, ...wanted, oci: source.name.replace(/:[^/:]*$/, '') }];
+      ? [{ ...login, ...desired, repository: source.url }]
+      : [{ ...login, ...desired, oci: source.name.replace(/:[^/:]*$/, '') }];
   });
 }
 
 /** Each wish once, though several clusters or releases have it. */
-export function differentCharts(charts: readonly ChartWish[]): readonly ChartWish[] {
+export function differentCharts(charts: readonly ChartRequest[]): readonly ChartRequest[] {
   return [
     ...new Map(
       charts.map((chart) => [JSON.stringify({ ...chart, credentials: undefined, caFile: undefined }), chart]),

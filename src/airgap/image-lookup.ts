@@ -79,15 +79,15 @@ export function releasesWithout(
       readonly annotations?: Readonly<Record<string, string>>;
     }[];
   };
-  const wanted = imageText(image.digest === undefined ? image : { ...image, tag: undefined });
+  const desired = imageText(image.digest === undefined ? image : { ...image, tag: undefined });
   const named = manifests.flatMap(({ digest, annotations }) => {
     const name = annotations?.[nameKey];
     return name === undefined ? [] : [{ name, digest }];
   });
-  if (named.some(({ name }) => name === wanted)) return [];
+  if (named.some(({ name }) => name === desired)) return [];
   const isAdded = named.some(({ name, digest }) => {
     const parsed = parseImageName(name);
-    return parsed.tag !== undefined && imageText({ ...parsed, tag: undefined, digest }) === wanted;
+    return parsed.tag !== undefined && imageText({ ...parsed, tag: undefined, digest }) === desired;
   });
   return releases.filter((text) => {
     const release = parseVersion(text);

@@ -1,5 +1,5 @@
 import { stat } from 'node:fs/promises';
-import { type Fault, type FleetError, usageError } from '../core/errors.ts';
+import { type FleetError, type Problem, usageError } from '../core/errors.ts';
 import { fleetFileName, platformHere } from '../core/fleet-file.ts';
 import { hostsInWords } from '../core/host-names.ts';
 import { readNamedFile } from '../core/readable.ts';
@@ -18,12 +18,12 @@ import type { K3sArch } from '../k3s/rules/version.ts';
 import { parseChart } from './charts.ts';
 import { chartsOf, differentCharts, imagesOfClusters } from './cluster-wish.ts';
 import { type InventoryNeeds, needsOfInventory } from './inventory-needs.ts';
-import { type PullWish, pullBundle } from './pull.ts';
-import { type FleetWish, parseFleet } from './pull-fleet.ts';
+import { type PullRequest, pullBundle } from './pull.ts';
+import { type FleetRequest, parseFleet } from './pull-fleet.ts';
 import type { PullProgress } from './pull-place.ts';
-import type { SelinuxWish } from './pull-selinux.ts';
+import type { SelinuxRequest } from './pull-selinux.ts';
 import { readRegistriesFile } from './registries-file.ts';
-import { type Channels, needsChannels, parseChannels, wantedReleases } from './releases.ts';
+import { type Channels, desiredReleases, needsChannels, parseChannels } from './releases.ts';
 
 /** The folder of a bundle, unless another is named. */
 export const defaultFolder = 'airgap';
@@ -88,7 +88,7 @@ export async function pullAirgap(
   const { folder } = request;
   if (inventory !== undefined) noteAssumptions(inventory, request, context);
   const notices: OperationNotice[] = [];
-  const moreImages: PullWish['moreImages'] = async (files) => {
+  const moreImages: PullRequest['moreImages'] = async (files) => {
     const found = await imagesOfClusters(
       inventory?.clusters ?? [],
       folder,
@@ -119,7 +119,7 @@ async function pullRequest(
   options: PullOptions,
   inventory: InventoryNeeds | undefined,
   web: WebOptions,
-): Promise<PullWish> {
+): Promise<PullRequest> {
   const { upgradePath, registriesFile } = options;
   const url = (variable: string): string =>
     inventory?.text(variable) ?? String(variableInfo(variable)?.default);
@@ -134,7 +134,7 @@ async function pullRequest(
   const channels: Channels = needsChannels(requested, upgradePath)
     ? parseChannels(await new Web(web).text(channelsUrl), channelsUrl)
     : new Map();
-  const versions = wantedReleases(requested, channels, upgradePath);
+  const versions = desiredReleases(requested, channels, upgradePath);
 
   return {
     folder,
@@ -160,7 +160,7 @@ async function pullRequest(
 /** Reports the assumptions about unreachable hosts. */
 function noteAssumptions(
   { unreachable, unreachableReason }: InventoryNeeds,
-  { architectures, areArchitecturesAssumed, selinux }: PullWish,
+  { architectures, areArchitecturesAssumed, selinux }: PullRequest,
   context: OperationContext,
 ): void {
   const notes = [
@@ -178,7 +178,7 @@ function noteAssumptions(
     );
 }
 
-function missingImages({ unknown, online }: Pick<ClusterNeeds, 'unknown' | 'online'>): readonly Fault[] {
+function missingImages({ unknown, online }: Pick<ClusterNeeds, 'unknown' | 'online'>): readonly Problem[] {
   return [
     ...unknown.map(({ by, because }) => ({
       code: 'AIRGAP_IMAGES',
@@ -208,7 +208,7 @@ async function imagesNamed(named: readonly string[]): Promise<readonly ImageName
 }
 
 /** fleet itself for other machines: the named files, and this very one if it runs without Node. */
-async function fleetFiles(named: readonly string[]): Promise<readonly FleetWish[]> {
+async function fleetFiles(named: readonly string[]): Promise<readonly FleetRequest[]> {
   const files = named.map(parseFleet);
   const { isSea } = await import('node:sea');
   const platform = isSea() ? platformHere() : undefined;
@@ -217,7 +217,7 @@ async function fleetFiles(named: readonly string[]): Promise<readonly FleetWish[
 }
 
 /** The systems of hosts with SELinux count unless the options name others. */
-function selinuxRequest(options: PullOptions, given: InventoryNeeds | undefined): SelinuxWish | undefined {
+function selinuxRequest(options: PullOptions, given: InventoryNeeds | undefined): SelinuxRequest | undefined {
   const named = options.selinux.map(targetNamed);
   const targets = named.length > 0 ? named : (given?.selinux ?? []);
   const repository = given?.text('selinux_repo_url');
@@ -264,7 +264,7 @@ function architecturesOf(
   named: readonly string[],
   before: readonly K3sArch[] | undefined,
   inventory: InventoryNeeds | undefined,
-): Pick<PullWish, 'architectures' | 'areArchitecturesAssumed'> {
+): Pick<PullRequest, 'architectures' | 'areArchitecturesAssumed'> {
   const chosen = named.map((name) => {
     const arch = knownArchitectures.find((each) => each === name);
     if (arch === undefined)

@@ -10,7 +10,7 @@ import type { BundleFile } from '../k3s/facts/airgap-bundle.ts';
 import { type PlannedFile, type PullPlace, pullFile, refuseTwice, settled } from './pull-place.ts';
 
 /** fleet itself as one file, for control machines without internet. */
-export interface FleetWish {
+export interface FleetRequest {
   /** An address with `sha256sums.txt` beside it, or a file on this machine. */
   readonly source: string;
   /** As the file is published: packed, or as it runs. */
@@ -21,7 +21,7 @@ export interface FleetWish {
 const isAddress = (source: string): boolean => /^https?:/.test(source);
 
 /** @throws FleetError FLEET_FILE_NAME if the name does not tell the platform */
-export function parseFleet(source: string): FleetWish {
+export function parseFleet(source: string): FleetRequest {
   const name = basename(isAddress(source) && URL.canParse(source) ? new URL(source).pathname : source);
   const [, found] = /^fleet-([a-z]+-[a-z0-9]+)(?:\.exe|\.tar\.xz|\.zip)?$/.exec(name) ?? [];
   const platform = fleetPlatforms.find((each) => each === found);
@@ -35,31 +35,31 @@ export function parseFleet(source: string): FleetWish {
 
 /** Puts them into the folder `fleet`, and checks those from an address against the sums published beside them. */
 export async function pullFleet(
-  wishes: readonly FleetWish[],
+  wishes: readonly FleetRequest[],
   web: Web,
   place: PullPlace,
 ): Promise<readonly BundleFile[]> {
   refuseTwice(wishes.map(pathOf));
   return settled(
-    wishes.map(async (wish) => {
+    wishes.map(async (request) => {
       const file = {
-        path: pathOf(wish),
+        path: pathOf(request),
         kind: 'fleet' as const,
-        platform: wish.platform,
-        origin: wish.source,
+        platform: request.platform,
+        origin: request.source,
       };
-      if (!isAddress(wish.source))
-        return copied(place, { ...file, sha256: (await localFile(wish.source)).sha256 });
-      const sums = new URL('sha256sums.txt', wish.source).href;
-      const sha256 = sumIn(await place.limit(() => web.text(sums)), wish.name, sums);
+      if (!isAddress(request.source))
+        return copied(place, { ...file, sha256: (await localFile(request.source)).sha256 });
+      const sums = new URL('sha256sums.txt', request.source).href;
+      const sha256 = sumIn(await place.limit(() => web.text(sums)), request.name, sums);
       return pullFile(place, { ...file, sha256 }, (target, onBytes) =>
-        web.file(wish.source, target, sha256, onBytes),
+        web.file(request.source, target, sha256, onBytes),
       );
     }),
   );
 }
 
-const pathOf = ({ name }: FleetWish): string => `fleet/${name}`;
+const pathOf = ({ name }: FleetRequest): string => `fleet/${name}`;
 
 function copied(place: PullPlace, file: PlannedFile): Promise<BundleFile> {
   return pullFile(place, file, async (target) => {

@@ -8,7 +8,7 @@ import { newestOf, packagesOf, type RpmPackage, satisfies } from './rpm-reposito
 import { rpmSignature, signingKeys } from './rpm-signature.ts';
 
 /** The systems whose SELinux packages are wanted, and the sources of the packages. */
-export interface SelinuxWish {
+export interface SelinuxRequest {
   readonly targets: readonly SelinuxTarget[];
   /** A mirror of Rancher's repositories: the address above `centos/9`. */
   readonly policyUrl: string | undefined;
@@ -26,14 +26,14 @@ const below = ['container-selinux', 'selinux-policy', 'selinux-policy-targeted']
 
 /** Fetches k3s' SELinux policy and its dependencies into a folder for each system. @throws FleetErrors */
 export async function pullSelinux(
-  wish: SelinuxWish,
+  request: SelinuxRequest,
   web: Web,
   place: PullPlace,
 ): Promise<readonly BundleFile[]> {
   const files = await settled(
-    wish.targets.map(async (target) => {
-      const packages = await pullPackages(wish, target, web, place);
-      const keys = await pullKeys(wish, target, web, place);
+    request.targets.map(async (target) => {
+      const packages = await pullPackages(request, target, web, place);
+      const keys = await pullKeys(request, target, web, place);
       await checkSigners(target, packages, keys, place);
       return [...packages, ...keys.map(({ file }) => file)];
     }),
@@ -78,13 +78,13 @@ async function checkSigners(
 }
 
 async function pullPackages(
-  wish: SelinuxWish,
+  request: SelinuxRequest,
   target: SelinuxTarget,
   web: Web,
   place: PullPlace,
 ): Promise<readonly BundleFile[]> {
-  const own = wish.policy?.repository ?? policyRepository(target, wish.policyUrl);
-  const repositories = [own, ...(wish.distribution.get(target) ?? [])];
+  const own = request.policy?.repository ?? policyRepository(target, request.policyUrl);
+  const repositories = [own, ...(request.distribution.get(target) ?? [])];
   const names = new Set([policy, ...below]);
   const lists = await settled(
     repositories.map((repository) => place.limit(() => packagesOf(web, repository, names))),
@@ -119,13 +119,13 @@ function fileNameIn(target: SelinuxTarget, url: string): string {
 /** Checks that the packages fulfil each other's requirements. Otherwise the nodes would refuse all of them. */
 function checkRelations(target: SelinuxTarget, packages: ReadonlyMap<string, RpmPackage>): void {
   for (const each of packages.values()) {
-    for (const wanted of each.requires) {
-      const answers = [...packages.values()].map((other) => satisfies(other, wanted));
+    for (const desired of each.requires) {
+      const answers = [...packages.values()].map((other) => satisfies(other, desired));
       if (answers.includes(true) || !answers.includes(false)) continue;
-      const { version, release } = wanted.version;
+      const { version, release } = desired.version;
       throw unusable(
         target,
-        `${each.name} ${each.version}-${each.release} needs ${wanted.name} ${wanted.comparison} ${version}${release === '' ? '' : `-${release}`}, which none of its repositories has`,
+        `${each.name} ${each.version}-${each.release} needs ${desired.name} ${desired.comparison} ${version}${release === '' ? '' : `-${release}`}, which none of its repositories has`,
         `Add a repository that has it: --rpm-repo ${target}=URL.`,
       );
     }
@@ -139,13 +139,16 @@ interface PulledKey {
 }
 
 async function pullKeys(
-  wish: SelinuxWish,
+  request: SelinuxRequest,
   target: SelinuxTarget,
   web: Web,
   place: PullPlace,
 ): Promise<readonly PulledKey[]> {
   // Packages of a mirror can have another signature.
-  const keys = [...(wish.policyUrl === undefined ? [wish.policy?.key ?? policyKeyUrl] : []), ...wish.keys];
+  const keys = [
+    ...(request.policyUrl === undefined ? [request.policy?.key ?? policyKeyUrl] : []),
+    ...request.keys,
+  ];
   if (keys.length === 0)
     place.onNote(
       `${target}: there is no key, so neither fleet nor the nodes check the signatures of these packages`,

@@ -13,8 +13,8 @@ import { isManifest } from '../k3s/rules/addons.ts';
 import { type ImageName, imageText } from '../k3s/rules/image-name.ts';
 import { binaryName, type K3sArch, type K3sVersion } from '../k3s/rules/version.ts';
 import { listOf, writeList, writeWhole } from './bundle-list.ts';
-import { type ChartWish, pullCharts } from './charts.ts';
-import { type FleetWish, pullFleet } from './pull-fleet.ts';
+import { type ChartRequest, pullCharts } from './charts.ts';
+import { type FleetRequest, pullFleet } from './pull-fleet.ts';
 import { Blobs, blobsFolder, pullImages, pullOptionalImages } from './pull-images.ts';
 import {
   keepText,
@@ -26,13 +26,13 @@ import {
   settled,
   textFrom,
 } from './pull-place.ts';
-import { pullSelinux, type SelinuxWish } from './pull-selinux.ts';
+import { pullSelinux, type SelinuxRequest } from './pull-selinux.ts';
 import type { RegistriesFile } from './registries-file.ts';
 import { Registries } from './registry.ts';
 import { signatureName, signatureNames, signerBy } from './signature.ts';
 
 /** The wanted content of a bundle, and its sources. */
-export interface PullWish {
+export interface PullRequest {
   readonly folder: string;
   readonly versions: readonly K3sVersion[];
   readonly architectures: readonly K3sArch[];
@@ -46,13 +46,13 @@ export interface PullWish {
   readonly signKeyFile?: string;
   /** Additional container images, fetched for all architectures. */
   readonly images?: readonly ImageName[];
-  readonly charts?: readonly ChartWish[];
+  readonly charts?: readonly ChartRequest[];
   /** Mirrors and passwords of registries. */
   readonly registries?: RegistriesFile;
-  readonly selinux?: SelinuxWish;
+  readonly selinux?: SelinuxRequest;
   /** Kubernetes manifests: addresses, or files on this machine. */
   readonly manifests?: readonly string[];
-  readonly fleet?: readonly FleetWish[];
+  readonly fleet?: readonly FleetRequest[];
   /** Nobody has said which architectures the nodes have. */
   readonly areArchitecturesAssumed?: boolean;
   /** Finds more images, once all but images is in the folder. */
@@ -80,39 +80,39 @@ const imageEndings = ['tar.zst', 'tar.gz', 'tar'] as const;
  * @throws FleetError, or FleetErrors for everything that failed; the list is then unchanged
  */
 export async function pullBundle(
-  wish: PullWish,
+  request: PullRequest,
   options: WebOptions,
   { onProgress = () => {}, onNote = () => {} }: PullListener = {},
 ): Promise<AirgapBundle> {
   // Reports a wrong key before the downloads.
-  const signed = wish.signKeyFile === undefined ? undefined : await signerBy(wish.signKeyFile);
-  makeFolder(wish.folder);
-  const before = await bundleOf(wish.folder);
+  const signed = request.signKeyFile === undefined ? undefined : await signerBy(request.signKeyFile);
+  makeFolder(request.folder);
+  const before = await bundleOf(request.folder);
   const web = new Web(options);
-  const registries = new Registries(wish.registries ?? {}, options);
+  const registries = new Registries(request.registries ?? {}, options);
   const place: PullPlace = {
-    folder: wish.folder,
+    folder: request.folder,
     before: new Map(before?.files.map((file) => [file.path, file])),
-    limit: pLimit(wish.atOnce),
+    limit: pLimit(request.atOnce),
     onProgress,
     onNote,
   };
-  const { images = [], charts = [], manifests = [], selinux, fleet = [] } = wish;
+  const { images = [], charts = [], manifests = [], selinux, fleet = [] } = request;
   const targets = {
-    architectures: wish.architectures,
-    someSuffice: wish.areArchitecturesAssumed === true,
-    versions: wish.versions,
+    architectures: request.architectures,
+    someSuffice: request.areArchitecturesAssumed === true,
+    versions: request.versions,
   };
   const blobs = new Blobs(place);
   const first = await settled([
-    pullReleases(wish, web, place),
+    pullReleases(request, web, place),
     pullImages(images, targets, registries, blobs, place),
     pullCharts(charts, registries, options, place),
     pullManifests(manifests, web, place),
     pullFleet(fleet, web, place),
     ...(selinux === undefined ? [] : [pullSelinux(selinux, web, place)]),
   ]);
-  const more = (await wish.moreImages?.(first.flat())) ?? { sure: [], optional: [] };
+  const more = (await request.moreImages?.(first.flat())) ?? { sure: [], optional: [] };
   const known = new Set(images.map(imageText));
   const isNew = (image: ImageName): boolean => !known.has(imageText(image));
   const someOf = { ...targets, someSuffice: true };
@@ -130,20 +130,26 @@ export async function pullBundle(
       fleet.some(({ platform }) => platform === file.platform),
   );
   const kept = others.filter((file) => !outdated.includes(file));
-  const bundle = listOf([...kept, ...files], wish.artifactUrl, new Date());
+  const bundle = listOf([...kept, ...files], request.artifactUrl, new Date());
   // An earlier signature does not fit the new list.
-  for (const name of signatureNames) await rm(join(wish.folder, name), { force: true });
-  const text = await writeList(wish.folder, bundle);
-  if (signed !== undefined) await writeWhole(join(wish.folder, signatureName), signed(text));
-  for (const { path } of outdated) await rm(join(wish.folder, path), { force: true });
-  await rm(join(wish.folder, blobsFolder), { recursive: true, force: true });
+  for (const name of signatureNames) await rm(join(request.folder, name), { force: true });
+  const text = await writeList(request.folder, bundle);
+  if (signed !== undefined) await writeWhole(join(request.folder, signatureName), signed(text));
+  for (const { path } of outdated) await rm(join(request.folder, path), { force: true });
+  await rm(join(request.folder, blobsFolder), { recursive: true, force: true });
   return bundle;
 }
 
-async function pullReleases(wish: PullWish, web: Web, place: PullPlace): Promise<readonly BundleFile[]> {
-  const script = await pullScript(wish.installScript, web, place);
-  const pairs = wish.versions.flatMap(({ text }) => wish.architectures.map((arch) => [text, arch] as const));
-  const lists = await settled(pairs.map(([version, arch]) => pullSums(wish, web, place, version, arch)));
+async function pullReleases(
+  request: PullRequest,
+  web: Web,
+  place: PullPlace,
+): Promise<readonly BundleFile[]> {
+  const script = await pullScript(request.installScript, web, place);
+  const pairs = request.versions.flatMap(({ text }) =>
+    request.architectures.map((arch) => [text, arch] as const),
+  );
+  const lists = await settled(pairs.map(([version, arch]) => pullSums(request, web, place, version, arch)));
   const planned = lists.flatMap(({ files }) => files);
   const files = await settled(
     planned.map((file) =>
@@ -189,7 +195,7 @@ async function pullScript(origin: string, web: Web, place: PullPlace): Promise<B
 
 /** Fetches the list of sums of a release, and plans the downloads of its binary and images. */
 async function pullSums(
-  { artifactUrl }: PullWish,
+  { artifactUrl }: PullRequest,
   web: Web,
   place: PullPlace,
   version: string,

@@ -3,7 +3,7 @@ import { type Static, Type } from '@sinclair/typebox';
 import { parse } from 'yaml';
 import { type FleetError, type Place, usageError } from '../core/errors.ts';
 import { readNamedFile } from '../core/readable.ts';
-import { schemaFault } from '../k3s/facts/schema-fault.ts';
+import { schemaProblem } from '../k3s/facts/schema-fault.ts';
 import type { ImageName } from '../k3s/rules/image-name.ts';
 import { type Credentials, credentialsOf } from './registry-access.ts';
 
@@ -68,8 +68,8 @@ export function registriesIn(text: string, name: string, where?: Place): Registr
     // The parser's message can quote the text, which has passwords.
     throw wrong('it is not YAML');
   }
-  const fault = schemaFault(schema, value);
-  if (fault !== undefined) throw wrong(fault);
+  const problem = schemaProblem(schema, value);
+  if (problem !== undefined) throw wrong(problem);
   return value as RegistriesFile;
 }
 

@@ -6,8 +6,8 @@ import { compareVersions, isChannel, type K3sVersion, mustParseVersion } from '.
 export { type Channels, parseChannels } from '../k3s/rules/channels.ts';
 
 /** Whether the channel server has to be asked for these versions. */
-export function needsChannels(wanted: readonly string[], withPath: boolean): boolean {
-  return withPath || wanted.some(isChannel);
+export function needsChannels(desired: readonly string[], withPath: boolean): boolean {
+  return withPath || desired.some(isChannel);
 }
 
 /**
@@ -15,12 +15,12 @@ export function needsChannels(wanted: readonly string[], withPath: boolean): boo
  * @param withPath adds the newest release of every minor version between the oldest and the newest: a control plane cannot skip one
  * @throws FleetError K3S_VERSION_FORM, CHANNEL_UNKNOWN, UPGRADE_PATH
  */
-export function wantedReleases(
-  wanted: readonly string[],
+export function desiredReleases(
+  desired: readonly string[],
   channels: Channels,
   withPath: boolean,
 ): readonly K3sVersion[] {
-  const named = wanted
+  const named = desired
     .map((text) => (isChannel(text) ? releaseOn(channels, text) : mustParseVersion(text)))
     .sort(compareVersions);
   const between = withPath

@@ -20,7 +20,7 @@ export async function packagesInDatabase(
   try {
     const path = join(folder, 'primary.sqlite');
     await writeFile(path, unpacked(bytes));
-    const wanted = `(SELECT pkgKey FROM packages WHERE name IN (${[...names].map(quoted).join(', ')}))`;
+    const desired = `(SELECT pkgKey FROM packages WHERE name IN (${[...names].map(quoted).join(', ')}))`;
     const rows = async (query: string): Promise<readonly (readonly string[])[]> => {
       const args = ['-batch', '-readonly', '-ascii', path, query];
       const { stdout, stderr, failure } = await runProgram('sqlite3', args, { timeoutMs: longestMs });
@@ -36,7 +36,7 @@ export async function packagesInDatabase(
       const found = new Map<string, RpmRelation[]>();
       const columns = 'pkgKey, name, flags, epoch, version, release';
       for (const [key = '', name = '', flags, epoch, version = '', release = ''] of await rows(
-        `SELECT ${columns} FROM ${table} WHERE pkgKey IN ${wanted}`,
+        `SELECT ${columns} FROM ${table} WHERE pkgKey IN ${desired}`,
       )) {
         const comparison = (['EQ', 'GE', 'GT', 'LE', 'LT'] as const).find((each) => each === flags);
         const relation = { name, comparison, version: { epoch: Number(epoch), version, release } };
@@ -47,7 +47,7 @@ export async function packagesInDatabase(
     const [provides, requires] = [await relations('provides'), await relations('requires')];
     const columns =
       'pkgKey, name, arch, epoch, version, release, location_href, location_base, checksum_type, pkgId';
-    const packages = await rows(`SELECT ${columns} FROM packages WHERE pkgKey IN ${wanted}`);
+    const packages = await rows(`SELECT ${columns} FROM packages WHERE pkgKey IN ${desired}`);
     return packages.map(
       ([
         key = '',

@@ -124,14 +124,14 @@ export function newestOf<Package extends RpmVersion & { readonly name: string }>
 }
 
 /** Whether a package fulfils a requirement; `undefined` if it provides nothing of that name. */
-export function satisfies(found: RpmPackage, wanted: RpmRelation): boolean | undefined {
-  const offers = found.provides.filter(({ name }) => name === wanted.name);
+export function satisfies(found: RpmPackage, desired: RpmRelation): boolean | undefined {
+  const offers = found.provides.filter(({ name }) => name === desired.name);
   if (offers.length === 0) return undefined;
-  const { comparison } = wanted;
+  const { comparison } = desired;
   if (comparison === undefined) return true;
   return offers.some((offer) => {
     if (offer.comparison === undefined) return true;
-    const order = compareRpmVersions(offer.version, wanted.version);
+    const order = compareRpmVersions(offer.version, desired.version);
     if (order === 0) return comparison === 'EQ' || comparison === 'GE' || comparison === 'LE';
     return order > 0
       ? comparison === 'GE' || comparison === 'GT'

@@ -275,11 +275,11 @@ async function partsOf(path: string): Promise<Parts | string> {
 }
 
 /** The bytes of an entry. Entries other than binary ones reach up to the end of the header. */
-function entryOf(header: Buffer, wanted: number): Buffer | undefined {
+function entryOf(header: Buffer, desired: number): Buffer | undefined {
   const entries = header.readUInt32BE(8);
   const store = 16 + 16 * entries;
   for (let at = 16; at < store && at + 16 <= header.length; at += 16) {
-    if (header.readUInt32BE(at) !== wanted) continue;
+    if (header.readUInt32BE(at) !== desired) continue;
     const isBinary = header.readUInt32BE(at + 4) === 7;
     const start = store + header.readUInt32BE(at + 8);
     const value = header.subarray(start, isBinary ? start + header.readUInt32BE(at + 12) : undefined);

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import type { Fault } from '../core/errors.ts';
+import type { Problem } from '../core/errors.ts';
 
 /** Settings of ansible.cfg that decide which hosts are reached and as which user, with their equivalent in fleet. */
 const settingsElsewhere: Readonly<Record<string, string>> = {
@@ -30,7 +30,7 @@ export function unheededAnsibleConfig(
   env: Readonly<Record<string, string | undefined>>,
   folder: string,
   named: { readonly inventory: boolean },
-): Fault | undefined {
+): Problem | undefined {
   const file = resolve(folder, env.ANSIBLE_CONFIG || 'ansible.cfg');
   let text: string;
   try {

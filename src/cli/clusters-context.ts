@@ -12,7 +12,7 @@ import { wavesText } from '../ui/clusters-order.ts';
 import { clustersTable } from '../ui/clusters-table.ts';
 import type { ClustersView } from '../ui/clusters-view.ts';
 import { comparisonText } from '../ui/comparison-text.ts';
-import { faultView } from '../ui/fault-view.ts';
+import { problemView } from '../ui/fault-view.ts';
 import { briefPlanText, planText } from '../ui/plan-summary-text.ts';
 import { columnText } from '../ui/table.ts';
 import type { Invocation } from './command.ts';
@@ -62,7 +62,7 @@ export function clustersContext(invocation: Invocation, comparison?: Comparison)
           const lines = notices.map((one) =>
             one.kind === 'note'
               ? one.message
-              : faultView(console.withoutSecrets(one.warning), console.errPalette, 'warning'),
+              : problemView(console.withoutSecrets(one.warning), console.errPalette, 'warning'),
           );
           console.note(`${oneLine(row.name)} said:\n${indent(lines.join('\n'), '  ')}`);
         }

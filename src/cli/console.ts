@@ -1,10 +1,10 @@
-import type { Fault, FleetError } from '../core/errors.ts';
+import type { FleetError, Problem } from '../core/errors.ts';
 import { kept } from '../core/once-per.ts';
 import { Redactor, Secret } from '../core/secret.ts';
 import { stackOf } from '../core/stack-of.ts';
-import { maskFault } from '../k3s/operation/quoted-secrets.ts';
+import { maskProblem } from '../k3s/operation/quoted-secrets.ts';
 import { createPalette, type Palette, wantsColor } from '../ui/color.ts';
-import { faultsView, faultView } from '../ui/fault-view.ts';
+import { problemsView, problemView } from '../ui/fault-view.ts';
 import { safeJson } from '../ui/json.ts';
 import type { Renderer, Sink } from '../ui/renderer.ts';
 import { askSecret } from './prompt.ts';
@@ -105,13 +105,13 @@ export class Console {
 
   errors(errors: readonly FleetError[]): void {
     if (errors.length === 0) return;
-    const faults = errors.map((error) => this.withoutSecrets(error.toFault()));
-    this.#print(faultsView(faults, this.errPalette));
+    const problems = errors.map((error) => this.withoutSecrets(error.toFault()));
+    this.#print(problemsView(problems, this.errPalette));
   }
 
   /** An error or warning as it may be shown. */
-  withoutSecrets(fault: Fault): Fault {
-    return maskFault(fault, this.redactor, ...this.redactorsInWork);
+  withoutSecrets(problem: Problem): Problem {
+    return maskProblem(problem, this.redactor, ...this.redactorsInWork);
   }
 
   /** The stack of an error as it may be shown. */
@@ -128,7 +128,7 @@ export class Console {
     else this.#renderer.print(masked);
   }
 
-  warn(warning: Fault): void {
-    this.note(faultView(this.withoutSecrets(warning), this.errPalette, 'warning'));
+  warn(warning: Problem): void {
+    this.note(problemView(this.withoutSecrets(warning), this.errPalette, 'warning'));
   }
 }

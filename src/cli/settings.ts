@@ -77,14 +77,14 @@ function secondsOf(flag: string, text: string | undefined): number | undefined {
 function numberIn(
   flag: string,
   text: string | undefined,
-  wanted: string,
+  desired: string,
   isRight: (text: string) => boolean,
 ): number | undefined {
   if (text === undefined) return undefined;
   if (isRight(text)) return Number(text);
   throw usageError({
     code: 'FLAG_VALUE',
-    message: `${flag} takes ${wanted}, not ${JSON.stringify(text)}`,
+    message: `${flag} takes ${desired}, not ${JSON.stringify(text)}`,
     fix: `Write for example ${flag} 20.`,
   });
 }

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Fault, usageError } from '../core/errors.ts';
+import { type Problem, usageError } from '../core/errors.ts';
 import { whyFailed } from '../core/system-failure.ts';
 import { count, oneLine } from '../core/wording.ts';
 import { Approval } from '../engine/approval/approval.ts';
@@ -139,7 +139,7 @@ function endOf(state: ClusterState): End {
 }
 
 /** Without its record a cluster only runs again, which is no reason to stop. */
-function notRecorded({ name }: Member, error: unknown): Fault {
+function notRecorded({ name }: Member, error: unknown): Problem {
   return {
     code: 'NO_RECORD',
     message: `it cannot be kept that ${oneLine(name)} is done: ${whyFailed(error)}`,

@@ -1,4 +1,4 @@
-import type { Fault } from '../core/errors.ts';
+import type { Problem } from '../core/errors.ts';
 
 /** The state of a cluster, or the outcome of an operation on it. */
 export type ClusterState =
@@ -27,5 +27,5 @@ export interface ClusterRow {
   /** How many steps `fleet up` would change. */
   readonly drift?: number;
   /** The first error, or the reason why it is unhealthy. */
-  readonly fault?: Fault;
+  readonly fault?: Problem;
 }

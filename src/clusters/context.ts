@@ -1,4 +1,4 @@
-import type { Fault } from '../core/errors.ts';
+import type { Problem } from '../core/errors.ts';
 import type { Redactor } from '../core/secret.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import type { OperationContext, OperationNotice } from '../k3s/operation/context.ts';
@@ -60,7 +60,7 @@ export interface MemberOutcome<Report> extends Pick<RunOutcome, 'status'> {
 export interface MemberResult<Report> extends Pick<MemberOutcome<Report>, 'status' | 'report'> {
   readonly row: ClusterRow;
   /** The errors that the operation threw. */
-  readonly thrown: readonly Fault[];
+  readonly thrown: readonly Problem[];
 }
 
 /** Too large to keep for thousands of clusters. */

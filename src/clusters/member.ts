@@ -1,4 +1,4 @@
-import type { Fault, FleetError, Place } from '../core/errors.ts';
+import type { FleetError, Place, Problem } from '../core/errors.ts';
 import { Redactor } from '../core/secret.ts';
 import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
 
@@ -23,7 +23,7 @@ export interface Member {
   /** Errors that prevent any operation. */
   readonly errors: readonly FleetError[];
   /** Conflicts with other clusters, if they were compared: machines are errors, addresses and names warnings. */
-  readonly conflicts?: { readonly errors: readonly FleetError[]; readonly warnings: readonly Fault[] };
+  readonly conflicts?: { readonly errors: readonly FleetError[]; readonly warnings: readonly Problem[] };
   /** The inventory could not be read: which clusters it has, and their labels, is unknown. */
   readonly isUnread?: true;
 }

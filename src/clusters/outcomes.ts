@@ -1,4 +1,4 @@
-import type { Fault } from '../core/errors.ts';
+import type { Problem } from '../core/errors.ts';
 import type { Finding } from '../k3s/preflight/finding.ts';
 import { compareVersions, parseVersion } from '../k3s/rules/version.ts';
 import type { CertificateStatus } from '../k3s/status/certificate-status.ts';
@@ -61,14 +61,14 @@ export function certificatesOutcome({
 
 function firstUnreachable(
   nodes: readonly Pick<NodeStatus, 'host' | 'error' | 'errorCode' | 'fix'>[],
-): Fault | undefined {
+): Problem | undefined {
   const [first] = nodes.flatMap(({ host, error: message, errorCode: code, fix }) =>
     message === undefined || code === undefined ? [] : [{ code, message, fix, host }],
   );
   return first;
 }
 
-function nodeProblem(nodes: readonly NodeStatus[], apiAnswers: boolean): Fault | undefined {
+function nodeProblem(nodes: readonly NodeStatus[], apiAnswers: boolean): Problem | undefined {
   const unreachable = firstUnreachable(nodes);
   if (unreachable !== undefined) return unreachable;
   if (!apiAnswers)
@@ -88,6 +88,6 @@ function nodeProblem(nodes: readonly NodeStatus[], apiAnswers: boolean): Fault |
 }
 
 /** With --wait only: without it, a cluster with ready nodes has not failed. */
-function workloadProblem(message: string): Fault {
+function workloadProblem(message: string): Problem {
   return { code: 'NOT_WELL', message, fix: 'Run fleet status for this cluster alone, which shows the rest.' };
 }

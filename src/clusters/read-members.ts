@@ -5,10 +5,10 @@ import { type InventoryFiles, realFiles } from '../ansible/inventory/inventory-f
 import type { LoadedFleet } from '../ansible/inventory/loaded-fleet.ts';
 import {
   asFleetErrors,
-  type Fault,
   FleetError,
   FleetErrors,
   formatPlace,
+  type Problem,
   usageError,
 } from '../core/errors.ts';
 import { expandHome } from '../core/local-system.ts';
@@ -21,7 +21,7 @@ import { noCluster } from '../k3s/inventory/no-cluster.ts';
 import { validateFleet } from '../k3s/inventory/validate.ts';
 import { confined, readInventory } from '../k3s/load/read-inventory.ts';
 import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
-import { maskFault } from '../k3s/operation/quoted-secrets.ts';
+import { maskProblem } from '../k3s/operation/quoted-secrets.ts';
 import { inputsOf } from './inputs.ts';
 import { inventoryOfMember, type Member } from './member.ts';
 import { type Claim, claimsOf, sharedClaims } from './shared-addresses.ts';
@@ -65,7 +65,7 @@ export async function readMembers(
   const checked = read
     .flat()
     .map(({ machines, ...member }) => ({ member, twice: known.add(member.name, machines) }));
-  const warnings = new Map<string, Fault[]>();
+  const warnings = new Map<string, Problem[]>();
   for (const { clusters, warning } of sharedClaims(read.flat()))
     for (const name of clusters) kept(warnings, name, () => []).push(warning);
   const all = checked.map(({ member: { claims: _claims, ...member }, twice }) => ({
@@ -127,7 +127,7 @@ async function membersIn(
   const own = inventoryOfMember(options, { inventory });
   // Only this redactor knows the secrets of the inventory, which errors may quote.
   const masked = (error: FleetError): FleetError =>
-    new FleetError(maskFault(error.within({ where: { file: inventory } }).toFault(), own.redactor));
+    new FleetError(maskProblem(error.within({ where: { file: inventory } }).toFault(), own.redactor));
   try {
     const fleet = await readInventory(own);
     const clusters = clustersOf(fleet);

@@ -3,7 +3,7 @@ import { readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Static, Type } from '@sinclair/typebox';
 import { writeWhole } from '../engine/actions/save.ts';
-import { schemaFault } from '../k3s/facts/schema-fault.ts';
+import { schemaProblem } from '../k3s/facts/schema-fault.ts';
 import type { Member } from './member.ts';
 
 /** Where records are kept, below the folder in which fleet is run. */
@@ -77,7 +77,7 @@ function digest(text: string): string {
 function doneIn(text: string): Static<typeof doneSchema> | undefined {
   try {
     const found: unknown = JSON.parse(text);
-    return schemaFault(doneSchema, found) === undefined ? (found as Static<typeof doneSchema>) : undefined;
+    return schemaProblem(doneSchema, found) === undefined ? (found as Static<typeof doneSchema>) : undefined;
   } catch {
     return undefined;
   }

@@ -1,7 +1,7 @@
-import { asFleetErrors, type Fault } from '../core/errors.ts';
+import { asFleetErrors, type Problem } from '../core/errors.ts';
 import type { Approval } from '../engine/approval/approval.ts';
 import type { StampedEvent } from '../engine/event.ts';
-import { faultIn } from '../engine/event-error.ts';
+import { problemIn } from '../engine/event-error.ts';
 import { countPlan } from '../engine/plan-counts.ts';
 import {
   Interrupted,
@@ -11,7 +11,7 @@ import {
   type OperationNotice,
 } from '../k3s/operation/context.ts';
 import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
-import { maskFault } from '../k3s/operation/quoted-secrets.ts';
+import { maskProblem } from '../k3s/operation/quoted-secrets.ts';
 import type { ApprovalOptions, RunOutcome } from '../k3s/operation/run.ts';
 import type { ClusterRow, ClusterState } from './cluster-row.ts';
 import type { MemberDetails, MemberOutcome, MemberResult, Pass, PassObserver } from './context.ts';
@@ -50,27 +50,27 @@ export async function runOnMember<Report>(
   const inventory = inventoryOfMember(pass.inventory, member);
   const plan: StampedEvent[] = [];
   const notices: OperationNotice[] = [];
-  let firstError: Fault | undefined;
-  let closedWindow: Fault | undefined;
+  let firstError: Problem | undefined;
+  let closedWindow: Problem | undefined;
   const emit = (event: OperationEvent): void => {
     if (isNotice(event)) notices.push(event);
     if (isNotice(event) || event.kind === 'plan-ready') return;
     if (isPlan) plan.push(event);
     if (firstError === undefined || postponing.has(firstError.code))
-      firstError = faultIn(event) ?? firstError;
+      firstError = problemIn(event) ?? firstError;
     if (event.kind === 'warning' && event.code === 'OUTSIDE_WINDOW')
       closedWindow = { code: event.code, message: event.message, fix: event.fix, host: event.host };
     observer.event(member.name, event);
   };
   observer.started(member.name, inventory.redactor);
   let exception: unknown;
-  let thrown: readonly Fault[] = [];
+  let thrown: readonly Problem[] = [];
   const target = { member, inventory, approval: { dryRun: isPlan, approved: approval ?? true } };
   const { status, report, summary } = await operation(target, { emit, signal }).catch(
     (error: unknown): MemberOutcome<Report> => {
       if (error instanceof Interrupted) return { status: 'interrupted' };
       exception = error;
-      thrown = asFleetErrors(error).map((one) => maskFault(one.toFault(), inventory.redactor));
+      thrown = asFleetErrors(error).map((one) => maskProblem(one.toFault(), inventory.redactor));
       return { status: 'failed' };
     },
   );
@@ -98,13 +98,13 @@ export async function runOnMember<Report>(
   return { result, details };
 }
 
-function stateOf(status: RunOutcome['status'], error: Fault | undefined, drift = 0): ClusterState {
+function stateOf(status: RunOutcome['status'], error: Problem | undefined, drift = 0): ClusterState {
   if (status === 'interrupted') return 'working';
   if (status === 'failed') return postponing.has(error?.code ?? '') ? 'postponed' : 'failed';
   return status === 'changed' || status === 'would-change' || drift > 0 ? 'changed' : 'well';
 }
 
-function unexplained(command: string): Fault {
+function unexplained(command: string): Problem {
   return {
     code: 'COMMAND_FAILED',
     message: `fleet ${command} failed`,

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { type Fault, formatPlace, type Place } from '../core/errors.ts';
+import { formatPlace, type Place, type Problem } from '../core/errors.ts';
 import { groupBy } from '../core/grouping.ts';
 import { ifReadable } from '../core/or-else.ts';
 import { connectionSettingsOf } from '../engine/hosts/connection-settings.ts';
@@ -99,7 +99,7 @@ function poolsOf(charts: readonly Chart[]): readonly string[] {
 /** A warning about two clusters. */
 export interface SharedClaim {
   readonly clusters: readonly [string, string];
-  readonly warning: Fault;
+  readonly warning: Problem;
 }
 
 /** Finds copied inventories in which an address or a name was forgotten. Each claim is reported once, with one other cluster. */
@@ -120,7 +120,7 @@ export function sharedClaims(
           (one.range === undefined || claim.range === undefined || rangesOverlap(one.range, claim.range)),
       );
       if (other === undefined) return [];
-      const warning: Fault = {
+      const warning: Problem = {
         code: 'CLUSTERS_OVERLAP',
         message: `${claim.what} of ${claim.cluster} (${formatPlace(claim.where)}) conflicts with ${other.what} of ${other.cluster} (${formatPlace(other.where)})`,
         fix:

@@ -152,13 +152,13 @@ export async function readWaves(path: string, confined?: InventoryFiles): Promis
   return parseWaves(await readNamedFile(path), path);
 }
 
-const faultsBy = ownSchemas();
+const problemsBy = ownSchemas();
 
 /** @throws FleetErrors */
 export function parseWaves(text: string, file: string): Waves {
   const { root, errors: unread, warnings } = readYamlDocument(new SourceText(file, text));
   // The warnings are keys that are written twice, of which only one would count.
-  FleetErrors.throwIfAny([...unread, ...warnings].map((fault) => usageError(fault)));
+  FleetErrors.throwIfAny([...unread, ...warnings].map((problem) => usageError(problem)));
   const errors: FleetError[] = [];
   const read = root === undefined || root.value === null ? {} : valuesIn(root, fileKeywords, errors);
   const waves = read.waves?.items?.map((node) => waveIn(node, errors));
@@ -205,7 +205,7 @@ function valuesIn(
       errors.push(
         wrong(`"${key}" is unknown here`, near === undefined ? known : `Did you mean "${near}"?`, keyNode),
       );
-    } else if (faultsBy(keyword.outside ?? keyword.schema, value.value).length > 0)
+    } else if (problemsBy(keyword.outside ?? keyword.schema, value.value).length > 0)
       errors.push(unfit(key, keywords, value));
     else values[key] = value;
   }

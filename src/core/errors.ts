@@ -19,7 +19,7 @@ export function formatPlace(place: Place): string {
  */
 export type Blame = 'usage' | 'run' | 'fleet';
 
-export interface Fault {
+export interface Problem {
   /** Stable upper-case identifier, listed in docs/reference/errors.md, e.g. `HOST_KEY_CHANGED`. */
   readonly code: string;
   /** One lower-case sentence that names the wrong value. */
@@ -28,17 +28,17 @@ export interface Fault {
   readonly fix?: string;
   readonly host?: string;
   readonly step?: string;
-  /** The argument of the step that is wrong, as it is written. Used to find its place, and not part of `toFault`. */
+  /** The argument of the step that is wrong, as it is written. Used to find its place, and not part of `toProblem`. */
   readonly argument?: string;
   readonly where?: Place;
   readonly blame?: Blame;
 }
 
 /** A fault with the error that it comes from. */
-type Caused = Fault & { readonly cause?: unknown };
+type Caused = Problem & { readonly cause?: unknown };
 
 /** An error for users: a message, its place and what to do next. Never shown with a stack trace. */
-export class FleetError extends Error implements Fault {
+export class FleetError extends Error implements Problem {
   override readonly name = 'FleetError';
   readonly code: string;
   readonly fix?: string;
@@ -48,25 +48,25 @@ export class FleetError extends Error implements Fault {
   readonly where?: Place;
   readonly blame: Blame;
 
-  constructor(fault: Caused, options: { cause?: unknown } = fault) {
-    super(fault.message, options);
-    this.code = fault.code;
-    this.blame = fault.blame ?? 'run';
-    this.fix = fault.fix;
-    this.host = fault.host;
-    this.step = fault.step;
-    this.argument = fault.argument;
-    this.where = fault.where;
+  constructor(problem: Caused, options: { cause?: unknown } = problem) {
+    super(problem.message, options);
+    this.code = problem.code;
+    this.blame = problem.blame ?? 'run';
+    this.fix = problem.fix;
+    this.host = problem.host;
+    this.step = problem.step;
+    this.argument = problem.argument;
+    this.where = problem.where;
   }
 
   /** The same error, with a host, step or place if it had none. */
-  within(context: Pick<Fault, 'host' | 'step' | 'where'>): FleetError {
+  within(context: Pick<Problem, 'host' | 'step' | 'where'>): FleetError {
     const { host = context.host, step = context.step, where = context.where } = this;
     const { argument, cause } = this;
     return new FleetError({ ...this.toFault(), argument, host, step, where, cause });
   }
 
-  toFault(): Fault {
+  toFault(): Problem {
     return {
       code: this.code,
       message: this.message,
@@ -133,6 +133,6 @@ export function asFleetErrors(thrown: unknown): readonly [FleetError, ...FleetEr
 }
 
 /** An error in the user's files or flags, whose text is made safe for terminals. */
-export function usageError(fault: Caused): FleetError {
-  return new FleetError({ blame: 'usage', ...fault, message: visible(fault.message) });
+export function usageError(problem: Caused): FleetError {
+  return new FleetError({ blame: 'usage', ...problem, message: visible(problem.message) });
 }

@@ -1,14 +1,14 @@
 import { Ajv, type ErrorObject, type Options, type ValidateFunction } from 'ajv';
 
 /** The errors of a value against a schema; none if it is valid. */
-export type FaultsBySchema = (schema: object, value: unknown) => readonly ErrorObject[];
+export type ProblemsBySchema = (schema: object, value: unknown) => readonly ErrorObject[];
 
 /**
  * Validates values against fleet's own schemas, most of which are used only a few times in a run. A value that simple rules find valid
  * never reaches ajv, because ajv needs longer to compile a schema than a host to run a step. The schemas themselves are not validated,
  * and their compiled code is not optimised.
  */
-export function ownSchemas(options: Options = {}): FaultsBySchema {
+export function ownSchemas(options: Options = {}): ProblemsBySchema {
   let ajv: Ajv | undefined;
   const compiled = new WeakMap<object, ValidateFunction>();
   return (schema, value) => {
@@ -23,7 +23,7 @@ export function ownSchemas(options: Options = {}): FaultsBySchema {
 /** Stands for a value that is not known yet and counts as valid. If another value is wrong, ajv reports this one too. */
 export const undecided = Symbol('a value that is not known yet');
 
-type Rule = (wanted: never, value: unknown, schema: Readonly<Record<string, unknown>>) => boolean;
+type Rule = (desired: never, value: unknown, schema: Readonly<Record<string, unknown>>) => boolean;
 
 const types: Readonly<Record<string, (value: unknown) => boolean>> = {
   string: (value) => typeof value === 'string',
@@ -41,23 +41,24 @@ const annotations = ['aliases', 'default', 'description', 'example', 'reading', 
 /** The most frequent keywords of our schemas. A schema with any other keyword goes to ajv. */
 const rules: Readonly<Record<string, Rule>> = {
   ...Object.fromEntries(annotations.map((keyword) => [keyword, () => true])),
-  type: (wanted: string | readonly string[], value) => [wanted].flat().some((name) => types[name]?.(value)),
-  enum: (wanted: readonly unknown[], value) => wanted.includes(value),
-  pattern: (wanted: string, value) => typeof value !== 'string' || new RegExp(wanted, 'u').test(value),
-  minLength: (wanted: number, value) => typeof value !== 'string' || [...value].length >= wanted,
-  minimum: (wanted: number, value) => !isNumber(value) || value >= wanted,
-  maximum: (wanted: number, value) => !isNumber(value) || value <= wanted,
-  anyOf: (wanted: readonly object[], value) => wanted.some((one) => plainlyFits(one, value)),
-  items: (wanted: object, value) => !Array.isArray(value) || value.every((item) => plainlyFits(wanted, item)),
-  required: (wanted: readonly string[], value) =>
-    !hasObjectType(value) || wanted.every((name) => value[name] !== undefined),
-  properties: (wanted: Readonly<Record<string, object>>, value) =>
+  type: (desired: string | readonly string[], value) => [desired].flat().some((name) => types[name]?.(value)),
+  enum: (desired: readonly unknown[], value) => desired.includes(value),
+  pattern: (desired: string, value) => typeof value !== 'string' || new RegExp(desired, 'u').test(value),
+  minLength: (desired: number, value) => typeof value !== 'string' || [...value].length >= desired,
+  minimum: (desired: number, value) => !isNumber(value) || value >= desired,
+  maximum: (desired: number, value) => !isNumber(value) || value <= desired,
+  anyOf: (desired: readonly object[], value) => desired.some((one) => plainlyFits(one, value)),
+  items: (desired: object, value) =>
+    !Array.isArray(value) || value.every((item) => plainlyFits(desired, item)),
+  required: (desired: readonly string[], value) =>
+    !hasObjectType(value) || desired.every((name) => value[name] !== undefined),
+  properties: (desired: Readonly<Record<string, object>>, value) =>
     !hasObjectType(value) ||
     Object.entries(value).every(
-      ([name, one]) => !Object.hasOwn(wanted, name) || plainlyFits(wanted[name] as object, one),
+      ([name, one]) => !Object.hasOwn(desired, name) || plainlyFits(desired[name] as object, one),
     ),
-  additionalProperties: (wanted: boolean | object, value, { properties = {} }) =>
-    wanted === true ||
+  additionalProperties: (desired: boolean | object, value, { properties = {} }) =>
+    desired === true ||
     !hasObjectType(value) ||
     Object.keys(value).every((name) => Object.hasOwn(properties as object, name)),
 };
@@ -75,8 +76,8 @@ function hasObjectType(value: unknown): value is Readonly<Record<string, unknown
 function plainlyFits(schema: object, value: unknown): boolean {
   return (
     value === undecided ||
-    Object.entries(schema).every(([keyword, wanted]) =>
-      rules[keyword]?.(wanted as never, value, schema as Readonly<Record<string, unknown>>),
+    Object.entries(schema).every(([keyword, desired]) =>
+      rules[keyword]?.(desired as never, value, schema as Readonly<Record<string, unknown>>),
     )
   );
 }

@@ -211,9 +211,9 @@ function inDocuments(text: string): Span[] | undefined {
             hide(value, anchors, isNode(key) ? key : undefined);
         },
         Map: (_key, { items }) => {
-          const textOf = (wanted: string): string => {
+          const textOf = (desired: string): string => {
             const found = items.find(
-              (pair) => isPair(pair) && isScalar(pair.key) && pair.key.value === wanted,
+              (pair) => isPair(pair) && isScalar(pair.key) && pair.key.value === desired,
             );
             return isScalar(found?.value) ? String(found.value.value) : '';
           };

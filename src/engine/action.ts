@@ -1,4 +1,4 @@
-import type { Fault } from '../core/errors.ts';
+import type { Problem } from '../core/errors.ts';
 import type { Secret } from '../core/secret.ts';
 import type { ShellScript } from '../core/shell.ts';
 import type { DangerKind } from './approval/danger.ts';
@@ -148,7 +148,7 @@ export interface Wait {
    */
   readonly retry?: (value: unknown) => ShellScript | undefined;
   /** The error when the wait fails, instead of the usual one. */
-  readonly fault?: (reason: string) => Pick<Fault, 'code' | 'message' | 'fix'>;
+  readonly fault?: (reason: string) => Pick<Problem, 'code' | 'message' | 'fix'>;
 }
 
 /** Reboots the host and waits until it answers with a new boot id. */

@@ -1,11 +1,11 @@
-import type { Fault } from '../core/errors.ts';
+import type { Problem } from '../core/errors.ts';
 import type { StampedEvent } from './event.ts';
 
 /** The fields of a fault that are shown, which are also those in events. */
-export type ShownFault = Omit<Fault, 'blame'>;
+export type ShownProblem = Omit<Problem, 'blame'>;
 
 /** The error that an event reports, if it counts as a failure of the run: one that is rescued does not. */
-export function faultIn(event: StampedEvent): ShownFault | undefined {
+export function problemIn(event: StampedEvent): ShownProblem | undefined {
   if (event.kind === 'run-failed') return event.error;
   if (event.kind === 'host-failed') return { host: event.host, ...event.error };
   if (event.kind !== 'task-finished' || event.status !== 'failed' || event.rescued === true) return undefined;

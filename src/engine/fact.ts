@@ -69,13 +69,9 @@ export interface ControlFact<Value> {
 }
 
 /** A question of a step to its own host, another host, several hosts or the control node. */
-type Question<Value> =
-  | HostQuestion<Value>
-  | AttemptedQuestion<Value>
-  | EachQuestion<Value>
-  | ControlQuestion<Value>;
+type Query<Value> = HostQuery<Value> | AttemptedQuery<Value> | EachQuery<Value> | ControlQuery<Value>;
 
-export interface HostQuestion<Value> {
+export interface HostQuery<Value> {
   readonly of: 'host';
   readonly fact: Fact<Value>;
   /** Inventory name. Default: the step's own host. */
@@ -85,14 +81,14 @@ export interface HostQuestion<Value> {
 }
 
 /** A question whose answer may be the reason why there is none. */
-export interface AttemptedQuestion<Value> {
+export interface AttemptedQuery<Value> {
   readonly of: 'attempt';
   readonly fact: Fact<unknown>;
   /** Never set: it gives the answer its type. */
   readonly valueType?: (value: Value) => void;
 }
 
-export interface EachQuestion<Value> {
+export interface EachQuery<Value> {
   readonly of: 'each';
   /** The fact for a host, where hosts are asked different ones: about files in a folder that differs, for example. */
   readonly factFor?: (host: string) => Fact<unknown>;
@@ -103,7 +99,7 @@ export interface EachQuestion<Value> {
   readonly valueType?: (value: Value) => void;
 }
 
-export interface ControlQuestion<Value> {
+export interface ControlQuery<Value> {
   readonly of: 'control';
   readonly fact: ControlFact<Value>;
   /** For a value that facts of hosts can overrule. */
@@ -111,24 +107,24 @@ export interface ControlQuestion<Value> {
 }
 
 interface Correction<Value> {
-  readonly question: EachQuestion<ReadonlyMap<string, unknown>>;
+  readonly question: EachQuery<ReadonlyMap<string, unknown>>;
   corrected(value: Value, byHost: ReadonlyMap<string, unknown>): Value;
 }
 
-export type Questions<Seen> = { readonly [Name in keyof Seen]: Question<Seen[Name]> };
+export type Queries<Observed> = { readonly [Name in keyof Observed]: Query<Observed[Name]> };
 
 /** Asks the step's own host. */
-export function ask<Value>(fact: Fact<Value>): HostQuestion<Value> {
+export function ask<Value>(fact: Fact<Value>): HostQuery<Value> {
   return { of: 'host', fact };
 }
 
 /** Asks the step's own host, which may be out of reach. A run does not fail at its first look because of such a host. */
-export function attempt<Value>(fact: Fact<Value>): AttemptedQuestion<Value | FleetError> {
+export function attempt<Value>(fact: Fact<Value>): AttemptedQuery<Value | FleetError> {
   return { of: 'attempt', fact };
 }
 
 /** Asks another host of the inventory. The step fails if that host does not answer. */
-export function askOn<Value>(host: string, fact: Fact<Value>): HostQuestion<Value> {
+export function askOn<Value>(host: string, fact: Fact<Value>): HostQuery<Value> {
   return { of: 'host', host, fact };
 }
 
@@ -139,7 +135,7 @@ export function askOn<Value>(host: string, fact: Fact<Value>): HostQuestion<Valu
 export function askEach<Value>(
   hosts: readonly string[],
   fact: Fact<Value> | ((host: string) => Fact<Value>),
-): EachQuestion<ReadonlyMap<string, Value | undefined>> {
+): EachQuery<ReadonlyMap<string, Value | undefined>> {
   return typeof fact === 'function'
     ? { of: 'each', fact: fact(hosts[0] ?? ''), factFor: fact, hosts }
     : { of: 'each', fact, hosts };
@@ -147,22 +143,22 @@ export function askEach<Value>(
 
 /** The fact that a question asks of one of its hosts. */
 export function factAsked(
-  question: HostQuestion<unknown> | AttemptedQuestion<unknown> | EachQuestion<unknown>,
+  query: HostQuery<unknown> | AttemptedQuery<unknown> | EachQuery<unknown>,
   host: string,
 ): Fact<unknown> {
-  return (question.of === 'each' ? question.factFor?.(host) : undefined) ?? question.fact;
+  return (query.of === 'each' ? query.factFor?.(host) : undefined) ?? query.fact;
 }
 
 /** The hosts that a question is asked of. `own` is the host that the step works on. */
 export function hostsAsked(
-  question: HostQuestion<unknown> | AttemptedQuestion<unknown> | EachQuestion<unknown>,
+  query: HostQuery<unknown> | AttemptedQuery<unknown> | EachQuery<unknown>,
   own: string,
 ): readonly string[] {
-  if (question.of === 'each') return question.hosts;
-  return [question.of === 'host' ? (question.host ?? own) : own];
+  if (query.of === 'each') return query.hosts;
+  return [query.of === 'host' ? (query.host ?? own) : own];
 }
 
-export function askControl<Value>(fact: ControlFact<Value>): ControlQuestion<Value> {
+export function askControl<Value>(fact: ControlFact<Value>): ControlQuery<Value> {
   return { of: 'control', fact };
 }
 
@@ -171,30 +167,30 @@ export function askCorrected<Value, OfHost>(
   fact: ControlFact<Value>,
   [hosts, ofHost]: readonly [hosts: readonly string[], fact: Fact<OfHost>],
   corrected: (value: Value, byHost: ReadonlyMap<string, OfHost | undefined>) => Value,
-): ControlQuestion<Value> {
+): ControlQuery<Value> {
   const question = { of: 'each', fact: ofHost, hosts, isContext: true } as const;
   return { of: 'control', fact, correction: { question, corrected } };
 }
 
-type AnyQuestions = Questions<Record<string, unknown>>;
+type AnyQueries = Queries<Record<string, unknown>>;
 
 const correctionName = (name: string): string => `${name} (correction)`;
 
 /** The questions of a step, and those of their corrections. */
-export function withCorrections(questions: AnyQuestions): AnyQuestions {
-  const more = Object.entries(questions).flatMap(([name, asked]) =>
+export function withCorrections(queries: AnyQueries): AnyQueries {
+  const more = Object.entries(queries).flatMap(([name, asked]) =>
     asked.of === 'control' && asked.correction ? [[correctionName(name), asked.correction.question]] : [],
   );
-  return more.length === 0 ? questions : { ...questions, ...Object.fromEntries(more) };
+  return more.length === 0 ? queries : { ...queries, ...Object.fromEntries(more) };
 }
 
 /** The answers to `withCorrections`, as the step takes them. */
 export function correctedAnswers(
-  questions: AnyQuestions,
+  queries: AnyQueries,
   answers: Record<string, unknown>,
 ): Record<string, unknown> {
   let result = answers;
-  for (const [name, asked] of Object.entries(questions)) {
+  for (const [name, asked] of Object.entries(queries)) {
     if (asked.of !== 'control' || asked.correction === undefined) continue;
     const { [correctionName(name)]: byHost, ...rest } = result;
     result = {

@@ -12,7 +12,7 @@ import type { HostSession } from './hosts/host-session.ts';
 import type { Task, TaskBecome } from './play.ts';
 import type { Intent } from './rolling/waves.ts';
 import type { CheckArgs } from './step.ts';
-import type { Meeting } from './tasks/meeting.ts';
+import type { Barrier } from './tasks/meeting.ts';
 
 /** What a task leaves for `register`: plain data, `changed` and `failed` among it. */
 export type TaskResult = Record<string, unknown>;
@@ -82,7 +82,7 @@ export interface RunContext {
   /** `--step`: asks whether to run a task. */
   readonly confirmTask?: (name: string) => Promise<boolean>;
   /** Asks whether a paused rollout continues. Absent if nobody can be asked. */
-  readonly confirmPause?: (question: string) => Promise<boolean>;
+  readonly confirmPause?: (query: string) => Promise<boolean>;
 }
 
 /** What the hosts of one batch share. */
@@ -95,7 +95,7 @@ export interface BatchShared {
   readonly throttles: Map<Task, LimitFunction>;
   /** The answers to `--step`, and the conditions that end a play, in the same form. */
   readonly wanted: Map<Task, Promise<boolean>[]>;
-  readonly meeting: Meeting;
+  readonly meeting: Barrier;
   /** Lets at most `--forks` hosts make changes at the same time, also where all of them have begun the play. */
   readonly forks: LimitFunction;
   /** After `meta: end_play` or `end_batch` no host begins another task. */

@@ -39,7 +39,7 @@ export interface RunOptions {
   /** `--step`: called before each task, once for all hosts. */
   readonly confirmTask?: (name: string) => Promise<boolean>;
   /** Asks whether a paused rollout continues. Absent if nobody can be asked. */
-  readonly confirmPause?: (question: string) => Promise<boolean>;
+  readonly confirmPause?: (query: string) => Promise<boolean>;
   /** Runs each task alone, on facts queried for that task. Slow: the reference that every optimization must agree with. */
   readonly oneByOne?: true;
 }

@@ -88,7 +88,7 @@ export class SettingValues {
     return String(item);
   }
 
-  #wrong(name: string, wanted: string, value = this.host.vars.get(name)): Error {
+  #wrong(name: string, desired: string, value = this.host.vars.get(name)): Error {
     const where = this.host.vars.where(name);
     const kind = Array.isArray(value)
       ? 'a list'
@@ -97,7 +97,7 @@ export class SettingValues {
         : jsonText(value);
     return usageError({
       code: 'VARIABLE_TYPE',
-      message: `"${name}" must be ${wanted}, not ${kind}`,
+      message: `"${name}" must be ${desired}, not ${kind}`,
       fix: `Correct it; \`fleet explain ${name}\` says what it takes.`,
       host: this.host.name,
       where,

@@ -1,10 +1,10 @@
 import type { Static, TSchema } from '@sinclair/typebox';
-import type { Fault, Place } from '../core/errors.ts';
+import type { Place, Problem } from '../core/errors.ts';
 import type { Secret } from '../core/secret.ts';
 import type { Answer } from '../ssh/connection.ts';
 import type { Action } from './action.ts';
 import type { Danger } from './approval/danger.ts';
-import type { Questions } from './fact.ts';
+import type { Queries } from './fact.ts';
 import type { Fleet, Host, Variables } from './fleet.ts';
 
 /** What a step knows of its host without asking it. */
@@ -33,7 +33,7 @@ export interface Diff {
 }
 
 /** What a step decides for one host. Check mode shows it, and a run does exactly this. */
-export type Plan<Seen> = Unchanged | Change<Seen> | Refuse;
+export type Plan<Observed> = Unchanged | Change<Observed> | Refuse;
 
 export interface Unchanged {
   readonly verdict: 'unchanged';
@@ -50,7 +50,7 @@ export interface Notice {
   readonly fix?: string;
 }
 
-export interface Change<Seen> {
+export interface Change<Observed> {
   readonly verdict: 'change';
   readonly because: string;
   readonly diff?: readonly Diff[];
@@ -61,7 +61,7 @@ export interface Change<Seen> {
    * What the step's own questions will answer after the actions. In check mode later steps see these values. Answers that are
    * missing here stay as they were, unless `touches` names them. Without `after`, all of them count as "known after apply".
    */
-  readonly after?: Partial<Seen>;
+  readonly after?: Partial<Observed>;
   /**
    * Other facts of this host that the actions can change: keys, or `family:*`. Check mode shows tasks that read them as "known after
    * apply", and ignores `'everything'`, as Ansible does. A run does not depend on it: any action outdates all facts of its host.
@@ -91,13 +91,13 @@ export interface Refuse {
   /** What the error is called. Default: `REFUSED`. */
   readonly code?: string;
   /** The step that failed, if this one only reports it. */
-  readonly origin?: Pick<Fault, 'step' | 'where'>;
+  readonly origin?: Pick<Problem, 'step' | 'where'>;
   /** What `register` keeps besides the message. */
   readonly details?: Readonly<Record<string, unknown>>;
 }
 
 /** One promise about a host. */
-export interface Step<Args extends TSchema, Seen> {
+export interface Step<Args extends TSchema, Observed> {
   /** As a playbook writes it. */
   readonly name: string;
   /** Other names that Ansible has for it. `ansible.builtin.` is accepted for all steps. */
@@ -124,23 +124,23 @@ export interface Step<Args extends TSchema, Seen> {
    * The answers of its own host that its change can alter. Default: all. If check mode cannot decide the step yet, or
    * its change has no `after`, only these count as "known after apply".
    */
-  readonly alters?: readonly (keyof Seen & string)[];
+  readonly alters?: readonly (keyof Observed & string)[];
   /** If check mode cannot decide the step yet: the `touches` of any change that it may make. */
   mayTouch?(args: Static<Args>): readonly string[];
   /**
    * If check mode cannot decide the step yet: what its questions will answer after it in any case.
    * @param known the answers that are known already
    */
-  outcome?(known: Partial<Seen>, args: Static<Args>, host: HostView): Partial<Seen>;
-  look(args: Static<Args>, host: HostView): Questions<Seen>;
-  plan(seen: Seen, args: Static<Args>, host: HostView): Plan<Seen>;
+  outcome?(known: Partial<Observed>, args: Static<Args>, host: HostView): Partial<Observed>;
+  look(args: Static<Args>, host: HostView): Queries<Observed>;
+  plan(observed: Observed, args: Static<Args>, host: HostView): Plan<Observed>;
 }
 
 // biome-ignore lint/suspicious/noExplicitAny: steps differ in their argument and fact types, which are checked where each is defined.
 export type AnyStep = Step<any, any>;
 
 /** Infers the types of `look` and `plan` from the schema and from each other. */
-export function defineStep<Args extends TSchema, Seen>(step: Step<Args, Seen>): Step<Args, Seen> {
+export function defineStep<Args extends TSchema, Observed>(step: Step<Args, Observed>): Step<Args, Observed> {
   return step;
 }
 
@@ -157,11 +157,11 @@ export function refuse(because: string, fix: string, code?: string): Refuse {
   return { verdict: 'refuse', because, fix, code };
 }
 
-export function change<Seen>(
+export function change<Observed>(
   because: string,
   actions: readonly [Action, ...Action[]],
-  more: Omit<Change<Seen>, 'verdict' | 'because' | 'actions'> = {},
-): Change<Seen> {
+  more: Omit<Change<Observed>, 'verdict' | 'because' | 'actions'> = {},
+): Change<Observed> {
   return { verdict: 'change', because, actions, ...more };
 }
 

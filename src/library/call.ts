@@ -1,4 +1,4 @@
-import { asFleetErrors, type Fault, FleetErrors, usageError } from '../core/errors.ts';
+import { asFleetErrors, FleetErrors, type Problem, usageError } from '../core/errors.ts';
 import { groupBy } from '../core/grouping.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import {
@@ -8,7 +8,7 @@ import {
   type PlanReady,
 } from '../k3s/operation/context.ts';
 import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
-import { maskFault } from '../k3s/operation/quoted-secrets.ts';
+import { maskProblem } from '../k3s/operation/quoted-secrets.ts';
 import type { RunOutcome } from '../k3s/operation/run.ts';
 import { summarizePlan } from '../ui/plan-summary.ts';
 import type { Confirm, FleetEvent, OperationOptions, Plan } from './api.ts';
@@ -90,11 +90,11 @@ export function publicError(thrown: unknown, inventory: InventoryOptions): Fleet
 }
 
 export function detailsOf(
-  { code, message, fix, host, step, where }: Fault,
+  { code, message, fix, host, step, where }: Problem,
   inventory: InventoryOptions,
 ): ErrorDetails {
   const place = where === undefined || isInObject(where, inventory) ? undefined : where;
-  return maskFault({ code, message, fix, host, step, where: place }, inventory.redactor);
+  return maskProblem({ code, message, fix, host, step, where: place }, inventory.redactor);
 }
 
 function publicEvent(event: Exclude<OperationEvent, PlanReady>, inventory: InventoryOptions): FleetEvent {

@@ -9,7 +9,7 @@ import type { Program } from './program.ts';
 export const KILL_DEADLINE_MS = 10_000;
 
 /** Ends the waiting: without a fault if the work is done. Only the first call counts. */
-export type Finish = (fault?: Error) => void;
+export type Finish = (problem?: Error) => void;
 
 export interface AttendOptions extends Pick<RunOptions, 'deadlineMs' | 'signal'> {
   /** Kills a process on the host, with its children. Absent for the script that does so. */
@@ -35,9 +35,9 @@ export async function attend(
   if (signal?.aborted === true) throw commandAborted(host);
   let isOver = false;
   const { promise: outcome, resolve } = deferred<Error | undefined>();
-  const finish: Finish = (fault) => {
+  const finish: Finish = (problem) => {
     isOver = true;
-    resolve(fault);
+    resolve(problem);
   };
   const timer = setTimeout(() => finish(commandTimedOut(host, deadlineMs)), deadlineMs);
   const onAbort = () => finish(commandAborted(host));
@@ -52,12 +52,12 @@ export async function attend(
       if (!isOver) await begin(program, finish);
     })
     .catch(finish);
-  const fault = await outcome;
+  const problem = await outcome;
   clearTimeout(timer);
   signal?.removeEventListener('abort', onAbort);
-  if (fault === undefined) return;
+  if (problem === undefined) return;
   await end(starting, options);
-  throw fault;
+  throw problem;
 }
 
 async function end(starting: Promise<Program>, { kill }: AttendOptions): Promise<void> {

@@ -44,7 +44,7 @@ const REFUSALS: readonly (readonly [RegExp, (attempt: Attempt, byHand: string) =
  * @param how `asked`: for a password that is not set
  * @param text the host's output
  */
-export function becomeFault(
+export function becomeProblem(
   opener: ChannelOpener,
   become: Become | undefined,
   how: 'refused' | 'asked' | 'wrong-password',

@@ -21,7 +21,7 @@ export function sshCommand(target: Target): string {
 }
 
 /** A socket or DNS failure before the first byte of SSH. */
-export function socketFault(target: Target, error: NodeJS.ErrnoException): FleetError {
+export function socketProblem(target: Target, error: NodeJS.ErrnoException): FleetError {
   const address = formatAddress(target);
   switch (error.code) {
     case 'ENOTFOUND':
@@ -90,7 +90,7 @@ export function dropped(target: Target, error: Error, greeting = ''): FleetError
   });
 }
 
-export function proxyCommandFault(target: Target, complaint: string): FleetError {
+export function proxyCommandProblem(target: Target, complaint: string): FleetError {
   return new FleetError({
     code: 'PROXY_COMMAND_FAILED',
     host: target.name,
@@ -153,7 +153,7 @@ export function algorithmsUnsupported(target: Target, error: Error): FleetError 
 }
 
 /** Why a host key is refused, with the line of known_hosts and the command that corrects it. `key` is base64. */
-export function hostKeyFault(
+export function hostKeyProblem(
   target: Target,
   verdict: Exclude<HostKeyVerdict, { kind: 'known' }>,
   key: string,

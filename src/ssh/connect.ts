@@ -95,11 +95,11 @@ export class ConnectionPool {
     if (target.transport === 'openssh' || this.#byOpenssh.has(target.name)) return byOpenssh();
     try {
       return await (await this.#loadSsh2())(target, signal);
-    } catch (fault) {
-      if (!(await opensshMayLogIn(target, fault))) throw fault;
+    } catch (problem) {
+      if (!(await opensshMayLogIn(target, problem))) throw problem;
       const connection = await byOpenssh().catch((other) => {
         const isSame = other instanceof FleetError && /^(AUTH_FAILED|SSH_CLIENT_MISSING)$/.test(other.code);
-        throw isSame ? fault : other;
+        throw isSame ? problem : other;
       });
       this.#byOpenssh.add(target.name);
       return connection;

@@ -1,6 +1,6 @@
 import type { ServerHostKeyAlgorithm } from 'ssh2';
 import { FleetError } from '../core/errors.ts';
-import { hostKeyFault } from './connect-fault.ts';
+import { hostKeyProblem } from './connect-fault.ts';
 import type { Notice } from './connection.ts';
 import { hostKeyAlgorithms, judgeHostKey, type KnownHosts } from './known-hosts.ts';
 import type { Target } from './target.ts';
@@ -22,7 +22,7 @@ const HOST_KEY_ALGORITHMS = [
 ] as const satisfies readonly ServerHostKeyAlgorithm[];
 
 /** The key types to request from a host, beginning with those in known_hosts. */
-export function wantedHostKeys(target: Target, context: HostKeyContext): ServerHostKeyAlgorithm[] {
+export function desiredHostKeys(target: Target, context: HostKeyContext): ServerHostKeyAlgorithm[] {
   const [name, port] = knownAs(target);
   return hostKeyAlgorithms(
     onRecord(target, context),
@@ -46,18 +46,18 @@ export function hostKeyRefusal(
   // Looked up again, because another connection may have accepted the same host meanwhile.
   const verdict = judgeHostKey(onRecord(target, context), name, port, key);
   if (verdict.kind === 'known') return undefined;
-  const fault = hostKeyFault(target, verdict, key);
-  if (verdict.kind === 'revoked') return fault;
+  const problem = hostKeyProblem(target, verdict, key);
+  if (verdict.kind === 'revoked') return problem;
   if (target.hostKeyMode === 'no') {
     if (verdict.kind === 'changed') onDoubt();
     context.announce({
       code: 'HOST_KEY_UNCHECKED',
       host: target.name,
-      message: `host key checking is off: ${fault.message}`,
+      message: `host key checking is off: ${problem.message}`,
     });
     return undefined;
   }
-  if (target.hostKeyMode !== 'accept-new' || verdict.kind !== 'unknown') return fault;
+  if (target.hostKeyMode !== 'accept-new' || verdict.kind !== 'unknown') return problem;
   const file = target.userKnownHostsFiles[0] ?? '/dev/null';
   try {
     context.knownHosts.accept(file, name, port, key, target.hashKnownHosts);
@@ -73,7 +73,7 @@ export function hostKeyRefusal(
   context.announce({
     code: 'HOST_KEY_ACCEPTED',
     host: target.name,
-    message: `a new host key was accepted and written to ${file}: ${fault.message}`,
+    message: `a new host key was accepted and written to ${file}: ${problem.message}`,
   });
   return undefined;
 }

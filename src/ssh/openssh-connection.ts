@@ -11,7 +11,7 @@ import {
   authFailed,
   connectTimedOut,
   dropped,
-  socketFault,
+  socketProblem,
   sshCommand,
 } from './connect-fault.ts';
 import type { Notice } from './connection.ts';
@@ -185,10 +185,10 @@ function startMaster(
       signal?.removeEventListener('abort', onAbort);
       rmSync(join(dir, 'secret'), { force: true });
     };
-    const fail = (fault: FleetError) => {
+    const fail = (problem: FleetError) => {
       settle();
       child.kill('SIGTERM');
-      reject(fault);
+      reject(problem);
     };
     signal?.addEventListener('abort', onAbort, { once: true });
     if (signal?.aborted === true) onAbort();
@@ -202,7 +202,7 @@ function startMaster(
         }),
       );
     });
-    ended.then((text) => fail(faultFrom(target, text)));
+    ended.then((text) => fail(problemFrom(target, text)));
     child.stdout.once('data', () => {
       settle();
       resolve({ ended, complaint: () => complaint, stop: () => child.kill('SIGTERM') });
@@ -225,7 +225,7 @@ function askPass(dir: string, password: string): Record<string, string> {
   return { SSH_ASKPASS: program, SSH_ASKPASS_REQUIRE: 'force', DISPLAY: process.env.DISPLAY ?? ':0' };
 }
 
-function faultFrom(target: Target, text: string): FleetError {
+function problemFrom(target: Target, text: string): FleetError {
   const cause = new Error(text.trim());
   const hostKey = (code: string, message: string, fix: string, where?: { file: string; line: number }) =>
     new FleetError({ code, host: target.name, message, fix, where, cause });
@@ -258,12 +258,12 @@ function faultFrom(target: Target, text: string): FleetError {
     return authFailed(target, [`what the system's ssh offers${said(text)}`], [], cause);
   }
   if (/Could not resolve hostname/i.test(text))
-    return socketFault(target, Object.assign(cause, { code: 'ENOTFOUND' }));
+    return socketProblem(target, Object.assign(cause, { code: 'ENOTFOUND' }));
   if (/Connection refused/i.test(text))
-    return socketFault(target, Object.assign(cause, { code: 'ECONNREFUSED' }));
+    return socketProblem(target, Object.assign(cause, { code: 'ECONNREFUSED' }));
   if (/timed out/i.test(text)) return connectTimedOut(target, 'the network did not answer');
   if (/No route to host/i.test(text))
-    return socketFault(target, Object.assign(cause, { code: 'EHOSTUNREACH' }));
+    return socketProblem(target, Object.assign(cause, { code: 'EHOSTUNREACH' }));
   if (/no matching .* found/i.test(text)) return algorithmsUnsupported(target, cause);
   if (/kex_exchange_identification|Connection (closed|reset) by/i.test(text)) return dropped(target, cause);
   return new FleetError({

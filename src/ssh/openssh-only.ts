@@ -12,10 +12,10 @@ const OPENSSH_ONLY = /^(\S+-cert-v01@openssh\.com|sk-\S+) /m;
  * Whether a login that fleet's own SSH client could not make may work with the system's ssh: a certificate of the host, of the user, or
  * a FIDO key may be what the host wants. Asked only after a failure, since plain keys often have certificates for other hosts.
  */
-export async function opensshMayLogIn(target: Target, fault: unknown): Promise<boolean> {
-  if (!target.mayUseOpenssh || !(fault instanceof FleetError)) return false;
+export async function opensshMayLogIn(target: Target, problem: unknown): Promise<boolean> {
+  if (!target.mayUseOpenssh || !(problem instanceof FleetError)) return false;
   const ways = [target, ...target.jumps];
-  switch (fault.code) {
+  switch (problem.code) {
     case 'KEY_UNSUPPORTED':
       return true;
     case 'HOST_KEY_UNKNOWN':

@@ -4,7 +4,7 @@ import { FleetError } from '../core/errors.ts';
 import { quote } from '../core/shell.ts';
 import { scaled, slowHostAdvice } from '../core/timeout-factor.ts';
 import { becomeCommand } from './become-command.ts';
-import { becomeFault, maskPassword } from './become-fault.ts';
+import { becomeProblem, maskPassword } from './become-fault.ts';
 import type { Channel, ChannelEnd, ChannelOpener } from './channel.ts';
 import type { Become } from './connection.ts';
 import { connectionLost, noShell, said } from './faults.ts';
@@ -71,14 +71,14 @@ function attach(
 ): Program {
   let noise = '';
   let asked = 0;
-  let fault: FleetError | undefined;
+  let problem: FleetError | undefined;
   const { promise: started, resolve: resolveStarted, reject: rejectStarted } = deferred<number>();
   // A program that is closed before it started must not end the process by an unhandled rejection.
   started.catch(() => {});
 
   const fail = (error: FleetError) => {
-    fault ??= error;
-    rejectStarted(fault);
+    problem ??= error;
+    rejectStarted(problem);
     channel.close();
   };
   const heard = () =>
@@ -96,13 +96,13 @@ function attach(
     asked += 1;
     // A second question means that the password was wrong.
     if (asked === 1) channel.stdin.write(`${options.become?.password?.reveal() ?? ''}\n`);
-    else fail(becomeFault(opener, options.become, 'wrong-password', heard()));
+    else fail(becomeProblem(opener, options.become, 'wrong-password', heard()));
   };
   const sudoPrompt = prompt === undefined ? undefined : new SudoPrompt(prompt, answer);
   const suPrompt = new PasswordPrompt(() => {
     // Without a terminal su asks on its stderr and would read the first script as the password.
     if (options.become?.method === 'su' && options.become.password === undefined)
-      fail(becomeFault(opener, options.become, 'asked', heard()));
+      fail(becomeProblem(opener, options.become, 'asked', heard()));
   });
   const stopAnswering = () => {
     sudoPrompt?.stop();
@@ -157,13 +157,13 @@ function attach(
   const ended = channel.ended.then((end) => {
     if (!stdoutOpen) {
       const text = heard();
-      fault ??=
+      problem ??=
         end.lost !== undefined
           ? connectionLost(opener.host, end.lost)
           : options.become === undefined || isTurnedAway(end, text)
             ? noShell(opener, end, text)
-            : becomeFault(opener, options.become, 'refused', text);
-      rejectStarted(fault);
+            : becomeProblem(opener, options.become, 'refused', text);
+      rejectStarted(problem);
     }
     return end;
   });

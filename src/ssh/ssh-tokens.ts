@@ -79,11 +79,11 @@ function expand(keyword: string, text: string, allowed: string, tokens: Tokens):
 }
 
 /** The socket that an IdentityAgent names; without one, that of the environment. */
-export function agentSocket(wanted: string | undefined, tokens: Tokens): string | undefined {
+export function agentSocket(desired: string | undefined, tokens: Tokens): string | undefined {
   const { env } = tokens;
-  if (wanted === 'none') return undefined;
-  if (wanted === undefined || wanted === 'SSH_AUTH_SOCK') return usualAgent(tokens);
-  const variable = /^\$([A-Za-z0-9_]+)$/.exec(wanted)?.[1];
+  if (desired === 'none') return undefined;
+  if (desired === undefined || desired === 'SSH_AUTH_SOCK') return usualAgent(tokens);
+  const variable = /^\$([A-Za-z0-9_]+)$/.exec(desired)?.[1];
   if (variable !== undefined) return env[variable] || undefined;
-  return expandPath('IdentityAgent', wanted, tokens);
+  return expandPath('IdentityAgent', desired, tokens);
 }

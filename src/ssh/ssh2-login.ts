@@ -9,11 +9,11 @@ import {
   connectTimedOut,
   dropped,
   jumpRefused,
-  proxyCommandFault,
-  socketFault,
+  proxyCommandProblem,
+  socketProblem,
 } from './connect-fault.ts';
 import { commandAborted, REFUSED_FOR_MS } from './faults.ts';
-import { type HostKeyContext, hostKeyRefusal, wantedHostKeys } from './host-key.ts';
+import { desiredHostKeys, type HostKeyContext, hostKeyRefusal } from './host-key.ts';
 import { ProxyCommandStream } from './proxy-command.ts';
 import { AuthAttempts, type SharedKeys } from './ssh2-auth.ts';
 import { keyOfJumps, type Target } from './target.ts';
@@ -148,7 +148,7 @@ async function loginOver(
   /** What the server sends before its version: sshd says here why it closes the connection. */
   let greeting = '';
   try {
-    const wanted = wantedHostKeys(target, context);
+    const desired = desiredHostKeys(target, context);
     const attempts = new AuthAttempts(target, context);
     const opening = open();
     // After the deadline, a socket that opens late must still be closed.
@@ -185,11 +185,11 @@ async function loginOver(
       });
       client.on('error', (error: Error & { level?: string; code?: string }) => {
         if (error.level === 'agent') attempts.agentTrouble(error);
-        else reject(refusal ?? faultOf(target, sock, error, attempts, greeting));
+        else reject(refusal ?? problemOf(target, sock, error, attempts, greeting));
       });
       client.on('close', () => {
         const error = new Error('the server closed the connection');
-        reject(refusal ?? faultOf(target, sock, error, attempts, greeting));
+        reject(refusal ?? problemOf(target, sock, error, attempts, greeting));
       });
     });
     ready.catch(() => {});
@@ -201,7 +201,7 @@ async function loginOver(
       keepaliveInterval: target.keepaliveIntervalMs,
       keepaliveCountMax: target.keepaliveCountMax,
       algorithms: {
-        serverHostKey: wanted,
+        serverHostKey: desired,
         // aes128-gcm is the fastest by far for uploads (measured: 306 MB/s against 241 with chacha20).
         cipher: {
           prepend: ['aes128-gcm@openssh.com', 'aes256-gcm@openssh.com'],
@@ -246,7 +246,7 @@ async function loginOver(
   }
 }
 
-function faultOf(
+function problemOf(
   target: Target,
   sock: Duplex,
   error: Error & { level?: string; code?: unknown },
@@ -258,8 +258,8 @@ function faultOf(
     return attempts.fault(error);
   }
   if (/no matching/i.test(error.message)) return algorithmsUnsupported(target, error);
-  if (sock instanceof ProxyCommandStream) return proxyCommandFault(target, sock.complaint);
-  if (error.level === 'client-socket') return socketFault(target, error as NodeJS.ErrnoException);
+  if (sock instanceof ProxyCommandStream) return proxyCommandProblem(target, sock.complaint);
+  if (error.level === 'client-socket') return socketProblem(target, error as NodeJS.ErrnoException);
   // sshd closes the connection without a message after LoginGraceTime and, in some versions, after MaxAuthTries.
   if (attempts.begun) return attempts.fault(error);
   return dropped(target, error, greeting);

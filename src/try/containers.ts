@@ -73,7 +73,7 @@ export const containerName = (cluster: string, machine: Pick<Machine, 'name'>): 
  * @param taken ports of other clusters, whose machines may be stopped
  */
 export async function planMachines(
-  wanted: Readonly<Record<Machine['role'], number>>,
+  desired: Readonly<Record<Machine['role'], number>>,
   own: readonly Machine[],
   subnet: string,
   taken: readonly number[],
@@ -82,7 +82,7 @@ export async function planMachines(
   const addresses = new Set(own.map(({ address }) => address));
   const missing: Machine[] = [];
   for (const role of ['server', 'agent'] as const) {
-    for (let number = 1; number <= wanted[role]; number += 1) {
+    for (let number = 1; number <= desired[role]; number += 1) {
       const name = `${role}-${number}`;
       if (own.some((machine) => machine.name === name)) continue;
       // The first address is the gateway's.

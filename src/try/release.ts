@@ -1,6 +1,6 @@
 import { join, resolve } from 'node:path';
 import { type PullListener, pullBundle } from '../airgap/pull.ts';
-import { needsChannels, parseChannels, wantedReleases } from '../airgap/releases.ts';
+import { desiredReleases, needsChannels, parseChannels } from '../airgap/releases.ts';
 import { cacheFolder } from '../core/cache-folder.ts';
 import { usageError } from '../core/errors.ts';
 import { Web } from '../engine/http/web.ts';
@@ -26,9 +26,9 @@ export async function releaseFrom(folder: string, version: string | undefined): 
   });
 }
 
-/** A release in the cache, fetched if it is not there yet. @param wanted a version or a channel */
+/** A release in the cache, fetched if it is not there yet. @param desired a version or a channel */
 export async function cachedRelease(
-  wanted: string,
+  desired: string,
   arch: K3sArch,
   listener: Required<PullListener>,
 ): Promise<Release> {
@@ -37,18 +37,18 @@ export async function cachedRelease(
   const has = (version: string): boolean =>
     before?.files.some((file) => file.version === version && file.arch === arch && file.kind === 'images') ===
     true;
-  if (has(wanted)) return { folder, version: wanted };
+  if (has(desired)) return { folder, version: desired };
   const url = (variable: string): string => String(variableInfo(variable)?.default);
   const options = {
     fix: 'Check the network and HTTPS_PROXY, then run the same command again: it continues where it stopped. Or fetch k3s elsewhere with fleet airgap pull, and name its folder with --from.',
     onRetry: listener.onNote,
   };
   const channelsUrl = url('channels_url');
-  const channels = needsChannels([wanted], false)
+  const channels = needsChannels([desired], false)
     ? parseChannels(await new Web(options).text(channelsUrl), channelsUrl)
     : new Map<string, string>();
-  const versions = wantedReleases([wanted], channels, false);
-  const version = versions[0]?.text ?? wanted;
+  const versions = desiredReleases([desired], channels, false);
+  const version = versions[0]?.text ?? desired;
   if (has(version)) return { folder, version };
   listener.onNote(`Fetching k3s ${version}, once`);
 

@@ -7,7 +7,7 @@ import { readNamedFile } from '../core/readable.ts';
 import { sh } from '../core/shell.ts';
 import { count } from '../core/wording.ts';
 import { saveFile } from '../engine/actions/save.ts';
-import { serverCountFault } from '../k3s/inventory/first-inventory.ts';
+import { serverCountProblem } from '../k3s/inventory/first-inventory.ts';
 import { loadCluster } from '../k3s/load/load-cluster.ts';
 import { note, type OperationContext } from '../k3s/operation/context.ts';
 import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
@@ -151,7 +151,7 @@ function machineCounts(
     });
   };
   const counts = { server: numberOf('server', 1), agent: numberOf('agent', 0) };
-  const problem = serverCountFault(counts.server);
+  const problem = serverCountProblem(counts.server);
   if (problem === undefined) return counts;
   throw usageError({ code: 'SERVER_COUNT', message: problem, fix: 'Choose 1, 3 or 5 with --servers.' });
 }

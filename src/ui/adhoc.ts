@@ -1,9 +1,9 @@
 import { visible } from '../core/terminal-text.ts';
 import { oneLine } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
-import { faultIn, type ShownFault } from '../engine/event-error.ts';
+import { problemIn, type ShownProblem } from '../engine/event-error.ts';
 import type { Palette } from './color.ts';
-import { faultsView, faultView } from './fault-view.ts';
+import { problemsView, problemView } from './fault-view.ts';
 import type { Renderer, Sink } from './renderer.ts';
 
 export interface AdhocOptions {
@@ -19,21 +19,21 @@ export interface AdhocOptions {
 
 /** `fleet run`: each host's output when it is done, with the host's name before every line. */
 export class AdhocRenderer implements Renderer {
-  readonly #faults: ShownFault[] = [];
+  readonly #faults: ShownProblem[] = [];
 
   constructor(private readonly options: AdhocOptions) {}
 
   handle(event: StampedEvent): void {
     const { err, errPalette } = this.options;
-    const fault = faultIn(event);
-    if (fault !== undefined) this.#faults.push(fault);
+    const problem = problemIn(event);
+    if (problem !== undefined) this.#faults.push(problem);
     if (event.kind === 'message') this.#say(event.host, event.text);
-    else if (event.kind === 'warning') err.write(`${faultView(event, errPalette, 'warning')}\n`);
+    else if (event.kind === 'warning') err.write(`${problemView(event, errPalette, 'warning')}\n`);
     else if (event.kind === 'task-finished') {
       if (event.output !== undefined && event.output.trim() !== '') this.#say(event.host, event.output);
       else if (event.status !== 'failed') this.#say(event.host, `${event.status}: ${event.because}`);
     } else if (event.kind === 'run-finished' && this.#faults.length > 0)
-      err.write(`${faultsView(this.#faults, errPalette)}\n`);
+      err.write(`${problemsView(this.#faults, errPalette)}\n`);
   }
 
   async end(): Promise<void> {}

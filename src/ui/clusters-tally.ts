@@ -1,6 +1,6 @@
 import type { ClusterRow, ClusterState } from '../clusters/cluster-row.ts';
 import { kept } from '../core/once-per.ts';
-import type { ShownFault } from '../engine/event-error.ts';
+import type { ShownProblem } from '../engine/event-error.ts';
 
 /**
  * What a command over several clusters came to, as its exit code tells it: `stopped` by the rule for stopping or at a pause,
@@ -11,7 +11,7 @@ export type ClustersVerdict = 'done' | 'failed' | 'stopped' | 'interrupted';
 /** Clusters with the same warning. */
 export interface SharedWarning {
   /** The warning of the first of them. */
-  readonly example: ShownFault;
+  readonly example: ShownProblem;
   readonly first: string;
   clusters: number;
 }
@@ -33,7 +33,7 @@ export class ClustersTally {
   }
 
   /** A cluster that an interrupted run has not finished stays among those that are left. */
-  ended(row: ClusterRow, warnings: ReadonlyMap<string, ShownFault> = new Map()): void {
+  ended(row: ClusterRow, warnings: ReadonlyMap<string, ShownProblem> = new Map()): void {
     if (row.state !== 'waiting' && row.state !== 'working') {
       this.#ended.set(row.state, this.count(row.state) + 1);
     }

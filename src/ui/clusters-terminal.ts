@@ -5,7 +5,7 @@ import { ClustersTally } from './clusters-tally.ts';
 import { type ClustersOptions, clusterEndView, clustersRecap } from './clusters-text.ts';
 import type { ClustersView } from './clusters-view.ts';
 import { LiveList } from './live-list.ts';
-import { Questions } from './questions.ts';
+import { Queries } from './questions.ts';
 
 /**
  * Several clusters on a terminal: a live list of those in work. A cluster that has failed, or in which a danger was begun, is printed
@@ -17,7 +17,7 @@ export class ClustersTerminal implements ClustersView {
   #board: ClustersBoard | undefined;
   #list: LiveList | undefined;
   #since = 0;
-  readonly #questions = new Questions<string>({
+  readonly #questions = new Queries<string>({
     clear: () => {
       this.#list?.remove();
       this.#list = undefined;

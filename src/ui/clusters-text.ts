@@ -2,11 +2,11 @@ import type { ClusterRow } from '../clusters/cluster-row.ts';
 import { formatDuration } from '../core/duration-text.ts';
 import { count, indent, nameList, oneLine } from '../core/wording.ts';
 import type { HostDanger } from '../engine/approval/danger-groups.ts';
-import type { ShownFault } from '../engine/event-error.ts';
+import type { ShownProblem } from '../engine/event-error.ts';
 import type { ClustersTally } from './clusters-tally.ts';
 import type { Palette } from './color.ts';
 import { dangersView } from './dangers.ts';
-import { faultsView, faultView } from './fault-view.ts';
+import { problemsView, problemView } from './fault-view.ts';
 import { definitionLines } from './table.ts';
 
 /** What every view over several clusters is told at its start. */
@@ -31,7 +31,7 @@ export function clusterEndView(
     dangers = [],
   }: {
     readonly durationMs: number;
-    readonly faults: readonly ShownFault[];
+    readonly faults: readonly ShownProblem[];
     readonly dangers?: readonly HostDanger[] | undefined;
   },
   { palette, planOnly = false }: ClustersOptions,
@@ -52,7 +52,7 @@ export function clusterEndView(
   const line = `${bold(`${oneLine(row.name)}:`)} ${words[row.state]}${took}${reason}${begun}`;
   if (row.state !== 'failed') return line;
   const all = faults.length > 0 ? faults : row.fault === undefined ? [] : [row.fault];
-  return all.length === 0 ? line : `${line}\n${indent(faultsView(all, palette), '  ')}`;
+  return all.length === 0 ? line : `${line}\n${indent(problemsView(all, palette), '  ')}`;
 }
 
 /** The end of the output: warnings once for all clusters, the failed clusters by error, what came out, and what to do next. */
@@ -61,7 +61,7 @@ export function clustersRecap(tally: ClustersTally, durationMs: number, options:
   const warnings = [...tally.warnings.values()].map(({ example, first, clusters }) => {
     const where =
       clusters === 1 ? oneLine(first) : `${count(clusters, 'cluster')}, such as ${oneLine(first)}`;
-    return faultView(
+    return problemView(
       { ...example, host: [where, example.host].filter(Boolean).join(', ') },
       palette,
       'warning',

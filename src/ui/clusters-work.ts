@@ -3,7 +3,7 @@ import { kept } from '../core/once-per.ts';
 import { count, oneLine, taskTitle } from '../core/wording.ts';
 import type { HostDanger } from '../engine/approval/danger-groups.ts';
 import type { StampedEvent } from '../engine/event.ts';
-import { faultIn, type ShownFault } from '../engine/event-error.ts';
+import { problemIn, type ShownProblem } from '../engine/event-error.ts';
 import { dangersBegun } from './dangers.ts';
 import { progressText } from './play-board.ts';
 import { dispatch, type EventHandlers, type StampedEventOf, taskKey, untoldProgress } from './renderer.ts';
@@ -14,10 +14,10 @@ const nothing = (): void => {};
 
 /** What is known of a cluster while it is in work: what it does now, its errors, warnings and dangers. Dropped when it has ended. */
 export class ClusterWork {
-  readonly faults: ShownFault[] = [];
+  readonly faults: ShownProblem[] = [];
   readonly dangers: HostDanger[] = [];
   /** The first warning of each code. */
-  readonly warnings = new Map<string, ShownFault>();
+  readonly warnings = new Map<string, ShownProblem>();
   /** What each running task does, by host, task and item. */
   readonly #tasks = new Map<string, { readonly host: string; readonly text: string }>();
   readonly #reached = new Set<string>();
@@ -31,8 +31,8 @@ export class ClusterWork {
   constructor(readonly since: number) {}
 
   handle(event: StampedEvent): void {
-    const fault = faultIn(event);
-    if (fault !== undefined) this.faults.push(fault);
+    const problem = problemIn(event);
+    if (problem !== undefined) this.faults.push(problem);
     this.dangers.push(...dangersBegun(event));
     dispatch(this.#handlers, event);
   }

@@ -2,38 +2,38 @@ import { formatPlace, type Place } from '../core/errors.ts';
 import { groupBy } from '../core/grouping.ts';
 import { visible } from '../core/terminal-text.ts';
 import { indent, nameList, oneLine } from '../core/wording.ts';
-import type { ShownFault } from '../engine/event-error.ts';
+import type { ShownProblem } from '../engine/event-error.ts';
 import type { Palette } from './color.ts';
 
 /** One error with its place and its fix. */
-export function faultView(fault: ShownFault, palette: Palette, mark = 'error'): string {
+export function problemView(problem: ShownProblem, palette: Palette, mark = 'error'): string {
   const paint = mark === 'error' ? palette.red : palette.yellow;
-  const [first = '', ...more] = visible(fault.message).trimEnd().split('\n');
-  const subject = [fault.host, fault.step].filter((part) => part !== undefined).map(oneLine);
+  const [first = '', ...more] = visible(problem.message).trimEnd().split('\n');
+  const subject = [problem.host, problem.step].filter((part) => part !== undefined).map(oneLine);
   const head = [
-    paint(palette.bold(mark)) + paint(`[${oneLine(fault.code)}]`),
+    paint(palette.bold(mark)) + paint(`[${oneLine(problem.code)}]`),
     ...(subject.length === 0 ? [] : [palette.bold(`${subject.join(', ')}:`)]),
     first,
   ].join(' ');
   return [
     head,
     ...(more.length === 0 ? [] : [indent(more.join('\n'), '    ')]),
-    ...(fault.where === undefined
+    ...(problem.where === undefined
       ? []
-      : [`  at: ${palette.cyan(oneLine(formatPlace(nearby(fault.where))))}`]),
-    ...(fault.fix === undefined ? [] : [fixLines(fault.fix, palette)]),
+      : [`  at: ${palette.cyan(oneLine(formatPlace(nearby(problem.where))))}`]),
+    ...(problem.fix === undefined ? [] : [fixLines(problem.fix, palette)]),
   ].join('\n');
 }
 
 /** Several errors without repetitions, sorted by file and line, then by host. */
-export function faultsView(faults: readonly ShownFault[], palette: Palette): string {
-  return sharedByHosts(sortFaults(withoutRepeats(faults)))
-    .map((fault) => faultView(fault, palette))
+export function problemsView(problems: readonly ShownProblem[], palette: Palette): string {
+  return sharedByHosts(sortProblems(withoutRepeats(problems)))
+    .map((problem) => problemView(problem, palette))
     .join('\n');
 }
 
-export function sortFaults(faults: readonly ShownFault[]): ShownFault[] {
-  return [...faults].sort(
+export function sortProblems(problems: readonly ShownProblem[]): ShownProblem[] {
+  return [...problems].sort(
     (a, b) =>
       compare(a.where?.file, b.where?.file) ||
       (a.where?.line ?? 0) - (b.where?.line ?? 0) ||
@@ -44,19 +44,20 @@ export function sortFaults(faults: readonly ShownFault[]): ShownFault[] {
 }
 
 /** A failed task and its failed host report the same fault. The one with the step is kept. */
-function withoutRepeats(faults: readonly ShownFault[]): ShownFault[] {
-  const seen = new Map<string, ShownFault>();
-  for (const fault of faults) {
-    const key = JSON.stringify([fault.code, fault.host, fault.message]);
-    const known = seen.get(key);
-    if (known === undefined || (known.step === undefined && fault.step !== undefined)) seen.set(key, fault);
+function withoutRepeats(problems: readonly ShownProblem[]): ShownProblem[] {
+  const observed = new Map<string, ShownProblem>();
+  for (const problem of problems) {
+    const key = JSON.stringify([problem.code, problem.host, problem.message]);
+    const known = observed.get(key);
+    if (known === undefined || (known.step === undefined && problem.step !== undefined))
+      observed.set(key, problem);
   }
-  return [...seen.values()];
+  return [...observed.values()];
 }
 
 /** Combines equal faults of several hosts into one with all their names. */
-function sharedByHosts(faults: readonly ShownFault[]): ShownFault[] {
-  return groupBy(faults, ({ host, ...rest }) =>
+function sharedByHosts(problems: readonly ShownProblem[]): ShownProblem[] {
+  return groupBy(problems, ({ host, ...rest }) =>
     JSON.stringify([host === undefined, rest.code, rest.message, rest.fix, rest.step, rest.where]),
   ).map(([first, ...more]) => {
     const names = [first, ...more].flatMap(({ host }) => host ?? []);

@@ -5,10 +5,10 @@ import { kept } from '../core/once-per.ts';
 import { visible } from '../core/terminal-text.ts';
 import { count, nameList, taskTitle } from '../core/wording.ts';
 import type { StampedEvent, TaskStatus } from '../engine/event.ts';
-import { faultIn } from '../engine/event-error.ts';
+import { problemIn } from '../engine/event-error.ts';
 import { createPalette } from './color.ts';
 import { diffView } from './diff-view.ts';
-import { sortFaults } from './fault-view.ts';
+import { sortProblems } from './fault-view.ts';
 import { htmlStyle } from './html-style.ts';
 import type { StampedEventOf } from './renderer.ts';
 
@@ -39,7 +39,7 @@ export function htmlReport(events: readonly StampedEvent[]): string {
 <p>${headline(started, finished, own)}</p>
 ${tiles(ends)}
 </header>
-${faultsSection(own)}
+${problemsSection(own)}
 ${timelineSection(own)}
 ${changesSection(ends)}
 ${recapSection(finished)}
@@ -86,16 +86,18 @@ function tiles(ends: readonly TaskEnd[]): string {
     .join('')}</ul>`;
 }
 
-function faultsSection(events: readonly StampedEvent[]): string {
+function problemsSection(events: readonly StampedEvent[]): string {
   // A task that failed for good ends its host, which names the same error.
-  const faults = events.flatMap((event) => (event.kind === 'task-finished' ? [] : (faultIn(event) ?? [])));
-  if (faults.length === 0) return '';
-  const items = sortFaults(faults).map((fault) => {
-    const subject = [fault.host, fault.step].filter((part) => part !== undefined).map(escapeHtml);
+  const problems = events.flatMap((event) =>
+    event.kind === 'task-finished' ? [] : (problemIn(event) ?? []),
+  );
+  if (problems.length === 0) return '';
+  const items = sortProblems(problems).map((problem) => {
+    const subject = [problem.host, problem.step].filter((part) => part !== undefined).map(escapeHtml);
     const where =
-      fault.where === undefined ? '' : `<p class="where">${escapeHtml(formatPlace(fault.where))}</p>`;
-    const fix = fault.fix === undefined ? '' : `<p class="fix">${escapeHtml(fault.fix)}</p>`;
-    return `<li><h3>${subject.join(', ')} <code>${escapeHtml(fault.code)}</code></h3><p>${escapeHtml(fault.message)}</p>${where}${fix}</li>`;
+      problem.where === undefined ? '' : `<p class="where">${escapeHtml(formatPlace(problem.where))}</p>`;
+    const fix = problem.fix === undefined ? '' : `<p class="fix">${escapeHtml(problem.fix)}</p>`;
+    return `<li><h3>${subject.join(', ')} <code>${escapeHtml(problem.code)}</code></h3><p>${escapeHtml(problem.message)}</p>${where}${fix}</li>`;
   });
   return `<section class="faults"><h2>What failed</h2><ul>${items.join('')}</ul></section>`;
 }

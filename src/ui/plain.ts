@@ -3,11 +3,11 @@ import { visible } from '../core/terminal-text.ts';
 import { count, formatBytes, indent, nameList, oneLine, taskTitle } from '../core/wording.ts';
 import type { HostDanger } from '../engine/approval/danger-groups.ts';
 import type { StampedEvent } from '../engine/event.ts';
-import type { ShownFault } from '../engine/event-error.ts';
+import type { ShownProblem } from '../engine/event-error.ts';
 import type { Palette } from './color.ts';
 import { dangersBegun, dangersView } from './dangers.ts';
 import { diffView } from './diff-view.ts';
-import { faultView } from './fault-view.ts';
+import { problemView } from './fault-view.ts';
 import { recapView } from './recap.ts';
 import {
   dispatch,
@@ -41,7 +41,7 @@ const REMIND_EVERY_MS = 30_000;
  */
 export class PlainRenderer implements Renderer {
   readonly #out: Sink;
-  readonly #faults: ShownFault[] = [];
+  readonly #faults: ShownProblem[] = [];
   readonly #dangers: HostDanger[] = [];
   /** The heading of a play that has printed nothing yet. A play without output has no heading. */
   #heading: string | undefined;
@@ -129,7 +129,7 @@ export class PlainRenderer implements Renderer {
       this.#hostLine(event.host, text.includes('\n') ? `\n${indent(visible(text), '    ')}` : oneLine(text));
     },
     warning: (event) => {
-      this.#line(faultView(event, this.options.palette, 'warning'));
+      this.#line(problemView(event, this.options.palette, 'warning'));
     },
     'host-failed': (event) => {
       const isKnown = this.#faults.some(

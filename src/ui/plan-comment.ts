@@ -2,9 +2,9 @@ import { groupBy } from '../core/grouping.ts';
 import { allHosts } from '../core/host-names.ts';
 import { count, nameList } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
-import { faultIn, type ShownFault } from '../engine/event-error.ts';
+import { problemIn, type ShownProblem } from '../engine/event-error.ts';
 import { createPalette } from './color.ts';
-import { sortFaults } from './fault-view.ts';
+import { sortProblems } from './fault-view.ts';
 import { asAdvice, asHtml, asText, bytesOf, fenced, folded, MOST_BYTES, table } from './markdown.ts';
 import { type PlanSummary, summarizePlan } from './plan-summary.ts';
 import { countsText, detailViews } from './plan-view.ts';
@@ -14,14 +14,14 @@ export interface PlannedCluster {
   readonly name: string;
   readonly events: readonly StampedEvent[];
   /** Why there is no plan, if the events do not say it. */
-  readonly fault?: ShownFault;
+  readonly fault?: ShownProblem;
 }
 
 export interface CommentOptions {
   /** Tells the comments of several pipelines apart. */
   readonly label?: string;
   /** Errors that belong to no cluster. */
-  readonly faults?: readonly ShownFault[];
+  readonly faults?: readonly ShownProblem[];
   /** What else the reader must know, such as clusters that were not looked at. */
   readonly remarks?: readonly string[];
 }
@@ -53,13 +53,13 @@ export function planComment(
     ),
   );
   page.addLines('errors', '**Errors:**', [
-    ...faultLines(faults),
-    ...plans.flatMap((plan) => faultLines(plan.faults, isOne ? undefined : plan.name)),
+    ...problemLines(faults),
+    ...plans.flatMap((plan) => problemLines(plan.faults, isOne ? undefined : plan.name)),
   ]);
   page.addLines(
     'warnings',
     '**Warnings:**',
-    plans.flatMap(({ name, summary }) => faultLines(summary.warnings, isOne ? undefined : name, '❕')),
+    plans.flatMap(({ name, summary }) => problemLines(summary.warnings, isOne ? undefined : name, '❕')),
   );
   page.addLines(
     'remarks',
@@ -89,7 +89,7 @@ interface Plan {
   readonly name: string;
   readonly events: readonly StampedEvent[];
   readonly summary: PlanSummary;
-  readonly faults: readonly ShownFault[];
+  readonly faults: readonly ShownProblem[];
   /** `4 to change on 2 hosts, 10 unchanged` */
   readonly state: string;
 }
@@ -98,32 +98,32 @@ function planOf({ name, events, fault }: PlannedCluster): Plan {
   const summary = summarizePlan(events);
   const { toChange, undecided } = summary.counts;
   const found = [
-    ...new Map(events.flatMap((event) => faultIn(event) ?? []).map((one) => [keyOf(one), one])).values(),
+    ...new Map(events.flatMap((event) => problemIn(event) ?? []).map((one) => [keyOf(one), one])).values(),
   ];
-  const faults = found.length === 0 && fault !== undefined ? [fault] : sortFaults(found);
+  const faults = found.length === 0 && fault !== undefined ? [fault] : sortProblems(found);
   const isQuiet = toChange + undecided + faults.length === 0;
   const counted = countsText(summary.counts, plain).replace(/^Plan: |\.$/g, '');
   const state = isQuiet ? 'nothing to change' : toChange + undecided === 0 ? 'failed' : counted;
   return { name, events, summary, faults, state };
 }
 
-function keyOf({ code, host, message }: ShownFault): string {
+function keyOf({ code, host, message }: ShownProblem): string {
   return JSON.stringify([code, host, message]);
 }
 
-function headingOf(plans: readonly Plan[], faults: readonly ShownFault[]): string {
+function headingOf(plans: readonly Plan[], problems: readonly ShownProblem[]): string {
   const [only] = plans;
   const dangers = plans.reduce((sum, { summary }) => sum + summary.dangers.length, 0);
   const warning = dangers === 0 ? '' : `, ⚠️ ${count(dangers, 'danger')}`;
-  if (only === undefined) return faults.length === 0 ? 'fleet plan: nothing to plan' : 'fleet plan: failed';
+  if (only === undefined) return problems.length === 0 ? 'fleet plan: nothing to plan' : 'fleet plan: failed';
   if (plans.length === 1) return `fleet plan of ${asText(only.name)}: ${asText(only.state)}${warning}`;
   const changed = plans.filter(({ summary: { counts } }) => counts.toChange + counts.undecided > 0).length;
   const failed = plans.filter((plan) => plan.faults.length > 0).length;
   return `fleet plan: ${changed} of ${plans.length} clusters to change${failed === 0 ? '' : `, ${failed} failed`}${warning}`;
 }
 
-function faultLines(faults: readonly ShownFault[], cluster?: string, mark = '❌'): readonly string[] {
-  return faults.map(({ code, host, step, message, fix, where }) => {
+function problemLines(problems: readonly ShownProblem[], cluster?: string, mark = '❌'): readonly string[] {
+  return problems.map(({ code, host, step, message, fix, where }) => {
     const subject = [cluster, host, step].flatMap((part) => (part === undefined ? [] : asText(part)));
     const place =
       where === undefined

@@ -1,9 +1,9 @@
 import type { StampedEvent } from '../engine/event.ts';
 import type { Palette } from './color.ts';
 import { dangerLines } from './dangers.ts';
-import { faultsView } from './fault-view.ts';
+import { problemsView } from './fault-view.ts';
 import { type PlanSummary, summarizePlan, versionLines } from './plan-summary.ts';
-import { countsText, detailViews, faultsBesideDetails } from './plan-view.ts';
+import { countsText, detailViews, problemsBesideDetails } from './plan-view.ts';
 
 /** A plan as commands show it: in short and, with `diff`, after every change with its differences. */
 export function planText(
@@ -13,7 +13,7 @@ export function planText(
 ): string {
   const summary = summarizePlan(events);
   if (!diff) return summaryText(summary, palette, '--diff shows each.');
-  const short = summaryText({ ...summary, faults: faultsBesideDetails(events) }, palette);
+  const short = summaryText({ ...summary, faults: problemsBesideDetails(events) }, palette);
   return [...detailViews(events, palette), short].join('\n\n');
 }
 
@@ -34,7 +34,7 @@ function summaryText(summary: PlanSummary, palette: Palette, hint = ''): string 
   const paragraphs = [
     dangerLines(dangers, palette),
     [...work.flatMap(({ text, more }) => [text, ...more.map((one) => `  ${one}`)]), ...remarks].join('\n'),
-    faults.length === 0 ? '' : faultsView(faults, palette),
+    faults.length === 0 ? '' : problemsView(faults, palette),
     `${countsText(counts, palette)}${isEmpty || hint === '' ? '' : ` ${palette.dim(hint)}`}`,
   ];
   return paragraphs.filter((paragraph) => paragraph !== '').join('\n\n');

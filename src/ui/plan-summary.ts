@@ -4,7 +4,7 @@ import { capitalized, nameList, oneLine } from '../core/wording.ts';
 import { listed } from '../core/words.ts';
 import { groupDangers, type HostDanger, type ShownDanger } from '../engine/approval/danger-groups.ts';
 import type { StampedEvent } from '../engine/event.ts';
-import { faultIn, type ShownFault } from '../engine/event-error.ts';
+import { problemIn, type ShownProblem } from '../engine/event-error.ts';
 import { countPlan, type PlanCounts } from '../engine/plan-counts.ts';
 import { dangersOfWave } from './dangers.ts';
 import type { StampedEventOf } from './renderer.ts';
@@ -17,9 +17,9 @@ export interface PlanSummary {
   readonly work: readonly PlanLine[];
   /** What is decided later, or left alone. */
   readonly remarks: readonly string[];
-  readonly faults: readonly ShownFault[];
+  readonly faults: readonly ShownProblem[];
   /** A terminal has shown them while the plan was made. */
-  readonly warnings: readonly ShownFault[];
+  readonly warnings: readonly ShownProblem[];
   readonly counts: PlanCounts;
 }
 
@@ -65,7 +65,7 @@ export function summarizePlan(events: readonly StampedEvent[]): PlanSummary {
           : [`Not in the inventory, and left alone: ${allHosts(strangers)}.`],
       ),
     ],
-    faults: events.flatMap((event) => faultIn(event) ?? []),
+    faults: events.flatMap((event) => problemIn(event) ?? []),
     warnings: events.filter((event) => event.kind === 'warning'),
     counts: countPlan(events),
   };

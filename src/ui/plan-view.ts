@@ -1,22 +1,22 @@
 import { groupBy } from '../core/grouping.ts';
 import { count, indent, nameList, oneLine, taskTitle } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
-import type { ShownFault } from '../engine/event-error.ts';
+import type { ShownProblem } from '../engine/event-error.ts';
 import type { PlanCounts } from '../engine/plan-counts.ts';
 import type { Palette } from './color.ts';
 import { type DiffMark, diffMark, diffView } from './diff-view.ts';
-import { faultView } from './fault-view.ts';
+import { problemView } from './fault-view.ts';
 import type { StampedEventOf } from './renderer.ts';
 import { wavesView } from './waves-view.ts';
 
 type TaskEnd = StampedEventOf<'task-finished'>;
 
 /** The errors that `detailViews` does not show, because they belong to no task. */
-export function faultsBesideDetails(events: readonly StampedEvent[]): readonly ShownFault[] {
+export function problemsBesideDetails(events: readonly StampedEvent[]): readonly ShownProblem[] {
   const ends = events.filter((event) => event.kind === 'task-finished');
   return events
     .filter((event) => event.kind === 'host-failed' || event.kind === 'run-failed')
-    .filter(({ error }) => !ends.some((end) => end.status === 'failed' && isSameFault(end.error, error)))
+    .filter(({ error }) => !ends.some((end) => end.status === 'failed' && isSameProblem(end.error, error)))
     .map(({ error }) => error);
 }
 
@@ -80,10 +80,10 @@ function changeView(group: readonly [TaskEnd, ...TaskEnd[]], hostsInPlay: number
     names.length === hostsInPlay && hostsInPlay > 1 ? `all ${hostsInPlay} hosts` : nameList(names);
   const head = `${paintMark(mark, palette)} ${palette.bold(taskTitle(first))}  ${palette.cyan(where)}`;
   if (first.status === 'failed') {
-    const fault = first.error ?? { code: 'REFUSED', message: first.because };
+    const problem = first.error ?? { code: 'REFUSED', message: first.because };
     // The heading already names all hosts of the group; the fault has only one of them.
-    const { host: _host, step: _step, ...shared } = fault;
-    return indent([head, indent(faultView(shared, palette), '    ')].join('\n'), '  ');
+    const { host: _host, step: _step, ...shared } = problem;
+    return indent([head, indent(problemView(shared, palette), '    ')].join('\n'), '  ');
   }
   const steps = first.actions ?? [];
   return indent(
@@ -109,6 +109,6 @@ function paintMark(mark: DiffMark | '!', palette: Palette): string {
   return palette.bold(paints[mark](mark));
 }
 
-function isSameFault(a: TaskEnd['error'], b: NonNullable<TaskEnd['error']>): boolean {
+function isSameProblem(a: TaskEnd['error'], b: NonNullable<TaskEnd['error']>): boolean {
   return a !== undefined && a.code === b.code && a.message === b.message && a.host === b.host;
 }

@@ -6,7 +6,7 @@ interface Screen<Item> {
 }
 
 /** Questions to a person while a screen is drawn, one after the other. Items that arrive meanwhile are shown after the answer. */
-export class Questions<Item> {
+export class Queries<Item> {
   #delayed: Item[] | undefined;
   #last: Promise<unknown> = Promise.resolve();
 

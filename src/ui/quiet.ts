@@ -1,14 +1,14 @@
 import type { StampedEvent } from '../engine/event.ts';
-import { faultIn, type ShownFault } from '../engine/event-error.ts';
+import { problemIn, type ShownProblem } from '../engine/event-error.ts';
 import type { Palette } from './color.ts';
-import { faultsView } from './fault-view.ts';
+import { problemsView } from './fault-view.ts';
 import type { Renderer, Sink } from './renderer.ts';
 
 /** Prints only the errors, when the run has ended. */
 export class QuietRenderer implements Renderer {
   readonly #out: Sink;
   readonly #palette: Palette;
-  readonly #faults: ShownFault[] = [];
+  readonly #faults: ShownProblem[] = [];
 
   constructor(options: { readonly out: Sink; readonly palette: Palette }) {
     this.#out = options.out;
@@ -16,10 +16,10 @@ export class QuietRenderer implements Renderer {
   }
 
   handle(event: StampedEvent): void {
-    const fault = faultIn(event);
-    if (fault !== undefined) this.#faults.push(fault);
+    const problem = problemIn(event);
+    if (problem !== undefined) this.#faults.push(problem);
     if (event.kind !== 'run-finished' || this.#faults.length === 0) return;
-    this.#out.write(`${faultsView(this.#faults, this.#palette)}\n`);
+    this.#out.write(`${problemsView(this.#faults, this.#palette)}\n`);
     this.#faults.length = 0;
   }
 

@@ -2,10 +2,10 @@ import { formatDuration } from '../core/duration-text.ts';
 import { groupBy } from '../core/grouping.ts';
 import { count, nameList, oneLine } from '../core/wording.ts';
 import type { HostDanger } from '../engine/approval/danger-groups.ts';
-import type { ShownFault } from '../engine/event-error.ts';
+import type { ShownProblem } from '../engine/event-error.ts';
 import type { Palette } from './color.ts';
 import { dangersView } from './dangers.ts';
-import { faultsView } from './fault-view.ts';
+import { problemsView } from './fault-view.ts';
 import type { StampedEventOf } from './renderer.ts';
 import { alignColumns, type Cell } from './table.ts';
 
@@ -18,22 +18,22 @@ const MOST_LINES = 24;
 /** The end of a run's output: a line per host, the dangers that were begun, every error with its fix, and the result. */
 export function recapView(
   event: Finished,
-  faults: readonly ShownFault[],
+  problems: readonly ShownProblem[],
   palette: Palette,
   dangers: readonly HostDanger[] = [],
 ): string {
-  const table = hostTable(event.hosts, failedHosts(event, faults), palette);
+  const table = hostTable(event.hosts, failedHosts(event, problems), palette);
   return [
     ...(table.length === 0 ? [] : [palette.bold('Recap'), ...table.map((line) => `  ${line}`), '']),
     ...(dangers.length === 0 ? [] : [dangersView(dangers, palette), '']),
-    ...(faults.length === 0 ? [] : [faultsView(faults, palette), '']),
-    verdictLine(event, faults, palette),
+    ...(problems.length === 0 ? [] : [problemsView(problems, palette), '']),
+    verdictLine(event, problems, palette),
   ].join('\n');
 }
 
 /** Hosts with a failed step, and hosts that could not be reached. */
-function failedHosts(event: Finished, faults: readonly ShownFault[]): ReadonlySet<string> {
-  const isNamed = (name: string): boolean => faults.some(({ host }) => host === name);
+function failedHosts(event: Finished, problems: readonly ShownProblem[]): ReadonlySet<string> {
+  const isNamed = (name: string): boolean => problems.some(({ host }) => host === name);
   const all = Object.entries(event.hosts).filter(([name, { failed }]) => failed > 0 || isNamed(name));
   return new Set(all.map(([name]) => name));
 }
@@ -89,13 +89,13 @@ const verdicts = {
 } as const satisfies Record<Finished['status'], { say: (hosts: string) => string; paint: keyof Palette }>;
 
 /** The last line: the result, the number of changes, and the duration. */
-function verdictLine(event: Finished, faults: readonly ShownFault[], palette: Palette): string {
+function verdictLine(event: Finished, problems: readonly ShownProblem[], palette: Palette): string {
   const all = Object.values(event.hosts);
   const changed = all.reduce((sum, counts) => sum + counts.changed, 0);
-  const failed = failedHosts(event, faults).size;
+  const failed = failedHosts(event, problems).size;
   // A host that did not answer has neither steps nor round trips.
-  const seen = all.filter((counts) => Object.values(counts).some((number) => number > 0)).length;
-  const leftOut = seen === 0 || failed > 0 || event.status === 'interrupted' ? 0 : all.length - seen;
+  const observed = all.filter((counts) => Object.values(counts).some((number) => number > 0)).length;
+  const leftOut = observed === 0 || failed > 0 || event.status === 'interrupted' ? 0 : all.length - observed;
   const { say, paint } = verdicts[event.status];
   const details = [
     ...(event.status === 'unchanged' || event.status === 'would-change' ? [] : [`${changed} changed`]),

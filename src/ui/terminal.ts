@@ -2,14 +2,14 @@ import { visible } from '../core/terminal-text.ts';
 import { indent, oneLine, taskTitle } from '../core/wording.ts';
 import type { HostDanger } from '../engine/approval/danger-groups.ts';
 import type { StampedEvent } from '../engine/event.ts';
-import { faultIn, type ShownFault } from '../engine/event-error.ts';
+import { problemIn, type ShownProblem } from '../engine/event-error.ts';
 import type { Palette } from './color.ts';
 import { dangersBegun, dangersView } from './dangers.ts';
-import { faultView } from './fault-view.ts';
+import { problemView } from './fault-view.ts';
 import { LiveList } from './live-list.ts';
 import { LookBoard } from './look-board.ts';
 import { PlayBoard } from './play-board.ts';
-import { Questions } from './questions.ts';
+import { Queries } from './questions.ts';
 import { recapView } from './recap.ts';
 import { dispatch, type EventHandlers, type Renderer, untoldProgress } from './renderer.ts';
 import { pausedLine } from './waves-view.ts';
@@ -31,12 +31,12 @@ export interface TerminalOptions {
  */
 export class TerminalRenderer implements Renderer {
   readonly #now: () => number;
-  readonly #faults: ShownFault[] = [];
+  readonly #faults: ShownProblem[] = [];
   readonly #dangers: HostDanger[] = [];
   #board: PlayBoard | LookBoard | undefined;
   #list: LiveList | undefined;
   #isStopping = false;
-  readonly #questions = new Questions<StampedEvent>({
+  readonly #questions = new Queries<StampedEvent>({
     clear: () => {
       this.#list?.remove();
       this.#list = undefined;
@@ -51,8 +51,8 @@ export class TerminalRenderer implements Renderer {
 
   handle(event: StampedEvent): void {
     if (this.#questions.delay(event)) return;
-    const fault = faultIn(event);
-    if (fault !== undefined) this.#faults.push(fault);
+    const problem = problemIn(event);
+    if (problem !== undefined) this.#faults.push(problem);
     const begun = dangersBegun(event);
     this.#dangers.push(...begun);
     if (this.options.announces === true && begun.length > 0)
@@ -111,7 +111,7 @@ export class TerminalRenderer implements Renderer {
       );
     },
     warning: (event) => {
-      this.#say(faultView(event, this.options.palette, 'warning'));
+      this.#say(problemView(event, this.options.palette, 'warning'));
     },
     'run-finished': (event) => {
       this.#closeBoard(Date.parse(event.at));

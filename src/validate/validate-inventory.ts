@@ -3,7 +3,7 @@ import type { LoadedFleet } from '../ansible/inventory/loaded-fleet.ts';
 import type { Member } from '../clusters/member.ts';
 import { claimsOf, sharedClaims } from '../clusters/shared-addresses.ts';
 import { Machines, machineOf } from '../clusters/shared-machines.ts';
-import { asFleetErrors, type Fault, type FleetError, usageError } from '../core/errors.ts';
+import { asFleetErrors, type FleetError, type Problem, usageError } from '../core/errors.ts';
 import { ifReadable } from '../core/or-else.ts';
 import type { Fleet } from '../engine/fleet.ts';
 import { type Cluster, clusterOf, clustersOf } from '../k3s/inventory/cluster.ts';
@@ -11,17 +11,17 @@ import { validateFleet } from '../k3s/inventory/validate.ts';
 import { decrypterOf, readInventory } from '../k3s/load/read-inventory.ts';
 import { playbookFolder } from '../k3s/load/vars-nearby.ts';
 import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
-import { maskFault } from '../k3s/operation/quoted-secrets.ts';
+import { maskProblem } from '../k3s/operation/quoted-secrets.ts';
 import { checkLocalFiles } from './local-files.ts';
 import { type Checked, checkedOf } from './not-checked.ts';
 
 /** The document of `fleet validate --output json`. Secrets are masked. */
 export interface ValidationReport {
   readonly valid: boolean;
-  readonly errors: readonly Fault[];
-  readonly warnings: readonly Fault[];
+  readonly errors: readonly Problem[];
+  readonly warnings: readonly Problem[];
   /** Parts that `noPrograms` kept from being read, then settings that need facts of the hosts. */
-  readonly notChecked: readonly Fault[];
+  readonly notChecked: readonly Problem[];
 }
 
 export interface Validation {
@@ -40,8 +40,8 @@ export async function validateInventory(
   options: InventoryOptions,
   conflicts?: Member['conflicts'],
 ): Promise<Validation> {
-  const masked = (all: readonly FleetError[]): readonly Fault[] =>
-    all.map((one) => maskFault(one.toFault(), options.redactor));
+  const masked = (all: readonly FleetError[]): readonly Problem[] =>
+    all.map((one) => maskProblem(one.toFault(), options.redactor));
   const reportOf = ({ errors, warnings, notChecked }: Checked): ValidationReport => ({
     valid: errors.length === 0,
     errors: masked(errors),

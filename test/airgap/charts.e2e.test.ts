@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { parseChart } from '../../src/airgap/charts.ts';
-import { type PullWish, pullBundle } from '../../src/airgap/pull.ts';
+import { type PullRequest, pullBundle } from '../../src/airgap/pull.ts';
 import { verifyFolder } from '../../src/airgap/verify.ts';
 import { Secret } from '../../src/core/secret.ts';
 import type { WebOptions } from '../../src/engine/http/web-retry.ts';
@@ -82,7 +82,7 @@ beforeEach(() => {
 });
 afterEach(() => repository.heal());
 
-const pull = (charts: readonly string[], more: Partial<PullWish> = {}) =>
+const pull = (charts: readonly string[], more: Partial<PullRequest> = {}) =>
   pullBundle({ ...withoutReleases(bundle), charts: charts.map(parseChart), ...more }, options);
 
 describe('charts', () => {

@@ -33,8 +33,8 @@ export async function startFaultFront(
   const server = createServer({ key: certificate.key, cert: certificate.cert }, (request, response) => {
     const url = new URL(request.url ?? '/', 'https://any');
     const path = decodeURIComponent(url.pathname);
-    const seen = { path, headers: request.headers, bytes: 0 };
-    requests.push(seen);
+    const observed = { path, headers: request.headers, bytes: 0 };
+    requests.push(observed);
     const injection = injections.find((each) => each.left > 0 && each.match.test(path));
     if (injection !== undefined) injection.left -= 1;
     const fault = injection?.fault;
@@ -54,7 +54,7 @@ export async function startFaultFront(
         await pipeline(
           found.body,
           faulty(fault, (bytes) => {
-            seen.bytes += bytes;
+            observed.bytes += bytes;
           }),
           response,
         );

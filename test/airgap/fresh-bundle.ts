@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished, vi } from 'vitest';
-import type { PullWish } from '../../src/airgap/pull.ts';
+import type { PullRequest } from '../../src/airgap/pull.ts';
 
 /** The folders of a test that pulls a bundle. */
 export interface FreshBundle {
@@ -26,7 +26,7 @@ export function freshBundle(): FreshBundle {
 }
 
 /** What is wanted of a bundle without any release: nothing, until images, charts or packages are named. */
-export function withoutReleases({ root, folder }: FreshBundle): PullWish {
+export function withoutReleases({ root, folder }: FreshBundle): PullRequest {
   const installScript = join(root, 'install.sh');
   writeFileSync(installScript, '#!/bin/sh\n# INSTALL_K3S_EXEC\n');
   return {

@@ -14,7 +14,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { hashSync } from 'bcryptjs';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { type PullWish, pullBundle } from '../../src/airgap/pull.ts';
+import { type PullRequest, pullBundle } from '../../src/airgap/pull.ts';
 import type { PullProgress } from '../../src/airgap/pull-place.ts';
 import { readRegistriesFile } from '../../src/airgap/registries-file.ts';
 import { verifyFolder } from '../../src/airgap/verify.ts';
@@ -83,7 +83,7 @@ afterEach(() => front.heal());
 
 const pull = (
   images: readonly string[],
-  more: Partial<PullWish> = {},
+  more: Partial<PullRequest> = {},
   onProgress: (progress: PullProgress) => void = () => {},
 ) =>
   pullBundle({ ...withoutReleases(bundle), images: images.map(parseImageName), ...more }, options, {

@@ -88,7 +88,7 @@ describe.skipIf(realReleases() === undefined)('pods on a node without a registry
     const program = await busybox();
     const releases = await startReleaseServer({ artifacts, https: true });
     const options = { caFiles: [certificate.caFile, releases.caFile ?? ''], firstPauseMs: 1 };
-    const wish = {
+    const request = {
       architectures: ['amd64'],
       artifactUrl: `${releases.releasesUrl}/download`,
       installScript: releases.installScriptUrl,
@@ -102,7 +102,7 @@ describe.skipIf(realReleases() === undefined)('pods on a node without a registry
         const base = `${registry.host}/${name}`;
         pods.push(`${base}:1`, `${base}:1@${whole}`, `${base}@${platform}`);
         const images = [parseImageName(`${base}:1@${whole}`)];
-        const bundle = { ...wish, folder: into, versions: versions.map(mustParseVersion), images };
+        const bundle = { ...request, folder: into, versions: versions.map(mustParseVersion), images };
         await pullBundle(bundle, options);
       };
       await pulled('recent', folder, [release]);
@@ -112,7 +112,7 @@ describe.skipIf(realReleases() === undefined)('pods on a node without a registry
       const { whole } = await push('untagged', program);
       pods.push(`${registry.host}/untagged@${whole}`);
       const images = [parseImageName(`${registry.host}/untagged@${whole}`)];
-      await pullBundle({ ...wish, folder, versions: [], images }, options);
+      await pullBundle({ ...request, folder, versions: [], images }, options);
     } finally {
       await releases.stop();
     }

@@ -17,9 +17,9 @@ import { Ajv } from 'ajv';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { packBundle, unpackBundle } from '../../src/airgap/pack.ts';
 import { pruneBundle } from '../../src/airgap/prune.ts';
-import { type PullWish, pullBundle } from '../../src/airgap/pull.ts';
+import { type PullRequest, pullBundle } from '../../src/airgap/pull.ts';
 import type { PullProgress } from '../../src/airgap/pull-place.ts';
-import { parseChannels, wantedReleases } from '../../src/airgap/releases.ts';
+import { desiredReleases, parseChannels } from '../../src/airgap/releases.ts';
 import { verifyFolder } from '../../src/airgap/verify.ts';
 import type { WebOptions } from '../../src/engine/http/web-retry.ts';
 import { airgapBundleJsonSchema } from '../../src/k3s/facts/airgap-bundle.ts';
@@ -63,7 +63,7 @@ afterEach(() => {
   server.requests.length = 0;
 });
 
-const wish = (more: Partial<PullWish> = {}): PullWish => ({
+const wish = (more: Partial<PullRequest> = {}): PullRequest => ({
   folder,
   versions: [mustParseVersion(old)],
   architectures: ['amd64'],
@@ -72,7 +72,7 @@ const wish = (more: Partial<PullWish> = {}): PullWish => ({
   atOnce: 3,
   ...more,
 });
-const pull = (more: Partial<PullWish> = {}, onProgress: (progress: PullProgress) => void = () => {}) =>
+const pull = (more: Partial<PullRequest> = {}, onProgress: (progress: PullProgress) => void = () => {}) =>
   pullBundle(wish(more), web, { onProgress });
 const released = (version: string, name: string): Buffer => readFileSync(join(releases, version, name));
 const bytesSent = (name: string): number =>
@@ -221,8 +221,8 @@ describe('which releases', () => {
     }),
     'https://x',
   );
-  const texts = (wanted: string[], path = false) =>
-    wantedReleases(wanted, channels, path).map(({ text }) => text);
+  const texts = (desired: string[], path = false) =>
+    desiredReleases(desired, channels, path).map(({ text }) => text);
 
   it('channels, and every minor in between on an upgrade path', () => {
     expect(texts(['stable', 'v1.31.2+k3s1'])).toEqual(['v1.31.2+k3s1', 'v1.33.4+k3s1']);

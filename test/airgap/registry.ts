@@ -70,8 +70,8 @@ export async function startTokenServer(
     (request, response) => {
       const url = new URL(request.url ?? '/', 'https://any');
       asked.push(url.search);
-      const wanted = `Basic ${Buffer.from(password).toString('base64')}`;
-      if (request.headers.authorization !== wanted) {
+      const desired = `Basic ${Buffer.from(password).toString('base64')}`;
+      if (request.headers.authorization !== desired) {
         response.writeHead(401).end('{}');
         return;
       }

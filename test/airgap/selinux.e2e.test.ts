@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { type PullListener, pullBundle } from '../../src/airgap/pull.ts';
-import type { SelinuxWish } from '../../src/airgap/pull-selinux.ts';
+import type { SelinuxRequest } from '../../src/airgap/pull-selinux.ts';
 import { verifyFolder } from '../../src/airgap/verify.ts';
 import type { WebOptions } from '../../src/engine/http/web-retry.ts';
 import { runCommand } from '../fleet/docker.ts';
@@ -77,14 +77,14 @@ beforeEach(() => {
 });
 afterEach(() => server.heal());
 
-const wish = (more: Partial<SelinuxWish> = {}): SelinuxWish => ({
+const wish = (more: Partial<SelinuxRequest> = {}): SelinuxRequest => ({
   targets: ['el9'],
   policyUrl: `${server.origin}/k3s`,
   distribution: new Map([['el9', [`${server.origin}/appstream`]]]),
   keys: [`${server.origin}/public.key`],
   ...more,
 });
-const pull = (more: Partial<SelinuxWish> = {}, listener: PullListener = {}) =>
+const pull = (more: Partial<SelinuxRequest> = {}, listener: PullListener = {}) =>
   pullBundle({ ...withoutReleases(bundle), selinux: wish(more) }, options, listener);
 
 describe('the packages of k3s’ SELinux policy', () => {

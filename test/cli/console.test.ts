@@ -38,7 +38,7 @@ it('hides the secrets of all clusters in work in an error that may come from any
   const ofCluster = new Redactor();
   ofCluster.add(new Secret('correct-horse-battery'));
   console.redactorsInWork.add(ofCluster);
-  const fault = { code: 'INTERNAL', message: 'there is a bug in fleet: correct-horse-battery' };
-  expect(console.withoutSecrets(fault).message).toBe('there is a bug in fleet: [secret]');
+  const problem = { code: 'INTERNAL', message: 'there is a bug in fleet: correct-horse-battery' };
+  expect(console.withoutSecrets(problem).message).toBe('there is a bug in fleet: [secret]');
   expect(console.stack(new Error('correct-horse-battery'))).not.toContain('horse');
 });

@@ -80,10 +80,10 @@ describe('random secrets in random places', () => {
         for (const name of [...Object.keys(vars), 'xq7', 'node-1', 'k3s_cluster'])
           expect(list).toContain(`"${name}"`);
         const { errors, warnings } = validateFleet(fleet);
-        const faults = JSON.stringify(
+        const problems = JSON.stringify(
           [...errors, ...warnings].map((one) => console.withoutSecrets(one.toFault())),
         );
-        expect(faults).not.toMatch(mark);
+        expect(problems).not.toMatch(mark);
         for (const host of fleet.hosts.values()) {
           for (const name of Object.keys(vars)) {
             try {

@@ -4,7 +4,7 @@ import { settingsFrom } from '../../src/cli/settings.ts';
 import { FleetError } from '../../src/core/errors.ts';
 import { fleet } from './run-fleet.ts';
 
-function faultOf(act: () => unknown): FleetError {
+function problemOf(act: () => unknown): FleetError {
   try {
     act();
   } catch (error) {
@@ -54,10 +54,10 @@ describe('a mistake on the command line', () => {
       'fleet help ping',
     ],
   ])('%s is reported with a correction', (_, argv, message, fix) => {
-    const fault = faultOf(() => parseCommandLine(argv));
-    expect(fault.message).toContain(message);
-    expect(fault.fix).toContain(fix);
-    expect(fault.blame).toBe('usage');
+    const problem = problemOf(() => parseCommandLine(argv));
+    expect(problem.message).toContain(message);
+    expect(problem.fix).toContain(fix);
+    expect(problem.blame).toBe('usage');
   });
 
   test.each([
@@ -67,7 +67,7 @@ describe('a mistake on the command line', () => {
     ['--timeout', { timeout: '-1' }],
     ['--timeout', { timeout: 'soon' }],
   ])('%s with %j is refused', (flag, options) => {
-    expect(faultOf(() => settingsFrom(options, {})).message).toContain(flag);
+    expect(problemOf(() => settingsFrom(options, {})).message).toContain(flag);
   });
 
   test.each([

@@ -7,7 +7,7 @@ import { asFleetErrors, formatPlace } from '../../src/core/errors.ts';
 const fitsSchema = new Ajv({ strict: false }).compile(wavesJsonSchema());
 
 /** What is wrong, as `line:column: message`. */
-function faultsOf(text: string): string[] {
+function problemsOf(text: string): string[] {
   try {
     parseWaves(text, 'waves.yml');
     return [];
@@ -63,13 +63,13 @@ describe('waves.yml', () => {
     ['waves:\n  - {clusters: all, pause: "10"}', /^waves.yml:2:28: "pause" must be/],
     ['at_once: 1\nat_once: 2', /^waves.yml:2:1: /],
     ['at_once: [', /^waves.yml:\d+:\d+: not YAML/],
-  ])('%j is refused at its place', (text, fault) => {
-    expect(faultsOf(text)).toEqual([
-      typeof fault === 'string' ? `waves.yml:${fault}` : expect.stringMatching(fault),
+  ])('%j is refused at its place', (text, problem) => {
+    expect(problemsOf(text)).toEqual([
+      typeof problem === 'string' ? `waves.yml:${problem}` : expect.stringMatching(problem),
     ]);
   });
 
   it('tells all errors together', () => {
-    expect(faultsOf('at_once: x\nwaves:\n  - clusters: all\n    batch: many\n')).toHaveLength(2);
+    expect(problemsOf('at_once: x\nwaves:\n  - clusters: all\n    batch: many\n')).toHaveLength(2);
   });
 });

@@ -25,13 +25,13 @@ test('ajv accepts all values that the fast checks accept', () => {
       Object.values(all).map((one) => one.schema),
     ),
   ];
-  const faultsBy = ownSchemas({ allowUnionTypes: true });
+  const problemsBy = ownSchemas({ allowUnionTypes: true });
   const ajv = new Ajv({ strict: false, validateSchema: false, allowUnionTypes: true });
   for (const schema of schemas) {
     const fits = ajv.compile(schema);
     fc.assert(
       fc.property(fc.oneof(one, mapFor(schema)), (value) => {
-        expect(faultsBy(schema, value).length === 0).toBe(fits(value));
+        expect(problemsBy(schema, value).length === 0).toBe(fits(value));
       }),
       { numRuns: 60 },
     );

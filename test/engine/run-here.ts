@@ -122,7 +122,7 @@ export function onHost({ namespace }: Here, command: string): string {
   return done.stdout;
 }
 
-export interface Wanted {
+export interface Desired {
   readonly hosts?: readonly string[];
   readonly vars?: Readonly<Record<string, unknown>>;
   readonly secrets?: readonly string[];
@@ -152,17 +152,17 @@ const isEvent = ajv.compile(eventJsonSchema());
 export async function opened(
   where: Here,
   playbook: string,
-  wanted: Wanted = {},
+  desired: Desired = {},
 ): Promise<{ readonly run: Run; readonly events: StampedEvent[] }> {
   const path = join(where.folder, 'site.yml');
   writeFileSync(path, playbook);
-  const hosts = wanted.hosts ?? ['a'];
+  const hosts = desired.hosts ?? ['a'];
   const fleet = await loadFleet({
     sources: [`${hosts.join(',')},`],
-    extraVars: [JSON.stringify({ ansible_connection: 'local', gather_facts: false, ...wanted.vars })],
+    extraVars: [JSON.stringify({ ansible_connection: 'local', gather_facts: false, ...desired.vars })],
     playbookFolder: where.folder,
   });
-  const extra = wanted.steps ?? [];
+  const extra = desired.steps ?? [];
   const plays = await compilePlaybook(path, {
     fleet,
     scope: fleet.vars,
@@ -172,19 +172,19 @@ export async function opened(
     },
   });
   const redactor = new Redactor();
-  for (const secret of wanted.secrets ?? []) redactor.add(secret);
+  for (const secret of desired.secrets ?? []) redactor.add(secret);
   const events: StampedEvent[] = [];
   const hostHere =
-    wanted.lostBefore === undefined
+    desired.lostBefore === undefined
       ? (name: string, namespace: number | undefined) => new HostHere(name, namespace)
-      : hostLostBefore(wanted.lostBefore);
+      : hostLostBefore(desired.lostBefore);
   const open: OpenConnection = {
     connect: async (name) => {
-      if (wanted.unreachable?.includes(name) === true) throw new Error(`${name} is away`);
-      return hostHere(name, wanted.machines?.[name] ?? where.namespace);
+      if (desired.unreachable?.includes(name) === true) throw new Error(`${name} is away`);
+      return hostHere(name, desired.machines?.[name] ?? where.namespace);
     },
     becomeOf: () => undefined,
-    isControlNode: wanted.isControlNode,
+    isControlNode: desired.isControlNode,
   };
   const run = openRun({
     command: 'play',
@@ -196,18 +196,18 @@ export async function opened(
       const valid = isEvent(JSON.parse(JSON.stringify(event)));
       expect(valid, `${JSON.stringify(event)} ${ajv.errorsText(isEvent.errors)}`).toBe(true);
       expect(event.sequence).toBe(events.length + 1);
-      for (const secret of wanted.secrets ?? []) expect(JSON.stringify(event)).not.toContain(secret);
+      for (const secret of desired.secrets ?? []) expect(JSON.stringify(event)).not.toContain(secret);
       events.push(event);
-      wanted.onEvent?.(event);
+      desired.onEvent?.(event);
     },
     redactor,
-    signal: wanted.signal ?? new AbortController().signal,
-    leaders: wanted.leaders,
-    waves: wanted.waves,
-    mayBeDown: wanted.mayBeDown,
-    confirmPause: wanted.confirmPause,
-    digests: wanted.digests,
-    forks: wanted.forks,
+    signal: desired.signal ?? new AbortController().signal,
+    leaders: desired.leaders,
+    waves: desired.waves,
+    mayBeDown: desired.mayBeDown,
+    confirmPause: desired.confirmPause,
+    digests: desired.digests,
+    forks: desired.forks,
   });
   onTestFinished(() => run.close());
   return { run, events };
@@ -220,15 +220,15 @@ export interface Told {
   readonly tasks: readonly string[];
 }
 
-export async function applied(where: Here, playbook: string, wanted: Wanted = {}): Promise<Told> {
-  const { run, events } = await opened(where, playbook, wanted);
+export async function applied(where: Here, playbook: string, desired: Desired = {}): Promise<Told> {
+  const { run, events } = await opened(where, playbook, desired);
   const result = await run.apply();
   await run.close();
   return { result, events, tasks: tasksIn(events) };
 }
 
-export async function planned(where: Here, playbook: string, wanted: Wanted = {}): Promise<Told> {
-  const { run, events } = await opened(where, playbook, wanted);
+export async function planned(where: Here, playbook: string, desired: Desired = {}): Promise<Told> {
+  const { run, events } = await opened(where, playbook, desired);
   const result = await run.plan();
   await run.close();
   return { result, events, tasks: tasksIn(events) };

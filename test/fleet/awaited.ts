@@ -10,12 +10,12 @@ import { onTestFinished } from 'vitest';
  * Waits until the output of a program on one of its streams matches.
  * @throws with its output, if it ends earlier or cannot be started
  */
-export function untilSaid(child: ChildProcess, stream: Readable, wanted: RegExp): Promise<RegExpExecArray> {
+export function untilSaid(child: ChildProcess, stream: Readable, desired: RegExp): Promise<RegExpExecArray> {
   return new Promise((resolve, reject) => {
     let said = '';
     const listen = (chunk: Buffer): void => {
       said += chunk.toString();
-      const found = wanted.exec(said);
+      const found = desired.exec(said);
       if (found === null) return;
       stream.off('data', listen).resume();
       resolve(found);
@@ -23,7 +23,7 @@ export function untilSaid(child: ChildProcess, stream: Readable, wanted: RegExp)
     stream.on('data', listen);
     child.once('error', reject);
     child.once('close', (code) =>
-      reject(new Error(`${child.spawnfile} ended with ${code} before it said ${wanted}: ${said}`)),
+      reject(new Error(`${child.spawnfile} ended with ${code} before it said ${desired}: ${said}`)),
     );
   });
 }

@@ -262,11 +262,11 @@ async function diagnosis(containerId: string): Promise<string> {
   const { State } = await container.getById(containerId).inspect();
   const state = `container: ${State.Status}, exit code ${State.ExitCode} ${State.Error}`.trimEnd();
   if (!State.Running) return state;
-  const seen = await execIn(
+  const observed = await execIn(
     containerId,
     'if [ -x /sbin/openrc-run ]; then rc-status -a; else systemctl --failed --no-legend --plain; journalctl -b -n 30 --no-pager -p notice; fi 2>&1',
   );
-  return `${state}\n${seen.stdout}${seen.stderr}`;
+  return `${state}\n${observed.stdout}${observed.stderr}`;
 }
 
 /**

@@ -90,10 +90,10 @@ const startsAtOnce = 8;
  * Starts nodes and waits until each answers on port 22. Given names, the first is the server and the others are agents.
  * On failure everything that was started is removed again.
  */
-export async function startNodes(wanted: NodesWanted | readonly string[]): Promise<FakeFleet> {
-  const settings: NodesWanted = isNames(wanted)
-    ? { servers: wanted.slice(0, 1), agents: wanted.slice(1) }
-    : wanted;
+export async function startNodes(desired: NodesWanted | readonly string[]): Promise<FakeFleet> {
+  const settings: NodesWanted = isNames(desired)
+    ? { servers: desired.slice(0, 1), agents: desired.slice(1) }
+    : desired;
   const families = typeof settings.family === 'string' ? [settings.family] : (settings.family ?? ['debian']);
   const names = [
     ...namesOf(settings.servers ?? 1, 'server').map((name) => ({ name, role: 'server' as const })),
@@ -177,14 +177,14 @@ export async function startNodes(wanted: NodesWanted | readonly string[]): Promi
   }
 }
 
-function isNames(wanted: NodesWanted | readonly string[]): wanted is readonly string[] {
-  return Array.isArray(wanted);
+function isNames(desired: NodesWanted | readonly string[]): desired is readonly string[] {
+  return Array.isArray(desired);
 }
 
-function namesOf(wanted: number | readonly string[], role: string): readonly string[] {
-  return typeof wanted === 'number'
-    ? Array.from({ length: wanted }, (_, index) => `${role}-${index + 1}`)
-    : wanted;
+function namesOf(desired: number | readonly string[], role: string): readonly string[] {
+  return typeof desired === 'number'
+    ? Array.from({ length: desired }, (_, index) => `${role}-${index + 1}`)
+    : desired;
 }
 
 /** The network of a fleet. */
@@ -200,9 +200,9 @@ async function createNetwork(name: string, labels: Record<string, string>): Prom
   const docker = (await dockerClient()).container.dockerode;
   return await retryDocker(`make the network ${name}`, async () => {
     const { subnet, gateway } = await makeNetwork({
-      create: async (wanted) => {
-        const ipam = wanted && {
-          IPAM: { Driver: 'default', Config: [{ Subnet: wanted.subnet, Gateway: wanted.gateway }] },
+      create: async (desired) => {
+        const ipam = desired && {
+          IPAM: { Driver: 'default', Config: [{ Subnet: desired.subnet, Gateway: desired.gateway }] },
         };
         const options = await closedNetworkOptions();
         await docker.createNetwork({

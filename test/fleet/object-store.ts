@@ -67,12 +67,12 @@ interface Signed {
   readonly signature: string;
 }
 
-export async function startObjectStore(wanted: {
+export async function startObjectStore(desired: {
   readonly address: string;
   readonly bucket?: string;
   readonly region?: string;
 }): Promise<ObjectStore> {
-  const { address, bucket = 'backups', region = 'eu-central-1' } = wanted;
+  const { address, bucket = 'backups', region = 'eu-central-1' } = desired;
   const accessKey = randomBytes(10).toString('hex').toUpperCase();
   const secretKey = randomBytes(30).toString('base64');
   const objects = new Map<string, StoredObject>();

@@ -20,7 +20,7 @@ import type { K3sArtifacts } from './k3s-artifacts.ts';
 import { provideProgram } from './machine.ts';
 
 /** What goes wrong with an answer. */
-export type Fault =
+export type Problem =
   /** Another status; `retryAfter` in seconds, as a rate limit says it. */
   | { readonly kind: 'status'; readonly code: number; readonly retryAfter?: number }
   /** The connection is cut after so many bytes of the body. */
@@ -38,7 +38,7 @@ export type Fault =
 export interface Injection {
   /** Tested against the path of the request, decoded. */
   readonly match: RegExp;
-  readonly fault: Fault;
+  readonly fault: Problem;
   /** How often; by default always. */
   readonly times?: number;
 }
@@ -103,7 +103,7 @@ export class ReleaseServer implements AsyncDisposable {
   readonly #options: ReleaseServerOptions;
   readonly #directory: string;
   readonly #servers: Server[] = [];
-  #injections: { match: RegExp; fault: Fault; left: number }[] = [];
+  #injections: { match: RegExp; fault: Problem; left: number }[] = [];
   #origin = '';
 
   /** Not for tests: see `startReleaseServer`. */
@@ -207,19 +207,19 @@ export class ReleaseServer implements AsyncDisposable {
 
   /** Not for tests: what the HTTP server calls. */
   readonly answer = (request: IncomingMessage, response: ServerResponse): void => {
-    const wanted = decodedPath(request.url ?? '/');
-    const seen = {
+    const desired = decodedPath(request.url ?? '/');
+    const observed = {
       method: request.method ?? '',
-      path: wanted,
+      path: desired,
       from: request.socket.remoteAddress ?? '',
       get status() {
         return response.headersSent ? response.statusCode : 0;
       },
       bytes: 0,
     };
-    this.requests.push(seen);
-    this.#serve(wanted, request, response, (bytes) => {
-      seen.bytes += bytes;
+    this.requests.push(observed);
+    this.#serve(desired, request, response, (bytes) => {
+      observed.bytes += bytes;
     }).catch((error: unknown) => {
       // A client may hang up at any time. Any other error is a fault of this server, which must not look like an injected one.
       if (!response.headersSent) response.writeHead(500).end(String(error));
@@ -228,12 +228,12 @@ export class ReleaseServer implements AsyncDisposable {
   };
 
   async #serve(
-    wanted: string,
+    desired: string,
     request: IncomingMessage,
     response: ServerResponse,
     count: (bytes: number) => void,
   ): Promise<void> {
-    const injection = this.#injections.find((each) => each.left > 0 && each.match.test(wanted));
+    const injection = this.#injections.find((each) => each.left > 0 && each.match.test(desired));
     if (injection) injection.left -= 1;
     const fault = injection?.fault;
     if (fault?.kind === 'silent') return;
@@ -249,7 +249,7 @@ export class ReleaseServer implements AsyncDisposable {
       response.writeHead(405).end();
       return;
     }
-    const found = this.#find(wanted, request);
+    const found = this.#find(desired, request);
     if (found === undefined) {
       response.writeHead(404).end('Not Found');
       return;
@@ -290,21 +290,22 @@ export class ReleaseServer implements AsyncDisposable {
   }
 
   #find(
-    wanted: string,
+    desired: string,
     request: IncomingMessage,
   ): { file: string; type: string } | { text: string; type: string } | { location: string } | undefined {
     const scheme = this.caFile === undefined ? 'http' : 'https';
     const here = `${scheme}://${request.headers.host ?? ''}`;
     const { artifacts, redirect = true } = this.#options;
-    if (wanted === '/' || wanted === '/install.sh')
+    if (desired === '/' || desired === '/install.sh')
       return { file: artifacts.installScript, type: 'text/x-sh' };
-    if (wanted === channelsPath) return { text: channelsText(this.channels, here), type: 'application/json' };
-    if (wanted.startsWith(`${channelsPath}/`)) {
-      const version = this.channels[wanted.slice(channelsPath.length + 1)];
+    if (desired === channelsPath)
+      return { text: channelsText(this.channels, here), type: 'application/json' };
+    if (desired.startsWith(`${channelsPath}/`)) {
+      const version = this.channels[desired.slice(channelsPath.length + 1)];
       return version === undefined ? undefined : { location: `${here}${releasesPath}/tag/${version}` };
     }
-    if (wanted.startsWith(`${releasesPath}/tag/`)) return { text: 'a release\n', type: 'text/html' };
-    const download = /^(\/k3s-io\/k3s\/releases\/download|\/objects)\/([^/]+)\/([^/]+)$/.exec(wanted);
+    if (desired.startsWith(`${releasesPath}/tag/`)) return { text: 'a release\n', type: 'text/html' };
+    const download = /^(\/k3s-io\/k3s\/releases\/download|\/objects)\/([^/]+)\/([^/]+)$/.exec(desired);
     const [, place, version, name] = download ?? [];
     if (
       version === undefined ||
@@ -370,18 +371,18 @@ function otherSums(text: string): string {
 }
 
 /** Lets a body through, with what the fault does to it. */
-export function faulty(fault: Fault | undefined, count: (bytes: number) => void): Transform {
+export function faulty(problem: Problem | undefined, count: (bytes: number) => void): Transform {
   let sent = 0;
   return new Transform({
     transform(chunk: Buffer, _encoding, done) {
       let out = chunk;
-      if (fault?.kind === 'damaged' && sent === 0 && chunk.length > 0) {
+      if (problem?.kind === 'damaged' && sent === 0 && chunk.length > 0) {
         out = Buffer.from(chunk);
         const middle = Math.floor(out.length / 2);
         out[middle] = (out[middle] ?? 0) ^ 1;
       }
-      if (fault?.kind === 'cut' && sent + chunk.length > fault.afterBytes) {
-        const kept = chunk.subarray(0, fault.afterBytes - sent);
+      if (problem?.kind === 'cut' && sent + chunk.length > problem.afterBytes) {
+        const kept = chunk.subarray(0, problem.afterBytes - sent);
         sent += kept.length;
         count(kept.length);
         this.push(kept);
@@ -391,7 +392,7 @@ export function faulty(fault: Fault | undefined, count: (bytes: number) => void)
       }
       sent += out.length;
       count(out.length);
-      const pause = fault?.kind === 'slow' ? (1000 * out.length) / fault.bytesPerSecond : 0;
+      const pause = problem?.kind === 'slow' ? (1000 * out.length) / problem.bytesPerSecond : 0;
       if (pause > 0) setTimeout(done, pause, null, out);
       else done(null, out);
     },

@@ -50,12 +50,12 @@ describe('FrameSplitter', () => {
         // Leaves out texts whose end and the following nonce form another nonce.
         const stream = Buffer.from(texts.map((text, index) => `${text}${NONCE} ${index} 7\n`).join(''));
         fc.pre(stream.toString('latin1').split(NONCE).length === texts.length + 1);
-        const seen: string[] = [];
+        const observed: string[] = [];
         let data: Buffer[] = [];
         const splitter = new FrameSplitter(NONCE, {
           data: (bytes) => data.push(Buffer.from(bytes)),
           frame: (words) => {
-            seen.push(`${Buffer.concat(data).toString('utf8')}|${words.join(' ')}`);
+            observed.push(`${Buffer.concat(data).toString('utf8')}|${words.join(' ')}`);
             data = [];
           },
         });
@@ -66,7 +66,7 @@ describe('FrameSplitter', () => {
           .map((part, index) => (index === 0 ? part : part.slice(part.indexOf('\n') + 1)))
           .slice(0, -1)
           .map((text, index) => `${text}|${index} 7`);
-        expect(seen).toEqual(expected);
+        expect(observed).toEqual(expected);
       }),
     );
   });

@@ -424,16 +424,16 @@ describe.skipIf(!haveSshd()).each(['ssh2', 'openssh', 'local'])('the contract ov
 
   test('batches, one after the other, through one shell', async () => {
     const shell = await connection.openShell(undefined);
-    const seen: number[] = [];
+    const observed: number[] = [];
     const answers = await shell.batch(
       [{ script: raw('echo a; echo b >&2; exit 3') }, { script: raw('cat; printf "%s" "$((1+1))"') }],
-      { ...DEADLINE, onAnswer: (index) => seen.push(index) },
+      { ...DEADLINE, onAnswer: (index) => observed.push(index) },
     );
     expect(answers).toEqual([
       { stdout: 'a\n', stderr: 'b\n', code: 3 },
       { stdout: '2', stderr: '', code: 0 },
     ]);
-    expect(seen).toEqual([0, 1]);
+    expect(observed).toEqual([0, 1]);
     const [first, second] = await Promise.all([
       shell.batch([{ script: raw('echo 1') }], DEADLINE),
       shell.batch([{ script: raw('echo 2') }], DEADLINE),

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
 import { createPalette } from '../../src/ui/color.ts';
-import { faultsView, faultView } from '../../src/ui/fault-view.ts';
+import { problemsView, problemView } from '../../src/ui/fault-view.ts';
 
 const palette = createPalette(false);
 
 describe('an error', () => {
   test('has its code, host, place and fix', () => {
-    const text = faultView(
+    const text = problemView(
       {
         code: 'HOST_KEY_CHANGED',
         host: 'server2',
@@ -25,7 +25,7 @@ describe('an error', () => {
   });
 
   test('is sorted by file, line and host', () => {
-    const text = faultsView(
+    const text = problemsView(
       [
         { code: 'D', message: 'no place, host10', host: 'host10' },
         { code: 'C', message: 'no place, host9', host: 'host9' },
@@ -38,11 +38,11 @@ describe('an error', () => {
   });
 
   test('that several hosts share is shown once, with all their names', () => {
-    const fault = { code: 'KEY_UNREADABLE', message: 'there is no private key at /nope' };
+    const problem = { code: 'KEY_UNREADABLE', message: 'there is no private key at /nope' };
     const hosts = ['agent1', 'agent2', 'server1'];
     expect(
-      faultsView(
-        hosts.map((host) => ({ ...fault, host })),
+      problemsView(
+        hosts.map((host) => ({ ...problem, host })),
         palette,
       ),
     ).toBe('error[KEY_UNREADABLE] agent1, agent2, server1: there is no private key at /nope');

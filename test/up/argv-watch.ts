@@ -62,29 +62,29 @@ until [ -s ${folder}/seen ]; do :; done`,
 
   /** @throws if the watch ended early, because its record is then incomplete */
   async stop(): Promise<readonly string[]> {
-    const seen = await on(
+    const observed = await on(
       this.#lab,
       this.#node,
       `kill -0 "$(cat ${folder}/pid)" && touch ${folder}/stop && cat ${folder}/seen`,
     );
     await on(this.#lab, this.#node, `rm -rf ${folder}`);
-    return seen.split('\n');
+    return observed.split('\n');
   }
 }
 
 /** The command lines of a process of this machine and of all that it starts, until it ends. */
 export async function argvBelow(pid: number): Promise<readonly string[]> {
-  const seen = new Set<string>();
+  const observed = new Set<string>();
   const own = await readFile(`/proc/${pid}/cmdline`, 'utf8');
   for (let isThere = true; isThere; await after(2)) {
     isThere = false;
     for (const each of [pid, ...childrenOf(pid)]) {
       const line = readQuietly(`/proc/${each}/cmdline`).replaceAll('\0', ' ');
       isThere ||= each === pid && line !== '';
-      if (line !== '') seen.add(line);
+      if (line !== '') observed.add(line);
     }
   }
-  return [own.replaceAll('\0', ' '), ...seen];
+  return [own.replaceAll('\0', ' '), ...observed];
 }
 
 function childrenOf(pid: number): number[] {

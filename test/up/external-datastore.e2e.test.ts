@@ -174,8 +174,8 @@ describe.each([
         /cluster-cidr/,
       ],
       ['another database', mariadb, 'DATASTORE_CHANGED', /write to two of them/],
-    ])('a cluster that runs does not get %s', async (_what, wanted, code, because) => {
-      await lab.nodes.writeInventory(wanted());
+    ])('a cluster that runs does not get %s', async (_what, desired, code, because) => {
+      await lab.nodes.writeInventory(desired());
       await expectUntouched(async () => {
         const up = await lab.cli.up({ expect: 1 });
         said.push(up);

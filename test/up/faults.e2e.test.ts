@@ -16,14 +16,14 @@ import { ReadyzWatch } from './readyz-watch.ts';
 
 /** Faults during a run: the error that fleet reports, what stays unchanged, and that the next run repairs the rest. */
 
-type Fault = EventOf<'host-failed'>['error'];
+type Problem = EventOf<'host-failed'>['error'];
 
 /** No airgap folder and no reachable download server: these runs must be refused before any download. */
 const nobody = 'http://127.0.0.1:9/nobody';
 const online = { airgap_dir: null, artifact_url: nobody, k3s_install_url: nobody };
 
 /** Why hosts left the run, by name. */
-const failures = (ended: Ended): Readonly<Record<string, Fault>> =>
+const failures = (ended: Ended): Readonly<Record<string, Problem>> =>
   Object.fromEntries(ofKind(ended.events, 'host-failed').map(({ host, error }) => [host, error]));
 
 /** The services and files of nodes that a run could change. */
@@ -75,9 +75,9 @@ describe('three servers and two agents', () => {
     );
     const up = await lab.cli.up({ expect: 1 });
     await on(lab, 'agent-1', 'umount /usr/bin/date && rm /opt/date-ahead /opt/date-as-it-is');
-    const { 'agent-1': fault, ...others } = failures(up);
+    const { 'agent-1': problem, ...others } = failures(up);
     expect(others).toEqual({});
-    const [, ahead] = /its clock is about (\d+) s ahead of the others/.exec(fault?.message ?? '') ?? [];
+    const [, ahead] = /its clock is about (\d+) s ahead of the others/.exec(problem?.message ?? '') ?? [];
     // The nodes do not report their clocks at the same moment.
     expect(Math.abs(Number(ahead) - 3600)).toBeLessThan(60);
     expect(endedAs(up.events, 'changed')).toEqual([]);
@@ -87,10 +87,10 @@ describe('three servers and two agents', () => {
   test('an agent that cannot be reached is named, the others are installed, and the run fails', async () => {
     await lab.nodes.kill(lab.nodes.node('agent-2'));
     const up = await lab.cli.up({ expect: 1, args: ['--timeout', '10'] });
-    const { 'agent-2': fault, ...others } = failures(up);
+    const { 'agent-2': problem, ...others } = failures(up);
     expect(others).toEqual({});
-    expect(fault?.message).toContain(lab.nodes.node('agent-2').address);
-    expect(fault?.fix).toBeTruthy();
+    expect(problem?.message).toContain(lab.nodes.node('agent-2').address);
+    expect(problem?.fix).toBeTruthy();
     const nodes = await clusterNodes(lab.cli);
     expect(Object.keys(nodes).sort()).toEqual(['agent-1', 'server-1', 'server-2', 'server-3']);
     expect(Object.values(nodes).every(({ ready }) => ready)).toBe(true);
@@ -107,13 +107,13 @@ describe('three servers and two agents', () => {
       extra_service_envs: `{{ ['K3S_TOKEN=abcdef.0123456789abcdef'] if inventory_hostname == 'agent-2' else [] }}`,
     });
     const up = await lab.cli.up({ expect: 1 });
-    const { 'agent-2': fault, ...others } = failures(up);
+    const { 'agent-2': problem, ...others } = failures(up);
     expect(others).toEqual({});
-    expect(fault).toMatchObject({ code: 'WAIT_HOPELESS', host: 'agent-2', step: 'k3s_service' });
+    expect(problem).toMatchObject({ code: 'WAIT_HOPELESS', host: 'agent-2', step: 'k3s_service' });
     // The message contains the log line, its likely cause and a fix.
-    expect(fault?.message).toMatch(/not authorized|Failed to validate connection/);
-    expect(fault?.message).toMatch(/likely: .*token/);
-    expect(fault?.fix).toMatch(/run the same command again/);
+    expect(problem?.message).toMatch(/not authorized|Failed to validate connection/);
+    expect(problem?.message).toMatch(/likely: .*token/);
+    expect(problem?.fix).toMatch(/run the same command again/);
     expect(Object.keys(await clusterNodes(lab.cli))).not.toContain('agent-2');
     expect(endedAs(up.events, 'changed').filter((name) => !name.startsWith('agent-2'))).toEqual([]);
   });
@@ -151,10 +151,10 @@ describe('three servers and two agents', () => {
     const before = await stateOf(lab, lab.nodes.nodes);
     await lab.nodes.writeInventory(vars);
     const up = await lab.cli.up({ expect: 1 });
-    const fault = failures(up)['server-1'];
-    expect(fault).toMatchObject({ code, host: 'server-1' });
-    expect(fault?.message).toMatch(because);
-    expect(fault?.fix).toMatch(fix);
+    const problem = failures(up)['server-1'];
+    expect(problem).toMatchObject({ code, host: 'server-1' });
+    expect(problem?.message).toMatch(because);
+    expect(problem?.fix).toMatch(fix);
     expect(up.stdout + up.stderr).not.toMatch(/the-token-of-this-cluster|quite-another-token/);
     expect(endedAs(up.events, 'changed')).toEqual([]);
     await expectUntouched(lab, before);
@@ -257,10 +257,10 @@ describe('one server and an agent', () => {
     const second = await lab.cli.up({ expect: 1 });
     await door.open();
     await lab.nodes.writeInventory();
-    const fault = failures(second)['server-1'];
-    expect(fault).toMatchObject({ code: 'LOCKED', host: 'server-1' });
-    expect(fault?.message).toMatch(new RegExp(`another run is at work.*process ${first.pid}\\b`));
-    expect(fault?.fix).toMatch(/Wait until it has ended/);
+    const problem = failures(second)['server-1'];
+    expect(problem).toMatchObject({ code: 'LOCKED', host: 'server-1' });
+    expect(problem?.message).toMatch(new RegExp(`another run is at work.*process ${first.pid}\\b`));
+    expect(problem?.fix).toMatch(/Wait until it has ended/);
     expect(endedAs(second.events, 'changed')).toEqual([]);
 
     const done = await first.ended;

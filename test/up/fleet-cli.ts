@@ -59,8 +59,12 @@ function eventOf(line: string): StampedEvent {
   const event: unknown = JSON.parse(line);
   if (!isEvent(event)) {
     const kind = (event as { kind?: unknown }).kind;
-    const faults = isEvent.errors?.filter((error) => error.keyword !== 'const' && error.keyword !== 'oneOf');
-    throw new Error(`an event ${String(kind)} is not as the schema says: ${line}\n${JSON.stringify(faults)}`);
+    const problems = isEvent.errors?.filter(
+      (error) => error.keyword !== 'const' && error.keyword !== 'oneOf',
+    );
+    throw new Error(
+      `an event ${String(kind)} is not as the schema says: ${line}\n${JSON.stringify(problems)}`,
+    );
   }
   return event as StampedEvent;
 }

@@ -16,10 +16,10 @@ export interface Lab extends AsyncDisposable {
 }
 
 /** Fresh nodes whose inventory installs k3s from a folder: no network is needed. */
-export async function startLab(wanted: NodesWanted): Promise<Lab> {
+export async function startLab(desired: NodesWanted): Promise<Lab> {
   const artifacts = await k3sArtifacts();
   const airgap = await airgapFolder(artifacts, defaultK3sVersion);
-  const nodes = await startNodes({ ...wanted, vars: { airgap_dir: airgap, ...wanted.vars } });
+  const nodes = await startNodes({ ...desired, vars: { airgap_dir: airgap, ...desired.vars } });
   try {
     const cli = await FleetCli.make(nodes.directory, nodes.inventoryPath);
     const stop = (): Promise<void> => nodes.stop();

@@ -66,8 +66,8 @@ describe('a server and an object store', () => {
     expect(done.stderr).toContain(`as s3://backups/lab/one/${saved} in the object store`);
     expect([...store.objects.keys()]).toEqual([`lab/one/${saved}`]);
     expect(await listed()).toEqual([`s3 s3://backups/lab/one/${saved}`, `server-1 ${snapshots}/${saved}`]);
-    const seen = await watch.stop();
-    expect(JSON.stringify(seen)).not.toContain(store.secretKey);
+    const observed = await watch.stop();
+    expect(JSON.stringify(observed)).not.toContain(store.secretKey);
   });
 
   test('get: what only the store has comes through a server, whole', async () => {
@@ -87,11 +87,11 @@ describe('a server and an object store', () => {
     });
     await new Promise<void>((resolve) => proxy.listen(0, lab.nodes.network.gateway, resolve));
     const address = `http://${lab.nodes.network.gateway}:${(proxy.address() as AddressInfo).port}`;
-    const wanted = `GET http://${store.endpoint}/backups/lab/one/${saved}`;
+    const desired = `GET http://${store.endpoint}/backups/lab/one/${saved}`;
     try {
       for (const [more, variables, expected] of [
-        [{ 'etcd-s3-proxy': address }, {}, [wanted]],
-        [{}, { extra_service_envs: [`HTTP_PROXY=${address}`] }, [wanted]],
+        [{ 'etcd-s3-proxy': address }, {}, [desired]],
+        [{}, { extra_service_envs: [`HTTP_PROXY=${address}`] }, [desired]],
         [{ 'etcd-s3-proxy': 'none' }, { extra_service_envs: [`HTTP_PROXY=${address}`] }, []],
       ] as const) {
         await write(more, variables);

@@ -11,7 +11,7 @@ import { type Lab, on, startLab, untilListening } from './lab.ts';
 let lab: Lab;
 const addressOf = (name: string): string => lab.nodes.node(name).address;
 
-interface Fault {
+interface Problem {
   readonly on: string;
   readonly put?: string;
   readonly takeAway?: string;
@@ -20,7 +20,7 @@ interface Fault {
 }
 
 /** What a command prints, in the place of a file. */
-function shown(path: string, command: string): Pick<Fault, 'put' | 'takeAway'> {
+function shown(path: string, command: string): Pick<Problem, 'put' | 'takeAway'> {
   const at = `/run/faults/${path.replaceAll('/', '_')}`;
   return {
     put: `mkdir -p /run/faults && { ${command}; } >${at} && mount --bind ${at} ${path}`,
@@ -30,7 +30,7 @@ function shown(path: string, command: string): Pick<Fault, 'put' | 'takeAway'> {
 
 /** A rule of a firewall that nobody but the test knows of. */
 let rules = 0;
-function rule(text: string): Pick<Fault, 'put' | 'takeAway'> {
+function rule(text: string): Pick<Problem, 'put' | 'takeAway'> {
   rules += 1;
   const table = `inet fault${rules}`;
   return {
@@ -40,17 +40,17 @@ function rule(text: string): Pick<Fault, 'put' | 'takeAway'> {
 }
 
 /** Whoever knocks wakes a program that holds the port on. */
-const listener = (port: string): Pick<Fault, 'put' | 'takeAway'> => ({
+const listener = (port: string): Pick<Problem, 'put' | 'takeAway'> => ({
   put: `systemd-run -q -u taken-${port.replace(/\W/g, '')} systemd-socket-activate ${port} /bin/sleep infinity && ${untilListening(port.replace(/\D/g, ''))}`,
   takeAway: `systemctl stop taken-${port.replace(/\W/g, '')}`,
 });
 
-const smallDisk = (size: string): Pick<Fault, 'put' | 'takeAway'> => ({
+const smallDisk = (size: string): Pick<Problem, 'put' | 'takeAway'> => ({
   put: `mkdir -p /var/lib/rancher && mount -t tmpfs -o size=${size} none /var/lib/rancher`,
   takeAway: 'umount /var/lib/rancher && rmdir /var/lib/rancher',
 });
 
-const program = (name: string, text: string): Pick<Fault, 'put' | 'takeAway'> => ({
+const program = (name: string, text: string): Pick<Problem, 'put' | 'takeAway'> => ({
   put: `printf '#!/bin/sh\\n%s\\n' '${text}' >/usr/local/sbin/${name} && chmod +x /usr/local/sbin/${name}`,
   takeAway: `rm /usr/local/sbin/${name}`,
 });
@@ -59,7 +59,7 @@ const memory = (kib: number) =>
   shown('/proc/meminfo', `sed 's/^MemTotal.*/MemTotal: ${kib} kB/' /proc/meminfo`);
 
 /** A second card with the default route, as a clone would have it. */
-const clonedCard = (last: number): Pick<Fault, 'put' | 'takeAway'> => ({
+const clonedCard = (last: number): Pick<Problem, 'put' | 'takeAway'> => ({
   put: `ip link add eth1 type veth peer name far1 && ip link set far1 up && ip link set eth1 address 02:00:00:00:00:07 up &&
     ip addr add 198.51.100.${last}/24 dev eth1 && ip route show default >/run/route && ip route replace default via 198.51.100.1 dev eth1`,
   takeAway: 'ip link del eth1 && ip route add $(cat /run/route)',
@@ -70,7 +70,7 @@ const personality = '/run/systemd/system/ssh.service.d/fault.conf';
 
 const batches: readonly (readonly [
   string,
-  () => { readonly vars?: Record<string, unknown>; readonly faults: readonly Fault[] },
+  () => { readonly vars?: Record<string, unknown>; readonly faults: readonly Problem[] },
 ])[] = [
   ['nothing', () => ({ faults: [] })],
   [
@@ -517,9 +517,10 @@ afterAll(async () => {
 });
 
 /** What is done on one node goes one after the other, the last first where it is taken away. */
-async function onEach(faults: readonly Fault[], scriptOf: (fault: Fault) => string): Promise<void> {
+async function onEach(problems: readonly Problem[], scriptOf: (problem: Problem) => string): Promise<void> {
   const scripts = new Map<string, string[]>();
-  for (const fault of faults) scripts.set(fault.on, [...(scripts.get(fault.on) ?? []), scriptOf(fault)]);
+  for (const problem of problems)
+    scripts.set(problem.on, [...(scripts.get(problem.on) ?? []), scriptOf(problem)]);
   await Promise.all([...scripts].map(([name, all]) => on(lab, name, `set -e\n${all.join('\n')}`)));
 }
 
@@ -531,21 +532,21 @@ test.each(batches)('%s', async (_name, batch) => {
   await onEach(faults.toReversed(), ({ takeAway }) => takeAway ?? '');
   const { findings } = JSON.parse(checked.stdout) as { findings: Finding[] };
   const nameOf = ({ severity, host, check }: Finding): string => `${severity} ${host} ${check}`;
-  const wanted = faults.flatMap(({ finds }) => finds);
-  expect(findings.map(nameOf).sort()).toEqual(wanted.map(([what]) => what).sort());
-  for (const [what, evidence, fix] of wanted) {
+  const desired = faults.flatMap(({ finds }) => finds);
+  expect(findings.map(nameOf).sort()).toEqual(desired.map(([what]) => what).sort());
+  for (const [what, evidence, fix] of desired) {
     const found = findings.filter((one) => nameOf(one) === what);
     const [right] = found.filter((one) => one.evidence.includes(evidence));
     expect(right, `${what}: ${found.map((one) => one.evidence).join('; ')}`).toBeDefined();
     expect(right?.fix).toContain(fix);
     expect(right?.docs).toBe(`docs/reference/preflight.md#${right?.check}`);
   }
-  expect(checked.code).toBe(wanted.some(([what]) => what.startsWith('error')) ? 1 : 0);
+  expect(checked.code).toBe(desired.some(([what]) => what.startsWith('error')) ? 1 : 0);
 });
 
 test('they are of every kind that containers can have', () => {
-  const faults = batches.flatMap(([, batch]) => batch().faults);
-  const kinds = faults.flatMap(({ finds }) => finds.map(([what]) => what.split(' ').at(-1)));
+  const problems = batches.flatMap(([, batch]) => batch().faults);
+  const kinds = problems.flatMap(({ finds }) => finds.map(([what]) => what.split(' ').at(-1)));
   // Containers have the kernel, cgroups and firmware of this machine, and the init of their image; only a server of a running cluster can
   // have moved. IPv6 matters only to clusters with IPv6 networks: ipv6.e2e.test.ts has one.
   const ofKernel = ['cgroup-v1', 'cgroups', 'fapolicyd', 'kernel', 'selinux'];

@@ -52,8 +52,8 @@ export class ReadyzWatch {
   async #ask(): Promise<void> {
     while (!this.#isOver) {
       const answers = await Promise.all(this.#servers.map((node) => this.#answerOf(node.address)));
-      const names = (wanted: Answer): string[] =>
-        this.#servers.filter((_, index) => answers[index] === wanted).map(({ name }) => name);
+      const names = (desired: Answer): string[] =>
+        this.#servers.filter((_, index) => answers[index] === desired).map(({ name }) => name);
       this.rounds.push({ ready: names('ready'), away: names('away') });
       await new Promise((resolve) => setTimeout(resolve, everyMs));
     }

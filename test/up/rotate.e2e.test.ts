@@ -110,7 +110,7 @@ describe('three servers and an agent', () => {
     const made = await on(lab, 'server-1', `cat ${data}/server/token`);
 
     const again = await lab.cli.run(rotate, { expect: 0 });
-    const seen = await watch.stop();
+    const observed = await watch.stop();
     expect(endedAs(again.events, 'changed')).not.toContain('server-1: k3s makes a new token');
     const fresh = made.split(':').at(-1) ?? '';
     expect(fresh).toMatch(/^[0-9a-f]{32}$/);
@@ -121,8 +121,8 @@ describe('three servers and an agent', () => {
     }
     expect(await on(lab, 'agent-1', `grep -c ${fresh} /etc/systemd/system/k3s-agent.service.env`)).toBe('1');
     expect(Object.values(await clusterNodes(lab.cli)).every(({ ready }) => ready)).toBe(true);
-    expect(seen.filter((line) => line.includes(fresh) || line.includes(oldToken))).toEqual([]);
-    expect(seen.length).toBeGreaterThan(3);
+    expect(observed.filter((line) => line.includes(fresh) || line.includes(oldToken))).toEqual([]);
+    expect(observed.length).toBeGreaterThan(3);
     expect(again.stdout + again.stderr + (await lab.cli.journals()).join('')).not.toContain(fresh);
 
     // The old token is kept for older snapshots, readable only by root.

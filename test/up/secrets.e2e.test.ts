@@ -105,10 +105,10 @@ describe('a token, a registry password and a sudo password', () => {
 
   test('the watch looked closely: it saw processes that live for a millisecond', () => {
     for (const { name } of lab.nodes.nodes) {
-      const seen = argv.get(name) ?? [];
-      expect(seen.filter((line) => line.includes('seen-by-the-watch-')).length, name).toBeGreaterThan(15);
+      const observed = argv.get(name) ?? [];
+      expect(observed.filter((line) => line.includes('seen-by-the-watch-')).length, name).toBeGreaterThan(15);
       expect(
-        seen.some((line) => line.includes('k3s-install.sh')),
+        observed.some((line) => line.includes('k3s-install.sh')),
         name,
       ).toBe(true);
     }

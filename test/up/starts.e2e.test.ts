@@ -118,11 +118,11 @@ describe('three servers and an agent', () => {
     async (key, reason) => {
       await lab.nodes.writeInventory({ server_config_yaml: `${key}: [no-such-flag=1]\n` });
       const up = await lab.cli.up({ expect: 1 });
-      const [fault, ...others] = ofKind(up.events, 'host-failed');
+      const [problem, ...others] = ofKind(up.events, 'host-failed');
       expect(others).toEqual([]);
-      expect(fault).toMatchObject({ host: 'server-1', error: { code: 'ROLLED_BACK' } });
-      expect(fault?.error.message).toContain(reason);
-      expect(fault?.error.message).toContain('likely: k3s does not understand its config or arguments');
+      expect(problem).toMatchObject({ host: 'server-1', error: { code: 'ROLLED_BACK' } });
+      expect(problem?.error.message).toContain(reason);
+      expect(problem?.error.message).toContain('likely: k3s does not understand its config or arguments');
       await lab.nodes.writeInventory({});
       await lab.cli.plan({ expect: 0 });
     },

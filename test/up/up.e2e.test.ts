@@ -138,7 +138,7 @@ describe('one server and two agents', () => {
       const ofKubectl = own.replaceAll(`${binaryPath} kubectl`, '/opt/k3s-stand-in/kubectl');
       expect(ofKubectl).not.toBe(own);
       // Without a kubectl the stand-in can only answer by itself. Nodes report every few seconds: what counts is an answer between two equal ones.
-      const seen = await on(
+      const observed = await on(
         lab,
         'server-1',
         `export KUBECONFIG=/etc/rancher/k3s/k3s.yaml; cd /opt/k3s-stand-in
@@ -151,7 +151,7 @@ until [ "$before" ] && [ "$before" = "$after" ]; do
 done
 printf '%s\\n--\\n%s' "$answer" "$after"`,
       );
-      const [answer, expected] = seen.split('\n--\n');
+      const [answer, expected] = observed.split('\n--\n');
       expect(answer).toBe(expected);
       expect(answer?.split('\n').indexOf('ok')).toBe(3);
       expect(answer).toMatch(/^item Deployment 1\t.*coredns \{.*^item Pod .* True$/ms);

@@ -19,15 +19,15 @@ export interface UpgradeLab extends Lab {
  * @param releases the inventory starts with the first
  */
 export async function startUpgradeLab(
-  wanted: NodesWanted,
+  desired: NodesWanted,
   releases: readonly [string, ...string[]],
   channels?: Readonly<Record<string, string>>,
 ): Promise<UpgradeLab> {
   const artifacts = await k3sArtifacts(releases);
   const lab = await startLab({
     user: 'root',
-    ...wanted,
-    vars: { airgap_dir: null, k3s_version: releases[0], ...wanted.vars },
+    ...desired,
+    vars: { airgap_dir: null, k3s_version: releases[0], ...desired.vars },
   });
   try {
     const server = await startReleaseServer({

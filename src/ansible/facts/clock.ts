@@ -11,11 +11,11 @@ export interface Timezone {
 }
 
 /** The time zone of the host, and whether it knows the wanted one. Source: /etc/localtime, /etc/timezone, /usr/share/zoneinfo. */
-export function timezone(wanted: string): Fact<Timezone> {
+export function timezone(desired: string): Fact<Timezone> {
   return {
-    key: `clock:timezone ${wanted}`,
+    key: `clock:timezone ${desired}`,
     sh: sh`readlink -f /etc/localtime 2>/dev/null || echo
-if [ -f ${`/usr/share/zoneinfo/${wanted}`} ]; then echo yes; else echo no; fi
+if [ -f ${`/usr/share/zoneinfo/${desired}`} ]; then echo yes; else echo no; fi
 if [ -f /etc/timezone ]; then echo =; cat /etc/timezone; fi`,
     parse: (answer) => {
       const [link = '', known = '', mark = '', noted = ''] = answer.stdout.split('\n');

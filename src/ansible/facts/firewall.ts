@@ -65,7 +65,7 @@ fi; true`,
 }
 
 export function parseUfwRule(stdout: string, withComment: boolean): UfwRuleState {
-  const [stored = '', wanted = '', code = ''] = stdout.split(/^=/m);
+  const [stored = '', desired = '', code = ''] = stdout.split(/^=/m);
   const tuples = (text: string): readonly string[] =>
     (text.match(/^### tuple ### .*$/gm) ?? []).map((line) =>
       withComment ? line : line.replace(/ comment=\w*/, ''),
@@ -73,8 +73,8 @@ export function parseUfwRule(stdout: string, withComment: boolean): UfwRuleState
   const has = new Set(tuples(stored));
   const isAccepted = code.trim() === '0';
   return {
-    exists: isAccepted && tuples(wanted).every((tuple) => has.has(tuple)),
-    fault: isAccepted || code === '' ? undefined : wanted.trim().replace(/^ERROR: /m, ''),
+    exists: isAccepted && tuples(desired).every((tuple) => has.has(tuple)),
+    fault: isAccepted || code === '' ? undefined : desired.trim().replace(/^ERROR: /m, ''),
   };
 }
 

@@ -151,10 +151,10 @@ export function parsePackages(answer: Answer, asked: readonly string[]): Package
       debs.set(name, status === 'installed');
     if (status !== 'installed') continue;
     const provided = provides.split(',').map((entry) => entry.trim().split(' ')[0] ?? '');
-    for (const wanted of asked) {
-      const own = wanted === name || wanted === `${name}:${architecture}`;
-      if (own || (provided.includes(wanted) && !installed.has(wanted)))
-        installed.set(wanted, plainVersion(wanted, version));
+    for (const desired of asked) {
+      const own = desired === name || desired === `${name}:${architecture}`;
+      if (own || (provided.includes(desired) && !installed.has(desired)))
+        installed.set(desired, plainVersion(desired, version));
     }
   }
   const about = rest.slice(end + 1).join('\n');

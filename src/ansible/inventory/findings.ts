@@ -1,4 +1,4 @@
-import { type Fault, FleetError, usageError } from '../../core/errors.ts';
+import { FleetError, type Problem, usageError } from '../../core/errors.ts';
 
 /** Errors and warnings of an inventory. Errors stop the run. */
 export class Findings {
@@ -9,12 +9,12 @@ export class Findings {
   constructor(private readonly tolerated: ReadonlySet<string> = new Set()) {}
 
   /** Returns `undefined`, to be used in place of the faulty value. */
-  error(fault: Fault): undefined {
-    return this.#add(usageError(fault));
+  error(problem: Problem): undefined {
+    return this.#add(usageError(problem));
   }
 
-  warn(fault: Fault): undefined {
-    this.warnings.push(usageError(fault));
+  warn(problem: Problem): undefined {
+    this.warnings.push(usageError(problem));
     return undefined;
   }
 

@@ -1,5 +1,5 @@
 import { basename, join } from 'node:path';
-import type { Fault } from '../../core/errors.ts';
+import type { Problem } from '../../core/errors.ts';
 import type { YamlNode } from '../jinja/yaml-node.ts';
 import type { InventoryFiles } from './inventory-files.ts';
 
@@ -30,7 +30,7 @@ export async function* folderEntries(folder: string, files: InventoryFiles): Asy
 }
 
 /** The warning of a file that is not read although its owner may expect it. */
-export function skippedFile({ path }: FolderEntry): Fault {
+export function skippedFile({ path }: FolderEntry): Problem {
   return {
     code: 'INVENTORY_FILE_SKIPPED',
     message: `${path} is not read: in a folder Ansible ignores *${NOT_IN_FOLDERS} files`,

@@ -19,7 +19,7 @@ import { CONNECTION_DEFAULTS, CONNECTION_KEYWORDS, CONNECTION_NAMES } from './im
 import { plainText } from './lookups.ts';
 import { MAGIC_NAMES } from './magic-names.ts';
 import { ScopeMap } from './scope-map.ts';
-import { insideVariable, type TemplatePlace, templateFault } from './template-fault.ts';
+import { insideVariable, type TemplatePlace, templateProblem } from './template-fault.ts';
 import { includedPath, templateFolders, templatePath, templateVariables } from './template-files.ts';
 import { templatedValue } from './templated-value.ts';
 import type { VarLayer } from './vars-files.ts';
@@ -301,11 +301,11 @@ export class HostVariables implements Variables {
       if (accesses === fileAccesses()) this.#cache.set(name, { value });
       return value;
     } catch (error) {
-      const fault = error instanceof TemplateError ? insideVariable(error, name, written) : error;
+      const problem = error instanceof TemplateError ? insideVariable(error, name, written) : error;
       // Not cached: a loop has another message for each of its variables, and limits depend on earlier work.
-      const lasting = fault instanceof TemplateError ? fault.kind !== 'limit' : working.length === 1;
-      if (lasting && accesses === fileAccesses()) this.#cache.set(name, { error: fault });
-      throw fault;
+      const lasting = problem instanceof TemplateError ? problem.kind !== 'limit' : working.length === 1;
+      if (lasting && accesses === fileAccesses()) this.#cache.set(name, { error: problem });
+      throw problem;
     } finally {
       working.pop();
     }
@@ -341,7 +341,7 @@ export class HostVariables implements Variables {
     if (error instanceof FleetError) {
       return error.host === undefined && this.host !== undefined ? error.within({ host: this.host }) : error;
     }
-    return error instanceof TemplateError ? templateFault(error, about, this.host) : error;
+    return error instanceof TemplateError ? templateProblem(error, about, this.host) : error;
   }
 }
 

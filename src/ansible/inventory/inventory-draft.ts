@@ -38,9 +38,9 @@ export class DraftGroup {
 
   /** The group and all groups below it, level by level as in Ansible. */
   descendants(): readonly DraftGroup[] {
-    const seen = new Set<DraftGroup>([this]);
-    for (const group of seen) for (const child of group.children) seen.add(child);
-    return [...seen];
+    const observed = new Set<DraftGroup>([this]);
+    for (const group of observed) for (const child of group.children) observed.add(child);
+    return [...observed];
   }
 
   /** Puts a group below this one; `false` if that would make a loop. */
@@ -55,9 +55,9 @@ export class DraftGroup {
 
   /** All groups above it. */
   ancestors(): ReadonlySet<DraftGroup> {
-    const seen = new Set<DraftGroup>(this.parents);
-    for (const group of seen) for (const parent of group.parents) seen.add(parent);
-    return seen;
+    const observed = new Set<DraftGroup>(this.parents);
+    for (const group of observed) for (const parent of group.parents) observed.add(parent);
+    return observed;
   }
 
   /** The hosts in it and in the groups below it, in inventory order. */

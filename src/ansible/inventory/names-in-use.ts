@@ -28,7 +28,7 @@ const word = /[A-Za-z_]\w*/g;
 /** The words in the templates of an inventory. */
 export function wordsInTemplates(fleet: Fleet): ReadonlySet<string> {
   const words = new Set<string>();
-  const seen = new Set<VarLayer>();
+  const observed = new Set<VarLayer>();
   const read = (value: unknown, depth: number): void => {
     if (typeof value === 'string') {
       if (isTemplate(value)) for (const [one] of value.matchAll(word)) words.add(one);
@@ -39,8 +39,8 @@ export function wordsInTemplates(fleet: Fleet): ReadonlySet<string> {
   for (const { vars } of fleet.hosts.values()) {
     if (!(vars instanceof HostVariables)) continue;
     for (const layer of vars.layers) {
-      if (seen.has(layer)) continue;
-      seen.add(layer);
+      if (observed.has(layer)) continue;
+      observed.add(layer);
       for (const { value } of layer.values()) read(value, 0);
     }
   }

@@ -58,14 +58,14 @@ function sortByName<T>(entries: readonly (readonly [string, T])[]): readonly (re
 
 function reachable(fleet: Fleet): readonly Group[] {
   const all = fleet.groups.get('all');
-  const seen = new Set<Group>(all === undefined ? [] : [all]);
-  for (const group of seen) {
+  const observed = new Set<Group>(all === undefined ? [] : [all]);
+  for (const group of observed) {
     for (const name of group.children) {
       const child = fleet.groups.get(name);
-      if (child !== undefined) seen.add(child);
+      if (child !== undefined) observed.add(child);
     }
   }
-  return [...seen];
+  return [...observed];
 }
 
 export interface GraphOptions {

@@ -12,7 +12,7 @@ export interface TemplatePlace {
 }
 
 /** The error for the user, which names the variable with the faulty template, and the one that needs it. */
-export function templateFault(
+export function templateProblem(
   error: TemplateError,
   about: TemplatePlace,
   host: string | undefined,

@@ -36,12 +36,12 @@ export async function vaultPasswords(sources: VaultPasswordSources): Promise<rea
     ...(files.length === 0 && file !== undefined ? [file] : files),
     ...(askAlways ? ['prompt'] : []),
   ];
-  const wanted = [
+  const desired = [
     ...[...list, ...ids].map((entry) => splitId(entry.trim())),
     ...byDefault.map((source) => ({ id: 'default', source })),
   ];
   const passwords: VaultPassword[] = [];
-  for (const { id, source } of wanted) {
+  for (const { id, source } of desired) {
     const forms = await sources.findings.gatherFrom(readPassword(id, source, sources));
     for (const form of forms ?? []) passwords.push({ id, password: new Secret(form) });
   }

@@ -167,9 +167,9 @@ export class ExpressionParser extends TokenReader {
   }
 
   /** The last part of `ansible.utils.ipaddr`: filters are known without their collection. */
-  #dottedName(wanted: string): string {
-    let name = this.takeName(wanted);
-    while (this.accept('.')) name = this.takeName(wanted);
+  #dottedName(desired: string): string {
+    let name = this.takeName(desired);
+    while (this.accept('.')) name = this.takeName(desired);
     return name;
   }
 

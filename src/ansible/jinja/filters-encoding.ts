@@ -101,10 +101,10 @@ export const ENCODING_FILTERS: Readonly<Record<string, Filter>> = {
   }),
   urlsplit: onValue((value, args) => {
     const parts = urlParts(toText(value));
-    const wanted = args.maybeText(0, 'query') ?? '';
-    if (wanted === '') return parts;
-    if (Object.hasOwn(parts, wanted)) return parts[wanted];
-    throw new TemplateError('failed', `urlsplit has no "${wanted}"`);
+    const desired = args.maybeText(0, 'query') ?? '';
+    if (desired === '') return parts;
+    if (Object.hasOwn(parts, desired)) return parts[desired];
+    throw new TemplateError('failed', `urlsplit has no "${desired}"`);
   }),
 
   b64encode: onValue((value, args) => {

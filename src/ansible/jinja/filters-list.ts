@@ -100,13 +100,13 @@ function chosen(keep: boolean, byAttribute: boolean): Filter {
   });
 }
 
-function extreme(wanted: 1 | -1): Filter {
+function extreme(desired: 1 | -1): Filter {
   return onItems((items, args, evaluator) => {
     const read = readerOf(args.get(1, 'attribute'), evaluator);
     const caseSensitive = args.flag(0, 'case_sensitive', false);
     const key = (item: unknown): unknown => sortKey(read(item), caseSensitive);
     if (items.length === 0) return new Undefined('there is no item in an empty list');
-    return items.reduce((best, item) => (Math.sign(compare(key(item), key(best))) === wanted ? item : best));
+    return items.reduce((best, item) => (Math.sign(compare(key(item), key(best))) === desired ? item : best));
   });
 }
 

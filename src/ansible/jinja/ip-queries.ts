@@ -161,12 +161,12 @@ export function queryAddress(value: unknown, query: unknown, version: 4 | 6 | un
   const text = addressText(value);
   const network = parseNetwork(text);
   if (network === undefined || (version !== undefined && network.version !== version)) return false;
-  const wanted = toText(query ?? '');
-  const answer = Object.entries(QUERIES).find(([names]) => names.split(' ').includes(wanted))?.[1];
+  const desired = toText(query ?? '');
+  const answer = Object.entries(QUERIES).find(([names]) => names.split(' ').includes(desired))?.[1];
   if (answer !== undefined) return answer(network, text);
-  if (/^-?\d+$/.test(wanted)) return nth(network, BigInt(wanted));
-  const outer = parseNetwork(wanted);
-  if (outer === undefined) throw new TemplateError('failed', `ipaddr has no query "${wanted}"`);
+  if (/^-?\d+$/.test(desired)) return nth(network, BigInt(desired));
+  const outer = parseNetwork(desired);
+  if (outer === undefined) throw new TemplateError('failed', `ipaddr has no query "${desired}"`);
   return contains(outer, network) ? text : null;
 }
 

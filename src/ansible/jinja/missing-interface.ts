@@ -17,8 +17,8 @@ export function missingInterface(name: string, read: (name: string) => unknown):
     return orElse(() => read(other), undefined);
   };
   const prefix = name.startsWith('ansible_') ? 'ansible_' : '';
-  const wanted = name.slice(prefix.length);
-  const isFacts = interfaceName.test(wanted) && isMapping(lookup(`${prefix}lo`));
+  const desired = name.slice(prefix.length);
+  const isFacts = interfaceName.test(desired) && isMapping(lookup(`${prefix}lo`));
   const names = isFacts ? lookup(`${prefix}interfaces`) : undefined;
   if (!Array.isArray(names)) return undefined;
   const texts = names
@@ -29,7 +29,7 @@ export function missingInterface(name: string, read: (name: string) => unknown):
       return typeof address === 'string' ? `${one} (${address})` : one;
     });
   const host = lookup(`${prefix}hostname`);
-  return `${typeof host === 'string' ? host : 'the host'} has no interface ${wanted}; it has ${texts.join(', ') || 'only lo'}`;
+  return `${typeof host === 'string' ? host : 'the host'} has no interface ${desired}; it has ${texts.join(', ') || 'only lo'}`;
 }
 
 /** The message for `ipv4` or `ipv6` of the facts of an interface that has no such address. */

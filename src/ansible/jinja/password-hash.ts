@@ -36,8 +36,8 @@ const shaAlgorithm = (name: 'sha256' | 'sha512', rounds: number): Algorithm => (
   rounds,
   fewestRounds: 1000,
   mostRounds: 1_000_000,
-  work: (wanted) => wanted,
-  hash: (password, salt, wanted) => shaCrypt(password, name, salt, wanted),
+  work: (desired) => desired,
+  hash: (password, salt, desired) => shaCrypt(password, name, salt, desired),
 });
 
 const md5Algorithm: Algorithm = {
@@ -74,12 +74,12 @@ const known = new Map<string, string>();
  * @throws TemplateError for an unknown algorithm, or an invalid salt or number of rounds
  */
 export function passwordHash(password: string, args: FilterArguments, budget: Budget): string {
-  const wanted = args.text(0, 'hashtype', 'sha512');
-  const name = OTHER_NAMES.get(wanted) ?? wanted;
+  const desired = args.text(0, 'hashtype', 'sha512');
+  const name = OTHER_NAMES.get(desired) ?? desired;
   const algorithm = ALGORITHMS.get(name);
   if (algorithm === undefined) {
     const names = [...ALGORITHMS.keys()].join(', ');
-    throw new TemplateError('failed', `password_hash knows ${names}, not "${wanted}"`);
+    throw new TemplateError('failed', `password_hash knows ${names}, not "${desired}"`);
   }
   if (password.includes('\0')) throw new TemplateError('failed', 'a password cannot hold a NUL');
   const { saltLetters, exact } = algorithm;
@@ -104,15 +104,15 @@ export function passwordHash(password: string, args: FilterArguments, budget: Bu
   if (algorithm === bcryptAlgorithm && !['2', '2a', '2b', '2y'].includes(ident)) {
     throw new TemplateError('failed', `the ident of a bcrypt hash is 2a, 2b or 2y, not "${ident}"`);
   }
-  const question = createHash('sha256')
+  const query = createHash('sha256')
     .update(JSON.stringify([password, name, given || size, rounds, ident]))
     .digest('base64');
   const answer =
-    known.get(question) ??
+    known.get(query) ??
     budget.outsideTheClock(algorithm.work(rounds), () =>
       algorithm.hash(password, given || randomSalt(size), rounds, ident),
     );
-  known.set(question, answer);
+  known.set(query, answer);
   return answer;
 }
 

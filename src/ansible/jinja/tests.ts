@@ -136,10 +136,10 @@ const skipped: Test = onValue((value) => {
   return isSkipped(value) || (Array.isArray(results) && results.length > 0 && results.every(isSkipped));
 });
 
-function ipTest(wanted?: 4 | 6): Test {
+function ipTest(desired?: 4 | 6): Test {
   return onValue((value) => {
     const network = typeof value === 'string' ? parseNetwork(value) : undefined;
-    return network !== undefined && (wanted === undefined || network.version === wanted);
+    return network !== undefined && (desired === undefined || network.version === desired);
   });
 }
 

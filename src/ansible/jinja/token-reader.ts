@@ -57,19 +57,19 @@ export class TokenReader {
     return text;
   }
 
-  takeName(wanted: string): string {
+  takeName(desired: string): string {
     const name = this.tryName();
-    if (name === undefined) throw this.unexpected(wanted);
+    if (name === undefined) throw this.unexpected(desired);
     return name;
   }
 
   /** The error for a next token that is not allowed. */
-  protected unexpected(wanted?: string): TemplateError {
+  protected unexpected(desired?: string): TemplateError {
     const token = this.token;
     const found = token.kind === 'end' ? 'the end' : JSON.stringify(token.text);
     return new TemplateError(
       'syntax',
-      wanted === undefined ? `unexpected: ${found}` : `expected ${wanted}, found ${found}`,
+      desired === undefined ? `unexpected: ${found}` : `expected ${desired}, found ${found}`,
       token.at,
     );
   }

@@ -1,14 +1,14 @@
-import type { Fault } from '../../core/errors.ts';
+import type { Problem } from '../../core/errors.ts';
 import type { SourceText } from '../../core/source-text.ts';
 import { foreignLetter } from '../../core/user-text.ts';
-import { NodeReader, type YamlFault, type YamlNode, type YamlOptions } from './yaml-node.ts';
+import { NodeReader, type YamlNode, type YamlOptions, type YamlProblem } from './yaml-node.ts';
 import { readYaml } from './yaml-read.ts';
 
 export interface YamlDocument {
   /** `undefined` after a syntax error. */
   readonly root: YamlNode | undefined;
-  readonly errors: readonly YamlFault[];
-  readonly warnings: readonly YamlFault[];
+  readonly errors: readonly YamlProblem[];
+  readonly warnings: readonly YamlProblem[];
 }
 
 /** Reads a text with one YAML document as PyYAML does: YAML 1.1 scalars, aliases and merge keys. */
@@ -19,12 +19,12 @@ export function readYamlDocument(source: SourceText, options: YamlOptions = {}):
     if (foreign !== undefined) {
       // In some encodings a part of a letter is a quote or a backslash.
       const { at, message, fix } = foreign;
-      const error: Fault = { code: 'YAML_VALUE', message, fix, where: source.place(at) };
+      const error: Problem = { code: 'YAML_VALUE', message, fix, where: source.place(at) };
       return { root: undefined, errors: [error], warnings: [] };
     }
     const hasFence = FENCE.test(source.text);
     // The fence makes a document of its own, and other errors follow from it.
-    const errors = (hasFence ? findings.slice(0, 1) : findings).map(({ kind, message, offset }): Fault => {
+    const errors = (hasFence ? findings.slice(0, 1) : findings).map(({ kind, message, offset }): Problem => {
       const where = source.place(offset);
       return kind === 'documents'
         ? {

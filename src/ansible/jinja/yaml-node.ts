@@ -1,5 +1,5 @@
 import { isAlias, isMap, isNode, isScalar, isSeq, type Node, Scalar, type YAMLMap, type YAMLSeq } from 'yaml';
-import type { Fault, Place } from '../../core/errors.ts';
+import type { Place, Problem } from '../../core/errors.ts';
 import { type LookAlike, oddEdge } from '../../core/look-alikes.ts';
 import type { SourceText } from '../../core/source-text.ts';
 import { foreignLetter } from '../../core/user-text.ts';
@@ -60,14 +60,14 @@ export interface YamlOptions {
 }
 
 /** An error in a value. */
-export interface YamlFault extends Fault {
+export interface YamlProblem extends Problem {
   readonly isTooLarge?: true;
 }
 
 /** Reads the values of a document, and notes what is wrong with them. */
 export class NodeReader {
-  readonly errors: YamlFault[] = [];
-  readonly warnings: Fault[] = [];
+  readonly errors: YamlProblem[] = [];
+  readonly warnings: Problem[] = [];
   /** `undefined` while the value is being read. */
   readonly #anchors = new Map<string, YamlNode | undefined>();
   #depth = 0;
@@ -276,7 +276,7 @@ export class NodeReader {
   #refused(
     message: string,
     offset: number,
-    more: Pick<YamlFault, 'fix' | 'isTooLarge'> = { fix: 'Correct the value, or put quotes around it.' },
+    more: Pick<YamlProblem, 'fix' | 'isTooLarge'> = { fix: 'Correct the value, or put quotes around it.' },
   ): YamlNode {
     if (!this.errors.some((error) => error.message === message))
       this.errors.push({ code: 'YAML_VALUE', message, where: this.source.place(offset), ...more });

@@ -13,14 +13,14 @@ export interface StepHarness {
   /** The plan of the step for these answers. Arguments are checked as in a playbook. */
   plan(
     written: unknown,
-    seen: Readonly<Record<string, unknown>>,
+    observed: Readonly<Record<string, unknown>>,
     host?: PretendedHost,
   ): Plan<Record<string, unknown>>;
   /**
    * Plans again with the answers that the first change promises in `after`.
    * @throws Error if the second plan is not `unchanged`, because then the step would change the host in every run
    */
-  settles(written: unknown, seen: Readonly<Record<string, unknown>>, host?: PretendedHost): void;
+  settles(written: unknown, observed: Readonly<Record<string, unknown>>, host?: PretendedHost): void;
 }
 
 export interface PretendedHost {
@@ -62,16 +62,16 @@ export function harnessOf(step: AnyStep): StepHarness {
         ]),
       );
     },
-    plan: (written, seen, host) => step.plan(seen, readArguments(step, written), viewOf(host)),
-    settles(written, seen, host) {
-      const first = harness.plan(written, seen, host);
+    plan: (written, observed, host) => step.plan(observed, readArguments(step, written), viewOf(host)),
+    settles(written, observed, host) {
+      const first = harness.plan(written, observed, host);
       if (first.verdict === 'refuse') throw new Error(`${step.name} refuses: ${first.because}`);
       if (first.verdict === 'unchanged') return;
       if (first.after === undefined)
         throw new Error(
           `the change of ${step.name} has no \`after\`: add the answers to its questions after the change`,
         );
-      const second = harness.plan(written, { ...seen, ...first.after }, host);
+      const second = harness.plan(written, { ...observed, ...first.after }, host);
       if (second.verdict !== 'unchanged')
         throw new Error(`${step.name} would change the host again after its own change: ${second.because}`);
     },

@@ -21,7 +21,7 @@ import {
 } from '../steps/arguments.ts';
 
 export type { Action } from '../../engine/action.ts';
-export type { ControlFact, Fact, Questions } from '../../engine/fact.ts';
+export type { ControlFact, Fact, Queries as Questions } from '../../engine/fact.ts';
 export type { AnyStep, Change, Diff, HostView, Plan, Refuse, Step, Unchanged } from '../../engine/step.ts';
 export type { Answer } from '../../ssh/connection.ts';
 
@@ -69,4 +69,4 @@ export type StepKit = typeof stepKit;
 export type StepFile = (kit: StepKit) => readonly AnyStep[];
 
 /** For step files that declare the types of their own steps. */
-export type StepOf<Args extends TSchema, Seen> = import('../../engine/step.ts').Step<Args, Seen>;
+export type StepOf<Args extends TSchema, Observed> = import('../../engine/step.ts').Step<Args, Observed>;

@@ -1,5 +1,5 @@
 import { dirname, resolve } from 'node:path';
-import { type Fault, FleetErrors, type Place } from '../../core/errors.ts';
+import { FleetErrors, type Place, type Problem } from '../../core/errors.ts';
 import { meant } from '../../core/nearest.ts';
 import type { Secret } from '../../core/secret.ts';
 import type { Fleet, Variables } from '../../engine/fleet.ts';
@@ -43,10 +43,10 @@ export interface CompileOptions extends PlayOptions {
   /** The inventory with the variables beside a playbook that is imported from another folder. Default: the same for all. */
   readonly fleetBeside?: (folder: string) => Promise<Fleet>;
   /** Asks on the terminal. Without it, a question that -e does not answer is an error. */
-  readonly prompt?: (question: PromptQuestion) => Promise<string | Secret>;
+  readonly prompt?: (query: PromptQuestion) => Promise<string | Secret>;
   /** Decrypts vault text. */
   readonly decrypt?: (ciphertext: string, where: Place) => unknown;
-  readonly onWarning?: (warning: Fault) => void;
+  readonly onWarning?: (warning: Problem) => void;
 }
 
 /**
@@ -56,8 +56,8 @@ export interface CompileOptions extends PlayOptions {
  */
 export async function compilePlaybook(path: string, given: CompileOptions): Promise<readonly CompiledPlay[]> {
   // The playbook may be compiled several times, with one set of warnings.
-  const isNew = isNewFault();
-  const onWarning = (warning: Fault): void => {
+  const isNew = isNewProblem();
+  const onWarning = (warning: Problem): void => {
     if (isNew(warning)) given.onWarning?.(warning);
   };
   const options = { ...given, onWarning };
@@ -76,7 +76,7 @@ export async function compilePlaybook(path: string, given: CompileOptions): Prom
   if (given.prompt !== undefined) {
     // Errors are reported before any question is asked.
     const rehearsed = await compiled({}, true);
-    for (const question of rehearsed.questions) answers[question.name] = await given.prompt(question);
+    for (const query of rehearsed.questions) answers[query.name] = await given.prompt(query);
     if (rehearsed.questions.length === 0) return rehearsed.plays;
   }
   return (await compiled(answers, false)).plays;
@@ -91,7 +91,7 @@ class Compiler {
   plays: readonly CompiledPlay[] = [];
   readonly #compilation: Compilation;
   readonly #scope: Variables;
-  readonly #warnings: Fault[] = [];
+  readonly #warnings: Problem[] = [];
 
   constructor(
     private readonly options: CompileOptions,
@@ -124,7 +124,7 @@ class Compiler {
   /** Passes on the warnings. @throws FleetErrors with all errors of the playbook */
   checked(): this {
     for (const warning of this.#warnings) this.options.onWarning?.(warning);
-    FleetErrors.throwIfAny(this.#compilation.errors.filter(isNewFault()));
+    FleetErrors.throwIfAny(this.#compilation.errors.filter(isNewProblem()));
     if (this.options.startAt !== undefined) this.plays = startingAt(this.plays, this.options.startAt);
     return this;
   }
@@ -259,10 +259,10 @@ function looksLikeTask(node: Located): boolean {
 }
 
 /** Whether an error or warning is new: several includes of one file find the same ones. */
-function isNewFault(): (fault: Fault) => boolean {
-  const seen = new Set<string>();
+function isNewProblem(): (problem: Problem) => boolean {
+  const observed = new Set<string>();
   return ({ code, message, where }) => {
     const id = JSON.stringify([code, message, where]);
-    return !seen.has(id) && seen.add(id) !== undefined;
+    return !observed.has(id) && observed.add(id) !== undefined;
   };
 }

@@ -1,5 +1,5 @@
 import { dirname } from 'node:path';
-import { type Fault, FleetError, type Place } from '../../core/errors.ts';
+import { FleetError, type Place, type Problem } from '../../core/errors.ts';
 import type { Variables } from '../../engine/fleet.ts';
 import type { Condition, Entry, Task } from '../../engine/play.ts';
 import type { PlaybookFiles } from './files.ts';
@@ -140,7 +140,7 @@ export interface Compilation {
   readonly selection: TagSelection;
   readonly rolesPath: readonly string[];
   readonly errors: FleetError[];
-  readonly warn: (warning: Fault) => void;
+  readonly warn: (warning: Problem) => void;
   /** Limits the number of tasks, so that nested includes cannot fill the memory. */
   readonly budget: { left: number };
   /** What the tasks that were compiled so far may do. */
@@ -169,14 +169,14 @@ export const deepestInclude = 40;
 export const mostTasks = 50_000;
 
 /** Adds an error of the playbook; compiling continues without the part that has it. */
-export function report(context: Context, fault: Omit<Fault, 'blame'>): undefined {
-  context.compilation.errors.push(new FleetError({ ...fault, blame: 'usage' }));
+export function report(context: Context, problem: Omit<Problem, 'blame'>): undefined {
+  context.compilation.errors.push(new FleetError({ ...problem, blame: 'usage' }));
   return undefined;
 }
 
 /** The same for a part that would have plays or tasks: it has none. */
-export function refuse(context: Context, fault: Omit<Fault, 'blame'>): never[] {
-  return report(context, fault) ?? [];
+export function refuse(context: Context, problem: Omit<Problem, 'blame'>): never[] {
+  return report(context, problem) ?? [];
 }
 
 /** Warns that something in a playbook is accepted and ignored. */

@@ -1,4 +1,4 @@
-import { type Fault, type Place, usageError } from '../../core/errors.ts';
+import { type Place, type Problem, usageError } from '../../core/errors.ts';
 import { SourceText } from '../../core/source-text.ts';
 import { WholeFloat, withFloats } from '../../core/whole-float.ts';
 import { readYamlDocument } from '../jinja/yaml-document.ts';
@@ -28,7 +28,7 @@ export interface ReadYamlOptions {
 }
 
 /** How the reader's errors are called in playbooks, where a key that is written twice is an error as well. */
-const asInPlaybooks: Readonly<Record<string, Partial<Fault>>> = {
+const asInPlaybooks: Readonly<Record<string, Partial<Problem>>> = {
   YAML_SYNTAX: { code: 'PLAYBOOK_YAML' },
   YAML_VALUE: { code: 'PLAYBOOK_YAML' },
   YAML_SEVERAL_DOCUMENTS: {
@@ -61,9 +61,9 @@ export function readYaml(text: string, file: string, { decrypt }: ReadYamlOption
       });
     },
   });
-  for (const { isTooLarge, ...fault } of [...errors, ...warnings]) {
-    const own = isTooLarge === true ? { code: 'PLAYBOOK_TOO_LARGE' } : asInPlaybooks[fault.code];
-    if (own !== undefined) throw usageError({ ...fault, ...own });
+  for (const { isTooLarge, ...problem } of [...errors, ...warnings]) {
+    const own = isTooLarge === true ? { code: 'PLAYBOOK_TOO_LARGE' } : asInPlaybooks[problem.code];
+    if (own !== undefined) throw usageError({ ...problem, ...own });
   }
   return root ?? { value: null, place: { file, line: 1, column: 1 } };
 }

@@ -55,12 +55,12 @@ export function partOf(role: RoleScope, part: string, from: string): string | un
   return [`${base}.yml`, `${base}.yaml`, `${base}.json`, base].find(isFile);
 }
 
-export function reportMissingTasks(context: Context, role: RoleScope, wanted: string, where: Place): void {
+export function reportMissingTasks(context: Context, role: RoleScope, desired: string, where: Place): void {
   const names = entriesOf(join(role.path, 'tasks')).filter((name) => /\.ya?ml$/.test(name));
   report(context, {
     code: 'PLAYBOOK_FILE_MISSING',
-    message: `role '${role.name}' has no tasks '${wanted}'`,
-    fix: meant(wanted, names, `It has ${names.join(', ') || 'no tasks at all'}.`),
+    message: `role '${role.name}' has no tasks '${desired}'`,
+    fix: meant(desired, names, `It has ${names.join(', ') || 'no tasks at all'}.`),
     where,
   });
 }

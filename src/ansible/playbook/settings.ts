@@ -1,4 +1,4 @@
-import type { Fault, Place } from '../../core/errors.ts';
+import type { Place, Problem } from '../../core/errors.ts';
 import { meant } from '../../core/nearest.ts';
 import { ownSchemas } from '../../core/own-schemas.ts';
 import { whyFailed } from '../../core/system-failure.ts';
@@ -45,9 +45,9 @@ export function readWords(
       });
       continue;
     }
-    const fault = keywordFault(entry.key, keyword, entry.node);
-    if (fault !== undefined) {
-      report(context, fault);
+    const problem = keywordProblem(entry.key, keyword, entry.node);
+    if (problem !== undefined) {
+      report(context, problem);
       continue;
     }
     if (keyword.ignored !== undefined) {
@@ -259,14 +259,14 @@ export function textIn(node: Located, key: string): string | undefined {
   return value === undefined || value === null ? undefined : String(value);
 }
 
-const faultsBy = ownSchemas();
+const problemsBy = ownSchemas();
 
 /** The error in the value of a keyword, or `undefined`. */
-function keywordFault(name: string, keyword: Keyword, node: Located): Fault | undefined {
-  const faults = faultsBy(keyword.schema, node.value);
-  if (faults.length === 0) return undefined;
-  const extra = faults.find((error) => error.keyword === 'additionalProperties');
-  const deepest = faults.reduce((a, b) => (b.instancePath.length > a.instancePath.length ? b : a));
+function keywordProblem(name: string, keyword: Keyword, node: Located): Problem | undefined {
+  const problems = problemsBy(keyword.schema, node.value);
+  if (problems.length === 0) return undefined;
+  const extra = problems.find((error) => error.keyword === 'additionalProperties');
+  const deepest = problems.reduce((a, b) => (b.instancePath.length > a.instancePath.length ? b : a));
   const path = deepest.instancePath.split('/').slice(1);
   const wrong = placeAlong(node, path);
   const extraKey = extra === undefined ? undefined : String(extra.params.additionalProperty);

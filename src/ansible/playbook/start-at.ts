@@ -7,9 +7,9 @@ import type { Block, DynamicInclude, Entry, Play, Task } from '../../engine/play
  * The plays from the first task of this name or shell pattern.
  * @throws FleetError `PLAYBOOK_START_AT_UNKNOWN`
  */
-export function startingAt<P extends Play>(plays: readonly P[], wanted: string): readonly P[] {
+export function startingAt<P extends Play>(plays: readonly P[], desired: string): readonly P[] {
   for (const [index, play] of plays.entries()) {
-    const { entries, found } = fromTask(play.tasks, wanted);
+    const { entries, found } = fromTask(play.tasks, desired);
     if (!found) continue;
     const skipped = play.tasks.slice(0, play.tasks.length - entries.length);
     return [{ ...play, tasks: [...skipped.filter(isGathering), ...entries] }, ...plays.slice(index + 1)];
@@ -17,8 +17,8 @@ export function startingAt<P extends Play>(plays: readonly P[], wanted: string):
   const names = plays.flatMap((play) => allEntries(play.tasks).map((entry) => entry.name));
   throw usageError({
     code: 'PLAYBOOK_START_AT_UNKNOWN',
-    message: `no task is called '${wanted}'`,
-    fix: meant(wanted, names, '--list-steps shows all names.'),
+    message: `no task is called '${desired}'`,
+    fix: meant(desired, names, '--list-steps shows all names.'),
   });
 }
 
@@ -30,33 +30,33 @@ function isGathering(entry: Entry): boolean {
 /** The entries from the first match on. A block that has the match keeps its later entries. */
 function fromTask(
   entries: readonly Entry[],
-  wanted: string,
+  desired: string,
 ): { readonly entries: readonly Entry[]; readonly found: boolean } {
   for (const [index, entry] of entries.entries()) {
     const rest = entries.slice(index + 1);
     if (entry.kind !== 'block') {
-      if (matches(entry, wanted)) return { entries: entries.slice(index), found: true };
+      if (matches(entry, desired)) return { entries: entries.slice(index), found: true };
       continue;
     }
-    const inner = fromBlock(entry, wanted);
+    const inner = fromBlock(entry, desired);
     if (inner !== undefined) return { entries: [inner, ...rest], found: true };
   }
   return { entries: [], found: false };
 }
 
-function fromBlock(block: Block, wanted: string): Block | undefined {
-  const tasks = fromTask(block.tasks, wanted);
+function fromBlock(block: Block, desired: string): Block | undefined {
+  const tasks = fromTask(block.tasks, desired);
   if (tasks.found) return { ...block, tasks: tasks.entries };
-  const always = fromTask(block.always, wanted);
+  const always = fromTask(block.always, desired);
   // Without the tasks of the block there is nothing to rescue.
   return always.found ? { ...block, tasks: [], rescue: [], always: always.entries } : undefined;
 }
 
 /** As in Ansible: the whole name or a shell pattern, with or without the role's name. */
-function matches(entry: Task | DynamicInclude, wanted: string): boolean {
+function matches(entry: Task | DynamicInclude, desired: string): boolean {
   const bare = entry.name.replace(/^.*? : /, '');
-  const isWanted = globMatcher(wanted);
-  return [entry.name, bare].some((name) => name === wanted || isWanted(name));
+  const isWanted = globMatcher(desired);
+  return [entry.name, bare].some((name) => name === desired || isWanted(name));
 }
 
 /** Every task and include of a play, in order. */

@@ -65,11 +65,11 @@ function checkValue(
 export function checkTemplateFile(
   context: Context,
   path: string,
-  seen = new Set<string>(),
+  observed = new Set<string>(),
   includer?: { readonly file: TemplateFile | undefined; readonly locals: ReadonlySet<string> },
 ): readonly string[] {
-  if (seen.has(path)) return [];
-  seen.add(path);
+  if (observed.has(path)) return [];
+  observed.add(path);
   const file = readable(path, context);
   if (file === undefined) return [];
   const placeAt = (offset = 0): Place => new SourceText(path, file.text).place(offset);
@@ -82,7 +82,7 @@ export function checkTemplateFile(
   );
   return [
     file.text,
-    ...(found === undefined ? [] : checkNamedFiles(context, found, includer?.file ?? file, seen)),
+    ...(found === undefined ? [] : checkNamedFiles(context, found, includer?.file ?? file, observed)),
   ];
 }
 
@@ -101,7 +101,7 @@ function checkNamedFiles(
   context: Context,
   found: Inspection,
   file: TemplateFile | undefined,
-  seen: Set<string>,
+  observed: Set<string>,
 ): readonly string[] {
   if (found.included.length + found.lookedUp.length === 0) return [];
   const searchPath = searchPathOf(context, 'templates');
@@ -110,8 +110,8 @@ function checkNamedFiles(
   );
   const lookedUp = found.lookedUp.flatMap((name) => placesOf(name, searchPath).find(isFile) ?? []);
   return [
-    ...included.flatMap((path) => checkTemplateFile(context, path, seen, { file, locals: found.locals })),
-    ...lookedUp.flatMap((path) => checkTemplateFile(context, path, seen)),
+    ...included.flatMap((path) => checkTemplateFile(context, path, observed, { file, locals: found.locals })),
+    ...lookedUp.flatMap((path) => checkTemplateFile(context, path, observed)),
   ];
 }
 

@@ -16,12 +16,12 @@ export function isSelected(tags: readonly string[], selection: TagSelection): bo
   const own = new Set(untagged ? ['untagged'] : tags);
   const meets = (names: ReadonlySet<string>): boolean => [...own].some((tag) => names.has(tag));
 
-  const wanted =
+  const desired =
     own.has('always') ||
     (only.has('all') && !own.has('never')) ||
     meets(only) ||
     (only.has('tagged') && !untagged && !own.has('never'));
-  if (!wanted) return false;
+  if (!desired) return false;
 
   if (skip.has('all')) return own.has('always') && !skip.has('always');
   if (meets(skip)) return false;

@@ -326,9 +326,9 @@ function checkTemplateStep(context: Context, found: FoundStep, loop: Loop | unde
       where: found.placeOf('output_encoding'),
     });
   if (typeof src !== 'string') return [];
-  const seen = new Set<string>();
+  const observed = new Set<string>();
   const searchPath = searchPathOf(context, 'templates');
   return (hasTemplate(src) ? guessedValues(context, src, loop) : [src])
     .flatMap((name) => candidatesFor(name, searchPath, 'templates').find(isFile) ?? [])
-    .flatMap((path) => checkTemplateFile(context, path, seen));
+    .flatMap((path) => checkTemplateFile(context, path, observed));
 }

@@ -77,7 +77,7 @@ async function stepsOf<Kit>(file: string, kit: Kit): Promise<readonly UserStep[]
       text,
       name === undefined ? /\bdefineStep\b/ : new RegExp(`name:\\s*['"\`]${name}['"\`]`),
     );
-    for (const [message, fix] of faultsOf(step)) {
+    for (const [message, fix] of problemsOf(step)) {
       errors.push(wrong(where, `${name === undefined ? 'a step' : `step ${name}`} ${message}`, fix));
     }
     return { step: asWritten(step as AnyStep), where };
@@ -97,34 +97,34 @@ function nameOf(step: unknown): string | undefined {
 }
 
 /** Why a value is not a valid step, with what to do. */
-function faultsOf(value: unknown): readonly (readonly [string, string])[] {
+function problemsOf(value: unknown): readonly (readonly [string, string])[] {
   if (typeof value !== 'object' || value === null)
     return [['is not an object', 'Make it with defineStep({ … }).']];
   const step = value as Readonly<Record<string, unknown>>;
-  const faults: [string, string][] = [];
+  const problems: [string, string][] = [];
   if (nameOf(step) === undefined)
-    faults.push(['has no name', "Add name: 'lower_case_words', as a playbook writes it."]);
+    problems.push(['has no name', "Add name: 'lower_case_words', as a playbook writes it."]);
   if (typeof step.summary !== 'string' || step.summary === '')
-    faults.push(['has no summary', 'Add summary: one sentence that says what the step does.']);
+    problems.push(['has no summary', 'Add summary: one sentence that says what the step does.']);
   for (const key of ['look', 'plan'] as const)
-    if (typeof step[key] !== 'function') faults.push([`has no function ${key}`, `Add ${key}(…) { … }.`]);
+    if (typeof step[key] !== 'function') problems.push([`has no function ${key}`, `Add ${key}(…) { … }.`]);
   const args = step.args as { readonly type?: unknown; readonly properties?: object } | undefined;
   if (args?.type !== 'object' || typeof args.properties !== 'object') {
-    faults.push(['has no schema of its arguments', "Add args: args({ path: path('Where.') })."]);
+    problems.push(['has no schema of its arguments', "Add args: args({ path: path('Where.') })."]);
   } else {
     for (const [name, schema] of Object.entries(args.properties)) {
       if (typeof (schema as { readonly description?: unknown }).description !== 'string')
-        faults.push([`does not describe its argument ${name}`, `Give ${name} a description.`]);
+        problems.push([`does not describe its argument ${name}`, `Give ${name} a description.`]);
     }
     if (step.freeForm !== undefined && !Object.hasOwn(args.properties, String(step.freeForm)))
-      faults.push([
+      problems.push([
         `has no argument ${String(step.freeForm)} for its free form`,
         'Name one of its arguments.',
       ]);
   }
   if (!Array.isArray(step.examples) || step.examples.length === 0)
-    faults.push(['has no example', 'Add examples: ["- NAME: {…}"].']);
-  return faults;
+    problems.push(['has no example', 'Add examples: ["- NAME: {…}"].']);
+  return problems;
 }
 
 /** The place of the first match, or the start of the file. */

@@ -59,7 +59,7 @@ export function promptedVars(
     if (Object.hasOwn(given, name)) {
       answers.push([name, given[name]]);
     } else if (questions !== undefined) {
-      if (!questions.some((question) => question.name === name)) {
+      if (!questions.some((query) => query.name === name)) {
         questions.push({
           name,
           text: textIn(node, 'prompt') ?? name,

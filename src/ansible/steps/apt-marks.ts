@@ -1,17 +1,17 @@
 import { sh } from '../../core/shell.ts';
-import { ask, type Fact, type HostQuestion } from '../../engine/fact.ts';
+import { ask, type Fact, type HostQuery } from '../../engine/fact.ts';
 import { change, type Plan } from '../../engine/step.ts';
 import { packageName } from './package-change.ts';
 import type { PackageArgs } from './package-step.ts';
 import { run } from './run-action.ts';
 
-export interface MarksSeen {
+export interface ObservedMarks {
   /** The named packages that apt installed only as dependencies. */
   readonly automatic?: readonly string[];
 }
 
-export function marksQuestion({ name = [], state }: Pick<PackageArgs, 'name' | 'state'>): {
-  readonly automatic?: HostQuestion<readonly string[]>;
+export function marksQuery({ name = [], state }: Pick<PackageArgs, 'name' | 'state'>): {
+  readonly automatic?: HostQuery<readonly string[]>;
 } {
   if (name.length === 0 || state === 'absent' || state === 'removed') return {};
   return { automatic: ask(automaticPackages(name.map((one) => packageName(one).name))) };
@@ -29,7 +29,10 @@ function automaticPackages(names: readonly string[]): Fact<readonly string[]> {
 }
 
 /** A package that a playbook names must survive `autoremove`. As in Ansible, marking it counts as no change. */
-export function withManualMarks<Seen>(plan: Plan<Seen>, { automatic = [] }: MarksSeen): Plan<Seen> {
+export function withManualMarks<Observed>(
+  plan: Plan<Observed>,
+  { automatic = [] }: ObservedMarks,
+): Plan<Observed> {
   if (plan.verdict === 'refuse' || automatic.length === 0) return plan;
   const mark = run(`mark ${automatic.join(' ')} as installed manually`, sh`apt-mark manual ${automatic}`);
   if (plan.verdict === 'unchanged')

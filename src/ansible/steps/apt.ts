@@ -8,7 +8,7 @@ import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/s
 import { inEnglish } from '../facts/english.ts';
 import { type DebFile, debFile } from '../facts/package.ts';
 import { parseUpgrades, throwIfFailed, upgradesOf } from '../facts/package-upgrades.ts';
-import { type MarksSeen, marksQuestion, withManualMarks } from './apt-marks.ts';
+import { marksQuery, type ObservedMarks, withManualMarks } from './apt-marks.ts';
 import { anything, argumentsOf, choice, flag, list, path, text, whole } from './arguments.ts';
 import { ignoredArgument } from './ignored-argument.ts';
 import { transactionResult } from './package-change.ts';
@@ -18,9 +18,9 @@ import {
   autoremoveArgument,
   isEverything,
   lockTimeoutArgument,
-  type PackageSeen,
+  type ObservedPackage,
   packageStates,
-  packagesQuestion,
+  packagesQuery,
   planPackageStep,
 } from './package-step.ts';
 import { planUnpredictable } from './package-unpredictable.ts';
@@ -81,7 +81,7 @@ const args = argumentsOf(
 
 type AptArgs = Static<typeof args>;
 
-interface Seen extends PackageSeen, MarksSeen {
+interface Observed extends ObservedPackage, ObservedMarks {
   readonly deb?: DebFile;
   /** The packages that an upgrade would change, as `apt-get -s` prints them. */
   readonly pending?: readonly string[];
@@ -90,7 +90,7 @@ interface Seen extends PackageSeen, MarksSeen {
 }
 
 /** Ansible's `apt`. */
-export const aptStep = defineStep<typeof args, Seen>({
+export const aptStep = defineStep<typeof args, Observed>({
   name: 'apt',
   summary: 'Debian packages are installed, up to date or removed.',
   args,
@@ -104,14 +104,14 @@ export const aptStep = defineStep<typeof args, Seen>({
     `- apt: upgrade=dist update_cache=yes`,
   ],
   look: (args) => ({
-    packages: packagesQuestion({ name: args.name, state: args.state }, 'apt'),
+    packages: packagesQuery({ name: args.name, state: args.state }, 'apt'),
     ...(args.deb === undefined ? {} : { deb: ask(debFile(args.deb)) }),
-    ...(upgradesAll(args) ? { pending: ask(pendingUpgrades(upgradeWords(args))) } : marksQuestion(args)),
+    ...(upgradesAll(args) ? { pending: ask(pendingUpgrades(upgradeWords(args))) } : marksQuery(args)),
     ...(args.autoremove === true && (args.name ?? []).length === 0
       ? { unneeded: ask(unneededPackages) }
       : {}),
   }),
-  plan(seen, args): Plan<Seen> {
+  plan(observed, args): Plan<Observed> {
     const { name = [], upgrade = 'no', deb } = args;
     const targets = [name.length > 0, upgrade !== 'no', deb !== undefined].filter(
       (isGiven) => isGiven,
@@ -128,7 +128,7 @@ export const aptStep = defineStep<typeof args, Seen>({
         after: {},
         result: transactionResult,
       });
-    const plan = targets === 0 ? planMaintenance(seen, args) : planTarget(seen, args);
+    const plan = targets === 0 ? planMaintenance(observed, args) : planTarget(observed, args);
     if (args.clean !== true || plan.verdict === 'refuse') return plan;
     if (plan.verdict === 'change')
       return {
@@ -147,23 +147,24 @@ export const aptStep = defineStep<typeof args, Seen>({
 
 const clean = run('delete downloaded package files', sh`apt-get clean`);
 
-function planTarget(seen: Seen, args: AptArgs): Plan<Seen> {
+function planTarget(observed: Observed, args: AptArgs): Plan<Observed> {
   const options = optionsOf(args);
   if (args.deb === undefined && !upgradesAll(args))
-    return withManualMarks(planPackageStep(seen, args, options, args.only_upgrade), seen);
+    return withManualMarks(planPackageStep(observed, args, options, args.only_upgrade), observed);
   if (args.deb !== undefined && !['present', 'installed'].includes(args.state ?? 'present'))
     return refuse(`deb needs state: present, not ${args.state}`, 'Use name for other states.');
-  const plan = args.deb === undefined ? planUpgrade(seen, args, options) : planDeb(seen, args.deb, options);
-  return withRefresh(plan, seen.packages, args, options);
+  const plan =
+    args.deb === undefined ? planUpgrade(observed, args, options) : planDeb(observed, args.deb, options);
+  return withRefresh(plan, observed.packages, args, options);
 }
 
 /** A task without packages. As in Ansible it does one thing: `update_cache`, else `autoclean`, else `autoremove`. */
-function planMaintenance(seen: Seen, args: AptArgs): Plan<Seen> {
+function planMaintenance(observed: Observed, args: AptArgs): Plan<Observed> {
   const options = optionsOf(args);
   const cleans = args.autoclean === true || args.autoremove === true;
-  if (!cleans) return planPackageStep(seen, args, options);
+  if (!cleans) return planPackageStep(observed, args, options);
   if (args.update_cache === true || (args.cache_valid_time ?? 0) > 0) {
-    const plan = planPackageStep<Seen>(seen, args, options);
+    const plan = planPackageStep<Observed>(observed, args, options);
     const warning = ignoredArgument(
       args.autoclean === true ? 'autoclean' : 'autoremove',
       'as in Ansible, a task without packages only updates the cache',
@@ -183,11 +184,11 @@ function planMaintenance(seen: Seen, args: AptArgs): Plan<Seen> {
       },
     );
   }
-  const { unneeded = [] } = seen;
+  const { unneeded = [] } = observed;
   if (unneeded.length === 0) return unchanged('all packages are needed', noTransaction);
   const script = aptGet(options, ...(args.purge === true ? ['--purge'] : []), 'autoremove');
   const removal = runToEnd(`remove ${unneeded.join(' ')}`, script, transactionMinutes(options));
-  return planUnpredictable(seen.packages, options, `${unneeded.length} packages are not needed`, removal);
+  return planUnpredictable(observed.packages, options, `${unneeded.length} packages are not needed`, removal);
 }
 
 /** The result of a transaction that is not needed. Playbooks look for apt's summary in it. */
@@ -244,8 +245,8 @@ function pendingUpgrades(words: readonly string[]): Fact<readonly string[]> {
   };
 }
 
-function planUpgrade(seen: Seen, args: AptArgs, options: PackageOptions): Plan<Seen> {
-  const { pending = [], unneeded = [], packages } = seen;
+function planUpgrade(observed: Observed, args: AptArgs, options: PackageOptions): Plan<Observed> {
+  const { pending = [], unneeded = [], packages } = observed;
   const words = [...upgradeWords(args), ...(args.autoremove === true ? ['--auto-remove'] : [])];
   const script = aptGet({ ...options, defaultRelease: undefined }, ...words);
   if (needsRefresh(packages, args))
@@ -265,7 +266,7 @@ function planUpgrade(seen: Seen, args: AptArgs, options: PackageOptions): Plan<S
   );
 }
 
-function planDeb({ deb, packages }: Seen, file: string, options: PackageOptions): Plan<Seen> {
+function planDeb({ deb, packages }: Observed, file: string, options: PackageOptions): Plan<Observed> {
   if (deb === undefined)
     return refuse(`${file} is not a Debian package`, 'Send one to the host with copy or get_url.');
   const { name, version, installedVersion } = deb;

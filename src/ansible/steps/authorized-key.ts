@@ -36,8 +36,8 @@ export const authorizedKeyStep = defineStep({
   args,
   examples: [`- authorized_key:\n    user: debian\n    key: "{{ lookup('file', '~/.ssh/id_ed25519.pub') }}"`],
   look: (args) => ({ keys: ask(authorizedKeys(args.user, args.path, args.follow)) }),
-  plan(seen, args) {
-    const { keys } = seen;
+  plan(observed, args) {
+    const { keys } = observed;
     const { user, state = 'present' } = args;
     if (/^(https?|file):/.test(args.key))
       return refuse('key is a URL', 'Use the text of the key: fleet does not download keys.');
@@ -53,11 +53,11 @@ export const authorizedKeyStep = defineStep({
     if (listed === undefined) return refuse(`there is no user ${user}`, `Add it first: user: name=${user}.`);
     const file = keys.target ?? listed;
     const now = keys.text === '' ? [] : keys.text.replace(/\n$/, '').split('\n');
-    const wanted = given.map((line) => asWanted(line, args));
+    const desired = given.map((line) => asWanted(line, args));
     const next =
       state === 'absent'
-        ? now.filter((line) => !wanted.some((one) => keyOf(one) === keyOf(line)))
-        : withKeys(now, wanted, args.exclusive === true);
+        ? now.filter((line) => !desired.some((one) => keyOf(one) === keyOf(line)))
+        : withKeys(now, desired, args.exclusive === true);
     const result = {
       ...{
         user,
@@ -73,7 +73,7 @@ export const authorizedKeyStep = defineStep({
         manage_dir: args.manage_dir !== false,
       },
     };
-    const parts = new ChangeParts<typeof seen>();
+    const parts = new ChangeParts<typeof observed>();
     const folder = posix.dirname(listed);
     if (next.join('\n') !== now.join('\n')) {
       const owner = `${user}:${keys.group}`;
@@ -125,9 +125,9 @@ function asWanted(line: string, args: KeyArgs): string {
 }
 
 /** As in Ansible, a key whose options or comment change moves to the end. */
-function withKeys(now: readonly string[], wanted: readonly string[], exclusive: boolean): string[] {
+function withKeys(now: readonly string[], desired: readonly string[], exclusive: boolean): string[] {
   const fields = (line: string): string => line.trim().split(/\s+/).join(' ');
-  const unique = [...new Map(wanted.map((line) => [keyOf(line), line])).values()];
+  const unique = [...new Map(desired.map((line) => [keyOf(line), line])).values()];
   const kept = now.filter((line) => {
     const same = unique.find((one) => keyOf(one) === keyOf(line));
     return same === undefined ? !exclusive : fields(same) === fields(line);

@@ -1,6 +1,6 @@
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { argumentsOf, choice, flag, text } from './arguments.ts';
-import { type Edit, editArguments, editedPath, editQuestions, planEdit } from './edited-file.ts';
+import { type Edit, editArguments, editedPath, editQueries, planEdit } from './edited-file.ts';
 import { missingAttributes } from './file-attributes.ts';
 import { withHostPaths } from './host-path.ts';
 import { insertArguments, type Placement, placement } from './insert-place.ts';
@@ -32,8 +32,8 @@ const stepOnAbsolutePaths = defineStep({
     `- blockinfile:\n    path: /etc/hosts\n    block: |\n      10.0.0.1 server1\n      10.0.0.2 agent1`,
   ],
   alters: ['file', 'content'],
-  look: (args) => editQuestions(args),
-  plan(seen, args) {
+  look: (args) => editQueries(args),
+  plan(observed, args) {
     const { marker = '# {mark} ANSIBLE MANAGED BLOCK', block = '' } = args;
     const markerLine = (mark: string): string => `${marker.replaceAll('{mark}', () => mark)}\n`;
     const begin = markerLine(args.marker_begin ?? 'BEGIN');
@@ -42,10 +42,10 @@ const stepOnAbsolutePaths = defineStep({
     if (typeof place === 'string') return refuse(place, 'Correct insertafter or insertbefore.');
     const isPresent = args.state !== 'absent';
     const create = args.create === true;
-    const isMissing = seen.file.followed === undefined;
+    const isMissing = observed.file.followed === undefined;
     if (!isPresent && isMissing && create)
       return unchanged(`${args.path} does not exist`, { msg: `File ${args.path} not present` });
-    const wanted: Block = {
+    const desired: Block = {
       begin,
       end,
       text: isPresent && block !== '' ? `${begin}${ended(block)}${end}` : '',
@@ -53,11 +53,11 @@ const stepOnAbsolutePaths = defineStep({
       append: isPresent && args.append_newline === true,
     };
     const edit = (old: string): Edit => {
-      const text = withBlock(old, wanted, place);
-      const done = wanted.text === '' ? 'Block removed' : 'Block inserted';
+      const text = withBlock(old, desired, place);
+      const done = desired.text === '' ? 'Block removed' : 'Block inserted';
       return { text, msg: isMissing ? 'File created' : text === old ? '' : done };
     };
-    return planEdit(seen, args, {
+    return planEdit(observed, args, {
       create,
       createsEmpty: true,
       edit,

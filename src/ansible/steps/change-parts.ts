@@ -4,12 +4,12 @@ import { type Change, change, type Diff, type Plan, type Refuse, type Unchanged 
 type Joined = Pick<Change<unknown>, 'verdict' | 'because' | 'actions' | 'diff' | 'after'>;
 
 /** Builds the change of a step that checks several things one after the other and may have to act for each. */
-export class ChangeParts<Seen> {
+export class ChangeParts<Observed> {
   readonly because: string[] = [];
   readonly actions: Action[] = [];
   readonly diff: Diff[] = [];
   /** What the step's questions will answer after the actions. Pass it to `plan` only if it is complete. */
-  after: Partial<Seen> = {};
+  after: Partial<Observed> = {};
   #refusal: Refuse | undefined;
 
   add(because: string, ...actions: readonly Action[]): void {
@@ -29,8 +29,8 @@ export class ChangeParts<Seen> {
   /** The whole change, or `idle` if nothing was added. */
   plan(
     idle: Unchanged,
-    more: Omit<Change<Seen>, 'verdict' | 'because' | 'actions'> & { readonly subject?: string } = {},
-  ): Plan<Seen> {
+    more: Omit<Change<Observed>, 'verdict' | 'because' | 'actions'> & { readonly subject?: string } = {},
+  ): Plan<Observed> {
     if (this.#refusal !== undefined) return this.#refusal;
     const [first, ...rest] = this.actions;
     if (first === undefined) return idle;

@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { lines, sh } from '../../core/shell.ts';
-import { ask, type Fact, type HostQuestion } from '../../engine/fact.ts';
+import { ask, type Fact, type HostQuery } from '../../engine/fact.ts';
 import { expansionScript, hasExpansions } from '../facts/expanded-path.ts';
 import { type FileState, fileAt } from '../facts/file.ts';
 import { type Given, text } from './arguments.ts';
@@ -25,11 +25,11 @@ interface PathMatch {
 
 type GuardName = keyof GuardArgs;
 
-export type GuardSeen = { readonly [Name in GuardName]?: FileState | PathMatch };
+export type ObservedGuard = { readonly [Name in GuardName]?: FileState | PathMatch };
 
 /** The queries for `creates` and `removes`, and for the directory that they are checked in. */
-export function guardQuestions({ creates, removes, chdir }: GuardArgs): {
-  readonly [Name in GuardName]?: HostQuestion<FileState | PathMatch>;
+export function guardQueries({ creates, removes, chdir }: GuardArgs): {
+  readonly [Name in GuardName]?: HostQuery<FileState | PathMatch>;
 } {
   return {
     ...(creates ? { creates: ask(pathFact(creates, chdir)) } : {}),
@@ -49,7 +49,7 @@ export interface GuardMatch {
  * `undefined` if the command must run.
  * @param follow a broken link counts as missing
  */
-export function matchingGuard(seen: GuardSeen, args: GuardArgs, follow = false): GuardMatch | undefined {
+export function matchingGuard(seen: ObservedGuard, args: GuardArgs, follow = false): GuardMatch | undefined {
   const pathOf = (name: GuardName): string => {
     const observed = seen[name];
     return observed !== undefined && 'exists' in observed ? observed.path : (args[name] ?? '');

@@ -3,7 +3,13 @@ import { type Change, change, type Refuse, refuse, type Unchanged, unchanged } f
 import type { Answer } from '../../ssh/connection.ts';
 import { expansionScript, hasExpansions } from '../facts/expanded-path.ts';
 import { flag, text } from './arguments.ts';
-import { exists, type GuardArgs, type GuardSeen, guardArguments, matchingGuard } from './command-guards.ts';
+import {
+  exists,
+  type GuardArgs,
+  guardArguments,
+  matchingGuard,
+  type ObservedGuard,
+} from './command-guards.ts';
 import { run } from './run-action.ts';
 
 /** The arguments that `command` and `shell` share. */
@@ -20,13 +26,13 @@ type Command = string | readonly string[];
 
 /** The plan if `creates` or `removes` make a command unnecessary; `undefined` if it must run. */
 export function guardedAway(
-  seen: GuardSeen,
+  observed: ObservedGuard,
   args: GuardArgs,
   command: Command,
 ): Unchanged | Refuse | undefined {
-  const guard = matchingGuard(seen, args);
+  const guard = matchingGuard(observed, args);
   if (guard === undefined) return undefined;
-  if (seen.chdir !== undefined && !exists(seen.chdir, true))
+  if (observed.chdir !== undefined && !exists(observed.chdir, true))
     return refuse(
       `the directory ${args.chdir} of chdir does not exist`,
       'Create it first, or correct chdir.',
@@ -43,12 +49,12 @@ export function guardedAway(
 const notStarted: Result = { start: null, end: null, delta: null };
 
 /** Runs a script in every run. What it changes is not known. */
-export function runAlways<Seen>(
+export function runAlways<Observed>(
   what: string,
   script: ShellScript,
   command: Command,
   stripEnds = true,
-): Change<Seen> {
+): Change<Observed> {
   return change('commands run every time', [run(`run ${what}`, script)], {
     imperative: true,
     touches: 'everything',

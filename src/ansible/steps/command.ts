@@ -2,7 +2,7 @@ import { reveal, Secret } from '../../core/secret.ts';
 import { splitWords } from '../../core/words.ts';
 import { defineStep, refuse } from '../../engine/step.ts';
 import { argumentsOf, flag, list, secretText, text } from './arguments.ts';
-import { guardQuestions } from './command-guards.ts';
+import { guardQueries } from './command-guards.ts';
 import { commandArguments, execScript, guardedAway, runAlways, surrounded } from './command-outcome.ts';
 
 const args = argumentsOf([], {
@@ -28,8 +28,8 @@ export const commandStep = defineStep({
     chdir: /usr/src/tool
     creates: /usr/local/bin/tool`,
   ],
-  look: (args) => guardQuestions(args),
-  plan(seen, args) {
+  look: (args) => guardQueries(args),
+  plan(observed, args) {
     const line = args.cmd === undefined ? undefined : reveal(args.cmd);
     if ((line === undefined) === (args.argv === undefined)) {
       return refuse('exactly one of cmd and argv must be given', 'Write `command: PROGRAM ARGUMENT …`.');
@@ -41,6 +41,6 @@ export const commandStep = defineStep({
     const shown = args.argv === undefined ? String(args.cmd) : words.join(' ');
     const command = args.cmd instanceof Secret ? shown : words;
     const script = surrounded(execScript(words, args.expand_argument_vars !== false), args);
-    return guardedAway(seen, args, command) ?? runAlways(shown, script, command, args.strip_empty_ends);
+    return guardedAway(observed, args, command) ?? runAlways(shown, script, command, args.strip_empty_ends);
   },
 });

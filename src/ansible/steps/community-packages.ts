@@ -4,7 +4,7 @@ import { argumentsOf, flag, list } from './arguments.ts';
 import {
   autoremoveArgument,
   downgradeArgument,
-  packageQuestions,
+  packageQueries,
   planPackageStep,
   stateArgument,
   unsignedArgument,
@@ -59,9 +59,9 @@ export const apkStep = defineStep({
   args: apkArgs,
   freeForm: 'name',
   examples: ['- apk: name=curl state=present'],
-  look: (args) => packageQuestions(args, 'apk'),
-  plan: (seen, args) =>
-    planPackageStep(seen, args, {
+  look: (args) => packageQueries(args, 'apk'),
+  plan: (observed, args) =>
+    planPackageStep(observed, args, {
       extraArgs: [
         ...(args.no_cache === true ? ['--no-cache'] : []),
         ...(args.repository ?? []).flatMap((one) => ['--repository', one]),
@@ -77,8 +77,8 @@ export const pacmanStep = defineStep({
   args: pacmanArgs,
   freeForm: 'name',
   examples: ['- pacman: name=curl state=present'],
-  look: (args) => packageQuestions(args, 'pacman'),
-  plan: (seen, args) => planPackageStep(seen, args, { extraArgs: args.extra_args }),
+  look: (args) => packageQueries(args, 'pacman'),
+  plan: (observed, args) => planPackageStep(observed, args, { extraArgs: args.extra_args }),
 });
 
 /** community.general's `zypper`. */
@@ -88,9 +88,9 @@ export const zypperStep = defineStep({
   args: zypperArgs,
   freeForm: 'name',
   examples: ['- zypper: name=curl state=present'],
-  look: (args) => packageQuestions(args, 'zypper'),
-  plan: (seen, args) =>
-    planPackageStep(seen, args, {
+  look: (args) => packageQueries(args, 'zypper'),
+  plan: (observed, args) =>
+    planPackageStep(observed, args, {
       installRecommends: args.disable_recommends === false,
       noGpgCheck: args.disable_gpg_check,
       allowDowngrade: args.oldpackage,

@@ -1,18 +1,18 @@
 import { createHash, getFips } from 'node:crypto';
 import { reveal } from '../../core/secret.ts';
-import { ask, type Questions } from '../../engine/fact.ts';
+import { ask, type Queries } from '../../engine/fact.ts';
 import { type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type Content, contentOf, digestOf, type FileState, fileAt, noContent } from '../facts/file.ts';
 import { defaultMode } from './file-attributes.ts';
 import { attributePairs, pathInfo, type Result, resultDiff, withResult } from './file-result.ts';
 import { followedPath, pathIn, stateOf } from './file-state.ts';
 import {
+  type DesiredFile,
   type LandingArgs,
   type LandingSite,
   landFile,
   landingOf,
-  siteQuestions,
-  type WantedFile,
+  siteQueries,
 } from './landed-file.ts';
 
 /** What must be known about the `dest` of `copy` or `template`. */
@@ -33,7 +33,7 @@ interface CopiedFile {
   /** The name of the copy if dest is a directory. */
   readonly name?: string;
   readonly path?: string;
-  readonly content: WantedFile['content'];
+  readonly content: DesiredFile['content'];
   /** For `mode: preserve`. */
   readonly mode: string;
   /** For content that is not in memory. */
@@ -46,29 +46,34 @@ interface CopiedFile {
  * @param name that of the source file
  * @param hidden the text of an existing file stays on the host
  */
-export function copyQuestions(dest: string, name: string | undefined, hidden: boolean): Questions<CopySite> {
-  if (name === undefined) return siteQuestions(dest.replace(/(.)\/+$/, '$1'), hidden);
+export function copyQueries(dest: string, name: string | undefined, hidden: boolean): Queries<CopySite> {
+  if (name === undefined) return siteQueries(dest.replace(/(.)\/+$/, '$1'), hidden);
   const inner = pathIn(dest, name);
-  if (dest.endsWith('/')) return siteQuestions(inner, hidden);
+  if (dest.endsWith('/')) return siteQueries(inner, hidden);
   return {
-    ...siteQuestions(dest, hidden),
+    ...siteQueries(dest, hidden),
     inner: ask(fileAt(inner)),
     innerContent: ask((hidden ? digestOf : contentOf)(inner)),
   };
 }
 
 /** Plans one file as Ansible's `copy` writes it, with that module's result. */
-export function planCopiedFile(seen: CopySite, args: CopiedArgs, source: CopiedFile): Plan<CopySite> {
+export function planCopiedFile(observed: CopySite, args: CopiedArgs, source: CopiedFile): Plan<CopySite> {
   const { dest } = args;
   const { name } = source;
-  if (name === undefined) return planAt(seen, dest, args, source);
-  if (dest.endsWith('/')) return planAt(seen, pathIn(dest, name), args, source);
-  if (seen.inner === undefined || seen.file.followed?.type !== 'directory')
-    return planAt(seen, dest, args, source);
+  if (name === undefined) return planAt(observed, dest, args, source);
+  if (dest.endsWith('/')) return planAt(observed, pathIn(dest, name), args, source);
+  if (observed.inner === undefined || observed.file.followed?.type !== 'directory')
+    return planAt(observed, dest, args, source);
   // For `force`, a link to a directory counts as an existing file.
-  const isLink = seen.file.self?.type === 'link' && args.follow !== true;
-  if (isLink && args.force === false && !isOnHost(source)) return planAt(seen, dest, args, source);
-  const site = { me: seen.me, file: seen.inner, content: seen.innerContent ?? noContent, parent: seen.file };
+  const isLink = observed.file.self?.type === 'link' && args.follow !== true;
+  if (isLink && args.force === false && !isOnHost(source)) return planAt(observed, dest, args, source);
+  const site = {
+    me: observed.me,
+    file: observed.inner,
+    content: observed.innerContent ?? noContent,
+    parent: observed.file,
+  };
   const plan = planAt(site, pathIn(dest, name), args, source);
   if (plan.verdict !== 'change') return plan;
   return { ...plan, after: { inner: plan.after?.file, innerContent: plan.after?.content } };
@@ -151,7 +156,7 @@ function withNumbers(file: FileState, { me, parent, file: old }: LandingSite, si
   return { self: stat, followed: stat };
 }
 
-function bytesOf(content: WantedFile['content']): Uint8Array | undefined {
+function bytesOf(content: DesiredFile['content']): Uint8Array | undefined {
   if (content instanceof Uint8Array) return content;
   return typeof content === 'object' && 'sha256' in content ? undefined : Buffer.from(reveal(content));
 }

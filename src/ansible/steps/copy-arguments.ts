@@ -42,7 +42,7 @@ export interface RemoteSource {
   readonly remoteTree: Tree | undefined;
 }
 
-export interface CopySeen extends CopySite, Partial<RemoteSource> {
+export interface ObservedCopy extends CopySite, Partial<RemoteSource> {
   readonly source?: ControlFile;
   readonly sourceSha1?: string;
   /** What is at the place of a copied folder. */

@@ -5,7 +5,7 @@ import type { ControlEntry, ControlFile } from '../facts/control-file.ts';
 import { ancestorsOf, type FileStat, type FileState, touchesOfPath } from '../facts/file.ts';
 import { ChangeParts } from './change-parts.ts';
 import { hashOf } from './copied-file.ts';
-import type { CopyArgs, CopySeen } from './copy-arguments.ts';
+import type { CopyArgs, ObservedCopy } from './copy-arguments.ts';
 import { directoryScript } from './directory-script.ts';
 import { attributeChange, chown, defaultMode, planAttributeChange } from './file-attributes.ts';
 import { pathInfo, withResult } from './file-result.ts';
@@ -15,23 +15,23 @@ import { run } from './run-action.ts';
 
 /** Copies a folder of the control node to `root`. Only missing and different files are sent. */
 export function planFolder(
-  seen: CopySeen,
+  observed: ObservedCopy,
   args: CopyArgs,
   source: Extract<ControlFile, { kind: 'directory' }>,
   root: string,
-): Plan<CopySeen> {
-  const { tree, me } = seen;
+): Plan<ObservedCopy> {
+  const { tree, me } = observed;
   const entries = args.local_follow === false ? withoutFollowing(source.entries) : source.entries;
   const attributes = { owner: args.owner, group: args.group, mode: args.directory_mode };
-  const parts = new ChangeParts<CopySeen>();
+  const parts = new ChangeParts<ObservedCopy>();
   const makeDirectory = (path: string): void =>
     parts.add(`the folder ${path} is missing`, run(`make ${path}`, directoryScript(path, attributes, me)));
   if (tree === undefined && entries.length > 0) makeDirectory(root);
   for (const entry of entries) {
     const path = pathIn(root, entry.name);
     const now = tree?.get(entry.name);
-    if (entry.file !== undefined) parts.join(planFile(seen, args, root, entry.name, entry.file));
-    else if (entry.type === 'link') parts.join(planLink(seen, args, path, entry));
+    if (entry.file !== undefined) parts.join(planFile(observed, args, root, entry.name, entry.file));
+    else if (entry.type === 'link') parts.join(planLink(observed, args, path, entry));
     else if (now === undefined) makeDirectory(path);
     else if (now.type === 'directory')
       parts.join(planAttributeChange(path, attributeChange(path, now, attributes, me.umask), '', {}, {}));
@@ -72,7 +72,7 @@ function withoutFollowing(entries: readonly ControlEntry[]): readonly ControlEnt
 }
 
 function planFile(
-  { tree, me }: CopySeen,
+  { tree, me }: ObservedCopy,
   args: CopyArgs,
   root: string,
   name: string,
@@ -106,7 +106,12 @@ function planFile(
   return first.kind === 'write' ? { ...plan, actions: [{ ...first, inheritsGroup: true }] } : plan;
 }
 
-function planLink({ tree }: CopySeen, args: CopyArgs, path: string, entry: ControlEntry): Plan<CopySeen> {
+function planLink(
+  { tree }: ObservedCopy,
+  args: CopyArgs,
+  path: string,
+  entry: ControlEntry,
+): Plan<ObservedCopy> {
   const { name, linkTarget = '' } = entry;
   const now = tree?.get(name);
   if (now?.linkTarget === linkTarget) {

@@ -1,12 +1,12 @@
 import { posix } from 'node:path';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
-import { ask, type Questions } from '../../engine/fact.ts';
+import { ask, type Queries } from '../../engine/fact.ts';
 import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { checksumOf } from '../facts/checksum.ts';
 import { ancestorsOf, digestOf, fileAt, noFile, touchesOfPath } from '../facts/file.ts';
 import { type Tree, treeOf } from '../facts/file-tree.ts';
 import { planCopiedFile } from './copied-file.ts';
-import type { CopyArgs, CopySeen, RemoteSource } from './copy-arguments.ts';
+import type { CopyArgs, ObservedCopy, RemoteSource } from './copy-arguments.ts';
 import { directoryScript } from './directory-script.ts';
 import { attributeChange, chown, defaultMode, resolveMode } from './file-attributes.ts';
 import { pathInfo, withResult } from './file-result.ts';
@@ -14,7 +14,7 @@ import { pathIn } from './file-state.ts';
 import { run } from './run-action.ts';
 import { treeChange } from './tree-attributes.ts';
 
-export function remoteSourceQuestions(src: string, follow: boolean): Questions<RemoteSource> {
+export function remoteSourceQueries(src: string, follow: boolean): Queries<RemoteSource> {
   return {
     remote: ask(fileAt(src)),
     remoteDigest: ask(digestOf(src)),
@@ -28,48 +28,56 @@ export function remoteSourceQuestions(src: string, follow: boolean): Questions<R
  * Copies a file or directory from one place on the host to another (`remote_src`).
  * @param root the directory that gets the content of a copied one
  */
-export function planCopyOnHost(seen: CopySeen, args: CopyArgs, src: string, root: string): Plan<CopySeen> {
-  const source = seen.remote?.followed;
+export function planCopyOnHost(
+  observed: ObservedCopy,
+  args: CopyArgs,
+  src: string,
+  root: string,
+): Plan<ObservedCopy> {
+  const source = observed.remote?.followed;
   if (source === undefined)
     return refuse(`${src} does not exist on the host`, 'Create it first, or remove remote_src.');
-  if (seen.remoteTree !== undefined) return planDirectory(seen, args, src, seen.remoteTree, root);
-  const sha256 = seen.remoteDigest?.sha256;
+  if (observed.remoteTree !== undefined) return planDirectory(observed, args, src, observed.remoteTree, root);
+  const sha256 = observed.remoteDigest?.sha256;
   if (sha256 === undefined) return refuse(`${src} is not a readable file`, 'Correct src, or use become.');
-  return planCopiedFile(seen, args, {
+  return planCopiedFile(observed, args, {
     name: posix.basename(src),
     path: src,
     content: { upload: { from: 'host', path: src }, sha256 },
     mode: source.mode,
-    sha1: seen.remoteSha1,
-    md5: seen.remoteMd5,
+    sha1: observed.remoteSha1,
+    md5: observed.remoteMd5,
   });
 }
 
 /** As in Ansible, owner and group apply to everything in `root`, but mode only to the directory itself. */
 function planDirectory(
-  seen: CopySeen,
+  observed: ObservedCopy,
   args: CopyArgs,
   src: string,
   from: Tree,
   root: string,
-): Plan<CopySeen> {
-  const { tree, me } = seen;
+): Plan<ObservedCopy> {
+  const { tree, me } = observed;
   const { owner, group } = args;
   const isContent = src.endsWith('/');
   const hasSlash = args.dest.endsWith('/');
-  const makesDest = !hasSlash && seen.file.followed === undefined;
+  const makesDest = !hasSlash && observed.file.followed === undefined;
   const dest = isContent
     ? pathIn(root, '').slice(0, makesDest ? -1 : undefined)
     : makesDest
       ? args.dest
       : root;
-  const now = isContent || hasSlash ? seen.file : (seen.inner ?? noFile);
+  const now = isContent || hasSlash ? observed.file : (observed.inner ?? noFile);
   const subject = { path: dest, now: { self: now.followed, followed: now.followed } };
   if (args.force === false && tree !== undefined) {
     const result = { msg: 'file already exists', src, dest, ...pathInfo(subject.now) };
     return unchanged(`${root} exists and force is false`, result);
   }
-  if (tree === undefined && (now.self !== undefined || (!hasSlash && seen.file.followed?.type === 'file')))
+  if (
+    tree === undefined &&
+    (now.self !== undefined || (!hasSlash && observed.file.followed?.type === 'file'))
+  )
     return refuse(`${now.self === undefined ? args.dest : root} is not a directory`, 'Remove it first.');
   const mode = args.mode === 'preserve' ? from.get('.')?.mode : args.mode;
   const top = tree?.get('.');
@@ -102,7 +110,7 @@ function planDirectory(
         : below.names.length + (own?.scripts.length ?? 0) > 0
           ? `attributes in ${root} differ`
           : undefined;
-  const plan: Plan<CopySeen> =
+  const plan: Plan<ObservedCopy> =
     because === undefined
       ? unchanged(`${root} has all files of ${src}`)
       : change(because, [run(`copy ${src} to ${root}`, script)], {

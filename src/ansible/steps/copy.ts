@@ -1,20 +1,20 @@
 import { basename } from 'node:path';
 import { Secret } from '../../core/secret.ts';
-import { ask, askControl, type Questions } from '../../engine/fact.ts';
+import { ask, askControl, type Queries } from '../../engine/fact.ts';
 import { defineStep, type HostView, type Plan, refuse } from '../../engine/step.ts';
 import { controlFile, largeFileSha1 } from '../facts/control-file.ts';
 import { touchesOfPath } from '../facts/file.ts';
 import { treeOf } from '../facts/file-tree.ts';
-import { copyQuestions, planCopiedFile } from './copied-file.ts';
-import { type CopyArgs, type CopySeen, copyArguments } from './copy-arguments.ts';
+import { copyQueries, planCopiedFile } from './copied-file.ts';
+import { type CopyArgs, copyArguments, type ObservedCopy } from './copy-arguments.ts';
 import { planFolder } from './copy-folder.ts';
-import { planCopyOnHost, remoteSourceQuestions } from './copy-on-host.ts';
+import { planCopyOnHost, remoteSourceQueries } from './copy-on-host.ts';
 import { pathIn } from './file-state.ts';
 import { withHostPaths } from './host-path.ts';
 import { isPrivateMode } from './landed-file.ts';
 import { missingSource, openedVault } from './local-source.ts';
 
-const stepOnAbsolutePaths = defineStep<typeof copyArguments, CopySeen>({
+const stepOnAbsolutePaths = defineStep<typeof copyArguments, ObservedCopy>({
   name: 'copy',
   summary: 'A file or folder on the host equals one on the control node, or a file has the given text.',
   args: copyArguments,
@@ -28,7 +28,7 @@ const stepOnAbsolutePaths = defineStep<typeof copyArguments, CopySeen>({
   ],
   alters: ['file', 'content', 'inner', 'innerContent', 'tree'],
   mayTouch: ({ dest }) => touchesOfPath(dest),
-  look: questionsOf,
+  look: queriesOf,
   plan: planCopy,
 });
 
@@ -37,16 +37,16 @@ export const copyStep = withHostPaths(stepOnAbsolutePaths, (given) =>
   given.remote_src === true ? ['dest', 'src'] : ['dest'],
 );
 
-function questionsOf(args: CopyArgs, host: HostView): Questions<CopySeen> {
+function queriesOf(args: CopyArgs, host: HostView): Queries<ObservedCopy> {
   const { src, dest } = args;
   const isSecret = args.content instanceof Secret && !args.content.isPartial;
   const isHidden = isSecret || isPrivateMode(args.mode);
-  if (!src) return copyQuestions(dest, undefined, isHidden);
+  if (!src) return copyQueries(dest, undefined, isHidden);
   const site = {
-    ...copyQuestions(dest, src.endsWith('/') ? undefined : basename(src), isHidden),
+    ...copyQueries(dest, src.endsWith('/') ? undefined : basename(src), isHidden),
     tree: ask(treeOf(folderRoot(src, dest))),
   };
-  if (args.remote_src === true) return { ...site, ...remoteSourceQuestions(src, args.local_follow === true) };
+  if (args.remote_src === true) return { ...site, ...remoteSourceQueries(src, args.local_follow === true) };
   return {
     ...site,
     source: askControl(controlFile(src, host.searchPath, 'files')),
@@ -54,26 +54,26 @@ function questionsOf(args: CopyArgs, host: HostView): Questions<CopySeen> {
   };
 }
 
-function planCopy(seen: CopySeen, args: CopyArgs, host: HostView): Plan<CopySeen> {
+function planCopy(observed: ObservedCopy, args: CopyArgs, host: HostView): Plan<ObservedCopy> {
   const { content, src, dest } = args;
   if (src && content !== undefined) return refuse('both src and content are given', 'Remove one of them.');
   if (content !== undefined) {
     if (dest.endsWith('/')) return refuse(`${dest} is a folder`, 'Give the path of a file in it.');
-    return planCopiedFile(seen, args, { content, mode: '0600' });
+    return planCopiedFile(observed, args, { content, mode: '0600' });
   }
   if (!src) return refuse('neither src nor content is given', 'Add one of them.');
-  if (args.remote_src === true) return planCopyOnHost(seen, args, src, folderRoot(src, dest));
-  const { source } = seen;
+  if (args.remote_src === true) return planCopyOnHost(observed, args, src, folderRoot(src, dest));
+  const { source } = observed;
   if (source === undefined || source.kind === 'missing') return missingSource(src, source);
-  if (source.kind === 'directory') return planFolder(seen, args, source, folderRoot(src, dest));
+  if (source.kind === 'directory') return planFolder(observed, args, source, folderRoot(src, dest));
   const { path, sha256, bytes, mode } = source;
   const opened = args.decrypt === false ? undefined : openedVault(bytes, host);
-  return planCopiedFile(seen, args, {
+  return planCopiedFile(observed, args, {
     name: basename(src),
     path,
     content: opened ?? bytes ?? { upload: { from: 'file', path, sha256 }, sha256 },
     mode,
-    sha1: seen.sourceSha1,
+    sha1: observed.sourceSha1,
   });
 }
 

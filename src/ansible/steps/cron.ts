@@ -5,7 +5,7 @@ import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/s
 import { crontab } from '../facts/account.ts';
 import { argumentsOf, choice, flag, text } from './arguments.ts';
 import { unreadable } from './edited-file.ts';
-import { type LandingSite, landFile, siteQuestions } from './landed-file.ts';
+import { type LandingSite, landFile, siteQueries } from './landed-file.ts';
 import { run } from './run-action.ts';
 
 const time = (what: string, aliases?: readonly string[]) => text(`${what} Default *.`, { aliases });
@@ -35,19 +35,17 @@ const args = argumentsOf(
 
 type Job = Static<typeof args>;
 
-type Seen = Partial<LandingSite> & { readonly crontab?: string };
+type Observed = Partial<LandingSite> & { readonly crontab?: string };
 
 /** Ansible's `cron`. */
-export const cronStep = defineStep<typeof args, Seen>({
+export const cronStep = defineStep<typeof args, Observed>({
   name: 'cron',
   summary: 'A cron job exists, or does not.',
   args,
   examples: [`- cron: name="etcd snapshot" minute=0 hour=3 job="/usr/local/bin/k3s etcd-snapshot save"`],
   look: (args) =>
-    args.cron_file === undefined
-      ? { crontab: ask(crontab(args.user)) }
-      : siteQuestions(fileOf(args.cron_file)),
-  plan(seen, args): Plan<Seen> {
+    args.cron_file === undefined ? { crontab: ask(crontab(args.user)) } : siteQueries(fileOf(args.cron_file)),
+  plan(observed, args): Plan<Observed> {
     const { name, user, cron_file } = args;
     const isPresent = args.state !== 'absent';
     if (isPresent && args.job === undefined) return refuse('job is missing', 'Add the command to run.');
@@ -61,9 +59,10 @@ export const cronStep = defineStep<typeof args, Seen>({
         'cron_file is /etc/crontab, which belongs to the system',
         'Use a file in /etc/cron.d: cron_file: NAME.',
       );
-    const refusal = cron_file === undefined ? undefined : unreadable(seen as LandingSite, fileOf(cron_file));
+    const refusal =
+      cron_file === undefined ? undefined : unreadable(observed as LandingSite, fileOf(cron_file));
     if (refusal !== undefined) return refusal;
-    const before = cron_file === undefined ? seen.crontab : (seen.content?.text ?? '');
+    const before = cron_file === undefined ? observed.crontab : (observed.content?.text ?? '');
     if (before === undefined) {
       return isPresent
         ? refuse('the host has no cron', 'Install it first: package: name=cron, or cronie.')
@@ -80,12 +79,12 @@ export const cronStep = defineStep<typeof args, Seen>({
           result: () => ({ cron_file, state: 'absent' }),
         });
       }
-      const landing = landFile(seen as LandingSite, {
+      const landing = landFile(observed as LandingSite, {
         path,
         content: next,
         newMode: '0644',
         makeParents: true,
-      }) as Plan<Seen>;
+      }) as Plan<Observed>;
       return landing.verdict === 'change' ? { ...landing, result: () => result } : landing;
     }
     const script = sh`printf %s ${next} | crontab ${user === undefined ? [] : ['-u', user]} -`;
@@ -131,9 +130,11 @@ export function withJob(text: string, job: Job, user: string | undefined): strin
 }
 
 function withVariable(lines: readonly string[], { name, job = '', state }: Job): readonly string[] {
-  const wanted = state === 'absent' ? [] : [`${name}="${job}"`];
+  const desired = state === 'absent' ? [] : [`${name}="${job}"`];
   const isOld = (line: string): boolean => line.startsWith(`${name}=`);
-  return lines.some(isOld) ? lines.flatMap((line) => (isOld(line) ? wanted : [line])) : [...wanted, ...lines];
+  return lines.some(isOld)
+    ? lines.flatMap((line) => (isOld(line) ? desired : [line]))
+    : [...desired, ...lines];
 }
 
 function withCommand(lines: readonly string[], job: Job, user: string | undefined): readonly string[] {
@@ -141,14 +142,16 @@ function withCommand(lines: readonly string[], job: Job, user: string | undefine
   const schedule = job.special_time === undefined ? scheduleFields(job).join(' ') : `@${job.special_time}`;
   const command = (job.job ?? '').replace(/^[\r\n]+|[\r\n]+$/g, '');
   const entry = `${job.disabled === true ? '#' : ''}${schedule} ${user === undefined ? '' : `${user} `}${command}`;
-  const wanted = job.state === 'absent' ? [] : [heading, entry];
+  const desired = job.state === 'absent' ? [] : [heading, entry];
   if (lines.includes(heading))
     return lines.flatMap((line, index) =>
-      line === heading ? wanted : lines[index - 1] === heading ? [] : [line],
+      line === heading ? desired : lines[index - 1] === heading ? [] : [line],
     );
   // The same job without a name is adopted.
   const unnamed = lines.findIndex(
     (line, index) => line === entry && lines[index - 1]?.startsWith(marker) !== true,
   );
-  return unnamed < 0 || wanted.length === 0 ? [...lines, ...wanted] : lines.toSpliced(unnamed, 1, ...wanted);
+  return unnamed < 0 || desired.length === 0
+    ? [...lines, ...desired]
+    : lines.toSpliced(unnamed, 1, ...desired);
 }

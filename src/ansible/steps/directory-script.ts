@@ -2,18 +2,18 @@ import { posix } from 'node:path';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import { ancestorsOf } from '../facts/file.ts';
 import type { Identity } from '../facts/identity.ts';
-import { chown, defaultMode, exactMode, resolveMode, type WantedAttributes } from './file-attributes.ts';
+import { chown, type DesiredAttributes, defaultMode, exactMode, resolveMode } from './file-attributes.ts';
 
 /** Creates a directory and its missing parents. Each new directory gets the attributes; existing ones stay as they are. */
-export function directoryScript(path: string, wanted: WantedAttributes, me: Identity): ShellScript {
+export function directoryScript(path: string, desired: DesiredAttributes, me: Identity): ShellScript {
   return lines(
     sh`set -e`,
     sh`for d in ${pathsDownTo(path)}; do`,
     sh`[ ! -d "$d" ] || continue`,
     // Another host may create it at the same time on a shared filesystem.
     sh`mkdir -- "$d" || [ -d "$d" ]`,
-    ...chown(wanted, sh`"$d"`),
-    ...(wanted.mode === undefined ? [] : [chmodNew(wanted.mode, me)]),
+    ...chown(desired, sh`"$d"`),
+    ...(desired.mode === undefined ? [] : [chmodNew(desired.mode, me)]),
     sh`done`,
   );
 }

@@ -3,7 +3,7 @@ import { Secret } from '../../core/secret.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Run } from '../../engine/action.ts';
-import { ask, type Fact, type HostQuestion, ofMany } from '../../engine/fact.ts';
+import { ask, type Fact, type HostQuery, ofMany } from '../../engine/fact.ts';
 import { type Notice, type Refuse, refuse } from '../../engine/step.ts';
 import type { ChecksumAlgorithm } from '../facts/checksum.ts';
 import { publishedSum } from '../facts/download.ts';
@@ -14,7 +14,7 @@ import { runToEnd } from './run-action.ts';
 import { type StagedFile, stagedScript } from './staged-file.ts';
 
 /** A checksum that a download must have. */
-export interface WantedSum {
+export interface DesiredSum {
   readonly algorithm: ChecksumAlgorithm;
   readonly hex: string;
 }
@@ -22,7 +22,7 @@ export interface WantedSum {
 /** A file that a host downloads itself. */
 interface Download extends Request, Omit<StagedFile, 'path'> {
   readonly target: string;
-  readonly sum?: WantedSum;
+  readonly sum?: DesiredSum;
 }
 
 /** How a host asks a web server for a file. */
@@ -145,10 +145,10 @@ export function checksumArgument(
 }
 
 /** Asks for the checksum in a published list, if the argument names one. */
-export function publishedQuestion(
+export function publishedQuery(
   checksum: string | undefined,
   address: string,
-): { readonly published?: HostQuestion<string | undefined> } {
+): { readonly published?: HostQuery<string | undefined> } {
   const sum = checksumArgument(checksum);
   return typeof sum === 'object' && sum.url !== undefined
     ? { published: ask(publishedSum(sum.url, nameInAddress(address))) }
@@ -156,11 +156,11 @@ export function publishedQuestion(
 }
 
 /** The checksum that a download must have; `undefined` if none was asked for. */
-export function wantedSum(
+export function desiredSum(
   checksum: string | undefined,
   address: string,
   published: string | undefined,
-): WantedSum | Refuse | undefined {
+): DesiredSum | Refuse | undefined {
   const sum = checksumArgument(checksum);
   if (sum === undefined) return undefined;
   if (typeof sum === 'string') return refuse(sum, 'Write checksum: sha256:HEX.');

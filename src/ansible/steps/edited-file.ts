@@ -13,7 +13,7 @@ import {
   landingArguments,
   landingOf,
   newFile,
-  siteQuestions,
+  siteQueries,
 } from './landed-file.ts';
 import { run } from './run-action.ts';
 
@@ -30,8 +30,8 @@ export const editArguments = {
 type EditArgs = Given<typeof editArguments> & { readonly path: string };
 
 /** The questions of a step that edits a file. Its text is needed, even if other users may not read it. */
-export function editQuestions(args: EditArgs) {
-  return siteQuestions(args.path);
+export function editQueries(args: EditArgs) {
+  return siteQueries(args.path);
 }
 
 /** The new text of a file, and what the result says about the edit. */
@@ -70,12 +70,12 @@ export function unreadable(
  * `create` edited as an empty text.
  */
 export function editFile(
-  seen: LandingSite,
+  observed: LandingSite,
   args: EditArgs,
   create: boolean,
   edit: (text: string) => string,
 ): Plan<LandingSite> {
-  const { followed } = seen.file;
+  const { followed } = observed.file;
   if (followed === undefined && !create) {
     const fix = 'Set create: true to create it, or add a copy or template step before this one.';
     return { ...refuse(`${args.path} does not exist`, fix), details: { rc: 257 } };
@@ -84,20 +84,20 @@ export function editFile(
     const fix = 'Give the path of a file in it.';
     return { ...refuse(`${args.path} is a directory, not a file`, fix), details: { rc: 256 } };
   }
-  const refusal = unreadable(seen, args.path);
+  const refusal = unreadable(observed, args.path);
   if (refusal !== undefined) return refusal;
   let after: string;
   try {
-    after = edit(seen.content.text ?? '');
+    after = edit(observed.content.text ?? '');
   } catch (error) {
     if (!(error instanceof TemplateError)) throw error;
     return refuse(error.message, 'Correct the reference to a group (\\1) in the new text.');
   }
-  const plan = landFile(seen, {
+  const plan = landFile(observed, {
     ...landingOf(args),
     path: args.path,
     content: after,
-    newMode: defaultMode(seen.me),
+    newMode: defaultMode(observed.me),
     follow: true,
     makeParents: create,
   });
@@ -106,20 +106,20 @@ export function editFile(
 }
 
 /** Plans an edit with the result of Ansible's module. */
-export function planEdit(seen: LandingSite, args: EditArgs, editor: Editor): Plan<LandingSite> {
+export function planEdit(observed: LandingSite, args: EditArgs, editor: Editor): Plan<LandingSite> {
   const { path } = args;
-  const { self, followed } = seen.file;
+  const { self, followed } = observed.file;
   const link = self?.type === 'link' ? self : undefined;
   const contentArgs = link ? { ...args, owner: undefined, group: undefined, mode: undefined } : args;
-  const edited = editFile(seen, contentArgs, editor.create, (text) => editor.edit(text).text);
+  const edited = editFile(observed, contentArgs, editor.create, (text) => editor.edit(text).text);
   if (edited.verdict === 'refuse') return edited;
-  const edit = editor.edit(seen.content.text ?? '');
+  const edit = editor.edit(observed.content.text ?? '');
   const staysMissing = followed === undefined && edit.text === '' && editor.createsEmpty !== true;
   const content = staysMissing ? unchanged(`${path} does not exist, and there is nothing to add`) : edited;
-  const { me } = seen;
-  const before = self ?? newFile(seen, defaultMode(me));
+  const { me } = observed;
+  const before = self ?? newFile(observed, defaultMode(me));
   const mended = attributeChange(path, before, staysMissing ? {} : args, me.umask);
-  const plan = link ? withLinkAttributes(content, seen, args) : content;
+  const plan = link ? withLinkAttributes(content, observed, args) : content;
   const attributes = mended.scripts.length > 0 ? ['ownership, perms or SE linux context changed'] : [];
   const msg = [edit.msg, ...attributes].filter((part) => part !== '').join(' and ');
   const headers = (part: string): Result => ({
@@ -140,9 +140,13 @@ export function planEdit(seen: LandingSite, args: EditArgs, editor: Editor): Pla
 }
 
 /** Ansible edits the target of a link, but gives owner and group to the link itself, and the mode to neither. */
-function withLinkAttributes(plan: Plan<LandingSite>, seen: LandingSite, args: EditArgs): Plan<LandingSite> {
+function withLinkAttributes(
+  plan: Plan<LandingSite>,
+  observed: LandingSite,
+  args: EditArgs,
+): Plan<LandingSite> {
   const { path } = args;
-  const { self } = seen.file;
+  const { self } = observed.file;
   if (plan.verdict === 'refuse' || self === undefined) return plan;
   const warning =
     args.mode === undefined
@@ -153,12 +157,12 @@ function withLinkAttributes(plan: Plan<LandingSite>, seen: LandingSite, args: Ed
   const action = run(`set ${because.join(', ')} of ${path}`, lines(sh`set -e`, ...scripts));
   if (plan.verdict === 'unchanged') {
     return change(`${path}: ${because.join(', ')}`, [action], {
-      after: { file: { ...seen.file, self: after } },
+      after: { file: { ...observed.file, self: after } },
       touches: touchesOfPath(path, 'attributes'),
       warning,
     });
   }
-  const file = { ...(plan.after?.file ?? seen.file), self: after };
+  const file = { ...(plan.after?.file ?? observed.file), self: after };
   return { ...plan, actions: [...plan.actions, action], after: { ...plan.after, file }, warning };
 }
 

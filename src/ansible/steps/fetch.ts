@@ -32,9 +32,9 @@ const stepOnAbsolutePaths = defineStep({
     md5: ask(checksumOf(args.src, 'md5')),
     target: askControl(controlFile(targetOf(args, host), [], undefined)),
   }),
-  plan(seen, args, host) {
-    const source = seen.source.followed;
-    const { sha256 } = seen.digest;
+  plan(observed, args, host) {
+    const source = observed.source.followed;
+    const { sha256 } = observed.digest;
     const target = targetOf(args, host);
     const missing = `${args.src} does not exist on the host`;
     const isOptional = args.fail_on_missing === false;
@@ -53,9 +53,15 @@ const stepOnAbsolutePaths = defineStep({
         `${args.src} is not a readable file`,
         'Use become, or pack a folder into an archive first.',
       );
-    const result = { dest: target, checksum: seen.sha1, md5sum: seen.md5 ?? null, checksum_sha256: sha256 };
+    const result = {
+      dest: target,
+      checksum: observed.sha1,
+      md5sum: observed.md5 ?? null,
+      checksum_sha256: sha256,
+    };
     // The place of the copy of `~/file` is not known before the host has expanded the path.
-    const local = seen.target.kind !== 'missing' && seen.target.path === target ? seen.target : undefined;
+    const local =
+      observed.target.kind !== 'missing' && observed.target.path === target ? observed.target : undefined;
     if (local?.kind === 'directory')
       return refuse(`${target} is a folder on the control node`, 'End dest with a slash.');
     if (local?.kind === 'file' && local.sha256 === sha256)
@@ -76,7 +82,7 @@ const stepOnAbsolutePaths = defineStep({
       {
         imperative: true,
         touches: [],
-        result: () => ({ ...result, remote_checksum: seen.sha1, remote_md5sum: null }),
+        result: () => ({ ...result, remote_checksum: observed.sha1, remote_md5sum: null }),
       },
     );
   },

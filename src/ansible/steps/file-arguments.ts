@@ -40,7 +40,7 @@ export const fileArguments = argumentsOf(
 
 export type FileArgs = Static<typeof fileArguments>;
 
-export interface FileSeen {
+export interface ObservedFile {
   readonly file: FileState;
   readonly me: Identity;
   /** With `recurse`: the entries themselves, and with `follow` the targets of links. */

@@ -22,7 +22,7 @@ export const missingAttributes =
   'Not supported: `attributes`, `seuser`, `serole`, `setype` and `selevel`; use `command: chattr …` or `command: restorecon …`.';
 
 /** The attributes that a file should have. Absent ones stay as they are. */
-export interface WantedAttributes {
+export interface DesiredAttributes {
   readonly mode?: string;
   readonly owner?: string;
   readonly group?: string;
@@ -41,19 +41,19 @@ export interface AttributeChange {
 export function attributeChange(
   path: string,
   now: FileStat,
-  wanted: WantedAttributes,
+  desired: DesiredAttributes,
   umask?: number,
 ): AttributeChange {
   const because: string[] = [];
   const isLink = now.type === 'link';
   const isDirectory = now.type === 'directory';
-  const owner = sameOwner(wanted.owner, now.owner, now.uid) ? undefined : wanted.owner;
-  const group = sameOwner(wanted.group, now.group, now.gid) ? undefined : wanted.group;
+  const owner = sameOwner(desired.owner, now.owner, now.uid) ? undefined : desired.owner;
+  const group = sameOwner(desired.group, now.group, now.gid) ? undefined : desired.group;
   if (owner !== undefined) because.push(`owner ${now.owner} → ${owner}`);
   if (group !== undefined) because.push(`group ${now.group} → ${group}`);
   const scripts = [...chown({ owner, group }, path, isLink ? ['-h'] : [])];
   const resolved = (from: string): string =>
-    wanted.mode === undefined || isLink ? from : resolveMode(wanted.mode, from, isDirectory, umask);
+    desired.mode === undefined || isLink ? from : resolveMode(desired.mode, from, isDirectory, umask);
   const left = scripts.length === 0 || isDirectory ? now.mode : modeAfterChown(now.mode);
   const mode = resolved(left);
   if (mode !== left) scripts.push(sh`chmod ${exactMode(mode, left, isDirectory)} ${path}`);
@@ -82,13 +82,13 @@ export function defaultMode({ umask = USUAL_UMASK }: Identity, isDirectory = fal
 }
 
 /** The plan that corrects only attributes; unchanged for the reason `idle` if none differ. */
-export function planAttributeChange<Seen>(
+export function planAttributeChange<Observed>(
   path: string,
   { because, scripts, repeats }: AttributeChange,
   idle: string,
   result: Readonly<Record<string, unknown>>,
-  more: Pick<Change<Seen>, 'after' | 'touches'>,
-): Unchanged | Change<Seen> {
+  more: Pick<Change<Observed>, 'after' | 'touches'>,
+): Unchanged | Change<Observed> {
   if (scripts.length === 0) return unchanged(idle, result);
   const differences = because.join(', ');
   const script = scripts.length === 1 ? lines(...scripts) : lines(sh`set -e`, ...scripts);
@@ -101,7 +101,7 @@ export function planAttributeChange<Seen>(
 
 /** Sets owner and group, as far as they are given. */
 export function chown(
-  { owner, group }: WantedAttributes,
+  { owner, group }: DesiredAttributes,
   paths: string | readonly string[] | ShellScript,
   options: readonly string[] = [],
 ): readonly ShellScript[] {
@@ -116,21 +116,21 @@ export function exactMode(mode: string, now: string, isDirectory: boolean): stri
 }
 
 /** Whether an owner or group is the wanted one, by name or by number. True if none is wanted. */
-function sameOwner(wanted: string | undefined, name: string, id: number | undefined): boolean {
-  return wanted === undefined || wanted === name || (/^\d+$/.test(wanted) && Number(wanted) === id);
+function sameOwner(desired: string | undefined, name: string, id: number | undefined): boolean {
+  return desired === undefined || desired === name || (/^\d+$/.test(desired) && Number(desired) === id);
 }
 
 /**
  * A mode as four octal digits. Symbolic text (`u=rwX,g+r,o-w`) is applied to the current mode as Ansible does it: unlike in GNU
  * chmod, `=` also clears the setgid bit of a directory.
  */
-export function resolveMode(wanted: string, now: string, isDirectory: boolean, umask = USUAL_UMASK): string {
-  if (/^[0-7]+$/.test(wanted)) return wanted.slice(-4).padStart(4, '0');
+export function resolveMode(desired: string, now: string, isDirectory: boolean, umask = USUAL_UMASK): string {
+  if (/^[0-7]+$/.test(desired)) return desired.slice(-4).padStart(4, '0');
   let bits = Number.parseInt(now, 8);
-  for (const clause of wanted.split(',')) {
+  for (const clause of desired.split(',')) {
     const [, who, operations] = /^([ugoa]*)((?:[-+=][rwxXstugo]*)+)$/.exec(clause) ?? [];
     if (who === undefined || operations === undefined)
-      throw new RangeError(`mode ${wanted} is neither octal nor symbolic`);
+      throw new RangeError(`mode ${desired} is neither octal nor symbolic`);
     const classes = [...(who === '' || who.includes('a') ? 'ugo' : who)] as Class[];
     for (const [, operator, permissions = ''] of operations.matchAll(/([-+=])([rwxXstugo]*)/g)) {
       for (const name of classes) {

@@ -2,7 +2,7 @@ import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Run } from '../../engine/action.ts';
 import { type Change, change, type Plan, unchanged } from '../../engine/step.ts';
 import { type FileStat, type FileState, touchesOfPath } from '../facts/file.ts';
-import type { FileArgs, FileSeen } from './file-arguments.ts';
+import type { FileArgs, ObservedFile } from './file-arguments.ts';
 import { attributeChange } from './file-attributes.ts';
 import { attributePairs, pathInfo, type Result, resultDiff, withResult } from './file-result.ts';
 import { followedPath, withStat } from './file-state.ts';
@@ -27,17 +27,21 @@ export interface FileChange {
     /** The script sets the attributes too. */
     readonly setsAttributes?: true;
   };
-  readonly more?: Pick<Change<FileSeen>, 'diff' | 'touches' | 'imperative' | 'warning'>;
+  readonly more?: Pick<Change<ObservedFile>, 'diff' | 'touches' | 'imperative' | 'warning'>;
 }
 
 /** Plans the work of a state, then the attributes and times of the path or, with `follow`, of a link's target. */
-export function planFileChange(seen: FileSeen, args: FileArgs, wanted: FileChange): Plan<FileSeen> {
+export function planFileChange(
+  observed: ObservedFile,
+  args: FileArgs,
+  desired: FileChange,
+): Plan<ObservedFile> {
   const { path, follow = true } = args;
-  const { names, work, more } = wanted;
-  const file = work?.leaves ?? seen.file;
+  const { names, work, more } = desired;
+  const file = work?.leaves ?? observed.file;
   const target = follow ? file.followed : file.self;
   const targetPath = follow ? followedPath(path, file) : path;
-  const mended = target && attributeChange(targetPath, target, args, seen.me.umask);
+  const mended = target && attributeChange(targetPath, target, args, observed.me.umask);
   const own = work?.setsAttributes === true ? undefined : mended;
   const times = file.followed === undefined ? undefined : timeOptions(args);
   const scripts = [
@@ -50,10 +54,10 @@ export function planFileChange(seen: FileSeen, args: FileArgs, wanted: FileChang
   const what = work?.what ?? (differences === '' ? `touch ${path}` : `set ${differences} of ${path}`);
   const after = mended === undefined ? file : withStat(file, mended.after, follow);
   const action = { ...run(what, lines(sh`set -e`, ...scripts)), danger: work?.danger };
-  const plan: Plan<FileSeen> =
+  const plan: Plan<ObservedFile> =
     scripts.length === 0
-      ? { ...unchanged(wanted.idle ?? `${path} is up to date`), warning: more?.warning }
-      : change<FileSeen>(because || 'the times are set in every run', [action], {
+      ? { ...unchanged(desired.idle ?? `${path} is up to date`), warning: more?.warning }
+      : change<ObservedFile>(because || 'the times are set in every run', [action], {
           after: { file: after },
           touches: touchesOfPath(targetPath, work === undefined ? 'attributes' : 'alone'),
           ...more,
@@ -65,7 +69,7 @@ export function planFileChange(seen: FileSeen, args: FileArgs, wanted: FileChang
   const subject = { path: named, now: described(file), expected: work ? undefined : described(after) };
   return withResult(plan, subject, (outcome): Result => {
     const stat = follow ? outcome.file.followed : outcome.file.self;
-    const diff = resultDiff({ path: named }, { ...wanted.pairs, ...attributePairs(target, stat) });
+    const diff = resultDiff({ path: named }, { ...desired.pairs, ...attributePairs(target, stat) });
     return { ...names, ...pathInfo(outcome.file), diff };
   });
 }
@@ -81,6 +85,6 @@ function timeOptions({ state, access_time, modification_time }: FileArgs): reado
 }
 
 /** A file, directory or link as the user of the step creates it. */
-export function created(type: FileStat['type'], mode: string, { me }: FileSeen): FileStat {
+export function created(type: FileStat['type'], mode: string, { me }: ObservedFile): FileStat {
   return { type, mode, owner: me.user, group: me.group, uid: me.uid, gid: me.gid };
 }

@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import { type Plan, refuse } from '../../engine/step.ts';
 import { type FileStat, type FileState, noFile, touchesOfPath } from '../facts/file.ts';
-import type { FileArgs, FileSeen } from './file-arguments.ts';
+import type { FileArgs, ObservedFile } from './file-arguments.ts';
 import { chown } from './file-attributes.ts';
 import { created, planFileChange } from './file-change.ts';
 import { followedPath, pathIn, stateOf } from './file-state.ts';
@@ -10,12 +10,12 @@ import { ignoredArgument } from './ignored-argument.ts';
 
 const FORCE_IT = 'Remove it first, or set force: true to replace it.';
 
-export function planLink(seen: FileSeen, args: FileArgs): Plan<FileSeen> {
+export function planLink(observed: ObservedFile, args: FileArgs): Plan<ObservedFile> {
   const { path, force = false, follow = true } = args;
-  const { self, linkTarget } = seen.file;
+  const { self, linkTarget } = observed.file;
   const src = args.src ?? linkTarget;
   if (src === undefined) return refuse('a link needs src', 'Add the target: src: /target.');
-  const source = seen.source ?? seen.file;
+  const source = observed.source ?? observed.file;
   if (!force && args.src !== undefined && source.followed === undefined) {
     return refuse(
       `the target ${targetPath(src, path)} does not exist`,
@@ -38,16 +38,16 @@ export function planLink(seen: FileSeen, args: FileArgs): Plan<FileSeen> {
     pairs: { state: [stateOf(self), 'link'], src: [linkTarget ?? src, src] },
   } as const;
   if (linkTarget === src) {
-    return planFileChange(seen, args, { ...common, idle: `${path} points to ${src}`, more: { warning } });
+    return planFileChange(observed, args, { ...common, idle: `${path} points to ${src}`, more: { warning } });
   }
   const realPath = followedPath(targetPath(src, path), source);
   const script = lines(
     ...(self?.type === 'directory' ? [sh`rmdir -- ${path}`] : []),
-    linkScript(sh`ln -s -- ${src}`, path, seen.file),
+    linkScript(sh`ln -s -- ${src}`, path, observed.file),
     // In a setgid directory a new link does not have the group of its user.
     ...(follow ? [] : chown(args, path, ['-h'])),
   );
-  return planFileChange(seen, args, {
+  return planFileChange(observed, args, {
     ...common,
     work: {
       because:
@@ -59,7 +59,12 @@ export function planLink(seen: FileSeen, args: FileArgs): Plan<FileSeen> {
       what: `link ${path} to ${src}`,
       script,
       danger: replaced(self),
-      leaves: { self: created('link', '0777', seen), followed: source.followed, linkTarget: src, realPath },
+      leaves: {
+        self: created('link', '0777', observed),
+        followed: source.followed,
+        linkTarget: src,
+        realPath,
+      },
       setsAttributes: !follow || undefined,
     },
     more: {
@@ -70,22 +75,22 @@ export function planLink(seen: FileSeen, args: FileArgs): Plan<FileSeen> {
   });
 }
 
-export function planHardLink(seen: FileSeen, args: FileArgs): Plan<FileSeen> {
+export function planHardLink(observed: ObservedFile, args: FileArgs): Plan<ObservedFile> {
   const { path, src, force = false, follow = true } = args;
-  const { self, linkTarget } = seen.file;
+  const { self, linkTarget } = observed.file;
   const state = stateOf(self);
   const common = { names: { dest: path, src: src ?? null }, pairs: { state: [state, 'hard'] } } as const;
   if (src === undefined) {
     return state === 'hard'
-      ? planFileChange(seen, args, common)
+      ? planFileChange(observed, args, common)
       : refuse('a hard link needs src', 'Add the existing file: src: /file.');
   }
-  const source = seen.source ?? noFile;
+  const source = observed.source ?? noFile;
   if (source.followed === undefined) return refuse(`${src} does not exist`, 'Create it first.');
   const isSame = isSameFile(self, source.followed) || isSameFile(self, source.self);
   // Ansible leaves a symbolic link to src as it is, and asks for force before it looks at a file with a single name.
   if (linkTarget === src || (isSame && (state !== 'file' || force))) {
-    return planFileChange(seen, args, { ...common, idle: `${path} is the same file as ${src}` });
+    return planFileChange(observed, args, { ...common, idle: `${path} is the same file as ${src}` });
   }
   const other = `${path} is ${isSame ? 'not a hard link' : 'another file'}`;
   if (state === 'directory') return refuse(`${path} is a directory`, 'Remove it first, with state: absent.');
@@ -95,13 +100,13 @@ export function planHardLink(seen: FileSeen, args: FileArgs): Plan<FileSeen> {
   if (follows && source.linkTarget?.startsWith('/') === false)
     return refuse(`${src} is a relative symbolic link`, 'Set src to its target, or set follow: false.');
   const from = follows ? followedPath(targetPath(src, path), source) : targetPath(src, path);
-  return planFileChange(seen, args, {
+  return planFileChange(observed, args, {
     ...common,
     pairs: { ...common.pairs, src: [linkTarget ?? src, src] },
     work: {
       because: self === undefined ? `${path} does not exist` : other,
       what: `hard link ${path} to ${src}`,
-      script: linkScript(sh`ln -- ${from}`, path, seen.file),
+      script: linkScript(sh`ln -- ${from}`, path, observed.file),
       danger: replaced(self),
       leaves: follows ? { self: source.followed, followed: source.followed } : source,
     },

@@ -28,11 +28,11 @@ export interface ResultSubject {
 }
 
 /** Adds the keys of Ansible's result to a plan. Without a subject, the result does not describe a file. */
-export function withResult<Seen>(
-  plan: Plan<Seen>,
+export function withResult<Observed>(
+  plan: Plan<Observed>,
   subject: ResultSubject | undefined,
   resultOf: (outcome: FileOutcome) => Result,
-): Plan<Seen> {
+): Plan<Observed> {
   if (plan.verdict === 'refuse') return plan;
   if (plan.verdict === 'unchanged') {
     return { ...plan, result: { ...plan.result, ...resultOf({ file: subject?.now ?? noFile, stdout: '' }) } };

@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { lines, sh } from '../../core/shell.ts';
-import { ask, type Questions } from '../../engine/fact.ts';
+import { ask, type Queries } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { fileAt, noFile, touchesOfPath } from '../facts/file.ts';
 import { attributesBelow } from '../facts/file-tree.ts';
@@ -9,9 +9,9 @@ import { argumentsOf, text } from './arguments.ts';
 import {
   directoryArguments,
   type FileArgs,
-  type FileSeen,
   fileArguments,
   force,
+  type ObservedFile,
   pathArgument,
 } from './file-arguments.ts';
 import { attributeArguments, chown, defaultMode, missingAttributes, resolveMode } from './file-attributes.ts';
@@ -24,7 +24,7 @@ import { withHostPaths } from './host-path.ts';
 
 const ALTERED = ['file', 'inner', 'source', 'tree', 'followedTree'] as const;
 
-const stepOnAbsolutePaths = defineStep<typeof fileArguments, FileSeen>({
+const stepOnAbsolutePaths = defineStep<typeof fileArguments, ObservedFile>({
   name: 'file',
   summary: 'A path is a directory, a link, a file with certain attributes, or does not exist.',
   args: fileArguments,
@@ -42,7 +42,7 @@ const stepOnAbsolutePaths = defineStep<typeof fileArguments, FileSeen>({
   alters: ALTERED,
   mayTouch: ({ path, state, recurse }) =>
     touchesOfPath(path, state === 'absent' || recurse === true ? 'below' : 'alone'),
-  look: questionsOf,
+  look: queriesOf,
   plan: planFile,
 });
 
@@ -52,7 +52,7 @@ export const fileStep = withHostPaths(stepOnAbsolutePaths, ['path'], ['src']);
 const directoryArgs = argumentsOf(['path'], { path: pathArgument, ...directoryArguments }, missingAttributes);
 
 /** `file` with `state: directory`. */
-export const directoryStep = defineStep<typeof directoryArgs, FileSeen>({
+export const directoryStep = defineStep<typeof directoryArgs, ObservedFile>({
   name: 'directory',
   summary: 'A directory and its parents exist.',
   args: directoryArgs,
@@ -60,7 +60,7 @@ export const directoryStep = defineStep<typeof directoryArgs, FileSeen>({
   examples: [`- directory: path=/var/lib/rancher mode=0755`],
   alters: ALTERED,
   look: (args, host) => fileStep.look({ ...args, state: 'directory' }, host),
-  plan: (seen, args, host) => fileStep.plan(seen, { ...args, state: 'directory' }, host),
+  plan: (observed, args, host) => fileStep.plan(observed, { ...args, state: 'directory' }, host),
 });
 
 const { owner, group } = attributeArguments;
@@ -73,21 +73,21 @@ const linkArgs = argumentsOf(['path', 'src'], {
 });
 
 /** `file` with `state: link` and `follow: false`. The target may be missing. */
-export const linkStep = defineStep<typeof linkArgs, FileSeen>({
+export const linkStep = defineStep<typeof linkArgs, ObservedFile>({
   name: 'link',
   summary: 'A path is a symbolic link with a certain target.',
   args: linkArgs,
   examples: [`- link: path=/usr/local/bin/kubectl src=k3s`],
   alters: ALTERED,
   look: (args, host) => fileStep.look({ ...args, state: 'link' }, host),
-  plan(seen, args, host) {
-    const replacesNothing = (seen.file.self?.type ?? 'link') === 'link';
+  plan(observed, args, host) {
+    const replacesNothing = (observed.file.self?.type ?? 'link') === 'link';
     const force = args.force === true || replacesNothing;
-    return fileStep.plan(seen, { ...args, state: 'link', follow: false, force }, host);
+    return fileStep.plan(observed, { ...args, state: 'link', follow: false, force }, host);
   },
 });
 
-function questionsOf({ path, src, state, recurse, follow = true }: FileArgs): Questions<FileSeen> {
+function queriesOf({ path, src, state, recurse, follow = true }: FileArgs): Queries<ObservedFile> {
   return {
     file: ask(fileAt(path)),
     me: ask(identity),
@@ -98,9 +98,9 @@ function questionsOf({ path, src, state, recurse, follow = true }: FileArgs): Qu
   };
 }
 
-function planFile(seen: FileSeen, args: FileArgs): Plan<FileSeen> {
+function planFile(observed: ObservedFile, args: FileArgs): Plan<ObservedFile> {
   const { path, src, recurse = false } = args;
-  const now = stateOf(seen.file.self);
+  const now = stateOf(observed.file.self);
   const state = args.state ?? (now !== 'absent' ? now : recurse ? 'directory' : 'file');
   if (recurse && state !== 'directory') {
     return refuse('recurse works only for directories', 'Set state: directory or remove recurse.');
@@ -110,34 +110,35 @@ function planFile(seen: FileSeen, args: FileArgs): Plan<FileSeen> {
   }
   switch (state) {
     case 'absent':
-      return planAbsent(seen, path);
+      return planAbsent(observed, path);
     case 'directory':
-      return planDirectory(seen, args);
+      return planDirectory(observed, args);
     case 'touch':
-      return planTouch(seen, args);
+      return planTouch(observed, args);
     case 'link':
-      return planLink(seen, args);
+      return planLink(observed, args);
     case 'hard':
-      return planHardLinkAtOrIn(seen, args);
+      return planHardLinkAtOrIn(observed, args);
     case 'file':
-      return planAttributes(seen, args);
+      return planAttributes(observed, args);
   }
 }
 
-function planHardLinkAtOrIn(seen: FileSeen, args: FileArgs): Plan<FileSeen> {
-  const { inner } = seen;
-  if (inner === undefined || seen.file.followed?.type !== 'directory') return planHardLink(seen, args);
+function planHardLinkAtOrIn(observed: ObservedFile, args: FileArgs): Plan<ObservedFile> {
+  const { inner } = observed;
+  if (inner === undefined || observed.file.followed?.type !== 'directory')
+    return planHardLink(observed, args);
   const path = pathIn(args.path, posix.basename(args.src ?? ''));
-  const plan = planHardLink({ ...seen, file: inner }, { ...args, path });
+  const plan = planHardLink({ ...observed, file: inner }, { ...args, path });
   return plan.verdict === 'change' ? { ...plan, after: { inner: plan.after?.file } } : plan;
 }
 
-function planAttributes(seen: FileSeen, args: FileArgs): Plan<FileSeen> {
+function planAttributes(observed: ObservedFile, args: FileArgs): Plan<ObservedFile> {
   const { follow = true } = args;
-  const path = follow ? followedPath(args.path, seen.file) : args.path;
-  const state = stateOf(follow ? seen.file.followed : seen.file.self);
+  const path = follow ? followedPath(args.path, observed.file) : args.path;
+  const state = stateOf(follow ? observed.file.followed : observed.file.self);
   if (state === 'file' || state === 'hard') {
-    return planFileChange(seen, args, { names: { path }, pairs: { state: [state, 'file'] } });
+    return planFileChange(observed, args, { names: { path }, pairs: { state: [state, 'file'] } });
   }
   const refusal =
     state === 'absent'
@@ -149,13 +150,13 @@ function planAttributes(seen: FileSeen, args: FileArgs): Plan<FileSeen> {
   return { ...refusal, details: { path, state } };
 }
 
-function planAbsent(seen: FileSeen, path: string): Plan<FileSeen> {
+function planAbsent(observed: ObservedFile, path: string): Plan<ObservedFile> {
   if (/^\/+$/.test(path)) return refuse('this would remove everything on the host', 'Correct path.');
-  const { self } = seen.file;
+  const { self } = observed.file;
   const result = { path, state: 'absent' };
   if (self === undefined) return unchanged(`${path} does not exist`, result);
   const isTree = self.type === 'directory';
-  const plan = change<FileSeen>(
+  const plan = change<ObservedFile>(
     `${path} exists (${self.type})`,
     [{ kind: 'remove', path, recursive: isTree ? true : undefined }],
     { after: { file: noFile }, touches: touchesOfPath(path, isTree ? 'below' : 'alone') },
@@ -164,24 +165,24 @@ function planAbsent(seen: FileSeen, path: string): Plan<FileSeen> {
   return withResult(plan, undefined, () => ({ ...result, diff }));
 }
 
-function planTouch(seen: FileSeen, args: FileArgs): Plan<FileSeen> {
+function planTouch(observed: ObservedFile, args: FileArgs): Plan<ObservedFile> {
   const { path } = args;
-  const { self, followed, linkTarget } = seen.file;
+  const { self, followed, linkTarget } = observed.file;
   const common = { names: { dest: path }, pairs: { state: [stateOf(self), 'touch'] } } as const;
-  if (followed !== undefined) return planFileChange(seen, args, common);
+  if (followed !== undefined) return planFileChange(observed, args, common);
   if (self !== undefined) {
     return refuse(`${path} is a broken link to ${linkTarget}`, 'Remove the link, or touch its target.');
   }
-  const made = created('file', defaultMode(seen.me), seen);
+  const made = created('file', defaultMode(observed.me), observed);
   const script = lines(
     sh`: >> ${path}`,
     ...chown(args, path).map((command) => sh`${command} || { rm -f -- ${path}; exit 1; }`),
     ...(args.mode === undefined
       ? []
-      : [sh`chmod ${resolveMode(args.mode, made.mode, false, seen.me.umask)} ${path}`]),
+      : [sh`chmod ${resolveMode(args.mode, made.mode, false, observed.me.umask)} ${path}`]),
   );
   const work = { because: `${path} does not exist`, what: `create ${path}`, script, danger: 'none' } as const;
-  return planFileChange(seen, args, {
+  return planFileChange(observed, args, {
     ...common,
     work: { ...work, leaves: { self: made, followed: made }, setsAttributes: true },
   });

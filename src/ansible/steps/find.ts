@@ -51,7 +51,7 @@ const stepOnAbsolutePaths = defineStep<typeof args, Readonly<Record<string, Foun
     };
     return Object.fromEntries(args.paths.map((path, index) => [index, ask(foundFiles(path, query))]));
   },
-  plan(seen, args) {
+  plan(observed, args) {
     const patterns = (args.patterns ?? []).map((one) => namePattern(one, args.use_regex === true));
     const excludes = (args.excludes ?? []).map((one) => namePattern(one, args.use_regex === true));
     const wrong = [...patterns, ...excludes].find((one) => typeof one === 'string');
@@ -83,7 +83,7 @@ const stepOnAbsolutePaths = defineStep<typeof args, Readonly<Record<string, Foun
         (type !== 'file' || args.contains === undefined || containing.has(file.name))
       );
     };
-    const searches = args.paths.map((path, index) => ({ path, found: seen[index] }));
+    const searches = args.paths.map((path, index) => ({ path, found: observed[index] }));
     const files = searches
       .flatMap(({ path, found }) =>
         (found?.files.filter((file) => isWanted(file, found)) ?? []).map((file) => ({

@@ -38,8 +38,8 @@ export const firewalldStep = defineStep({
   args,
   examples: [`- firewalld: port=6443/tcp permanent=true immediate=true state=enabled`],
   look: (args) => ({ entry: ask(firewalldEntry(args.zone, optionOf(args) ?? 'masquerade')) }),
-  plan(seen, args) {
-    const { entry } = seen;
+  plan(observed, args) {
+    const { entry } = observed;
     const isWanted = args.state === 'enabled' || args.state === 'present';
     if (!entry.installed) {
       return isWanted
@@ -53,14 +53,14 @@ export const firewalldStep = defineStep({
     const isPermanent = args.permanent === true || !entry.running;
     const isImmediate = entry.running && (args.immediate ?? args.permanent !== true);
     const answers = [...(isPermanent ? [entry.permanent] : []), ...(isImmediate ? [entry.inUse] : [])];
-    const fault = answers.find((answer) => typeof answer === 'string');
-    if (fault !== undefined)
-      return refuse(`firewalld does not accept ${name}: ${fault}`, 'Correct the entry or the zone.');
+    const problem = answers.find((answer) => typeof answer === 'string');
+    if (problem !== undefined)
+      return refuse(`firewalld does not accept ${name}: ${problem}`, 'Correct the entry or the zone.');
     const inZone = args.zone === undefined ? [] : [`--zone=${args.zone}`];
     const words = [...inZone, `--${isWanted ? 'add' : 'remove'}-${option}`];
     const what = `${isWanted ? 'add' : 'remove'} ${name}`;
     const state = isWanted ? 'missing' : 'present';
-    const parts = new ChangeParts<typeof seen>();
+    const parts = new ChangeParts<typeof observed>();
     let after = entry;
     if (isPermanent && entry.permanent !== isWanted) {
       const script = entry.running

@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import type { Static } from '@sinclair/typebox';
 import { reveal } from '../../core/secret.ts';
 import { lines, sh } from '../../core/shell.ts';
-import { ask, type Questions } from '../../engine/fact.ts';
+import { ask, type Queries } from '../../engine/fact.ts';
 import { change, defineStep, type Notice, type Plan, refuse } from '../../engine/step.ts';
 import { linesOf } from '../facts/answer-lines.ts';
 import { checksumOf } from '../facts/checksum.ts';
@@ -12,14 +12,14 @@ import { argumentsOf, dictionary, flag, secretText, text, whole } from './argume
 import {
   basicAuthWarning,
   checksumArgument,
+  desiredSum,
   downloadScript,
   headerLines,
   isNotModified,
   longRun,
   nameInAddress,
-  publishedQuestion,
+  publishedQuery,
   type Request,
-  wantedSum,
 } from './download.ts';
 import {
   attributeArguments,
@@ -61,7 +61,7 @@ const args = argumentsOf(
 
 type UrlArgs = Static<typeof args>;
 
-interface Seen {
+interface Observed {
   readonly me: Identity;
   readonly parent?: FileState;
   readonly file: FileState;
@@ -73,7 +73,7 @@ interface Seen {
   readonly isNotModified?: boolean;
 }
 
-const stepOnAbsolutePaths = defineStep<typeof args, Seen>({
+const stepOnAbsolutePaths = defineStep<typeof args, Observed>({
   name: 'get_url',
   summary: 'A file on the host is downloaded from a URL, and has the given checksum.',
   args,
@@ -84,9 +84,9 @@ const stepOnAbsolutePaths = defineStep<typeof args, Seen>({
     checksum: sha256:9318379b847e333460d33d291d4c088156299a26cd93d570a7f5d0c36e50b5bb`,
   ],
   alters: ['file', 'checksum', 'inner', 'innerChecksum', 'isNotModified'],
-  look: questionsOf,
-  plan(seen, args) {
-    const plan = planDownload(seen, args);
+  look: queriesOf,
+  plan(observed, args) {
+    const plan = planDownload(observed, args);
     return plan.verdict === 'refuse' ? plan : { ...plan, warning: warningOf(args) };
   },
 });
@@ -94,7 +94,7 @@ const stepOnAbsolutePaths = defineStep<typeof args, Seen>({
 /** Ansible's `get_url`. The host downloads the file itself. */
 export const getUrlStep = withHostPaths(stepOnAbsolutePaths, ['dest']);
 
-function questionsOf(args: UrlArgs): Questions<Seen> {
+function queriesOf(args: UrlArgs): Queries<Observed> {
   const { dest, url } = args;
   const sum = checksumArgument(args.checksum);
   const asksServer = sum === undefined && args.force !== true && /^https?:/i.test(url);
@@ -110,19 +110,19 @@ function questionsOf(args: UrlArgs): Questions<Seen> {
         }
       : {}),
     ...(asksServer ? { isNotModified: ask(isNotModified(requestOf(args), dest)) } : {}),
-    ...publishedQuestion(args.checksum, url),
+    ...publishedQuery(args.checksum, url),
   };
 }
 
-function planDownload(seen: Seen, args: UrlArgs): Plan<Seen> {
-  const { me } = seen;
+function planDownload(observed: Observed, args: UrlArgs): Plan<Observed> {
+  const { me } = observed;
   const { url } = args;
-  const sum = wantedSum(args.checksum, url, seen.published);
+  const sum = desiredSum(args.checksum, url, observed.published);
   if (sum !== undefined && 'verdict' in sum) return sum;
-  const isInto = seen.file.followed?.type === 'directory';
+  const isInto = observed.file.followed?.type === 'directory';
   const dest = isInto ? innerPath(args) : args.dest;
-  const file = (isInto ? seen.inner : seen.file) ?? noFile;
-  const parent = (isInto ? seen.file : seen.parent) ?? noFile;
+  const file = (isInto ? observed.inner : observed.file) ?? noFile;
+  const parent = (isInto ? observed.file : observed.parent) ?? noFile;
   const now = file.followed;
   if (now?.type === 'directory') return refuse(`${dest} is a directory`, 'Give the path of a file.');
   if (dest.endsWith('/')) return refuse(`${dest} does not exist`, 'Create the directory first.');
@@ -131,11 +131,11 @@ function planDownload(seen: Seen, args: UrlArgs): Plan<Seen> {
   const common = { dest, url, elapsed: 0, checksum_src: null, checksum_dest: null };
   const isRight =
     sum === undefined
-      ? args.force !== true && !isInto && seen.isNotModified !== false
-      : (isInto ? seen.innerChecksum : seen.checksum) === sum.hex;
+      ? args.force !== true && !isInto && observed.isNotModified !== false
+      : (isInto ? observed.innerChecksum : observed.checksum) === sum.hex;
   if (now?.type === 'file' && mended !== undefined && isRight) {
     const idle = sum === undefined ? `${dest} exists` : `${dest} has the checksum`;
-    const plan = planAttributeChange<Seen>(dest, mended, idle, {}, { touches: touchesOfPath(dest) });
+    const plan = planAttributeChange<Observed>(dest, mended, idle, {}, { touches: touchesOfPath(dest) });
     const exists = `file already exists${plan.verdict === 'change' ? ' but file attributes changed' : ''}`;
     const response =
       sum === undefined ? { msg: 'HTTP Error 304: Not Modified', status_code: 304 } : { msg: exists };
@@ -162,7 +162,7 @@ function planDownload(seen: Seen, args: UrlArgs): Plan<Seen> {
         : args.force === true
           ? 'force is set'
           : `the server may have a newer file than ${dest}`;
-  const plan = change<Seen>(because, [longRun(me, `download ${url} to ${dest}`, lines(script, sums))], {
+  const plan = change<Observed>(because, [longRun(me, `download ${url} to ${dest}`, lines(script, sums))], {
     // Without a checksum, only the download shows whether the file changes.
     imperative: sum === undefined ? true : undefined,
     touches: touchesOfPath(dest),

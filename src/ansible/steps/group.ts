@@ -22,10 +22,10 @@ export const groupStep = defineStep({
   args,
   examples: [`- group: name=k3s system=true`],
   look: (args) => ({ group: ask(group(args.name)) }),
-  plan(seen, { name, gid, state, system = false, non_unique, force }) {
+  plan(observed, { name, gid, state, system = false, non_unique, force }) {
     const result = { name, state: 'present', system };
     const absent = { name, state: 'absent' };
-    const now = seen.group;
+    const now = observed.group;
     const shared = non_unique === true ? ['-o'] : [];
     if (state === 'absent') {
       if (now === undefined) return unchanged(`there is no group ${name}`, absent);

@@ -1,7 +1,7 @@
 import type { TSchema, TUnsafe } from '@sinclair/typebox';
 import { Type } from '@sinclair/typebox';
 import { lines, sh } from '../../core/shell.ts';
-import { ask, type Fact, type Questions } from '../../engine/fact.ts';
+import { ask, type Fact, type Queries } from '../../engine/fact.ts';
 import type { Step } from '../../engine/step.ts';
 import { expandedPath, expansionScript, hasExpansions } from '../facts/expanded-path.ts';
 import { ancestorsOf } from '../facts/file.ts';
@@ -27,11 +27,11 @@ type Arguments = Readonly<Record<string, unknown>>;
  * @param names arguments that hold a path or a list of paths, or a function that chooses them
  * @param linkTargets arguments that are expanded too, but stay relative
  */
-export function withHostPaths<Args extends TSchema, Seen>(
-  step: Step<Args, Seen>,
+export function withHostPaths<Args extends TSchema, Observed>(
+  step: Step<Args, Observed>,
   names: readonly string[] | ((args: Arguments) => readonly string[]),
   linkTargets: readonly string[] = [],
-): Step<Args, Seen> {
+): Step<Args, Observed> {
   const unresolved = (args: Arguments) =>
     [...(typeof names === 'function' ? names(args) : names), ...linkTargets].flatMap((name) => {
       const isTarget = linkTargets.includes(name);
@@ -44,28 +44,28 @@ export function withHostPaths<Args extends TSchema, Seen>(
   return {
     ...step,
     look(args, host) {
-      const questions = step.look(args, host);
+      const queries = step.look(args, host);
       const paths = unresolved(args as Arguments);
-      if (paths.length === 0) return questions;
-      const asked = Object.entries(questions as Questions<Arguments>).map(([name, question]) => [
+      if (paths.length === 0) return queries;
+      const asked = Object.entries(queries as Queries<Arguments>).map(([name, query]) => [
         name,
-        question?.of === 'host' ? { ...question, fact: expanding(question.fact) } : question,
+        query?.of === 'host' ? { ...query, fact: expanding(query.fact) } : query,
       ]);
       return Object.fromEntries([...asked, ...paths.map(({ fact }) => [fact.key, ask(fact)])]);
     },
-    plan(seen, args, host) {
+    plan(observed, args, host) {
       const expanded: Record<string, unknown> = { ...(args as Arguments) };
       const paths = unresolved(args as Arguments);
       for (const { name, path, fact } of paths) {
-        const resolve = (one: unknown): unknown => (one === path ? (seen as Arguments)[fact.key] : one);
+        const resolve = (one: unknown): unknown => (one === path ? (observed as Arguments)[fact.key] : one);
         const value = expanded[name];
         expanded[name] = Array.isArray(value) ? value.map(resolve) : resolve(value);
       }
-      const plan = step.plan(seen, expanded as typeof args, host);
+      const plan = step.plan(observed, expanded as typeof args, host);
       if (plan.verdict !== 'change' || typeof plan.touches !== 'object') return plan;
       const { touches } = plan;
       const more = paths.flatMap(({ path, fact }) =>
-        asWritten(touches, path, String((seen as Arguments)[fact.key])),
+        asWritten(touches, path, String((observed as Arguments)[fact.key])),
       );
       return { ...plan, touches: [...touches, ...more] };
     },

@@ -19,37 +19,42 @@ export const hostnameStep = defineStep({
   freeForm: 'name',
   examples: [`- hostname: name="{{ inventory_hostname }}"`],
   look: () => ({ name: ask(hostName) }),
-  plan(seen, args) {
-    const wanted = args.name;
-    if (!/^[A-Za-z0-9]([A-Za-z0-9.-]{0,62}[A-Za-z0-9])?$/.test(wanted)) {
-      return refuse(`${wanted} is not a valid host name`, 'Use at most 64 letters, digits, dots and dashes.');
+  plan(observed, args) {
+    const desired = args.name;
+    if (!/^[A-Za-z0-9]([A-Za-z0-9.-]{0,62}[A-Za-z0-9])?$/.test(desired)) {
+      return refuse(
+        `${desired} is not a valid host name`,
+        'Use at most 64 letters, digits, dots and dashes.',
+      );
     }
-    const { inUse, onDisk, hasHostnamectl } = seen.name;
-    const [short, ...domain] = wanted.split('.');
+    const { inUse, onDisk, hasHostnamectl } = observed.name;
+    const [short, ...domain] = desired.split('.');
     // A name without a domain does not tell the FQDN, which may come from /etc/hosts or DNS.
     const qualified =
-      domain.length > 0 || inUse !== wanted ? { ansible_fqdn: wanted, ansible_domain: domain.join('.') } : {};
+      domain.length > 0 || inUse !== desired
+        ? { ansible_fqdn: desired, ansible_domain: domain.join('.') }
+        : {};
     const result = {
-      name: wanted,
-      ansible_facts: { ansible_hostname: short, ansible_nodename: wanted, ...qualified },
+      name: desired,
+      ansible_facts: { ansible_hostname: short, ansible_nodename: desired, ...qualified },
     };
-    if (inUse === wanted && onDisk === wanted) return unchanged(`the name is ${wanted}`, result);
+    if (inUse === desired && onDisk === desired) return unchanged(`the name is ${desired}`, result);
     const script = hasHostnamectl
-      ? sh`hostnamectl set-hostname ${wanted}`
+      ? sh`hostnamectl set-hostname ${desired}`
       : lines(
           sh`set -e`,
-          sh`printf '%s\\n' ${wanted} >/etc/hostname.fleet~`,
+          sh`printf '%s\\n' ${desired} >/etc/hostname.fleet~`,
           sh`chmod 644 /etc/hostname.fleet~`,
           // In a container /etc/hostname is a mount, which can be written but not replaced.
           sh`mv -f /etc/hostname.fleet~ /etc/hostname 2>/dev/null || { cat /etc/hostname.fleet~ >/etc/hostname; rm -f /etc/hostname.fleet~; }`,
-          sh`hostname ${wanted} 2>/dev/null || printf %s ${wanted} >/proc/sys/kernel/hostname`,
+          sh`hostname ${desired} 2>/dev/null || printf %s ${desired} >/proc/sys/kernel/hostname`,
         );
     return change(
-      inUse === wanted ? `/etc/hostname says ${onDisk || 'nothing'}` : `the name is ${inUse}`,
-      [{ ...run(`set the host name to ${wanted}`, script), danger: 'none' }],
+      inUse === desired ? `/etc/hostname says ${onDisk || 'nothing'}` : `the name is ${inUse}`,
+      [{ ...run(`set the host name to ${desired}`, script), danger: 'none' }],
       {
-        diff: [{ subject: 'host name', before: inUse === wanted ? onDisk : inUse, after: wanted }],
-        after: { name: { ...seen.name, inUse: wanted, onDisk: wanted } },
+        diff: [{ subject: 'host name', before: inUse === desired ? onDisk : inUse, after: desired }],
+        after: { name: { ...observed.name, inUse: desired, onDisk: desired } },
         touches: ['host:*', 'file:/etc/hostname', 'content:/etc/hostname'],
         result: () => result,
       },

@@ -1,6 +1,6 @@
 import { defineStep } from '../../engine/step.ts';
 import { argumentsOf, choice, list, path, text } from './arguments.ts';
-import { editFile, editQuestions, joinLines, splitLines } from './edited-file.ts';
+import { editFile, editQueries, joinLines, splitLines } from './edited-file.ts';
 
 const args = argumentsOf(['address', 'names'], {
   address: text('The IP address.', { aliases: ['ip'] }),
@@ -17,9 +17,9 @@ export const hostsEntryStep = defineStep({
   summary: 'In /etc/hosts, names have the given address and no other.',
   args,
   examples: [`- hosts_entry:\n    address: 10.0.0.10\n    names: [k3s.example.com, k3s]`],
-  look: (args) => editQuestions({ path: args.path ?? '/etc/hosts' }),
-  plan: (seen, args) =>
-    editFile(seen, { path: args.path ?? '/etc/hosts' }, true, (text) =>
+  look: (args) => editQueries({ path: args.path ?? '/etc/hosts' }),
+  plan: (observed, args) =>
+    editFile(observed, { path: args.path ?? '/etc/hosts' }, true, (text) =>
       withEntry(text, args.address, args.names, args.state !== 'absent'),
     ),
 });

@@ -1,11 +1,11 @@
 import { sh } from '../../core/shell.ts';
-import { ask, type Questions } from '../../engine/fact.ts';
+import { ask, type Queries } from '../../engine/fact.ts';
 import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type Content, type FileState, noContent, noFile } from '../facts/file.ts';
 import { type KernelModuleState, kernelModule } from '../facts/kernel-module.ts';
 import { argumentsOf, choice, path, text } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
-import { type LandingSite, landFile, siteQuestions } from './landed-file.ts';
+import { type LandingSite, landFile, siteQueries } from './landed-file.ts';
 import { run } from './run-action.ts';
 
 const args = argumentsOf(['name'], {
@@ -19,7 +19,7 @@ const args = argumentsOf(['name'], {
   load_file: path('The file that loads it at boot. Default /etc/modules-load.d/NAME.conf.'),
 });
 
-interface Seen extends LandingSite {
+interface Observed extends LandingSite {
   readonly module: KernelModuleState;
   /** The file with the parameters for the next boot, if there are any. */
   readonly options?: FileState;
@@ -28,44 +28,44 @@ interface Seen extends LandingSite {
 }
 
 function moduleStep(name: string, isPersistent: boolean, summary: string) {
-  return defineStep<typeof args, Seen>({
+  return defineStep<typeof args, Observed>({
     name,
     summary,
     args,
     freeForm: 'name',
     examples: [`- ${name}: name=br_netfilter persistent=present`],
-    look(args): Questions<Seen> {
-      const site = { module: ask(kernelModule(args.name)), ...siteQuestions(fileOf(args)) };
+    look(args): Queries<Observed> {
+      const site = { module: ask(kernelModule(args.name)), ...siteQueries(fileOf(args)) };
       if (args.params === undefined) return site;
-      const { file: options, content: optionsText, parent: optionsParent } = siteQuestions(optionsFile(args));
+      const { file: options, content: optionsText, parent: optionsParent } = siteQueries(optionsFile(args));
       return { ...site, options, optionsText, optionsParent };
     },
-    plan(seen, args): Plan<Seen> {
+    plan(observed, args): Plan<Observed> {
       const { name: module, state = 'present' } = args;
       const persistent = args.persistent ?? (isPersistent ? state : 'disabled');
       const file = fileOf(args);
-      const parts = new ChangeParts<Seen>();
-      if (state === 'present' && seen.module === 'missing') {
+      const parts = new ChangeParts<Observed>();
+      if (state === 'present' && observed.module === 'missing') {
         return refuse(
           `the running kernel has no module ${module}, and none is installed for it`,
           'Install the package that has it (kernel-modules-extra, linux-modules-extra-…), or reboot into the installed kernel.',
         );
       }
-      if (state === 'present' && seen.module === 'available') {
+      if (state === 'present' && observed.module === 'available') {
         const parameters = (args.params ?? '').split(/\s+/).filter((word) => word !== '');
         parts.add('it is not loaded', run(`load ${module}`, sh`modprobe -- ${module} ${parameters}`));
         parts.after = { module: 'loaded' };
       }
-      if (state === 'absent' && seen.module === 'loaded') {
+      if (state === 'absent' && observed.module === 'loaded') {
         parts.add('it is loaded', run(`unload ${module}`, sh`modprobe -r -- ${module}`));
         parts.after = { module: 'available' };
       }
-      if (persistent === 'present' && seen.module !== 'built-in') {
-        const landing = landFile(seen, { path: file, content: `${module}\n`, makeParents: true });
+      if (persistent === 'present' && observed.module !== 'built-in') {
+        const landing = landFile(observed, { path: file, content: `${module}\n`, makeParents: true });
         parts.join(landing, 'it is not loaded at boot');
-        const { options, optionsText, optionsParent } = seen;
+        const { options, optionsText, optionsParent } = observed;
         if (options !== undefined && optionsText !== undefined && optionsParent !== undefined) {
-          const place = { file: options, content: optionsText, parent: optionsParent, me: seen.me };
+          const place = { file: options, content: optionsText, parent: optionsParent, me: observed.me };
           const content = `options ${module} ${args.params?.trim()}\n`;
           const written = landFile(place, { path: optionsFile(args), content, makeParents: true });
           const { after } = parts;
@@ -73,11 +73,11 @@ function moduleStep(name: string, isPersistent: boolean, summary: string) {
           if (written.verdict === 'change')
             parts.after = { ...after, options: written.after?.file, optionsText: written.after?.content };
         }
-      } else if (persistent === 'absent' && seen.file.self !== undefined) {
+      } else if (persistent === 'absent' && observed.file.self !== undefined) {
         parts.add('it is loaded at boot', { kind: 'remove', path: file, danger: 'none' });
         parts.after = { ...parts.after, file: noFile, content: noContent };
       }
-      return parts.plan(unchanged(`${module} is ${seen.module}`, { name: module }), {
+      return parts.plan(unchanged(`${module} is ${observed.module}`, { name: module }), {
         subject: module,
         after: parts.after,
         touches: ['sysctl:*', 'kernel-module:*'],

@@ -29,9 +29,9 @@ import { directoryScript, touchesOfParents } from './directory-script.ts';
 import {
   type attributeArguments,
   attributeChange,
+  type DesiredAttributes,
   defaultMode,
   planAttributeChange,
-  type WantedAttributes,
 } from './file-attributes.ts';
 import { followedPath, withStat } from './file-state.ts';
 import { run } from './run-action.ts';
@@ -52,7 +52,7 @@ interface RemoteFile {
 }
 
 /** The file that a path should hold. */
-export interface WantedFile extends WantedAttributes {
+export interface DesiredFile extends DesiredAttributes {
   readonly path: string;
   readonly content:
     | string
@@ -76,7 +76,7 @@ export interface WantedFile extends WantedAttributes {
   /** Never shows the text in the diff, whatever the mode is. */
   readonly confidential?: boolean;
   /** Creates missing parent directories first, with these attributes or else those of any new directory. */
-  readonly makeParents?: boolean | WantedAttributes;
+  readonly makeParents?: boolean | DesiredAttributes;
 }
 
 /** The arguments of `copy` and `template` that say how a file is written. */
@@ -90,7 +90,7 @@ export const landingArguments = {
 export type LandingArgs = Given<typeof attributeArguments> & Given<typeof landingArguments>;
 
 /** The settings in those arguments and in `attributeArguments`. */
-export function landingOf(args: LandingArgs): Partial<WantedFile> {
+export function landingOf(args: LandingArgs): Partial<DesiredFile> {
   const { mode, owner, group, backup, force, follow, validate, unsafe_writes: unsafeWrites } = args;
   return { mode, owner, group, backup, overwrite: force, follow, validate, unsafeWrites };
 }
@@ -104,17 +104,17 @@ export type LandedPlan =
  * Plans that a path holds some content with some attributes. Different content is written whole, with its final owner
  * and mode from the start. If only attributes differ, only they are changed.
  */
-export function landFile(site: LandingSite, wanted: WantedFile): LandedPlan {
+export function landFile(site: LandingSite, desired: DesiredFile): LandedPlan {
   const { file } = site;
-  const { makeParents = false, validate } = wanted;
-  const followLink = wanted.follow === true && file.self?.type === 'link';
+  const { makeParents = false, validate } = desired;
+  const followLink = desired.follow === true && file.self?.type === 'link';
   if (followLink && file.followed === undefined && makeParents === false) {
     return refuse(
-      `${wanted.path} is a broken link to ${file.linkTarget}`,
+      `${desired.path} is a broken link to ${file.linkTarget}`,
       'Remove the link or set follow: false.',
     );
   }
-  const path = followLink ? followedPath(wanted.path, file) : wanted.path;
+  const path = followLink ? followedPath(desired.path, file) : desired.path;
   const now = followLink ? file.followed : file.self;
   if (file.followed?.type === 'directory') {
     return refuse(`${path} is a directory`, `Give the path of a file in it, or remove the directory first.`);
@@ -127,14 +127,14 @@ export function landFile(site: LandingSite, wanted: WantedFile): LandedPlan {
       `Add a step before it: file: path=${folder} state=directory.`,
     );
   }
-  const sha256 = sha256OfWanted(wanted.content);
+  const sha256 = sha256OfDesired(desired.content);
   const facts = { path, checksum_sha256: sha256 };
   const old = now?.type === 'file' ? now : undefined;
-  if (old !== undefined && wanted.overwrite === false) {
+  if (old !== undefined && desired.overwrite === false) {
     return unchanged(`${path} exists and force is false`, facts);
   }
   if (old !== undefined && site.content.sha256 === sha256) {
-    const mended = attributeChange(path, old, wanted, site.me.umask);
+    const mended = attributeChange(path, old, desired, site.me.umask);
     return planAttributeChange(
       path,
       mended,
@@ -149,23 +149,29 @@ export function landFile(site: LandingSite, wanted: WantedFile): LandedPlan {
   if (validate !== undefined && validate !== '' && !validate.includes('%s')) {
     return refuse(`validate must contain %s: ${validate}`, 'Write %s where the command takes the file.');
   }
-  const attributes = landedAttributes(site, wanted, old);
-  const text = textOf(wanted.content);
-  const seen = text ?? shownText(wanted.content);
-  const diff = diffOf(path, now, site.content, seen, attributes.mode, wanted.confidential === true);
-  const landing = landingAction(wanted, path, attributes, site.me, makesFolder && wanted.group === undefined);
+  const attributes = landedAttributes(site, desired, old);
+  const text = textOf(desired.content);
+  const observed = text ?? shownText(desired.content);
+  const diff = diffOf(path, now, site.content, observed, attributes.mode, desired.confidential === true);
+  const landing = landingAction(
+    desired,
+    path,
+    attributes,
+    site.me,
+    makesFolder && desired.group === undefined,
+  );
   const parents =
     typeof makeParents === 'object'
       ? directoryScript(folder, makeParents, site.me)
       : sh`mkdir -p -- ${folder}`;
   const first = makesFolder
     ? run(`make ${folder}`, parents)
-    : wanted.backup === true && file.followed !== undefined
-      ? run(`back up ${wanted.path}`, backupScript(wanted.backupOf ?? wanted.path))
+    : desired.backup === true && file.followed !== undefined
+      ? run(`back up ${desired.path}`, backupScript(desired.backupOf ?? desired.path))
       : undefined;
   const isUnreadable = site.me.uid !== 0 && (Number.parseInt(attributes.mode, 8) & 0o400) === 0;
   const landed = { type: 'file', ...attributes } as const;
-  const isUnverifiable = isUnreadable || attributeChange(path, landed, wanted, site.me.umask).repeats;
+  const isUnverifiable = isUnreadable || attributeChange(path, landed, desired, site.me.umask).repeats;
   return change(
     reasonFor(path, now, site.content, diff),
     first === undefined ? [landing] : [first, landing],
@@ -187,9 +193,9 @@ export function landFile(site: LandingSite, wanted: WantedFile): LandedPlan {
   );
 }
 
-function newDirectory(me: Identity, wanted: boolean | WantedAttributes): FileState {
+function newDirectory(me: Identity, desired: boolean | DesiredAttributes): FileState {
   const plain = { type: 'directory', mode: defaultMode(me, true), owner: me.user, group: me.group } as const;
-  const { after } = attributeChange('', plain, typeof wanted === 'object' ? wanted : {}, me.umask);
+  const { after } = attributeChange('', plain, typeof desired === 'object' ? desired : {}, me.umask);
   return { self: after, followed: after };
 }
 
@@ -202,19 +208,19 @@ export function newFile({ me, parent }: Pick<LandingSite, 'me' | 'parent'>, mode
 /** The owner, group and mode of new content: those asked for, else those of the old file, else those of a new one. */
 export function landedAttributes(
   { me, parent }: Pick<LandingSite, 'me' | 'parent'>,
-  wanted: WantedAttributes & Pick<WantedFile, 'newMode' | 'keepsAttributes'>,
+  desired: DesiredAttributes & Pick<DesiredFile, 'newMode' | 'keepsAttributes'>,
   old: FileStat | undefined,
-): Required<WantedAttributes> {
-  const fresh = newFile({ me, parent }, wanted.newMode ?? '0644');
+): Required<DesiredAttributes> {
+  const fresh = newFile({ me, parent }, desired.newMode ?? '0644');
   const base =
-    old === undefined || wanted.keepsAttributes === false
+    old === undefined || desired.keepsAttributes === false
       ? fresh
       : mayChownTo(me, old, fresh)
         ? old
         : // As in Ansible, the file of another user is replaced by a private one.
           { mode: '0600', owner: me.user, group: me.group };
-  const { owner = base.owner, group = base.group } = wanted;
-  const { after } = attributeChange('', { ...base, type: 'file' }, wanted, me.umask);
+  const { owner = base.owner, group = base.group } = desired;
+  const { after } = attributeChange('', { ...base, type: 'file' }, desired, me.umask);
   return { mode: after.mode, owner, group };
 }
 
@@ -225,9 +231,9 @@ function mayChownTo(me: Identity, { uid = me.uid, gid }: FileStat, fresh: FileSt
 }
 
 function landingAction(
-  { content, validate: command, unsafeWrites, path: askedPath }: WantedFile,
+  { content, validate: command, unsafeWrites, path: askedPath }: DesiredFile,
   path: string,
-  attributes: Required<WantedAttributes>,
+  attributes: Required<DesiredAttributes>,
   me: Identity,
   inheritsGroup: boolean,
 ): Action {
@@ -292,19 +298,19 @@ export function isPrivateMode(mode: string | undefined): boolean {
   return mode !== undefined && /^[0-7]+$/.test(mode) && !worldReadable(mode);
 }
 
-function sha256OfWanted(content: WantedFile['content']): string {
+function sha256OfDesired(content: DesiredFile['content']): string {
   if (content instanceof Secret) return sha256Of(content.reveal());
   if (typeof content === 'object' && 'sha256' in content) return content.sha256;
   return sha256Of(content);
 }
 
 /** The text of a file with secrets in it, without them. */
-function shownText(content: WantedFile['content']): string | undefined {
+function shownText(content: DesiredFile['content']): string | undefined {
   return content instanceof Secret && content.isPartial ? String(content) : undefined;
 }
 
 /** The text; `undefined` for secrets, uploads and binary content. */
-function textOf(content: WantedFile['content']): string | undefined {
+function textOf(content: DesiredFile['content']): string | undefined {
   if (typeof content === 'string') return content;
   if (!(content instanceof Uint8Array)) return undefined;
   const text = Buffer.from(content).toString('utf8');
@@ -312,7 +318,7 @@ function textOf(content: WantedFile['content']): string | undefined {
 }
 
 /** The questions about a place for a file. `hidden`: the text of an existing file stays on the host. */
-export function siteQuestions(path: string, hidden = false) {
+export function siteQueries(path: string, hidden = false) {
   return {
     file: ask(fileAt(path)),
     content: ask(hidden ? digestOf(path) : contentOf(path)),

@@ -2,7 +2,7 @@ import type { Static } from '@sinclair/typebox';
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { expandReplacement, pythonPattern } from '../jinja/regex.ts';
 import { argumentsOf, choice, flag, text } from './arguments.ts';
-import { type Edit, editArguments, editedPath, editQuestions, planEdit } from './edited-file.ts';
+import { type Edit, editArguments, editedPath, editQueries, planEdit } from './edited-file.ts';
 import { missingAttributes } from './file-attributes.ts';
 import { withHostPaths } from './host-path.ts';
 import { insertArguments, type Placement, placement } from './insert-place.ts';
@@ -41,8 +41,8 @@ const stepOnAbsolutePaths = defineStep({
     `- lineinfile: path=/etc/hosts regexp='\\sold-name$' state=absent`,
   ],
   alters: ['file', 'content'],
-  look: (args) => editQuestions(args),
-  plan(seen, args) {
+  look: (args) => editQueries(args),
+  plan(observed, args) {
     const { path, line } = args;
     if (args.regexp !== undefined && args.search_string !== undefined) {
       return refuse('both regexp and search_string are given', 'Remove one of them.');
@@ -56,16 +56,16 @@ const stepOnAbsolutePaths = defineStep({
     if (args.state === 'absent') {
       if (line === undefined && matches === undefined)
         return refuse('neither line nor regexp is given', 'Add the line to remove.');
-      if (seen.file.followed === undefined)
+      if (observed.file.followed === undefined)
         return unchanged(`${path} does not exist`, { msg: 'file not present' });
       const goes = matches ?? ((one: string) => bare(one) === line);
-      return planEdit(seen, args, { create: false, edit: (text) => withoutLines(text, goes), result });
+      return planEdit(observed, args, { create: false, edit: (text) => withoutLines(text, goes), result });
     }
     if (line === undefined) return refuse('line is missing', 'Add the line.');
     if (args.backrefs === true && args.regexp === undefined)
       return refuse('backrefs needs regexp', 'Add regexp.');
     const edit = (text: string): Edit => withLine(text, line, args, matches, place);
-    return planEdit(seen, args, { create: args.create === true, edit, result });
+    return planEdit(observed, args, { create: args.create === true, edit, result });
   },
 });
 
@@ -117,8 +117,11 @@ function withLine(
   if (found >= 0) {
     const match = matches(lines[found] ?? '');
     const expanded = backrefs && Array.isArray(match) ? expandReplacement(line, match) : line;
-    const wanted = expanded.endsWith('\n') ? expanded : `${expanded}\n`;
-    return { text: lines.with(found, wanted).join(''), msg: lines[found] === wanted ? '' : 'line replaced' };
+    const desired = expanded.endsWith('\n') ? expanded : `${expanded}\n`;
+    return {
+      text: lines.with(found, desired).join(''),
+      msg: lines[found] === desired ? '' : 'line replaced',
+    };
   }
   if (backrefs) return { text, msg: '' };
   const msg = 'line added';

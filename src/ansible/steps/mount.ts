@@ -7,7 +7,7 @@ import { fstabWord, mountsInUse, parseMounts } from '../facts/mount.ts';
 import { anything, argumentsOf, choice, flag, path, text } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
 import { joinLines, splitLines, unreadable } from './edited-file.ts';
-import { landFile, siteQuestions } from './landed-file.ts';
+import { landFile, siteQueries } from './landed-file.ts';
 import { run } from './run-action.ts';
 
 const args = argumentsOf(['path', 'state'], {
@@ -36,14 +36,14 @@ export const mountStep = defineStep({
     `- mount:\n    path: /var/lib/longhorn\n    src: /dev/disk/by-label/longhorn\n    fstype: ext4\n    opts: noatime\n    state: mounted`,
   ],
   look: (args) => ({
-    ...siteQuestions(args.fstab ?? '/etc/fstab'),
+    ...siteQueries(args.fstab ?? '/etc/fstab'),
     mounts: ask(mountsInUse),
     point: ask(fileAt(args.path)),
   }),
-  plan(seen, args) {
+  plan(observed, args) {
     const { state, src, fstype, opts, fstab = '/etc/fstab' } = args;
     const target = args.path.replace(/(.)\/+$/, '$1');
-    const isMounted = seen.mounts.some((mount) => mount.target === target);
+    const isMounted = observed.mounts.some((mount) => mount.target === target);
     if (state === 'remounted') {
       if (!isMounted) return refuse(`${target} is not mounted`, 'Use state: mounted.');
       const options = `remount${opts === undefined ? '' : `,${opts}`}`;
@@ -57,10 +57,10 @@ export const mountStep = defineStep({
     if ((wantsEntry || state === 'ephemeral') && (src === undefined || fstype === undefined)) {
       return refuse('src or fstype is missing', 'Add the filesystem and its type.');
     }
-    const refusal = state === 'unmounted' || state === 'ephemeral' ? undefined : unreadable(seen, fstab);
+    const refusal = state === 'unmounted' || state === 'ephemeral' ? undefined : unreadable(observed, fstab);
     if (refusal !== undefined) return refusal;
-    const parts = new ChangeParts<typeof seen>();
-    const before = seen.content.text ?? '';
+    const parts = new ChangeParts<typeof observed>();
+    const before = observed.content.text ?? '';
     const options = `${opts ?? 'defaults'}${args.boot === false && !opts?.includes('noauto') ? ',noauto' : ''}`;
     const entry = [src ?? '', target, fstype ?? '', options, args.dump ?? '0', args.passno ?? '0']
       .map(fstabWord)
@@ -71,7 +71,7 @@ export const mountStep = defineStep({
         : withMount(before, target, wantsEntry ? entry : undefined);
     if (next !== before) {
       parts.join(
-        landFile(seen, { path: fstab, content: next, follow: true, backup: args.backup }),
+        landFile(observed, { path: fstab, content: next, follow: true, backup: args.backup }),
         wantsEntry ? `${fstab} has no such entry` : `${fstab} mounts it`,
       );
     }
@@ -91,7 +91,7 @@ export const mountStep = defineStep({
         danger: 'interrupts',
       });
     }
-    if (state === 'absent' && seen.point.self?.type === 'directory') {
+    if (state === 'absent' && observed.point.self?.type === 'directory') {
       // Not with `rm -r`: files under a mount point do not belong to the filesystem that was mounted there.
       const remove = run(`remove the empty folder ${target}`, sh`rmdir -- ${target}`);
       parts.add(`the folder ${target} exists`, remove);

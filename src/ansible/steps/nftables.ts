@@ -4,7 +4,7 @@ import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { nftRules } from '../facts/firewall.ts';
 import { argumentsOf, path, text } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
-import { landFile, siteQuestions } from './landed-file.ts';
+import { landFile, siteQueries } from './landed-file.ts';
 import { run } from './run-action.ts';
 
 const args = argumentsOf(['content'], {
@@ -21,13 +21,13 @@ export const nftablesStep = defineStep({
   examples: [
     `- nftables:\n    table: inet filter\n    content: |\n      flush ruleset\n      table inet filter {\n        chain input { type filter hook input priority 0; policy accept; }\n      }`,
   ],
-  look: (args) => ({ rules: ask(nftRules), ...siteQuestions(args.path ?? '/etc/nftables.conf') }),
-  plan(seen, { content, table, path: file = '/etc/nftables.conf' }) {
-    if (seen.rules === undefined)
+  look: (args) => ({ rules: ask(nftRules), ...siteQueries(args.path ?? '/etc/nftables.conf') }),
+  plan(observed, { content, table, path: file = '/etc/nftables.conf' }) {
+    if (observed.rules === undefined)
       return refuse('nft is not installed', 'Install it first: package: name=nftables.');
-    const parts = new ChangeParts<typeof seen>();
+    const parts = new ChangeParts<typeof observed>();
     parts.join(
-      landFile(seen, {
+      landFile(observed, {
         path: file,
         content,
         newMode: '0755',
@@ -35,7 +35,7 @@ export const nftablesStep = defineStep({
         makeParents: true,
       }),
     );
-    if (table !== undefined && !seen.rules.split('\n').includes(`table ${listedTable(table)} {`))
+    if (table !== undefined && !observed.rules.split('\n').includes(`table ${listedTable(table)} {`))
       parts.because.push(`table ${table} is not loaded`);
     if (parts.because.length > 0) parts.actions.push(run(`load ${file}`, sh`nft -f ${file}`));
     return parts.plan(unchanged(`${file} is up to date${table === undefined ? '' : ' and loaded'}`), {

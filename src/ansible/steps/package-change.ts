@@ -24,7 +24,7 @@ import { waitForPackages } from './package-wait.ts';
 import { runToEnd } from './run-action.ts';
 
 /** Packages and their wanted state, for any package manager. */
-export interface WantedPackages extends PackageOptions {
+export interface DesiredPackages extends PackageOptions {
   readonly names: readonly string[];
   readonly state: 'present' | 'latest' | 'absent';
   /** Downloads the package lists first if they are older than this. `undefined`: never. */
@@ -57,27 +57,30 @@ export const unknownManager = refuse(
 type PackagePlan = Plan<{ packages: PackageState }>;
 
 /** Plans that packages are installed, up to date or removed. */
-export function planPackages(seen: { readonly packages: PackageState }, wanted: WantedPackages): PackagePlan {
-  const state = seen.packages;
+export function planPackages(
+  observed: { readonly packages: PackageState },
+  desired: DesiredPackages,
+): PackagePlan {
+  const state = observed.packages;
   const { manager, installed, upgrades, listsAgeS } = state;
   if (manager === undefined) return unknownManager;
-  const asked = wanted.names.map(packageName);
+  const asked = desired.names.map(packageName);
   const oldLists = `the package lists are ${listsAgeS === undefined ? 'missing' : `${ageText(listsAgeS)} old`}`;
   // Images of systems come without package lists, and apt and pacman then know no package.
   const isStale =
-    wanted.areListsFresh !== true &&
+    desired.areListsFresh !== true &&
     (listsAgeS === undefined
       ? manager === 'apt' || manager === 'pacman'
-      : listsAgeS > (wanted.refreshOlderThanS ?? Infinity));
-  const refresh = refreshLists(manager, wanted);
+      : listsAgeS > (desired.refreshOlderThanS ?? Infinity));
+  const refresh = refreshLists(manager, desired);
   if (asked.length === 0) {
-    return isStale && wanted.refreshOlderThanS !== undefined
-      ? packageChange(seen, wanted, oldLists, [refresh], { result: () => ({ cache_updated: true }) })
+    return isStale && desired.refreshOlderThanS !== undefined
+      ? packageChange(observed, desired, oldLists, [refresh], { result: () => ({ cache_updated: true }) })
       : unchanged('the package lists are recent enough', { cache_updated: false });
   }
-  if (wanted.state === 'absent') return planAbsent(seen, manager, asked, wanted);
+  if (desired.state === 'absent') return planAbsent(observed, manager, asked, desired);
 
-  const latest = wanted.state === 'latest';
+  const latest = desired.state === 'latest';
   const missing = asked.filter((one) => !installed.has(one.name));
   const otherVersion = asked.filter(({ name, version }) => {
     const has = installed.get(name);
@@ -105,8 +108,8 @@ export function planPackages(seen: { readonly packages: PackageState }, wanted: 
       `On the host, ${installByHand(state.nextBootInstaller, specs)}.`,
     );
   }
-  const install = installAction(manager, concerned.length === 0 ? asked : concerned, wanted);
-  return packageChange(seen, wanted, reasons.join('; '), isStale ? [refresh, install] : [install], {
+  const install = installAction(manager, concerned.length === 0 ? asked : concerned, desired);
+  return packageChange(observed, desired, reasons.join('; '), isStale ? [refresh, install] : [install], {
     diff: concerned.map(({ name, version }) => ({
       subject: `package ${name}`,
       before: installed.get(name),
@@ -118,11 +121,11 @@ export function planPackages(seen: { readonly packages: PackageState }, wanted: 
 export function installAction(
   manager: PackageManager,
   packages: readonly PackageName[],
-  wanted: WantedPackages,
+  desired: DesiredPackages,
 ): Run {
   const specs = packages.map((one) => specOf(one, manager));
-  const script = installScript(manager, specs, wanted.state === 'latest', wanted);
-  return runToEnd(`install ${specs.join(' ')}`, script, transactionMinutes(wanted));
+  const script = installScript(manager, specs, desired.state === 'latest', desired);
+  return runToEnd(`install ${specs.join(' ')}`, script, transactionMinutes(desired));
 }
 
 /** What `register` keeps of the last action, which runs the package manager. */
@@ -149,20 +152,22 @@ function removable(
 }
 
 function planAbsent(
-  seen: { readonly packages: PackageState },
+  observed: { readonly packages: PackageState },
   manager: PackageManager,
   asked: readonly PackageName[],
-  wanted: WantedPackages,
+  desired: DesiredPackages,
 ): PackagePlan {
-  const { installed } = seen.packages;
-  const names = [...new Set(asked.flatMap((one) => removable(seen.packages, one, wanted.purge === true)))];
+  const { installed } = observed.packages;
+  const names = [
+    ...new Set(asked.flatMap((one) => removable(observed.packages, one, desired.purge === true))),
+  ];
   if (names.length === 0) return unchanged(`${areNames(asked)} not installed`);
-  const script = removeScript(manager, names, wanted);
+  const script = removeScript(manager, names, desired);
   return packageChange(
-    seen,
-    wanted,
+    observed,
+    desired,
     `${areNames(names.map((name) => ({ name })))} installed`,
-    [runToEnd(`remove ${names.join(' ')}`, script, transactionMinutes(wanted))],
+    [runToEnd(`remove ${names.join(' ')}`, script, transactionMinutes(desired))],
     {
       diff: names.map((name) => ({
         subject: `package ${name}`,
@@ -206,8 +211,8 @@ function ageText(seconds: number): string {
  * Whether an installed version is the wanted one. The wanted version may be a pattern (`1.22*`), and may omit the epoch and the
  * release.
  */
-export function matchesVersion(installed: string, wanted: string): boolean {
-  const pattern = wildcardRegExp(wanted);
+export function matchesVersion(installed: string, desired: string): boolean {
+  const pattern = wildcardRegExp(desired);
   const withoutEpoch = installed.replace(/^\d+:/, '');
   const withoutRelease = withoutEpoch.replace(/-[^-]*$/, '');
   return [installed, withoutEpoch, withoutRelease].some((form) => pattern.test(form));

@@ -1,4 +1,4 @@
-import { ask, type Questions } from '../../engine/fact.ts';
+import { ask, type Queries } from '../../engine/fact.ts';
 import { defineStep, type Plan, unchanged } from '../../engine/step.ts';
 import { type PackageState, packages } from '../facts/package.ts';
 import { argumentsOf, flag, whole } from './arguments.ts';
@@ -9,18 +9,18 @@ const args = argumentsOf([], {
   older_than: whole('When package lists are old, in seconds. Default 86400.', { minimum: 0 }),
 });
 
-interface Seen {
+interface Observed {
   readonly packages?: PackageState;
 }
 
-export const packageListsStep = defineStep<typeof args, Seen>({
+export const packageListsStep = defineStep<typeof args, Observed>({
   name: 'package_lists',
   summary: 'The package lists on the host are recent, if its package manager stores any.',
   args,
   examples: ['- package_lists:\n', '- package_lists: older_than=3600\n'],
-  look: (args): Questions<Seen> =>
+  look: (args): Queries<Observed> =>
     args.wanted === false ? {} : { packages: ask(packages([], undefined, false)) },
-  plan({ packages: state }, args): Plan<Seen> {
+  plan({ packages: state }, args): Plan<Observed> {
     if (state === undefined) return unchanged('the package lists are not needed');
     return planPackages(
       { packages: state },

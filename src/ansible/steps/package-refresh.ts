@@ -25,13 +25,13 @@ export function needsRefresh(
  * Puts the download of the package lists before a plan if the arguments ask for it, and adds Ansible's keys about it to the result.
  * @param isAlone true if the step has nothing else to do: only then new lists count as a change
  */
-export function withRefresh<Seen>(
-  plan: Plan<Seen>,
+export function withRefresh<Observed>(
+  plan: Plan<Observed>,
   state: PackageState,
   args: CacheArgs,
   options: PackageOptions,
   isAlone = false,
-): Plan<Seen> {
+): Plan<Observed> {
   if (plan.verdict === 'refuse' || state.manager === undefined) return plan;
   const { manager, listsUpdatedAt = 0 } = state;
   const resultOf = (
@@ -51,7 +51,7 @@ export function withRefresh<Seen>(
   // Ansible's modules for dnf, yum and zypper never report new lists as a change.
   const countsAlone = isAlone && ['apt', 'apk', 'pacman'].includes(manager);
   const changes = plan.verdict === 'change' && plan.changesNothing !== true;
-  const refreshed = change<Seen>('update_cache asks for new package lists', [first, ...rest], {
+  const refreshed = change<Observed>('update_cache asks for new package lists', [first, ...rest], {
     warning: plan.warning,
   });
   return {

@@ -1,15 +1,15 @@
 import type { Run } from '../../engine/action.ts';
-import { ask, type HostQuestion } from '../../engine/fact.ts';
+import { ask, type HostQuery } from '../../engine/fact.ts';
 import { type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type PackageManager, type PackageState, packages } from '../facts/package.ts';
 import { type SystemUpgrades, systemUpgrades } from '../facts/system-upgrades.ts';
 import { choice, flag, whole } from './arguments.ts';
 import {
+  type DesiredPackages,
   installAction,
   packageName,
   planPackages,
   unknownManager,
-  type WantedPackages,
 } from './package-change.ts';
 import { type CacheArgs, needsRefresh, withRefresh } from './package-refresh.ts';
 import { type PackageOptions, usualLockTimeoutS } from './package-scripts.ts';
@@ -41,7 +41,7 @@ export interface PackageArgs extends CacheArgs {
   readonly upgrade?: boolean;
 }
 
-export interface PackageSeen {
+export interface ObservedPackage {
   readonly packages: PackageState;
   readonly upgrades?: SystemUpgrades;
 }
@@ -52,72 +52,72 @@ export function isEverything({ name, state, upgrade }: PackageArgs): boolean {
 }
 
 /** Asks for the packages in `name`. */
-export function packagesQuestion(
+export function packagesQuery(
   args: PackageArgs,
   manager: PackageManager | undefined,
-): HostQuestion<PackageState> {
+): HostQuery<PackageState> {
   const names = (args.name ?? []).map((one) => packageName(one).name).filter((one) => one !== '*');
   return ask(packages(names, manager, args.state === 'latest' && !isEverything(args)));
 }
 
-export function packageQuestions(args: PackageArgs, manager?: PackageManager) {
+export function packageQueries(args: PackageArgs, manager?: PackageManager) {
   return {
-    packages: packagesQuestion(args, manager),
+    packages: packagesQuery(args, manager),
     ...(isEverything(args) ? { upgrades: ask(systemUpgrades) } : {}),
   };
 }
 
 /** Plans a package step. With `onlyInstalled`, packages that are not installed are ignored. */
-export function planPackageStep<Seen extends PackageSeen>(
-  seen: PackageSeen,
+export function planPackageStep<Observed extends ObservedPackage>(
+  observed: ObservedPackage,
   args: Omit<PackageArgs, 'upgrade'>,
   options: PackageOptions = {},
   onlyInstalled = false,
-): Plan<Seen> {
-  const { manager } = seen.packages;
+): Plan<Observed> {
+  const { manager } = observed.packages;
   if (manager === undefined) return unknownManager;
   if (
     args.name === undefined &&
-    seen.upgrades === undefined &&
+    observed.upgrades === undefined &&
     (args.update_cache ?? args.cache_valid_time) === undefined
   )
     return refuse('there is nothing to do', 'Add name or update_cache.');
-  const refreshes = needsRefresh(seen.packages, args);
+  const refreshes = needsRefresh(observed.packages, args);
   // The facts know the upgrades in the present lists, and without the options of the task.
   const hasUnknownUpgrades = refreshes || choosesVersions(manager, options);
-  const unpredictable = (transaction: Run): Plan<Seen> =>
+  const unpredictable = (transaction: Run): Plan<Observed> =>
     planUnpredictable(
-      seen.packages,
+      observed.packages,
       options,
       `${manager} decides whether there are newer versions`,
       transaction,
     );
-  const plan = (): Plan<Seen> => {
-    if (seen.upgrades !== undefined)
+  const plan = (): Plan<Observed> => {
+    if (observed.upgrades !== undefined)
       return hasUnknownUpgrades
         ? unpredictable(upgradeAction(upgradeAllScript(manager, options)))
-        : planUpgradeAll(seen.upgrades);
-    const wanted = wantedPackages(seen.packages, args, options, onlyInstalled);
-    if (wanted.names.length === 0)
+        : planUpgradeAll(observed.upgrades);
+    const desired = desiredPackages(observed.packages, args, options, onlyInstalled);
+    if (desired.names.length === 0)
       return unchanged(onlyInstalled ? 'none of the packages is installed' : 'no package is named');
-    const named = wanted.names.map(packageName);
-    if (manager === 'apt' && wanted.state !== 'absent' && named.some(({ name }) => /[*?[]|>=/.test(name)))
+    const named = desired.names.map(packageName);
+    if (manager === 'apt' && desired.state !== 'absent' && named.some(({ name }) => /[*?[]|>=/.test(name)))
       return planUnpredictable(
-        seen.packages,
+        observed.packages,
         options,
         'apt decides which packages and versions match',
-        installAction(manager, named, wanted),
+        installAction(manager, named, desired),
       );
-    if (hasUnknownUpgrades && wanted.state === 'latest')
-      return unpredictable(installAction(manager, named, wanted));
-    return planPackages(seen, { ...wanted, areListsFresh: refreshes }) as Plan<Seen>;
+    if (hasUnknownUpgrades && desired.state === 'latest')
+      return unpredictable(installAction(manager, named, desired));
+    return planPackages(observed, { ...desired, areListsFresh: refreshes }) as Plan<Observed>;
   };
   return withRefresh(
     plan(),
-    seen.packages,
+    observed.packages,
     args,
     options,
-    (args.name ?? []).length === 0 && seen.upgrades === undefined,
+    (args.name ?? []).length === 0 && observed.upgrades === undefined,
   );
 }
 
@@ -130,12 +130,12 @@ function choosesVersions(
     : [...enableRepo, ...disableRepo, ...extraArgs, ...installArgs].length > 0;
 }
 
-function wantedPackages(
+function desiredPackages(
   { installed }: PackageState,
   { name = [], state }: PackageArgs,
   options: PackageOptions,
   onlyInstalled: boolean,
-): WantedPackages {
+): DesiredPackages {
   return {
     ...options,
     names: name.filter((one) => !onlyInstalled || installed.has(packageName(one).name)),

@@ -19,12 +19,12 @@ const listings: Readonly<Record<PackageManager, ShellScript>> = {
 const noChange = 'No package has changed.\n';
 
 /** A transaction whose effect only the package manager knows. It counts as a change if the installed packages differ afterwards. */
-export function planUnpredictable<Seen>(
+export function planUnpredictable<Observed>(
   { manager = 'apt', lock }: PackageState,
   options: PackageOptions,
   because: string,
   transaction: Run,
-): Change<Seen> {
+): Change<Observed> {
   const digest = sh`"$(${listings[manager]} | sort | sha256sum)"`;
   const script = sh`before=${digest}
 (

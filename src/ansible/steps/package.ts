@@ -1,8 +1,8 @@
 import { defineStep } from '../../engine/step.ts';
 import { packageManagers } from '../facts/package.ts';
-import { marksQuestion, withManualMarks } from './apt-marks.ts';
+import { marksQuery, withManualMarks } from './apt-marks.ts';
 import { argumentsOf, choice, flag, list, whole } from './arguments.ts';
-import { packageQuestions, planPackageStep, stateArgument } from './package-step.ts';
+import { packageQueries, planPackageStep, stateArgument } from './package-step.ts';
 
 const args = argumentsOf(['name'], {
   name: list(
@@ -28,8 +28,8 @@ export const packageStep = defineStep({
     `- package:\n    name: [nfs-common]\n    update_cache: true`,
   ],
   look: (args) => ({
-    ...packageQuestions(args, args.use === 'auto' ? undefined : args.use),
-    ...marksQuestion(args),
+    ...packageQueries(args, args.use === 'auto' ? undefined : args.use),
+    ...marksQuery(args),
   }),
-  plan: (seen, args) => withManualMarks(planPackageStep(seen, args), seen),
+  plan: (observed, args) => withManualMarks(planPackageStep(observed, args), observed),
 });

@@ -15,5 +15,5 @@ export const pingStep = defineStep({
   examples: [`- ping:`],
   readsOnly: true,
   look: () => ({ me: ask(identity) }),
-  plan: (seen, args) => unchanged(`answers as ${seen.me.user}`, { ping: args.data ?? 'pong' }),
+  plan: (observed, args) => unchanged(`answers as ${observed.me.user}`, { ping: args.data ?? 'pong' }),
 });

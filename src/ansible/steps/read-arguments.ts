@@ -21,7 +21,7 @@ import type { ArgumentSchema } from './arguments.ts';
  * `1`. Steps themselves never convert.
  */
 
-const faultsBy = ownSchemas({ allErrors: true, verbose: true, logger: false });
+const problemsBy = ownSchemas({ allErrors: true, verbose: true, logger: false });
 
 interface ObjectSchema {
   readonly properties: Readonly<Record<string, ArgumentSchema>>;
@@ -53,9 +53,9 @@ export function checkArguments(step: AnyStep, written: unknown): readonly FleetE
 
 function readAll(step: AnyStep, written: unknown, where: Place | undefined, untemplated: boolean): unknown {
   const schema = step.args as unknown as ObjectSchema;
-  const faults: FleetError[] = [];
-  const fault = (code: string, message: string, fix: string, argument?: string) =>
-    faults.push(
+  const problems: FleetError[] = [];
+  const problem = (code: string, message: string, fix: string, argument?: string) =>
+    problems.push(
       new FleetError({ code, message: `${step.name}: ${message}`, fix, argument, blame: 'usage', where }),
     );
   let given: Readonly<Record<string, unknown>>;
@@ -73,7 +73,7 @@ function readAll(step: AnyStep, written: unknown, where: Place | undefined, unte
     given = written as Readonly<Record<string, unknown>>;
   } else if (step.freeForm !== undefined) given = { [step.freeForm]: written };
   else {
-    fault(
+    problem(
       'INVALID_ARGUMENT',
       `takes a map of arguments, not ${describe(written)}`,
       `Write its arguments as \`name: value\`; see \`fleet doc ${step.name}\`.`,
@@ -95,7 +95,7 @@ function readAll(step: AnyStep, written: unknown, where: Place | undefined, unte
       }
       const near = nearestName(schema, key);
       if (near !== undefined) misspelt.add(near);
-      fault(
+      problem(
         'UNKNOWN_ARGUMENT',
         `has no argument ${key}`,
         near === undefined
@@ -107,7 +107,7 @@ function readAll(step: AnyStep, written: unknown, where: Place | undefined, unte
     }
     if (value === undefined || value === null || isOmitted(value)) continue;
     if (name in read) {
-      fault(
+      problem(
         'INVALID_ARGUMENT',
         `${name} is given twice (${key} is another name for it)`,
         'Keep one of them.',
@@ -130,19 +130,19 @@ function readAll(step: AnyStep, written: unknown, where: Place | undefined, unte
       templated.has(name) ? undecided : withSecretsAs(value, () => 'secret'),
     ]),
   );
-  for (const error of faultsBy(step.args as object, judged)) {
+  for (const error of problemsBy(step.args as object, judged)) {
     const name = error.instancePath.split('/')[1];
     if (name !== undefined && templated.has(name)) continue;
     if (error.keyword === 'required') {
       const missing = (error.params as { missingProperty: string }).missingProperty;
       if (misspelt.has(missing)) continue;
-      fault(
+      problem(
         'MISSING_ARGUMENT',
         `needs ${missing}`,
         `Add ${missing}: ${schema.properties[missing]?.description ?? ''}`,
       );
     } else {
-      fault(
+      problem(
         'INVALID_ARGUMENT',
         `${name ?? 'its arguments'} ${complaint(error, secret.has(name ?? '') || isSecretName(name ?? ''))}`,
         hintOf(schema, name),
@@ -150,7 +150,7 @@ function readAll(step: AnyStep, written: unknown, where: Place | undefined, unte
       );
     }
   }
-  FleetErrors.throwIfAny(faults);
+  FleetErrors.throwIfAny(problems);
   return read;
 }
 

@@ -1,7 +1,7 @@
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { expandReplacement, pythonPattern } from '../jinja/regex.ts';
 import { argumentsOf, text } from './arguments.ts';
-import { type Edit, editArguments, editedPath, editQuestions, planEdit } from './edited-file.ts';
+import { type Edit, editArguments, editedPath, editQueries, planEdit } from './edited-file.ts';
 import { missingAttributes } from './file-attributes.ts';
 import { withHostPaths } from './host-path.ts';
 import { ignoredArgument } from './ignored-argument.ts';
@@ -28,8 +28,8 @@ const stepOnAbsolutePaths = defineStep({
   args,
   examples: [`- replace:\n    path: /etc/fstab\n    regexp: '^([^#].*\\sswap\\s.*)$'\n    replace: '# \\1'`],
   alters: ['file', 'content'],
-  look: (args) => editQuestions(args),
-  plan(seen, args) {
+  look: (args) => editQueries(args),
+  plan(observed, args) {
     const pattern = pythonPattern(args.regexp, 'gm');
     const { after = '', before = '' } = args;
     const bounds = `${after}(?P<subsection>.*${after !== '' && before !== '' ? '?' : ''})${before}`;
@@ -39,11 +39,11 @@ const stepOnAbsolutePaths = defineStep({
     const withIndices = new RegExp(section, `${section.flags}d${after === '' ? 'y' : ''}`);
     const rangeIn = (text: string): readonly [number, number] | undefined =>
       new RegExp(withIndices).exec(text)?.indices?.groups?.subsection;
-    if (seen.content.text !== undefined && rangeIn(seen.content.text) === undefined) {
+    if (observed.content.text !== undefined && rangeIn(observed.content.text) === undefined) {
       const msg = `Pattern for before/after params did not match the given file: ${bounds}`;
       return unchanged(`after or before does not match in ${args.path}`, { msg, rc: 0 });
     }
-    const plan = planEdit(seen, args, {
+    const plan = planEdit(observed, args, {
       create: false,
       edit: (text) => replaced(text, rangeIn(text), pattern, args.replace ?? ''),
       result: (backupFile) => ({ rc: 0, ...(backupFile === undefined ? {} : { backup_file: backupFile }) }),

@@ -5,7 +5,7 @@ import {
   autoremoveArgument,
   downgradeArgument,
   lockTimeoutArgument,
-  packageQuestions,
+  packageQueries,
   planPackageStep,
   stateArgument,
   unsignedArgument,
@@ -58,10 +58,10 @@ function rpmStep(name: 'dnf' | 'yum', aliases?: readonly string[]) {
     args,
     freeForm: 'name',
     examples: [`- ${name}: name=iscsi-initiator-utils,nfs-utils state=present`],
-    look: (args) => packageQuestions(args, name),
-    plan: (seen, args) =>
+    look: (args) => packageQueries(args, name),
+    plan: (observed, args) =>
       planPackageStep(
-        seen,
+        observed,
         args,
         {
           enableRepo: args.enablerepo,

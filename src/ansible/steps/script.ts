@@ -5,7 +5,7 @@ import { askControl } from '../../engine/fact.ts';
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { controlFile } from '../facts/control-file.ts';
 import { argumentsOf, text } from './arguments.ts';
-import { guardArguments, guardQuestions, matchingGuard } from './command-guards.ts';
+import { guardArguments, guardQueries, matchingGuard } from './command-guards.ts';
 import { commandArguments, runAlways, surrounded } from './command-outcome.ts';
 import { missingSource } from './local-source.ts';
 
@@ -24,11 +24,11 @@ export const scriptStep = defineStep({
   freeForm: 'cmd',
   examples: [`- script: grow-disk.sh /dev/vda creates=/etc/disk-grown`],
   look: (args, host) => ({
-    ...guardQuestions({ creates: args.creates, removes: args.removes }),
+    ...guardQueries({ creates: args.creates, removes: args.removes }),
     source: askControl(controlFile(splitWords(args.cmd, 'python')?.[0] ?? '', host.searchPath, 'files')),
   }),
-  plan(seen, args) {
-    const guard = matchingGuard(seen, args, true);
+  plan(observed, args) {
+    const guard = matchingGuard(observed, args, true);
     if (guard !== undefined) {
       const reason = `${guard.path} ${guard.state}`;
       return unchanged(reason, {
@@ -41,7 +41,7 @@ export const scriptStep = defineStep({
     const name = first?.text ?? '';
     // As in Ansible, the shell of the host reads the arguments: they may have variables, patterns and redirections.
     const words = raw(second === undefined ? '' : args.cmd.slice(second.at));
-    const { source } = seen;
+    const { source } = observed;
     if (source.kind === 'missing') return missingSource(name, source);
     if (source.kind === 'directory' || source.bytes === undefined) {
       return refuse(`${source.path} is not a script of at most 1 MiB`, 'Give the path of a script file.');

@@ -4,7 +4,7 @@ import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { selinuxState } from '../facts/selinux.ts';
 import { anything, argumentsOf, choice, text } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
-import { landFile, siteQuestions } from './landed-file.ts';
+import { landFile, siteQueries } from './landed-file.ts';
 import { run } from './run-action.ts';
 
 const args = argumentsOf([], {
@@ -26,36 +26,36 @@ export const selinuxStep = defineStep({
   args,
   freeForm: 'state',
   examples: [`- selinux: state=enforcing policy=targeted`],
-  look: () => ({ selinux: ask(selinuxState), ...siteQuestions(CONFIG) }),
-  plan(seen, args) {
-    const { selinux } = seen;
+  look: () => ({ selinux: ask(selinuxState), ...siteQueries(CONFIG) }),
+  plan(observed, args) {
+    const { selinux } = observed;
     const { inUse, onDisk, policy } = selinux;
-    const wanted = args.state ?? 'report';
+    const desired = args.state ?? 'report';
     const mode = { mode: inUse, config_mode: onDisk ?? 'none', policy };
-    if (wanted === 'report') return unchanged(`SELinux is ${inUse}`, mode);
-    const before = seen.content.text;
+    if (desired === 'report') return unchanged(`SELinux is ${inUse}`, mode);
+    const before = observed.content.text;
     if (before === undefined) {
       const none = 'the host has no SELinux';
-      return wanted === 'disabled' && inUse === 'disabled'
+      return desired === 'disabled' && inUse === 'disabled'
         ? unchanged(none, mode)
         : refuse(none, 'Install its policy first, or skip this step for this host.');
     }
-    const parts = new ChangeParts<typeof seen>();
-    const text = withConfig(before, wanted, args.policy);
+    const parts = new ChangeParts<typeof observed>();
+    const text = withConfig(before, desired, args.policy);
     if (text !== before) {
-      const landing = landFile(seen, { path: CONFIG, content: text, follow: true });
+      const landing = landFile(observed, { path: CONFIG, content: text, follow: true });
       parts.join(landing, `${CONFIG} says ${onDisk ?? 'nothing'}`);
     }
-    if (inUse !== 'disabled' && wanted !== 'disabled' && inUse !== wanted) {
-      const script = sh`setenforce ${wanted === 'enforcing' ? 1 : 0}`;
-      parts.add(`it is ${inUse}`, run(`set SELinux to ${wanted}`, script));
-      parts.after = { ...parts.after, selinux: { ...selinux, inUse: wanted, onDisk: wanted } };
+    if (inUse !== 'disabled' && desired !== 'disabled' && inUse !== desired) {
+      const script = sh`setenforce ${desired === 'enforcing' ? 1 : 0}`;
+      parts.add(`it is ${inUse}`, run(`set SELinux to ${desired}`, script));
+      parts.after = { ...parts.after, selinux: { ...selinux, inUse: desired, onDisk: desired } };
     }
-    const needsReboot = (inUse === 'disabled') !== (wanted === 'disabled');
+    const needsReboot = (inUse === 'disabled') !== (desired === 'disabled');
     const result = { ...mode, reboot_required: needsReboot };
     return parts.plan(
       unchanged(
-        needsReboot ? `SELinux becomes ${wanted} at the next reboot` : `SELinux is ${wanted}`,
+        needsReboot ? `SELinux becomes ${desired} at the next reboot` : `SELinux is ${desired}`,
         result,
       ),
       { after: parts.after, touches: ['selinux:*', 'host:*'], result: () => result },

@@ -16,7 +16,7 @@ export const serviceArguments = {
 };
 
 /** The wanted state of a service. */
-export interface WantedService {
+export interface DesiredService {
   readonly name: string;
   readonly state?: 'started' | 'stopped' | 'restarted' | 'reloaded';
   readonly enabled?: boolean;
@@ -30,17 +30,17 @@ export interface WantedService {
 
 export type Reload = 'daemon-reload' | 'daemon-reexec';
 
-type Seen = { service: ServiceState };
+type Observed = { service: ServiceState };
 
 /** Plans the state of a service. `restarted` and `reloaded` act in every run. */
-export function planService({ service }: Readonly<Seen>, wanted: WantedService): Plan<Seen> {
-  const { name, state, enabled, masked, reloads = [], flags = [] } = wanted;
-  const refusal = refusalOf(service, wanted);
+export function planService({ service }: Readonly<Observed>, desired: DesiredService): Plan<Observed> {
+  const { name, state, enabled, masked, reloads = [], flags = [] } = desired;
+  const refusal = refusalOf(service, desired);
   if (refusal !== undefined) return refusal;
-  const parts = new ChangeParts<Seen>();
+  const parts = new ChangeParts<Observed>();
   for (const verb of reloads) parts.add(`${verb} is requested`, reloadAction(verb));
   // A reload makes units appear and disappear.
-  if (reloads.length > 0) parts.actions.push(run(`look up ${name}`, lookUpScript(wanted)));
+  if (reloads.length > 0) parts.actions.push(run(`look up ${name}`, lookUpScript(desired)));
   const preparations = parts.actions.length;
 
   let after = service;
@@ -66,7 +66,7 @@ export function planService({ service }: Readonly<Seen>, wanted: WantedService):
     const script =
       service.manager === 'systemd'
         ? systemctl(verb)
-        : sh`rc-update ${enabled ? 'add' : 'del'} ${name} ${wanted.runlevel ?? 'default'}`;
+        : sh`rc-update ${enabled ? 'add' : 'del'} ${name} ${desired.runlevel ?? 'default'}`;
     act(enabled ? 'it does not start at boot' : 'it starts at boot', verb, script, {
       enablement: `${verb}d`,
     });
@@ -85,7 +85,7 @@ export function planService({ service }: Readonly<Seen>, wanted: WantedService):
   // As in Ansible, it is enough that the command succeeds: a oneshot service is inactive again after its start.
   const isUnverifiable =
     verb === 'start' || (setsEnablement && !['enabled', 'disabled'].includes(service.enablement));
-  return parts.plan(unchanged(`${name} is ${describe(service)}`, resultOf(wanted, service)), {
+  return parts.plan(unchanged(`${name} is ${describe(service)}`, resultOf(desired, service)), {
     subject: name,
     imperative:
       isRepeated || isUnverifiable || reloads.length > 0 || flags.includes('--no-block') || undefined,
@@ -96,7 +96,7 @@ export function planService({ service }: Readonly<Seen>, wanted: WantedService):
       const lookedUp = answers[preparations - 1];
       const before = lookedUp?.code === 0 ? parseService(lookedUp) : service;
       return {
-        ...resultOf(wanted, before),
+        ...resultOf(desired, before),
         changed: changes && (answers.length === 0 || answers.at(-1)?.code === 0),
       };
     },
@@ -107,14 +107,14 @@ export function reloadAction(verb: Reload): Run {
   return run(verb === 'daemon-reload' ? 'reload the unit files' : 'restart systemd', sh`systemctl ${verb}`);
 }
 
-function refusalOf(service: ServiceState, wanted: WantedService): Refuse | undefined {
-  const { name, state, enabled, masked, reloads = [] } = wanted;
+function refusalOf(service: ServiceState, desired: DesiredService): Refuse | undefined {
+  const { name, state, enabled, masked, reloads = [] } = desired;
   if (service.manager === 'none')
     return refuse('the host runs neither systemd nor OpenRC', 'Skip services on this host.');
   if (/[*?[]/.test(name))
     return refuse(`${name} is a pattern, not the name of a service`, 'Name one service, or use a loop.');
   if (reloads.length > 0) return undefined;
-  if (!service.exists && needsUnit(wanted))
+  if (!service.exists && needsUnit(desired))
     return refuse(missingText(name), 'Check its name, or install its package first.');
   const starts = (controlVerb(service, state) ?? 'stop') !== 'stop';
   if (service.masked && masked !== false && (starts || enabled === true))
@@ -123,7 +123,7 @@ function refusalOf(service: ServiceState, wanted: WantedService): Refuse | undef
 }
 
 /** A unit can be masked before it is installed. */
-function needsUnit({ state, enabled }: WantedService): boolean {
+function needsUnit({ state, enabled }: DesiredService): boolean {
   return state !== undefined || enabled !== undefined;
 }
 
@@ -131,17 +131,17 @@ function missingText(name: string): string {
   return `there is no service ${name} on the host`;
 }
 
-function lookUpScript(wanted: WantedService): ShellScript {
-  const query = serviceInDetail(wanted.name).sh;
-  if (!needsUnit(wanted)) return query;
+function lookUpScript(desired: DesiredService): ShellScript {
+  const query = serviceInDetail(desired.name).sh;
+  if (!needsUnit(desired)) return query;
   return sh`unit=$(\n${query}\n)
 printf '%s\\n' "$unit"
-case $unit in *LoadState=not-found*) printf '%s\\n' ${missingText(wanted.name)} >&2; exit 1 ;; esac`;
+case $unit in *LoadState=not-found*) printf '%s\\n' ${missingText(desired.name)} >&2; exit 1 ;; esac`;
 }
 
 function controlVerb(
   { active }: ServiceState,
-  state: WantedService['state'],
+  state: DesiredService['state'],
 ): 'start' | 'stop' | 'restart' | 'reload' | undefined {
   const isRunning = ['active', 'reloading', 'activating'].includes(active);
   if (state === 'stopped') return isRunning || active === 'deactivating' ? 'stop' : undefined;
@@ -172,7 +172,7 @@ function withJournal(command: ShellScript, name: string): ShellScript {
 
 /** @param before as in Ansible, `status` describes the unit before the step changed it */
 function resultOf(
-  { name, state, enabled }: WantedService,
+  { name, state, enabled }: DesiredService,
   before: ServiceState,
 ): Readonly<Record<string, unknown>> {
   return {

@@ -23,11 +23,11 @@ export const serviceStep = defineStep({
   args,
   examples: [`- service: name=chrony state=started enabled=true`],
   look: (args) => ({ service: ask(serviceInDetail(args.name)) }),
-  plan(seen, args) {
+  plan(observed, args) {
     if (args.state === undefined && args.enabled === undefined)
       return refuse('neither state nor enabled is given', 'Add state: started or enabled: true.');
-    const plan = planService(seen, args);
-    if (plan.verdict === 'refuse' || args.runlevel === undefined || seen.service.manager !== 'systemd')
+    const plan = planService(observed, args);
+    if (plan.verdict === 'refuse' || args.runlevel === undefined || observed.service.manager !== 'systemd')
       return plan;
     return { ...plan, warning: ignoredArgument('runlevel', 'the host runs systemd') };
   },

@@ -26,23 +26,26 @@ export const setupStep = defineStep({
     facts: ask(hostFacts),
     local: ask(localFacts(fact_path)),
   }),
-  plan(seen, args) {
-    const { values: ansible_local, errors } = seen.local;
-    const { ansible_facts, variables } = ansibleFactsOf(seen.facts);
-    const wanted = args.filter?.length === 0 ? undefined : args.filter?.map(globMatcher);
+  plan(observed, args) {
+    const { values: ansible_local, errors } = observed.local;
+    const { ansible_facts, variables } = ansibleFactsOf(observed.facts);
+    const desired = args.filter?.length === 0 ? undefined : args.filter?.map(globMatcher);
     const kept = Object.entries({ ...variables, ansible_local }).filter(
       ([name]) =>
-        wanted === undefined ||
-        wanted.some((matches) => matches(name) || matches(name.slice('ansible_'.length))),
+        desired === undefined ||
+        desired.some((matches) => matches(name) || matches(name.slice('ansible_'.length))),
     );
-    const plan = unchanged(`${seen.facts.os.prettyName || seen.facts.os.id} on ${seen.facts.architecture}`, {
-      ansible_facts: Object.fromEntries([
-        ...kept,
-        ...(wanted === undefined
-          ? [['ansible_facts', { ...ansible_facts, local: ansible_local, ansible_local }]]
-          : []),
-      ]),
-    });
+    const plan = unchanged(
+      `${observed.facts.os.prettyName || observed.facts.os.id} on ${observed.facts.architecture}`,
+      {
+        ansible_facts: Object.fromEntries([
+          ...kept,
+          ...(desired === undefined
+            ? [['ansible_facts', { ...ansible_facts, local: ansible_local, ansible_local }]]
+            : []),
+        ]),
+      },
+    );
     if (errors.length === 0) return plan;
     return {
       ...plan,

@@ -3,7 +3,7 @@ import type { Danger } from '../../engine/approval/danger.ts';
 import { dangerOfScript } from '../../engine/approval/detect-dangers.ts';
 import { type Change, defineStep } from '../../engine/step.ts';
 import { argumentsOf, secretText, text } from './arguments.ts';
-import { guardQuestions } from './command-guards.ts';
+import { guardQueries } from './command-guards.ts';
 import { commandArguments, guardedAway, runAlways, shellScript, surrounded } from './command-outcome.ts';
 
 const args = argumentsOf(['cmd'], {
@@ -23,21 +23,21 @@ export const shellStep = defineStep({
   register: cgroups
   changed_when: false`,
   ],
-  look: (args) => guardQuestions(args),
-  plan(seen, args) {
+  look: (args) => guardQueries(args),
+  plan(observed, args) {
     const shown = String(args.cmd);
-    const always = runAlways<typeof seen>(
+    const always = runAlways<typeof observed>(
       firstLine(shown),
       surrounded(shellScript(reveal(args.cmd), args.executable), args),
       shown,
       args.strip_empty_ends,
     );
-    return guardedAway(seen, args, shown) ?? withDangers(always, shown);
+    return guardedAway(observed, args, shown) ?? withDangers(always, shown);
   },
 });
 
 /** Of a script with several lines, a plan shows the first. Those that delete or interrupt something are told too. */
-function withDangers<Seen>(change: Change<Seen>, shown: string): Change<Seen> {
+function withDangers<Observed>(change: Change<Observed>, shown: string): Change<Observed> {
   const dangers = shown
     .trim()
     .split('\n')

@@ -16,7 +16,7 @@ import {
 import { argumentsOf, choice, flag, path, whole } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
 import { unreadable } from './edited-file.ts';
-import { type LandingSite, landFile, siteQuestions } from './landed-file.ts';
+import { type LandingSite, landFile, siteQueries } from './landed-file.ts';
 import { run, runToEnd } from './run-action.ts';
 
 const args = argumentsOf([], {
@@ -31,14 +31,14 @@ const args = argumentsOf([], {
 
 type SwapArgs = Static<typeof args>;
 
-interface Seen extends LandingSite {
+interface Observed extends LandingSite {
   readonly swap: SwapState;
   readonly swapFile: FileState;
 }
 
 const FSTAB = '/etc/fstab';
 
-export const swapStep = defineStep<typeof args, Seen>({
+export const swapStep = defineStep<typeof args, Observed>({
   name: 'swap',
   summary: 'The host uses no swap, now and after a reboot, or it uses a swap file.',
   args,
@@ -46,28 +46,28 @@ export const swapStep = defineStep<typeof args, Seen>({
   examples: [`- swap: state=off`, `- swap:\n    state: 'on'\n    path: /swapfile\n    size_mb: 2048`],
   look: (args) => ({
     swap: ask(swapState),
-    ...siteQuestions(FSTAB),
+    ...siteQueries(FSTAB),
     swapFile: ask(fileAt(args.path ?? '/swapfile')),
   }),
-  plan(seen, args): Plan<Seen> {
+  plan(observed, args): Plan<Observed> {
     switch (args.state) {
       case 'on':
-        return planOn(seen, args);
+        return planOn(observed, args);
       case 'keep':
       case 'limited':
         return unchanged(`swap stays as it is: ${args.state}`);
       case 'restored':
-        return planRestored(seen);
+        return planRestored(observed);
       default:
-        return planOff(seen, args.persistent !== false);
+        return planOff(observed, args.persistent !== false);
     }
   },
 });
 
-function planOff(seen: Seen, isPersistent: boolean): Plan<Seen> {
-  const { swap } = seen;
+function planOff(observed: Observed, isPersistent: boolean): Plan<Observed> {
+  const { swap } = observed;
   const { inUse, units } = swap;
-  const parts = new ChangeParts<Seen>();
+  const parts = new ChangeParts<Observed>();
   const masked = [...new Set([...swap.masked, ...units])];
   if (inUse.length > 0) {
     const script = lines(
@@ -81,7 +81,7 @@ function planOff(seen: Seen, isPersistent: boolean): Plan<Seen> {
     );
   }
   if (isPersistent && swap.inFstab.length > 0) {
-    landFstab(seen, parts, commentedOut(seen.content.text ?? ''), 'enables swap at boot');
+    landFstab(observed, parts, commentedOut(observed.content.text ?? ''), 'enables swap at boot');
   }
   if (isPersistent && units.length > 0) {
     const script = lines(
@@ -107,32 +107,32 @@ done`,
   });
 }
 
-function landFstab(seen: Seen, parts: ChangeParts<Seen>, content: string, because: string): void {
+function landFstab(observed: Observed, parts: ChangeParts<Observed>, content: string, because: string): void {
   parts.join(
-    unreadable(seen, FSTAB) ?? landFile(seen, { path: FSTAB, content, follow: true }),
+    unreadable(observed, FSTAB) ?? landFile(observed, { path: FSTAB, content, follow: true }),
     `${FSTAB} ${because}`,
   );
 }
 
 /** Undoes what `off` did: the marked lines in fstab, and the units and swap areas in fleet's notes. */
-function planRestored(seen: Seen): Plan<Seen> {
-  const parts = new ChangeParts<Seen>();
-  const { text } = seen.content;
+function planRestored(observed: Observed): Plan<Observed> {
+  const parts = new ChangeParts<Observed>();
+  const { text } = observed.content;
   const restored = text
     ?.split('\n')
     .map((line) => (line.startsWith(MARK) ? line.slice(MARK.length) : line))
     .join('\n');
   if (restored !== undefined && restored !== text) {
-    landFstab(seen, parts, restored, 'has swap lines that fleet disabled');
+    landFstab(observed, parts, restored, 'has swap lines that fleet disabled');
   }
-  const { masked, stopped } = seen.swap;
+  const { masked, stopped } = observed.swap;
   if (masked.length > 0) parts.add(`fleet masked ${masked.join(', ')}`, unmask(masked));
   const paths = [...new Set(stopped.map(({ path }) => path))];
   if (paths.length > 0) parts.add(`fleet switched off ${paths.join(', ')}`);
   if (parts.because.length > 0) {
     const directory = posix.dirname(maskedSwapNote);
     parts.actions.push(
-      switchOn(seen.swap),
+      switchOn(observed.swap),
       // Last, so that the next run completes an interrupted one.
       ...[
         ...(masked.length > 0 ? [maskedSwapNote] : []),
@@ -184,13 +184,13 @@ export function commentedOut(fstab: string): string {
     .join('\n');
 }
 
-function planOn(seen: Seen, args: SwapArgs): Plan<Seen> {
+function planOn(observed: Observed, args: SwapArgs): Plan<Observed> {
   const { path: target = '/swapfile', size_mb = 1024 } = args;
-  const { swap, swapFile } = seen;
+  const { swap, swapFile } = observed;
   const type = swapFile.followed?.type ?? 'file';
   if (type !== 'file' && type !== 'block')
     return refuse(`${target} is a ${type}`, 'Set path to a file or a block device.');
-  const parts = new ChangeParts<Seen>();
+  const parts = new ChangeParts<Observed>();
   if (!swap.inUse.some((one) => one.path === target)) {
     const isNew = swapFile.self === undefined;
     const script = lines(
@@ -212,9 +212,9 @@ function planOn(seen: Seen, args: SwapArgs): Plan<Seen> {
     );
   }
   if (args.persistent !== false && !swap.inFstab.some((one) => one.trim().split(/\s+/)[0] === target)) {
-    const text = seen.content.text ?? '';
+    const text = observed.content.text ?? '';
     const next = `${text}${text === '' || text.endsWith('\n') ? '' : '\n'}${target} none swap sw 0 0\n`;
-    landFstab(seen, parts, next, `has no entry for ${target}`);
+    landFstab(observed, parts, next, `has no entry for ${target}`);
   }
   return parts.plan(unchanged(`${target} is in use`), {
     touches: ['file:/etc/fstab', 'content:/etc/fstab', 'mount:*'],

@@ -18,7 +18,7 @@ import {
 import { argumentsOf, choice, flag, path, text } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
 import { unreadable } from './edited-file.ts';
-import { landFile, siteQuestions } from './landed-file.ts';
+import { landFile, siteQueries } from './landed-file.ts';
 import { run } from './run-action.ts';
 
 const args = argumentsOf(['name'], {
@@ -49,33 +49,36 @@ export const sysctlStep = defineStep({
     inUse: ask(sysctlInUse(name)),
     files: ask(sysctlFiles),
     settings: ask(sysctlSettings(name)),
-    ...siteQuestions(sysctl_file),
+    ...siteQueries(sysctl_file),
   }),
-  plan(seen, args) {
+  plan(observed, args) {
     const { name, sysctl_file: file = sysctlConf } = args;
-    const { inUse } = seen;
+    const { inUse } = observed;
     const isPresent = args.state !== 'absent';
     const unknown = `the running kernel has no parameter ${name}`;
     if (isPresent && args.value === undefined)
       return refuse('value is missing', 'Add value, or set state: absent.');
     if (isPresent && args.if_present === true && inUse === undefined) return unchanged(unknown);
     const value = normalSysctlValue(args.value ?? '');
-    const refusal = unreadable(seen, file);
+    const refusal = unreadable(observed, file);
     if (refusal !== undefined) return refusal;
-    const before = seen.content.text ?? '';
+    const before = observed.content.text ?? '';
     const text = withSetting(before, name, isPresent ? value : undefined);
-    const parts = new ChangeParts<typeof seen>();
+    const parts = new ChangeParts<typeof observed>();
     if (text !== before) {
-      const landing = landFile(seen, { path: file, content: text, follow: true });
+      const landing = landFile(observed, { path: file, content: text, follow: true });
       parts.join(landing, isPresent ? `${file} does not set it to ${value}` : `${file} sets it`);
     }
-    const isLinked = isPresent && file === sysctlConf && !isReadAtBoot(seen.files, file);
-    if (isLinked && !seen.files.some(({ path }) => path === sysctlConfLink)) {
+    const isLinked = isPresent && file === sysctlConf && !isReadAtBoot(observed.files, file);
+    if (isLinked && !observed.files.some(({ path }) => path === sysctlConfLink)) {
       const link = sh`mkdir -p ${posix.dirname(sysctlConfLink)} && ln -sfn ../sysctl.conf ${sysctlConfLink}`;
       parts.add(`${file} is not read at boot`, run(`link ${sysctlConfLink} to ${file}`, link));
-      parts.after = { ...parts.after, files: withFile(seen.files, { path: sysctlConfLink, target: file }) };
+      parts.after = {
+        ...parts.after,
+        files: withFile(observed.files, { path: sysctlConfLink, target: file }),
+      };
     }
-    const warning = isPresent ? warningOf({ ...seen, ...parts.after }, name, value, file) : undefined;
+    const warning = isPresent ? warningOf({ ...observed, ...parts.after }, name, value, file) : undefined;
     const setsRunning = isPresent && (args.reload !== false || args.sysctl_set === true);
     if (setsRunning && inUse === undefined && args.ignoreerrors !== true) {
       return refuse(
@@ -129,12 +132,12 @@ export function withSetting(content: string, name: string, value: string | undef
     return setting !== undefined && sysctlPath(setting.name) === sysctlPath(name) ? setting.value : undefined;
   });
   const last = values.findLastIndex((one) => one !== undefined);
-  const wanted = value === undefined ? [] : [`${name}=${value}`];
+  const desired = value === undefined ? [] : [`${name}=${value}`];
   const kept = all.flatMap((line, index) => {
     if (values[index] === undefined) return [line];
     if (index !== last) return [];
-    return values[index] === value ? [line] : wanted;
+    return values[index] === value ? [line] : desired;
   });
-  const text = [...kept, ...(last < 0 ? wanted : [])].join('\n');
+  const text = [...kept, ...(last < 0 ? desired : [])].join('\n');
   return text === '' ? '' : `${text}\n`;
 }

@@ -59,7 +59,7 @@ export const systemdStep = defineStep<typeof args, { service?: ServiceState }>({
   },
 });
 
-function planReloads<Seen>(reloads: readonly Reload[]): Plan<Seen> {
+function planReloads<Observed>(reloads: readonly Reload[]): Plan<Observed> {
   const result = { name: null, status: {} };
   const [first, ...rest] = reloads.map(reloadAction);
   if (first === undefined) return unchanged('neither a unit nor a reload is given', result);

@@ -11,7 +11,7 @@ import { ENCODING_NAMES, encodeText } from '../jinja/encodings.ts';
 import { TemplateError } from '../jinja/error.ts';
 import { TemplateFile } from '../jinja/template-file.ts';
 import { argumentsOf, flag, text } from './arguments.ts';
-import { copyQuestions, planCopiedFile } from './copied-file.ts';
+import { copyQueries, planCopiedFile } from './copied-file.ts';
 import { attributeArguments, missingAttributes } from './file-attributes.ts';
 import { hostPath, withHostPaths } from './host-path.ts';
 import { isPrivateMode, landingArguments } from './landed-file.ts';
@@ -47,11 +47,11 @@ export const templateStep = withHostPaths(
     ],
     mayTouch: ({ dest }) => touchesOfPath(dest),
     look: (args, host) => ({
-      ...copyQuestions(args.dest, basename(args.src), isPrivateMode(args.mode)),
+      ...copyQueries(args.dest, basename(args.src), isPrivateMode(args.mode)),
       source: askControl(controlFile(args.src, host.searchPath, 'templates')),
     }),
-    plan(seen, args, host) {
-      const { source } = seen;
+    plan(observed, args, host) {
+      const { source } = observed;
       if (source.kind === 'missing') return missingSource(args.src, source);
       if (source.kind === 'directory')
         return refuse(`${source.path} is a folder`, 'Set src to a template file.');
@@ -73,7 +73,7 @@ export const templateStep = withHostPaths(
       const content = encoded(withEnding(text, ending), args.output_encoding ?? 'utf-8');
       if (content instanceof TemplateError)
         return refuse(`${source.path}: ${content.message}`, 'Correct output_encoding.');
-      return planCopiedFile(seen, args, { name: basename(args.src), content, mode: source.mode });
+      return planCopiedFile(observed, args, { name: basename(args.src), content, mode: source.mode });
     },
   }),
   ['dest'],

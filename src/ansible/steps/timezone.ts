@@ -18,31 +18,31 @@ export const timezoneStep = defineStep({
   freeForm: 'name',
   examples: [`- timezone: name=Etc/UTC`],
   look: (args) => ({ zone: ask(timezone(args.name)) }),
-  plan(seen, args) {
-    const { zone } = seen;
-    const wanted = args.name;
-    const noted = zone.noted === undefined || zone.noted === wanted;
-    if (zone.name === wanted && noted) return unchanged(`the time zone is ${wanted}`);
+  plan(observed, args) {
+    const { zone } = observed;
+    const desired = args.name;
+    const noted = zone.noted === undefined || zone.noted === desired;
+    if (zone.name === desired && noted) return unchanged(`the time zone is ${desired}`);
     if (!zone.known)
-      return refuse(`the host has no time zone ${wanted}`, 'Correct the name, or install tzdata first.');
+      return refuse(`the host has no time zone ${desired}`, 'Correct the name, or install tzdata first.');
     return change(
-      zone.name === wanted
+      zone.name === desired
         ? `/etc/timezone says ${zone.noted}`
         : `the time zone is ${zone.name || 'not set'}`,
       [
         run(
-          `set the time zone to ${wanted}`,
+          `set the time zone to ${desired}`,
           lines(
             sh`set -e`,
-            sh`ln -s -- ${`/usr/share/zoneinfo/${wanted}`} /etc/localtime.fleet~`,
+            sh`ln -s -- ${`/usr/share/zoneinfo/${desired}`} /etc/localtime.fleet~`,
             sh`mv -f /etc/localtime.fleet~ /etc/localtime`,
-            sh`if [ -f /etc/timezone ]; then printf '%s\\n' ${wanted} >/etc/timezone; fi`,
+            sh`if [ -f /etc/timezone ]; then printf '%s\\n' ${desired} >/etc/timezone; fi`,
           ),
         ),
       ],
       {
-        diff: [{ subject: 'time zone', before: zone.name, after: wanted }],
-        after: { zone: { ...zone, name: wanted, noted: zone.noted === undefined ? undefined : wanted } },
+        diff: [{ subject: 'time zone', before: zone.name, after: desired }],
+        after: { zone: { ...zone, name: desired, noted: zone.noted === undefined ? undefined : desired } },
         touches: ['clock:*', 'host:*', 'file:/etc/localtime', 'file:/etc/timezone', 'content:/etc/timezone'],
       },
     );

@@ -3,9 +3,9 @@ import type { Tree } from '../facts/file-tree.ts';
 import {
   attributeChange,
   chown,
+  type DesiredAttributes,
   exactMode,
   modeAfterChown,
-  type WantedAttributes,
 } from './file-attributes.ts';
 
 /** The entries of a tree whose attributes differ, and the scripts that correct them. */
@@ -22,18 +22,18 @@ export interface TreeChange {
 export function treeChange(
   root: string,
   tree: Tree | undefined,
-  wanted: WantedAttributes,
+  desired: DesiredAttributes,
   umask: number | undefined,
   follow = false,
 ): TreeChange {
-  const { owner, group } = wanted;
+  const { owner, group } = desired;
   const find = sh`find ${follow ? ['-L'] : []} ${`${root}/.`} -mindepth 1`;
   const names: string[] = [];
   const chmods = new Map<string, ShellScript>();
   let chowns = false;
   let repeats = false;
   for (const [name, entry] of tree ?? []) {
-    const { after, ...difference } = attributeChange(name, entry, wanted, umask);
+    const { after, ...difference } = attributeChange(name, entry, desired, umask);
     if (name === '.' || difference.scripts.length === 0) continue;
     names.push(name);
     repeats ||= difference.repeats;
@@ -52,8 +52,8 @@ export function treeChange(
   ];
   // Given a link, BusyBox's chown gives its target the link's own group.
   const commands = follow
-    ? chown(wanted, sh`"$(readlink -f -- "$f")"`).map((one) => sh`sh -c ${`for f; do ${one}; done`} sh {} +`)
-    : chown(wanted, sh`{} +`, ['-h']);
+    ? chown(desired, sh`"$(readlink -f -- "$f")"`).map((one) => sh`sh -c ${`for f; do ${one}; done`} sh {} +`)
+    : chown(desired, sh`{} +`, ['-h']);
   const owners = commands.map((command) => sh`${find} ! '(' ${right} ')' -exec ${command}`);
   const scripts = [...(chowns ? owners : []), ...chmods.values()];
   // find fails for a loop of links. The check after the actions finds real failures.

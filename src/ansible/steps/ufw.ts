@@ -1,6 +1,6 @@
 import type { Static } from '@sinclair/typebox';
 import { sh } from '../../core/shell.ts';
-import { ask, type Questions } from '../../engine/fact.ts';
+import { ask, type Queries } from '../../engine/fact.ts';
 import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type UfwRuleState, type UfwState, ufwRule, ufwState } from '../facts/firewall.ts';
 import { argumentsOf, choice, flag, text, whole } from './arguments.ts';
@@ -49,32 +49,32 @@ const args = argumentsOf(
 
 type RuleArgs = Static<typeof args>;
 
-interface Seen {
+interface Observed {
   readonly ufw: UfwState;
   readonly rule?: UfwRuleState;
 }
 
 /** community.general's `ufw`. */
-export const ufwStep = defineStep<typeof args, Seen>({
+export const ufwStep = defineStep<typeof args, Observed>({
   name: 'ufw',
   summary: 'ufw has a rule or a default policy, or is on or off.',
   args,
   examples: [`- ufw: rule=allow port=6443 proto=tcp from=10.0.0.0/24`, `- ufw: state=enabled default=deny`],
-  look(args): Questions<Seen> {
+  look(args): Queries<Observed> {
     const rule = ruleOf(args);
     return { ufw: ask(ufwState), ...(rule === undefined ? {} : { rule: ask(ufwRule(rule)) }) };
   },
-  plan(seen, args): Plan<Seen> {
-    const { ufw } = seen;
+  plan(observed, args): Plan<Observed> {
+    const { ufw } = observed;
     const { state, rule, logging } = args;
     if (!ufw.installed) {
       return state === 'disabled'
         ? unchanged('ufw is not installed')
         : refuse('ufw is not installed', 'Install it first: package: name=ufw.');
     }
-    if (seen.rule?.fault !== undefined)
-      return refuse(`ufw does not accept the rule: ${seen.rule.fault}`, 'Correct its arguments.');
-    const parts = new ChangeParts<Seen>();
+    if (observed.rule?.fault !== undefined)
+      return refuse(`ufw does not accept the rule: ${observed.rule.fault}`, 'Correct its arguments.');
+    const parts = new ChangeParts<Observed>();
     const act = (because: string, ...words: readonly string[]) =>
       parts.add(because, run(`ufw ${words.join(' ')}`, sh`ufw ${words}`));
     const isLogging = logging === 'on' ? ufw.logging !== 'off' : logging === ufw.logging;
@@ -87,7 +87,7 @@ export const ufwStep = defineStep<typeof args, Seen>({
     }
     if (rule !== undefined) {
       const words = ruleWords(args, rule);
-      const exists = seen.rule?.exists === true;
+      const exists = observed.rule?.exists === true;
       const route = args.route === true ? ['route'] : [];
       if (args.delete === true && exists)
         act(`there is a rule ${words.join(' ')}`, ...route, 'delete', ...words);

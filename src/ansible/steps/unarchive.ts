@@ -8,7 +8,7 @@ import { type ControlFile, controlFile } from '../facts/control-file.ts';
 import { type Content, digestOf, type FileState, fileAt, sha256Of, touchesOfPath } from '../facts/file.ts';
 import { type Identity, identity } from '../facts/identity.ts';
 import { type UnpackedArchive, unpackedArchive } from '../facts/unpacked-archive.ts';
-import { downloadScript, longRun, publishedQuestion, type WantedSum, wantedSum } from './download.ts';
+import { type DesiredSum, desiredSum, downloadScript, longRun, publishedQuery } from './download.ts';
 import { pathInfo, withResult } from './file-result.ts';
 import { pathIn } from './file-state.ts';
 import { withHostPaths } from './host-path.ts';
@@ -17,7 +17,7 @@ import { run } from './run-action.ts';
 import { type UnpackArgs, unarchiveArguments } from './unarchive-arguments.ts';
 import { unpackScript } from './unpack-script.ts';
 
-interface Seen {
+interface Observed {
   readonly dest: FileState;
   readonly creates?: FileState;
   readonly source?: ControlFile;
@@ -28,7 +28,7 @@ interface Seen {
   readonly me: Identity;
 }
 
-const stepOnAbsolutePaths = defineStep<typeof unarchiveArguments, Seen>({
+const stepOnAbsolutePaths = defineStep<typeof unarchiveArguments, Observed>({
   name: 'unarchive',
   summary: 'An archive is unpacked into a folder, and again when the archive or an unpacked file changes.',
   args: unarchiveArguments,
@@ -49,16 +49,16 @@ const stepOnAbsolutePaths = defineStep<typeof unarchiveArguments, Seen>({
       me: ask(identity),
       ...(creates === undefined ? {} : { creates: ask(fileAt(creates)) }),
       ...(isAddress(src)
-        ? publishedQuestion(args.checksum, src)
+        ? publishedQuery(args.checksum, src)
         : isOnHost(args)
           ? { remote: ask(digestOf(src)) }
           : { source: askControl(controlFile(src, host.searchPath, 'files')) }),
     };
   },
-  plan(seen, args): Plan<Seen> {
+  plan(observed, args): Plan<Observed> {
     const { src, dest } = args;
     if (isAddress(src) && !isOnHost(args)) return refuse('src is a URL', 'Add remote_src: true.');
-    const sum = wantedSum(args.checksum, src, seen.published);
+    const sum = desiredSum(args.checksum, src, observed.published);
     if (sum !== undefined && 'verdict' in sum) return sum;
     if (sum !== undefined && !isAddress(src))
       return refuse(
@@ -67,13 +67,13 @@ const stepOnAbsolutePaths = defineStep<typeof unarchiveArguments, Seen>({
       );
     if (args.include?.length && args.exclude?.length)
       return refuse('both include and exclude are given', 'Remove one of them.');
-    if (seen.creates?.followed !== undefined) {
+    if (observed.creates?.followed !== undefined) {
       const msg = `skipped, since ${args.creates} exists`;
       return unchanged(`${args.creates} exists`, { skipped: true, failed: false, msg });
     }
-    if (seen.dest.followed?.type !== 'directory')
+    if (observed.dest.followed?.type !== 'directory')
       return refuse(`${dest} is not a folder`, `Create it first: file: path=${dest} state=directory.`);
-    const { source } = seen;
+    const { source } = observed;
     if (source?.kind === 'missing') return missingSource(src, source);
     if (source?.kind === 'directory') return refuse(`${source.path} is a folder`, 'Use copy for folders.');
     if (source !== undefined && isVault(source.bytes))
@@ -82,15 +82,15 @@ const stepOnAbsolutePaths = defineStep<typeof unarchiveArguments, Seen>({
       ? sum === undefined
         ? src
         : `${sum.algorithm}:${sum.hex}`
-      : (source?.sha256 ?? seen.remote?.sha256);
+      : (source?.sha256 ?? observed.remote?.sha256);
     if (version === undefined)
       return refuse(`${src} does not exist on the host`, 'Copy it there first, or remove remote_src.');
-    const { unpacked } = seen;
+    const { unpacked } = observed;
     const name = basename(src);
     const { extra_opts, include, exclude, keep_newer, owner, group, mode } = args;
     const options = sha256Of(JSON.stringify([extra_opts, include, exclude, keep_newer, owner, group, mode]));
     const isSame = unpacked.version === version && unpacked.options === options;
-    const plan: Plan<Seen> =
+    const plan: Plan<Observed> =
       isSame && unpacked.isIntact
         ? unchanged(`${name} is already unpacked into ${dest}`)
         : change(
@@ -99,17 +99,17 @@ const stepOnAbsolutePaths = defineStep<typeof unarchiveArguments, Seen>({
               : isSame
                 ? `files of ${name} are missing or changed in ${dest}`
                 : `${name} or its options differ from what was unpacked`,
-            unpackActions(seen, args, { version, options, sum }),
+            unpackActions(observed, args, { version, options, sum }),
             {
               after: { unpacked: { ...unpacked, version, options, isIntact: true } },
               touches: touchesOfPath(dest, 'below'),
               // Other users cannot write the record, so their archives are compared in every run.
-              imperative: seen.me.uid === 0 ? undefined : true,
+              imperative: observed.me.uid === 0 ? undefined : true,
               warning: isAddress(src) && sum === undefined ? unverified(src) : undefined,
             },
           );
     const acts = plan.verdict === 'change';
-    return withResult(plan, { path: dest, now: seen.dest }, ({ file, stdout }) => ({
+    return withResult(plan, { path: dest, now: observed.dest }, ({ file, stdout }) => ({
       dest,
       src,
       ...pathInfo(file),
@@ -128,9 +128,9 @@ export const unarchiveStep = withHostPaths(stepOnAbsolutePaths, (given) => [
 ]);
 
 function unpackActions(
-  { source, unpacked: { record }, me }: Seen,
+  { source, unpacked: { record }, me }: Observed,
   args: UnpackArgs,
-  { sum, ...recorded }: { readonly version: string; readonly options: string; readonly sum?: WantedSum },
+  { sum, ...recorded }: { readonly version: string; readonly options: string; readonly sum?: DesiredSum },
 ): readonly [Action, ...Action[]] {
   const { src, dest } = args;
   const what = `unpack ${basename(src)} into ${dest}`;

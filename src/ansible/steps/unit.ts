@@ -6,7 +6,7 @@ import { serviceInDetail } from '../facts/service.ts';
 import { argumentsOf, choice, path, secretText, text } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
 import { attributeArguments } from './file-attributes.ts';
-import { isPrivateMode, landFile, landingOf, siteQuestions } from './landed-file.ts';
+import { isPrivateMode, landFile, landingOf, siteQueries } from './landed-file.ts';
 import { run } from './run-action.ts';
 import { planService, reloadAction, serviceArguments } from './service-change.ts';
 
@@ -40,27 +40,27 @@ export const unitStep = defineStep({
     enabled: true`,
   ],
   look: (args) => ({
-    ...siteQuestions(fileOf(args), isPrivateMode(args.mode)),
+    ...siteQueries(fileOf(args), isPrivateMode(args.mode)),
     service: ask(serviceInDetail(unitOf(args.name))),
   }),
-  plan(seen, args) {
-    if (seen.service.manager !== 'systemd')
+  plan(observed, args) {
+    if (observed.service.manager !== 'systemd')
       return refuse('the host does not run systemd', 'Unit files need systemd.');
     const file = fileOf(args);
     const unit = unitOf(args.name);
     const touches = ['service:*', `file:${posix.dirname(file)}`];
     const reload = reloadAction('daemon-reload');
-    const parts = new ChangeParts<typeof seen>();
+    const parts = new ChangeParts<typeof observed>();
     if (args.state === 'absent') {
-      if (seen.file.self === undefined) return unchanged(`${file} does not exist`);
+      if (observed.file.self === undefined) return unchanged(`${file} does not exist`);
       const stop = sh`systemctl disable --now -- ${unit} 2>/dev/null || systemctl stop -- ${unit}`;
-      if (unit === args.name && seen.service.exists)
+      if (unit === args.name && observed.service.exists)
         parts.actions.push({ ...run(`stop and disable ${unit}`, stop), danger: 'interrupts' });
       parts.add(`${file} exists`, { kind: 'remove', path: file }, reload);
       return parts.plan(unchanged(''), { touches });
     }
     if (args.content === undefined) return refuse('content is missing', 'Add the text of the unit file.');
-    const landing = landFile(seen, {
+    const landing = landFile(observed, {
       ...landingOf(args),
       path: file,
       content: args.content,
@@ -68,10 +68,11 @@ export const unitStep = defineStep({
     });
     parts.join(landing);
     if (landing.verdict === 'change') parts.actions.push(reload);
-    else if (seen.service.needsDaemonReload) parts.add('its unit file changed after systemd read it', reload);
+    else if (observed.service.needsDaemonReload)
+      parts.add('its unit file changed after systemd read it', reload);
     const state = args.state === 'started' || args.state === 'stopped' ? args.state : undefined;
     if (state !== undefined || args.enabled !== undefined) {
-      const known = { ...seen.service, exists: true, needsDaemonReload: false };
+      const known = { ...observed.service, exists: true, needsDaemonReload: false };
       // A unit without an [Install] section can be neither enabled nor disabled.
       const isFixed = ['static', 'generated', 'transient', 'alias', 'indirect'].includes(known.enablement);
       parts.join(

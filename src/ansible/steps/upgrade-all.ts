@@ -46,7 +46,12 @@ export const upgradeAllScripts = Object.fromEntries(
 ) as Readonly<Record<PackageManager, ShellScript>>;
 
 /** Plans an upgrade of all packages. It does not reboot; the step `system_upgrade` does. */
-export function planUpgradeAll<Seen>({ manager, packages, lock, skipped }: SystemUpgrades): Plan<Seen> {
+export function planUpgradeAll<Observed>({
+  manager,
+  packages,
+  lock,
+  skipped,
+}: SystemUpgrades): Plan<Observed> {
   if (manager === undefined) return unknownManager;
   if (packages.length > 0)
     return upgradeChange(packages, upgradeAllScript(manager), ...waitForPackages(lock));
@@ -58,11 +63,11 @@ export function planUpgradeAll<Seen>({ manager, packages, lock, skipped }: Syste
 export const allUpToDate = unchanged('all packages are up to date');
 
 /** The change that upgrades these packages, the only ones that can be upgraded. */
-export function upgradeChange<Seen>(
+export function upgradeChange<Observed>(
   packages: readonly string[],
   script: ShellScript,
   ...before: Action[]
-): Change<Seen> {
+): Change<Observed> {
   const upgrade = upgradeAction(script);
   const [first = upgrade, ...rest]: readonly Action[] = [...before, upgrade];
   return change(

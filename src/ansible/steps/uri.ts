@@ -16,7 +16,7 @@ import {
   text,
   whole,
 } from './arguments.ts';
-import { guardArguments, guardQuestions } from './command-guards.ts';
+import { guardArguments, guardQueries } from './command-guards.ts';
 import { guardedAway } from './command-outcome.ts';
 import { basicAuthWarning, curlWord, headerLines, revealedText, withoutProxies } from './download.ts';
 import { run } from './run-action.ts';
@@ -63,9 +63,9 @@ export const uriStep = defineStep({
   examples: [
     `- uri: url=https://127.0.0.1:6443/ping validate_certs=false\n  register: api\n  until: api.status == 200\n  retries: 30`,
   ],
-  look: (args) => guardQuestions(args),
-  plan(seen, args) {
-    const away = guardedAway(seen, args, args.url);
+  look: (args) => guardQueries(args),
+  plan(observed, args) {
+    const away = guardedAway(observed, args, args.url);
     if (away !== undefined) return away;
     const method = (args.method ?? 'GET').toUpperCase();
     if (!/^[A-Z]+$/.test(method))

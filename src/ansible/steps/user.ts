@@ -54,7 +54,7 @@ const args = argumentsOf(
 
 type UserArgs = Static<typeof args>;
 
-interface Seen {
+interface Observed {
   readonly user: User | undefined;
   readonly key?: UserKey;
 }
@@ -69,7 +69,7 @@ function touchesOf(...homes: readonly (string | undefined)[]): readonly string[]
 }
 
 /** Ansible's `user`. */
-export const userStep = defineStep<typeof args, Seen>({
+export const userStep = defineStep<typeof args, Observed>({
   name: 'user',
   summary: 'A user exists with certain groups, shell, home and password, or does not exist.',
   args,
@@ -80,9 +80,9 @@ export const userStep = defineStep<typeof args, Seen>({
       ? { key: ask(userKey(args.name, keyFileOf(args))) }
       : {}),
   }),
-  plan(seen, args): Plan<Seen> {
+  plan(observed, args): Plan<Observed> {
     const { name } = args;
-    const now = seen.user;
+    const now = observed.user;
     const password = args.password === undefined ? undefined : reveal(args.password);
     if (password !== undefined && password !== '' && !/^[*!$_./0-9A-Za-z]/.test(password)) {
       return refuse('password is not a hash', "Use openssl passwd -6, or Jinja's password_hash('sha512').");
@@ -126,7 +126,7 @@ export const userStep = defineStep<typeof args, Seen>({
         }),
       });
     }
-    return planExisting(now, seen.key, args, password);
+    return planExisting(now, observed.key, args, password);
   },
 });
 
@@ -135,7 +135,7 @@ function planExisting(
   key: UserKey | undefined,
   args: UserArgs,
   password: string | undefined,
-): Plan<Seen> {
+): Plan<Observed> {
   const { name, password_lock } = args;
   const account = accountOptions(now, args);
   const aging = agingOptions(args, now.aging);
@@ -248,12 +248,12 @@ class Differences {
   readonly because: string[] = [];
 
   /** Adds an option if a value is not the wanted one. A negative number stands for none. */
-  add(what: string, now: Value, wanted: Value, flag: string, ...more: readonly string[]): void {
-    if (wanted === undefined || now === wanted) return;
+  add(what: string, now: Value, desired: Value, flag: string, ...more: readonly string[]): void {
+    if (desired === undefined || now === desired) return;
     const shown = (value: Value): string =>
       value === undefined || (typeof value === 'number' && value < 0) ? 'none' : String(value);
-    this.because.push(`${what} ${shown(now)} → ${shown(wanted)}`);
-    this.options.push(flag, String(wanted), ...more);
+    this.because.push(`${what} ${shown(now)} → ${shown(desired)}`);
+    this.options.push(flag, String(desired), ...more);
   }
 }
 type Value = string | number | undefined;
@@ -343,10 +343,10 @@ function accountOptions(now: User, args: UserArgs): Differences {
   differences.add('comment', now.comment, args.comment, '-c');
   differences.add('home', now.home, args.home, '-d', ...(args.move_home === true ? ['-m'] : []));
   if (args.groups !== undefined) {
-    const wanted = [...new Set(args.groups.map((group) => now.groupNames[group] ?? group))].sort();
-    const missing = wanted.filter((group) => !now.groups.includes(group));
-    const extra = args.append === true ? [] : now.groups.filter((group) => !wanted.includes(group));
-    const target = (args.append === true ? [...now.groups, ...missing] : wanted).join(',');
+    const desired = [...new Set(args.groups.map((group) => now.groupNames[group] ?? group))].sort();
+    const missing = desired.filter((group) => !now.groups.includes(group));
+    const extra = args.append === true ? [] : now.groups.filter((group) => !desired.includes(group));
+    const target = (args.append === true ? [...now.groups, ...missing] : desired).join(',');
     if (missing.length > 0 || extra.length > 0) {
       differences.because.push(`groups ${now.groups.join(',') || 'none'} → ${target || 'none'}`);
       differences.options.push(...(args.append === true ? ['-a', '-G', missing.join(',')] : ['-G', target]));

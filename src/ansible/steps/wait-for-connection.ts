@@ -21,8 +21,8 @@ export const waitForConnectionStep = defineStep({
   examples: [`- wait_for_connection: timeout=300`],
   readsOnly: true,
   look: () => ({ me: attempt(identity) }),
-  plan(seen, { delay, timeout = 600, sleep = 1 }) {
-    const { me } = seen;
+  plan(observed, { delay, timeout = 600, sleep = 1 }) {
+    const { me } = observed;
     // Waiting does not correct an inventory.
     if (me instanceof FleetError && me.blame === 'usage') throw me;
     if (!delay && !(me instanceof FleetError)) return unchanged(`answers as ${me.user}`, { elapsed: 0 });

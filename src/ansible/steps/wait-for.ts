@@ -33,7 +33,7 @@ const args = argumentsOf([], {
 
 type WaitArgs = Static<typeof args>;
 
-interface Seen {
+interface Observed {
   readonly port?: PortState;
   readonly greeting?: string | undefined;
   readonly connections?: number;
@@ -41,7 +41,7 @@ interface Seen {
   readonly content?: Content;
 }
 
-const step = defineStep<typeof args, Seen>({
+const step = defineStep<typeof args, Observed>({
   name: 'wait_for',
   summary: 'Waits until a port is open or closed, or a file exists, is gone, or matches a pattern.',
   args,
@@ -62,7 +62,7 @@ const step = defineStep<typeof args, Seen>({
       ...(args.search_regex === undefined ? {} : { content: ask(contentOf(args.path)) }),
     };
   },
-  plan(seen, args): Plan<Seen> {
+  plan(observed, args): Plan<Observed> {
     const { port, path, delay = 0, state = 'started' } = args;
     const result = {
       ...{
@@ -72,8 +72,8 @@ const step = defineStep<typeof args, Seen>({
         search_regex: args.search_regex ?? null,
         elapsed: 0,
       },
-      ...(seen.file === undefined || isGone(args) ? {} : pathInfo(seen.file)),
-      ...matchResult(args, seen.content?.text),
+      ...(observed.file === undefined || isGone(args) ? {} : pathInfo(observed.file)),
+      ...matchResult(args, observed.content?.text),
     };
     if (state === 'drained' && port === undefined)
       return refuse('state: drained needs a port', 'Add port, or choose another state.');
@@ -90,19 +90,21 @@ const step = defineStep<typeof args, Seen>({
     const wait = port === undefined ? fileWait(args, path ?? '') : portWait(args, port);
     if (typeof wait === 'string') return refuse(wait, 'Correct search_regex.');
     if (
-      seen.port === 'unknown' ||
-      (port !== undefined && readsGreeting(args) && seen.greeting === undefined)
+      observed.port === 'unknown' ||
+      (port !== undefined && readsGreeting(args) && observed.greeting === undefined)
     ) {
       return refuse(
         'the host has no program that can test a port of another host',
         'Install netcat, bash or curl there, or wait on another host (delegate_to).',
       );
     }
-    const holds = wait.holds(seen.port ?? seen.greeting ?? seen.connections ?? seen.content ?? seen.file);
+    const holds = wait.holds(
+      observed.port ?? observed.greeting ?? observed.connections ?? observed.content ?? observed.file,
+    );
     if (holds === true && delay === 0) return unchanged(`no need to wait for ${wait.what}`, result);
     const pause: Action = { kind: 'pause', durationMs: delay * 1000 };
     const because = holds === true ? `waits ${delay} s first` : `waits for ${wait.what}: ${holds}`;
-    const plan = waits<Seen>(because, delay === 0 ? [wait] : [pause, wait], result);
+    const plan = waits<Observed>(because, delay === 0 ? [wait] : [pause, wait], result);
     if (path === undefined || isGone(args) || args.search_regex?.includes('(') !== true) return plan;
     const content = contentOf(path);
     return {
@@ -173,12 +175,12 @@ function portWait(args: WaitArgs, port: number) {
         (text !== '' && pattern.test(text)) || (text === '' ? 'it sends nothing' : 'it sends something else'),
     });
   }
-  const wanted = isGone(args) ? 'closed' : 'open';
+  const desired = isGone(args) ? 'closed' : 'open';
   return waitUntil({
     ...times(args),
-    what: args.msg ?? `port ${args.host ?? '127.0.0.1'}:${port} to be ${wanted}`,
+    what: args.msg ?? `port ${args.host ?? '127.0.0.1'}:${port} to be ${desired}`,
     fact: portFact(args, port),
-    holds: (state) => state === wanted || `it is ${state}`,
+    holds: (state) => state === desired || `it is ${state}`,
   });
 }
 

@@ -2,11 +2,11 @@ import type { Action } from '../../engine/action.ts';
 import { type Change, change } from '../../engine/step.ts';
 
 /** A plan that only waits. All facts are read again afterwards, because they may have changed meanwhile. */
-export function waits<Seen>(
+export function waits<Observed>(
   because: string,
   actions: readonly [Action, ...Action[]],
   result: Readonly<Record<string, unknown>> = {},
-): Change<Seen> {
+): Change<Observed> {
   return change(because, actions, {
     imperative: true,
     changesNothing: true,

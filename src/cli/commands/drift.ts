@@ -28,7 +28,7 @@ export const drift: RunCommand = (invocation) => {
       line: () => driftLine(found),
       text: () => driftView(found, console.outPalette),
     });
-    if (settings.output !== 'json') console.errors(found.errors.map((fault) => new FleetError(fault)));
+    if (settings.output !== 'json') console.errors(found.errors.map((problem) => new FleetError(problem)));
     await saveBaseline();
     return driftCode([found]);
   };

@@ -12,7 +12,7 @@ import {
   firstInventory,
   parseMachine,
   schemaBeside,
-  serverCountFault,
+  serverCountProblem,
 } from '../../k3s/inventory/first-inventory.ts';
 import { variableInfo } from '../../k3s/inventory/variables.ts';
 import { parseChannels, releaseOn } from '../../k3s/rules/channels.ts';
@@ -37,13 +37,13 @@ export const init: RunCommand = async ({ flags, console }) => {
   }
   const given = flags.list('server').length > 0 ? fromFlags(flags) : await fromAnswers(flags);
   const { version, note } = await pinned(given.version, flags);
-  const wanted = { ...given, version };
+  const desired = { ...given, version };
   const schema = await readFile(join(packageRoot(), 'schemas', 'inventory.schema.json'), 'utf8');
   await saveFile({ kind: 'save', path: join(dirname(path), schemaBeside), content: schema, mode: '0644' });
   // Not readable by others, because it contains the token.
-  await saveFile({ kind: 'save', path, content: firstInventory(wanted), mode: '0600' });
-  const nodes = wanted.servers.length + wanted.agents.length;
-  const secret = wanted.token.from === 'text' ? ", readable by you alone: it holds the cluster's token" : '';
+  await saveFile({ kind: 'save', path, content: firstInventory(desired), mode: '0600' });
+  const nodes = desired.servers.length + desired.agents.length;
+  const secret = desired.token.from === 'text' ? ", readable by you alone: it holds the cluster's token" : '';
   console.note(`Wrote ${path} for ${nodes} node${nodes === 1 ? '' : 's'}${secret}.`);
   if (note !== undefined) console.note(note);
   console.note(
@@ -113,8 +113,8 @@ function tokenFrom(flags: OwnFlags): FirstInventory['token'] {
   return { from: 'text', text: flags.text('token') ?? randomBytes(32).toString('hex') };
 }
 
-function checked(wanted: FirstInventory): FirstInventory {
-  const problem = serverCountFault(wanted.servers.length);
+function checked(desired: FirstInventory): FirstInventory {
+  const problem = serverCountProblem(desired.servers.length);
   if (problem !== undefined) {
     throw usageError({
       code: 'SERVER_COUNT',
@@ -122,19 +122,19 @@ function checked(wanted: FirstInventory): FirstInventory {
       fix: 'Name one, three or five servers; make the others agents.',
     });
   }
-  const seen = new Set<string>();
-  for (const machine of [...wanted.servers, ...wanted.agents]) {
+  const observed = new Set<string>();
+  for (const machine of [...desired.servers, ...desired.agents]) {
     const address = `${machine.host}:${machine.port ?? 22}`;
-    if (seen.has(address)) {
+    if (observed.has(address)) {
       throw usageError({
         code: 'DUPLICATE_ADDRESS',
         message: `${machine.host} is named twice`,
         fix: 'A machine is a server or an agent; a server runs workloads too.',
       });
     }
-    seen.add(address);
+    observed.add(address);
   }
-  return wanted;
+  return desired;
 }
 
 function splitList(text: string): string[] {

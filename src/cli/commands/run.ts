@@ -14,9 +14,9 @@ import { inventoryOptions, noticeContext, runOptions } from '../options.ts';
 export const run: RunCommand = async (invocation) => {
   const { settings, console } = invocation;
   const { step, args } = await wantedStep(invocation);
-  const faults = checkArguments(step, args);
-  if (faults.length > 0) {
-    console.errors(faults);
+  const problems = checkArguments(step, args);
+  if (problems.length > 0) {
+    console.errors(problems);
     return exit.usage;
   }
   const [pattern] = invocation.arguments;

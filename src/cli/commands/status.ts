@@ -91,5 +91,5 @@ function printStatus(console: Console, { report, observed, isDriftKnown }: Clust
   for (const warning of report.warnings)
     if (services === undefined || warning.code !== 'ADDON_NOT_RUNNING') console.warn(warning);
   for (const name of report.strangers) remark(`${name} is in the cluster and not in the inventory.`);
-  console.errors([...failures, ...report.errors.map((fault) => new FleetError(fault))]);
+  console.errors([...failures, ...report.errors.map((problem) => new FleetError(problem))]);
 }

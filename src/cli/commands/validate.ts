@@ -5,7 +5,7 @@ import { count } from '../../core/wording.ts';
 import type { Fleet } from '../../engine/fleet.ts';
 import { clustersOf } from '../../k3s/inventory/cluster.ts';
 import { type InventoryOptions, varsNearbyText } from '../../k3s/operation/loaded-cluster.ts';
-import { faultView, sortFaults } from '../../ui/fault-view.ts';
+import { problemView, sortProblems } from '../../ui/fault-view.ts';
 import { safeJson } from '../../ui/json.ts';
 import { type ValidationReport, validateInventory } from '../../validate/validate-inventory.ts';
 import type { Invocation, RunCommand } from '../command.ts';
@@ -46,10 +46,10 @@ async function validateOne(
     return report.valid ? exit.ok : exit.usage;
   }
   for (const warning of report.warnings) console.warn(warning);
-  FleetErrors.throwIfAny(report.errors.map((fault) => new FleetError(fault)));
+  FleetErrors.throwIfAny(report.errors.map((problem) => new FleetError(problem)));
   if (fleet === undefined) return exit.usage;
-  for (const { fix: _forOwner, ...fault } of report.notChecked.slice(0, unread))
-    console.note(faultView(fault, console.errPalette, 'not checked'));
+  for (const { fix: _forOwner, ...problem } of report.notChecked.slice(0, unread))
+    console.note(problemView(problem, console.errPalette, 'not checked'));
   if (unread > 0) console.note('To check these too, leave out --no-programs where you trust the inventory.');
   console.result(summary(fleet, unread));
   if (fleet.hasVarsBesidePlaybook) console.note(varsNearbyText(fleet.playbookFolder));
@@ -60,7 +60,7 @@ async function validateOne(
 }
 
 function sorted(report: ValidationReport): ValidationReport {
-  return { ...report, errors: sortFaults(report.errors) };
+  return { ...report, errors: sortProblems(report.errors) };
 }
 
 function summary(fleet: Fleet, unchecked: number): string {

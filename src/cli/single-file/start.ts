@@ -4,7 +4,7 @@ import { getAsset, getRawAsset } from 'node:sea';
 import { pathToFileURL } from 'node:url';
 import { FleetError } from '../../core/errors.ts';
 import { createPalette, wantsColor } from '../../ui/color.ts';
-import { faultView } from '../../ui/fault-view.ts';
+import { problemView } from '../../ui/fault-view.ts';
 import { exit } from '../exit-codes.ts';
 import { bytesAsset, type Program, programAsset } from './program.ts';
 import { unpackedProgram } from './unpack.ts';
@@ -47,6 +47,6 @@ try {
 } catch (error) {
   if (!(error instanceof FleetError)) throw error;
   const color = wantsColor({ choice: 'auto', env: process.env, isTerminal: process.stderr.isTTY });
-  process.stderr.write(`${faultView(error, createPalette(color))}\n`);
+  process.stderr.write(`${problemView(error, createPalette(color))}\n`);
   process.exitCode = exit.failed;
 }

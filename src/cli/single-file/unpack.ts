@@ -44,17 +44,17 @@ function unpackInto(place: string, { name, files }: Program, bytes: () => Uint8A
   makeFolder(folder, 0o700);
   for (const each of [place, folder]) refuseOthers(each);
   let from = 0;
-  const wanted = files.flatMap((file) => {
+  const desired = files.flatMap((file) => {
     const at = from;
     from += file.bytes;
     // Each start does this for 500 files: `join` would cost more than the look at the disk.
     const path = `${folder}/${file.path}`;
     return isWhole(path, file) ? [] : [{ ...file, path, at }];
   });
-  if (wanted.length > 0) {
+  if (desired.length > 0) {
     const all = bytes();
-    for (const above of new Set(wanted.map(({ path }) => dirname(path)))) makeFolder(above, 0o700);
-    for (const file of wanted) writeFile(file, all.subarray(file.at, file.at + file.bytes));
+    for (const above of new Set(desired.map(({ path }) => dirname(path)))) makeFolder(above, 0o700);
+    for (const file of desired) writeFile(file, all.subarray(file.at, file.at + file.bytes));
     removeUnused(place, name);
   }
   markUsed(folder);

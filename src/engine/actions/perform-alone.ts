@@ -31,14 +31,14 @@ export interface Performing {
 
 /**
  * Performs an action that is more than a script on the step's own host, in a round trip of its own.
- * @param seen takes the facts that the action has found out on the way
+ * @param observed takes the facts that the action has found out on the way
  */
 export async function performAlone(
   action: Exclude<Action, ScriptedAction>,
   ready: ReadyTask,
   deadlineMs: number,
   { context, session, report, hosts }: Performing,
-  seen: Map<string, Known>,
+  observed: Map<string, Known>,
 ): Promise<void> {
   const { signal } = context;
   const sessionOf = (host: string | undefined): HostSession =>
@@ -64,7 +64,7 @@ export async function performAlone(
         ),
       );
       const sum = { stdout: `${file.sha256}  -\n`, stderr: '', code: 0 };
-      for (const fact of action.summedFor ?? []) seen.set(fact.key, session.learn(fact, sum));
+      for (const fact of action.summedFor ?? []) observed.set(fact.key, session.learn(fact, sum));
       return;
     }
     case 'wait': {
@@ -75,7 +75,7 @@ export async function performAlone(
         ),
       );
       const told = keepAnswer(action, known, asked);
-      if (told !== undefined && asked === session) seen.set(...told);
+      if (told !== undefined && asked === session) observed.set(...told);
       return;
     }
     case 'reboot':

@@ -138,9 +138,9 @@ async function giveUp(wait: Wait, session: HostSession, code: string, reason: st
     message: `waiting for ${wait.what} is pointless: ${reason}${evidence}`,
     fix: 'Correct what the message names, then run the same command again: it continues where it stopped.',
   };
-  const fault = wait.fault?.(`${reason}${evidence}`) ?? (code === 'WAIT_HOPELESS' ? hopeless : timedOut);
-  const fix = code === 'WAIT_TIMED_OUT' ? `${fault.fix ?? ''} ${slowHostAdvice}`.trim() : fault.fix;
-  return new FleetError({ ...fault, fix, host: session.host });
+  const problem = wait.fault?.(`${reason}${evidence}`) ?? (code === 'WAIT_HOPELESS' ? hopeless : timedOut);
+  const fix = code === 'WAIT_TIMED_OUT' ? `${problem.fix ?? ''} ${slowHostAdvice}`.trim() : problem.fix;
+  return new FleetError({ ...problem, fix, host: session.host });
 }
 
 async function evidenceOf(wait: Wait, session: HostSession): Promise<string> {

@@ -65,7 +65,7 @@ export class FirstLook {
     );
     const connecting = new Map([...worked].map((name) => [name, this.sessions.connect(name)]));
     for (const connection of connecting.values()) connection.catch(() => {});
-    let questions = 0;
+    let queries = 0;
     const ask = async (
       session: HostSession,
       facts: readonly Fact<unknown>[],
@@ -75,7 +75,7 @@ export class FirstLook {
       // answers are of a finished state.
       const all = this.#asked.has(session) ? facts : [unfinishedJobs, ...facts];
       this.#asked.add(session);
-      questions += all.length;
+      queries += all.length;
       await (connecting.get(session.host) ?? session.connect()).catch((error) => {
         if (isAwaited) return;
         this.#unreached.set(session.host, error);
@@ -105,7 +105,7 @@ export class FirstLook {
     context.emit({
       kind: 'look-finished',
       hosts: this.#asked.size,
-      facts: questions,
+      facts: queries,
       durationMs: Date.now() - startedAt,
     });
   }

@@ -1,6 +1,6 @@
 import { asFleetErrors, type FleetError } from '../../core/errors.ts';
 
-const connectionFaults: ReadonlySet<string> = new Set([
+const connectionProblems: ReadonlySet<string> = new Set([
   'CONNECTION_LOST',
   'HOST_UNREACHABLE',
   'HOST_NAME_UNRESOLVED',
@@ -13,7 +13,7 @@ const connectionFaults: ReadonlySet<string> = new Set([
 
 /** Whether an error means that this host does not answer. */
 export function isOutOfReach(error: FleetError, host: string): boolean {
-  return connectionFaults.has(error.code) && (error.host === undefined || error.host === host);
+  return connectionProblems.has(error.code) && (error.host === undefined || error.host === host);
 }
 
 /** Anything that was thrown while working on a host, as an error that names the host. */

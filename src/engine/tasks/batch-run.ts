@@ -3,14 +3,14 @@ import type { Host } from '../fleet.ts';
 import type { Play } from '../play.ts';
 import type { BatchShared, RunContext } from '../run-context.ts';
 import { HostRun } from './host-run.ts';
-import { Meeting, meets } from './meeting.ts';
+import { Barrier, meets } from './meeting.ts';
 
 export function newShared(meeting: Iterable<string>, forks = 1): BatchShared {
   return {
     once: new Map(),
     throttles: new Map(),
     wanted: new Map(),
-    meeting: new Meeting(meeting),
+    meeting: new Barrier(meeting),
     forks: pLimit(forks),
     ended: false,
     fatal: false,

@@ -135,15 +135,15 @@ export class Conclusions {
     const { task, scope, attempt } = ready;
     const counted = untilOf(task) === undefined ? result : { ...result, attempts: attempt };
     let judgement: TaskResult;
-    let fault: FleetError | undefined;
+    let problem: FleetError | undefined;
     try {
       judgement = judged(ready, counted);
       if (wantsAnother(ready, judgement)) return again;
       const cause = task.failedWhen === undefined ? error : undefined;
       if (isRefusedByUntil(ready, judgement)) {
-        fault = cause ?? untilInVain(ready);
+        problem = cause ?? untilInVain(ready);
         judgement = { ...judgement, failed: true, attempts: attemptsOf(ready) };
-      } else if (judgement.failed === true) fault = cause ?? failedByCondition(judgement);
+      } else if (judgement.failed === true) problem = cause ?? failedByCondition(judgement);
     } catch (thrown) {
       // The result of a failure may lack the fields that the conditions read.
       if (error !== undefined && wantsAnother(ready, counted)) return again;
@@ -155,7 +155,7 @@ export class Conclusions {
         ending,
       );
     }
-    if (fault !== undefined) return this.failed(ready, fault, judgement, ending);
+    if (problem !== undefined) return this.failed(ready, problem, judgement, ending);
     const { changed, msg, stdout } = judgement;
     if (task.step.name === 'debug' && msg !== undefined) this.report.message(ready, msg);
     const said = typeof stdout === 'string' && stdout !== '' ? shortened(stdout) : undefined;
@@ -238,10 +238,10 @@ function withResult(task: Task, scope: Variables, result: TaskResult): Variables
 }
 
 function untilInVain({ task, attempt }: ReadyTask): FleetError {
-  const wanted = task.until?.conditions.map(({ expression }) => String(expression)).join(' and ') ?? '';
+  const desired = task.until?.conditions.map(({ expression }) => String(expression)).join(' and ') ?? '';
   return new FleetError({
     code: 'UNTIL_IN_VAIN',
-    message: `after ${attempt} attempts this does not hold: ${wanted === '' ? 'success' : wanted}`,
+    message: `after ${attempt} attempts this does not hold: ${desired === '' ? 'success' : desired}`,
     fix: 'Raise retries or delay, or look at why it does not hold.',
   });
 }

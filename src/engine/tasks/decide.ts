@@ -6,7 +6,7 @@ import {
   type Fact,
   factAsked,
   hostsAsked,
-  type Questions,
+  type Queries,
 } from '../fact.ts';
 import type { Known } from '../facts/fact-store.ts';
 import type { FactNames, Foresight } from '../facts/foresight.ts';
@@ -108,16 +108,16 @@ export class Decider {
     const own = this.sessionFor(ready);
     const known = new Map<string, Map<string, Known>>();
     const knownOf = ({ host }: HostSession): Map<string, Known> => kept(known, host, () => new Map());
-    const wanted = new Map<HostSession, Fact<unknown>[]>(queries.length > 0 ? [[own, [...queries]]] : []);
+    const desired = new Map<HostSession, Fact<unknown>[]>(queries.length > 0 ? [[own, [...queries]]] : []);
     for (const asked of this.#askedBy(ready)) {
       const { session, fact } = asked;
       const given = (session === own ? seen?.get(fact.key) : undefined) ?? this.#current(asked);
-      if (given === undefined) kept(wanted, session, () => []).push(fact);
+      if (given === undefined) kept(desired, session, () => []).push(fact);
       else knownOf(session).set(fact.key, given);
     }
     const [control] = await Promise.all([
       this.context.control.ask(controlFactsOf(ready.questions), this.host.name),
-      ...[...wanted].map(async ([session, facts]) => {
+      ...[...desired].map(async ([session, facts]) => {
         for (const [key, answer] of await session.ask(facts, this.host.name))
           knownOf(session).set(key, answer);
       }),
@@ -257,13 +257,13 @@ export function isOnlyPlanned({ mode, onIntent }: RunContext, { checkMode }: Tas
   return mode === 'plan' && (checkMode !== false || onIntent !== undefined);
 }
 
-function controlFactsOf(questions: Questions<Record<string, unknown>>): ControlFact<unknown>[] {
-  return Object.values(questions).flatMap((asked) => (asked.of === 'control' ? [asked.fact] : []));
+function controlFactsOf(queries: Queries<Record<string, unknown>>): ControlFact<unknown>[] {
+  return Object.values(queries).flatMap((asked) => (asked.of === 'control' ? [asked.fact] : []));
 }
 
 /** The answers as a step's `plan` takes them. @throws the FleetError of a fact that could not be read */
 function answersTo(
-  questions: Questions<Record<string, unknown>>,
+  queries: Queries<Record<string, unknown>>,
   control: ReadonlyMap<string, Known>,
   own: string,
   answerOf: (host: string, key: string) => Known | undefined,
@@ -274,7 +274,7 @@ function answersTo(
     if ('error' in known) throw known.error;
     return known.value;
   };
-  const answers = Object.entries(questions).map(([name, asked]): [string, unknown] => {
+  const answers = Object.entries(queries).map(([name, asked]): [string, unknown] => {
     const { key } = asked.fact;
     if (asked.of === 'control') return [name, valueIn(control.get(key), key)];
     if (asked.of === 'host') return [name, valueIn(answerOf(asked.host ?? own, key), key)];

@@ -16,7 +16,7 @@ interface Waiting {
  * The barriers of a batch. Hosts run independently, except at tasks that depend on other hosts. There a host waits until every
  * other one has ended or is at least as far.
  */
-export class Meeting {
+export class Barrier {
   /** In the order of the batch. */
   readonly #active: Set<string>;
   readonly #queued: Set<string>;

@@ -1,7 +1,7 @@
 import { orElse } from '../../core/or-else.ts';
 import { type Secret, secretsIn } from '../../core/secret.ts';
 import { withFloats } from '../../core/whole-float.ts';
-import { type Questions, withCorrections } from '../fact.ts';
+import { type Queries, withCorrections } from '../fact.ts';
 import type { Fleet, Host, Variables } from '../fleet.ts';
 import type { Task } from '../play.ts';
 import type { RunContext } from '../run-context.ts';
@@ -26,7 +26,7 @@ export interface NamedTask {
 export interface ReadyTask extends NamedTask {
   readonly args: unknown;
   readonly view: HostView;
-  readonly questions: Questions<Record<string, unknown>>;
+  readonly questions: Queries<Record<string, unknown>>;
   readonly scope: Variables;
   /** Counts from 1; `until` asks for more than one. */
   readonly attempt: number;

@@ -35,11 +35,11 @@ const piecesInTurn = 6;
 /** The bytes of a file, from the byte that the host asks for. */
 async function* chunksOf(
   file: LocalFile,
-  wantedFrom: Promise<number | undefined>,
+  desiredFrom: Promise<number | undefined>,
   pace: UploadPace | undefined,
   onProgress: (arrivedBytes: number) => void,
 ): AsyncGenerator<Buffer> {
-  const from = await wantedFrom;
+  const from = await desiredFrom;
   if (from === undefined || from >= file.size) return;
   const isPaced = pace?.bytesPerSecond !== undefined;
   const pieces: Buffer[] = [];
@@ -164,7 +164,7 @@ async function send(
   { session, upload, file, deadlineMs, onProgress }: Sending,
   onBegin: (have: number) => void,
 ): Promise<Answer> {
-  const { promise: wantedFrom, resolve: begin } = deferred<number | undefined>();
+  const { promise: desiredFrom, resolve: begin } = deferred<number | undefined>();
   let stdout = '';
   const onStdout = (chunk: Buffer): void => {
     stdout += chunk.toString('utf8');
@@ -177,7 +177,7 @@ async function send(
     const answer = await session.runBeside(
       receiveScript(upload, file, sh`cat >> "$part" || { rm -f -- "$part"; exit 1; }`),
       {
-        stdin: Readable.from(chunksOf(file, wantedFrom, upload.pace, onProgress), { objectMode: false }),
+        stdin: Readable.from(chunksOf(file, desiredFrom, upload.pace, onProgress), { objectMode: false }),
         deadlineMs: deadlineMs + file.size / slowest(upload.pace),
         onStdout,
       },

@@ -1,4 +1,4 @@
-import type { ShownFault } from '../../engine/event-error.ts';
+import type { ShownProblem } from '../../engine/event-error.ts';
 
 /** One way in which a cluster differs from its inventory. */
 export interface DriftItem {
@@ -27,5 +27,5 @@ export interface ClusterDrift {
   /** Known drift that this check could not observe, because a host failed or was left out by `--limit`. */
   readonly unseen: readonly DriftItem[];
   /** Why the check is incomplete. */
-  readonly errors: readonly ShownFault[];
+  readonly errors: readonly ShownProblem[];
 }

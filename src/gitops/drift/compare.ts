@@ -1,5 +1,5 @@
 import { compareDecisions, type Decision } from '../../engine/approval/decisions.ts';
-import type { ShownFault } from '../../engine/event-error.ts';
+import type { ShownProblem } from '../../engine/event-error.ts';
 import { decisionKey } from '../decision-key.ts';
 import type { ClusterDrift, DriftItem } from './cluster-drift.ts';
 import type { Baseline, KnownItem } from './report-file.ts';
@@ -14,7 +14,7 @@ export interface DriftCheck extends Omit<Baseline, 'drift'> {
   readonly found: readonly FoundItem[];
   /** Whether a difference that was not found again is resolved: its host may have been unreachable. */
   readonly isOver: (item: Decision) => boolean;
-  readonly errors: readonly ShownFault[];
+  readonly errors: readonly ShownProblem[];
 }
 
 /** Classifies drift as new, known or gone. @returns the drift and the next baseline */

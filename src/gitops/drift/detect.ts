@@ -1,11 +1,11 @@
 import { inputsOf } from '../../clusters/inputs.ts';
 import { machineOf } from '../../clusters/shared-machines.ts';
-import type { Fault } from '../../core/errors.ts';
+import type { Problem } from '../../core/errors.ts';
 import { version } from '../../core/fleet-version.ts';
 import { KeyedDigests } from '../../core/keyed-digest.ts';
 import { type Decision, decisionsOf } from '../../engine/approval/decisions.ts';
 import type { StampedEvent } from '../../engine/event.ts';
-import { faultIn, type ShownFault } from '../../engine/event-error.ts';
+import { problemIn, type ShownProblem } from '../../engine/event-error.ts';
 import { wholeCluster } from '../../k3s/inventory/cluster.ts';
 import { type ClusterRun, prepareClusterRun } from '../../k3s/operation/cluster-run.ts';
 import { Interrupted, type OperationContext } from '../../k3s/operation/context.ts';
@@ -82,7 +82,7 @@ export async function detectDrift(
   if (status === 'interrupted') throw new Interrupted();
   const checked = new Set(run.plays.flatMap(({ hosts }) => hosts.map(({ name }) => name)));
   // Unreachable hosts come first, because they may cause other errors.
-  const errors = [...unreached(events, checked), ...events.flatMap((event) => faultIn(event) ?? [])];
+  const errors = [...unreached(events, checked), ...events.flatMap((event) => problemIn(event) ?? [])];
   const nodes = new Set(wholeCluster(loaded.fleet, loaded.cluster()).nodes.map(({ name }) => name));
   const found = foundIn(events);
   return {
@@ -95,9 +95,9 @@ export async function detectDrift(
 }
 
 /** Hosts without which the plan was made. */
-function unreached(events: readonly StampedEvent[], checked: ReadonlySet<string>): readonly ShownFault[] {
+function unreached(events: readonly StampedEvent[], checked: ReadonlySet<string>): readonly ShownProblem[] {
   const reached = new Set(events.flatMap((event) => (event.kind === 'host-connected' ? event.host : [])));
-  const errors = new Map<string, Fault>();
+  const errors = new Map<string, Problem>();
   for (const event of events) {
     if (event.kind !== 'warning' || event.host === undefined) continue;
     const { code, host, fix, message } = event;
@@ -141,7 +141,7 @@ function overIn(
     /** All of the inventory. */
     readonly nodes: ReadonlySet<string>;
     readonly checked: ReadonlySet<string>;
-    readonly errors: readonly ShownFault[];
+    readonly errors: readonly ShownProblem[];
   },
 ): (item: Decision) => boolean {
   const isWhole = scope.errors.length === 0;

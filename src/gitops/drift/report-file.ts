@@ -6,7 +6,7 @@ import { newSalt } from '../../core/keyed-digest.ts';
 import { readNamedFile } from '../../core/readable.ts';
 import { nameList } from '../../core/wording.ts';
 import { writeWhole } from '../../engine/actions/save.ts';
-import { schemaFault } from '../../k3s/facts/schema-fault.ts';
+import { schemaProblem } from '../../k3s/facts/schema-fault.ts';
 
 /** Where reports are kept without `--report`, below the folder in which fleet is run. */
 export const driftFolder = '.fleet/drift';
@@ -67,8 +67,8 @@ export async function readReport(path: string): Promise<DriftReport> {
       fix: 'Use the fleet that wrote it or a newer one, or name another file with --report.',
       where: { file: path },
     });
-  const fault = schemaFault(reportSchema, found);
-  if (fault !== undefined) throw noReport(path, fault);
+  const problem = schemaProblem(reportSchema, found);
+  if (problem !== undefined) throw noReport(path, problem);
   const { salt, clusters } = found as Static<typeof reportSchema>;
   return { salt, clusters };
 }

@@ -9,7 +9,7 @@ import {
   decisionsOf,
 } from '../../engine/approval/decisions.ts';
 import type { EventOf, StampedEvent } from '../../engine/event.ts';
-import { faultIn } from '../../engine/event-error.ts';
+import { problemIn } from '../../engine/event-error.ts';
 import { decisionKey } from '../decision-key.ts';
 import type { PlannedCluster } from './format.ts';
 
@@ -17,12 +17,14 @@ const words = { new: 'new', gone: 'not needed any more', other: 'would do someth
 
 /** How a plan that was just made differs from the saved one, a sentence for each kind of difference; empty if both do the same. */
 export function differencesFrom(saved: PlannedCluster, now: PlannedCluster): readonly string[] {
-  const faults = now.events.flatMap((event) => faultIn(event) ?? []);
-  if (faults.length > 0)
+  const problems = now.events.flatMap((event) => problemIn(event) ?? []);
+  if (problems.length > 0)
     // Without these hosts all else differs too.
     return [
       ...new Set(
-        faults.map(({ host, message }) => (host === undefined ? message : `${host} has failed: ${message}`)),
+        problems.map(({ host, message }) =>
+          host === undefined ? message : `${host} has failed: ${message}`,
+        ),
       ),
     ].map(oneLine);
   if (saved.tokenDigest !== now.tokenDigest) return ['the cluster has another token in the inventory'];

@@ -7,7 +7,7 @@ import { quote } from '../../core/shell.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import { writeWhole } from '../../engine/actions/save.ts';
 import { eventSchemas, type StampedEvent } from '../../engine/event.ts';
-import { schemaFault } from '../../k3s/facts/schema-fault.ts';
+import { schemaProblem } from '../../k3s/facts/schema-fault.ts';
 
 /** Raised when an older fleet would misunderstand a file. This fleet must keep reading all earlier formats. */
 const FORMAT = 1;
@@ -113,15 +113,15 @@ export async function readPlan(path: string): Promise<SavedPlan> {
       fix: `Use fleet ${String(found.fleet)} for it, or save a new plan with this one.`,
       where: { file: path },
     });
-  const fault = schemaFault(planSchema, found) ?? eventFault(found as unknown as SavedPlan);
-  if (fault !== undefined) throw damaged(path, fault);
+  const problem = schemaProblem(planSchema, found) ?? eventProblem(found as unknown as SavedPlan);
+  if (problem !== undefined) throw damaged(path, problem);
   return found as unknown as SavedPlan;
 }
 
-function damaged(path: string, fault: string): FleetError {
+function damaged(path: string, problem: string): FleetError {
   return usageError({
     code: 'PLAN_UNREADABLE',
-    message: `the plan ${path} is damaged: ${fault}`,
+    message: `the plan ${path} is damaged: ${problem}`,
     fix: 'Fetch it again, or save a new one with `fleet plan --out FILE`.',
     where: { file: path },
   });
@@ -144,12 +144,12 @@ const schemas = new Map<string, object>(
   eventSchemas.map((schema) => [schema.properties.kind.const, { ...schema, additionalProperties: true }]),
 );
 
-function eventFault({ clusters }: SavedPlan): string | undefined {
+function eventProblem({ clusters }: SavedPlan): string | undefined {
   for (const { name, events } of clusters)
     for (const event of events) {
       const schema = schemas.get(event.kind);
-      const fault = schema === undefined ? `there is no event ${event.kind}` : schemaFault(schema, event);
-      if (fault !== undefined) return `event ${event.sequence} of ${name}: ${fault}`;
+      const problem = schema === undefined ? `there is no event ${event.kind}` : schemaProblem(schema, event);
+      if (problem !== undefined) return `event ${event.sequence} of ${name}: ${problem}`;
     }
   return undefined;
 }

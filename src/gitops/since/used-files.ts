@@ -107,13 +107,13 @@ function foldersAbove(start: string): readonly string[] {
 function inVariables(fleet: LoadedFleet, { nodes }: Cluster, changed: ChangedFiles): string | undefined {
   const { folders, playbookFolder } = fleet;
   const places = [...new Set([...folders, playbookFolder, join(playbookFolder, 'files'), process.cwd()])];
-  const seen = { paths: new Set<string>(), texts: new Set<string>() };
+  const observed = { paths: new Set<string>(), texts: new Set<string>() };
   for (const { vars } of nodes) {
     for (const { name } of allVariables()) {
       if (!vars.has(name)) continue;
       const value = ifReadable(() => vars.get(name)) ?? vars.raw(name);
       const isPath = name.endsWith('_dir');
-      for (const word of wordsIn(withSecretsRevealed(value), isPath ? seen.paths : seen.texts)) {
+      for (const word of wordsIn(withSecretsRevealed(value), isPath ? observed.paths : observed.texts)) {
         const found = named(word, isPath, places, folders, changed);
         if (found !== undefined) return found;
       }
@@ -127,17 +127,17 @@ function inVariables(fleet: LoadedFleet, { nodes }: Cluster, changed: ChangedFil
 }
 
 /** The texts in a value and their words, each once: a path may be a part of a text, as in `-F ssh/config`. */
-function* wordsIn(value: unknown, seen: Set<string>, depth = 0): Generator<string> {
+function* wordsIn(value: unknown, observed: Set<string>, depth = 0): Generator<string> {
   if (typeof value === 'string') {
-    if (seen.has(value)) return;
+    if (observed.has(value)) return;
     for (const word of [value, ...value.split(/[\s'"=,;]+/)]) {
-      if (word === '' || word.length > LONGEST_PATH || seen.has(word)) continue;
-      seen.add(word);
+      if (word === '' || word.length > LONGEST_PATH || observed.has(word)) continue;
+      observed.add(word);
       yield word;
     }
-    seen.add(value);
+    observed.add(value);
   } else if (value !== null && typeof value === 'object' && depth < 20) {
-    for (const inner of Object.values(value)) yield* wordsIn(inner, seen, depth + 1);
+    for (const inner of Object.values(value)) yield* wordsIn(inner, observed, depth + 1);
   }
 }
 

@@ -2,7 +2,7 @@ import { brief } from '../node/start-failure.ts';
 import type { AddonPod, AddonPods } from './addon-pods.ts';
 
 /** An enabled add-on of k3s that does not run. */
-export interface AddonFault {
+export interface AddonProblem {
   readonly addon: string;
   readonly because: string;
   readonly pod?: AddonPod;
@@ -14,19 +14,19 @@ const stuckAfterS = 45;
 const lateAfterS = 600;
 
 /** @param withoutCharts nobody in the cluster installs HelmCharts, as Traefik is one */
-export function addonFaults(seen: AddonPods, withoutCharts: boolean): readonly AddonFault[] {
-  if (seen.kind !== 'seen') return [];
-  return seen.enabled.flatMap((addon) => {
-    const fault = faultOf(addon, seen, withoutCharts);
-    return fault === undefined ? [] : [{ addon, ...fault }];
+export function addonProblems(observed: AddonPods, withoutCharts: boolean): readonly AddonProblem[] {
+  if (observed.kind !== 'seen') return [];
+  return observed.enabled.flatMap((addon) => {
+    const problem = problemOf(addon, observed, withoutCharts);
+    return problem === undefined ? [] : [{ addon, ...problem }];
   });
 }
 
-function faultOf(
+function problemOf(
   addon: string,
   { deployments, charts, pods }: Extract<AddonPods, { kind: 'seen' }>,
   withoutCharts: boolean,
-): Omit<AddonFault, 'addon'> | undefined {
+): Omit<AddonProblem, 'addon'> | undefined {
   const deployment = deployments.get(addon);
   // The settings of a chart can give its Deployment another name or kind, so that only its own pods count.
   const isChart = charts.has(addon);
@@ -51,7 +51,7 @@ function reasonOf({ name, reason, phase, message }: AddonPod): string {
 }
 
 /** Whether waiting makes sense. */
-export function mayRecover({ pod }: AddonFault): boolean {
+export function mayRecover({ pod }: AddonProblem): boolean {
   if (pod === undefined) return true;
   const isStuck = pod.reason !== '' && pod.reason !== 'ContainerCreating' && pod.reason !== 'PodInitializing';
   return pod.ageS < (isStuck ? stuckAfterS : lateAfterS);

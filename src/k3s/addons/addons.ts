@@ -9,14 +9,14 @@ import { manifestsFolder } from '../node/manifests-folder.ts';
 import { k3sNode } from '../node/node.ts';
 import { bringsItsOwnNetwork } from '../node/readiness.ts';
 import { k3sSetting } from '../node/written-settings.ts';
-import { type AddonFault, addonFaults, mayRecover } from './addon-health.ts';
+import { type AddonProblem, addonProblems, mayRecover } from './addon-health.ts';
 import { type AddonPods, addonPods, addonsRanMark, withoutDisabled } from './addon-pods.ts';
 
 const args = argumentsOf([], {
   wait: flag('Waits until they run, but not longer than node_ready_timeout, nor for pods that cannot start.'),
 });
 
-interface Seen {
+interface Observed {
   readonly addons: AddonPods;
 }
 
@@ -24,7 +24,7 @@ interface Seen {
  * Runs on one server of the cluster: `run_once`. Pods that do not run are no failure, because the cause may be outside of the cluster
  * (a registry, a network plugin to be installed later).
  */
-export const k3sAddonsStep = defineStep<typeof args, Seen>({
+export const k3sAddonsStep = defineStep<typeof args, Observed>({
   name: 'k3s_addons',
   summary:
     'The enabled add-ons of k3s run: CoreDNS, local storage, metrics-server, Traefik. Otherwise a warning names the pods and the reason. Checked until they have run once with the installed release.',
@@ -37,7 +37,7 @@ export const k3sAddonsStep = defineStep<typeof args, Seen>({
       addonPods(manifestsFolder(host), args.wait === true || host.vars.get('ansible_check_mode') === true),
     ),
   }),
-  plan(observed, args, host): Plan<Seen> {
+  plan(observed, args, host): Plan<Observed> {
     const node = k3sNode(host);
     const disabled = commaParts(k3sSetting(node, 'disable') ?? '');
     const addons = withoutDisabled(observed.addons, disabled);
@@ -45,10 +45,10 @@ export const k3sAddonsStep = defineStep<typeof args, Seen>({
     if (addons.kind === 'unavailable') return unchanged(`the API does not answer: ${addons.because}`);
     if (addons.enabled.length === 0) return unchanged('this server has no add-ons of k3s');
     const withoutCharts = k3sSetting(node, 'disable-helm-controller') === 'true';
-    const faultsIn = (now: AddonPods): readonly AddonFault[] =>
-      addonFaults(withoutDisabled(now, disabled), withoutCharts);
-    const faults = faultsIn(addons);
-    if (faults.length === 0) {
+    const problemsIn = (now: AddonPods): readonly AddonProblem[] =>
+      addonProblems(withoutDisabled(now, disabled), withoutCharts);
+    const problems = problemsIn(addons);
+    if (problems.length === 0) {
       return change(
         `${addons.enabled.join(', ')} run`,
         [
@@ -63,23 +63,23 @@ export const k3sAddonsStep = defineStep<typeof args, Seen>({
     }
     const waitsForNetwork = bringsItsOwnNetwork(node);
     if (args.wait === true) {
-      if (waitsForNetwork || !faults.some(mayRecover)) return unchanged('waiting would not help');
-      return change(saidOf(faults), [addonsWait(host, node.settings.nodeReadyTimeoutS, faultsIn)], {
+      if (waitsForNetwork || !problems.some(mayRecover)) return unchanged('waiting would not help');
+      return change(saidOf(problems), [addonsWait(host, node.settings.nodeReadyTimeoutS, problemsIn)], {
         changesNothing: true,
         imperative: true,
       });
     }
-    const isStarting = faults.every(mayRecover);
+    const isStarting = problems.every(mayRecover);
     return unchangedBut('some add-ons of k3s do not run', {
       code: 'ADDON_NOT_RUNNING',
       message: isStarting
-        ? `add-ons of k3s are still starting: ${faults.map(({ addon }) => addon).join(', ')}`
-        : `add-ons of k3s do not run: ${saidOf(faults)}`,
+        ? `add-ons of k3s are still starting: ${problems.map(({ addon }) => addon).join(', ')}`
+        : `add-ons of k3s do not run: ${saidOf(problems)}`,
       fix: waitsForNetwork
         ? 'flannel-backend is none: install a network plugin, and they start.'
         : isStarting
           ? 'fleet status tells whether they run.'
-          : `Look at the pods: kubectl describe pods -n kube-system ${faults.flatMap(({ pod }) => pod?.name ?? []).join(' ')}`.trim(),
+          : `Look at the pods: kubectl describe pods -n kube-system ${problems.flatMap(({ pod }) => pod?.name ?? []).join(' ')}`.trim(),
     });
   },
 });
@@ -88,7 +88,7 @@ export const k3sAddonsStep = defineStep<typeof args, Seen>({
 function addonsWait(
   host: HostView,
   seconds: number,
-  faultsIn: (seen: AddonPods) => readonly AddonFault[],
+  problemsIn: (observed: AddonPods) => readonly AddonProblem[],
 ): Wait {
   let end: number | undefined;
   return waitUntil({
@@ -96,9 +96,9 @@ function addonsWait(
     fact: addonPods(manifestsFolder(host)),
     holds: (now) => {
       end ??= Date.now() + scaled(seconds * 1000);
-      const faults = faultsIn(now);
+      const problems = problemsIn(now);
       if (now.kind === 'unavailable') return Date.now() > end || now.because;
-      return Date.now() > end || !faults.some(mayRecover) || saidOf(faults);
+      return Date.now() > end || !problems.some(mayRecover) || saidOf(problems);
     },
     // The end above comes first.
     deadlineMs: (seconds + 60) * 1000,
@@ -106,6 +106,6 @@ function addonsWait(
   });
 }
 
-function saidOf(faults: readonly AddonFault[]): string {
-  return faults.map(({ addon, because }) => `${addon}: ${because}`).join('; ');
+function saidOf(problems: readonly AddonProblem[]): string {
+  return problems.map(({ addon, because }) => `${addon}: ${because}`).join('; ');
 }

@@ -15,7 +15,7 @@ import { k3sNode } from '../node/node.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { archOf } from '../rules/version.ts';
 import { needsOfCluster, shortcomings, withoutServed } from './cluster-needs.ts';
-import { airgapFaults, airgapQuestions, imagesFolderOf } from './needs.ts';
+import { airgapProblems, airgapQueries, imagesFolderOf } from './needs.ts';
 
 const args = argumentsOf([], {
   allow_reboot: flag('Whether a node may be rebooted if it needs that. Default false.'),
@@ -32,7 +32,7 @@ export const k3sAirgapStep = defineStep({
   look(_args, host) {
     const node = k3sNode(host);
     return {
-      ...airgapQuestions(node),
+      ...airgapQueries(node),
       freeForImages: ask(freeSpace(imagesFolderOf(node))),
       freeForBinary: ask(freeSpace('/usr/local/bin')),
       selinux: ask(selinuxPolicy),
@@ -43,24 +43,24 @@ export const k3sAirgapStep = defineStep({
       served: askEach(isOfTechnoTim(host.vars) ? node.servers : [], playbookServices),
     };
   },
-  plan(seen, args, host) {
+  plan(observed, args, host) {
     const node = k3sNode(host);
     const { airgapDir } = node.settings;
     if (airgapDir === undefined) return unchanged('airgap_dir is not set');
-    const arch = archOf(seen.installed.machine);
+    const arch = archOf(observed.installed.machine);
     if (arch === undefined) {
       return refuse(
-        `k3s is not published for ${seen.installed.machine}`,
+        `k3s is not published for ${observed.installed.machine}`,
         'Use an x86_64, aarch64 or armv7 host.',
       );
     }
     const manifests = [
       ...node.settings.extraManifests.map((path) => basename(path)),
-      ...manifestsIn(seen.folder).map(baseName),
+      ...manifestsIn(observed.folder).map(baseName),
     ];
     const refused = node.role === 'server' ? whyNotManifests(node, manifests) : undefined;
     if (refused !== undefined) return refused;
-    const ignored = ignoredImagesIn(seen.folder, arch, seen.wanted.text);
+    const ignored = ignoredImagesIn(observed.folder, arch, observed.wanted.text);
     if (ignored.length > 0) {
       return refuse(
         `k3s cannot import ${ignored.map(({ name }) => name).join(', ')} of airgap_dir: it reads .tar, and .tar compressed by zstd, gzip, bzip2 or lz4`,
@@ -69,48 +69,48 @@ export const k3sAirgapStep = defineStep({
           : 'Unpack the archives on this machine to .tar files.',
       );
     }
-    const faults = airgapFaults({
-      folder: seen.folder,
-      inspection: seen.inspection,
-      release: seen.wanted,
+    const problems = airgapProblems({
+      folder: observed.folder,
+      inspection: observed.inspection,
+      release: observed.wanted,
       arch,
-      installed: seen.installed.version,
-      archives: seen.archives,
+      installed: observed.installed.version,
+      archives: observed.archives,
       imagesFolder: imagesFolderOf(node),
-      freeForImages: seen.freeForImages,
-      freeForBinary: seen.freeForBinary,
-      selinux: seen.selinux,
+      freeForImages: observed.freeForImages,
+      freeForBinary: observed.freeForBinary,
+      selinux: observed.selinux,
       mayReboot: args.allow_reboot === true,
-      os: seen.facts.os,
-      packageManager: seen.facts.packageManager,
+      os: observed.facts.os,
+      packageManager: observed.facts.packageManager,
       isServer: node.role === 'server',
       hasOwnScript: node.settings.k3sInstallScript !== undefined,
       hasRegistry:
         node.settings.registriesConfigYaml !== undefined ||
         k3sSetting(node, 'system-default-registry') !== undefined,
     });
-    const runs = [...seen.servers.values()].some((binary) => binary?.version !== undefined);
+    const runs = [...observed.servers.values()].some((binary) => binary?.version !== undefined);
     const { lacks, doubts, unread } = shortcomings(
       withoutServed(
-        seen.needs,
-        [...seen.served.values()].flatMap((names) => names ?? []),
+        observed.needs,
+        [...observed.served.values()].flatMap((names) => names ?? []),
       ),
       {
-        files: seen.folder,
+        files: observed.folder,
         arch,
-        release: seen.wanted.text,
+        release: observed.wanted.text,
         registries: node.settings.registriesConfigYaml,
         runs,
         isServer: node.role === 'server',
       },
     );
     const pull = `fleet airgap pull -i ${host.fleet.sources.map(quote).join(' -i ')} --out ${quote(airgapDir)}`;
-    if (faults.length + lacks.length > 0) {
+    if (problems.length + lacks.length > 0) {
       return refuse(
-        `airgap_dir ${airgapDir} cannot serve ${host.name}: ${[...faults, ...lacks].join('; ')}`,
+        `airgap_dir ${airgapDir} cannot serve ${host.name}: ${[...problems, ...lacks].join('; ')}`,
         lacks.length > 0
           ? `Fetch what the inventory needs, on a machine with internet access: ${pull}. If nodes get images from a registry, name its mirror or login in registries_config_yaml.`
-          : `Create the folder on a machine with internet access: fleet airgap pull --version ${seen.wanted.text} --arch ${arch} --out ${airgapDir}`,
+          : `Create the folder on a machine with internet access: fleet airgap pull --version ${observed.wanted.text} --arch ${arch} --out ${airgapDir}`,
       );
     }
     const because = `airgap_dir contains everything that ${host.name} needs${unread === undefined ? '' : `, but ${unread}`}`;

@@ -26,11 +26,11 @@ export const k3sChartsStep = nodeStep({
       there: ask(fileDigests(placeOf(host))),
     };
   },
-  plan(seen, node, host) {
-    const charts = withSums(chartsIn(seen.folder), seen.inspection);
+  plan(observed, node, host) {
+    const charts = withSums(chartsIn(observed.folder), observed.inspection);
     if (node.role !== 'server' || charts.length === 0) return unchanged('there are no charts for this node');
     const names = charts.map(baseName);
-    const wrong = charts.filter((file) => seen.there.get(baseName(file)) !== file.sha256);
+    const wrong = charts.filter((file) => observed.there.get(baseName(file)) !== file.sha256);
     if (wrong.length === 0) return unchanged(`${names.join(', ')} are in place`);
     const place = placeOf(host);
     return change(
@@ -38,7 +38,7 @@ export const k3sChartsStep = nodeStep({
       [makeFolder(place), ...wrong.map((file) => carried(file, place, node, host))],
       {
         after: {
-          there: new Map([...seen.there, ...wrong.map((file) => [baseName(file), file.sha256] as const)]),
+          there: new Map([...observed.there, ...wrong.map((file) => [baseName(file), file.sha256] as const)]),
         },
       },
     );

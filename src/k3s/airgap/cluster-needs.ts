@@ -2,7 +2,7 @@ import type { ControlFact } from '../../engine/fact.ts';
 import { type HostView, viewOf } from '../../engine/step.ts';
 import { type AirgapFile, airgapFolder, imagesIn } from '../facts/airgap-folder.ts';
 import { type AirgapInspection, airgapInspection } from '../facts/airgap-inspection.ts';
-import { wantedRelease } from '../facts/release.ts';
+import { desiredRelease } from '../facts/release.ts';
 import { isServed } from '../facts/techno-tim-services.ts';
 import { airgapManifests, localManifests } from '../manifests/facts/local-manifests.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
@@ -12,7 +12,7 @@ import type { K3sArch } from '../rules/version.ts';
 import { imagesInArchive, isAmong } from './facts/archived-images.ts';
 import { localHelm, ownArch } from './facts/local-helm.ts';
 import { isConfigured } from './rules/configured-registries.ts';
-import { type ClusterNeeds, chartWords, clusterNeeds, type WantedImage } from './wanted-images.ts';
+import { type ClusterNeeds, chartWords, clusterNeeds, type DesiredImage } from './wanted-images.ts';
 
 /** What the charts and manifests of a cluster need, and what the folder has of it. */
 export interface FolderNeeds extends ClusterNeeds {
@@ -39,7 +39,7 @@ export function needsOfCluster(node: K3sNodeView, host: HostView): ControlFact<F
       if (airgapDir === undefined || charts.length + manifests.length === 0)
         return { images: [], missingCharts: [], unknown: [], online: [], archives: new Map() };
       const files = await airgapFolder(airgapDir).read();
-      const release = (await wantedRelease(k3sVersion, channelsUrl, airgapDir).read()).text;
+      const release = (await desiredRelease(k3sVersion, channelsUrl, airgapDir).read()).text;
       const needs = await clusterNeeds({
         charts,
         manifests,
@@ -123,12 +123,12 @@ export function shortcomings(
 ): Shortcomings {
   const compared = missingImages(needs, node);
   // The folder has them as far as somebody publishes them: their pods run on other nodes.
-  const isElsewhere = ({ name }: WantedImage): boolean =>
+  const isElsewhere = ({ name }: DesiredImage): boolean =>
     [...needs.archives.values()].some((names) => isAmong(names, parseImageName(name)));
   const elsewhere = (compared ?? []).filter(isElsewhere);
   const missing = (compared ?? []).filter((image) => !isElsewhere(image));
   // Nodes may have got the images of manifests in other ways, and did so before fleet looked at them.
-  const isVital = ({ isSure, from }: WantedImage): boolean => isSure && from === 'chart';
+  const isVital = ({ isSure, from }: DesiredImage): boolean => isSure && from === 'chart';
   const unknown = needs.unknown.map(({ by, because }) => `those of ${by} are not known: ${because}`);
   // Where no archive can be read, nothing could be compared either.
   const isNew = !node.runs && needs.archives.size > 0;
@@ -151,7 +151,7 @@ export function shortcomings(
 function missingImages(
   needs: FolderNeeds,
   { files, arch, release, registries }: NodeImages,
-): readonly WantedImage[] | undefined {
+): readonly DesiredImage[] | undefined {
   if (needs.images.length === 0) return [];
   const own = imagesIn(files, arch, release).map(({ name }) => needs.archives.get(name));
   if (own.includes(undefined)) return undefined;
@@ -164,7 +164,7 @@ function missingImages(
 }
 
 /** For each chart and manifest: `the chart shop needs the images docker.io/shop/web:2, docker.io/shop/api:2`. */
-function inWords(images: readonly WantedImage[]): readonly string[] {
+function inWords(images: readonly DesiredImage[]): readonly string[] {
   return [...new Set(images.map(({ by }) => by))].map((by) => {
     const names = new Set(images.flatMap((image) => (image.by === by ? [image.name] : [])));
     return `${by} needs the ${names.size === 1 ? 'image' : 'images'} ${[...names].join(', ')}`;

@@ -7,22 +7,22 @@ import { isRelease } from '../node/binary.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { makeFolder } from '../node/root-files.ts';
 import { archOf } from '../rules/version.ts';
-import { type AirgapSeen, airgapQuestions, carried, imagesFolderOf, wantedImages } from './needs.ts';
+import { airgapQueries, carried, desiredImages, imagesFolderOf, type ObservedAirgap } from './needs.ts';
 
-export const k3sImagesStep = nodeStep<AirgapSeen>({
+export const k3sImagesStep = nodeStep<ObservedAirgap>({
   name: 'k3s_images',
   summary:
     'The image archives of airgap_dir for the release and architecture of the host are in the folder from which k3s imports them. Those that fleet copied earlier and that are no longer in airgap_dir are removed; archives of others stay. fleet keeps the archives of the running release elsewhere until another release runs well.',
-  look: (node) => airgapQuestions(node),
-  plan(seen, node, host): Plan<AirgapSeen> {
+  look: (node) => airgapQueries(node),
+  plan(observed, node, host): Plan<ObservedAirgap> {
     if (node.settings.airgapDir === undefined) return unchanged('airgap_dir is not set');
-    const arch = archOf(seen.installed.machine);
+    const arch = archOf(observed.installed.machine);
     if (arch === undefined)
-      return refuse(`k3s publishes no images for ${seen.installed.machine}`, 'Use another host.');
-    const images = wantedImages(seen.folder, seen.inspection, arch, seen.wanted.text);
+      return refuse(`k3s publishes no images for ${observed.installed.machine}`, 'Use another host.');
+    const images = desiredImages(observed.folder, observed.inspection, arch, observed.wanted.text);
     const names = new Set(images.map(baseName));
-    const missing = images.filter((file) => seen.archives.get(baseName(file))?.sha256 !== file.sha256);
-    const outdated = [...seen.archives].flatMap(([name, { ours }]) =>
+    const missing = images.filter((file) => observed.archives.get(baseName(file))?.sha256 !== file.sha256);
+    const outdated = [...observed.archives].flatMap(([name, { ours }]) =>
       ours === true && !names.has(name) ? [name] : [],
     );
     if (missing.length === 0 && outdated.length === 0)
@@ -32,11 +32,11 @@ export const k3sImagesStep = nodeStep<AirgapSeen>({
       baseName(file),
       { sizeBytes: file.sizeBytes, sha256: file.sha256, ours: true },
     ]);
-    const after = new Map([...seen.archives, ...sent].filter(([name]) => !outdated.includes(name)));
+    const after = new Map([...observed.archives, ...sent].filter(([name]) => !outdated.includes(name)));
     const ours = [...after].flatMap(([name, { sha256, ours }]) => (ours === true ? [{ name, sha256 }] : []));
-    const runs = seen.installed.version?.text;
-    const isUpgrade = runs !== undefined && !isRelease(seen.installed, seen.wanted);
-    const given = [...seen.archives].flatMap(([name, { ours }]) =>
+    const runs = observed.installed.version?.text;
+    const isUpgrade = runs !== undefined && !isRelease(observed.installed, observed.wanted);
+    const given = [...observed.archives].flatMap(([name, { ours }]) =>
       ours === true || names.has(name) ? [name] : [],
     );
     return change(

@@ -1,6 +1,6 @@
 import type { HostFacts } from '../../ansible/facts/host.ts';
 import type { Upload } from '../../engine/action.ts';
-import { ask, askControl, type Questions } from '../../engine/fact.ts';
+import { ask, askControl, type Queries } from '../../engine/fact.ts';
 import type { HostView } from '../../engine/step.ts';
 import { isBundlesOwn } from '../facts/airgap-bundle.ts';
 import {
@@ -23,7 +23,7 @@ import type { K3sNodeView } from '../node/node.ts';
 import { askAirgapFolder, askRelease } from '../node/questions.ts';
 import { carriedBy } from '../node/upload-options.ts';
 import { binaryName, type K3sArch, type K3sVersion } from '../rules/version.ts';
-import { packagesFor, transactionalFault } from './selinux.ts';
+import { packagesFor, transactionalProblem } from './selinux.ts';
 
 /** A file of the folder with its sha256. */
 export interface CarriedFile extends AirgapFile {
@@ -31,7 +31,7 @@ export interface CarriedFile extends AirgapFile {
 }
 
 /** The content of airgap_dir, and the files that a node already has. */
-export interface AirgapSeen {
+export interface ObservedAirgap {
   readonly installed: InstalledBinary;
   readonly wanted: K3sVersion;
   readonly folder: readonly AirgapFile[];
@@ -39,7 +39,7 @@ export interface AirgapSeen {
   readonly archives: ImageArchives;
 }
 
-export function airgapQuestions(node: K3sNodeView): Questions<AirgapSeen> {
+export function airgapQueries(node: K3sNodeView): Queries<ObservedAirgap> {
   const { airgapDir } = node.settings;
   return {
     installed: ask(installedBinary),
@@ -73,7 +73,7 @@ export function withSums(files: readonly AirgapFile[], inspection: AirgapInspect
 }
 
 /** The image archives that a node needs. */
-export function wantedImages(
+export function desiredImages(
   folder: readonly AirgapFile[],
   inspection: AirgapInspection,
   arch: K3sArch,
@@ -109,14 +109,14 @@ export interface AirgapSituation {
 }
 
 /** All reasons why the folder cannot serve this node, with the names of the files. */
-export function airgapFaults(situation: AirgapSituation): readonly string[] {
+export function airgapProblems(situation: AirgapSituation): readonly string[] {
   const { folder, inspection, release, arch } = situation;
   const { bundle } = inspection;
   if (bundle !== undefined && !bundle.versions.includes(release.text)) {
     return [`it is a bundle for ${bundle.versions.join(', ')}, and k3s_version is ${release.text}`];
   }
   const script = installScriptIn(folder, release.text);
-  const images = wantedImages(folder, inspection, arch, release.text);
+  const images = desiredImages(folder, inspection, arch, release.text);
   const needsBinary = situation.installed?.text !== release.text;
   const binary = binaryIn(folder, arch, release.text);
   const isNew = situation.installed === undefined;
@@ -133,7 +133,7 @@ export function airgapFaults(situation: AirgapSituation): readonly string[] {
       ? [`${binaryName(arch)}, the binary for ${arch}, is missing`]
       : []),
     ...(needsBinary && binary !== undefined && damaged.length === 0
-      ? binaryFaults(binary, inspection, arch, release)
+      ? binaryProblems(binary, inspection, arch, release)
       : []),
     ...(!situation.hasRegistry &&
     hasReleaseImages(folder, release.text) &&
@@ -143,13 +143,13 @@ export function airgapFaults(situation: AirgapSituation): readonly string[] {
     ...(isNew && script === undefined && !situation.hasOwnScript
       ? ['k3s-install.sh, the install script, is missing']
       : []),
-    ...selinuxFaults(situation),
+    ...selinuxProblems(situation),
     ...damaged,
-    ...spaceFaults(situation, needsBinary ? binary : undefined, images),
+    ...spaceProblems(situation, needsBinary ? binary : undefined, images),
   ];
 }
 
-function binaryFaults(
+function binaryProblems(
   file: AirgapFile,
   inspection: AirgapInspection,
   arch: K3sArch,
@@ -191,15 +191,15 @@ function policyFilesIn(folder: readonly AirgapFile[]): readonly AirgapFile[] {
   return folder.filter(({ name }) => name.startsWith('selinux/') || name.endsWith('.rpm'));
 }
 
-function selinuxFaults(situation: AirgapSituation): readonly string[] {
+function selinuxProblems(situation: AirgapSituation): readonly string[] {
   const { selinux, mayReboot, folder, os } = situation;
   if (selinux.mode !== 'enforcing' || !needsPolicy(situation)) return [];
   if (!packagesFor(folder, os).some((file) => baseName(file).startsWith('k3s-selinux-')))
     return [`k3s-selinux-*.rpm for ${os.prettyName} is missing, which a node that enforces SELinux needs`];
-  return selinux.isTransactional === true && !mayReboot ? [transactionalFault] : [];
+  return selinux.isTransactional === true && !mayReboot ? [transactionalProblem] : [];
 }
 
-function spaceFaults(
+function spaceProblems(
   situation: AirgapSituation,
   binary: AirgapFile | undefined,
   images: readonly CarriedFile[],

@@ -2,7 +2,7 @@ import { argumentsOf, flag, whole } from '../../ansible/steps/arguments.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { selinuxPolicy } from '../host/facts/selinux-policy.ts';
-import { policyReboot, transactionalFault } from './selinux.ts';
+import { policyReboot, transactionalProblem } from './selinux.ts';
 
 const args = argumentsOf([], {
   allow_reboot: flag('Whether the host may be rebooted. Default false.'),
@@ -20,7 +20,7 @@ export const k3sPolicyBootStep = defineStep({
     if (policy.isInNextBoot !== true) return unchanged('no policy waits for a reboot');
     if (policy.mode === 'disabled') return unchanged('SELinux is off');
     if (args.allow_reboot !== true)
-      return refuse(transactionalFault, 'Set allow_reboot: true, or reboot the host.');
+      return refuse(transactionalProblem, 'Set allow_reboot: true, or reboot the host.');
     const { isInNextBoot: _, ...rest } = policy;
     return change("k3s' SELinux policy is installed for the next boot", [policyReboot(args.reboot_timeout)], {
       after: { policy: { ...rest, installed: [...policy.installed, 'k3s-selinux'] } },

@@ -25,7 +25,7 @@ const args = argumentsOf([], {
   reboot_timeout: whole('Seconds that the reboot may take. Default 600.', { minimum: 1 }),
 });
 
-interface Seen {
+interface Observed {
   readonly policy: SelinuxPolicy;
   readonly traces: Pick<K3sTraces, 'paths'>;
   readonly facts: HostFacts;
@@ -33,7 +33,7 @@ interface Seen {
 }
 
 /** On such systems new packages take effect after a reboot, which must be allowed. */
-export const transactionalFault =
+export const transactionalProblem =
   "its root file system is read-only, so that k3s' SELinux policy needs a reboot, but allow_reboot is not set";
 const transactionalFix =
   'Set allow_reboot: true. Or run transactional-update pkg install on the host with the packages of airgap_dir, and reboot.';
@@ -47,7 +47,7 @@ const packagesFolder = '/run/fleet/airgap-rpms';
 const snapshotPackagesFolder = '/var/cache/fleet-airgap-rpms';
 
 /** Uses rpm without a package manager, which would contact repositories. */
-export const k3sAirgapSelinuxStep = defineStep<typeof args, Seen>({
+export const k3sAirgapSelinuxStep = defineStep<typeof args, Observed>({
   name: 'k3s_airgap_selinux',
   summary:
     "If SELinux is on, k3s' policy and its dependencies are installed from the RPM packages in airgap_dir, in one transaction that is tested first. Installed packages with a newer version stay. If the root file system is read-only, the packages are installed for the next boot: a host without k3s is rebooted at once, one with k3s by k3s_policy_boot when it is its turn.",
@@ -63,8 +63,8 @@ export const k3sAirgapSelinuxStep = defineStep<typeof args, Seen>({
       folder: askAirgapFolder(node),
     };
   },
-  plan(seen, args, host): Plan<Seen> {
-    const { policy, traces, facts, folder } = seen;
+  plan(observed, args, host): Plan<Observed> {
+    const { policy, traces, facts, folder } = observed;
     if (k3sNode(host).settings.airgapDir === undefined) return unchanged('airgap_dir is not set');
     if (policy.mode === 'disabled') return unchanged('SELinux is off');
     if (policy.installed.includes('k3s-selinux')) return unchanged("k3s' policy is installed");
@@ -95,8 +95,8 @@ export const k3sAirgapSelinuxStep = defineStep<typeof args, Seen>({
     if (policy.isInNextBoot === true && runsK3s)
       return unchanged("k3s' policy is installed for the next boot; the host reboots when it is its turn");
     if (args.allow_reboot !== true) {
-      if (policy.mode === 'enforcing') return refuse(transactionalFault, transactionalFix);
-      return unchanged(`SELinux is permissive, and ${transactionalFault}`);
+      if (policy.mode === 'enforcing') return refuse(transactionalProblem, transactionalFix);
+      return unchanged(`SELinux is permissive, and ${transactionalProblem}`);
     }
     const install =
       policy.isInNextBoot === true

@@ -17,7 +17,7 @@ import {
 } from './rules/object-images.ts';
 
 /** An image that a chart or manifest of a cluster asks for. */
-export interface WantedImage extends NamedImage {
+export interface DesiredImage extends NamedImage {
   /** `the chart shop`, `shop.yaml`. */
   readonly by: string;
   readonly from: 'chart' | 'manifest';
@@ -30,7 +30,7 @@ export function chartWords(name: string): string {
 
 /** What the charts and manifests of a cluster need besides k3s itself. */
 export interface ClusterNeeds {
-  readonly images: readonly WantedImage[];
+  readonly images: readonly DesiredImage[];
   /** Charts that the folder does not have, with their version: `shop 1.4.0`. */
   readonly missingCharts: readonly { readonly name: string; readonly shown: string }[];
   /** Charts whose images cannot be known, and why. */
@@ -112,9 +112,9 @@ function pathOf(path: string, chart: Chart, files: ChartFiles): string {
 function shownChart({ name, source }: Chart): string {
   if (source.from === 'address') return `${name} (${source.url})`;
   if (!isRemote(source)) return name;
-  const wanted = namedChart(source);
-  const called = wanted.name === name ? name : `${name} (${wanted.name})`;
-  return wanted.version === undefined ? called : `${called} ${wanted.version}`;
+  const desired = namedChart(source);
+  const called = desired.name === name ? name : `${name} (${desired.name})`;
+  return desired.version === undefined ? called : `${called} ${desired.version}`;
 }
 
 /** An object in a manifest that makes k3s install a chart. The servers offer the charts of the folder at an address of their own. */
@@ -148,7 +148,7 @@ async function needsOfHelmChart(
 async function rendered(
   rendering: Rendering,
   by: string,
-  from: WantedImage['from'],
+  from: DesiredImage['from'],
   { helm }: NeedsSource,
 ): Promise<ClusterNeeds> {
   const program = await helm();
@@ -161,6 +161,6 @@ async function rendered(
   }
 }
 
-function withImages(images: readonly NamedImage[], by: string, from: WantedImage['from']): ClusterNeeds {
+function withImages(images: readonly NamedImage[], by: string, from: DesiredImage['from']): ClusterNeeds {
   return { ...nothing, images: images.map((image) => ({ ...image, by, from })) };
 }

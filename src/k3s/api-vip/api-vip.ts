@@ -45,7 +45,7 @@ const args = argumentsOf([], {
   ),
 });
 
-interface Seen {
+interface Observed {
   readonly own: VipService;
   /** Of all servers that share the addresses. */
   readonly networks: ReadonlyMap<string, VipNetwork | undefined>;
@@ -55,7 +55,7 @@ interface Seen {
  * keepalived and not kube-vip: that needs a lease in the API, so that a cluster without a quorum has no address either, and a server whose
  * API was stopped may keep it.
  */
-export const k3sApiVipStep = defineStep<typeof args, Seen>({
+export const k3sApiVipStep = defineStep<typeof args, Observed>({
   name: 'k3s_api_vip',
   summary:
     'The servers share the virtual addresses in api_vip: keepalived gives them to a server whose API works. Other hosts take no part.',
@@ -63,15 +63,15 @@ export const k3sApiVipStep = defineStep<typeof args, Seen>({
   examples: ['- k3s_api_vip:\n', '- k3s_api_vip: {state: absent}\n'],
   look(args, host) {
     const node = k3sNode(host);
-    const takesPart = wantedOf(node, args.state).length > 0;
+    const takesPart = desiredOf(node, args.state).length > 0;
     return {
       own: ask(takesPart ? vipService : vipServiceLeft),
       networks: askEach(takesPart ? node.servers : [], vipNetwork),
     };
   },
-  plan({ own, networks }, args, host): Plan<Seen> {
+  plan({ own, networks }, args, host): Plan<Observed> {
     const node = k3sNode(host);
-    const addresses = wantedOf(node, args.state);
+    const addresses = desiredOf(node, args.state);
     if (addresses.length === 0) return without(own);
     const others = addresses.filter((address) =>
       [...networks.values()].some((network) => network?.kubeVip.includes(address)),
@@ -98,7 +98,7 @@ export const k3sApiVipStep = defineStep<typeof args, Seen>({
   },
 });
 
-function wantedOf(
+function desiredOf(
   { role, settings }: K3sNodeView,
   state: 'present' | 'absent' | undefined,
 ): readonly string[] {
@@ -140,7 +140,7 @@ function peersOf(
   ].sort();
 }
 
-function present(own: VipService, config: string, addresses: readonly string[]): Plan<Seen> {
+function present(own: VipService, config: string, addresses: readonly string[]): Plan<Observed> {
   const units = vipUnits(own.program);
   const isSame = own.config === config && own.serving === units.serving && own.spare === units.spare;
   if (isSame && own.enabled && own.running && !own.isStale)
@@ -200,7 +200,7 @@ for unit in ${servingUnit} ${spareUnit}; do if systemctl is-active --quiet "$uni
 touch ${vipLoadedMark}`,
 };
 
-function without(own: VipService): Plan<Seen> {
+function without(own: VipService): Plan<Observed> {
   const files = [
     { path: vipConfigPath, before: own.config },
     { path: `${unitFolder}/${servingUnit}`, before: own.serving },
@@ -248,7 +248,7 @@ function managedByKubeVip(
   { servers }: K3sNodeView,
   host: HostView,
   addresses: readonly string[],
-): Plan<Seen> {
+): Plan<Observed> {
   const because = `kube-vip manages ${addresses.join(' and ')}`;
   if (host.name !== servers[0]) return unchanged(because);
   return unchangedBut(because, {

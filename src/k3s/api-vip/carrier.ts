@@ -12,12 +12,12 @@ export function carrierOf(
   addresses: readonly NetworkAddress[],
   preferred: string,
 ): NetworkAddress | undefined {
-  const wanted = parseNetwork(virtual);
-  if (wanted === undefined) return undefined;
+  const desired = parseNetwork(virtual);
+  if (desired === undefined) return undefined;
   const inside = addresses.filter(({ address, prefix }) => {
     const network = parseNetwork(`${address}/${prefix}`);
     // A /32 is itself a virtual address, or stands alone in the network of a cloud.
-    return network !== undefined && prefix < (network.version === 4 ? 32 : 128) && contains(network, wanted);
+    return network !== undefined && prefix < (network.version === 4 ? 32 : 128) && contains(network, desired);
   });
   return inside.find(({ address }) => address === normalAddresses(preferred)) ?? inside[0];
 }

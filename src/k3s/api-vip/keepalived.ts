@@ -1,14 +1,14 @@
 import { type PackageState, packages, packagesWhere } from '../../ansible/facts/package.ts';
 import { planPackages } from '../../ansible/steps/package-change.ts';
 import { sh } from '../../core/shell.ts';
-import { ask, type Questions } from '../../engine/fact.ts';
+import { ask, type Queries } from '../../engine/fact.ts';
 import { type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type VipService, vipService } from '../facts/keepalived.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { normalAddresses } from '../rules/cidr.ts';
 import { type VipNetwork, vipNetwork } from './facts/vip-network.ts';
 
-interface Seen {
+interface Observed {
   readonly own?: VipService;
   readonly network?: VipNetwork;
   readonly packages?: PackageState;
@@ -17,10 +17,10 @@ interface Seen {
 const lacksKeepalived = sh`! PATH=$PATH:/usr/sbin:/sbin command -v keepalived > /dev/null`;
 
 /** Before k3s is changed, so that a missing package stops the run while nothing has happened yet. */
-export const k3sKeepalivedStep = nodeStep<Seen>({
+export const k3sKeepalivedStep = nodeStep<Observed>({
   name: 'k3s_keepalived',
   summary: 'keepalived is installed on servers that share a virtual address (api_vip).',
-  look(node): Questions<Seen> {
+  look(node): Queries<Observed> {
     if (node.role !== 'server' || node.settings.apiVip.length === 0) return {};
     return {
       own: ask(vipService),
@@ -28,7 +28,7 @@ export const k3sKeepalivedStep = nodeStep<Seen>({
       packages: ask(packagesWhere(lacksKeepalived, packages(['keepalived'], undefined, false))),
     };
   },
-  plan({ own, network, packages: state }, { settings }): Plan<Seen> {
+  plan({ own, network, packages: state }, { settings }): Plan<Observed> {
     if (own === undefined || state === undefined) return unchanged('it takes no part in a virtual address');
     if (settings.apiVip.some((address) => network?.kubeVip.includes(normalAddresses(address)) === true))
       return unchanged('kube-vip manages the virtual address');

@@ -5,7 +5,7 @@ import { virtualAddresses } from '../node/api-address.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { answeringVips, heldApiVips } from './facts/api-vip.ts';
 
-interface Seen {
+interface Observed {
   readonly held: ReadonlyMap<string, readonly string[] | undefined>;
 }
 
@@ -13,7 +13,7 @@ interface Seen {
 const electedWithinMs = 20_000;
 
 /** Runs on one host of the cluster: `run_once`. */
-export const k3sApiVipHeldStep = nodeStep<Seen>({
+export const k3sApiVipHeldStep = nodeStep<Observed>({
   name: 'k3s_api_vip_held',
   summary: 'Exactly one server has each virtual address of the API. Changes nothing.',
   readsOnly: true,
@@ -22,7 +22,7 @@ export const k3sApiVipHeldStep = nodeStep<Seen>({
     const addresses = virtualAddresses(node.cluster);
     return { held: askEach(addresses.length === 0 ? [] : node.servers, heldApiVips(addresses)) };
   },
-  plan({ held }, node): Plan<Seen> {
+  plan({ held }, node): Plan<Observed> {
     const addresses = virtualAddresses(node.cluster);
     if (addresses.length === 0) return unchanged('api_vip is not set');
     const holders = addresses.map((address) => ({

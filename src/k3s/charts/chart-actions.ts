@@ -6,13 +6,13 @@ import { onlyField, stringAt } from '../facts/kubectl-get.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
 import { objectReady } from '../rules/object-readiness.ts';
 import { kubectl } from '../rules/paths.ts';
-import { installFault, keepsFailing, mayPass, willLast } from './chart-faults.ts';
+import { installProblem, keepsFailing, mayPass, willLast } from './chart-faults.ts';
 import { type NextSpec, policy, removedFields } from './chart-spec.ts';
 import { awaitedMark, chartMark, type HelmChart, jobLabel, unmanagedMark } from './facts/helm-charts.ts';
 import { chartsWrittenMark } from './facts/helm-holdings.ts';
 import { type HelmRun, helmRun } from './facts/helm-run.ts';
 import { helmWorkloads, troubledPods } from './facts/helm-workloads.ts';
-import { accessSecretName, type SecretData, type WantedChart } from './wanted-chart.ts';
+import { accessSecretName, type DesiredChart, type SecretData } from './wanted-chart.ts';
 
 const inSystem = raw('-n kube-system');
 /** Stands in the text of a HelmChart for the job that there was before it. */
@@ -20,12 +20,12 @@ const jobBefore = 'the job before';
 
 /** Has k3s bring a chart to its next state, or try again what has failed, and waits for it. */
 export function chartActions(
-  wanted: WantedChart,
+  desired: DesiredChart,
   next: NextSpec,
   there: HelmChart | undefined,
   isSame: boolean,
 ): readonly Action[] {
-  const { chart } = wanted;
+  const { chart } = desired;
   const { name } = chart;
   return [
     ...(there?.state === 'installing' ? [idleWait(chart)] : []),
@@ -38,7 +38,7 @@ export function chartActions(
             ? `try the chart ${name} again`
             : `upgrade the chart ${name}`,
       danger: 'none',
-      script: applying(wanted, next, there),
+      script: applying(desired, next, there),
       deadlineMs: 300_000,
     },
     ...waits(chart),
@@ -65,8 +65,8 @@ export function runningWaits(chart: Chart): readonly Action[] {
   return [runningWait(chart), noLongerAwaited(chart)];
 }
 
-function applying(wanted: WantedChart, next: NextSpec, there: HelmChart | undefined): ShellScript {
-  const { chart, secretValues, access } = wanted;
+function applying(desired: DesiredChart, next: NextSpec, there: HelmChart | undefined): ShellScript {
+  const { chart, secretValues, access } = desired;
   const { name } = chart;
   const { newSecret } = next;
   const isAtRest = there === undefined || there.state === 'deployed';
@@ -190,7 +190,7 @@ function installWait(chart: Chart): Wait {
       retryAt = now + retryEveryMs;
       return tryingAgain(chart);
     },
-    fault: (reason) => installFault(chart, reason),
+    fault: (reason) => installProblem(chart, reason),
     deadlineMs: (chart.timeoutS + startsWithinS) * 1000,
   });
 }

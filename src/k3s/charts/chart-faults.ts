@@ -1,4 +1,4 @@
-import { type Fault, FleetError } from '../../core/errors.ts';
+import { FleetError, type Problem } from '../../core/errors.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
 
 /** A chart that a cluster without internet cannot get. */
@@ -14,7 +14,7 @@ export function missingChart(chart: Chart): FleetError {
 }
 
 /** What Helm could not do, in its own words, and what helps. */
-export function installFault(chart: Chart, reason: string): Pick<Fault, 'code' | 'message' | 'fix'> {
+export function installProblem(chart: Chart, reason: string): Pick<Problem, 'code' | 'message' | 'fix'> {
   // FLEET_TIMEOUT_FACTOR does not apply to Helm's own timeout. The exception is kubectl's message when the API is unreachable.
   const isTimeout = /timed out|deadline exceeded/i.test(reason) && !reason.startsWith('Unable to connect');
   const longer = isTimeout
@@ -36,8 +36,8 @@ const lasting =
   /no chart version found|not found in \S+ (?:index|repository)|40[134] |manifest unknown|values don't meet|error (?:parsing|converting) YAML|is invalid:|is immutable|cannot be imported|missing in charts\/ directory|cannot load (?:Chart|values)\.yaml|UnsupportedVersion|has no deployed releases/i;
 
 /** Whether another try can help. */
-export function mayPass(fault: string): boolean {
-  return passing.test(fault);
+export function mayPass(problem: string): boolean {
+  return passing.test(problem);
 }
 
 /** Errors of a chart's templates. They may quote any text, so other words in them mean nothing. Only `lookup` asks the API. */
@@ -48,9 +48,9 @@ const rendering =
 const enoughFailures = 4;
 
 /** Whether it is certain that no other try helps. */
-export function willLast(fault: string): boolean {
-  if (rendering.test(fault) && !fault.includes('error calling lookup')) return true;
-  return lasting.test(fault) && !passing.test(fault);
+export function willLast(problem: string): boolean {
+  if (rendering.test(problem) && !problem.includes('error calling lookup')) return true;
+  return lasting.test(problem) && !passing.test(problem);
 }
 
 /** Whether an error of unknown kind has come so often that waiting is pointless. Another chart may still bring a missing kind. */

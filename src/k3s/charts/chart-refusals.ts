@@ -1,7 +1,7 @@
 import { type Refuse, refuse } from '../../engine/step.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
 import type { HelmChart } from './facts/helm-charts.ts';
-import type { WantedChart } from './wanted-chart.ts';
+import type { DesiredChart } from './wanted-chart.ts';
 
 export function taken({ name, owner }: HelmChart): Refuse {
   return owner === 'k3s'
@@ -26,8 +26,10 @@ export function moved({ name, namespace }: Chart, { targetNamespace }: HelmChart
   );
 }
 
-export function secretsRefused(wanted: readonly WantedChart[]): Refuse {
-  const names = wanted.flatMap(({ chart, secretValues }) => (secretValues === undefined ? [] : [chart.name]));
+export function secretsRefused(desired: readonly DesiredChart[]): Refuse {
+  const names = desired.flatMap(({ chart, secretValues }) =>
+    secretValues === undefined ? [] : [chart.name],
+  );
   return refuse(
     `the values of ${names.join(', ')} contain secrets, which this release of k3s would show to everybody who may read HelmCharts`,
     'Upgrade k3s: releases since April 2025 (v1.30.12, v1.31.8, v1.32.4 and all later ones) take them from a Secret. Or let the chart read a Secret that you have made.',

@@ -7,7 +7,7 @@ import { mergedValues, type Values } from '../inventory/charts/merged-values.ts'
 import { readGoYaml } from '../rules/config-yaml.ts';
 import { objectsArchive } from './chart-archive.ts';
 import type { HelmChart } from './facts/helm-charts.ts';
-import { contentDigest, secretDigest, valuesKey, type WantedChart } from './wanted-chart.ts';
+import { contentDigest, type DesiredChart, secretDigest, valuesKey } from './wanted-chart.ts';
 
 type Spec = Readonly<Record<string, unknown>>;
 
@@ -34,7 +34,7 @@ export interface NextSpec {
 
 /** @param secrets their digests by name */
 export function nextSpec(
-  { chart, spec, openValues, secretValues }: WantedChart,
+  { chart, spec, openValues, secretValues }: DesiredChart,
   there: HelmChart | undefined,
   secrets: ReadonlyMap<string, string>,
 ): NextSpec {
@@ -96,13 +96,13 @@ export function removedFields(next: Spec, there: HelmChart): Spec {
 
 /** The difference between what is there and what is wanted, with secrets hidden. */
 export function specDiff(
-  wanted: WantedChart,
+  desired: DesiredChart,
   { spec, newSecret }: NextSpec,
   there: HelmChart | undefined,
 ): Diff {
-  const hidden = withSecretsAs(wanted.values, String) as Values;
+  const hidden = withSecretsAs(desired.values, String) as Values;
   const after = shown(withDigest(spec), hidden);
-  const subject = `chart ${wanted.chart.name}`;
+  const subject = `chart ${desired.chart.name}`;
   if (there === undefined) return { subject, before: undefined, after };
   const values = readGoYaml(String(there.spec.valuesContent ?? '')).value;
   const open = isDict(values) ? values : {};

@@ -9,7 +9,7 @@ import { goneWait, removalActions, removalDanger } from './chart-removal.ts';
 import { isSameSpec, type NextSpec, nextSpec, specDiff, withDigest } from './chart-spec.ts';
 import type { HelmChart, HelmCharts } from './facts/helm-charts.ts';
 import { allowPrivilegedPods, needsPrivilegedNamespace } from './pod-security.ts';
-import { accessSecretName, secretDigest, type WantedChart } from './wanted-chart.ts';
+import { accessSecretName, type DesiredChart, secretDigest } from './wanted-chart.ts';
 
 export type KnownCharts = Exclude<HelmCharts, { unavailable: string }>;
 
@@ -45,8 +45,8 @@ export class ChartWork {
   }
 
   /** @returns the reason if nothing may be done */
-  add(wanted: WantedChart): Refuse | undefined {
-    const { chart } = wanted;
+  add(desired: DesiredChart): Refuse | undefined {
+    const { chart } = desired;
     const found = this.there.charts.find(
       ({ name, namespace }) => name === chart.name && namespace === 'kube-system',
     );
@@ -55,19 +55,19 @@ export class ChartWork {
     if (there !== undefined && there.targetNamespace !== chart.namespace) return moved(chart, there);
     if (found?.state === 'removing') this.actions.push(goneWait(found));
     this.#labelNamespace(chart);
-    const next = nextSpec(wanted, there, this.there.secrets);
+    const next = nextSpec(desired, there, this.there.secrets);
     if (there === undefined || !isSameSpec(next.spec, there)) {
       const because = there === undefined ? 'not installed' : 'differs';
-      this.#change(wanted, next, there, chartActions(wanted, next, there, false), because);
-      this.diffs.push(specDiff(wanted, next, there));
+      this.#change(desired, next, there, chartActions(desired, next, there, false), because);
+      this.diffs.push(specDiff(desired, next, there));
       this.#warn(chart, there, next);
     } else if (there.state === 'failed') {
-      this.#change(wanted, next, there, chartActions(wanted, next, there, true), `failed: ${there.reason}`);
+      this.#change(desired, next, there, chartActions(desired, next, there, true), `failed: ${there.reason}`);
     } else {
       if (there.state === 'installing') this.#wait(chart, waits(chart), 'Helm is at work');
       else if (there.isAwaited && chart.wait)
         this.#wait(chart, runningWaits(chart), 'not all of its pods have run');
-      this.#login(wanted);
+      this.#login(desired);
     }
     return undefined;
   }
@@ -89,7 +89,7 @@ export class ChartWork {
     );
   }
 
-  #login({ chart, access }: WantedChart): void {
+  #login({ chart, access }: DesiredChart): void {
     const name = accessSecretName(chart.name);
     if (access === undefined || this.secrets.get(name) === secretDigest(access)) return;
     this.actions.push(loginAction(chart.name, access));
@@ -99,7 +99,7 @@ export class ChartWork {
   }
 
   #change(
-    { chart, secretValues, access }: WantedChart,
+    { chart, secretValues, access }: DesiredChart,
     { spec, newSecret }: NextSpec,
     there: HelmChart | undefined,
     actions: readonly Action[],

@@ -24,7 +24,7 @@ import { keptNotice, leaving } from './chart-removal.ts';
 import { ChartWork, noCharts } from './chart-work.ts';
 import { type InstalledCharts, installedCharts } from './facts/helm-holdings.ts';
 import { needsPrivilegedNamespace } from './pod-security.ts';
-import { type WantedChart, wantedChart } from './wanted-chart.ts';
+import { type DesiredChart, desiredChart } from './wanted-chart.ts';
 
 const args = argumentsOf([], {
   state: choice(
@@ -33,7 +33,7 @@ const args = argumentsOf([], {
   ),
 });
 
-interface Seen {
+interface Observed {
   readonly installed: InstalledCharts;
   readonly files: ChartFiles;
   readonly folder: readonly AirgapFile[];
@@ -42,7 +42,7 @@ interface Seen {
 }
 
 /** Runs on one server of the cluster: `run_once`. k3s' Helm controller does the work. @see https://docs.k3s.io/add-ons/helm */
-export const k3sHelmChartsStep = defineStep<typeof args, Partial<Seen>>({
+export const k3sHelmChartsStep = defineStep<typeof args, Partial<Observed>>({
   name: 'k3s_helm_charts',
   summary:
     'The Helm charts of the variable charts are installed, in their order. Charts that left it are uninstalled, except for those with volumes or custom resources. After a failed upgrade, nothing is uninstalled.',
@@ -75,12 +75,12 @@ export const k3sHelmChartsStep = defineStep<typeof args, Partial<Seen>>({
       ),
     };
   },
-  plan({ installed, files = new Map(), folder = [], served = [] }, args, host): Plan<Partial<Seen>> {
+  plan({ installed, files = new Map(), folder = [], served = [] }, args, host): Plan<Partial<Observed>> {
     const server = firstServerOf(k3sNode(host));
     const charts = server.settings.charts.filter(({ name }) => !isServed(name, served));
     const present = charts.filter(({ state }) => state === 'present');
     const airgap = server.settings.airgapDir === undefined ? undefined : folder;
-    const wanted = present.map((chart) => wantedChart(chart, { files, airgap }, host));
+    const desired = present.map((chart) => desiredChart(chart, { files, airgap }, host));
     const off = present.length > 0 && k3sSetting(server, 'disable-helm-controller') === 'true';
     if (off)
       return refuse(
@@ -90,16 +90,16 @@ export const k3sHelmChartsStep = defineStep<typeof args, Partial<Seen>>({
       );
     if (args.state === 'checked' || installed === undefined)
       return unchanged(present.length === 0 ? 'no charts are wanted' : 'all that they need is there');
-    return planned(wanted, charts, installed, host);
+    return planned(desired, charts, installed, host);
   },
 });
 
 function planned(
-  wanted: readonly WantedChart[],
+  desired: readonly DesiredChart[],
   charts: readonly Chart[],
   installed: InstalledCharts,
   host: HostView,
-): Plan<Partial<Seen>> {
+): Plan<Partial<Observed>> {
   const { found, holdings } = installed;
   const isPlan = host.vars.get('ansible_check_mode') === true;
   if ('unavailable' in found && !isPlan) {
@@ -108,10 +108,10 @@ function planned(
       : refuse(`cannot ask the cluster for its charts: ${found.unavailable}`, 'See fleet status.');
   }
   const there = 'unavailable' in found ? noCharts : found;
-  if (!installed.takesSecrets && wanted.some(({ secretValues }) => secretValues !== undefined))
-    return secretsRefused(wanted);
+  if (!installed.takesSecrets && desired.some(({ secretValues }) => secretValues !== undefined))
+    return secretsRefused(desired);
   const work = new ChartWork(there, installed.withSecurityLevel);
-  const names = new Set(wanted.map(({ chart }) => chart.name));
+  const names = new Set(desired.map(({ chart }) => chart.name));
   const absent = new Set(charts.flatMap(({ state, name }) => (state === 'absent' ? [name] : [])));
   const others = there.charts.filter(
     ({ name, namespace }) => namespace === 'kube-system' && !names.has(name),
@@ -121,14 +121,14 @@ function planned(
   const left = others.filter(({ owner }) => owner === 'fleet');
   const { removed, kept } = leaving(left, absent, holdings);
   for (const chart of removed) work.remove(chart, holdings.get(chart.name) ?? []);
-  for (const one of wanted) {
+  for (const one of desired) {
     const refused = work.add(one);
     if (refused !== undefined) return refused;
   }
   const warning = kept.length === 0 ? undefined : keptNotice(kept, holdings);
   const [first, ...rest] = work.actions;
   if (first === undefined) {
-    const because = wanted.length === 0 ? 'no charts are wanted' : 'all charts are installed';
+    const because = desired.length === 0 ? 'no charts are wanted' : 'all charts are installed';
     return warning === undefined ? unchanged(because) : unchangedBut(because, warning);
   }
   return change(work.reasons.join('; '), [first, ...rest], {

@@ -12,7 +12,7 @@ import { type ChartFiles, fileOf } from './chart-files.ts';
 import { parted, valuesOf } from './chart-values.ts';
 
 /** A chart of the inventory as k3s takes it. */
-export interface WantedChart {
+export interface DesiredChart {
   readonly chart: Chart;
   /** The fields of the HelmChart that the inventory decides, without those that name the values. */
   readonly spec: Readonly<Record<string, unknown>>;
@@ -39,7 +39,7 @@ export interface ChartSources {
 }
 
 /** @throws FleetError if a file of this machine is missing or wrong */
-export function wantedChart(chart: Chart, { files, airgap }: ChartSources, host: HostView): WantedChart {
+export function desiredChart(chart: Chart, { files, airgap }: ChartSources, host: HostView): DesiredChart {
   const { access } = chart;
   const values = valuesOf(chart, files, host);
   const { open, secret } = parted(values);

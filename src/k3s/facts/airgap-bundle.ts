@@ -3,7 +3,7 @@ import { FleetError } from '../../core/errors.ts';
 import { fleetPlatforms } from '../../core/fleet-file.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { selinuxTargets } from '../rules/selinux-source.ts';
-import { schemaFault } from './schema-fault.ts';
+import { schemaProblem } from './schema-fault.ts';
 
 /** The list of files in a bundle. It is written last, so a folder with a list is complete. */
 export const bundleListName = 'bundle.json';
@@ -114,7 +114,7 @@ export function parseBundle(text: string, path: string): AirgapBundle {
   } catch (error) {
     throw wrong(whyFailed(error));
   }
-  const fault = schemaFault(bundleSchema, value);
-  if (fault !== undefined) throw wrong(fault);
+  const problem = schemaProblem(bundleSchema, value);
+  if (problem !== undefined) throw wrong(problem);
   return value as AirgapBundle;
 }

@@ -21,7 +21,7 @@ import type { ProcessStart } from './process-start.ts';
 export interface K3sNode {
   readonly name: string;
   /** Which Node object this was, and in what state; `undefined` for a node that does not exist yet in a plan. */
-  readonly object?: SeenObject;
+  readonly object?: ObservedObject;
   readonly ready: boolean;
   /** The kubelet's reason if it is not ready. */
   readonly readyMessage: string;
@@ -56,7 +56,7 @@ export interface K3sNode {
 }
 
 /** An object of the API as it was seen. Another one of the same name has another `uid`; each change gives a new `version`. */
-export interface SeenObject {
+export interface ObservedObject {
   readonly uid: string;
   readonly version: string;
 }

@@ -12,18 +12,18 @@ import { bundleOf } from './airgap-inspection.ts';
  * channel means its newest release in the folder.
  * @see https://docs.k3s.io/upgrades/manual#release-channels
  */
-export function wantedRelease(
-  wanted: string,
+export function desiredRelease(
+  desired: string,
   channelsUrl: string,
   airgapDir?: string,
 ): ControlFact<K3sVersion> {
   return {
-    key: `k3s:release:${wanted}:${airgapDir ?? channelsUrl}`,
+    key: `k3s:release:${desired}:${airgapDir ?? channelsUrl}`,
     lasts: airgapDir === undefined ? 'run' : 'until-local-action',
     read: async () => {
-      if (!isChannel(wanted)) return mustParseVersion(wanted);
-      if (airgapDir !== undefined) return newestIn(airgapDir, wanted);
-      return releaseOn(parseChannels(await fetchText(channelsUrl), channelsUrl), wanted);
+      if (!isChannel(desired)) return mustParseVersion(desired);
+      if (airgapDir !== undefined) return newestIn(airgapDir, desired);
+      return releaseOn(parseChannels(await fetchText(channelsUrl), channelsUrl), desired);
     },
   };
 }
@@ -34,7 +34,7 @@ export function wantedRelease(
  */
 export async function releaseAt(stop: Stop, channelsUrl: string, airgapDir?: string): Promise<K3sVersion> {
   if (airgapDir !== undefined) return newestIn(airgapDir, stop.minor, stop);
-  return wantedRelease(stop.release ?? stop.minor, channelsUrl).read();
+  return desiredRelease(stop.release ?? stop.minor, channelsUrl).read();
 }
 
 async function newestIn(folder: string, channel: string, stop?: Stop): Promise<K3sVersion> {

@@ -1,9 +1,9 @@
 import { ownSchemas } from '../../core/own-schemas.ts';
 
-const faultsBy = ownSchemas();
+const problemsBy = ownSchemas();
 
 /** The first fault of a file's content: `/files/0/sha256 must be string`. */
-export function schemaFault(schema: object, value: unknown): string | undefined {
-  const [first] = faultsBy(schema, value);
+export function schemaProblem(schema: object, value: unknown): string | undefined {
+  const [first] = problemsBy(schema, value);
   return first && `${first.instancePath || 'it'} ${first.message ?? 'has another form'}`;
 }

@@ -30,14 +30,14 @@ export interface StartState {
 export function startState(role: Role): Fact<StartState> {
   return {
     key: `k3s:start:${role}`,
-    sh: startQuestions(role),
+    sh: startQueries(role),
     parse: ({ stdout }) => startStateIn(stdout),
     volatile: true,
   };
 }
 
 /** The script of `startState`, for facts that ask for more. */
-export function startQuestions(role: Role): ShellScript {
+export function startQueries(role: Role): ShellScript {
   const unit = unitName(role);
   return sh`unit=${unit}; ${orFormerUnit}
 if [ -d /run/systemd/system ]; then
@@ -62,7 +62,7 @@ true`;
 /** Lines of k3s itself are in the form of logrus; its components use others. */
 const latestLines = sh`sed -n '/./h; s/^time=/Said=&/p; \${x;s/^/Log=/p;}'`;
 
-/** The answer to `startQuestions`. */
+/** The answer to `startQueries`. */
 export function startStateIn(stdout: string): StartState {
   const pairs = assignmentsOf(stdout);
   const values = new Map(pairs);

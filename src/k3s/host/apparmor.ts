@@ -18,13 +18,13 @@ const parserPackages: Readonly<Partial<Record<PackageManager, string>>> = {
   apk: 'apparmor',
 };
 
-interface Seen {
+interface Observed {
   readonly appArmor: AppArmor;
   readonly packages: PackageState;
 }
 
 /** Debian 11 and SUSE enable AppArmor in the kernel without installing the parser: containers then fail to start. */
-export const k3sAppArmorStep = defineStep<ReturnType<typeof Type.Object>, Seen>({
+export const k3sAppArmorStep = defineStep<ReturnType<typeof Type.Object>, Observed>({
   name: 'k3s_apparmor',
   summary: 'If AppArmor is enabled in the kernel, the parser that containers need is installed.',
   args: Type.Object({}, { additionalProperties: false }),
@@ -35,11 +35,11 @@ export const k3sAppArmorStep = defineStep<ReturnType<typeof Type.Object>, Seen>(
       packagesWhere(lacksAppArmorParser, packages(['apparmor', 'apparmor-parser'], undefined, false)),
     ),
   }),
-  plan(seen): Plan<Seen> {
-    if (!seen.appArmor.enabled)
+  plan(observed): Plan<Observed> {
+    if (!observed.appArmor.enabled)
       return unchanged('AppArmor is off, or belongs to the machine outside of this container');
-    if (seen.appArmor.parser) return unchanged('AppArmor has its parser');
-    const { manager } = seen.packages;
+    if (observed.appArmor.parser) return unchanged('AppArmor has its parser');
+    const { manager } = observed.packages;
     const name = manager === undefined ? undefined : parserPackages[manager];
     if (name === undefined) {
       return refuse(
@@ -47,7 +47,7 @@ export const k3sAppArmorStep = defineStep<ReturnType<typeof Type.Object>, Seen>(
         'Install the package that contains apparmor_parser, or boot with apparmor=0.',
       );
     }
-    const plan = planPackages({ packages: seen.packages }, { names: [name], state: 'present' });
+    const plan = planPackages({ packages: observed.packages }, { names: [name], state: 'present' });
     if (plan.verdict !== 'change') {
       return plan.verdict === 'refuse'
         ? plan

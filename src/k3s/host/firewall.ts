@@ -1,7 +1,7 @@
 import { type Content, contentOf } from '../../ansible/facts/file.ts';
 import { type UfwState, ufwState } from '../../ansible/facts/firewall.ts';
 import { argumentsOf, choice, list } from '../../ansible/steps/arguments.ts';
-import { ask, askEach, type Questions } from '../../engine/fact.ts';
+import { ask, askEach, type Queries } from '../../engine/fact.ts';
 import { type Change, change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import {
   type K3sFirewalld,
@@ -19,7 +19,7 @@ import { blockedByFirewalld, planFirewalld, planWithoutFirewalld } from './firew
 import { blockedByNftables, nftablesFilters, planNftables, planWithoutNftables } from './nftables.ts';
 import { blockedByUfw, planUfw, planWithoutUfw } from './ufw.ts';
 
-interface Seen {
+interface Observed {
   readonly ufw?: UfwState;
   readonly ufwIpv6?: boolean;
   readonly ufwVrrp?: boolean;
@@ -38,13 +38,13 @@ const args = argumentsOf([], {
 });
 
 /** Rules of others are never changed. fleet's rules contain its name, so that they can be removed. */
-export const k3sFirewallStep = defineStep<typeof args, Seen>({
+export const k3sFirewallStep = defineStep<typeof args, Observed>({
   name: 'k3s_firewall',
   summary:
     'With `manage_firewall: true`, an active ufw, firewalld or nftables allows exactly what k3s needs on this node. With `check`, the plan reports what would be blocked.',
   args,
   examples: ['- k3s_firewall:\n', "- k3s_firewall:\n    api_clients: [10.0.0.0/8, 'fd00::/8']\n"],
-  look(args, host): Questions<Seen> {
+  look(args, host): Queries<Observed> {
     const node = k3sNode(host);
     const { settings, cluster } = node;
     const firewalls = { ufw: ask(ufwState), firewalld: ask(k3sFirewalld), nftables: ask(k3sNftables) };
@@ -60,9 +60,9 @@ export const k3sFirewallStep = defineStep<typeof args, Seen>({
       ports: askKeptPorts(node),
     };
   },
-  plan(seen, args, host): Plan<Seen> {
+  plan(observed, args, host): Plan<Observed> {
     const node = k3sNode(host);
-    const { ufw, firewalld, nftables } = seen;
+    const { ufw, firewalld, nftables } = observed;
     if (args.state === 'absent') {
       const parts = [
         ...(ufw === undefined ? [] : [planWithoutUfw(ufw)]),
@@ -78,9 +78,9 @@ export const k3sFirewallStep = defineStep<typeof args, Seen>({
     const nftablesIsOn = nftables !== undefined && nftablesFilters(nftables);
     if (!ufwIsOn && !firewalldIsOn && !nftablesIsOn)
       return unchanged(`no firewall is active${dormant(ufw, firewalld)}`);
-    const needs = firewallNeeds(node, host, args.api_clients, seen.addresses, seen.ports);
+    const needs = firewallNeeds(node, host, args.api_clients, observed.addresses, observed.ports);
     if ('because' in needs) return refuse(needs.because, needs.fix);
-    const ipv6 = seen.ufwIpv6 !== false;
+    const ipv6 = observed.ufwIpv6 !== false;
     if (manageFirewall === 'check') {
       return unchanged(
         [
@@ -91,7 +91,7 @@ export const k3sFirewallStep = defineStep<typeof args, Seen>({
       );
     }
     const parts = [
-      ...(ufwIsOn ? [planUfw(ufw, needs, ipv6, seen.ufwVrrp)] : []),
+      ...(ufwIsOn ? [planUfw(ufw, needs, ipv6, observed.ufwVrrp)] : []),
       ...(firewalldIsOn ? [planFirewalld(firewalld, needs)] : []),
       ...(nftablesIsOn ? [planNftables(nftables, needs)] : []),
     ];
@@ -111,7 +111,7 @@ function report(firewall: string, blocked: readonly string[]): string {
 }
 
 /** If a host has two firewalls, both must allow the same. */
-function together(parts: readonly FirewallPart[], idle: string): Plan<Seen> {
+function together(parts: readonly FirewallPart[], idle: string): Plan<Observed> {
   const refused = parts.find((part) => part.verdict === 'refuse');
   if (refused !== undefined) return refused;
   const changes = parts.filter((part): part is Change<never> => part.verdict === 'change');

@@ -7,14 +7,14 @@ export const podsZone = `${ownPrefix}-pods`;
 export const nodesPolicy = `${ownPrefix}-nodes`;
 
 /** fleet's files for firewalld, and the entries that firewalld must report once it has loaded them. */
-export interface Wanted {
+export interface Desired {
   readonly files: ReadonlyMap<string, string>;
   readonly ipsets: ReadonlyMap<string, ReadonlySet<string>>;
   readonly zoneEntries: ReadonlySet<string>;
   readonly policyEntries: ReadonlySet<string>;
 }
 
-export function wantedOf(needs: FirewallNeeds, elsewhere: ReadonlySet<string>): Wanted {
+export function desiredOf(needs: FirewallNeeds, elsewhere: ReadonlySet<string>): Desired {
   const networks = [...new Set([...needs.pods, ...needs.services])].filter(
     (network) => !elsewhere.has(network),
   );
@@ -76,11 +76,11 @@ export function wantedOf(needs: FirewallNeeds, elsewhere: ReadonlySet<string>): 
 }
 
 /** Keeps the addresses in an ipset as long as a node cannot be asked for its own. */
-export function withUnknown(wanted: Wanted, firewalld: K3sFirewalld, needs: FirewallNeeds): Wanted {
-  if (needs.unknown.length === 0) return wanted;
-  const files = new Map(wanted.files);
-  const ipsets = new Map(wanted.ipsets);
-  for (const [name, sources] of wanted.ipsets) {
+export function withUnknown(desired: Desired, firewalld: K3sFirewalld, needs: FirewallNeeds): Desired {
+  if (needs.unknown.length === 0) return desired;
+  const files = new Map(desired.files);
+  const ipsets = new Map(desired.ipsets);
+  for (const [name, sources] of desired.ipsets) {
     const path = `${firewalldFolder}/ipsets/${name}.xml`;
     const before = [...(firewalld.files.get(path) ?? '').matchAll(/<entry>([^<]+)<\/entry>/g)].map(
       ([, entry = '']) => entry,
@@ -89,7 +89,7 @@ export function withUnknown(wanted: Wanted, firewalld: K3sFirewalld, needs: Fire
     ipsets.set(name, new Set(all));
     files.set(path, ipsetXml(name.endsWith('ipv6') ? 'ipv6' : 'ipv4', all));
   }
-  return { ...wanted, files, ipsets };
+  return { ...desired, files, ipsets };
 }
 
 function ipsetXml(family: 'ipv4' | 'ipv6', sources: readonly string[]): string {

@@ -11,7 +11,7 @@ import {
   type ResolvedOpening,
   vrrpText,
 } from './firewall-needs.ts';
-import { nodesPolicy, podsZone, type Wanted, wantedOf, withUnknown } from './firewalld-files.ts';
+import { type Desired, desiredOf, nodesPolicy, podsZone, withUnknown } from './firewalld-files.ts';
 
 /**
  * Uses a zone for the networks of pods and services, and a policy for the ports. If the nodes were sources of a zone,
@@ -32,10 +32,14 @@ export function planFirewalld(firewalld: K3sFirewalld, needs: FirewallNeeds): Fi
       `Remove it: firewall-cmd --permanent --zone=${closed.zone} --remove-source=${closed.network}; or add it to the zone trusted.`,
     );
   }
-  const wanted = withUnknown(wantedOf(needs, new Set(taken.map(({ network }) => network))), firewalld, needs);
-  const stale = [...wanted.files].filter(([path, text]) => firewalld.files.get(path) !== text);
-  const gone = [...firewalld.files.keys()].filter((path) => !wanted.files.has(path));
-  const idle = whyNotInUse(firewalld, wanted);
+  const desired = withUnknown(
+    desiredOf(needs, new Set(taken.map(({ network }) => network))),
+    firewalld,
+    needs,
+  );
+  const stale = [...desired.files].filter(([path, text]) => firewalld.files.get(path) !== text);
+  const gone = [...firewalld.files.keys()].filter((path) => !desired.files.has(path));
+  const idle = whyNotInUse(firewalld, desired);
   if (stale.length + gone.length === 0 && idle === undefined)
     return unchanged('firewalld allows what k3s needs');
   const because =
@@ -122,13 +126,13 @@ function takenBy(firewalld: K3sFirewalld, network: string) {
 }
 
 /** How the running firewalld differs from its files. */
-function whyNotInUse(firewalld: K3sFirewalld, wanted: Wanted): string | undefined {
+function whyNotInUse(firewalld: K3sFirewalld, desired: Desired): string | undefined {
   const policy = firewalld.policies.get(nodesPolicy);
   if (policy === undefined) return `policy ${nodesPolicy} is not loaded`;
-  if (!same(policy.entries, wanted.policyEntries)) return `policy ${nodesPolicy} has other entries`;
-  if (!same(firewalld.zones.get(podsZone)?.entries ?? new Set(), wanted.zoneEntries))
+  if (!same(policy.entries, desired.policyEntries)) return `policy ${nodesPolicy} has other entries`;
+  if (!same(firewalld.zones.get(podsZone)?.entries ?? new Set(), desired.zoneEntries))
     return `zone ${podsZone} has other sources`;
-  for (const [name, sources] of wanted.ipsets) {
+  for (const [name, sources] of desired.ipsets) {
     if (!same(firewalld.ipsets.get(name) ?? new Set(), sources)) return `ipset ${name} has other entries`;
   }
   return undefined;
@@ -157,8 +161,8 @@ const servicePorts: Readonly<Record<string, readonly string[]>> = {
  * interfaces.
  */
 export function blockedByFirewalld(firewalld: K3sFirewalld, needs: FirewallNeeds): readonly string[] {
-  const wanted = wantedOf(needs, new Set());
-  if (firewalld.policies.has(nodesPolicy) && whyNotInUse(firewalld, wanted) === undefined) return [];
+  const desired = desiredOf(needs, new Set());
+  if (firewalld.policies.has(nodesPolicy) && whyNotInUse(firewalld, desired) === undefined) return [];
   const zonesFor = (source: string): readonly FirewalldPart[] => {
     const all = [...firewalld.zones];
     const bySource = all.filter(([, zone]) =>

@@ -1,7 +1,7 @@
 import { type HostName, hostName } from '../../ansible/facts/host-name.ts';
 import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { hostnameStep } from '../../ansible/steps/hostname.ts';
-import { ask, type Questions } from '../../engine/fact.ts';
+import { ask, type Queries } from '../../engine/fact.ts';
 import { defineStep, type Plan, type Refuse, refuse, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import { type K3sNodeView, k3sNode, nodeNameOf } from '../node/node.ts';
@@ -10,31 +10,31 @@ import { nodeNameProblem } from '../rules/node-name.ts';
 
 const args = argumentsOf(['name'], { name: text('The new host name. Empty: the host keeps its name.') });
 
-interface Seen {
+interface Observed {
   readonly name?: HostName;
   readonly service?: InUse;
 }
 
 /** Kubernetes identifies a node by its name: a renamed host would join as another node. */
-export const k3sHostNameStep = defineStep<typeof args, Seen>({
+export const k3sHostNameStep = defineStep<typeof args, Observed>({
   name: 'k3s_host_name',
   summary: 'The host has this name. Refused if the host is already a node with another name.',
   args,
   freeForm: 'name',
   examples: ['- k3s_host_name: name="{{ inventory_hostname }}"\n'],
-  look(args, host): Questions<Seen> {
+  look(args, host): Queries<Observed> {
     if (args.name === '') return {};
     const node = k3sNode(host);
     return { name: ask(hostName), service: askService(node) };
   },
-  plan(seen, args, host): Plan<Seen> {
-    const { name, service } = seen;
+  plan(observed, args, host): Plan<Observed> {
+    const { name, service } = observed;
     if (name === undefined || service === undefined) return unchanged('hostname is not set');
     const node = k3sNode(host);
     const { inUse: before } = name;
     const hindrance = service.state === 'absent' ? undefined : whyNotRename(node, before, args.name);
     if (hindrance !== undefined) return hindrance;
-    return hostnameStep.plan({ name }, { name: args.name }, host) as Plan<Seen>;
+    return hostnameStep.plan({ name }, { name: args.name }, host) as Plan<Observed>;
   },
 });
 

@@ -2,7 +2,7 @@ import { noContent, noFile, touchesOfPath } from '../../ansible/facts/file.ts';
 import { type SysctlSetting, sysctlSettings } from '../../ansible/facts/sysctl-files.ts';
 import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { ChangeParts } from '../../ansible/steps/change-parts.ts';
-import { type LandingSite, landFile, siteQuestions } from '../../ansible/steps/landed-file.ts';
+import { type LandingSite, landFile, siteQueries } from '../../ansible/steps/landed-file.ts';
 import { run } from '../../ansible/steps/run-action.ts';
 import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
@@ -43,7 +43,7 @@ export const k3sIpv6ForwardingStep = defineStep<typeof args, Observed>({
   look: () => ({
     kernel: ask(ipv6Forwarding),
     settings: ask(sysctlSettings('net.ipv6.conf.all.forwarding')),
-    ...siteQuestions(forwardingFile),
+    ...siteQueries(forwardingFile),
   }),
   plan(observed, args, host): Plan<Observed> {
     const { kernel } = observed;

@@ -6,7 +6,7 @@ import {
   sysctlSettings,
 } from '../../ansible/facts/sysctl-files.ts';
 import { ChangeParts } from '../../ansible/steps/change-parts.ts';
-import { type LandingSite, landFile, siteQuestions } from '../../ansible/steps/landed-file.ts';
+import { type LandingSite, landFile, siteQueries } from '../../ansible/steps/landed-file.ts';
 import { run } from '../../ansible/steps/run-action.ts';
 import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
@@ -15,7 +15,7 @@ import { needsIpv6 } from '../node/cluster-networks.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { hinderedByIpv6, type Ipv6Switches, ipv6Switches, ipv6Unneeded } from './facts/ipv6-switches.ts';
 
-interface Seen extends LandingSite {
+interface Observed extends LandingSite {
   readonly switches: Ipv6Switches | undefined;
   readonly files: SysctlFiles;
   /** What sysctl files say of new interfaces and of all; only if the cluster has IPv6 networks. */
@@ -37,7 +37,7 @@ export const withoutIpv6 = {
 };
 
 /** Other interfaces stay as they are: an administrator may have a reason to keep IPv6 off there. */
-export const k3sIpv6Step = nodeStep<Seen>({
+export const k3sIpv6Step = nodeStep<Observed>({
   name: 'k3s_ipv6',
   summary:
     'If the cluster has IPv6 networks, the interfaces that k3s adds can have IPv6 addresses, now and after a reboot.',
@@ -50,23 +50,23 @@ export const k3sIpv6Step = nodeStep<Seen>({
           forAll: ask(sysctlSettings('net.ipv6.conf.all.disable_ipv6')),
         }
       : {}),
-    ...siteQuestions(ipv6SysctlFile),
+    ...siteQueries(ipv6SysctlFile),
   }),
-  plan(seen): Plan<Seen> {
-    const { switches } = seen;
+  plan(observed): Plan<Observed> {
+    const { switches } = observed;
     if (switches === undefined) return unchanged('the cluster has no IPv6 networks');
     if (!switches.inKernel) return refuse(withoutIpv6.because, withoutIpv6.fix);
     const off = hinderedByIpv6(switches);
-    if (off.length === 0 && seen.file.self === undefined) return unchanged('IPv6 is on');
-    const parts = new ChangeParts<Seen>();
-    parts.join(landFile(seen, { path: ipv6SysctlFile, content, owner: 'root', group: 'root' }));
+    if (off.length === 0 && observed.file.self === undefined) return unchanged('IPv6 is on');
+    const parts = new ChangeParts<Observed>();
+    parts.join(landFile(observed, { path: ipv6SysctlFile, content, owner: 'root', group: 'root' }));
     if (off.length > 0) {
       const script = sh`for name in ${off}; do echo 0 > "/proc/sys/net/ipv6/conf/$name/disable_ipv6" || exit 1; done`;
       parts.add(`IPv6 is off for ${off.join(', ')}`, run(`switch on IPv6 for ${off.join(', ')}`, script));
       const left = switches.off.filter((name) => !off.includes(name));
       parts.after = { ...parts.after, switches: { ...switches, off: left } };
     }
-    const warning = replacedAtBoot(seen);
+    const warning = replacedAtBoot(observed);
     return parts.plan(warning === undefined ? unchanged('IPv6 is on') : unchangedBut('IPv6 is on', warning), {
       warning,
       after: parts.after,
@@ -75,7 +75,7 @@ export const k3sIpv6Step = nodeStep<Seen>({
   },
 });
 
-function replacedAtBoot({ files, forNew = [], forAll = [] }: Seen): Notice | undefined {
+function replacedAtBoot({ files, forNew = [], forAll = [] }: Observed): Notice | undefined {
   const later = laterSetting(files, [...forNew, ...forAll], ipv6SysctlFile, '0');
   return later === undefined
     ? undefined

@@ -16,7 +16,7 @@ const args = argumentsOf([], {
   reboot_timeout: whole('Seconds that the reboot may take. Default 600.', { minimum: 1 }),
 });
 
-interface Seen {
+interface Observed {
   readonly facts: HostFacts;
   readonly bridge: KernelModuleState;
   readonly vxlan: KernelModuleState;
@@ -29,7 +29,7 @@ interface Seen {
  * (another package for Oracle's kernel), vxlan on Ubuntu 21.10 to 23.10 for the Raspberry Pi.
  * @see https://docs.k3s.io/installation/requirements#operating-systems
  */
-export const k3sKernelPackagesStep = defineStep<typeof args, Seen>({
+export const k3sKernelPackagesStep = defineStep<typeof args, Observed>({
   name: 'k3s_kernel_packages',
   summary:
     'If the system has the kernel modules for k3s in a separate package, that package is installed. If the host waits for a reboot into another kernel, it can be rebooted first.',
@@ -42,13 +42,13 @@ export const k3sKernelPackagesStep = defineStep<typeof args, Seen>({
     packages: ask(packages([], undefined, false)),
     service: askService(k3sNode(host)),
   }),
-  plan(seen, args): Plan<Seen> {
+  plan(observed, args): Plan<Observed> {
     const missing = [
-      ...(seen.bridge === 'missing' ? ['br_netfilter'] : []),
-      ...(seen.vxlan === 'missing' ? ['vxlan'] : []),
+      ...(observed.bridge === 'missing' ? ['br_netfilter'] : []),
+      ...(observed.vxlan === 'missing' ? ['vxlan'] : []),
     ];
-    const isNode = seen.service !== undefined && seen.service.state !== 'absent';
-    if (missing.length > 0 && seen.facts.rebootPending && args.allow_reboot === true && !isNode)
+    const isNode = observed.service !== undefined && observed.service.state !== 'absent';
+    if (missing.length > 0 && observed.facts.rebootPending && args.allow_reboot === true && !isNode)
       return change(
         `the kernel has no ${missing.join(', ')}, and the host waits for a reboot`,
         [
@@ -60,14 +60,14 @@ export const k3sKernelPackagesStep = defineStep<typeof args, Seen>({
         ],
         { touches: 'everything' },
       );
-    const name = packageWith(seen.facts, missing);
+    const name = packageWith(observed.facts, missing);
     if (name === undefined)
       return unchanged(
         missing.length === 0
           ? 'the kernel has all modules'
           : 'fleet knows no package with the missing modules',
       );
-    const plan = planPackages(seen, { names: [name], state: 'present' });
+    const plan = planPackages(observed, { names: [name], state: 'present' });
     if (plan.verdict !== 'change') {
       return plan.verdict === 'refuse'
         ? plan

@@ -9,7 +9,7 @@ import {
   sysctlSettings,
 } from '../../ansible/facts/sysctl-files.ts';
 import { ChangeParts } from '../../ansible/steps/change-parts.ts';
-import { type LandingSite, landFile, siteQuestions } from '../../ansible/steps/landed-file.ts';
+import { type LandingSite, landFile, siteQueries } from '../../ansible/steps/landed-file.ts';
 import { run } from '../../ansible/steps/run-action.ts';
 import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
@@ -44,7 +44,7 @@ export const k3sKubeletKernelStep = nodeStep<Observed>({
     'With `protect-kernel-defaults`, the kernel parameters have the values that the kubelet needs, now and after a reboot. A container keeps those of its host.',
   look: () => ({
     ...askConfigFiles(),
-    ...siteQuestions(kubeletSysctlFile),
+    ...siteQueries(kubeletSysctlFile),
     facts: ask(hostFacts),
     differing: ask(differingKernelParameters),
     files: ask(sysctlFiles),

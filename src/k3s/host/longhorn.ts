@@ -11,14 +11,14 @@ import { type ServiceState, service } from '../../ansible/facts/service.ts';
 import { planPackages, unknownManager } from '../../ansible/steps/package-change.ts';
 import { lines, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
-import { ask, type Questions } from '../../engine/fact.ts';
+import { ask, type Queries } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { hasChart } from '../inventory/charts/known/has-chart.ts';
 import { clusterCharts } from '../node/cluster-charts.ts';
 import { k3sNode } from '../node/node.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
 
-interface Seen {
+interface Observed {
   readonly packages: PackageState;
   readonly iscsi: KernelModuleState;
   readonly iscsid: ServiceState;
@@ -59,13 +59,13 @@ mount --make-rshared /
 `;
 
 /** @see https://longhorn.io/docs/latest/deploy/install/#installation-requirements */
-export const k3sLonghornStep = defineStep<ReturnType<typeof Type.Object>, Partial<Seen>>({
+export const k3sLonghornStep = defineStep<ReturnType<typeof Type.Object>, Partial<Observed>>({
   name: 'k3s_longhorn',
   summary:
     "If the charts of the cluster contain longhorn, the host can mount its volumes: iSCSI, NFS and cryptsetup are installed, iscsid runs, and multipathd leaves Longhorn's disks alone. Alpine also gets bash, curl, findmnt, blkid, lsblk and a shared root mount.",
   args: Type.Object({}, { additionalProperties: false }),
   examples: ['- k3s_longhorn:\n'],
-  look: (_args, host): Questions<Partial<Seen>> =>
+  look: (_args, host): Queries<Partial<Observed>> =>
     hasChart(clusterCharts(k3sNode(host)), 'longhorn')
       ? {
           packages: ask(packages([...new Set(Object.values(needed).flat())], undefined, false)),
@@ -76,19 +76,19 @@ export const k3sLonghornStep = defineStep<ReturnType<typeof Type.Object>, Partia
           bootScript: ask(contentOf(bootScriptPath)),
         }
       : {},
-  plan(found, _args, host): Plan<Partial<Seen>> {
+  plan(found, _args, host): Plan<Partial<Observed>> {
     if (!hasChart(clusterCharts(k3sNode(host)), 'longhorn')) return unchanged('the cluster has no Longhorn');
-    const seen = found as Seen;
-    const { manager } = seen.packages;
-    if (seen.iscsi === 'missing') return withoutIscsi;
+    const observed = found as Observed;
+    const { manager } = observed.packages;
+    if (observed.iscsi === 'missing') return withoutIscsi;
     if (manager === undefined) return unknownManager;
-    const installed = planPackages(seen, { names: needed[manager], state: 'present' });
+    const installed = planPackages(observed, { names: needed[manager], state: 'present' });
     if (installed.verdict === 'refuse') return installed;
     const installs = installed.verdict === 'change';
-    const starts = installs || seen.iscsid.active !== 'active';
-    const usesMultipath = seen.multipath.active === 'active';
-    const rules = usesMultipath && seen.rule.text !== rule;
-    const shares = manager === 'apk' && seen.bootScript.text !== bootScript;
+    const starts = installs || observed.iscsid.active !== 'active';
+    const usesMultipath = observed.multipath.active === 'active';
+    const rules = usesMultipath && observed.rule.text !== rule;
+    const shares = manager === 'apk' && observed.bootScript.text !== bootScript;
     const [first, ...rest]: readonly Action[] = [
       ...(installs ? installed.actions : []),
       ...(starts ? [startIscsid] : []),
@@ -109,8 +109,8 @@ export const k3sLonghornStep = defineStep<ReturnType<typeof Type.Object>, Partia
     return change(`Longhorn needs it: ${reasons.join('; ')}`, [first, ...rest], {
       diff: [
         ...(installs ? [installed.diff ?? []].flat() : []),
-        ...(rules ? [{ subject: rulePath, before: seen.rule.text, after: rule }] : []),
-        ...(shares ? [{ subject: bootScriptPath, before: seen.bootScript.text, after: bootScript }] : []),
+        ...(rules ? [{ subject: rulePath, before: observed.rule.text, after: rule }] : []),
+        ...(shares ? [{ subject: bootScriptPath, before: observed.bootScript.text, after: bootScript }] : []),
       ],
       touches: [...packageEffects, `content:${rulePath}`, `content:${bootScriptPath}`],
     });

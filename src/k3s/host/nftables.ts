@@ -34,18 +34,18 @@ export function planNftables(nftables: K3sNftables, needs: FirewallNeeds): Firew
       'Open the ports in your own rules (manage_firewall: check lists them).',
     );
   }
-  const wanted = fragmentOf(nftables.chains, needs);
+  const desired = fragmentOf(nftables.chains, needs);
   const isIncluded = includes(config.text);
-  const isWritten = nftables.fragment === wanted.text;
-  if (isWritten && isIncluded && inUse(nftables, wanted)) return unchanged('nftables allows what k3s needs');
+  const isWritten = nftables.fragment === desired.text;
+  if (isWritten && isIncluded && inUse(nftables, desired)) return unchanged('nftables allows what k3s needs');
   const because = [
     ...(isWritten ? [] : [`${fragmentPath} does not match what k3s needs`]),
     ...(isIncluded ? [] : [`${config.path} does not include it`]),
-    ...(isWritten && !inUse(nftables, wanted) ? ['nftables has not loaded the rules on disk'] : []),
+    ...(isWritten && !inUse(nftables, desired) ? ['nftables has not loaded the rules on disk'] : []),
   ];
   const actions: Action[] = [];
   if (!isWritten) {
-    actions.push(makeFolder(posix.dirname(fragmentPath)), rootFile(fragmentPath, wanted.text, '0644'));
+    actions.push(makeFolder(posix.dirname(fragmentPath)), rootFile(fragmentPath, desired.text, '0644'));
   }
   if (!isIncluded)
     actions.push(
@@ -53,7 +53,7 @@ export function planNftables(nftables: K3sNftables, needs: FirewallNeeds): Firew
     );
   actions.push({
     kind: 'run',
-    what: `add ${wanted.rules.length} rules to nftables`,
+    what: `add ${desired.rules.length} rules to nftables`,
     danger: 'none',
     script: lines(sh`set -e`, withSbin, sh`{ ${deletions}; cat ${fragmentPath}; } | nft -f -`),
     survives: true,
@@ -61,7 +61,7 @@ export function planNftables(nftables: K3sNftables, needs: FirewallNeeds): Firew
   const [first, ...rest] = actions;
   if (first === undefined) return unchanged('nftables allows what k3s needs');
   return change<never>(because.join('; '), [first, ...rest], {
-    diff: isWritten ? [] : [{ subject: fragmentPath, before: nftables.fragment, after: wanted.text }],
+    diff: isWritten ? [] : [{ subject: fragmentPath, before: nftables.fragment, after: desired.text }],
   });
 }
 
@@ -150,9 +150,9 @@ interface Fragment {
   readonly text: string;
 }
 
-function inUse(nftables: K3sNftables, wanted: Fragment): boolean {
+function inUse(nftables: K3sNftables, desired: Fragment): boolean {
   return (
-    nftables.marks.length === wanted.rules.length && nftables.marks.every((mark) => mark === wanted.mark)
+    nftables.marks.length === desired.rules.length && nftables.marks.every((mark) => mark === desired.mark)
   );
 }
 

@@ -5,11 +5,11 @@ import { defineStep, unchanged } from '../../engine/step.ts';
 
 const args = argumentsOf([], {});
 
-interface Seen {
+interface Observed {
   readonly reasons: RebootReasons;
 }
 
-export const rebootNeededStep = defineStep<typeof args, Seen>({
+export const rebootNeededStep = defineStep<typeof args, Observed>({
   name: 'reboot_needed',
   summary:
     'Finds out whether the host waits for a reboot: for a new kernel, because its package manager asks for it, or because fleet has upgraded packages. `register` gets `needed` and `because`. Changes nothing.',

@@ -17,7 +17,7 @@ const args = argumentsOf([], {
   repo_key: text("The key that signs its packages. Default: Rancher's; `none` for unsigned packages."),
 });
 
-interface Seen {
+interface Observed {
   readonly policy: SelinuxPolicy;
   readonly facts: HostFacts;
   readonly packages: PackageState;
@@ -27,7 +27,7 @@ interface Seen {
  * SELinux is never turned off. The repository is removed after the installation.
  * @see https://docs.k3s.io/advanced#selinux-support
  */
-export const k3sSelinuxStep = defineStep<typeof args, Seen>({
+export const k3sSelinuxStep = defineStep<typeof args, Observed>({
   name: 'k3s_selinux',
   summary: "If SELinux is on, k3s' policy and its dependencies are installed.",
   args,
@@ -42,8 +42,8 @@ export const k3sSelinuxStep = defineStep<typeof args, Seen>({
       packagesWhere(sh`[ -r /sys/fs/selinux/enforce ]`, packages(['policycoreutils'], undefined, false)),
     ),
   }),
-  plan(seen, args, host): Plan<Seen> {
-    const { policy, facts, packages: state } = seen;
+  plan(observed, args, host): Plan<Observed> {
+    const { policy, facts, packages: state } = observed;
     if (policy.mode === 'disabled') return unchanged('SELinux is off');
     if (policy.installed.includes('k3s-selinux')) return unchanged("k3s' policy is installed");
     const isOffline = k3sNode(host).settings.airgapDir !== undefined;
@@ -60,7 +60,7 @@ export const k3sSelinuxStep = defineStep<typeof args, Seen>({
     const obstacle = readOnlyNotice(policy, facts, { isOffline, url: args.repo_url, key: args.repo_key });
     if (obstacle !== undefined) return withoutPolicy(policy, obstacle);
     const script = installScript(
-      seen,
+      observed,
       args.repo_url ?? policyRepository(selinuxTarget(facts.os)),
       args.repo_key ?? policyKeyUrl,
     );
@@ -77,8 +77,8 @@ export const k3sSelinuxStep = defineStep<typeof args, Seen>({
   },
 });
 
-function installScript(seen: Seen, url: string, key: string): Action | undefined {
-  const { manager } = seen.packages;
+function installScript(observed: Observed, url: string, key: string): Action | undefined {
+  const { manager } = observed.packages;
   const isSigned = key !== 'none';
   const run = {
     kind: 'run',

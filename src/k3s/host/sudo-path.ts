@@ -1,6 +1,6 @@
 import { sudoPath, sudoPathFile } from '../../ansible/facts/sudo-path.ts';
 import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
-import { landFile, siteQuestions } from '../../ansible/steps/landed-file.ts';
+import { landFile, siteQueries } from '../../ansible/steps/landed-file.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
 
@@ -20,13 +20,13 @@ export const k3sSudoPathStep = defineStep({
     'sudo finds commands in /usr/local/bin. fleet writes this to a file of its own, checked by visudo.',
   args,
   examples: ['- k3s_sudo_path:\n'],
-  look: () => ({ path: ask(sudoPath), ...siteQuestions(sudoPathFile) }),
-  plan(seen, args) {
-    const { folders, readsFolder, isSetLater, exceptions } = seen.path;
+  look: () => ({ path: ask(sudoPath), ...siteQueries(sudoPathFile) }),
+  plan(observed, args) {
+    const { folders, readsFolder, isSetLater, exceptions } = observed.path;
     const isNeeded =
       args.state !== 'absent' && folders !== undefined && !folders.includes(folder) && !isSetLater;
     if (!isNeeded) {
-      if (seen.file.self === undefined)
+      if (observed.file.self === undefined)
         return unchanged(
           folders === undefined
             ? 'sudo keeps the PATH of the user'
@@ -38,7 +38,7 @@ export const k3sSudoPathStep = defineStep({
         'the path that fleet wrote for sudo is no longer needed',
         [{ kind: 'remove', path: sudoPathFile, danger: 'none' }],
         {
-          diff: [{ subject: sudoPathFile, before: seen.content.text, after: undefined }],
+          diff: [{ subject: sudoPathFile, before: observed.content.text, after: undefined }],
           touches: ['file:*', 'content:*', 'digest:*'],
         },
       );
@@ -54,7 +54,7 @@ export const k3sSudoPathStep = defineStep({
       `Defaults secure_path = ${/^[\w/:.-]+$/.test(path) ? path : `"${path}"`}`,
       ...exceptions,
     ];
-    return landFile(seen, {
+    return landFile(observed, {
       path: sudoPathFile,
       content: `# Written by fleet: k3s and kubectl are in ${folder}.\n${settings.join('\n')}\n`,
       mode: '0440',

@@ -12,7 +12,7 @@ import { waitForPackages } from '../../ansible/steps/package-wait.ts';
 import { allUpToDate, upgradeAllScripts } from '../../ansible/steps/upgrade-all.ts';
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
-import { ask, type Questions } from '../../engine/fact.ts';
+import { ask, type Queries } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
 import { type K3sTraces, k3sTraces } from '../facts/traces.ts';
 import { k3sNode } from '../node/node.ts';
@@ -29,19 +29,19 @@ const args = argumentsOf([], {
   reboot_timeout: whole('Seconds that the reboot may take. Default 600.', { minimum: 1 }),
 });
 
-interface Seen {
+interface Observed {
   readonly upgrades?: SystemUpgrades;
   readonly traces?: Pick<K3sTraces, 'paths'>;
   readonly reboot?: RebootReasons;
 }
 
-export const systemUpgradeStep = defineStep<typeof args, Seen>({
+export const systemUpgradeStep = defineStep<typeof args, Observed>({
   name: 'system_upgrade',
   summary:
     'All packages have the newest version in the package lists of the host, and the host has been rebooted since, because running programs use the old ones until then.',
   args,
   examples: ['- system_upgrade:\n', '- system_upgrade:\n    nodes: true\n'],
-  look(args, host): Questions<Seen> {
+  look(args, host): Queries<Observed> {
     if (args.wanted === false) return {};
     const { k3sServerLocation, systemdDir } = k3sNode(host).settings;
     return {
@@ -50,8 +50,8 @@ export const systemUpgradeStep = defineStep<typeof args, Seen>({
       reboot: ask(rebootReasons),
     };
   },
-  plan(seen, args): Plan<Seen> {
-    const { upgrades, traces, reboot: reasons = [] } = seen;
+  plan(observed, args): Plan<Observed> {
+    const { upgrades, traces, reboot: reasons = [] } = observed;
     if (upgrades === undefined || traces === undefined) return unchanged('system_upgrade is false');
     const { manager, packages, skipped } = upgrades;
     if (manager === undefined)

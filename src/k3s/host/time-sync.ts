@@ -9,7 +9,7 @@ import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import { planPackages } from '../../ansible/steps/package-change.ts';
 import { lines, sh } from '../../core/shell.ts';
 import { type Action, waitUntil } from '../../engine/action.ts';
-import { ask, askEach, type Questions } from '../../engine/fact.ts';
+import { ask, askEach, type Queries } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { clockReading } from '../facts/clock-reading.ts';
 import { agreedTime, type ClockReading, clockError, differenceText } from '../rules/agreed-time.ts';
@@ -17,7 +17,7 @@ import { companions } from './companions.ts';
 
 const args = argumentsOf([], { wanted: flag('Whether the step does anything. Default true.') });
 
-interface Seen {
+interface Observed {
   readonly time?: TimeService;
   readonly packages?: PackageState;
   /** Of the nodes in the play. */
@@ -39,13 +39,13 @@ const usual: Readonly<Record<PackageManager, { readonly package: string; readonl
 };
 
 /** Certificates and etcd need synchronous clocks. A service that already runs is kept. */
-export const k3sTimeSyncStep = defineStep<typeof args, Seen>({
+export const k3sTimeSyncStep = defineStep<typeof args, Observed>({
   name: 'k3s_time_sync',
   summary:
     'A time service runs, and the clock agrees with those of the other nodes. If there is no service, the usual one of the system is installed and started. If the clock is wrong, the service is restarted, which lets it set the clock at once.',
   args,
   examples: ['- k3s_time_sync:\n'],
-  look(args, host): Questions<Seen> {
+  look(args, host): Queries<Observed> {
     if (args.wanted === false) return { clocks: askEach([], clockReading) };
     const names = [...new Set(Object.values(usual).map((each) => each.package))];
     return {
@@ -57,8 +57,8 @@ export const k3sTimeSyncStep = defineStep<typeof args, Seen>({
       ),
     };
   },
-  plan(seen, _args, host): Plan<Seen> {
-    const { time, packages: state, clocks = new Map() } = seen;
+  plan(observed, _args, host): Plan<Observed> {
+    const { time, packages: state, clocks = new Map() } = observed;
     if (time === undefined || state === undefined) return unchanged('time_sync is false');
     if (time.guest) return unchanged('its clock is set by the machine that it runs on');
     const wrong = wrongClock(clocks, host.name);

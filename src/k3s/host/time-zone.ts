@@ -1,27 +1,27 @@
 import { type Timezone, timezone } from '../../ansible/facts/clock.ts';
 import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { timezoneStep } from '../../ansible/steps/timezone.ts';
-import { ask, type Questions } from '../../engine/fact.ts';
+import { ask, type Queries } from '../../engine/fact.ts';
 import { defineStep, type Plan, unchanged } from '../../engine/step.ts';
 
 const args = argumentsOf(['name'], {
   name: text('The time zone, for example Europe/Berlin. Empty: the host keeps its own.'),
 });
 
-interface Seen {
+interface Observed {
   readonly zone?: Timezone;
 }
 
 /** The step `timezone` for an optional setting. */
-export const k3sTimeZoneStep = defineStep<typeof args, Seen>({
+export const k3sTimeZoneStep = defineStep<typeof args, Observed>({
   name: 'k3s_time_zone',
   summary: 'The host has this time zone.',
   args,
   freeForm: 'name',
   examples: ['- k3s_time_zone: name="{{ timezone | default(\'\') }}"\n'],
-  look: (args): Questions<Seen> => (args.name === '' ? {} : { zone: ask(timezone(args.name)) }),
-  plan({ zone }, args, host): Plan<Seen> {
+  look: (args): Queries<Observed> => (args.name === '' ? {} : { zone: ask(timezone(args.name)) }),
+  plan({ zone }, args, host): Plan<Observed> {
     if (zone === undefined) return unchanged('timezone is not set');
-    return timezoneStep.plan({ zone }, { name: args.name }, host) as Plan<Seen>;
+    return timezoneStep.plan({ zone }, { name: args.name }, host) as Plan<Observed>;
   },
 });

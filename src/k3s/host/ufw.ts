@@ -34,8 +34,8 @@ export interface UfwRule {
  */
 export function planUfw(ufw: UfwState, needs: FirewallNeeds, ipv6: boolean, knowsVrrp = true): FirewallPart {
   const present = ufw.added.map(readUfwRule);
-  const wanted = ufwRules(needs, ipv6, knowsVrrp);
-  const keys = new Map(wanted.map((rule) => [keyOf(rule), rule]));
+  const desired = ufwRules(needs, ipv6, knowsVrrp);
+  const keys = new Map(desired.map((rule) => [keyOf(rule), rule]));
   const there = new Set(present.filter((rule) => !rule.special).map(keyOf));
   const missing = [...keys].filter(([key]) => !there.has(key)).map(([, rule]) => rule);
   const obsolete =

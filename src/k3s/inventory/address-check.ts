@@ -6,7 +6,7 @@ import { parseApiEndpoint } from '../rules/api-endpoint.ts';
 import { readCidr } from '../rules/cidr.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 import type { SharedFindings } from './shared-findings.ts';
-import { variableFault } from './variable-fault.ts';
+import { variableProblem } from './variable-fault.ts';
 import { sourcesOf, type WrittenNode } from './written-node.ts';
 
 /** Checks the form of the addresses in a node's variables. */
@@ -23,7 +23,7 @@ export function checkAddressForms(
     // k3s does not start with a wrong node_ip.
     findings.report(
       name === 'node_ip' ? 'error' : severity,
-      variableFault(host, name, { code: 'ADDRESS_INVALID', message, fix, where }),
+      variableProblem(host, name, { code: 'ADDRESS_INVALID', message, fix, where }),
     );
   };
   const list = (name: string): readonly string[] => ifReadable(() => values.list(name)) ?? [];
@@ -82,12 +82,12 @@ export function checkEndpointPort(servers: readonly WrittenNode[], findings: Sha
       ...(ifReadable(() => values.list('api_vip')) ?? []),
     ];
     if (!own.includes(endpoint.host)) continue;
-    const fault = {
+    const problem = {
       code: 'ADDRESS_INVALID',
       message:
         '"api_endpoint" is the URL of a server without a port, which means 443, but k3s listens on 6443',
       fix: 'Add :6443 to it, or :443 to have the servers listen there.',
     };
-    findings.report('error', variableFault(host, 'api_endpoint', fault));
+    findings.report('error', variableProblem(host, 'api_endpoint', problem));
   }
 }

@@ -2,7 +2,7 @@ import { basename } from 'node:path';
 import { ifReadable } from '../../core/or-else.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
 import { connectionSettingsOf } from '../../engine/hosts/connection-settings.ts';
-import { disabledComponents, manifestFault } from '../rules/addons.ts';
+import { disabledComponents, manifestProblem } from '../rules/addons.ts';
 import { secretKeys } from '../rules/config-text.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 import { whyNoEmbeddedRegistry } from '../rules/embedded-registry.ts';
@@ -16,7 +16,7 @@ import { checkNodeNames } from './node-name-check.ts';
 import { checkK3sSettings } from './settings-check.ts';
 import type { SharedFindings } from './shared-findings.ts';
 import { checkTechnoTim } from './techno-tim/check.ts';
-import { variableFault } from './variable-fault.ts';
+import { variableProblem } from './variable-fault.ts';
 import { sourcesOf, type WrittenNode, writtenNode } from './written-node.ts';
 
 /** Checks the nodes of a cluster together, and their settings against what their k3s release accepts. */
@@ -137,8 +137,8 @@ function checkEmbeddedRegistry(
   const hindrance = whyNoEmbeddedRegistry(version, registries);
   if (hindrance === undefined) return;
   const { because, fix } = hindrance;
-  const fault = { code: 'K3S_SETTING', message: `"embedded_registry" ${because}`, fix };
-  findings.report('error', variableFault(host, 'embedded_registry', fault), 'embedded_registry');
+  const problem = { code: 'K3S_SETTING', message: `"embedded_registry" ${because}`, fix };
+  findings.report('error', variableProblem(host, 'embedded_registry', problem), 'embedded_registry');
 }
 
 function checkAgreement(cluster: Cluster, servers: readonly WrittenNode[], findings: SharedFindings): void {
@@ -147,13 +147,13 @@ function checkAgreement(cluster: Cluster, servers: readonly WrittenNode[], findi
     const shown = secretKeys.has(setting)
       ? [...values.keys()].join(', ')
       : [...values].map(([host, value]) => `${value} on ${host}`).join(', ');
-    const fault = {
+    const problem = {
       code: 'SERVERS_DISAGREE',
       message: `the servers of "${cluster.name}" disagree on ${setting}, which ${isFatal ? 'must' : 'should'} be the same on all: ${shown}`,
       fix: `Set it once, in the variables of the group ${cluster.serverGroup}.`,
     };
-    if (isFatal) findings.error(fault);
-    else findings.warn(fault);
+    if (isFatal) findings.error(problem);
+    else findings.warn(problem);
   }
 }
 
@@ -161,8 +161,8 @@ function checkAgreement(cluster: Cluster, servers: readonly WrittenNode[], findi
 function checkManifestNames({ host, values, config, args }: WrittenNode, findings: SharedFindings): void {
   const paths = ifReadable(() => values.list('extra_manifests')) ?? [];
   const names = paths.map((path) => basename(path));
-  const fault = manifestFault(names, disabledComponents(config, args));
-  if (fault === undefined) return;
-  const message = `"extra_manifests": ${fault.message}`;
-  findings.report('error', variableFault(host, 'extra_manifests', { ...fault, message }));
+  const problem = manifestProblem(names, disabledComponents(config, args));
+  if (problem === undefined) return;
+  const message = `"extra_manifests": ${problem.message}`;
+  findings.report('error', variableProblem(host, 'extra_manifests', { ...problem, message }));
 }

@@ -44,15 +44,15 @@ export function parseMachine(text: string): Machine {
 export const schemaBeside = '.inventory.schema.json';
 
 /** Why a cluster does not get this number of servers. */
-export function serverCountFault(servers: number): string | undefined {
+export function serverCountProblem(servers: number): string | undefined {
   if (servers === 0) return 'a cluster needs at least one server';
   return servers % 2 === 0 ? `${servers} servers survive no more failures than ${servers - 1}` : undefined;
 }
 
 /** A fresh annotated inventory, in the form of k3s-ansible. */
-export function firstInventory(wanted: FirstInventory): string {
+export function firstInventory(desired: FirstInventory): string {
   // A user that is given once also applies to the machines without one.
-  const sharedUser = [...wanted.servers, ...wanted.agents].find(({ user }) => user !== undefined)?.user;
+  const sharedUser = [...desired.servers, ...desired.agents].find(({ user }) => user !== undefined)?.user;
   const hostLines = (role: string, machines: readonly Machine[]): string[] =>
     machines.flatMap((machine, index) => {
       const isAddress = isIP(machine.host) !== 0;
@@ -67,11 +67,11 @@ export function firstInventory(wanted: FirstInventory): string {
       return [`        ${name}:`, ...vars.map((line) => `          ${line}`)];
     });
   const token =
-    wanted.token.from === 'text'
+    desired.token.from === 'text'
       ? [
           '    # The secret that nodes join with (fleet rotate token makes another). Keep this file private, or move the value to',
           "    # a vault (ansible-vault encrypt_string) or to the environment (\"{{ lookup('env', 'FLEET_TOKEN') }}\").",
-          `    token: ${scalar(wanted.token.text)}`,
+          `    token: ${scalar(desired.token.text)}`,
         ]
       : [
           '    # The secret that nodes join with, from the environment. Set FLEET_TOKEN once and for all, for example',
@@ -87,12 +87,12 @@ export function firstInventory(wanted: FirstInventory): string {
     '    # Servers hold the API and the datastore. One, three or five: more than half of them must be up.',
     '    server:',
     '      hosts:',
-    ...hostLines('server', wanted.servers),
+    ...hostLines('server', desired.servers),
     '    # Agents only run workloads.',
     '    agent:',
-    ...(wanted.agents.length === 0
+    ...(desired.agents.length === 0
       ? ['      hosts: {}']
-      : ['      hosts:', ...hostLines('agent', wanted.agents)]),
+      : ['      hosts:', ...hostLines('agent', desired.agents)]),
     '',
     '  vars:',
     ...(sharedUser === undefined
@@ -101,7 +101,7 @@ export function firstInventory(wanted: FirstInventory): string {
     '',
     '    # A version (v1.33.1+k3s1), a minor (v1.33: its newest) or a channel (stable, latest). Change it and run',
     '    # fleet up again for a rolling upgrade. With a minor or a channel, any fleet up may upgrade.',
-    `    k3s_version: ${scalar(wanted.version)}`,
+    `    k3s_version: ${scalar(desired.version)}`,
     '',
     ...token,
     '',
@@ -110,7 +110,7 @@ export function firstInventory(wanted: FirstInventory): string {
     `    api_endpoint: "{{ hostvars[groups['server'][0]]['ansible_host'] | default(groups['server'][0]) }}"`,
     '',
     '    # The name of this cluster in ~/.kube/config.',
-    `    cluster_context: ${scalar(wanted.context)}`,
+    `    cluster_context: ${scalar(desired.context)}`,
     '',
     '    # Extra flags of k3s, and its config file.',
     '    # extra_server_args: --disable traefik',

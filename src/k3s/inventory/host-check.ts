@@ -8,13 +8,13 @@ import { jsonText } from '../../core/whole-number.ts';
 import { splitWords } from '../../core/words.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { warningOfNewer } from '../rules/supported-releases.ts';
-import { isChannel, parseVersion, versionFault } from '../rules/version.ts';
+import { isChannel, parseVersion, versionProblem } from '../rules/version.ts';
 import { nodeMarksOf } from './node-marks.ts';
 import { placeInside } from './place-inside.ts';
 import { checkNotation } from './settings.ts';
 import type { SharedFindings } from './shared-findings.ts';
 import { exampleOf, whyWrong } from './variable-check.ts';
-import { variableFault } from './variable-fault.ts';
+import { variableProblem } from './variable-fault.ts';
 import { allVariables } from './variables.ts';
 
 /** Checks the variables of one host, each on its own. @param scopes the kinds of variables that the host needs */
@@ -37,23 +37,23 @@ function checkValue(host: Host, name: string, findings: SharedFindings): void {
     return;
   }
   if (isVaultText(String(withSecretsRevealed(value)))) {
-    const fault = {
+    const problem = {
       code: 'VAULT_TAG',
       message: `"${name}" is encrypted and has no tag, so that the encrypted text itself would be used`,
       fix: `Write "${name}: !vault |" above the text, in a YAML file: INI files have no tags.`,
     };
-    findings.report('error', variableFault(host, name, fault));
+    findings.report('error', variableProblem(host, name, problem));
     return;
   }
   const wrong = whyWrong(name, value);
   if (wrong !== undefined) {
     const example = exampleOf(name);
-    const fault = {
+    const problem = {
       code: 'VARIABLE_TYPE',
       message: `"${name}" ${wrong}, not ${shown(value)}`,
       fix: `${example === undefined ? 'Correct it' : `Write for example "${example}"`}; \`fleet explain ${name}\` says what it takes.`,
     };
-    findings.report('error', variableFault(host, name, fault), name);
+    findings.report('error', variableProblem(host, name, problem), name);
     return;
   }
   if (name === 'k3s_version') checkVersion(host, value, findings);
@@ -63,12 +63,12 @@ function checkValue(host: Host, name: string, findings: SharedFindings): void {
     splitWords(String(withSecretsRevealed(value)), 'sh') === undefined
   ) {
     // The value may contain a token, so the message does not quote it.
-    const fault = { code: 'ARGS_QUOTES', message: `"${name}" has an unclosed quote`, fix: 'Close it.' };
-    findings.report('error', variableFault(host, name, fault));
+    const problem = { code: 'ARGS_QUOTES', message: `"${name}" has an unclosed quote`, fix: 'Close it.' };
+    findings.report('error', variableProblem(host, name, problem));
   }
   if (/_config_yaml$/.test(name)) {
-    const fault = checkConfigText(host, name, value);
-    if (fault !== undefined) findings.report('error', fault);
+    const problem = checkConfigText(host, name, value);
+    if (problem !== undefined) findings.report('error', problem);
   }
 }
 
@@ -83,14 +83,14 @@ function checkVersion(host: Host, value: unknown, findings: SharedFindings): voi
   const text = String(value).trim();
   const version = parseVersion(text);
   const warning = version === undefined ? undefined : warningOfNewer(version);
-  if (warning !== undefined) findings.report('warning', variableFault(host, 'k3s_version', warning));
+  if (warning !== undefined) findings.report('warning', variableProblem(host, 'k3s_version', warning));
   if (text === '' || version !== undefined || isChannel(text)) return;
-  const fault = versionFault(text);
+  const problem = versionProblem(text);
   const fix =
     typeof value === 'number'
       ? 'Write it in quotes ("v1.30"): YAML reads 1.30 as the number 1.3.'
-      : fault.fix;
-  findings.report('error', variableFault(host, 'k3s_version', { ...fault, fix }));
+      : problem.fix;
+  findings.report('error', variableProblem(host, 'k3s_version', { ...problem, fix }));
 }
 
 /** Variables of the install script that fleet sets itself, with the setting to use instead. */
@@ -103,12 +103,12 @@ const ownInstallVariables: Readonly<Record<string, string>> = {
 function warnOfInstallVariables(host: Host, value: unknown, findings: SharedFindings): void {
   for (const [name, setting] of Object.entries(ownInstallVariables)) {
     if (!Object.hasOwn(Object(value), name)) continue;
-    const fault = {
+    const problem = {
       code: 'K3S_SETTING',
       message: `"extra_install_envs": ${name} has no effect`,
       fix: host.vars.has(setting) ? `Remove it: ${setting} counts.` : `Move its value to ${setting}.`,
     };
-    findings.report('warning', variableFault(host, 'extra_install_envs', fault));
+    findings.report('warning', variableProblem(host, 'extra_install_envs', problem));
   }
 }
 
@@ -120,7 +120,7 @@ function checkConfigText(host: Host, name: string, value: unknown): FleetError |
   const isMapping = root === null || isMap(root) || /^\s*(?:null|~)?\s*$/.test(text.replace(/#.*$/gm, ''));
   const [syntax] = findings;
   if (syntax === undefined && isMapping) return undefined;
-  return variableFault(host, name, {
+  return variableProblem(host, name, {
     code: 'CONFIG_YAML',
     message: `"${name}" ${syntax === undefined ? 'must hold "name: value" lines' : `is not YAML: ${syntax.message}`}`,
     fix: 'Write the text of a k3s config file: "name: value" lines with equal indentation.',

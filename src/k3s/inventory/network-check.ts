@@ -5,9 +5,9 @@ import { loginAndAddress } from '../../engine/hosts/connection-settings.ts';
 import { otherApiVip, readApiVip } from '../rules/api-vip.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 import { cureText, type NetworkSettings, networkSettings, networksOf } from '../rules/network-settings.ts';
-import { networkFaults } from '../rules/networks.ts';
+import { networkProblems } from '../rules/networks.ts';
 import {
-  addressFaults,
+  addressProblems,
   addressText,
   clashOf,
   type HostAddress,
@@ -16,7 +16,7 @@ import {
 import { parseVersion } from '../rules/version.ts';
 import type { SharedFindings } from './shared-findings.ts';
 import { podNetworks } from './techno-tim/values.ts';
-import { variableFault } from './variable-fault.ts';
+import { variableProblem } from './variable-fault.ts';
 import { sourcesOf, type WrittenNode } from './written-node.ts';
 
 /**
@@ -49,19 +49,19 @@ export function checkNetworks(
     addressesOf(node).map((address) => ({ host: node.host.name, address })),
   );
   const taken = addresses.map(({ address }) => address);
-  const faults = networkFaults(settings, taken);
+  const problems = networkProblems(settings, taken);
   if (!asksHosts) checkApiVip(server, settings, addresses, findings);
-  const isReadable = !faults.some(({ harm }) => harm === 'start');
+  const isReadable = !problems.some(({ harm }) => harm === 'start');
   if (isReadable) for (const node of nodes) checkFamilies(node, settings, findings);
-  for (const one of isReadable ? [...faults, ...addressFaults(settings, addresses)] : faults) {
+  for (const one of isReadable ? [...problems, ...addressProblems(settings, addresses)] : problems) {
     if (one.harm !== 'start' && asksHosts) continue;
-    const fault = {
+    const problem = {
       code: 'K3S_NETWORK',
       message: `${one.setting} ${one.because}`,
       fix: cureText(settings, one, undefined),
     };
     const where = settings.writtenIn[one.setting];
-    findings.report(one.harm === 'doubt' ? 'warning' : 'error', variableFault(server.host, where, fault));
+    findings.report(one.harm === 'doubt' ? 'warning' : 'error', variableProblem(server.host, where, problem));
   }
 }
 
@@ -72,7 +72,7 @@ function checkApiVip(
   findings: SharedFindings,
 ): void {
   const read = readApiVip(ifReadable(() => values.list('api_vip')) ?? []);
-  const faults =
+  const problems =
     'fault' in read
       ? [read.fault]
       : read.addresses.flatMap((address) => {
@@ -83,9 +83,9 @@ function checkApiVip(
             ? []
             : [`api_vip: ${text} is in a network of the pods or services`];
         });
-  for (const message of faults) {
-    const fault = { code: 'API_VIP', message, fix: otherApiVip };
-    findings.report('error', variableFault(host, 'api_vip', fault));
+  for (const message of problems) {
+    const problem = { code: 'API_VIP', message, fix: otherApiVip };
+    findings.report('error', variableProblem(host, 'api_vip', problem));
   }
 }
 
@@ -95,12 +95,12 @@ function checkFamilies(node: WrittenNode, settings: NetworkSettings, findings: S
   if (own === undefined || own.split(',').some((one) => isIP(one.trim()) === 0)) return;
   const missing = missingFamilies(settings, readAddresses(own));
   if (missing === '') return;
-  const fault = {
+  const problem = {
     code: 'K3S_NETWORK',
     message: `the node's own address is ${own}, but pods get ${missing} addresses too`,
     fix: `Add its ${missing} address to node_ip, after a comma.`,
   };
-  findings.report('error', variableFault(node.host, 'node_ip', fault));
+  findings.report('error', variableProblem(node.host, 'node_ip', problem));
 }
 
 function nodeIpOf(node: WrittenNode): string | undefined {

@@ -1,7 +1,7 @@
 import { withSecretsAs } from '../../core/secret.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { type NodeMarks, parseLabel, parseTaint, taintIdentity, writtenMarks } from '../rules/node-marks.ts';
-import { variableFault } from './variable-fault.ts';
+import { variableProblem } from './variable-fault.ts';
 
 /**
  * The labels and taints of a host's node, combined from all levels of the inventory.
@@ -36,6 +36,6 @@ function marksOf<Mark>(
       const mark = parse(text);
       if (mark !== undefined) return mark;
       const message = `"${name}": ${JSON.stringify(text)} is not a ${what}`;
-      throw variableFault(host, name, { code: 'VARIABLE_TYPE', message, fix });
+      throw variableProblem(host, name, { code: 'VARIABLE_TYPE', message, fix });
     });
 }

@@ -3,7 +3,7 @@ import { withHostName } from '../rules/command-line.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 import { nodeNameProblem } from '../rules/node-name.ts';
 import type { SharedFindings } from './shared-findings.ts';
-import { variableFault } from './variable-fault.ts';
+import { variableProblem } from './variable-fault.ts';
 import { sourcesOf, type WrittenNode } from './written-node.ts';
 
 /** The kernel's limit for a host name. */
@@ -15,7 +15,7 @@ export function checkNodeNames(nodes: readonly WrittenNode[], findings: SharedFi
   for (const node of nodes) {
     const { host, values } = node;
     const report = (variable: string, code: string, message: string, fix: string): void =>
-      findings.report('error', variableFault(host, variable, { code, message, fix }), code);
+      findings.report('error', variableProblem(host, variable, { code, message, fix }), code);
     const hostname = ifReadable(() => values.text('hostname'))?.trim() || undefined;
     const configured = configuredName(node, hostname);
     const ofHost = hostname === undefined ? undefined : nodeNameProblem(hostname);

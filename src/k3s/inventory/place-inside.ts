@@ -32,23 +32,23 @@ export function placeInside(
 function aligned(source: string, from: number, text: string, index: number): number | undefined {
   const isBlank = (character: string | undefined): boolean => character !== undefined && /\s/.test(character);
   let at = from;
-  for (let seen = 0; seen < text.length; seen += 1) {
-    const wanted = text.charAt(seen);
-    if (isBlank(wanted)) {
-      if (seen === index) return at;
+  for (let observed = 0; observed < text.length; observed += 1) {
+    const desired = text.charAt(observed);
+    if (isBlank(desired)) {
+      if (observed === index) return at;
       continue;
     }
-    while (source.charAt(at) !== wanted) {
+    while (source.charAt(at) !== desired) {
       if (at >= source.length || !/[\s"'\\[\],-]/.test(source.charAt(at))) return undefined;
       // `\n` and `\t` in double quotes.
       at += /^\\[nt]/.test(source.slice(at, at + 2)) ? 2 : 1;
     }
     // The mark of a list item looks like the first dash of a flag.
-    if (wanted === '-' && isBlank(source.charAt(at + 1)) && !isBlank(text.charAt(seen + 1))) {
+    if (desired === '-' && isBlank(source.charAt(at + 1)) && !isBlank(text.charAt(observed + 1))) {
       at += 1;
       while (isBlank(source.charAt(at))) at += 1;
     }
-    if (seen === index) return at;
+    if (observed === index) return at;
     at += 1;
   }
   return undefined;

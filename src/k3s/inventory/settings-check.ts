@@ -4,12 +4,12 @@ import type { Host } from '../../engine/fleet.ts';
 import { SettingValues } from '../../engine/setting-values.ts';
 import { unescapedFromUnit } from '../rules/command-line.ts';
 import type { Role } from '../rules/paths.ts';
-import { type SettingFault, settingFaults } from '../rules/setting-faults.ts';
+import { type SettingProblem, settingProblems } from '../rules/setting-faults.ts';
 import { supportedReleases } from '../rules/supported-releases.ts';
 import { isChannel, type K3sVersion, mustParseVersion, parseVersion } from '../rules/version.ts';
 import { placeInside } from './place-inside.ts';
 import type { SharedFindings } from './shared-findings.ts';
-import { variableFault } from './variable-fault.ts';
+import { variableProblem } from './variable-fault.ts';
 
 /** Reports what k3s would refuse, ignore or misread in the settings of a node, with the place of the wrong word. */
 export function checkK3sSettings(host: Host, role: Role, findings: SharedFindings): void {
@@ -28,7 +28,7 @@ export function checkK3sSettings(host: Host, role: Role, findings: SharedFinding
       offsetOf: (index: number) => index,
     },
   };
-  const faults = settingFaults(
+  const problems = settingProblems(
     {
       role,
       args: words.map(({ text }) => unescapedFromUnit(text)),
@@ -37,22 +37,22 @@ export function checkK3sSettings(host: Host, role: Role, findings: SharedFinding
     },
     release.version,
   );
-  for (const { setting, because, fix, isFatal, at, isName } of faults) {
+  for (const { setting, because, fix, isFatal, at, isName } of problems) {
     // What a channel stands for is known at the time of a run, and then the step `k3s_release` decides.
     if (isName === true && !release.isExact && !isCertain(fix, because)) continue;
     const { name, text, offsetOf } = places[at.in];
-    const fault = {
+    const problem = {
       code: 'K3S_SETTING',
       message: `"${name}": ${setting} ${because.replace(release.version.text, release.name)}`,
       fix,
       where: placeInside(host, name, text, offsetOf(at.index)),
     };
-    findings.report(isFatal ? 'error' : 'warning', variableFault(host, name, fault), setting);
+    findings.report(isFatal ? 'error' : 'warning', variableProblem(host, name, problem), setting);
   }
 }
 
 /** Whether no release that a channel can mean has the setting. */
-function isCertain(fix: SettingFault['fix'], because: string): boolean {
+function isCertain(fix: SettingProblem['fix'], because: string): boolean {
   return (
     fix.startsWith('Did you mean') ||
     because.startsWith('was removed') ||

@@ -13,7 +13,7 @@ import { nodeMarksOf } from './node-marks.ts';
 import { parsePause, pausePoints, type RolloutPauses } from './rollout-pauses.ts';
 import { chartsOf } from './techno-tim/merged-charts.ts';
 import { hasTokenForNew, podNetworks, serverArguments } from './techno-tim/values.ts';
-import { variableFault } from './variable-fault.ts';
+import { variableProblem } from './variable-fault.ts';
 import { variableInfo } from './variables.ts';
 
 /** The settings of one k3s node in the inventory, with defaults. Texts may contain secrets from a vault. */
@@ -303,7 +303,7 @@ function rateOf(values: SettingValues): number | undefined {
   const [, amount, unit = ''] = /^(\d+(?:\.\d+)?)\s*([kKmMgG]?)(?:B(?:\/s)?)?$/.exec(text) ?? [];
   const rate = Number(amount) * 1000 ** ['', 'k', 'm', 'g'].indexOf(unit.toLowerCase());
   if (rate >= 1) return rate;
-  throw variableFault(values.host, 'upload_rate', {
+  throw variableProblem(values.host, 'upload_rate', {
     code: 'UPLOAD_RATE',
     message: `upload_rate is ${JSON.stringify(text)}, which is not a number of bytes per second`,
     fix: 'Write for example 500k, 10M or 1G.',
@@ -311,7 +311,7 @@ function rateOf(values: SettingValues): number | undefined {
 }
 
 function refuse(host: Host, name: string, because: string, fix: string): never {
-  throw variableFault(host, name, { code: 'VARIABLE_TYPE', message: `"${name}": ${because}`, fix });
+  throw variableProblem(host, name, { code: 'VARIABLE_TYPE', message: `"${name}": ${because}`, fix });
 }
 
 function missingVersion(host: string): never {

@@ -6,11 +6,11 @@ export class SharedFindings extends Findings {
   readonly #seen = new Set<string>();
 
   /** @param subject tells faults at one place apart, if their messages also differ from host to host */
-  report(kind: 'error' | 'warning', fault: FleetError, subject: string = fault.message): void {
-    const { code, where } = fault;
+  report(kind: 'error' | 'warning', problem: FleetError, subject: string = problem.message): void {
+    const { code, where } = problem;
     const key = [code, where?.file, where?.line, where?.column, subject].join('\n');
     if (this.#seen.has(key)) return;
     this.#seen.add(key);
-    (kind === 'error' ? this.errors : this.warnings).push(fault);
+    (kind === 'error' ? this.errors : this.warnings).push(problem);
   }
 }

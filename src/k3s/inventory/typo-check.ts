@@ -5,7 +5,7 @@ import { ifReadable } from '../../core/or-else.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
 import type { SharedFindings } from './shared-findings.ts';
 import { isOtherName, likelyMeant, whyWrong } from './variable-check.ts';
-import { variableFault } from './variable-fault.ts';
+import { variableProblem } from './variable-fault.ts';
 
 /**
  * Warns of variables whose names are almost those of fleet. Only if renaming them would help: nothing else uses the name, it is a
@@ -27,12 +27,12 @@ export function warnOfTypos(fleet: Fleet, hosts: readonly Host[], findings: Shar
   const project = wordsInProject(fleet.sources, own);
   for (const { host, name, meant } of left) {
     if (project.has(name)) continue;
-    const fault = {
+    const problem = {
       code: 'VARIABLE_TYPO',
       message: `fleet does not know the variable "${name}"; it knows "${meant}"`,
       fix: howToCorrect(host, name, meant),
     };
-    findings.report('warning', variableFault(host, name, fault));
+    findings.report('warning', variableProblem(host, name, problem));
   }
 }
 

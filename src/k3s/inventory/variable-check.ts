@@ -6,7 +6,7 @@ import { listed } from '../../core/words.ts';
 import { asMeant } from './as-meant.ts';
 import { allVariables, type VariableInfo, variableInfo } from './variables.ts';
 
-const faultsBy = ownSchemas({ allowUnionTypes: true });
+const problemsBy = ownSchemas({ allowUnionTypes: true });
 
 /** Says why a variable cannot have a value, as the end of a sentence: `must be a number`. */
 export function whyWrong(name: string, value: unknown): string | undefined {
@@ -17,12 +17,12 @@ export function whyWrong(name: string, value: unknown): string | undefined {
   if (plain === '') return undefined;
   // The bounds of a number count for its text too.
   const isNumber = typeof plain === 'string' && /^\d{1,15}$/.test(plain) && formsOf(info).some(isWhole);
-  const fits = faultsBy(info.schema, isNumber ? Number(plain) : plain).length === 0;
-  return fits ? undefined : `must be ${wantedForm(info)}`;
+  const fits = problemsBy(info.schema, isNumber ? Number(plain) : plain).length === 0;
+  return fits ? undefined : `must be ${desiredForm(info)}`;
 }
 
 /** The values that a variable accepts, in words. */
-function wantedForm(info: VariableInfo): string {
+function desiredForm(info: VariableInfo): string {
   const forms = new Set(formsOf(info).flatMap(formOf));
   return listed([...forms], 'or');
 }

@@ -41,7 +41,7 @@ import {
 } from './rules/kubeconfig.ts';
 import type { ReachedCluster } from './rules/kubeconfig-clusters.ts';
 
-interface Seen {
+interface Observed {
   readonly remote: ReadonlyMap<string, Secret | undefined>;
   readonly local: LocalKubeconfig;
 }
@@ -56,7 +56,7 @@ const args = argumentsOf([], {
   ),
 });
 
-export const k3sKubeconfigStep = defineStep<typeof args, Seen>({
+export const k3sKubeconfigStep = defineStep<typeof args, Observed>({
   name: 'k3s_kubeconfig',
   writesLocally: true,
   summary:
@@ -72,15 +72,15 @@ export const k3sKubeconfigStep = defineStep<typeof args, Seen>({
       ),
     };
   },
-  plan(seen, args, host): Plan<Seen> {
-    if (args.state === 'absent') return withoutContext(seen, host, args.authority ?? '');
+  plan(observed, args, host): Plan<Observed> {
+    if (args.state === 'absent') return withoutContext(observed, host, args.authority ?? '');
     const node = k3sNode(host);
     const url = clientUrl(node);
-    const identity = identityOf(node, host, authoritiesIn([...seen.remote.values()]));
-    const chosen = chooseContext(seen.local, identity);
+    const identity = identityOf(node, host, authoritiesIn([...observed.remote.values()]));
+    const chosen = chooseContext(observed.local, identity);
     if (chosen.name === undefined) return refuse(...contextTaken(chosen, url));
     if (args.state === 'free') return unchanged(`no other cluster has the context ${chosen.name}`);
-    const remote = [...seen.remote.values()].find((one) => one !== undefined);
+    const remote = [...observed.remote.values()].find((one) => one !== undefined);
     if (remote === undefined) {
       return refuse('no server has a kubeconfig yet', 'Install the servers first: fleet up.');
     }
@@ -98,7 +98,7 @@ export const k3sKubeconfigStep = defineStep<typeof args, Seen>({
       return unchanged(`${path} has the context ${name}`);
     const merged = (now: Secret | undefined): Secret => {
       // Another run may have added its cluster since. Then the step decides anew.
-      const still = chooseContext(withSaved(seen.local, path, now), identity);
+      const still = chooseContext(withSaved(observed.local, path, now), identity);
       if (still.name !== name) {
         const [message, fix, code] = contextTaken(still, url);
         throw new FleetError({ code: still.name === undefined ? code : 'CHANGED_MEANWHILE', message, fix });
@@ -121,7 +121,7 @@ export const k3sKubeconfigStep = defineStep<typeof args, Seen>({
         [{ kind: 'save', path, content: merged, mode: '0600', backup: true }],
         {
           diff: [{ subject: path, before: undefined, after: `context ${name} at ${url}\n` }],
-          after: { local: withSaved(seen.local, path, merged(text)) },
+          after: { local: withSaved(observed.local, path, merged(text)) },
           ...(taken === undefined || hasEntry(text?.reveal() ?? '', name)
             ? {}
             : { warning: calledOtherwise(path, name, taken) }),
@@ -167,17 +167,17 @@ function calledOtherwise(path: string, name: string, { context, server }: Reache
 /**
  * Keeps contexts of the same names that belong to other clusters, and that of this cluster as long as one of its servers stays.
  */
-function withoutContext(seen: Seen, host: HostView, knownAuthority: string): Plan<Seen> {
+function withoutContext(observed: Observed, host: HostView, knownAuthority: string): Plan<Observed> {
   const node = k3sNode(host);
   const { clusterContext } = node.settings;
   const authorities = [
     ...(knownAuthority === '' ? [] : [knownAuthority]),
-    ...authoritiesIn([...seen.remote.values()]),
+    ...authoritiesIn([...observed.remote.values()]),
   ];
   const identity = identityOf(node, host, authorities);
-  const there = contextsThere(seen.local, identity);
+  const there = contextsThere(observed.local, identity);
   const [first] = there;
-  if (first === undefined) return unchanged(`${seen.local.path} has no context ${clusterContext}`);
+  if (first === undefined) return unchanged(`${observed.local.path} has no context ${clusterContext}`);
   const staying = node.servers.filter((server) => !isInPlay(host, server));
   if (staying.length > 0) return unchanged(`the cluster continues on ${staying.join(', ')}`);
   if (authorities.length === 0) {
@@ -213,7 +213,7 @@ function withoutContext(seen: Seen, host: HostView, knownAuthority: string): Pla
       local: [own, ...more].reduce((local, { name, path }) => {
         const text = localOf(name, local).text?.reveal() ?? '';
         return withSaved(local, path, new Secret(withoutCluster(text, name) ?? text));
-      }, seen.local),
+      }, observed.local),
     },
   });
 }

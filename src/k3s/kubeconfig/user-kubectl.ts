@@ -12,7 +12,7 @@ import { askService } from '../node/questions.ts';
 import { serverKubeconfig } from './facts/kubeconfig.ts';
 import { type UserKubectl, userKubectl } from './facts/user-kubectl.ts';
 
-interface Seen {
+interface Observed {
   readonly user: UserKubectl | undefined;
   readonly kubeconfig: Secret | undefined;
   /**
@@ -31,7 +31,7 @@ const exportLine = 'export KUBECONFIG=~/.kube/config';
  * Like user_kubectl of k3s-ansible, but without its completion line in .bashrc, which starts kubectl for each ssh
  * command.
  */
-export const k3sUserKubectlStep = defineStep<typeof args, Seen>({
+export const k3sUserKubectlStep = defineStep<typeof args, Observed>({
   name: 'k3s_user_kubectl',
   summary:
     'The login user of a server can use kubectl there, with a copy of the kubeconfig in ~/.kube/config.',
@@ -45,20 +45,20 @@ export const k3sUserKubectlStep = defineStep<typeof args, Seen>({
       service: askService(node),
     };
   },
-  plan(seen, args, host): Plan<Seen> {
+  plan(observed, args, host): Plan<Observed> {
     const { role, settings } = k3sNode(host);
     const name = loginName(host);
-    const { user, kubeconfig } = seen;
+    const { user, kubeconfig } = observed;
     const isAbsent = args.state === 'absent';
     if (role !== 'server' || (!settings.userKubectl && !isAbsent)) return unchanged('user_kubectl is off');
     if (name === 'root') return unchanged('root needs no copy');
     if (user === undefined) return unchanged(`there is no user ${name}`);
     if (isAbsent) return withoutCopy(user, kubeconfig, name);
     if (kubeconfig === undefined) return unchanged('the server has no kubeconfig yet');
-    const wanted = sha256Of(kubeconfig.reveal());
+    const desired = sha256Of(kubeconfig.reveal());
     const config = posix.join(user.home, '.kube', 'config');
     const profile = posix.join(user.home, '.bashrc');
-    const rightConfig = user.configSha256 === wanted;
+    const rightConfig = user.configSha256 === desired;
     const rightProfile = user.profile.split('\n').includes(exportLine);
     if (rightConfig && rightProfile) return unchanged(`${name} can use kubectl`);
     const owned = { owner: name, group: user.group } as const;
@@ -89,7 +89,7 @@ export const k3sUserKubectlStep = defineStep<typeof args, Seen>({
       ],
       {
         touches: [...touchesOfPath(config), ...touchesOfPath(profile)],
-        after: { user: { group: user.group, home: user.home, configSha256: wanted, profile: text } },
+        after: { user: { group: user.group, home: user.home, configSha256: desired, profile: text } },
       },
     );
   },
@@ -99,7 +99,7 @@ export const k3sUserKubectlStep = defineStep<typeof args, Seen>({
  * Removes only the copy of the server's kubeconfig and the line in .bashrc. This must happen before k3s is removed,
  * because the copy is recognized by the server's file.
  */
-function withoutCopy(user: UserKubectl, kubeconfig: Secret | undefined, name: string): Plan<Seen> {
+function withoutCopy(user: UserKubectl, kubeconfig: Secret | undefined, name: string): Plan<Observed> {
   const config = posix.join(user.home, '.kube', 'config');
   const profile = posix.join(user.home, '.bashrc');
   if (user.configSha256 === '') return unchanged(`${name} has no kubeconfig`);

@@ -1,7 +1,7 @@
 import { basename } from 'node:path';
 import { type FileDigests, fileDigests } from '../../ansible/facts/file-digests.ts';
 import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
-import type { Fault } from '../../core/errors.ts';
+import type { Problem } from '../../core/errors.ts';
 import { oncePer } from '../../core/once-per.ts';
 import { sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
@@ -109,7 +109,7 @@ function unappliedIn(states: readonly ManifestState[], desired: LocalManifests):
   );
 }
 
-export function manifestFailure(message: string): Pick<Fault, 'code' | 'message' | 'fix'> {
+export function manifestFailure(message: string): Pick<Problem, 'code' | 'message' | 'fix'> {
   return {
     code: 'MANIFEST_FAILED',
     message,

@@ -46,13 +46,13 @@ const args = argumentsOf([], {
   force: flag('Replaces objects that cannot be changed in place.'),
 });
 
-interface Seen {
+interface Observed {
   readonly diff: ObjectsDiff;
   readonly now: FoundObjects;
 }
 
 /** `kubernetes.core.k8s`, with the kubectl of k3s. */
-export const kubectlStep = defineStep<typeof args, Seen>({
+export const kubectlStep = defineStep<typeof args, Observed>({
   name: 'kubectl',
   aliases: ['k8s'],
   summary: 'The objects exist in the cluster as defined, or do not exist. kubectl runs on a server.',
@@ -75,25 +75,30 @@ export const kubectlStep = defineStep<typeof args, Seen>({
     const server = serverFor(args, host);
     return { diff: askOn(server, objectsDiff(query)), now: askOn(server, objectsNow(query)) };
   },
-  plan(seen, args, host): Plan<Seen> {
+  plan(observed, args, host): Plan<Observed> {
     const given = [args.definition, args.src, args.kind].filter((one) => one !== undefined).length;
     if (given !== 1)
       return refuse('exactly one of definition, src and kind must be given', 'Remove the others.');
     if (args.kind !== undefined && args.name === undefined)
       return refuse('name is missing', `Add the name of the ${args.kind}.`);
-    const { now } = seen;
+    const { now } = observed;
     if ('unavailable' in now) return unaskable(now.unavailable, host);
     const server = serverFor(args, host);
     const query = queryOf(args);
     return args.state === 'absent'
       ? planAbsent(now, query, server, args)
-      : planPresent(seen, now, query, server, args, host);
+      : planPresent(observed, now, query, server, args, host);
   },
 });
 
 type KubectlArgs = Static<typeof args>;
 
-function planAbsent(now: KnownObjects, query: ObjectsQuery, server: string, args: KubectlArgs): Plan<Seen> {
+function planAbsent(
+  now: KnownObjects,
+  query: ObjectsQuery,
+  server: string,
+  args: KubectlArgs,
+): Plan<Observed> {
   if (now.objects.length === 0) return unchanged('none of the objects exists', { result: {} });
   const seconds = args.wait_timeout ?? usualWaitSeconds;
   return change(
@@ -115,14 +120,14 @@ function planAbsent(now: KnownObjects, query: ObjectsQuery, server: string, args
 }
 
 function planPresent(
-  seen: Seen,
+  observed: Observed,
   now: KnownObjects,
   query: ObjectsQuery,
   server: string,
   args: KubectlArgs,
   host: HostView,
-): Plan<Seen> {
-  const diff = comparedHere(seen.diff, now, query);
+): Plan<Observed> {
+  const diff = comparedHere(observed.diff, now, query);
   if (diff.kind === 'error') return refuse(`the server rejects the objects: ${diff.message}`, atServer(host));
   const result = { result: now.objects.length === 1 ? now.objects[0] : { results: now.objects } };
   const notReady = notReadyYet(now, args);
@@ -164,12 +169,12 @@ const infoArgs = argumentsOf(['kind'], {
   ...waiting,
 });
 
-interface InfoSeen {
+interface ObservedInfo {
   readonly found: FoundObjects;
 }
 
 /** `kubernetes.core.k8s_info`. */
-export const k8sInfoStep = defineStep<typeof infoArgs, InfoSeen>({
+export const k8sInfoStep = defineStep<typeof infoArgs, ObservedInfo>({
   name: 'k8s_info',
   aliases: ['kubectl_get', 'k8s_facts'],
   summary: 'Finds objects of the cluster, or waits for them. Changes nothing.',
@@ -182,7 +187,7 @@ export const k8sInfoStep = defineStep<typeof infoArgs, InfoSeen>({
   ],
   readsOnly: true,
   look: (args, host) => ({ found: askOn(serverFor(args, host), objectsFound(wordsOf(args))) }),
-  plan({ found }, args, host): Plan<InfoSeen> {
+  plan({ found }, args, host): Plan<ObservedInfo> {
     if ('unavailable' in found) return unaskable(found.unavailable, host);
     const result = { resources: found.objects, api_found: true };
     const missing =

@@ -21,13 +21,13 @@ import {
   isChangedAddon,
   isManifest,
   isPackaged,
-  manifestFault,
+  manifestProblem,
 } from '../rules/addons.ts';
 import { kubectl } from '../rules/paths.ts';
 import { airgapManifests, type LocalManifests, localManifests } from './facts/local-manifests.ts';
 import { dataKinds } from './kept-data.ts';
 
-interface Seen {
+interface Observed {
   readonly local: LocalManifests;
   readonly airgap: LocalManifests;
   readonly there: FileDigests;
@@ -39,7 +39,7 @@ interface Seen {
  * Written to every server, so that none is lost with the first one. @see
  * https://docs.k3s.io/installation/packaged-components
  */
-export const k3sManifestsStep = nodeStep<Seen>({
+export const k3sManifestsStep = nodeStep<Observed>({
   name: 'k3s_manifests',
   summary:
     'The files of extra_manifests and the manifests of airgap_dir are in server/manifests. k3s applies them whenever they change. Files that fleet wrote earlier and that are no longer wanted are removed, and `k3s_removed_manifests` deletes their objects.',
@@ -50,24 +50,24 @@ export const k3sManifestsStep = nodeStep<Seen>({
     written: ask(writtenFiles),
     secluded: ask(privateFiles(manifestsFolder(host))),
   }),
-  plan(seen, node, host) {
+  plan(observed, node, host) {
     const folder = manifestsFolder(host);
     if (node.role !== 'server') return unchanged('only servers apply manifests');
-    const wanted = [...seen.local, ...seen.airgap];
-    const names = wanted.map(({ path }) => basename(path));
+    const desired = [...observed.local, ...observed.airgap];
+    const names = desired.map(({ path }) => basename(path));
     const refused = whyNotManifests(node, names);
     if (refused !== undefined) return refused;
-    const old = oldFiles(seen, names, node, host);
-    const wrong = wanted.filter(({ path, sha256 }) => seen.there.get(basename(path)) !== sha256);
-    const ours = wanted.map(({ path, sha256 }) => ({ path: `${folder}/${basename(path)}`, sha256 }));
-    const unrecorded = ours.filter(({ path, sha256 }) => !isWritten(seen.written, path, sha256));
-    const edited = wrong.map(({ path }) => basename(path)).filter((name) => seen.there.has(name));
+    const old = oldFiles(observed, names, node, host);
+    const wrong = desired.filter(({ path, sha256 }) => observed.there.get(basename(path)) !== sha256);
+    const ours = desired.map(({ path, sha256 }) => ({ path: `${folder}/${basename(path)}`, sha256 }));
+    const unrecorded = ours.filter(({ path, sha256 }) => !isWritten(observed.written, path, sha256));
+    const edited = wrong.map(({ path }) => basename(path)).filter((name) => observed.there.has(name));
     const changed = [...new Set(edited.map(addonOf))];
     const marks = changed.map((addon) => ({
       path: `${folder}/${changedAddon(addon)}`,
       sha256: sha256Of(addon),
     }));
-    const written = withWritten(seen.written, [...unrecorded, ...marks], old.forgotten);
+    const written = withWritten(observed.written, [...unrecorded, ...marks], old.forgotten);
     const more = old.warning === undefined ? {} : { warning: old.warning };
     const record =
       unrecorded.length + old.forgotten.length === 0
@@ -97,8 +97,8 @@ export const k3sManifestsStep = nodeStep<Seen>({
         (name) => `${name}, written by an earlier release, conflicts with ${rivalOf(name)}`,
       ),
     ];
-    const there = new Map([...seen.there].filter(([name]) => !gone.includes(name)));
-    for (const name of old.setAside) there.set(`${name}.skip`, seen.there.get(name) ?? '');
+    const there = new Map([...observed.there].filter(([name]) => !gone.includes(name)));
+    for (const name of old.setAside) there.set(`${name}.skip`, observed.there.get(name) ?? '');
     for (const { path, sha256 } of wrong) there.set(basename(path), sha256);
     return change(
       reasons.join('; '),
@@ -118,7 +118,7 @@ export const k3sManifestsStep = nodeStep<Seen>({
           what: `delete the objects that ${name} no longer contains, except those with data`,
           cluster: true,
         })),
-        replaces: edited.map((name) => seen.there.get(name)).join(' '),
+        replaces: edited.map((name) => observed.there.get(name)).join(' '),
         after: { there, written },
       },
     );
@@ -127,8 +127,8 @@ export const k3sManifestsStep = nodeStep<Seen>({
 
 /** Refuses manifests that would break components of k3s or each other. */
 export function whyNotManifests(node: K3sNodeView, fileNames: readonly string[]): Refuse | undefined {
-  const fault = manifestFault(fileNames, disabledComponents(node.config, node.extraArgs));
-  return fault && refuse(fault.message, fault.fix, fault.code);
+  const problem = manifestProblem(fileNames, disabledComponents(node.config, node.extraArgs));
+  return problem && refuse(problem.message, problem.fix, problem.code);
 }
 
 interface OldFiles {
@@ -144,16 +144,16 @@ interface OldFiles {
 }
 
 function oldFiles(
-  { there, written, secluded, local, airgap }: Seen,
-  wanted: readonly string[],
+  { there, written, secluded, local, airgap }: Observed,
+  desired: readonly string[],
   node: K3sNodeView,
   host: HostView,
 ): OldFiles {
   const folder = manifestsFolder(host);
   const disabled = disabledComponents(node.config, node.extraArgs);
-  const addons = new Set(wanted.map(addonOf));
+  const addons = new Set(desired.map(addonOf));
   const stale = [...written.keys()].flatMap((path) =>
-    path.startsWith(`${folder}/`) && !wanted.includes(basename(path)) && !isChangedAddon(basename(path))
+    path.startsWith(`${folder}/`) && !desired.includes(basename(path)) && !isChangedAddon(basename(path))
       ? [basename(path)]
       : [],
   );
@@ -162,8 +162,8 @@ function oldFiles(
   const setAside: string[] = [];
   let warning: Notice | undefined;
   for (const [name, sha256] of there) {
-    if (wanted.includes(name) || removed.includes(name) || isPackaged(name) || !isManifest(name)) continue;
-    const refused = whyNotManifests(node, [...wanted, name]);
+    if (desired.includes(name) || removed.includes(name) || isPackaged(name) || !isManifest(name)) continue;
+    const refused = whyNotManifests(node, [...desired, name]);
     if (refused === undefined) {
       if (stale.includes(name)) warning ??= editedNotice(folder, name, host);
     } else if (secluded.has(name) || sums.has(sha256)) setAside.push(name);

@@ -17,14 +17,14 @@ export function diffOf(text: string): { readonly diff?: readonly [Diff] } {
  */
 export function comparedHere(diff: ObjectsDiff, now: KnownObjects, { objects }: ObjectsQuery): ObjectsDiff {
   if (diff.kind !== 'error' || !/support dry-run/.test(diff.message) || !('text' in objects)) return diff;
-  const wanted = parseAllDocuments(objects.text).map((document) =>
+  const desired = parseAllDocuments(objects.text).map((document) =>
     withData(document.toJS() as KubernetesObject),
   );
   const isThere = (one: KubernetesObject): boolean =>
     now.objects.some(
       (found) => found.kind === one.kind && found.metadata?.name === one.metadata?.name && holds(found, one),
     );
-  return wanted.every(isThere) ? { kind: 'same' } : { kind: 'different', diff: '' };
+  return desired.every(isThere) ? { kind: 'same' } : { kind: 'different', diff: '' };
 }
 
 /** A Secret as the API stores it, with its texts in base64. */
@@ -42,14 +42,14 @@ function withData(object: KubernetesObject): KubernetesObject {
 }
 
 /** Whether a value contains all keys and items of another one. */
-function holds(there: unknown, wanted: unknown): boolean {
-  if (Array.isArray(wanted))
+function holds(there: unknown, desired: unknown): boolean {
+  if (Array.isArray(desired))
     return (
       Array.isArray(there) &&
-      there.length === wanted.length &&
-      wanted.every((item, index) => holds(there[index], item))
+      there.length === desired.length &&
+      desired.every((item, index) => holds(there[index], item))
     );
-  if (wanted === null || typeof wanted !== 'object') return there === wanted;
+  if (desired === null || typeof desired !== 'object') return there === desired;
   if (there === null || typeof there !== 'object') return false;
-  return Object.entries(wanted).every(([key, item]) => holds((there as Record<string, unknown>)[key], item));
+  return Object.entries(desired).every(([key, item]) => holds((there as Record<string, unknown>)[key], item));
 }

@@ -1,7 +1,7 @@
 import { anything, dictionary, flag, optional, text, whole } from '../../ansible/steps/arguments.ts';
 import { type Wait, waitUntil } from '../../engine/action.ts';
 import type { Fact } from '../../engine/fact.ts';
-import { objectReady, type WantedCondition } from '../rules/object-readiness.ts';
+import { type DesiredCondition, objectReady } from '../rules/object-readiness.ts';
 import type { FoundObjects } from './facts/kubernetes.ts';
 
 export const usualWaitSeconds = 120;
@@ -69,7 +69,7 @@ export function objectsWait(
 
 function conditionOf(args: {
   readonly wait_condition?: Readonly<Record<string, unknown>>;
-}): WantedCondition | undefined {
+}): DesiredCondition | undefined {
   const { type, status } = args.wait_condition ?? {};
   if (type === undefined) return undefined;
   // YAML reads True as a boolean.
@@ -77,8 +77,8 @@ function conditionOf(args: {
   return { type: String(type), ...(word === undefined ? {} : { status: String(word) }) };
 }
 
-function firstNotReady(found: KnownObjects, wanted: WantedCondition | undefined): string | undefined {
+function firstNotReady(found: KnownObjects, desired: DesiredCondition | undefined): string | undefined {
   return found.objects
-    .map((object) => objectReady(object, wanted))
+    .map((object) => objectReady(object, desired))
     .find((answer): answer is string => answer !== true);
 }

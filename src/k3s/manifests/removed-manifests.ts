@@ -20,7 +20,7 @@ import {
 import { dataKinds, type KeptObject, keptOf, shown } from './kept-data.ts';
 import { parseManifest } from './rules/manifest-objects.ts';
 
-interface Seen {
+interface Observed {
   readonly local: LocalManifests;
   readonly airgap: LocalManifests;
   /** By server; `undefined` for one that does not answer. */
@@ -37,7 +37,7 @@ const nothing: RemovedAddons = {
 };
 
 /** Runs on one server of the cluster, after `k3s_manifests` has removed the files from all: `run_once`. */
-export const k3sRemovedManifestsStep = nodeStep<Seen>({
+export const k3sRemovedManifestsStep = nodeStep<Observed>({
   name: 'k3s_removed_manifests',
   summary:
     'The objects of manifests that fleet wrote earlier, and that have left the inventory, are deleted. Objects with data (volumes, namespaces with other content, definitions with objects of others) stay, and a warning names them.',
@@ -53,11 +53,11 @@ export const k3sRemovedManifestsStep = nodeStep<Seen>({
       ),
     ),
   }),
-  plan(seen, node, host) {
-    const { files, changed } = removedFiles(seen, node);
+  plan(observed, node, host) {
+    const { files, changed } = removedFiles(observed, node);
     if (files.length + changed.length === 0) return unchanged('no manifest has left the inventory');
     const names = [...files, ...changed.map((addon) => `a part of ${addon}`)].join(', ');
-    const missed = serversLeftOut(seen, host, files);
+    const missed = serversLeftOut(observed, host, files);
     if (missed.length > 0) {
       return unchangedBut('some servers were left out', {
         code: 'MANIFEST_LEFT',
@@ -65,7 +65,7 @@ export const k3sRemovedManifestsStep = nodeStep<Seen>({
         fix: 'Run fleet up without --limit.',
       });
     }
-    const answers = [...seen.removed.values()].filter((one) => one !== undefined);
+    const answers = [...observed.removed.values()].filter((one) => one !== undefined);
     const silent = answers.find(({ unavailable }) => unavailable !== undefined)?.unavailable;
     if (silent !== undefined) {
       return unchangedBut('the API does not answer', {
@@ -76,8 +76,8 @@ export const k3sRemovedManifestsStep = nodeStep<Seen>({
     }
     const all = merged(answers);
     const addons = new Set(files.map(addonOf));
-    const wanted = new Set(
-      [...seen.local, ...seen.airgap]
+    const desired = new Set(
+      [...observed.local, ...observed.airgap]
         .flatMap(({ content }) => parseManifest(content).objects)
         .map(identityOf),
     );
@@ -85,7 +85,7 @@ export const k3sRemovedManifestsStep = nodeStep<Seen>({
     const objects = all.objects.filter(
       (one) =>
         (addons.has(one.addon) || (changed.includes(one.addon) && isDataKind(one.kind))) &&
-        !wanted.has(identityOf(one)),
+        !desired.has(identityOf(one)),
     );
     const kept = keptOf(objects, all);
     const isKept = new Set(kept.map(({ object }) => object.uid));
@@ -104,13 +104,13 @@ export const k3sRemovedManifestsStep = nodeStep<Seen>({
       ...returning(returned, host),
       ...deletion(deleted, finished),
       ...forgettingContent(reset),
-      ...forgetting(seen, forgotten, host),
+      ...forgetting(observed, forgotten, host),
     ];
     if (first === undefined) {
       const because = 'only objects with data remain of earlier manifests';
       return warning === undefined ? unchanged(because) : unchangedBut(because, warning);
     }
-    const after = new Map([...seen.removed].map(([server, told]) => [server, told && nothing] as const));
+    const after = new Map([...observed.removed].map(([server, told]) => [server, told && nothing] as const));
     return change(
       deleted.length === 0
         ? `${names} left the inventory, and nothing remains of it`
@@ -155,10 +155,10 @@ interface Removed {
   readonly changed: readonly string[];
 }
 
-function removedFiles({ local, airgap, removed }: Seen, node: K3sNodeView): Removed {
-  const wanted = [...local, ...airgap].map(({ path }) => basename(path));
+function removedFiles({ local, airgap, removed }: Observed, node: K3sNodeView): Removed {
+  const desired = [...local, ...airgap].map(({ path }) => basename(path));
   const disabled = disabledComponents(node.config, node.extraArgs);
-  const inUse = new Set(wanted.map(addonOf));
+  const inUse = new Set(desired.map(addonOf));
   const files = [...removed.values()].flatMap((told) => told?.files ?? []);
   for (const { name, state } of files) if (state === 'edited') inUse.add(addonOf(name));
   const names = [...new Set(files.map(({ name }) => name))];
@@ -174,7 +174,7 @@ function isDataKind(kind: string): boolean {
 }
 
 /** Servers that are not in this play and still have one of the files: k3s would apply it again at its next start. */
-function serversLeftOut({ removed }: Seen, host: HostView, names: readonly string[]): readonly string[] {
+function serversLeftOut({ removed }: Observed, host: HostView, names: readonly string[]): readonly string[] {
   const inPlay = host.vars.get('ansible_play_hosts_all');
   if (!Array.isArray(inPlay)) return [];
   return [...removed].flatMap(([server, told]) =>
@@ -262,7 +262,7 @@ function withoutChecksum(addon: string): ShellScript {
 }
 
 /** On every server that has a record of them. */
-function forgetting({ removed }: Seen, names: readonly string[], host: HostView): readonly Action[] {
+function forgetting({ removed }: Observed, names: readonly string[], host: HostView): readonly Action[] {
   return [...removed].flatMap(([server, told]) => {
     const known = (told?.files ?? []).map(({ name }) => name).filter((name) => names.includes(name));
     if (known.length === 0) return [];

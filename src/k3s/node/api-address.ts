@@ -71,9 +71,9 @@ export function listenPortFrom(settings: NodeSettings, cluster: Cluster): number
 
 /** The server that has an address or a name itself. */
 function serverAt(address: string, { servers }: Cluster): Host | undefined {
-  const wanted = address.toLowerCase();
+  const desired = address.toLowerCase();
   return servers.find((host) =>
-    [host.name, addressOf(host), ...nodeIpsOf(host)].some((one) => one.toLowerCase() === wanted),
+    [host.name, addressOf(host), ...nodeIpsOf(host)].some((one) => one.toLowerCase() === desired),
   );
 }
 

@@ -29,7 +29,7 @@ import { askAirgapFolder, askRelease, askServerData, askService } from './questi
 import { carriedBy, paceOf } from './upload-options.ts';
 
 /** The installed and the wanted release, and the sources of the binary. */
-export interface BinarySeen {
+export interface ObservedBinary {
   readonly installed: InstalledBinary;
   readonly staged: StagedBinaries;
   readonly wanted: K3sVersion;
@@ -43,14 +43,14 @@ export const k3sBinaryStep = nodeStep({
   onlyFiles: true,
   summary:
     '/usr/local/bin/k3s is the release in k3s_version for the architecture of the host. It is verified with the published sha256, or comes from airgap_dir.',
-  look: (node, _host) => ({ ...binaryQuestions(node), inUse: askService(node) }),
-  plan(seen, _node, host) {
-    const { installed, wanted } = seen;
+  look: (node, _host) => ({ ...binaryQueries(node), inUse: askService(node) }),
+  plan(observed, _node, host) {
+    const { installed, wanted } = observed;
     if (isRelease(installed, wanted)) return unchanged(`${wanted.text} is installed`);
-    const fetch = binaryAction(host, seen, binaryPath);
+    const fetch = binaryAction(host, observed, binaryPath);
     if ('verdict' in fetch) return fetch;
-    const waiting = stagedPath(fetch, seen);
-    const action = isStaged(waiting, seen) ? swap(waiting) : fetch;
+    const waiting = stagedPath(fetch, observed);
+    const action = isStaged(waiting, observed) ? swap(waiting) : fetch;
     return change(becauseOf(installed, wanted), [action], {
       diff: [{ subject: binaryPath, before: installed.version?.text, after: wanted.text }],
       ...(installed.version !== undefined && compareVersions(installed.version, wanted) > 0
@@ -66,7 +66,7 @@ export const k3sBinaryStep = nodeStep({
       after: {
         installed: { machine: installed.machine, version: wanted },
         staged: new Map(),
-        inUse: withNewer(seen.inUse, binaryPath),
+        inUse: withNewer(observed.inUse, binaryPath),
       },
     });
   },
@@ -88,8 +88,8 @@ if [ -e /sys/fs/selinux/enforce ] && command -v restorecon > /dev/null 2>&1; the
 }
 
 /** The path of a staged binary depends on its source, because files with the same version may differ. */
-export function stagedPath(fetch: Action, seen: BinarySeen): string {
-  return stagedFrom(sourceOf(fetch, seen));
+export function stagedPath(fetch: Action, observed: ObservedBinary): string {
+  return stagedFrom(sourceOf(fetch, observed));
 }
 
 /** @param source as `fileSource` or an address names it */
@@ -101,7 +101,7 @@ export function fileSource({ path, sizeBytes }: Pick<AirgapFile, 'path' | 'sizeB
   return `${path} ${sizeBytes}`;
 }
 
-function sourceOf(fetch: Action, { airgap }: BinarySeen): string {
+function sourceOf(fetch: Action, { airgap }: ObservedBinary): string {
   if (fetch.kind === 'run') return fetch.what;
   if (fetch.kind !== 'upload') return '';
   const { source } = fetch;
@@ -109,12 +109,12 @@ function sourceOf(fetch: Action, { airgap }: BinarySeen): string {
   return fileSource(airgap.find(({ path }) => path === source.path) ?? { path: source.path, sizeBytes: 0 });
 }
 
-export function isStaged(waiting: string, { staged, wanted }: BinarySeen): boolean {
+export function isStaged(waiting: string, { staged, wanted }: ObservedBinary): boolean {
   const version = staged.get(waiting.slice(stagedFolder.length + 1));
   return version !== undefined && compareVersions(version, wanted) === 0;
 }
 
-export function binaryQuestions(node: K3sNodeView) {
+export function binaryQueries(node: K3sNodeView) {
   return {
     installed: ask(installedBinary),
     staged: ask(stagedBinaries),
@@ -124,12 +124,15 @@ export function binaryQuestions(node: K3sNodeView) {
   };
 }
 
-export function isRelease({ version }: InstalledBinary, wanted: K3sVersion): boolean {
-  return version !== undefined && compareVersions(version, wanted) === 0;
+export function isRelease({ version }: InstalledBinary, desired: K3sVersion): boolean {
+  return version !== undefined && compareVersions(version, desired) === 0;
 }
 
 /** Refuses a release that a server with data cannot run. */
-export function whyNotRelease(host: HostView, { installed, wanted, data }: BinarySeen): Refuse | undefined {
+export function whyNotRelease(
+  host: HostView,
+  { installed, wanted, data }: ObservedBinary,
+): Refuse | undefined {
   const isMember = k3sNode(host).role === 'server' && data.datastore !== 'none';
   const hindrance =
     isMember && installed.version !== undefined ? whyNotUpgrade(installed.version, wanted) : undefined;
@@ -137,8 +140,8 @@ export function whyNotRelease(host: HostView, { installed, wanted, data }: Binar
 }
 
 /** The action that brings the wanted binary to a path on the host, or a refusal. */
-export function binaryAction(host: HostView, seen: BinarySeen, path: string): Action | Refuse {
-  const { installed } = seen;
+export function binaryAction(host: HostView, observed: ObservedBinary, path: string): Action | Refuse {
+  const { installed } = observed;
   const arch = archOf(installed.machine);
   if (arch === undefined) {
     return refuse(
@@ -146,39 +149,39 @@ export function binaryAction(host: HostView, seen: BinarySeen, path: string): Ac
       'Use an x86_64, aarch64 or armv7 host.',
     );
   }
-  const hindrance = whyNotRelease(host, seen);
+  const hindrance = whyNotRelease(host, observed);
   if (hindrance !== undefined) return hindrance;
-  const action = fetchAction(host, seen, arch, path);
+  const action = fetchAction(host, observed, arch, path);
   return typeof action === 'string'
     ? refuse(action, 'Add the file to airgap_dir, or remove airgap_dir to download it.')
     : action;
 }
 
-function becauseOf(installed: InstalledBinary, wanted: K3sVersion): string {
+function becauseOf(installed: InstalledBinary, desired: K3sVersion): string {
   if (installed.version !== undefined)
-    return `${installed.version.text} is installed, ${wanted.text} is wanted`;
+    return `${installed.version.text} is installed, ${desired.text} is wanted`;
   return installed.broken === undefined
-    ? `k3s is not installed, ${wanted.text} is wanted`
+    ? `k3s is not installed, ${desired.text} is wanted`
     : `the installed k3s does not run (${installed.broken})`;
 }
 
 /** The action, or which file is missing. */
-function fetchAction(host: HostView, seen: BinarySeen, arch: K3sArch, path: string): Action | string {
+function fetchAction(host: HostView, observed: ObservedBinary, arch: K3sArch, path: string): Action | string {
   const node = k3sNode(host);
   const { settings } = node;
   const placed = { path, mode: '0755', owner: 'root', group: 'root' } as const;
   if (settings.airgapDir !== undefined) {
-    const file = binaryIn(seen.airgap, arch, seen.wanted.text);
+    const file = binaryIn(observed.airgap, arch, observed.wanted.text);
     if (file === undefined) return `airgap_dir ${settings.airgapDir} contains no k3s binary for ${arch}`;
     return {
       kind: 'upload',
       source: { from: 'file', path: file.path },
       ...placed,
       ...carriedBy(node, host),
-      validate: (staged) => isReleaseScript(staged, seen.wanted),
+      validate: (staged) => isReleaseScript(staged, observed.wanted),
     };
   }
-  const base = `${settings.artifactUrl.replace(/\/+$/, '')}/${encodeURIComponent(seen.wanted.text)}`;
+  const base = `${settings.artifactUrl.replace(/\/+$/, '')}/${encodeURIComponent(observed.wanted.text)}`;
   const url = `${base}/${binaryName(arch)}`;
   const sums = { url: `${base}/sha256sum-${arch}.txt`, name: binaryName(arch) };
   if (settings.binarySource === 'node') return downloadOnNode(url, sums, path, settings.downloadTimeoutS);
@@ -186,9 +189,9 @@ function fetchAction(host: HostView, seen: BinarySeen, arch: K3sArch, path: stri
 }
 
 /** The file in the folder may be another release than its name says, so the program itself must print its version. */
-function isReleaseScript(staged: string, wanted: K3sVersion): ShellScript {
+function isReleaseScript(staged: string, desired: K3sVersion): ShellScript {
   return sh`said=$(${staged} --version 2>&1) || { echo "it does not run: $said"; exit 1; }
-[ "$(printf '%s\\n' "$said" | ${versionFilter})" = ${wanted.text} ] || { echo ${`it is not ${wanted.text}`}", it says $said"; exit 1; }`;
+[ "$(printf '%s\\n' "$said" | ${versionFilter})" = ${desired.text} ] || { echo ${`it is not ${desired.text}`}", it says $said"; exit 1; }`;
 }
 
 /** For hosts with a fast connection: they download the binary and verify it with the published checksums. */

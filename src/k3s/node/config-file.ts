@@ -1,4 +1,4 @@
-import { type LandingSite, landFile, type WantedFile } from '../../ansible/steps/landed-file.ts';
+import { type DesiredFile, type LandingSite, landFile } from '../../ansible/steps/landed-file.ts';
 import { reveal } from '../../core/secret.ts';
 import type { Diff, Plan } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
@@ -6,7 +6,7 @@ import { withNewer } from '../facts/in-use.ts';
 import { withoutSecrets } from '../rules/config-text.ts';
 
 /** A config file, and the service that reads it when it starts. */
-export interface ConfigFileSeen extends LandingSite {
+export interface ConfigFileObserved extends LandingSite {
   readonly inUse: InUse;
 }
 
@@ -14,12 +14,12 @@ export interface ConfigFileSeen extends LandingSite {
  * Writes a config file that only root can read, and hides the secrets in its diff. The service must restart to read the
  * file.
  */
-export function landConfigFile<Seen extends ConfigFileSeen>(
-  seen: Seen,
-  wanted: Pick<WantedFile, 'path' | 'content'>,
-): Plan<Seen> {
-  const landed = landFile(seen, {
-    ...wanted,
+export function landConfigFile<Observed extends ConfigFileObserved>(
+  observed: Observed,
+  desired: Pick<DesiredFile, 'path' | 'content'>,
+): Plan<Observed> {
+  const landed = landFile(observed, {
+    ...desired,
     mode: '0600',
     owner: 'root',
     group: 'root',
@@ -27,22 +27,22 @@ export function landConfigFile<Seen extends ConfigFileSeen>(
     confidential: true,
   });
   if (landed.verdict !== 'change') return landed;
-  const content = wanted.content;
+  const content = desired.content;
   const after =
     content instanceof Uint8Array || (typeof content === 'object' && 'upload' in content)
       ? undefined
       : reveal(content);
   const diff: Diff = {
-    subject: wanted.path,
-    before: seen.content.text === undefined ? undefined : withoutSecrets(seen.content.text),
+    subject: desired.path,
+    before: observed.content.text === undefined ? undefined : withoutSecrets(observed.content.text),
     after: after === undefined ? undefined : withoutSecrets(after),
   };
   // Only its mode or owner changes, which k3s does not read. A symlink is replaced by a file, which is then newer than the start.
-  if (seen.file.self?.type === 'file' && after !== undefined && seen.content.text === after)
-    return landed as Plan<Seen>;
+  if (observed.file.self?.type === 'file' && after !== undefined && observed.content.text === after)
+    return landed as Plan<Observed>;
   return {
     ...landed,
     diff: diff.before === diff.after ? (landed.diff ?? []) : [diff],
-    after: { ...landed.after, inUse: withNewer(seen.inUse, wanted.path) } as Partial<Seen>,
+    after: { ...landed.after, inUse: withNewer(observed.inUse, desired.path) } as Partial<Observed>,
   };
 }

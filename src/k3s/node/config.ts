@@ -1,8 +1,8 @@
 import { refuse } from '../../engine/step.ts';
 import { configPath } from '../rules/paths.ts';
-import { settingFaults } from '../rules/setting-faults.ts';
+import { settingProblems } from '../rules/setting-faults.ts';
 import { nodeStep } from './node-step.ts';
-import { ownedFileQuestions, ownFile } from './owned-file.ts';
+import { ownedFileQueries, ownFile } from './owned-file.ts';
 import { askRelease } from './questions.ts';
 import { writtenForK3s } from './written-settings.ts';
 
@@ -13,13 +13,14 @@ export const k3sConfigStep = nodeStep({
   summary:
     '/etc/rancher/k3s/config.yaml contains server_config_yaml or agent_config_yaml. If neither is set, a file that fleet wrote earlier is removed, and any other one stays.',
   look: (node) => ({
-    ...ownedFileQuestions(configPath, node),
+    ...ownedFileQueries(configPath, node),
     wanted: askRelease(node),
   }),
-  plan(seen, node) {
+  plan(observed, node) {
     const { role, configText } = node;
-    const fault = settingFaults(writtenForK3s(node), seen.wanted).find(({ isFatal }) => isFatal);
-    if (fault !== undefined) return refuse(`${fault.setting} ${fault.because}`, fault.fix, 'K3S_SETTING');
-    return ownFile(seen, { path: configPath, text: configText, variable: `${role}_config_yaml` });
+    const problem = settingProblems(writtenForK3s(node), observed.wanted).find(({ isFatal }) => isFatal);
+    if (problem !== undefined)
+      return refuse(`${problem.setting} ${problem.because}`, problem.fix, 'K3S_SETTING');
+    return ownFile(observed, { path: configPath, text: configText, variable: `${role}_config_yaml` });
   },
 });

@@ -12,7 +12,7 @@ import { askServerData, askService } from './questions.ts';
 import { serverDataFunctions, setAsideFromServer } from './set-aside.ts';
 import { stopAction } from './start-stop-restart.ts';
 
-interface Seen {
+interface Observed {
   readonly use: EtcdUse;
   readonly service: InUse;
   readonly data: ServerData;
@@ -22,7 +22,7 @@ interface Seen {
  * If the very first start of a server fails, for example because of an unknown flag of the API server, k3s may leave an etcd without the
  * authorities of the cluster. It then refuses every later start ("no bootstrap data found in datastore"), also with the right settings.
  */
-export const k3sEmptyEtcdStep = nodeStep<Seen>({
+export const k3sEmptyEtcdStep = nodeStep<Observed>({
   name: 'k3s_empty_etcd',
   summary:
     'The server has no etcd database that a failed first start left without a cluster. It is moved to server/db/etcd-old-TIME, so that k3s can begin again.',
@@ -31,8 +31,8 @@ export const k3sEmptyEtcdStep = nodeStep<Seen>({
     service: askService(node),
     data: askServerData(node),
   }),
-  plan(seen, node): Plan<Seen> {
-    if (node.role === 'agent' || seen.use !== 'empty') return unchanged('there is none');
+  plan(observed, node): Plan<Observed> {
+    if (node.role === 'agent' || observed.use !== 'empty') return unchanged('there is none');
     const folder = `${node.settings.k3sServerLocation}/server`;
     const move: Action = {
       kind: 'run',
@@ -49,12 +49,15 @@ set_aside etcd ${folder}/db/etcd "$aside/etcd"; sync`,
     };
     return change(
       'its first start failed before there was a cluster',
-      seen.service.state === 'absent' ? [move] : [stopAction(unitName(node.role)), move],
+      observed.service.state === 'absent' ? [move] : [stopAction(unitName(node.role)), move],
       {
         touches: ['k3s:authorities:*', 'file:*', 'content:*'],
         after: {
           use: 'none',
-          service: seen.service.state === 'absent' ? seen.service : { ...seen.service, state: 'inactive' },
+          service:
+            observed.service.state === 'absent'
+              ? observed.service
+              : { ...observed.service, state: 'inactive' },
           data: { datastore: 'none', token: undefined, running: false },
         },
       },

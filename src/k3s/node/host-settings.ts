@@ -1,6 +1,6 @@
 import { basename } from 'node:path/posix';
 import { type Content, contentOf } from '../../ansible/facts/file.ts';
-import { ask, type Questions } from '../../engine/fact.ts';
+import { ask, type Queries } from '../../engine/fact.ts';
 import { type ConfigPart, configParts } from '../facts/config-parts.ts';
 import type { Installation } from '../facts/installation.ts';
 import { isWritten, type WrittenFiles, writtenFiles } from '../facts/written-files.ts';
@@ -17,7 +17,7 @@ export interface ConfigFiles {
   readonly written: WrittenFiles;
 }
 
-export function askConfigFiles(): Questions<ConfigFiles> {
+export function askConfigFiles(): Queries<ConfigFiles> {
   return { config: ask(contentOf(configPath)), parts: ask(configParts), written: ask(writtenFiles) };
 }
 

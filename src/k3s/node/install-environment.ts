@@ -11,24 +11,24 @@ import { agentJoinUrl } from './join-url.ts';
 import type { K3sNodeView } from './node.ts';
 import { rootFile } from './root-files.ts';
 
-interface Seen {
+interface Observed {
   readonly there: Installation;
   readonly servers: ReadonlyMap<string, ServerData | undefined>;
 }
 
-type WantedEnv =
+type DesiredEnv =
   | { readonly variables: ReadonlyMap<string, string> }
   | { readonly refused: string; readonly fix: string };
 
 /** The environment variables of k3s: how it joins, its token, and those of the user. */
-export function wantedEnv(node: K3sNodeView, host: HostView, seen: Seen): WantedEnv {
-  const token = wantedToken(node, host, seen);
+export function desiredEnv(node: K3sNodeView, host: HostView, observed: Observed): DesiredEnv {
+  const token = desiredToken(node, host, observed);
   if (typeof token === 'object' && 'refused' in token) return token;
   const variables = new Map<string, string>();
   if (token !== undefined) variables.set('K3S_TOKEN', token);
   if (node.role === 'agent') {
-    const running = [...seen.servers].find(([, server]) => server?.running === true)?.[0];
-    variables.set('K3S_URL', agentJoinUrl(node, host, joinedBy(seen.there), running));
+    const running = [...observed.servers].find(([, server]) => server?.running === true)?.[0];
+    variables.set('K3S_URL', agentJoinUrl(node, host, joinedBy(observed.there), running));
   }
   for (const [name, value] of Object.entries(node.settings.extraInstallEnvs)) {
     if (isKeptByInstallScript(name)) variables.set(name, value);
@@ -55,44 +55,44 @@ const ownNames = 'FLEET_VARIABLES';
  * @param hasData whether the node has data of a cluster. Without it fleet alone decides which cluster the node joins.
  */
 export function completeEnv(
-  wanted: ReadonlyMap<string, string>,
+  desired: ReadonlyMap<string, string>,
   there: ReadonlyMap<string, Secret>,
   hasData: boolean,
 ): ReadonlyMap<string, string> {
   const leaving = new Set([ownNames, ...(there.get(ownNames)?.reveal().split(' ') ?? [])]);
   if (!hasData) for (const name of ['K3S_URL', 'K3S_CLUSTER_INIT']) leaving.add(name);
   const kept = [...there]
-    .filter(([name]) => !leaving.has(name) && !wanted.has(name))
+    .filter(([name]) => !leaving.has(name) && !desired.has(name))
     .map(([name, value]) => [name, value.reveal()] as const);
   // Every node needs a token, and every agent an address, so these never leave.
-  const own = [...wanted.keys()].filter((name) => name !== 'K3S_TOKEN' && name !== 'K3S_URL');
+  const own = [...desired.keys()].filter((name) => name !== 'K3S_TOKEN' && name !== 'K3S_URL');
   return new Map([
     ...kept,
-    ...wanted,
+    ...desired,
     ...(own.length === 0 ? [] : [[ownNames, own.sort().join(' ')] as const]),
   ]);
 }
 
 /** The names of the variables that differ. fleet's list of its own ones is no reason to restart k3s. */
 export function differingVariables(
-  wanted: ReadonlyMap<string, string>,
+  desired: ReadonlyMap<string, string>,
   there: ReadonlyMap<string, Secret>,
 ): readonly string[] {
-  const names = new Set([...wanted.keys(), ...there.keys()]);
+  const names = new Set([...desired.keys(), ...there.keys()]);
   names.delete(ownNames);
-  return [...names].filter((name) => wanted.get(name) !== there.get(name)?.reveal()).sort();
+  return [...names].filter((name) => desired.get(name) !== there.get(name)?.reveal()).sort();
 }
 
 /**
  * The token of a running cluster is never replaced. Agents and joining servers get it with its CA hash, so that they
  * cannot join another cluster that answers at the same address.
  */
-function wantedToken(
+function desiredToken(
   node: K3sNodeView,
   host: HostView,
-  seen: Seen,
+  observed: Observed,
 ): string | undefined | { readonly refused: string; readonly fix: string } {
-  const live = [...seen.servers.values()].find((server) => server?.token !== undefined)?.token;
+  const live = [...observed.servers.values()].find((server) => server?.token !== undefined)?.token;
   const { token, isTokenForNew } = node.settings;
   const given = isTokenForNew && live !== undefined ? undefined : token;
   if (live !== undefined && given !== undefined && passwordOf(live) !== passwordOf(given)) {
@@ -101,15 +101,15 @@ function wantedToken(
       fix: 'Write the cluster’s own token there, or remove it: fleet reads the current one. To replace the token of the cluster, run fleet rotate token, which then says what to write into the inventory.',
     };
   }
-  const different = serversOfAnotherToken(seen.servers);
+  const different = serversOfAnotherToken(observed.servers);
   if (different.length > 0) {
     return {
       refused: `${different.join(' and ')} have different tokens: a rotation was interrupted`,
       fix: 'Finish it: fleet rotate token.',
     };
   }
-  const has = seen.there.env.get('K3S_TOKEN');
-  const own = seen.servers.get(host.name);
+  const has = observed.there.env.get('K3S_TOKEN');
+  const own = observed.servers.get(host.name);
   if (node.role === 'server') {
     if (own?.datastore !== 'none') return keepForm(has, given ?? has);
     if (live !== undefined) return live.reveal();
@@ -117,7 +117,9 @@ function wantedToken(
     // https://docs.k3s.io/cli/token#server
     return given === undefined ? has?.reveal() : passwordOf(given);
   }
-  const forAgents = [...seen.servers.values()].find((server) => server?.agentToken !== undefined)?.agentToken;
+  const forAgents = [...observed.servers.values()].find(
+    (server) => server?.agentToken !== undefined,
+  )?.agentToken;
   // If agents have a token of their own, new agents do not get that of the servers. An agent that already has the
   // servers' token keeps it.
   if (live !== undefined && forAgents !== undefined) {
@@ -134,7 +136,7 @@ function wantedToken(
 }
 
 /** The servers with a database, if their tokens differ: then only some of them know about a rotation. */
-function serversOfAnotherToken(servers: Seen['servers']): readonly string[] {
+function serversOfAnotherToken(servers: Observed['servers']): readonly string[] {
   const known = [...servers].flatMap(([name, data]) =>
     data?.token === undefined || data.datastore === 'none'
       ? []
@@ -144,10 +146,10 @@ function serversOfAnotherToken(servers: Seen['servers']): readonly string[] {
 }
 
 /** The current form of the token, if it opens the same cluster: rewriting it would cost a restart. */
-function keepForm(has: Secret | undefined, wanted: Secret | undefined): string | undefined {
-  if (has !== undefined && wanted !== undefined && passwordOf(has) === passwordOf(wanted))
+function keepForm(has: Secret | undefined, desired: Secret | undefined): string | undefined {
+  if (has !== undefined && desired !== undefined && passwordOf(has) === passwordOf(desired))
     return has.reveal();
-  return wanted?.reveal();
+  return desired?.reveal();
 }
 
 /** The address at which the node has found its cluster so far, whoever installed it. */

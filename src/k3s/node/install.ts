@@ -13,13 +13,13 @@ import { argsWithoutSecrets, escapedForUnit } from '../rules/command-line.ts';
 import { renderEnvFile } from '../rules/env-file.ts';
 import { configPath, formerAgentUnit, unitName } from '../rules/paths.ts';
 import { type ReadFlags, readFlags } from '../rules/read-flags.ts';
-import { completeEnv, differingVariables, joinedBy, wantedEnv } from './install-environment.ts';
+import { completeEnv, desiredEnv, differingVariables, joinedBy } from './install-environment.ts';
 import type { K3sNodeView } from './node.ts';
 import { nodeStep } from './node-step.ts';
 import { askAirgapFolder, askInstallation, askServersData, askService } from './questions.ts';
 import { rootFile } from './root-files.ts';
 
-interface Seen {
+interface Observed {
   readonly there: Installation;
   readonly inUse: InUse;
   readonly servers: ReadonlyMap<string, ServerData | undefined>;
@@ -34,7 +34,7 @@ const scriptPath = '/run/fleet/k3s-install.sh';
  * if something differs that the script decides, and without starting k3s.
  * @see https://docs.k3s.io/reference/env-variables
  */
-export const k3sInstallStep = nodeStep<Seen>({
+export const k3sInstallStep = nodeStep<Observed>({
   name: 'k3s_install',
   onlyFiles: true,
   summary:
@@ -46,8 +46,8 @@ export const k3sInstallStep = nodeStep<Seen>({
     servers: askServersData(node),
     airgap: askAirgapFolder(node),
   }),
-  plan(seen, node, host): Plan<Seen> {
-    const { there } = seen;
+  plan(observed, node, host): Plan<Observed> {
+    const { there } = observed;
     if (there.manager === 'none') {
       return refuse(
         'the host runs neither systemd nor OpenRC',
@@ -61,16 +61,16 @@ export const k3sInstallStep = nodeStep<Seen>({
         'Run fleet up, which changes the role of a host. In a custom playbook, put the step k3s_other_role before this one.',
       );
     }
-    const env = wantedEnv(node, host, seen);
+    const env = desiredEnv(node, host, observed);
     if ('refused' in env) return refuse(env.refused, env.fix);
-    const script = scriptSource(node, seen);
+    const script = scriptSource(node, observed);
     if (script === undefined) {
       return refuse(
         `airgap_dir ${node.settings.airgapDir} contains no k3s-install.sh`,
         'Save the install script (https://get.k3s.io) there as k3s-install.sh, or set k3s_install_script to its path.',
       );
     }
-    const own = seen.servers.get(host.name);
+    const own = observed.servers.get(host.name);
     const hasData = node.role === 'agent' || (own !== undefined && own.datastore !== 'none');
     const complete = completeEnv(env.variables, there.env, hasData);
     const otherConfig = env.variables.has('K3S_CONFIG_FILE') ? undefined : complete.get('K3S_CONFIG_FILE');
@@ -80,7 +80,7 @@ export const k3sInstallStep = nodeStep<Seen>({
         `Move its settings to ${node.role}_config_yaml, and remove the variable from ${there.envPath}.`,
       );
     }
-    return planInstallation(node, { ...seen, hasData }, env.variables, complete, script);
+    return planInstallation(node, { ...observed, hasData }, env.variables, complete, script);
   },
 });
 
@@ -91,15 +91,15 @@ export const k3sInstallStep = nodeStep<Seen>({
  */
 function hasArguments(
   there: Installation,
-  wanted: readonly string[],
+  desired: readonly string[],
   { role, settings }: K3sNodeView,
   hasData: boolean,
   joins: string | undefined,
 ): boolean {
   const { args } = there;
-  if (args === undefined || sameList(args, wanted)) return args !== undefined;
+  if (args === undefined || sameList(args, desired)) return args !== undefined;
   if (!hasData || (role === 'agent' && joinedBy(there) !== joins)) return false;
-  const [has, wants] = [args, wanted].map((words) => readFlags(words.slice(1)));
+  const [has, wants] = [args, desired].map((words) => readFlags(words.slice(1)));
   const decides = ({ name, value }: { readonly name: string; readonly value: string }): boolean =>
     name !== 'cluster-init' &&
     name !== 'server' &&
@@ -116,8 +116,8 @@ function hasArguments(
  * The file that the inventory names, else the one in the airgap folder, else the official address. With airgap_dir
  * nothing is downloaded.
  */
-function scriptSource({ settings }: K3sNodeView, seen: Seen): string | undefined {
-  const inFolder = installScriptIn(seen.airgap, settings.k3sVersion);
+function scriptSource({ settings }: K3sNodeView, observed: Observed): string | undefined {
+  const inFolder = installScriptIn(observed.airgap, settings.k3sVersion);
   const sources = [settings.k3sInstallScript, inFolder?.path, settings.k3sInstallUrl];
   return sources.find(
     (from) => from !== undefined && (settings.airgapDir === undefined || !/^https?:/.test(from)),
@@ -126,16 +126,16 @@ function scriptSource({ settings }: K3sNodeView, seen: Seen): string | undefined
 
 function planInstallation(
   node: K3sNodeView,
-  seen: Seen & { readonly hasData: boolean },
+  observed: Observed & { readonly hasData: boolean },
   env: ReadonlyMap<string, string>,
   complete: ReadonlyMap<string, string>,
   script: string,
-): Plan<Seen> {
-  const { there } = seen;
+): Plan<Observed> {
+  const { there } = observed;
   // The install script joins consecutive blanks into one.
   const args = [node.role, ...node.extraArgs.map((arg) => arg.replace(/\s+/g, ' '))];
   const [joined, joins] = [joinedBy(there), env.get('K3S_URL')];
-  const isSame = hasArguments(there, args, node, seen.hasData, joins);
+  const isSame = hasArguments(there, args, node, observed.hasData, joins);
   const reasons = [
     ...(there.args === undefined ? [`${unitName(node.role)} is not installed`] : []),
     ...(there.hasFormerUnit === true ? [`its unit is ${formerAgentUnit}`] : []),
@@ -199,9 +199,9 @@ function planInstallation(
           hasFormerUnit: false,
         },
         inUse:
-          seen.inUse.state === 'absent'
-            ? { ...seen.inUse, state: 'inactive', enabled: true }
-            : withNewer(seen.inUse, there.envPath),
+          observed.inUse.state === 'absent'
+            ? { ...observed.inUse, state: 'inactive', enabled: true }
+            : withNewer(observed.inUse, there.envPath),
       },
     },
   );

@@ -2,10 +2,10 @@ import { posix } from 'node:path';
 import { type Content, contentOf, touchesOfPath } from '../../ansible/facts/file.ts';
 import { type HostFacts, hostFacts } from '../../ansible/facts/host.ts';
 import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
-import { type LandingSite, landFile, siteQuestions } from '../../ansible/steps/landed-file.ts';
+import { type LandingSite, landFile, siteQueries } from '../../ansible/steps/landed-file.ts';
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
-import { ask, type Fact, type Questions } from '../../engine/fact.ts';
+import { ask, type Fact, type Queries } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { settingValues } from '../rules/effective-setting.ts';
 import { configFolder, fleetConfigPath } from '../rules/paths.ts';
@@ -52,15 +52,15 @@ function kubeletArguments(node: K3sNodeView): readonly string[] {
 
 /** Writes the configuration again, after all of /etc/rancher/k3s was removed. */
 export function kubeletSwapFile(node: K3sNodeView): readonly Action[] {
-  const wanted = node.settings.swapLimited ? kubeletSwapConfig(node) : undefined;
-  return wanted === undefined
+  const desired = node.settings.swapLimited ? kubeletSwapConfig(node) : undefined;
+  return desired === undefined
     ? []
-    : [makeFolder(posix.dirname(wanted.path)), rootFile(wanted.path, content, '0644')];
+    : [makeFolder(posix.dirname(desired.path)), rootFile(desired.path, content, '0644')];
 }
 
 const args = argumentsOf([], { wanted: flag('Whether the step does anything. Default true.') });
 
-type Seen = LandingSite & {
+type Observed = LandingSite & {
   readonly facts: HostFacts;
   /** fleet's part of k3s' configuration. */
   readonly config: Content;
@@ -68,42 +68,42 @@ type Seen = LandingSite & {
 };
 
 /** @see https://kubernetes.io/docs/concepts/cluster-administration/swap-memory-management/ */
-export const k3sKubeletSwapStep = defineStep<typeof args, Partial<Seen>>({
+export const k3sKubeletSwapStep = defineStep<typeof args, Partial<Observed>>({
   name: 'k3s_kubelet_swap',
   summary:
     "With `swap: limited` there is a kubelet configuration that lets burstable pods swap. Otherwise there is none, also no copy of k3s, as soon as k3s' configuration does not refer to it: until then `register` gets `removed_later`.",
   args,
   examples: ['- k3s_kubelet_swap:\n'],
-  look(args, host): Questions<Partial<Seen>> {
+  look(args, host): Queries<Partial<Observed>> {
     if (args.wanted === false) return {};
     const node = k3sNode(host);
     return {
       facts: ask(hostFacts),
       config: ask(contentOf(fleetConfigPath)),
       copies: ask(kubeletCopies(node.settings.k3sServerLocation, banner)),
-      ...siteQuestions(kubeletSwapConfig(node)?.path ?? kubeletSwapPath),
+      ...siteQueries(kubeletSwapConfig(node)?.path ?? kubeletSwapPath),
     };
   },
-  plan(found, args, host): Plan<Partial<Seen>> {
+  plan(found, args, host): Plan<Partial<Observed>> {
     if (args.wanted === false) return unchanged('no settings for swap are left');
-    const seen = found as Seen;
+    const observed = found as Observed;
     const node = k3sNode(host);
-    const wanted = kubeletSwapConfig(node);
-    if (!node.settings.swapLimited) return planWithout(seen, wanted?.path ?? kubeletSwapPath);
-    if (seen.facts.cgroupVersion === 1) {
+    const desired = kubeletSwapConfig(node);
+    if (!node.settings.swapLimited) return planWithout(observed, desired?.path ?? kubeletSwapPath);
+    if (observed.facts.cgroupVersion === 1) {
       return refuse(
         'swap: limited needs cgroup v2, and the host has v1',
         'Boot it with systemd.unified_cgroup_hierarchy=1, or set swap: off.',
       );
     }
-    if (wanted === undefined) {
+    if (desired === undefined) {
       return refuse(
         'swap: limited needs a kubelet configuration of its own, but kubelet-arg already has both config and config-dir',
         'Add memorySwap: {swapBehavior: LimitedSwap} to your kubelet configuration, and set swap: keep.',
       );
     }
-    return landFile(seen, {
-      path: wanted.path,
+    return landFile(observed, {
+      path: desired.path,
       content,
       mode: '0644',
       owner: 'root',
@@ -114,7 +114,7 @@ export const k3sKubeletSwapStep = defineStep<typeof args, Partial<Seen>>({
 });
 
 /** k3s does not start without a file that its configuration names, so the file stays until that has changed. */
-function planWithout({ file, content: found, config, copies = [] }: Seen, path: string): Plan<Seen> {
+function planWithout({ file, content: found, config, copies = [] }: Observed, path: string): Plan<Observed> {
   const isUsed = config?.text?.includes(path) === true;
   const unused = [...copies, ...(file.self === undefined || isUsed ? [] : [path])];
   const [first, ...rest] = unused.map((each): Action => ({ kind: 'remove', path: each, danger: 'none' }));

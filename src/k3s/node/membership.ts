@@ -3,18 +3,18 @@ import { stringify } from 'yaml';
 import { type Content, contentOf } from '../../ansible/facts/file.ts';
 import { type Iptables, iptables, repeatsRules } from '../../ansible/facts/iptables.ts';
 import { type SelinuxState, selinuxState } from '../../ansible/facts/selinux.ts';
-import { siteQuestions } from '../../ansible/steps/landed-file.ts';
+import { siteQueries } from '../../ansible/steps/landed-file.ts';
 import { ask, askEach } from '../../engine/fact.ts';
 import { type HostView, refuse, unchanged } from '../../engine/step.ts';
 import { keptFleetConfig } from '../facts/kept-config.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { configOf } from '../rules/config-text.ts';
-import { caHashOf, type Membership, membershipOf, type ServerSeen } from '../rules/membership.ts';
+import { caHashOf, type Membership, membershipOf, type ObservedServer } from '../rules/membership.ts';
 import { fleetConfigPath } from '../rules/paths.ts';
 import { askKeptPorts, keptPort } from './api-address.ts';
 import { certificateNames } from './certificate-names.ts';
 import { needsIpv6 } from './cluster-networks.ts';
-import { type ConfigFileSeen, landConfigFile } from './config-file.ts';
+import { type ConfigFileObserved, landConfigFile } from './config-file.ts';
 import { nodeRoutes } from './facts/node-routes.ts';
 import { serverJoinUrl } from './join-url.ts';
 import { kubeletSwapConfig } from './kubelet-swap.ts';
@@ -24,7 +24,7 @@ import { nodeStep } from './node-step.ts';
 import { askServersData, askService } from './questions.ts';
 import { isSetByUser, replacedComponents } from './written-settings.ts';
 
-interface Seen extends ConfigFileSeen, AddressFacts {
+interface Observed extends ConfigFileObserved, AddressFacts {
   readonly selinux: SelinuxState;
   readonly servers: ReadonlyMap<string, ServerData | undefined>;
   readonly ports: ReadonlyMap<string, Content | undefined>;
@@ -34,7 +34,7 @@ interface Seen extends ConfigFileSeen, AddressFacts {
 const banner = '# Written by fleet: what the inventory says of this node beside its own config.yaml.\n';
 
 /** fleet writes its settings to a file of its own, so that config.yaml stays exactly as the user wrote it. */
-export const k3sMembershipStep = nodeStep<Seen>({
+export const k3sMembershipStep = nodeStep<Observed>({
   name: 'k3s_membership',
   onlyFiles: true,
   summary:
@@ -43,7 +43,7 @@ export const k3sMembershipStep = nodeStep<Seen>({
   // A service that is not installed does not need a restart.
   outcome: ({ inUse: service }) => (service?.state === 'absent' ? { inUse: service } : {}),
   look: (node, host) => ({
-    ...siteQuestions(fleetConfigPath),
+    ...siteQueries(fleetConfigPath),
     inUse: askService(node),
     selinux: ask(selinuxState),
     servers: askServersData(node, node.role === 'agent' ? [] : node.servers),
@@ -52,30 +52,30 @@ export const k3sMembershipStep = nodeStep<Seen>({
     routes: ask(nodeRoutes(otherAddresses(host))),
     keptConfig: ask(keptFleetConfig),
   }),
-  plan(seen, node, host) {
+  plan(observed, node, host) {
     const membership: Membership =
       node.role === 'agent'
         ? { kind: 'single' }
         : membershipOf(
             host.name,
-            serversSeen(seen.servers),
+            observedServers(observed.servers),
             node.externalDatastore,
             node.settings.forceBootstrap,
           );
     if (membership.kind === 'refused') return refuse(membership.because, membership.fix);
-    const onDisk = configOf(seen.content.text);
-    const address = addressing(node, seen, onDisk, needsIpv6(host));
+    const onDisk = configOf(observed.content.text);
+    const address = addressing(node, observed, onDisk, needsIpv6(host));
     if ('unclear' in address) return refuse(address.unclear, address.fix);
-    const wanted = {
-      ...fleetConfig(node, host, membership, onDisk, seen, address.config),
+    const desired = {
+      ...fleetConfig(node, host, membership, onDisk, observed, address.config),
       ...address.config,
-      ...kindness(node, seen),
+      ...kindness(node, observed),
     };
-    if (Object.keys(wanted).length === 0 && seen.file.self === undefined)
+    if (Object.keys(desired).length === 0 && observed.file.self === undefined)
       return unchanged('there is nothing to add');
-    const plan = landConfigFile<Seen>(seen, {
+    const plan = landConfigFile<Observed>(observed, {
       path: fleetConfigPath,
-      content: `${banner}${stringify(wanted)}`,
+      content: `${banner}${stringify(desired)}`,
     });
     if (plan.verdict !== 'change' || !('because' in membership)) return plan;
     return { ...plan, because: `${plan.because}; ${membership.because}` };
@@ -83,9 +83,9 @@ export const k3sMembershipStep = nodeStep<Seen>({
 });
 
 /** The servers' data in the form in which their membership is decided. */
-export function serversSeen(
+export function observedServers(
   servers: ReadonlyMap<string, ServerData | undefined>,
-): Map<string, ServerSeen | undefined> {
+): Map<string, ObservedServer | undefined> {
   return new Map(
     [...servers].map(([name, data]) => [
       name,
@@ -104,10 +104,10 @@ function otherAddresses(host: HostView): readonly string[] {
 }
 
 /** Settings that replace a faulty iptables of the host, and that let pods swap. */
-function kindness(node: K3sNodeView, seen: Seen): Readonly<Record<string, unknown>> {
+function kindness(node: K3sNodeView, observed: Observed): Readonly<Record<string, unknown>> {
   const swap = node.settings.swapLimited ? kubeletSwapConfig(node)?.argument : undefined;
   return {
-    ...(repeatsRules(seen.iptables) && !isSetByUser(node, 'prefer-bundled-bin')
+    ...(repeatsRules(observed.iptables) && !isSetByUser(node, 'prefer-bundled-bin')
       ? { 'prefer-bundled-bin': true }
       : {}),
     ...(swap === undefined
@@ -122,27 +122,27 @@ function fleetConfig(
   host: HostView,
   membership: Membership,
   onDisk: Readonly<Record<string, unknown>>,
-  { selinux, inUse, routes, ports }: Seen,
+  { selinux, inUse, routes, ports }: Observed,
   chosen: Readonly<Record<string, unknown>>,
 ): Record<string, unknown> {
   const { own, role } = node;
   const says = (key: string): boolean => isSetByUser(node, key);
-  const wanted: Record<string, unknown> = {};
+  const desired: Record<string, unknown> = {};
   const add = (key: string, value: unknown = own[key]): void => {
-    if (value !== undefined && !says(key)) wanted[key] = value;
+    if (value !== undefined && !says(key)) desired[key] = value;
   };
   add('data-dir');
   // If SELinux is enforcing, containerd must label the containers. @see https://docs.k3s.io/advanced#selinux-support
-  if (selinux.inUse === 'enforcing' && !says('selinux')) wanted.selinux = true;
-  if (role === 'agent') return wanted;
+  if (selinux.inUse === 'enforcing' && !says('selinux')) desired.selinux = true;
+  if (role === 'agent') return desired;
   add('https-listen-port', own['https-listen-port'] ?? keptPort(ports, host.name));
   for (const key of ['cluster-cidr', 'service-cidr', 'embedded-registry']) add(key);
   const replaced = replacedComponents(node, onDisk);
-  if (replaced.length > 0) wanted[says('disable') ? 'disable+' : 'disable'] = replaced;
+  if (replaced.length > 0) desired[says('disable') ? 'disable+' : 'disable'] = replaced;
   const isInstalled = inUse.state !== 'absent';
   const names = certificateNames(node, host, { isInstalled, routes, chosen, onDisk });
-  if (names.length > 0) wanted[says('tls-san') ? 'tls-san+' : 'tls-san'] = names;
-  return { ...wanted, ...joining(node, host, membership, onDisk, says) };
+  if (names.length > 0) desired[says('tls-san') ? 'tls-san+' : 'tls-san'] = names;
+  return { ...desired, ...joining(node, host, membership, onDisk, says) };
 }
 
 function joining(

@@ -5,7 +5,7 @@ import { type NodeMarks, taintIdentity, taintText } from '../rules/node-marks.ts
 import { kubectl } from '../rules/paths.ts';
 import { withNode } from './cluster-nodes.ts';
 import { nodeStep } from './node-step.ts';
-import { type NodesSeen, ownNode } from './own-node.ts';
+import { type ObservedNodes, ownNode } from './own-node.ts';
 import { askNodes } from './questions.ts';
 
 const none: FoundMarks = { labels: {}, taints: [], byFleet: { labels: [], taints: [] } };
@@ -14,17 +14,17 @@ const none: FoundMarks = { labels: {}, taints: [], byFleet: { labels: [], taints
  * Uses the API, because k3s reads `--node-label` only when a node registers, and cannot set `node-role.kubernetes.io/…`
  * with it. An annotation records what fleet has set, so that labels of others are never removed.
  */
-export const k3sNodeLabelsStep = nodeStep<NodesSeen>({
+export const k3sNodeLabelsStep = nodeStep<ObservedNodes>({
   name: 'k3s_node_labels',
   summary:
     'The node has the labels and taints of node_labels and node_taints. Those that fleet set earlier and that are no longer in the inventory are removed.',
   alters: ['nodes'],
   look: (node) => askNodes(node),
-  plan(seen, node, host): Plan<NodesSeen> {
-    const { name, server, own } = ownNode(node, host, seen);
+  plan(observed, node, host): Plan<ObservedNodes> {
+    const { name, server, own } = ownNode(node, host, observed);
     if (own === undefined) return unchanged(`no server reports the node ${name}`);
-    const wanted = node.settings.nodeMarks;
-    const work = workFor(own.marks ?? none, wanted);
+    const desired = node.settings.nodeMarks;
+    const work = workFor(own.marks ?? none, desired);
     if (work === undefined) return unchanged(`${name} has the wanted labels and taints`);
     if (node.servers.length === 0) return withoutServer(name, work);
     return change(
@@ -40,7 +40,7 @@ export const k3sNodeLabelsStep = nodeStep<NodesSeen>({
       ],
       {
         diff: diffOf(name, own.marks ?? none, work),
-        after: { nodes: withNode(seen.nodes, marked(own, work)) },
+        after: { nodes: withNode(observed.nodes, marked(own, work)) },
       },
     );
   },
@@ -67,18 +67,18 @@ interface Work {
   readonly meanwhile: FoundMarks['byFleet'];
 }
 
-function workFor(found: FoundMarks, wanted: NodeMarks): Work | undefined {
-  const wantedTaints = new Map(wanted.taints.map((taint) => [taintIdentity(taint), taint]));
+function workFor(found: FoundMarks, desired: NodeMarks): Work | undefined {
+  const desiredTaints = new Map(desired.taints.map((taint) => [taintIdentity(taint), taint]));
   const foundTaints = new Map(found.taints.map((taint) => [taintIdentity(taint), taint]));
   const stale = {
-    labels: found.byFleet.labels.filter((key) => !(key in wanted.labels) && key in found.labels),
-    taints: found.byFleet.taints.filter((taint) => !wantedTaints.has(taint) && foundTaints.has(taint)),
+    labels: found.byFleet.labels.filter((key) => !(key in desired.labels) && key in found.labels),
+    taints: found.byFleet.taints.filter((taint) => !desiredTaints.has(taint) && foundTaints.has(taint)),
   };
   const missing = {
-    labels: Object.entries(wanted.labels).filter(([key, value]) => found.labels[key] !== value),
-    taints: wanted.taints.filter((taint) => foundTaints.get(taintIdentity(taint))?.value !== taint.value),
+    labels: Object.entries(desired.labels).filter(([key, value]) => found.labels[key] !== value),
+    taints: desired.taints.filter((taint) => foundTaints.get(taintIdentity(taint))?.value !== taint.value),
   };
-  const byFleet = { labels: Object.keys(wanted.labels).sort(), taints: [...wantedTaints.keys()].sort() };
+  const byFleet = { labels: Object.keys(desired.labels).sort(), taints: [...desiredTaints.keys()].sort() };
   const labels = {
     ...Object.fromEntries(stale.labels.map((key) => [key, null])),
     ...Object.fromEntries(missing.labels),
@@ -92,8 +92,8 @@ function workFor(found: FoundMarks, wanted: NodeMarks): Work | undefined {
     labels,
     taints,
     outcome: {
-      labels: { ...Object.fromEntries(kept), ...wanted.labels },
-      taints: [...new Map([...foundTaints, ...wantedTaints]).values()],
+      labels: { ...Object.fromEntries(kept), ...desired.labels },
+      taints: [...new Map([...foundTaints, ...desiredTaints]).values()],
       byFleet,
     },
     meanwhile: { labels: byFleet.labels, taints: [...new Set([...byFleet.taints, ...stale.taints])].sort() },

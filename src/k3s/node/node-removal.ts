@@ -1,7 +1,7 @@
 import { sh } from '../../core/shell.ts';
 import { type Action, changedMeanwhile, waitUntil } from '../../engine/action.ts';
 import { onlyField, stringAt } from '../facts/kubectl-get.ts';
-import { type K3sNodes, k3sNodes, type SeenObject } from '../facts/nodes.ts';
+import { type K3sNodes, k3sNodes, type ObservedObject } from '../facts/nodes.ts';
 import { kubectl } from '../rules/paths.ts';
 import type { ServerAnswer } from './cluster-nodes.ts';
 import { drainAction } from './drain-script.ts';
@@ -28,13 +28,13 @@ export function drainBefore(
  * Deletes a Node through a server, with the password that would prevent another machine of that name from joining. A
  * finalizer of k3s keeps the Node until its etcd member is removed. One that has joined anew since it was seen is another object, and
  * stays.
- * @param seen with a `version`, the Node must not have changed at all
+ * @param observed with a `version`, the Node must not have changed at all
  * @see https://docs.k3s.io/architecture#how-agent-node-registration-works
  */
 export function deleteNode(
   name: string,
   server: string,
-  seen: Partial<SeenObject> = {},
+  observed: Partial<ObservedObject> = {},
 ): readonly [Action, ...Action[]] {
   const secret = `${name}.node-password.k3s`;
   return [
@@ -54,7 +54,7 @@ export function deleteNode(
   esac
 }
 password=$(${kubectl} get secret ${secret} -n kube-system --ignore-not-found ${onlyField(stringAt('.metadata.uid'))}) || exit 1
-delete ${`/api/v1/nodes/${name}`} ${preconditions(seen)}
+delete ${`/api/v1/nodes/${name}`} ${preconditions(observed)}
 [ -z "$password" ] || delete ${`/api/v1/namespaces/kube-system/secrets/${secret}`} '{"uid":"'"$password"'"}'`,
     },
     waitUntil({
@@ -68,11 +68,11 @@ delete ${`/api/v1/nodes/${name}`} ${preconditions(seen)}
 }
 
 /** Which Node object a server has described, for `deleteNode`. It may have changed since. */
-export function sameNode(name: string, { nodes }: Pick<ServerAnswer, 'nodes'>): Partial<SeenObject> {
+export function sameNode(name: string, { nodes }: Pick<ServerAnswer, 'nodes'>): Partial<ObservedObject> {
   return { uid: nodes.find((node) => node.name === name)?.object?.uid };
 }
 
-function preconditions({ uid, version }: Partial<SeenObject>): string {
+function preconditions({ uid, version }: Partial<ObservedObject>): string {
   return JSON.stringify({ uid, resourceVersion: version });
 }
 

@@ -1,26 +1,26 @@
 import { argumentsOf } from '../../ansible/steps/arguments.ts';
-import type { Questions } from '../../engine/fact.ts';
+import type { Queries } from '../../engine/fact.ts';
 import { defineStep, type HostView, type Plan, type Step } from '../../engine/step.ts';
 import { type K3sNodeView, k3sNode } from './node.ts';
 
 const noArguments = argumentsOf([], {});
 
-type PlainStep<Seen> = Step<typeof noArguments, Seen>;
+type PlainStep<Observed> = Step<typeof noArguments, Observed>;
 
-interface NodeStep<Seen> extends Omit<PlainStep<Seen>, 'args' | 'examples' | 'look' | 'plan'> {
+interface NodeStep<Observed> extends Omit<PlainStep<Observed>, 'args' | 'examples' | 'look' | 'plan'> {
   /** Default: the name alone. */
-  readonly examples?: PlainStep<Seen>['examples'];
-  look(node: K3sNodeView, host: HostView): Questions<Seen>;
-  plan(seen: Seen, node: K3sNodeView, host: HostView): Plan<Seen>;
+  readonly examples?: PlainStep<Observed>['examples'];
+  look(node: K3sNodeView, host: HostView): Queries<Observed>;
+  plan(observed: Observed, node: K3sNodeView, host: HostView): Plan<Observed>;
 }
 
 /** Defines a step without arguments: the inventory contains all that it needs to know. */
-export function nodeStep<Seen>({ look, plan, ...step }: NodeStep<Seen>): PlainStep<Seen> {
-  return defineStep<typeof noArguments, Seen>({
+export function nodeStep<Observed>({ look, plan, ...step }: NodeStep<Observed>): PlainStep<Observed> {
+  return defineStep<typeof noArguments, Observed>({
     examples: [`- ${step.name}:\n`],
     ...step,
     args: noArguments,
     look: (_args, host) => look(k3sNode(host), host),
-    plan: (seen, _args, host) => plan(seen, k3sNode(host), host),
+    plan: (observed, _args, host) => plan(observed, k3sNode(host), host),
   });
 }

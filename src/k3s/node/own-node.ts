@@ -6,7 +6,7 @@ import { type K3sNodeView, nodeNameOf } from './node.ts';
 import { serverToAsk } from './readiness.ts';
 
 /** The answers to `askNodes`. */
-export interface NodesSeen {
+export interface ObservedNodes {
   readonly hostName: HostName;
   readonly nodes: NodesByServer;
 }
@@ -22,7 +22,7 @@ interface OwnNode {
   readonly own: K3sNode | undefined;
 }
 
-export function ownNode(node: K3sNodeView, host: HostView, { hostName, nodes }: NodesSeen): OwnNode {
+export function ownNode(node: K3sNodeView, host: HostView, { hostName, nodes }: ObservedNodes): OwnNode {
   const name = nodeNameOf(node, hostName.inUse);
   const server = serverToAsk(node, host.name, nodes);
   const answer = nodes.get(server);

@@ -1,5 +1,5 @@
 import { noContent, noFile, sha256Of, touchesOfPath } from '../../ansible/facts/file.ts';
-import { siteQuestions } from '../../ansible/steps/landed-file.ts';
+import { siteQueries } from '../../ansible/steps/landed-file.ts';
 import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
 import { type Change, change, type Plan, type Unchanged, unchanged } from '../../engine/step.ts';
@@ -7,18 +7,18 @@ import { withNewer } from '../facts/in-use.ts';
 import { configPartsFolder } from '../facts/kept.ts';
 import { isWritten, type WrittenFiles, withWritten, writtenFiles } from '../facts/written-files.ts';
 import { withoutSecrets } from '../rules/config-text.ts';
-import { type ConfigFileSeen, landConfigFile } from './config-file.ts';
+import { type ConfigFileObserved, landConfigFile } from './config-file.ts';
 import type { K3sNodeView } from './node.ts';
 import { askService } from './questions.ts';
 import { recordWritten } from './written-record.ts';
 
 /** A config file with a variable of its own, such as registries.yaml, and the record of the files that fleet wrote. */
-export interface OwnedFileSeen extends ConfigFileSeen {
+export interface OwnedFileObserved extends ConfigFileObserved {
   readonly written: WrittenFiles;
 }
 
-export function ownedFileQuestions(path: string, node: K3sNodeView) {
-  return { ...siteQuestions(path), inUse: askService(node), written: ask(writtenFiles) };
+export function ownedFileQueries(path: string, node: K3sNodeView) {
+  return { ...siteQueries(path), inUse: askService(node), written: ask(writtenFiles) };
 }
 
 /**
@@ -26,41 +26,41 @@ export function ownedFileQuestions(path: string, node: K3sNodeView) {
  * somebody else stays.
  * @param variable for the reason: `registries_config_yaml`
  */
-export function ownFile<Seen extends OwnedFileSeen>(
-  seen: Seen,
+export function ownFile<Observed extends OwnedFileObserved>(
+  observed: Observed,
   {
     path,
     text,
     variable,
   }: { readonly path: string; readonly text: string | undefined; readonly variable: string },
-): Plan<Seen> {
-  if (text === undefined || text.trim() === '') return withoutText(seen, path, variable);
+): Plan<Observed> {
+  if (text === undefined || text.trim() === '') return withoutText(observed, path, variable);
   const content = text.endsWith('\n') ? text : `${text}\n`;
-  const landed = landConfigFile<Seen>(seen, { path, content });
+  const landed = landConfigFile<Observed>(observed, { path, content });
   if (landed.verdict === 'refuse') return landed;
   const sha256 = sha256Of(content);
-  if (isWritten(seen.written, path, sha256)) return landed;
-  const written = withWritten(seen.written, [{ path, sha256 }]);
+  if (isWritten(observed.written, path, sha256)) return landed;
+  const written = withWritten(observed.written, [{ path, sha256 }]);
   if (landed.verdict === 'unchanged') {
     return change(`${landed.because}; fleet records it as its own`, recordWritten(written), {
       changesNothing: true,
-      after: { written } as Partial<Seen>,
+      after: { written } as Partial<Observed>,
     });
   }
   // Recorded first, so that an interrupted run leaves no file that fleet does not know.
   return {
     ...landed,
     actions: [...recordWritten(written), ...landed.actions],
-    after: { ...landed.after, written } as Partial<Seen>,
+    after: { ...landed.after, written } as Partial<Observed>,
   };
 }
 
-function withoutText<Seen extends OwnedFileSeen>(
-  seen: Seen,
+function withoutText<Observed extends OwnedFileObserved>(
+  observed: Observed,
   path: string,
   variable: string,
-): Change<Seen> | Unchanged {
-  const { file, content, written, inUse } = seen;
+): Change<Observed> | Unchanged {
+  const { file, content, written, inUse } = observed;
   if (file.self === undefined) return unchanged(`${variable} is not set`);
   if (!isWritten(written, path, content.sha256))
     return unchanged(`${variable} is not set, and fleet has not written ${path}`);
@@ -83,7 +83,7 @@ function withoutText<Seen extends OwnedFileSeen>(
         },
       ],
       touches: touchesOfPath(path),
-      after: { file: noFile, content: noContent, inUse: withNewer(inUse, path) } as Partial<Seen>,
+      after: { file: noFile, content: noContent, inUse: withNewer(inUse, path) } as Partial<Observed>,
     },
   );
 }

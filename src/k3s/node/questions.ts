@@ -6,7 +6,7 @@ import {
   askCorrected,
   askEach,
   type ControlFact,
-  type ControlQuestion,
+  type ControlQuery,
   type Fact,
 } from '../../engine/fact.ts';
 import { airgapFolder, noAirgapFolder } from '../facts/airgap-folder.ts';
@@ -14,7 +14,7 @@ import { installedBinary } from '../facts/binary.ts';
 import { inUse } from '../facts/in-use.ts';
 import { installation } from '../facts/installation.ts';
 import { agentNode, hostNameMark, type K3sNodes, k3sNodes } from '../facts/nodes.ts';
-import { wantedRelease } from '../facts/release.ts';
+import { desiredRelease } from '../facts/release.ts';
 import { serverData } from '../facts/server-data.ts';
 import { notOlder } from '../rules/channels.ts';
 import { isChannel, type K3sVersion } from '../rules/version.ts';
@@ -53,11 +53,11 @@ export function inDataFolder<Value>(
 
 /** The release that `k3s_version` names, whatever the nodes run. */
 export function namedRelease({ settings }: K3sNodeView): ControlFact<K3sVersion> {
-  return wantedRelease(settings.k3sVersion, settings.channelsUrl, settings.airgapDir);
+  return desiredRelease(settings.k3sVersion, settings.channelsUrl, settings.airgapDir);
 }
 
 /** The release that the node is to run. A channel never leads back: see `notOlder`. */
-export function askRelease(node: K3sNodeView): ControlQuestion<K3sVersion> {
+export function askRelease(node: K3sNodeView): ControlQuery<K3sVersion> {
   const { host, servers, settings, peer } = node;
   if (!isChannel(settings.k3sVersion)) return askControl(namedRelease(node));
   const alike = servers.filter((name) => peer(name).settings.k3sVersion === settings.k3sVersion);

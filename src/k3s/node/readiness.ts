@@ -1,6 +1,6 @@
 import { type HostName, hostName as hostNameOf } from '../../ansible/facts/host-name.ts';
 import { type Wait, waitUntil } from '../../engine/action.ts';
-import { askEach, type Questions } from '../../engine/fact.ts';
+import { askEach, type Queries } from '../../engine/fact.ts';
 import type { HostView } from '../../engine/step.ts';
 import {
   agentNode,
@@ -32,7 +32,7 @@ export interface ServersNow {
   readonly services: ReadonlyMap<string, StartState | undefined>;
 }
 
-export function askServers({ servers }: K3sNodeView): Questions<ServersNow> {
+export function askServers({ servers }: K3sNodeView): Queries<ServersNow> {
   return {
     nodes: askEach(servers, k3sNodes),
     names: askEach(servers, hostNameOf),
@@ -41,11 +41,11 @@ export function askServers({ servers }: K3sNodeView): Questions<ServersNow> {
 }
 
 /** The nodes as a server reports them. A server whose own host says otherwise is not ready. */
-export function nodesNow(seen: ServersNow, host: HostView): readonly K3sNode[] | undefined {
+export function nodesNow(observed: ServersNow, host: HostView): readonly K3sNode[] | undefined {
   const processes = new Map(
-    [...seen.services].map(([server, service]) => [nodeNameOn(seen, host, server), service]),
+    [...observed.services].map(([server, service]) => [nodeNameOn(observed, host, server), service]),
   );
-  return answerWithVotes(host, seen.nodes)?.nodes.map((node) => {
+  return answerWithVotes(host, observed.nodes)?.nodes.map((node) => {
     const process = processes.get(node.name);
     const isReady = process === undefined || whyNotReady(node, process) === undefined;
     return isReady ? node : { ...node, ready: false };
@@ -65,16 +65,17 @@ export function nodeNameOn({ names }: ServersNow, host: HostView, server: string
 export function nodeIsReady(
   node: K3sNodeView,
   name: string,
-  seen: K3sNodes | undefined,
+  observed: K3sNodes | undefined,
   mustVote = false,
   process?: OwnProcess,
 ): true | string {
-  if (seen === undefined) return 'no server answers';
-  if ('unavailable' in seen) return `the API does not answer: ${brief(seen.unavailable)}`;
-  const found = seen.nodes.find((candidate) => candidate.name === name);
+  if (observed === undefined) return 'no server answers';
+  if ('unavailable' in observed) return `the API does not answer: ${brief(observed.unavailable)}`;
+  const found = observed.nodes.find((candidate) => candidate.name === name);
   const why = whyNotReady(found, process, bringsItsOwnNetwork(node));
   if (why !== undefined || found === undefined) return why ?? '';
-  const isMember = mustVote || (seen.nodes.some((other) => other.etcdVoter !== undefined) && holdsEtcd(node));
+  const isMember =
+    mustVote || (observed.nodes.some((other) => other.etcdVoter !== undefined) && holdsEtcd(node));
   if (node.role === 'server' && withOwnVote(found).etcdVoter === false)
     return 'its etcd member does not vote yet';
   // A new node is Ready before its etcd member is reported.
@@ -140,8 +141,8 @@ export function reportWait({ settings }: K3sNodeView, name: string): Wait {
 /** The answers after this node has become ready, for the steps that follow in a plan. */
 export function withReadyNode(node: K3sNodeView, name: string, nodes: NodesByServer): NodesByServer {
   return new Map(
-    [...nodes].map(([server, seen]): [string, K3sNodes | undefined] => {
-      const known = seen !== undefined && 'nodes' in seen ? seen.nodes : [];
+    [...nodes].map(([server, observed]): [string, K3sNodes | undefined] => {
+      const known = observed !== undefined && 'nodes' in observed ? observed.nodes : [];
       const before = known.find((other) => other.name === name);
       const others = known.filter((other) => other.name !== name);
       const isMember = holdsEtcd(node) && [before, ...others].some((other) => other?.etcdVoter !== undefined);

@@ -2,15 +2,15 @@ import { change, type Plan, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import { k3sNode, nodeNameOf } from './node.ts';
 import { nodeStep } from './node-step.ts';
-import { type NodesSeen, ownNode } from './own-node.ts';
+import { type ObservedNodes, ownNode } from './own-node.ts';
 import { askNodes, askService } from './questions.ts';
 import { nodeIsReady, nodeWait, withReadyNode } from './readiness.ts';
 
-interface Seen extends NodesSeen {
+interface Observed extends ObservedNodes {
   readonly service: InUse;
 }
 
-export const k3sReadyStep = nodeStep<Seen>({
+export const k3sReadyStep = nodeStep<Observed>({
   name: 'k3s_ready',
   summary:
     'Waits until k3s runs, the node has been Ready since k3s started and, on a server with etcd, its member votes.',
@@ -22,16 +22,16 @@ export const k3sReadyStep = nodeStep<Seen>({
     return { nodes: withReadyNode(node, nodeNameOf(node, hostName.inUse), nodes) };
   },
   look: (node) => ({ service: askService(node), ...askNodes(node) }),
-  plan(seen, node, host): Plan<Seen> {
-    if (seen.service.state === 'absent') return unchanged('k3s is not installed');
-    const { name, answer } = ownNode(node, host, seen);
-    const ready = nodeIsReady(node, name, answer, false, seen.service);
+  plan(observed, node, host): Plan<Observed> {
+    if (observed.service.state === 'absent') return unchanged('k3s is not installed');
+    const { name, answer } = ownNode(node, host, observed);
+    const ready = nodeIsReady(node, name, answer, false, observed.service);
     if (ready === true) return unchanged(`${name} is Ready`);
     return change(ready, [nodeWait(node, name)], {
       changesNothing: true,
       after: {
-        service: { ...seen.service, state: 'active' },
-        nodes: withReadyNode(node, name, seen.nodes),
+        service: { ...observed.service, state: 'active' },
+        nodes: withReadyNode(node, name, observed.nodes),
       },
     });
   },

@@ -1,19 +1,19 @@
 import { withMirrors } from '../rules/embedded-registry.ts';
 import { registriesPath } from '../rules/paths.ts';
 import { nodeStep } from './node-step.ts';
-import { type OwnedFileSeen, ownedFileQuestions, ownFile } from './owned-file.ts';
+import { type OwnedFileObserved, ownedFileQueries, ownFile } from './owned-file.ts';
 
 /** @see https://docs.k3s.io/installation/private-registry */
-export const k3sRegistriesStep = nodeStep<OwnedFileSeen>({
+export const k3sRegistriesStep = nodeStep<OwnedFileObserved>({
   name: 'k3s_registries',
   onlyFiles: true,
   summary:
     '/etc/rancher/k3s/registries.yaml contains registries_config_yaml and, with embedded_registry, a mirror entry for all registries if there is none. Only root can read it. If neither is set, a file that fleet wrote earlier is removed, and any other one stays.',
-  look: (node) => ownedFileQuestions(registriesPath, node),
-  plan(seen, node) {
+  look: (node) => ownedFileQueries(registriesPath, node),
+  plan(observed, node) {
     const { registriesConfigYaml, embeddedRegistry } = node.settings;
     const text = embeddedRegistry ? withMirrors(registriesConfigYaml) : registriesConfigYaml;
-    const plan = ownFile(seen, { path: registriesPath, text, variable: 'registries_config_yaml' });
+    const plan = ownFile(observed, { path: registriesPath, text, variable: 'registries_config_yaml' });
     // The file may contain passwords under any key, so there is no diff.
     if (plan.verdict !== 'change' || plan.diff === undefined) return plan;
     const hidden = '(hidden: it may contain passwords)\n';

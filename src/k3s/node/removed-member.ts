@@ -8,12 +8,12 @@ import { answeringServer } from './cluster-nodes.ts';
 import { withProcess } from './facts/with-process.ts';
 import { nodeNameOf } from './node.ts';
 import { nodeStep } from './node-step.ts';
-import type { NodesSeen } from './own-node.ts';
+import type { ObservedNodes } from './own-node.ts';
 import { askNodes, askServerData, askService } from './questions.ts';
 import { startAction } from './service.ts';
 import { startProgress, whyItNeverStarts } from './start-failure.ts';
 
-interface Seen extends NodesSeen {
+interface Observed extends ObservedNodes {
   readonly service: InUse;
   readonly data: ServerData;
 }
@@ -22,21 +22,21 @@ interface Seen extends NodesSeen {
  * Deleting the Node of a server removes its etcd member. A k3s that was stopped meanwhile hears of it from the other members after its next
  * start, and then waits for its etcd for ever. One that runs on without an API has missed the message, and needs a restart to hear it.
  */
-export const k3sRemovedMemberStep = nodeStep<Seen>({
+export const k3sRemovedMemberStep = nodeStep<Observed>({
   name: 'k3s_removed_member',
   summary:
     'A server whose Node was deleted while k3s was stopped or cut off knows whether its etcd member was removed too. If so, the next steps let it join again.',
   look: (node) => ({ service: askService(node), data: askServerData(node), ...askNodes(node) }),
-  plan(seen, node, host): Plan<Seen> {
-    const { service, data } = seen;
-    const name = nodeNameOf(node, seen.hostName.inUse);
+  plan(observed, node, host): Plan<Observed> {
+    const { service, data } = observed;
+    const name = nodeNameOf(node, observed.hostName.inUse);
     const starts = isStopped(service);
-    const restarts = service.state === 'active' && answeringServer(seen.nodes, [host.name]) === undefined;
+    const restarts = service.state === 'active' && answeringServer(observed.nodes, [host.name]) === undefined;
     const isUnsure = starts || restarts || service.state === 'activating';
     if (node.role === 'agent' || data.datastore !== 'etcd' || !isUnsure)
       return unchanged('it is no etcd member that is stopped, starting or without an API');
     const others = node.servers.filter((server) => server !== host.name);
-    const answer = answeringServer(seen.nodes, others);
+    const answer = answeringServer(observed.nodes, others);
     if (answer === undefined) return unchanged('no other server answers');
     if (answer.nodes.some((one) => one.name === name)) return unchanged(`the cluster has the node ${name}`);
     const unit = unitName(node.role);

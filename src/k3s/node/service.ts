@@ -14,12 +14,12 @@ import { answerWithVotes } from './cluster-nodes.ts';
 import { isPastStart } from './facts/glances.ts';
 import { addressOf, type K3sNodeView, k3sNode, nodeNameOf } from './node.ts';
 import { nodeStep } from './node-step.ts';
-import type { NodesSeen } from './own-node.ts';
+import type { ObservedNodes } from './own-node.ts';
 import { askNodes, askServerData, askService } from './questions.ts';
 import { holdsEtcd, nodeWait, serverToAsk, withReadyNode } from './readiness.ts';
 import { startProgress, whyItNeverStarts } from './start-failure.ts';
 
-interface Seen extends NodesSeen {
+interface Observed extends ObservedNodes {
   readonly service: InUse;
   readonly data: ServerData;
 }
@@ -28,7 +28,7 @@ interface Seen extends NodesSeen {
  * Restarts k3s if it does not run with the files on disk. The start does not block: the unit is `Type=notify` without a
  * time-out, so that `systemctl start` would hang forever for an agent that is refused.
  */
-export const k3sServiceStep = nodeStep<Seen>({
+export const k3sServiceStep = nodeStep<Observed>({
   name: 'k3s_service',
   summary:
     'k3s is enabled and runs with the binary, config, arguments and variables on disk. After a start the step waits until the node is Ready and, on a server with etcd, until its member votes.',
@@ -43,37 +43,37 @@ export const k3sServiceStep = nodeStep<Seen>({
     data: askServerData(node),
     ...askNodes(node),
   }),
-  plan(seen, node, host): Plan<Seen> {
-    const { service } = seen;
+  plan(observed, node, host): Plan<Observed> {
+    const { service } = observed;
     const unit = unitName(node.role);
-    const name = nodeNameOf(node, seen.hostName.inUse);
+    const name = nodeNameOf(node, observed.hostName.inUse);
     if (service.state === 'absent') {
       return refuse(`the unit ${unit} is not installed`, 'Put the step k3s_install before this one.');
     }
     const stale = service.newerThanStart;
     const runs = service.state === 'active';
-    const forgotten = runs && (seen.data.left === true || isForgotten(node, host, name, seen));
+    const forgotten = runs && (observed.data.left === true || isForgotten(node, host, name, observed));
     if (runs && stale.length === 0 && service.enabled && !forgotten)
       return unchanged(`${unit} runs with the files on disk`);
     const actions: Action[] = service.enabled ? [] : [enableAction(unit)];
     const starts = !runs || stale.length > 0 || forgotten;
     if (runs && starts) {
-      const answer = answerWithVotes(host, seen.nodes, [host.name]);
+      const answer = answerWithVotes(host, observed.nodes, [host.name]);
       const refused = restartRefusal(node, name, answer?.nodes);
       if (refused !== undefined) return refused;
     }
-    const startsAnew = stale.length > 0 || seen.data.left === true;
+    const startsAnew = stale.length > 0 || observed.data.left === true;
     if (starts)
       actions.push(
-        ...(seen.data.left === true ? [markAction(node)] : []),
+        ...(observed.data.left === true ? [markAction(node)] : []),
         startAction(unit, runs || (hangs(service) && startsAnew)),
         startWait(node, service, hangs(service) && !startsAnew),
         nodeWait(node, name),
       );
     const [first, ...rest] = actions;
     if (first === undefined) return unchanged(`${unit} runs`);
-    return change(becauseOf(seen.service, unit, forgotten), [first, ...rest], {
-      ...(node.role === 'server' ? { touches: alteredByServer(node, seen.data) } : {}),
+    return change(becauseOf(observed.service, unit, forgotten), [first, ...rest], {
+      ...(node.role === 'server' ? { touches: alteredByServer(node, observed.data) } : {}),
       after: {
         service: {
           ...service,
@@ -81,8 +81,8 @@ export const k3sServiceStep = nodeStep<Seen>({
           enabled: true,
           newerThanStart: [],
         },
-        nodes: withReadyNode(node, name, seen.nodes),
-        ...(seen.data.left === true ? { data: joinedAgain(seen.data) } : {}),
+        nodes: withReadyNode(node, name, observed.nodes),
+        ...(observed.data.left === true ? { data: joinedAgain(observed.data) } : {}),
       },
     });
   },
@@ -122,7 +122,7 @@ function alteredByServer(
  * Whether its Node was deleted while k3s ran: a kubelet registers only when it starts. This also holds for a server whose etcd member
  * still votes, or has joined again by itself while the Node was being deleted.
  */
-function isForgotten(node: K3sNodeView, host: HostView, name: string, { data, nodes }: Seen): boolean {
+function isForgotten(node: K3sNodeView, host: HostView, name: string, { data, nodes }: Observed): boolean {
   const told = nodes.get(serverToAsk(node, host.name, nodes));
   if (told === undefined || 'unavailable' in told) return false;
   // The host was renamed. A restart would give its etcd member a second Node, and deleting either would remove the member.

@@ -25,14 +25,14 @@ export const k3sStaleNodeStep = nodeStep({
     etcd: ask(etcdUse(node.settings.k3sServerLocation)),
     hasPassword: ask(hasNodePassword),
   }),
-  plan(seen, node, host) {
-    const name = nodeNameOf(node, seen.hostName.inUse);
+  plan(observed, node, host) {
+    const name = nodeNameOf(node, observed.hostName.inUse);
     // A start that was refused leaves a password, and a name for the etcd member that could not join.
     const hasNoData =
-      seen.data.datastore === 'none' || (seen.data.datastore === 'etcd' && seen.etcd === 'none');
-    const isFresh = !seen.hasPassword || (node.role === 'server' && hasNoData && !node.externalDatastore);
+      observed.data.datastore === 'none' || (observed.data.datastore === 'etcd' && observed.etcd === 'none');
+    const isFresh = !observed.hasPassword || (node.role === 'server' && hasNoData && !node.externalDatastore);
     if (!isFresh) return unchanged(`${name} has not been reinstalled`);
-    const answer = answeringServer(seen.nodes);
+    const answer = answeringServer(observed.nodes);
     if (answer === undefined) return unchanged('no server answers yet');
     const known = answer.nodes.find((one) => one.name === name);
     if (known === undefined) return unchanged(`the cluster has no node ${name}`);
@@ -49,11 +49,11 @@ export const k3sStaleNodeStep = nodeStep({
           kind: 'run',
           what: `check that ${name} has not joined meanwhile`,
           checksFirst: true,
-          script: notJoinedYet(seen.hasPassword ? node.settings.k3sServerLocation : undefined),
+          script: notJoinedYet(observed.hasPassword ? node.settings.k3sServerLocation : undefined),
         },
         ...deleteNode(name, answer.server, known.object),
       ],
-      { after: { nodes: withoutNode(seen.nodes, name) } },
+      { after: { nodes: withoutNode(observed.nodes, name) } },
     );
   },
 });

@@ -32,7 +32,7 @@ const args = argumentsOf(['state'], {
   ),
 });
 
-interface Seen extends ServersNow {
+interface Observed extends ServersNow {
   readonly hostName: HostName;
   readonly service: InUse;
 }
@@ -40,7 +40,7 @@ interface Seen extends ServersNow {
 const stopDeadlineMs = 180_000;
 
 /** Ansible's `service` would wait forever for an agent that is refused, and does not check the quorum. */
-export const k3sRunningStep = defineStep<typeof args, Seen>({
+export const k3sRunningStep = defineStep<typeof args, Observed>({
   name: 'k3s_running',
   summary: 'Starts, stops or restarts k3s. Refused if etcd would lose its quorum unintentionally.',
   args,
@@ -53,26 +53,26 @@ export const k3sRunningStep = defineStep<typeof args, Seen>({
       ...askServers(node),
     };
   },
-  plan(seen, args, host): Plan<Seen> {
+  plan(observed, args, host): Plan<Observed> {
     const { role } = k3sNode(host);
     const unit = unitName(role);
-    if (seen.service.state === 'absent') {
+    if (observed.service.state === 'absent') {
       return args.state === 'stopped'
         ? unchanged('k3s is not installed')
         : refuse(`the unit ${unit} is not installed`, 'Install it: fleet up.');
     }
     switch (args.state) {
       case 'started':
-        return started(seen, unit);
+        return started(observed, unit);
       case 'stopped':
-        return stopped(seen, args, host, unit);
+        return stopped(observed, args, host, unit);
       case 'restarted':
-        return restarted(seen, host, unit);
+        return restarted(observed, host, unit);
     }
   },
 });
 
-function started({ service }: Seen, unit: string): Plan<Seen> {
+function started({ service }: Observed, unit: string): Plan<Observed> {
   if (service.state === 'active' || service.state === 'activating') {
     return unchanged(`${unit} is ${service.state}`);
   }
@@ -82,14 +82,14 @@ function started({ service }: Seen, unit: string): Plan<Seen> {
 }
 
 function stopped(
-  seen: Seen,
+  observed: Observed,
   args: Static<typeof k3sRunningStep.args>,
   host: HostView,
   unit: string,
-): Plan<Seen> {
-  const { service } = seen;
+): Plan<Observed> {
+  const { service } = observed;
   if (isStopped(service)) return unchanged(`${unit} is ${service.state}`);
-  const hindrance = stopHindrance(seen, host);
+  const hindrance = stopHindrance(observed, host);
   if (hindrance !== undefined) {
     return refuse(hindrance, 'Stop all servers (fleet stop without --limit), or fewer of them.');
   }
@@ -122,12 +122,12 @@ function stopped(
 }
 
 /** Stopping only some servers must not break the cluster. Stopping all of them is allowed. */
-function stopHindrance(seen: Seen, host: HostView): string | undefined {
+function stopHindrance(observed: Observed, host: HostView): string | undefined {
   const node = k3sNode(host);
   const stopping = stoppedWith(host);
   if (node.role !== 'server' || stopping.length === node.servers.length) return undefined;
-  const names = stopping.map((server) => nodeNameOn(seen, host, server));
-  return whyNotStop(membersAmong(nodesNow(seen, host) ?? []), names);
+  const names = stopping.map((server) => nodeNameOn(observed, host, server));
+  return whyNotStop(membersAmong(nodesNow(observed, host) ?? []), names);
 }
 
 /** The servers that this play stops, including this one. */
@@ -139,12 +139,12 @@ function stoppedWith(host: HostView): readonly string[] {
     : [];
 }
 
-function restarted(seen: Seen, host: HostView, unit: string): Plan<Seen> {
+function restarted(observed: Observed, host: HostView, unit: string): Plan<Observed> {
   const node = k3sNode(host);
-  const { service } = seen;
+  const { service } = observed;
   const runs = !isStopped(service);
-  const name = nodeNameOf(node, seen.hostName.inUse);
-  const refused = runs ? restartRefusal(node, name, nodesNow(seen, host)) : undefined;
+  const name = nodeNameOf(node, observed.hostName.inUse);
+  const refused = runs ? restartRefusal(node, name, nodesNow(observed, host)) : undefined;
   if (refused !== undefined) return refused;
   return change(
     runs ? 'a restart was requested' : `${unit} is ${service.state}`,
@@ -156,7 +156,7 @@ function restarted(seen: Seen, host: HostView, unit: string): Plan<Seen> {
       touches: node.role === 'server' ? ['k3s:kubeconfig', ...touchesOfPath(kubeconfigPath)] : [],
       after: {
         service: { ...service, state: 'active', newerThanStart: [] },
-        nodes: withReadyNode(node, name, seen.nodes),
+        nodes: withReadyNode(node, name, observed.nodes),
       },
     },
   );

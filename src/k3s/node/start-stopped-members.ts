@@ -20,23 +20,24 @@ export const k3sQuorumStep = nodeStep({
     service: askService(node),
     servers: askServersData(node),
   }),
-  plan(seen, { role }, host) {
-    const members = [...seen.servers.values()].filter((server) => server?.datastore === 'etcd');
+  plan(observed, { role }, host) {
+    const members = [...observed.servers.values()].filter((server) => server?.datastore === 'etcd');
     const running = members.filter((server) => server?.running === true).length;
     const quorum = quorumOf(members.length);
     if (members.length < 2 || running >= quorum) return unchanged('etcd has its quorum');
-    if (seen.servers.get(host.name)?.datastore !== 'etcd') return unchanged('it is not an etcd member yet');
-    if (!isStopped(seen.service)) {
-      return unchanged(`${unitName(role)} is ${seen.service.state}`);
+    if (observed.servers.get(host.name)?.datastore !== 'etcd')
+      return unchanged('it is not an etcd member yet');
+    if (!isStopped(observed.service)) {
+      return unchanged(`${unitName(role)} is ${observed.service.state}`);
     }
     return change(
       `${running} of ${members.length} etcd members run, ${quorum} are needed`,
       [startAction(unitName(role), false)],
       {
         after: {
-          service: { ...seen.service, state: 'activating' },
+          service: { ...observed.service, state: 'activating' },
           servers: new Map(
-            [...seen.servers].map(([name, data]) => [name, started(data, name === host.name)]),
+            [...observed.servers].map(([name, data]) => [name, started(data, name === host.name)]),
           ),
         },
       },

@@ -1,13 +1,13 @@
 import type { PromptQuestion } from '../../ansible/playbook/vars-prompt.ts';
 import { deferred } from '../../core/deferred.ts';
-import type { Fault, FleetError } from '../../core/errors.ts';
+import type { FleetError, Problem } from '../../core/errors.ts';
 import type { Secret } from '../../core/secret.ts';
 import type { StampedEvent } from '../../engine/event.ts';
 
 /** Progress or a warning that belongs to no run. The receiver masks secrets before it shows one. */
 export type OperationNotice =
   | { readonly kind: 'note'; readonly message: string }
-  | { readonly kind: 'notice'; readonly warning: Fault };
+  | { readonly kind: 'notice'; readonly warning: Problem };
 
 /** A plan is complete. */
 export interface PlanReady {
@@ -51,7 +51,7 @@ export function note({ emit }: Pick<OperationContext, 'emit'>, message: string):
   emit({ kind: 'note', message });
 }
 
-export function warn({ emit }: Pick<OperationContext, 'emit'>, warning: Fault): void {
+export function warn({ emit }: Pick<OperationContext, 'emit'>, warning: Problem): void {
   emit({ kind: 'notice', warning });
 }
 

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import type { Fault } from '../../core/errors.ts';
+import type { Problem } from '../../core/errors.ts';
 import type { Redactor } from '../../core/secret.ts';
 import { isSecretName, MASK, secretSpans } from '../../core/secret-places.ts';
 import { originOf } from '../../engine/event.ts';
@@ -11,11 +11,11 @@ const quoting = /^(?:INI|YAML)_|_YAML$/;
  * Masks the secrets that a syntax error quotes. A password with an open quote, a blank or a brace
  * becomes part of such a message before anything knows that it is a password; its line in the file shows that.
  */
-function withoutQuotedSecrets(fault: Fault): Fault {
-  const { code, message, where } = fault;
-  if (where?.line === undefined || !quoting.test(code)) return fault;
+function withoutQuotedSecrets(problem: Problem): Problem {
+  const { code, message, where } = problem;
+  if (where?.line === undefined || !quoting.test(code)) return problem;
   const [before, secret] = secretIn(where.file, where.line);
-  if (before === undefined || secret === undefined) return fault;
+  if (before === undefined || secret === undefined) return problem;
   const isInside = where.column !== undefined && where.column > before.length;
   let isQuoted = !isInside;
   const hides = (quoted: string): boolean => {
@@ -31,7 +31,7 @@ function withoutQuotedSecrets(fault: Fault): Fault {
     .replace(`${before}${secret}`.trim(), () => `${before.trimStart()}${MASK}`)
     .replace(/"((?:[^"\\]|\\.)*)"/g, (quoted, part: string) => (hides(part) ? `"${MASK}"` : quoted))
     .replace(/(?<=\s)\S+$/, (word) => (!/^[\w-]+$/.test(word) && hides(word) ? MASK : word));
-  return { ...fault, message: shown };
+  return { ...problem, message: shown };
 }
 
 /** Whether a word is the name of another value on the same line. */
@@ -65,9 +65,9 @@ function secretIn(file: string, line: number): readonly [before: string, secret:
 }
 
 /** An error or warning with all secrets masked that these redactors know, or that it quotes from a file. */
-export function maskFault(fault: Fault, ...redactors: readonly Redactor[]): Fault {
+export function maskProblem(problem: Problem, ...redactors: readonly Redactor[]): Problem {
   return redactors.reduce(
     (masked, redactor) => redactor.maskDeep(masked, originOf),
-    withoutQuotedSecrets(fault),
+    withoutQuotedSecrets(problem),
   );
 }

@@ -1,5 +1,5 @@
 import { listed } from '../../core/words.ts';
-import { type Membership, membershipOf, type ServerSeen, severalClusters } from '../rules/membership.ts';
+import { type Membership, membershipOf, type ObservedServer, severalClusters } from '../rules/membership.ts';
 import type { RefusedCluster } from './cluster-plan.ts';
 import {
   type ClusterView,
@@ -15,13 +15,13 @@ import { refused } from './refusal.ts';
 export function membershipIn(view: ClusterView, server: NodeView): Membership {
   return membershipOf(
     server.host,
-    new Map(view.servers.map((one) => [one.host, serverSeen(one)])),
+    new Map(view.servers.map((one) => [one.host, observedServer(one)])),
     view.desired.datastore === 'external',
     view.policy.forceBootstrap,
   );
 }
 
-function serverSeen({ seen }: NodeView): ServerSeen | undefined {
+function observedServer({ seen }: NodeView): ObservedServer | undefined {
   return seen && { datastore: seen.data, caHash: seen.caHash, running: seen.service === 'active' };
 }
 

@@ -2,8 +2,13 @@ import { isIP } from 'node:net';
 import { type Network, parseNetwork } from '../../core/ip.ts';
 import { isInnerInterface } from '../facts/firewall.ts';
 import { cidrText } from '../rules/cidr.ts';
-import { cureText, type NetworkFault, type NetworkSettings, networksOf } from '../rules/network-settings.ts';
-import { networkFaults } from '../rules/networks.ts';
+import {
+  cureText,
+  type NetworkProblem,
+  type NetworkSettings,
+  networksOf,
+} from '../rules/network-settings.ts';
+import { networkProblems } from '../rules/networks.ts';
 import { addressText, clashOf, freeValue, missingFamilies } from '../rules/node-addresses.ts';
 import { isGivenAway } from '../rules/pod-networks.ts';
 import { type Found, isFresh, type PreflightHost, runs } from './finding.ts';
@@ -16,20 +21,20 @@ export function addressFindings(hosts: readonly PreflightHost[]): readonly Found
   if (server === undefined || settings === undefined) return [];
   const taken = hosts.flatMap((host) => networksAround(host));
   const hasRun = hosts.some((host) => host.role === 'server' && runs(host));
-  const found = (host: string, fault: NetworkFault): Found => ({
-    severity: fault.harm === 'doubt' || hasRun ? 'warning' : 'error',
+  const found = (host: string, problem: NetworkProblem): Found => ({
+    severity: problem.harm === 'doubt' || hasRun ? 'warning' : 'error',
     check: 'networks',
     host,
-    evidence: `${fault.setting} ${fault.because}`,
-    fix: cureText(settings, fault, hasRun),
+    evidence: `${problem.setting} ${problem.because}`,
+    fix: cureText(settings, problem, hasRun),
   });
-  const faults = networkFaults(settings, taken);
+  const problems = networkProblems(settings, taken);
   return [
-    ...faults.map((fault) => found(server.host, fault)),
-    ...(faults.some(({ harm }) => harm === 'start')
+    ...problems.map((problem) => found(server.host, problem)),
+    ...(problems.some(({ harm }) => harm === 'start')
       ? []
       : hosts.flatMap((host) =>
-          clashes(host, settings, hosts, taken).map((fault) => found(host.host, fault)),
+          clashes(host, settings, hosts, taken).map((problem) => found(host.host, problem)),
         )),
   ];
 }
@@ -39,20 +44,20 @@ function clashes(
   settings: NetworkSettings,
   hosts: readonly PreflightHost[],
   taken: readonly Network[],
-): readonly NetworkFault[] {
+): readonly NetworkProblem[] {
   const networks = networksOf(settings);
-  const faults = new Map<string, NetworkFault>();
+  const problems = new Map<string, NetworkProblem>();
   const compare = (text: string | undefined, what: string): void => {
     const address = text === undefined ? undefined : parseNetwork(text);
     const clash = address && clashOf(networks, address);
     if (address === undefined || clash === undefined) return;
     const { setting, network } = clash;
     const harm = isGivenAway(settings, networks, address) ? 'cluster' : 'doubt';
-    const known = faults.get(setting)?.harm;
+    const known = problems.get(setting)?.harm;
     if (known !== undefined && (known === 'cluster' || harm === 'doubt')) return;
     const isWritten = (setting === 'cluster-cidr' ? settings.pods : settings.services) !== undefined;
     const shown = address.sized ? cidrText(address) : addressText(address);
-    faults.set(setting, {
+    problems.set(setting, {
       setting,
       harm,
       because: `is ${cidrText(network)}${isWritten ? '' : ' by default'}, where ${what.replace('%', shown)}`,
@@ -61,7 +66,7 @@ function clashes(
   };
   const missing = missingFamilies(settings, nodeFamilies(host));
   if (missing !== '' && !(missing === 'IPv6' && lacksIpv6(host)))
-    faults.set('node-ip', {
+    problems.set('node-ip', {
       setting: 'cluster-cidr',
       harm: 'start',
       because: `has an ${missing} network, but the host has no ${missing} address for k3s`,
@@ -69,7 +74,7 @@ function clashes(
     });
   for (const address of ownAddresses(host)) compare(address, 'the host has its own address %');
   // Once k3s was there, its own routes are among them, also those that lead through other nodes.
-  if (!isFresh(host)) return [...faults.values()];
+  if (!isFresh(host)) return [...problems.values()];
   const { defaultIpv4, defaultIpv6, nameServers } = host.facts;
   for (const gateway of [defaultIpv4?.gateway, defaultIpv6?.gateway])
     compare(gateway, 'its gateway % is: pods cannot reach it');
@@ -79,7 +84,7 @@ function clashes(
     if (isOfPods(name) || (gateway !== undefined && nodes.has(gateway))) continue;
     compare(network, `the host has a route to % (${name}): pods cannot reach what is there`);
   }
-  return [...faults.values()];
+  return [...problems.values()];
 }
 
 /** Interfaces of pod networks. Those of Docker, Podman and virtual machines are inner ones too, but no pod is behind them. */

@@ -86,8 +86,8 @@ export function preflight(
 }
 
 /** Whether the system can run k3s, and whether k3s must not use its iptables. */
-function system(seen: PreflightHost): readonly Found[] {
-  const { host, facts, iptables, prefersBundled } = seen;
+function system(observed: PreflightHost): readonly Found[] {
+  const { host, facts, iptables, prefersBundled } = observed;
   const found: Found[] = [];
   const add = (severity: Found['severity'], check: Check, evidence: string, fix: string) =>
     found.push({ severity, check, host, evidence, fix });
@@ -105,7 +105,7 @@ function system(seen: PreflightHost): readonly Found[] {
       'it runs neither systemd nor OpenRC',
       'k3s needs one of them to start it. In WSL: write [boot] and systemd=true to /etc/wsl.conf and restart WSL.',
     );
-  if (isFresh(seen) && !preparedFamilies.has(familyOf(facts) ?? '')) {
+  if (isFresh(observed) && !preparedFamilies.has(familyOf(facts) ?? '')) {
     const name = facts.os.prettyName || `${facts.os.name} ${facts.os.version}`.trim();
     add(
       'warning',
@@ -114,20 +114,20 @@ function system(seen: PreflightHost): readonly Found[] {
       'Check with fleet plan what fleet would do. Install anything else that k3s needs yourself.',
     );
   }
-  if (isFresh(seen) && seen.isReadOnly === true)
+  if (isFresh(observed) && observed.isReadOnly === true)
     add(
       'warning',
       'read-only-system',
-      installerOf(seen.policy, facts) !== 'rpm-ostree'
+      installerOf(observed.policy, facts) !== 'rpm-ostree'
         ? 'its /usr is read-only: new packages need a reboot, and fleet installs only k3s-selinux, from airgap_dir'
         : 'its /usr is read-only: fleet cannot install packages there',
-      `If fleet plan names missing packages, ${installByHand(installerOf(seen.policy, facts), ['PACKAGE'])}.`,
+      `If fleet plan names missing packages, ${installByHand(installerOf(observed.policy, facts), ['PACKAGE'])}.`,
     );
   // If fleet has written prefer-bundled-bin, k3s does not use the host's iptables.
   if (
     iptables !== undefined &&
     repeatsRules(iptables) &&
-    (isFresh(seen) || prefersBundled === false) &&
+    (isFresh(observed) || prefersBundled === false) &&
     prefersBundled !== true
   )
     add(
@@ -141,8 +141,8 @@ function system(seen: PreflightHost): readonly Found[] {
   return found;
 }
 
-function resources(seen: PreflightHost): readonly Found[] {
-  const { host, role, facts, freeKiB, preparation } = seen;
+function resources(observed: PreflightHost): readonly Found[] {
+  const { host, role, facts, freeKiB, preparation } = observed;
   const found: Found[] = [];
   const add = (severity: Found['severity'], check: Check, evidence: string, fix: string) =>
     found.push({ severity, check, host, evidence, fix });
@@ -171,7 +171,7 @@ function resources(seen: PreflightHost): readonly Found[] {
       'warning',
       'reboot',
       'it waits for a reboot',
-      preparation?.allowReboot === true && isFresh(seen)
+      preparation?.allowReboot === true && isFresh(observed)
         ? 'Nothing to do: fleet up reboots it if modules of the running kernel are missing (allow_reboot).'
         : 'Reboot it before k3s is installed, or set allow_reboot: true. Modules of the running kernel may be missing.',
     );

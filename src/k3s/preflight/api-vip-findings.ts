@@ -17,13 +17,13 @@ export function apiVipFindings(hosts: readonly PreflightHost[]): readonly Found[
   const read = readApiVip(texts);
   if ('fault' in read) return [found(read.fault)];
   const { addresses } = read;
-  const faults = addresses.flatMap((address) => {
-    const fault = ofCluster(address, hosts) ?? takenBy(address, hosts, servers);
-    return fault === undefined ? [] : [found(`api_vip: ${addressText(address)} ${fault}`)];
+  const problems = addresses.flatMap((address) => {
+    const problem = ofCluster(address, hosts) ?? takenBy(address, hosts, servers);
+    return problem === undefined ? [] : [found(`api_vip: ${addressText(address)} ${problem}`)];
   });
   return [
-    ...faults,
-    ...(faults.length > 0
+    ...problems,
+    ...(problems.length > 0
       ? []
       : servers.flatMap((server) => addresses.flatMap((one) => network(server, one)))),
     ...servers.flatMap(ability),

@@ -4,10 +4,10 @@ import { withoutIscsi } from '../host/longhorn.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
 import { isWithin, rangeOf, rangeText } from '../inventory/charts/known/address-range.ts';
 import {
-  bgpFaults,
+  bgpProblems,
   type Pool,
   poolsOf,
-  releaseFaults,
+  releaseProblems,
   strictAsnMinor,
 } from '../inventory/charts/known/faults.ts';
 import { hasChart } from '../inventory/charts/known/has-chart.ts';
@@ -27,7 +27,7 @@ export function chartFindings(hosts: readonly PreflightHost[]): readonly Found[]
     ...hosts
       .slice(0, 1)
       .flatMap(({ host, release }) =>
-        releaseFaults(charts, release).map(({ because, fix }) =>
+        releaseProblems(charts, release).map(({ because, fix }) =>
           error('chart-needs', host, `the chart ${because}`, fix),
         ),
       ),
@@ -49,7 +49,7 @@ function bgpFindings(
   charts: readonly Chart[],
 ): readonly Found[] {
   const report = (installed?.minor ?? 0) >= strictAsnMinor ? warning : error;
-  return bgpFaults(charts, release).map(({ because, fix }) =>
+  return bgpProblems(charts, release).map(({ because, fix }) =>
     report('chart-needs', host, `the chart ${because}`, fix),
   );
 }

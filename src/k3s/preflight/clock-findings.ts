@@ -10,9 +10,9 @@ function wrongClocks(hosts: readonly PreflightHost[]): readonly Found[] {
   if (hosts.length < 2) return [];
   const readings = readingsOf(hosts);
   const rightS = agreedTime([...readings.values()]);
-  return hosts.flatMap((seen) => {
-    const { host, time, preparation } = seen;
-    const reading = readings.get(seen);
+  return hosts.flatMap((observed) => {
+    const { host, time, preparation } = observed;
+    const reading = readings.get(observed);
     const offsetS = reading && clockError(reading, rightS);
     if (offsetS === undefined) return [];
     const evidence = `its clock is about ${differenceText(offsetS)}${offsetS > 0 ? ' of' : ''} the others`;

@@ -1,5 +1,5 @@
 import { type PortState, tcpPort } from '../../ansible/facts/port.ts';
-import { ask, type Questions } from '../../engine/fact.ts';
+import { ask, type Queries } from '../../engine/fact.ts';
 import { type HostView, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
 import { k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
@@ -7,7 +7,7 @@ import { k3sSetting } from '../node/written-settings.ts';
 import { flagValue } from '../rules/command-line.ts';
 import { type DatastoreEndpoint, datastoreEndpoint } from './rules/datastore-endpoint.ts';
 
-type Seen = Readonly<Record<string, PortState>>;
+type Observed = Readonly<Record<string, PortState>>;
 
 const connectTimeoutS = 3;
 
@@ -15,12 +15,12 @@ const connectTimeoutS = 3;
  * k3s exits and restarts forever if its database does not answer, so this is checked before any change. Only k3s itself
  * can check the login, when it starts.
  */
-export const k3sDatastoreStep = nodeStep<Seen>({
+export const k3sDatastoreStep = nodeStep<Observed>({
   name: 'k3s_datastore',
   summary:
     'The server can reach the database of datastore-endpoint, or one of several addresses. Changes nothing.',
   readsOnly: true,
-  look(_node, host): Questions<Seen> {
+  look(_node, host): Queries<Observed> {
     const targets = endpointOf(host)?.targets ?? [];
     return Object.fromEntries(
       targets.map(({ address, port }) => [
@@ -29,7 +29,7 @@ export const k3sDatastoreStep = nodeStep<Seen>({
       ]),
     );
   },
-  plan(seen, node, host): Plan<Seen> {
+  plan(observed, node, host): Plan<Observed> {
     const said = saidOf(host);
     if (said === undefined) return unchanged('it uses no external database');
     const endpoint = datastoreEndpoint(said);
@@ -40,7 +40,7 @@ export const k3sDatastoreStep = nodeStep<Seen>({
         'DATASTORE_ENDPOINT',
       );
     }
-    const states = Object.values(seen);
+    const states = Object.values(observed);
     if (states.length === 0) return unchanged(`${endpoint.shown} is on the host itself`);
     if (states.every((state) => state === 'closed')) {
       return refuse(

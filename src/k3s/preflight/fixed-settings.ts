@@ -26,7 +26,7 @@ import { caHashOf, passwordOf } from '../rules/membership.ts';
 import { configFolder, defaultDataFolder } from '../rules/paths.ts';
 import { datastoreEndpoint } from './rules/datastore-endpoint.ts';
 
-interface Seen extends ConfigFiles {
+interface Observed extends ConfigFiles {
   readonly name: HostName;
   readonly there: Installation;
   readonly installed: InstalledBinary;
@@ -39,7 +39,7 @@ interface Seen extends ConfigFiles {
  * k3s stores these settings in its data, its Nodes and its Services at the first start. It would start with other
  * values, but the cluster would fail later.
  */
-export const k3sFixedSettingsStep = nodeStep<Seen>({
+export const k3sFixedSettingsStep = nodeStep<Observed>({
   name: 'k3s_fixed_settings',
   summary:
     'The settings that a cluster cannot change match the inventory: its token, the names of its nodes, the networks of its pods and services, its domain, and its data folder. Changes nothing.',
@@ -53,18 +53,18 @@ export const k3sFixedSettingsStep = nodeStep<Seen>({
     ...askConfigFiles(),
     servers: askServersData(node),
   }),
-  plan(seen, node, host): Plan<Seen> {
+  plan(observed, node, host): Plan<Observed> {
     return (
-      whyNotToken(node, seen) ??
-      whyNotName(node, host, seen) ??
-      (node.role === 'server' ? whyNotSettings(node, host, seen) : undefined) ??
+      whyNotToken(node, observed) ??
+      whyNotName(node, host, observed) ??
+      (node.role === 'server' ? whyNotSettings(node, host, observed) : undefined) ??
       unchanged('the fixed settings match those of the cluster')
     );
   },
 });
 
 /** The token in the inventory must open the existing cluster: fleet never replaces a token. */
-function whyNotToken(node: K3sNodeView, { config, servers }: Seen): Refuse | undefined {
+function whyNotToken(node: K3sNodeView, { config, servers }: Observed): Refuse | undefined {
   const live = [...servers.values()].flatMap((data) =>
     data?.token === undefined || data.datastore === 'none' ? [] : [data.token],
   );
@@ -96,7 +96,7 @@ function whyNotToken(node: K3sNodeView, { config, servers }: Seen): Refuse | und
 }
 
 /** `k3s_host_name` would refuse too, but only after other hosts have changed. */
-function whyNotName(node: K3sNodeView, host: HostView, { name, there }: Seen): Refuse | undefined {
+function whyNotName(node: K3sNodeView, host: HostView, { name, there }: Observed): Refuse | undefined {
   const { hostname } = preparationOf(host);
   return hostname === undefined || there.args === undefined
     ? undefined
@@ -136,15 +136,15 @@ const fixed: readonly Fixed[] = [
   },
 ];
 
-function whyNotSettings(node: K3sNodeView, host: HostView, seen: Seen): Refuse | undefined {
-  const after = desiredSettings(node, seen);
-  if (seen.there.args === undefined) return whyNotElsewhere(node, after);
-  const before = installedSettings(seen.there, seen);
+function whyNotSettings(node: K3sNodeView, host: HostView, observed: Observed): Refuse | undefined {
+  const after = desiredSettings(node, observed);
+  if (observed.there.args === undefined) return whyNotElsewhere(node, after);
+  const before = installedSettings(observed.there, observed);
   // A server that has never become a node, for example on a noexec mount, has no cluster to lose.
-  const hasRun = seen.hasPassword || seen.keptConfig !== undefined;
+  const hasRun = observed.hasPassword || observed.keptConfig !== undefined;
   const moved = (hasRun ? whyNotFolder(node, before) : undefined) ?? whyNotElsewhere(node, after);
   if (moved !== undefined) return moved;
-  const own = seen.servers.get(host.name);
+  const own = observed.servers.get(host.name);
   if (own === undefined || own.datastore === 'none') return undefined;
   for (const { key, usual, why } of fixed) {
     const [has, wants] = [before, after].map((sources) => {
@@ -158,7 +158,7 @@ function whyNotSettings(node: K3sNodeView, host: HostView, seen: Seen): Refuse |
       'SETTING_FIXED',
     );
   }
-  return whyNotEncryption(before, after, seen.installed) ?? whyNotDatabase(before, after, own);
+  return whyNotEncryption(before, after, observed.installed) ?? whyNotDatabase(before, after, own);
 }
 
 /** Without the setting, k3s reads no encrypted Secret. With it alone, the servers would create different keys. */

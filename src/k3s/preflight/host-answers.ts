@@ -189,7 +189,7 @@ export function fetchedFrom(host: HostView): ControlFact<readonly SourceReached[
 
 /**
  * The answers of a node together with its part of the inventory; `undefined` if the node did not answer.
- * @param wanted the release to which k3s_version leads
+ * @param desired the release to which k3s_version leads
  */
 export function preflightHost(
   host: Host,
@@ -208,7 +208,7 @@ export function preflightHost(
     ...answers
   }: PreflightAnswers,
   askedMs: number,
-  wanted?: K3sVersion,
+  desired?: K3sVersion,
 ): PreflightHost | undefined {
   if (facts === undefined) return undefined;
   const node = k3sNode(viewOf(host, fleet));
@@ -222,7 +222,7 @@ export function preflightHost(
     charts: clusterCharts(node),
     taints: labelsAndTaints(writtenNode(host, node.role)).taints,
     setup: hostSetup(node, config && parts && written && { config, parts, written }, installed),
-    release: wanted,
+    release: desired,
     installed: binary?.version,
     allowsCgroupV1:
       answers.allowsCgroupV1 === true || k3sSetting(node, 'kubelet-arg')?.includes(cgroupV1Argument) === true,

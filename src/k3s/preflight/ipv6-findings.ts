@@ -5,16 +5,16 @@ import { withoutIpv6 } from '../host/ipv6.ts';
 import { error, type Found, mended, type PreflightHost } from './finding.ts';
 
 /** Hosts that have IPv6 switched off although the cluster has IPv6 networks. */
-export function ipv6Findings(seen: PreflightHost): readonly Found[] {
-  const { host, ipv6 } = seen;
+export function ipv6Findings(observed: PreflightHost): readonly Found[] {
+  const { host, ipv6 } = observed;
   if (ipv6 === undefined) return [];
   if (!ipv6.inKernel) return [error('ipv6', host, withoutIpv6.because, withoutIpv6.fix)];
-  if (lacksIpv6(seen))
+  if (lacksIpv6(observed))
     return [
       error(
         'ipv6',
         host,
-        `IPv6 is off on its interfaces (${ownOnes(seen).join(', ')}), and the cluster has IPv6 networks`,
+        `IPv6 is off on its interfaces (${ownOnes(observed).join(', ')}), and the cluster has IPv6 networks`,
         'Remove net.ipv6.conf.all.disable_ipv6=1 and the like from /etc/sysctl.conf and /etc/sysctl.d, give the host an IPv6 address, and reboot. Or remove the IPv6 networks from cluster_cidr and service_cidr.',
       ),
     ];
@@ -25,13 +25,13 @@ export function ipv6Findings(seen: PreflightHost): readonly Found[] {
 }
 
 /** Whether the host has no IPv6 address because IPv6 is off, in the kernel or on its interfaces. */
-export function lacksIpv6(seen: PreflightHost): boolean {
-  const { ipv6, facts } = seen;
+export function lacksIpv6(observed: PreflightHost): boolean {
+  const { ipv6, facts } = observed;
   if (ipv6 === undefined) return false;
   const hasAddress = facts.addresses.some(
     ({ address, scope, interface: name }) => scope === 'global' && isIPv6(address) && !isInnerInterface(name),
   );
-  return !hasAddress && (!ipv6.inKernel || ownOnes(seen).length > 0);
+  return !hasAddress && (!ipv6.inKernel || ownOnes(observed).length > 0);
 }
 
 /** The host's own interfaces on which IPv6 is off. */

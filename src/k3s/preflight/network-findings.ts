@@ -55,13 +55,13 @@ function reachability(hosts: readonly PreflightHost[]): readonly Found[] {
  * A proxy that would also receive requests inside of the cluster. Variables in the inventory take precedence over those
  * of the host.
  */
-function proxies(seen: PreflightHost): readonly Found[] {
-  const { host, environment, unproxied } = seen;
+function proxies(observed: PreflightHost): readonly Found[] {
+  const { host, environment, unproxied } = observed;
   const value = (name: string): string | undefined =>
     environment
       .flatMap((one) => (one.toUpperCase().startsWith(`${name}=`) ? [one.slice(name.length + 1)] : []))
       .at(-1);
-  const inherited = isFresh(seen) ? seen.proxy : undefined;
+  const inherited = isFresh(observed) ? observed.proxy : undefined;
   const isOurs = value('HTTP_PROXY') !== undefined || value('HTTPS_PROXY') !== undefined;
   if (!isOurs && inherited?.isSet !== true) return [];
   const spared =
@@ -75,14 +75,14 @@ function proxies(seen: PreflightHost): readonly Found[] {
     (network) => !spared.some((word) => word === '*' || word === network || holdsNetwork(word, network)),
   );
   if (missing.length === 0) return [];
-  const wanted = [...new Set([...spared, '127.0.0.1', ...missing, '.svc', '.cluster.local'])].join(',');
+  const desired = [...new Set([...spared, '127.0.0.1', ...missing, '.svc', '.cluster.local'])].join(',');
   const from = isOurs ? '' : ' that the host has for all programs';
   return [
     error(
       'proxy',
       host,
       `its k3s goes through a proxy${from}, and NO_PROXY lacks ${missing.join(', ')}`,
-      `Add to extra_service_envs: NO_PROXY=${wanted}.`,
+      `Add to extra_service_envs: NO_PROXY=${desired}.`,
     ),
   ];
 }

@@ -1,5 +1,5 @@
 import { scaled } from '../../core/timeout-factor.ts';
-import { askControl, askEach, type EachQuestion, type Questions } from '../../engine/fact.ts';
+import { askControl, askEach, type EachQuery, type Queries } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { type HostView, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
 import { companions } from '../host/companions.ts';
@@ -20,7 +20,7 @@ import {
 
 /** The answers by the names of the nodes. */
 type Answers = { readonly [Name in keyof PreflightAnswers]: ReadonlyMap<string, unknown> };
-type Seen = Answers & { readonly sources: readonly SourceReached[]; readonly release: K3sVersion };
+type Observed = Answers & { readonly sources: readonly SourceReached[]; readonly release: K3sVersion };
 
 /** The time that a busy small board may take to answer. A run does not measure it. */
 const slowAnswerMs = scaled(8000);
@@ -29,14 +29,14 @@ const slowAnswerMs = scaled(8000);
  * Runs in a play of its own with `max_fail_percentage: 0`, so that an error on one node stops the run before any
  * change. Its questions are sent with those of the other steps.
  */
-export const k3sPreflightStep = nodeStep<Seen>({
+export const k3sPreflightStep = nodeStep<Observed>({
   name: 'k3s_preflight',
   summary: '`fleet check` would find no error on the node. All nodes of the play are compared.',
   readsOnly: true,
-  look(node, host): Questions<Seen> {
+  look(node, host): Queries<Observed> {
     const names = companions(host).map(({ name }) => name);
     const own = ownFacts(host.name, host.fleet);
-    const questions = Object.fromEntries(
+    const queries = Object.fromEntries(
       Object.entries(preflightFacts(host)).map(([name, fact]) => [
         name,
         askEach<unknown>(
@@ -44,11 +44,11 @@ export const k3sPreflightStep = nodeStep<Seen>({
           name in own ? (other) => ownFacts(other, host.fleet)[name as keyof OwnFacts] : fact,
         ),
       ]),
-    ) as { readonly [Name in keyof Answers]: EachQuestion<ReadonlyMap<string, unknown>> };
-    return { ...questions, sources: askControl(fetchedFrom(host)), release: askRelease(node) };
+    ) as { readonly [Name in keyof Answers]: EachQuery<ReadonlyMap<string, unknown>> };
+    return { ...queries, sources: askControl(fetchedFrom(host)), release: askRelease(node) };
   },
-  plan(seen, _node, host): Plan<Seen> {
-    const all = findingsOf(seen, host).filter((finding) => finding.host === host.name);
+  plan(observed, _node, host): Plan<Observed> {
+    const all = findingsOf(observed, host).filter((finding) => finding.host === host.name);
     const own = all.filter(({ isMended }) => isMended !== true);
     const errors = own.filter(({ severity }) => severity === 'error');
     if (errors.length > 0) return refuse(evidenceOf(errors), fixesOf(errors));
@@ -77,7 +77,7 @@ interface Judgement {
 const judgements = new WeakMap<Host, Judgement>();
 
 /** The findings for the whole cluster. They are calculated once for all nodes, as long as the answers are the same. */
-function findingsOf({ sources, release: next, ...answers }: Seen, host: HostView): readonly Finding[] {
+function findingsOf({ sources, release: next, ...answers }: Observed, host: HostView): readonly Finding[] {
   // `fleet upgrade` may go through other releases first.
   const target = parseVersion(String(host.vars.get('upgrade_target') ?? ''));
   const release = target ?? next;
@@ -93,7 +93,7 @@ function findingsOf({ sources, release: next, ...answers }: Seen, host: HostView
   if (last?.seen.length === seen.length && last.seen.every((one, index) => one === seen[index]))
     return last.findings;
   const hosts = nodes.flatMap((node) => {
-    const own = Object.entries(answers).map(([question, of]) => [question, of.get(node.name)]);
+    const own = Object.entries(answers).map(([query, of]) => [query, of.get(node.name)]);
     return (
       preflightHost(node, host.fleet, Object.fromEntries(own) as PreflightAnswers, slowAnswerMs, release) ??
       []

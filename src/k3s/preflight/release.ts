@@ -1,4 +1,4 @@
-import { askControl, askEach, type Questions } from '../../engine/fact.ts';
+import { askControl, askEach, type Queries } from '../../engine/fact.ts';
 import {
   type HostView,
   type Notice,
@@ -12,17 +12,17 @@ import {
 import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import { apiServerVersion } from '../facts/nodes.ts';
 import { companions } from '../host/companions.ts';
-import { type BinarySeen, binaryQuestions, isRelease, whyNotRelease } from '../node/binary.ts';
+import { binaryQueries, isRelease, type ObservedBinary, whyNotRelease } from '../node/binary.ts';
 import { k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { namedRelease } from '../node/questions.ts';
 import { writtenForK3s } from '../node/written-settings.ts';
 import { whyNoEmbeddedRegistry } from '../rules/embedded-registry.ts';
-import { settingFaults } from '../rules/setting-faults.ts';
+import { settingProblems } from '../rules/setting-faults.ts';
 import { warningOfNewer } from '../rules/supported-releases.ts';
 import { compareVersions, isChannel, type K3sVersion } from '../rules/version.ts';
 
-interface Seen extends BinarySeen {
+interface Observed extends ObservedBinary {
   /** What `k3s_version` names, whatever the nodes run. */
   readonly named: K3sVersion;
   /** Only for a channel: the binary of the play's first node. */
@@ -32,40 +32,41 @@ interface Seen extends BinarySeen {
 }
 
 /** Checks all hosts before any change. k3s_binary would also refuse, but only after other hosts have changed. */
-export const k3sReleaseStep = nodeStep<Seen>({
+export const k3sReleaseStep = nodeStep<Observed>({
   name: 'k3s_release',
   summary:
     'The release in k3s_version can follow the installed one (servers can neither skip a minor version nor go back to one) and supports the settings of the inventory. Warns if a channel leads to a release that is newer than fleet knows, or older than the installed one. Changes nothing.',
   readsOnly: true,
-  look(node, host): Questions<Seen> {
+  look(node, host): Queries<Observed> {
     const { servers, settings, peer } = node;
     const first = companions(host)[0]?.name ?? host.name;
     const apiOf = (agent: string) => apiServerVersion(peer(agent).settings.k3sServerLocation);
     return {
-      ...binaryQuestions(node),
+      ...binaryQueries(node),
       named: askControl(namedRelease(node)),
       first: askEach(isChannel(settings.k3sVersion) ? [first] : [], installedBinary),
       apiVersions: askEach(servers.length === 0 ? [...new Set([host.name, first])] : [], apiOf),
     };
   },
-  plan(seen, node, host): Plan<Seen> {
-    const { installed, wanted } = seen;
+  plan(observed, node, host): Plan<Observed> {
+    const { installed, wanted } = observed;
     const { embeddedRegistry, registriesConfigYaml } = node.settings;
     const hindrance = embeddedRegistry ? whyNoEmbeddedRegistry(wanted, registriesConfigYaml) : undefined;
     if (hindrance !== undefined) return refuse(`embedded_registry ${hindrance.because}`, hindrance.fix);
-    const fault = settingFaults(writtenForK3s(node), wanted).find(({ isFatal }) => isFatal);
-    if (fault !== undefined) return refuse(`${fault.setting} ${fault.because}`, fault.fix, 'K3S_SETTING');
-    if (isRelease(installed, wanted)) return allowed(`${wanted.text} is installed`, host, seen);
+    const problem = settingProblems(writtenForK3s(node), wanted).find(({ isFatal }) => isFatal);
+    if (problem !== undefined)
+      return refuse(`${problem.setting} ${problem.because}`, problem.fix, 'K3S_SETTING');
+    if (isRelease(installed, wanted)) return allowed(`${wanted.text} is installed`, host, observed);
     return (
-      whyNotRelease(host, seen) ??
-      newerThanServer(seen) ??
-      allowed(`${wanted.text} can be installed`, host, seen)
+      whyNotRelease(host, observed) ??
+      newerThanServer(observed) ??
+      allowed(`${wanted.text} can be installed`, host, observed)
     );
   },
 });
 
 /** @see https://kubernetes.io/releases/version-skew-policy/#kubelet */
-function newerThanServer({ wanted, apiVersions }: Seen): Refuse | undefined {
+function newerThanServer({ wanted, apiVersions }: Observed): Refuse | undefined {
   const server = [...apiVersions.values()].find((version) => version !== undefined);
   if (server === undefined || wanted.minor <= server.minor) return undefined;
   return refuse(
@@ -75,13 +76,13 @@ function newerThanServer({ wanted, apiVersions }: Seen): Refuse | undefined {
   );
 }
 
-function allowed(because: string, host: HostView, seen: Seen): Unchanged {
-  const doubt = channelBehind(host, seen) ?? doubtAbout(host, seen.wanted);
+function allowed(because: string, host: HostView, observed: Observed): Unchanged {
+  const doubt = channelBehind(host, observed) ?? doubtAbout(host, observed.wanted);
   return doubt === undefined ? unchanged(because) : unchangedBut(because, doubt);
 }
 
 /** Reported by the first node, and by those that keep another release than that one. */
-function channelBehind(host: HostView, { named, wanted, first }: Seen): Notice | undefined {
+function channelBehind(host: HostView, { named, wanted, first }: Observed): Notice | undefined {
   if (compareVersions(named, wanted) === 0) return undefined;
   const isReported = [...first].some(
     ([name, binary]) => name !== host.name && binary?.version?.text === wanted.text,
@@ -98,13 +99,13 @@ function channelBehind(host: HostView, { named, wanted, first }: Seen): Notice |
  * Warnings about the release of a channel, which is known only now. A release that is written out was checked with the
  * inventory.
  */
-function doubtAbout(host: HostView, wanted: K3sVersion): Notice | undefined {
+function doubtAbout(host: HostView, desired: K3sVersion): Notice | undefined {
   const node = k3sNode(host);
   const { servers, settings } = node;
   if (!isChannel(settings.k3sVersion)) return undefined;
   // Reported once for the whole cluster.
-  const newer = servers[0] === host.name ? warningOfNewer(wanted) : undefined;
-  const unknown = settingFaults(writtenForK3s(node), wanted)
+  const newer = servers[0] === host.name ? warningOfNewer(desired) : undefined;
+  const unknown = settingProblems(writtenForK3s(node), desired)
     .filter(({ isFatal }) => !isFatal)
     .map(({ setting, because, fix }) => ({ code: 'K3S_SETTING', message: `${setting} ${because}`, fix }));
   const [first, ...more] = [...(newer === undefined ? [] : [newer]), ...unknown];

@@ -14,7 +14,7 @@ const args = argumentsOf([], {
   allow: flag('Whether manifests that the release cannot apply are only reported. Default: false.'),
 });
 
-interface Seen {
+interface Observed {
   readonly wanted: K3sVersion;
   readonly local: LocalManifests;
   /** By server; `undefined` for one that does not answer. */
@@ -27,7 +27,7 @@ const guide = 'https://kubernetes.io/docs/reference/using-api/deprecation-guide/
  * A manifest that cannot be applied is an error. A request of a client is only a warning: it may have been a single
  * kubectl command days ago.
  */
-export const k3sRemovedApisStep = defineStep<typeof args, Seen>({
+export const k3sRemovedApisStep = defineStep<typeof args, Observed>({
   name: 'k3s_removed_apis',
   summary:
     'No manifest in extra_manifests uses a Kubernetes API that the release has removed. Warns about removed APIs that clients of the cluster still request. Changes nothing.',
@@ -43,7 +43,7 @@ export const k3sRemovedApisStep = defineStep<typeof args, Seen>({
       requests: askEach(node.servers, deprecatedRequests(literal && `v${literal.major}.${literal.minor}`)),
     };
   },
-  plan({ wanted, local, requests }, { allow }): Plan<Seen> {
+  plan({ wanted, local, requests }, { allow }): Plan<Observed> {
     const minor = `v${wanted.major}.${wanted.minor}`;
     const broken = local.flatMap(({ path, content }) =>
       parseManifest(content).objects.flatMap(({ apiVersion, kind, name }) => {
@@ -72,11 +72,11 @@ export const k3sRemovedApisStep = defineStep<typeof args, Seen>({
   },
 });
 
-function askedFor(requests: Seen['requests'], wanted: K3sVersion): readonly string[] {
+function askedFor(requests: Observed['requests'], desired: K3sVersion): readonly string[] {
   const servers = new Map<string, string[]>();
   for (const [server, asked = []] of requests) {
     for (const { group, version, resource, removedIn } of asked) {
-      if (removedIn > wanted.minor) continue;
+      if (removedIn > desired.minor) continue;
       const text = `${group}/${version} ${resource}, removed in v1.${removedIn} (${instead(replacementOf(group, version, resource))})`;
       servers.set(text, [...(servers.get(text) ?? []), server]);
     }

@@ -19,8 +19,8 @@ export const k3sUpgradableStep = nodeStep({
     wanted: askRelease(node),
     nodes: askEach(node.servers, k3sNodes),
   }),
-  plan(seen, _node, host) {
-    const answer = answerWithVotes(host, seen.nodes);
+  plan(observed, _node, host) {
+    const answer = answerWithVotes(host, observed.nodes);
     if (answer === undefined) {
       return refuse(
         'no server answers, so the state of the cluster is unknown',
@@ -31,7 +31,7 @@ export const k3sUpgradableStep = nodeStep({
     const { nodes } = answer;
     for (const node of nodes.filter((one) => one.controlPlane)) {
       const running = parseVersion(node.version);
-      const hindrance = running === undefined ? undefined : whyNotUpgrade(running, seen.wanted);
+      const hindrance = running === undefined ? undefined : whyNotUpgrade(running, observed.wanted);
       if (hindrance !== undefined)
         return refuse(
           `${node.name}: ${hindrance.because}`,

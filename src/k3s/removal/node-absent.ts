@@ -33,7 +33,7 @@ const args = argumentsOf([], {
   through: list('The servers to use, if some are known not to answer. Default: all servers of the cluster.'),
 });
 
-interface Seen {
+interface Observed {
   readonly hostName: HostName;
   readonly service: InUse;
   readonly nodes: NodesByServer;
@@ -44,7 +44,7 @@ interface Seen {
  * Uninstalling before the Node is deleted would leave a dead member that counts for the quorum. k3s is stopped first if
  * the quorum allows it, because a removed server joins again when it starts.
  */
-export const k3sNodeAbsentStep = defineStep<typeof args, Seen>({
+export const k3sNodeAbsentStep = defineStep<typeof args, Observed>({
   name: 'k3s_node_absent',
   summary:
     'The cluster has no Node, etcd member or node password of this host. Refused if the cluster would lose its last server or its quorum.',
@@ -59,16 +59,16 @@ export const k3sNodeAbsentStep = defineStep<typeof args, Seen>({
       barePods: askEach(args.through ?? node.servers, barePods),
     };
   },
-  plan(seen, args, host): Plan<Seen> {
+  plan(observed, args, host): Plan<Observed> {
     const node = k3sNode(host);
-    const own = nodeNameOf(node, seen.hostName.inUse);
+    const own = nodeNameOf(node, observed.hostName.inUse);
     const name = args.node ?? own;
     const isOwn = name === own;
     const staying = node.servers.filter((server) => !(isOwn && server === host.name));
     if (staying.length === 0) {
       return refuse(`${name} is the last server of its cluster`, 'fleet reset removes a whole cluster.');
     }
-    const answering = answerWithVotes(host, seen.nodes, staying);
+    const answering = answerWithVotes(host, observed.nodes, staying);
     if (answering === undefined) {
       return refuse(
         `none of the remaining servers answers, so ${name} cannot be removed from the cluster`,
@@ -87,7 +87,7 @@ export const k3sNodeAbsentStep = defineStep<typeof args, Seen>({
     }
     const [deletion, ...rest] = deleteNode(name, answering.server, sameNode(name, answering));
     const mayStop = whyNotStop(membersAmong(answering.nodes), [name]) === undefined;
-    const quieting = isOwn ? quieted(host, seen.service, mayStop) : [];
+    const quieting = isOwn ? quieted(host, observed.service, mayStop) : [];
     // Its host did not answer. The API calls a node Ready for 40 s after it died, and a drain would wait for its pods in vain.
     const isDead =
       !isOwn &&
@@ -98,15 +98,16 @@ export const k3sNodeAbsentStep = defineStep<typeof args, Seen>({
     const draining = isDead ? [] : drainBefore(node, name, answering);
     // Without drain_force a drain stops at such a pod, before anything is lost.
     const isKept = draining.length > 0 && !node.settings.drainForce;
-    const lost = (isKept ? [] : (seen.barePods.get(answering.server) ?? [])).filter(
+    const lost = (isKept ? [] : (observed.barePods.get(answering.server) ?? [])).filter(
       (pod) => pod.node === name,
     );
     const [first = deletion, ...others] = [...draining, ...quieting, deletion];
     return change(becauseOf(name, answering.nodes), [first, ...others, ...rest], {
       ...(lost.length === 0 ? {} : { warning: losesPods(name, lost), dangers: [podsLost(name, lost)] }),
       after: {
-        service: mayStop && quieting.length > 0 ? { ...seen.service, state: 'inactive' } : seen.service,
-        nodes: withoutNode(seen.nodes, name),
+        service:
+          mayStop && quieting.length > 0 ? { ...observed.service, state: 'inactive' } : observed.service,
+        nodes: withoutNode(observed.nodes, name),
       },
       ...(mayStop ? {} : { touches: ['k3s:traces:*'] }),
     });

@@ -15,14 +15,14 @@ import { kubeletSwapFile } from '../node/kubelet-swap.ts';
 import { type K3sNodeView, nodeNameOf } from '../node/node.ts';
 import { deleteNode, drainBefore, sameNode } from '../node/node-removal.ts';
 import { nodeStep } from '../node/node-step.ts';
-import type { NodesSeen } from '../node/own-node.ts';
+import type { ObservedNodes } from '../node/own-node.ts';
 import { askInstallation, askServerData } from '../node/questions.ts';
 import { stopAction } from '../node/start-stop-restart.ts';
 import { membersAmong, whyNotRemoveNode, whyNotStop } from '../planner/may-server-stop.ts';
 import { configPath, unitName } from '../rules/paths.ts';
 import { absentActions, k3sLost } from './absent.ts';
 
-interface Seen extends NodesSeen {
+interface Observed extends ObservedNodes {
   readonly there: Installation;
   readonly service: InUse;
   readonly data: ServerData;
@@ -32,7 +32,7 @@ interface Seen extends NodesSeen {
 /**
  * A host that was moved to the other group of the inventory leaves the cluster before it joins again in its new role.
  */
-export const k3sOtherRoleStep = nodeStep<Seen>({
+export const k3sOtherRoleStep = nodeStep<Observed>({
   name: 'k3s_other_role',
   summary:
     'The host is not a k3s node in its former role. If it was one, it is drained, its Node (and etcd member) is deleted, and k3s is uninstalled. Refused if the cluster would lose its last server or its quorum.',
@@ -47,15 +47,15 @@ export const k3sOtherRoleStep = nodeStep<Seen>({
       k3sNodes,
     ),
   }),
-  plan(seen, node, host): Plan<Seen> {
-    if (!seen.there.otherRole)
+  plan(observed, node, host): Plan<Observed> {
+    if (!observed.there.otherRole)
       return unchanged(`it is not a k3s ${node.role === 'server' ? 'agent' : 'server'}`);
     const becomes = node.role === 'server' ? 'a server' : 'an agent';
     const was = node.role === 'server' ? 'agent' : 'server';
-    const name = nodeNameOf(node, seen.hostName.inUse);
+    const name = nodeNameOf(node, observed.hostName.inUse);
     const answering = answerWithVotes(
       host,
-      seen.nodes,
+      observed.nodes,
       node.servers.filter((server) => server !== host.name),
     );
     if (answering === undefined) {
@@ -73,7 +73,7 @@ export const k3sOtherRoleStep = nodeStep<Seen>({
     }
     const isKnown = answering.nodes.some((one) => one.name === name);
     const stops =
-      seen.service.state === 'active' && whyNotStop(membersAmong(answering.nodes), [name]) === undefined;
+      observed.service.state === 'active' && whyNotStop(membersAmong(answering.nodes), [name]) === undefined;
     const leaving: readonly Action[] = isKnown
       ? [
           ...drainBefore(node, name, answering),
@@ -81,7 +81,7 @@ export const k3sOtherRoleStep = nodeStep<Seen>({
           ...deleteNode(name, answering.server, sameNode(name, answering)),
         ]
       : [];
-    const { traces } = seen;
+    const { traces } = observed;
     const [first, ...rest] = [
       ...leaving,
       ...absentActions(traces, formerPlaces(node), { ...sparedOn(node), policy: true }),
@@ -94,11 +94,11 @@ export const k3sOtherRoleStep = nodeStep<Seen>({
       dangers: [k3sLost(traces, node.settings.k3sServerLocation)],
       touches: 'everything',
       after: {
-        there: { ...seen.there, otherRole: false },
-        service: { ...seen.service, state: 'absent', invocation: '', newerThanStart: [] },
-        data: { ...seen.data, datastore: 'none', token: undefined, running: false },
+        there: { ...observed.there, otherRole: false },
+        service: { ...observed.service, state: 'absent', invocation: '', newerThanStart: [] },
+        data: { ...observed.data, datastore: 'none', token: undefined, running: false },
         traces: noTraces,
-        nodes: withoutNode(seen.nodes, name),
+        nodes: withoutNode(observed.nodes, name),
       },
     });
   },

@@ -28,13 +28,13 @@ const args = argumentsOf([], {
   ),
 });
 
-interface Seen {
+interface Observed {
   readonly nodes: NodesByServer;
   readonly hostNames: ReadonlyMap<string, HostName | undefined>;
 }
 
 /** Runs on one server of the cluster: `run_once`. */
-export const k3sStrangersStep = defineStep<typeof args, Seen>({
+export const k3sStrangersStep = defineStep<typeof args, Observed>({
   name: 'k3s_strangers',
   summary:
     'Reports cluster nodes that are missing from the inventory, or removes them with their etcd members.',
@@ -50,7 +50,7 @@ export const k3sStrangersStep = defineStep<typeof args, Seen>({
       hostNames: askEach(isWhole ? cluster.nodes.map(({ name }) => name) : [], hostName),
     };
   },
-  plan(seen, args, host): Plan<Seen> {
+  plan(observed, args, host): Plan<Observed> {
     const view = k3sNode(host);
     const isPruning = args.prune === true;
     if (hostsLeftOut(host).length > 0) {
@@ -58,9 +58,9 @@ export const k3sStrangersStep = defineStep<typeof args, Seen>({
         ? refuse('only part of the cluster is selected', 'Leave out --limit.')
         : unchanged('only part of the cluster is selected');
     }
-    const answering = answerWithVotes(host, seen.nodes, view.servers);
+    const answering = answerWithVotes(host, observed.nodes, view.servers);
     if (answering === undefined) return unchanged('no server answers yet');
-    const silent = view.cluster.nodes.filter(({ name }) => seen.hostNames.get(name) === undefined);
+    const silent = view.cluster.nodes.filter(({ name }) => observed.hostNames.get(name) === undefined);
     if (silent.length > 0) {
       const names = silent.map(({ name }) => name).join(', ');
       return isPruning
@@ -72,7 +72,7 @@ export const k3sStrangersStep = defineStep<typeof args, Seen>({
     }
     const known = new Set(
       view.cluster.nodes.map((one) =>
-        nodeNameOf(view.peer(one.name), seen.hostNames.get(one.name)?.inUse ?? one.name),
+        nodeNameOf(view.peer(one.name), observed.hostNames.get(one.name)?.inUse ?? one.name),
       ),
     );
     const strangers = answering.nodes.map(({ name }) => name).filter((name) => !known.has(name));
@@ -85,20 +85,20 @@ export const k3sStrangersStep = defineStep<typeof args, Seen>({
         fix: 'Add the host to the inventory, or remove the node: fleet up --prune, or fleet remove --gone NODE.',
       });
     }
-    return removed(strangers, seen, answering, view);
+    return removed(strangers, observed, answering, view);
   },
 });
 
 /** Nodes that are not Ready are removed first, which is safer for etcd. Each removal must leave a quorum. */
 function removed(
   strangers: readonly string[],
-  seen: Seen,
+  observed: Observed,
   answering: ServerAnswer,
   view: Parameters<typeof drainBefore>[0],
-): Plan<Seen> {
+): Plan<Observed> {
   const { server } = answering;
   let { nodes } = answering;
-  let told = seen.nodes;
+  let told = observed.nodes;
   const isReady = (name: string): boolean => nodes.some((node) => node.name === name && node.ready);
   const actions: Action[] = [];
   for (const name of strangers.toSorted((a, b) => Number(isReady(a)) - Number(isReady(b)))) {

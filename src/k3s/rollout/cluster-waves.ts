@@ -31,14 +31,14 @@ import type {
 } from '../planner/cluster-plan.ts';
 import { planCluster } from '../planner/plan-cluster.ts';
 import { desiredCluster } from './desired.ts';
-import { type Observation, observe, observedHosts, questionsFor } from './observe.ts';
+import { type Observation, observe, observedHosts, queriesFor } from './observe.ts';
 import { wordsOf } from './wave-words.ts';
 
 /** The steps whose refusals the planner foresees for all servers together: a lost quorum, and several clusters. */
 const alsoPlanned: ReadonlySet<string> = new Set(['k3s_service', 'k3s_membership']);
 
 /** What the command line allows. */
-export interface ClusterWish {
+export interface ClusterRequest {
   readonly tolerateDown: boolean;
   readonly forceBootstrap: boolean;
   /** Inventory names that `--limit` selects; all when `undefined`. */
@@ -53,8 +53,8 @@ export interface ClusterWish {
 }
 
 /** Connects the planner to the engine: it asks the facts that the planner needs, and turns its answer into waves. */
-export function clusterWaves(fleet: Fleet, cluster: Cluster, wish: ClusterWish): WaveSource {
-  return new ClusterWaveSource(fleet, cluster, wish);
+export function clusterWaves(fleet: Fleet, cluster: Cluster, request: ClusterRequest): WaveSource {
+  return new ClusterWaveSource(fleet, cluster, request);
 }
 
 class ClusterWaveSource implements WaveSource {
@@ -65,22 +65,22 @@ class ClusterWaveSource implements WaveSource {
   constructor(
     private readonly fleet: Fleet,
     private readonly cluster: Cluster,
-    private readonly wish: ClusterWish,
+    private readonly wish: ClusterRequest,
   ) {}
 
   look(play: Play) {
     const hosts = observedHosts(this.cluster, play);
-    return new Map(hosts.map((host) => [host.name, questionsFor(host, this.fleet)]));
+    return new Map(hosts.map((host) => [host.name, queriesFor(host, this.fleet)]));
   }
 
   async next(outlook: Outlook): Promise<Rollout | Stop> {
-    const seen = await observe(this.cluster, this.fleet, outlook);
-    this.#hostNames = new Map([...this.#hostNames, ...seen.hostNames]);
+    const observed = await observe(this.cluster, this.fleet, outlook);
+    this.#hostNames = new Map([...this.#hostNames, ...observed.hostNames]);
     const work = inPlaceWork(outlook.play);
     const out = outlook.previews
-      .filter((one) => this.#isFinal(one, seen, work !== undefined))
+      .filter((one) => this.#isFinal(one, observed, work !== undefined))
       .map(({ host }) => host.name);
-    const died = out.filter((name) => !seen.hosts.has(name) && this.#lastSeen.has(name));
+    const died = out.filter((name) => !observed.hosts.has(name) && this.#lastSeen.has(name));
     const failed = [...outlook.failed, ...died];
     const policy = this.#policy(failed, workedOn(outlook), outlook.play);
     const ends = (name: string): boolean =>
@@ -88,9 +88,9 @@ class ClusterWaveSource implements WaveSource {
     // What broke one server would break the next. Their own errors say why, so none is added.
     if (failed.some(ends) || out.some((name) => this.#isServer(name)))
       return { verdict: 'stop', failed: out };
-    const hosts = this.#hosts(seen, out, failed);
-    const desired = await this.#desired(outlook, seen);
-    const plan = planCluster(desired, { ...seen, hosts }, policy);
+    const hosts = this.#hosts(observed, out, failed);
+    const desired = await this.#desired(outlook, observed);
+    const plan = planCluster(desired, { ...observed, hosts }, policy);
     if (plan.verdict === 'refused') {
       return { verdict: 'stop', failed: out, error: refusal(plan), mayPass: plan.mayPass === true };
     }
@@ -100,7 +100,7 @@ class ClusterWaveSource implements WaveSource {
     const last = this.wish.joinsTogether === true ? undefined : plan.waves.at(-1);
     const voting = last?.gates.flatMap((gate) => (gate.kind === 'voter' ? gate.hosts : [])) ?? [];
     const waves = plan.waves.map((wave) => ({
-      ...this.#wave(wave, wave === last ? [...seen.unreported, ...voting] : []),
+      ...this.#wave(wave, wave === last ? [...observed.unreported, ...voting] : []),
       ...wordsOf(wave, known),
     }));
     return { ...plan, waves, failed: out };
@@ -126,9 +126,9 @@ class ClusterWaveSource implements WaveSource {
     inPlace: boolean,
   ): boolean {
     if (error === undefined) return false;
-    const seen = hosts.get(name);
-    if (seen === undefined) return true;
-    if (inPlace || seen.installedRole === undefined || alsoPlanned.has(failsIn ?? '')) return false;
+    const observed = hosts.get(name);
+    if (observed === undefined) return true;
+    if (inPlace || observed.installedRole === undefined || alsoPlanned.has(failsIn ?? '')) return false;
     if (this.cluster.servers.length === 0) return true;
     return this.#isServer(name) || [...hosts.values()].some(({ data }) => data !== 'none');
   }
@@ -151,17 +151,17 @@ class ClusterWaveSource implements WaveSource {
 
   /** Nothing is pending on hosts that failed. One that stopped answering during the run is kept as it was last seen. */
   #hosts(
-    seen: Observation,
+    observed: Observation,
     out: readonly string[],
     failed: readonly string[],
   ): ReadonlyMap<string, ObservedHost> {
     const last = failed.flatMap((name) => {
       const host = this.#lastSeen.get(name);
-      return host === undefined || seen.hosts.has(name) ? [] : [[name, host] as const];
+      return host === undefined || observed.hosts.has(name) ? [] : [[name, host] as const];
     });
-    for (const [name, host] of seen.hosts) this.#lastSeen.set(name, host);
+    for (const [name, host] of observed.hosts) this.#lastSeen.set(name, host);
     return new Map(
-      [...seen.hosts, ...last].map(([name, host]): [string, ObservedHost] => [
+      [...observed.hosts, ...last].map(([name, host]): [string, ObservedHost] => [
         name,
         out.includes(name) ? { ...host, pending: 'nothing' } : host,
       ]),
@@ -197,7 +197,7 @@ class ClusterWaveSource implements WaveSource {
   }
 
   /** The release that `k3s_version` means on each host; none if the play does not install k3s. */
-  async #versions(outlook: Outlook, seen: Observation['hosts']): Promise<ReadonlyMap<string, string>> {
+  async #versions(outlook: Outlook, observed: Observation['hosts']): Promise<ReadonlyMap<string, string>> {
     if (!hasStep(outlook.play, 'k3s_binary')) return new Map();
     const versions = await Promise.all(
       this.cluster.nodes.map(async (host) => {
@@ -206,7 +206,7 @@ class ClusterWaveSource implements WaveSource {
         if (named === undefined) return [];
         if (correction === undefined) return [[host.name, named.text] as const];
         const { hosts, fact: ofHost } = correction.question;
-        const asked = hosts.filter((name) => seen.has(name));
+        const asked = hosts.filter((name) => observed.has(name));
         const answers = await Promise.all(
           asked.map(async (name) => [name, await outlook.ask(name, ofHost)] as const),
         );

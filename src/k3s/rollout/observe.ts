@@ -35,7 +35,7 @@ export function observedHosts({ nodes, servers }: Cluster, play: Play): readonly
 }
 
 /** The facts that `observe` asks of a host. The steps of a k3s node ask them too, so they cost no extra trip. */
-export function questionsFor(host: Host, fleet: Fleet): readonly Fact<unknown>[] {
+export function queriesFor(host: Host, fleet: Fleet): readonly Fact<unknown>[] {
   const node = k3sNode(viewOf(host, fleet));
   const { role, settings } = node;
   const ofBoth = [hostName, inUse(role, settings.systemdDir), installation(role, settings.systemdDir)];
@@ -235,6 +235,6 @@ function nodeOf(node: K3sNode, withoutNetwork: ReadonlySet<string>): ObservedNod
   };
 }
 
-function isTold(seen: K3sNodes | undefined): seen is { readonly nodes: readonly K3sNode[] } {
-  return seen !== undefined && 'nodes' in seen;
+function isTold(observed: K3sNodes | undefined): observed is { readonly nodes: readonly K3sNode[] } {
+  return observed !== undefined && 'nodes' in observed;
 }

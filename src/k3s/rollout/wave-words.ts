@@ -72,7 +72,7 @@ function dangersOf(
 function workOf(
   wave: ClusterWave,
   role: 'server' | 'agent',
-  { desired, hosts: seen, reboots }: Known,
+  { desired, hosts: observed, reboots }: Known,
 ): string {
   const { kind, hosts } = wave;
   const [version] = [...desired.servers, ...desired.agents]
@@ -83,7 +83,7 @@ function workOf(
     case 'bootstrap':
       return `install ${release}`;
     case 'join':
-      return hosts.some((host) => seen.get(host)?.installedRole === undefined)
+      return hosts.some((host) => observed.get(host)?.installedRole === undefined)
         ? `install ${release}`
         : 'join the cluster again';
     case 'migrate':

@@ -3,7 +3,7 @@ import type { Action } from '../../engine/action.ts';
 import { ask, askControl, askEach } from '../../engine/fact.ts';
 import { change, unchanged, unchangedBut } from '../../engine/step.ts';
 import { serverData } from '../facts/server-data.ts';
-import { serversSeen } from '../node/membership.ts';
+import { observedServers } from '../node/membership.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
 import { membershipOf } from '../rules/membership.ts';
@@ -51,7 +51,7 @@ export const k3sAuthoritiesStep = nodeStep({
     }
     const { kind } = membershipOf(
       host.name,
-      serversSeen(servers),
+      observedServers(servers),
       node.externalDatastore,
       node.settings.forceBootstrap,
     );

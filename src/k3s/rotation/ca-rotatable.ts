@@ -11,7 +11,7 @@ const args = argumentsOf([], {
   path: text('A folder of this machine with the new authorities. Default: the server creates them.'),
 });
 
-interface Seen {
+interface Observed {
   readonly rotation: CaRotation;
   readonly server: ServerAuthorities;
   readonly own: OwnAuthorities | undefined;
@@ -21,7 +21,7 @@ interface Seen {
  * k3s writes only to its log why it refuses authorities, so fleet checks them before the snapshot.
  * @see https://docs.k3s.io/cli/certificate#rotating-custom-ca-certificates
  */
-export const k3sCaRotatableStep = defineStep<typeof args, Seen>({
+export const k3sCaRotatableStep = defineStep<typeof args, Observed>({
   name: 'k3s_ca_rotatable',
   summary:
     'The certificate authorities of the cluster can be replaced: those in `path` lead to the current roots, or this server can sign new ones with the keys of these roots. Changes nothing.',
@@ -36,13 +36,13 @@ export const k3sCaRotatableStep = defineStep<typeof args, Seen>({
       own: askControl(path === undefined ? noOwnAuthorities : ownAuthorities([path])),
     };
   },
-  plan({ rotation, server, own }, _args, host): Plan<Seen> {
+  plan({ rotation, server, own }, _args, host): Plan<Observed> {
     if (rotation === 'loaded') return unchanged('an interrupted rotation will continue with its authorities');
     return own === undefined ? madeOnServer(server, host.name) : brought(server, own);
   },
 });
 
-function madeOnServer({ authorities, openssl }: ServerAuthorities, host: string): Plan<Seen> {
+function madeOnServer({ authorities, openssl }: ServerAuthorities, host: string): Plan<Observed> {
   // k3s creates a single self-signed certificate. fleet adds a root above it, and stores its key too.
   const keyless = [...authorities].filter(([, { bundle, keys }]) => bundle.length > 1 && keys < 2);
   if (keyless.length > 0) {
@@ -59,7 +59,7 @@ function madeOnServer({ authorities, openssl }: ServerAuthorities, host: string)
   );
 }
 
-function brought({ authorities }: ServerAuthorities, own: OwnAuthorities): Plan<Seen> {
+function brought({ authorities }: ServerAuthorities, own: OwnAuthorities): Plan<Observed> {
   const isTheSame = [...own.authorities].every(
     ([name, { bundle }]) => authorities.get(name)?.bundle[0]?.fingerprint256 === bundle[0]?.fingerprint256,
   );

@@ -21,7 +21,7 @@ const args = argumentsOf([], {
   ),
 });
 
-interface Seen {
+interface Observed {
   readonly service: InUse;
   readonly rotation: CaRotation;
   readonly own: OwnAuthorities | undefined;
@@ -36,7 +36,7 @@ const validDays = 7300;
  * are created on the server. They leave it only in the datastore, where k3s encrypts them.
  * @see https://docs.k3s.io/cli/certificate#rotating-self-signed-ca-certificates
  */
-export const k3sCaRotationStep = defineStep<typeof args, Seen>({
+export const k3sCaRotationStep = defineStep<typeof args, Observed>({
   name: 'k3s_ca_rotation',
   summary:
     'The datastore of the cluster contains new certificate authorities, signed by the old ones or taken from `path`. Servers use them after a restart, and `server/token` of this server contains the hash of the new one. Until `k3s_ca_rotation_end` the step creates no others.',
@@ -50,7 +50,7 @@ export const k3sCaRotationStep = defineStep<typeof args, Seen>({
       own: askControl(path === undefined ? noOwnAuthorities : ownAuthorities([path])),
     };
   },
-  plan({ service, rotation, own }, _args, host): Plan<Seen> {
+  plan({ service, rotation, own }, _args, host): Plan<Observed> {
     const node = k3sNode(host);
     const folder = node.settings.k3sServerLocation;
     if (rotation === 'loaded')
@@ -182,8 +182,8 @@ export const k3sCaRotationEndStep = nodeStep<ObservedRotation>({
   summary:
     'All nodes have the new authorities. The files that the rotation used are removed, and the next `k3s_ca_rotation` creates new ones.',
   look: (node) => ({ rotation: ask(caRotation(node.settings.k3sServerLocation)) }),
-  plan(seen, node): Plan<ObservedRotation> {
-    if (seen.rotation === 'none') return unchanged('there is no rotation to finish');
+  plan(observed, node): Plan<ObservedRotation> {
+    if (observed.rotation === 'none') return unchanged('there is no rotation to finish');
     return change(
       'all nodes have the new authorities',
       [

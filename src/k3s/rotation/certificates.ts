@@ -23,14 +23,14 @@ export const k3sCertificatesStep = nodeStep({
     service: askService(node),
     ...askServers(node),
   }),
-  plan(seen, node, host) {
+  plan(observed, node, host) {
     const unit = unitName(node.role);
-    const name = nodeNameOf(node, seen.hostName.inUse);
+    const name = nodeNameOf(node, observed.hostName.inUse);
     const there = runningUnit(unit);
-    if (seen.service.state !== 'active') {
-      return refuse(`${unit} is ${seen.service.state}`, 'Start the cluster first: fleet start.');
+    if (observed.service.state !== 'active') {
+      return refuse(`${unit} is ${observed.service.state}`, 'Start the cluster first: fleet start.');
     }
-    const refused = restartRefusal(node, name, nodesNow(seen, host));
+    const refused = restartRefusal(node, name, nodesNow(observed, host));
     if (refused !== undefined) return refused;
     return change(
       'new certificates were requested',
@@ -46,13 +46,13 @@ ${binaryPath} certificate rotate ${dataFolderOption(node)}; code=$?
 if [ -d /run/systemd/system ]; then systemctl reset-failed ${there.name} 2> /dev/null; systemctl start --no-block ${there.name}; else rc-service ${unit} start; fi
 exit "$code"`,
         },
-        startWait(node, seen.service),
+        startWait(node, observed.service),
         nodeWait(node, name),
       ],
       {
         imperative: true,
         touches: ['k3s:certificates:*', 'k3s:first-certificate:*', 'k3s:kubeconfig', 'file:*', 'content:*'],
-        after: { nodes: withReadyNode(node, name, seen.nodes) },
+        after: { nodes: withReadyNode(node, name, observed.nodes) },
       },
     );
   },

@@ -8,9 +8,9 @@ import { ownServerOf } from '../node/own-server.ts';
 import { type OwnServer, ownServerCommand } from '../rules/own-server.ts';
 import { unitName } from '../rules/paths.ts';
 import {
-  type EncryptionSeen,
-  encryptionQuestions,
+  encryptionQueries,
   isUnencrypted,
+  type ObservedEncryption,
   whyNotKeys,
 } from './encryption-rotatable.ts';
 import { type EncryptionStatus, encryptionStatus } from './facts/encryption.ts';
@@ -18,16 +18,16 @@ import { type EncryptionStatus, encryptionStatus } from './facts/encryption.ts';
 /** k3s encrypts five Secrets a second, so two hours are enough for 36,000. */
 const reencryptionDeadlineMs = 2 * 60 * 60 * 1000;
 
-export const k3sEncryptionKeysStep = nodeStep<EncryptionSeen>({
+export const k3sEncryptionKeysStep = nodeStep<ObservedEncryption>({
   name: 'k3s_encryption_keys',
   summary:
     'All Secrets are encrypted with a new key. Afterwards the servers must be restarted, this one first. No new rotation begins until that has been done.',
-  look: encryptionQuestions,
-  plan(seen, node) {
-    const hindrance = whyNotKeys(seen, node);
+  look: encryptionQueries,
+  plan(observed, node) {
+    const hindrance = whyNotKeys(observed, node);
     if (hindrance !== undefined) return hindrance;
     const server = ownServerOf(node);
-    const stage = 'unavailable' in seen.status ? '' : seen.status.stage;
+    const stage = 'unavailable' in observed.status ? '' : observed.status.stage;
     const wait = waitUntil({
       what: 'all Secrets to be encrypted with the new key',
       fact: encryptionStatus(server),
@@ -41,10 +41,10 @@ export const k3sEncryptionKeysStep = nodeStep<EncryptionSeen>({
     });
     if (stage === 'reencrypt_request' || stage === 'reencrypt_active')
       return change(`the stage of an earlier rotation is ${stage}`, [wait], { imperative: true });
-    if (stage === 'reencrypt_finished' && !('unavailable' in seen.status) && !seen.status.hashesMatch)
+    if (stage === 'reencrypt_finished' && !('unavailable' in observed.status) && !observed.status.hashesMatch)
       return unchanged('the keys were rotated, and the servers need a restart');
     return change(
-      isUnencrypted(seen.status) ? 'Secrets are not encrypted yet' : 'a new key was requested',
+      isUnencrypted(observed.status) ? 'Secrets are not encrypted yet' : 'a new key was requested',
       [
         {
           kind: 'run',
@@ -78,17 +78,17 @@ exit 1`;
 }
 
 /** @see https://docs.k3s.io/cli/secrets-encrypt */
-export const k3sEncryptionBegunStep = nodeStep<EncryptionSeen>({
+export const k3sEncryptionBegunStep = nodeStep<ObservedEncryption>({
   name: 'k3s_encryption_begun',
   summary:
     'The datastore has a configuration for encrypting Secrets, at first without a key. The servers use it after a restart with `secrets-encryption`.',
-  look: encryptionQuestions,
-  plan(seen, node) {
-    const { status } = seen;
+  look: encryptionQueries,
+  plan(observed, node) {
+    const { status } = observed;
     if ('unavailable' in status ? status.needsRestart : status.stage !== '')
       return unchanged('the configuration is there');
     return (
-      whyNotKeys(seen, node) ??
+      whyNotKeys(observed, node) ??
       change(
         'Secrets were never encrypted in this cluster',
         [
@@ -110,8 +110,8 @@ export const k3sEncryptionAgreedStep = nodeStep({
   name: 'k3s_encryption_agreed',
   summary: 'Waits until all servers have the same keys for encrypting Secrets.',
   look: (node) => ({ status: ask(encryptionStatus(ownServerOf(node))) }),
-  plan(seen, node) {
-    if (agreement(seen.status) === true) return unchanged('all servers have the same keys');
+  plan(observed, node) {
+    if (agreement(observed.status) === true) return unchanged('all servers have the same keys');
     return change(
       'the servers have different keys',
       [

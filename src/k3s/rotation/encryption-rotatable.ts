@@ -13,12 +13,12 @@ import {
 } from '../rules/encryption-releases.ts';
 import { type EncryptionStatus, encryptionStatus } from './facts/encryption.ts';
 
-export interface EncryptionSeen {
+export interface ObservedEncryption {
   readonly status: EncryptionStatus;
   readonly installed: InstalledBinary;
 }
 
-export function encryptionQuestions(node: K3sNodeView) {
+export function encryptionQueries(node: K3sNodeView) {
   return { status: ask(encryptionStatus(ownServerOf(node))), installed: ask(installedBinary) };
 }
 
@@ -28,16 +28,16 @@ export function isUnencrypted(status: EncryptionStatus): boolean {
 }
 
 /** Checked before the snapshot, so that nothing is saved for a rotation that cannot begin. */
-export const k3sEncryptionRotatableStep = nodeStep<EncryptionSeen>({
+export const k3sEncryptionRotatableStep = nodeStep<ObservedEncryption>({
   name: 'k3s_encryption_rotatable',
   summary:
     'The key for encrypting Secrets can be replaced, or the cluster can begin to encrypt them. Changes nothing.',
   readsOnly: true,
-  look: encryptionQuestions,
-  plan: (seen, node) => whyNotKeys(seen, node) ?? unchanged('a new key can be created'),
+  look: encryptionQueries,
+  plan: (observed, node) => whyNotKeys(observed, node) ?? unchanged('a new key can be created'),
 });
 
-export function whyNotKeys({ status, installed }: EncryptionSeen, node: K3sNodeView): Refuse | undefined {
+export function whyNotKeys({ status, installed }: ObservedEncryption, node: K3sNodeView): Refuse | undefined {
   const { version } = installed;
   if (version !== undefined && !rotatesInOneStep(version)) {
     return refuse(

@@ -23,7 +23,7 @@ const args = argumentsOf(['from'], {
   ),
 });
 
-interface Seen {
+interface Observed {
   readonly there: Installation;
   readonly inUse: InUse;
   readonly source: ServerData;
@@ -41,7 +41,7 @@ type Place =
 const nowhere = '/nonexistent/fleet-token-file';
 
 /** Does not change the token of the cluster, but gives the node the current one. */
-export const k3sTokenHeldStep = defineStep<typeof args, Seen>({
+export const k3sTokenHeldStep = defineStep<typeof args, Observed>({
   name: 'k3s_token_held',
   summary:
     'The node will start with the current token of the cluster, from its environment file or from the file in `token-file`. An agent may have the cluster’s agent-token instead.',
@@ -58,18 +58,18 @@ export const k3sTokenHeldStep = defineStep<typeof args, Seen>({
       config: ask(contentOf(configPath)),
     };
   },
-  plan(seen, args, host): Plan<Seen> {
+  plan(observed, args, host): Plan<Observed> {
     const node = k3sNode(host);
-    if (seen.there.args === undefined) return unchanged('k3s is not installed');
-    const server = args.token === undefined ? seen.source.token : new Secret(reveal(args.token));
+    if (observed.there.args === undefined) return unchanged('k3s is not installed');
+    const server = args.token === undefined ? observed.source.token : new Secret(reveal(args.token));
     if (server === undefined) {
       return refuse(`${args.from} has no token`, 'Start that server first: fleet start.');
     }
     const opening =
-      node.role === 'agent' && seen.source.agentToken !== undefined ? [seen.source.agentToken] : [];
-    const wanted = opening[0] ?? server;
-    const place = placeOf(node, seen.config.text);
-    const has = held(place, seen);
+      node.role === 'agent' && observed.source.agentToken !== undefined ? [observed.source.agentToken] : [];
+    const desired = opening[0] ?? server;
+    const place = placeOf(node, observed.config.text);
+    const has = held(place, observed);
     if (has !== undefined && [server, ...opening].some((token) => opensTheSame(has, token))) {
       return unchanged('it has the current token');
     }
@@ -83,27 +83,27 @@ export const k3sTokenHeldStep = defineStep<typeof args, Seen>({
     if (has === undefined && node.role === 'server' && host.name === args.from && args.token === undefined) {
       return unchanged('the token in its data folder is up to date');
     }
-    return planWrite(seen, node, host, place, wanted);
+    return planWrite(observed, node, host, place, desired);
   },
 });
 
 function planWrite(
-  seen: Seen,
+  observed: Observed,
   node: K3sNodeView,
   host: HostView,
   place: Exclude<Place, { kind: 'written' }>,
-  wanted: Secret,
-): Plan<Seen> {
-  const { there } = seen;
+  desired: Secret,
+): Plan<Observed> {
+  const { there } = observed;
   if (place.kind === 'file') {
-    const write = rootFile(place.path, new Secret(`${wanted.reveal()}\n`));
+    const write = rootFile(place.path, new Secret(`${desired.reveal()}\n`));
     return change(`${place.path} contains another token`, [write], {
       touches: ['file:*', 'content:*'],
-      after: { file: wanted, inUse: withNewer(seen.inUse, place.path) },
+      after: { file: desired, inUse: withNewer(observed.inUse, place.path) },
     });
   }
   const because = `${unitName(node.role)} on ${host.name} would start with ${there.env.has('K3S_TOKEN') ? 'another' : 'no'} token`;
-  return setVariable(seen, 'K3S_TOKEN', wanted, because);
+  return setVariable(observed, 'K3S_TOKEN', desired, because);
 }
 
 /** k3s prefers the file of `token-file` to every other token. */
@@ -114,22 +114,22 @@ function placeOf(node: K3sNodeView, configOnDisk?: string): Place {
   return written === undefined ? { kind: 'env' } : { kind: 'written', ...written };
 }
 
-function held(place: Place, seen: Seen): Secret | undefined {
+function held(place: Place, observed: Observed): Secret | undefined {
   switch (place.kind) {
     case 'env':
-      return seen.there.env.get('K3S_TOKEN');
+      return observed.there.env.get('K3S_TOKEN');
     case 'file':
-      return seen.file;
+      return observed.file;
     case 'written':
       return place.token;
   }
 }
 
 /** Whether two tokens open the same cluster: their passwords are the same, and the CA hashes too if both have one. */
-function opensTheSame(has: Secret, wanted: Secret): boolean {
-  const [mine, theirs] = [caHashOf(has), caHashOf(wanted)];
+function opensTheSame(has: Secret, desired: Secret): boolean {
+  const [mine, theirs] = [caHashOf(has), caHashOf(desired)];
   return (
-    passwordOf(has) === passwordOf(wanted) && (mine === undefined || theirs === undefined || mine === theirs)
+    passwordOf(has) === passwordOf(desired) && (mine === undefined || theirs === undefined || mine === theirs)
   );
 }
 

@@ -33,10 +33,10 @@ export const k3sTokenMovableStep = defineStep({
       rotation: askOn(from, inDataFolder(node, tokenRotation)(from)),
     };
   },
-  plan(seen, { full }, host) {
-    const { token } = seen.source;
-    const isMade = seen.rotation === 'rotated' && token !== undefined;
-    const held = writtenTokens(k3sNode(host), seen.config.text).filter(
+  plan(observed, { full }, host) {
+    const { token } = observed.source;
+    const isMade = observed.rotation === 'rotated' && token !== undefined;
+    const held = writtenTokens(k3sNode(host), observed.config.text).filter(
       (one) =>
         (!isMade || passwordOf(one.token) !== passwordOf(token)) &&
         (full !== true || caHashOf(one.token) !== undefined),

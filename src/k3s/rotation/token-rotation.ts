@@ -15,7 +15,7 @@ import { passwordOf } from '../rules/membership.ts';
 import { ownServerCommand } from '../rules/own-server.ts';
 import { oldTokensFolder } from '../snapshots/facts/old-tokens.ts';
 
-interface Seen {
+interface Observed {
   readonly data: ServerData;
   readonly service: InUse;
   readonly rotation: TokenRotation;
@@ -27,7 +27,7 @@ interface Seen {
  * instead of creating another one.
  * @see https://docs.k3s.io/cli/token#k3s-token-rotate
  */
-export const k3sTokenRotationStep = nodeStep<Seen>({
+export const k3sTokenRotationStep = nodeStep<Observed>({
   name: 'k3s_token_rotation',
   summary:
     'The cluster has a new token from k3s. This server has it, and keeps the old one for older snapshots. Until `k3s_token_rotation_end` the step creates no other token.',
@@ -36,11 +36,11 @@ export const k3sTokenRotationStep = nodeStep<Seen>({
     service: askService(node),
     rotation: ask(tokenRotation(node.settings.k3sServerLocation)),
   }),
-  plan(seen, node, host): Plan<Seen> {
+  plan(observed, node, host): Plan<Observed> {
     const folder = node.settings.k3sServerLocation;
-    if (seen.rotation === 'rotated')
+    if (observed.rotation === 'rotated')
       return unchanged('the token was rotated, and nodes are getting the new one');
-    if (seen.data.token === undefined || seen.service.state !== 'active') {
+    if (observed.data.token === undefined || observed.service.state !== 'active') {
       return refuse(`k3s does not run on ${host.name}`, 'Start the servers first: fleet start.');
     }
     const marker = rotationMarker(folder);
@@ -84,8 +84,8 @@ export const k3sTokenRotationEndStep = nodeStep<ObservedRotation>({
   name: 'k3s_token_rotation_end',
   summary: 'All nodes have the new token. The next `k3s_token_rotation` creates another one.',
   look: (node) => ({ rotation: ask(tokenRotation(node.settings.k3sServerLocation)) }),
-  plan(seen, node): Plan<ObservedRotation> {
-    if (seen.rotation === 'none') return unchanged('there is no rotation to finish');
+  plan(observed, node): Plan<ObservedRotation> {
+    if (observed.rotation === 'none') return unchanged('there is no rotation to finish');
     return change(
       'all nodes have the new token',
       [{ kind: 'remove', path: rotationMarker(node.settings.k3sServerLocation), danger: 'none' }],
@@ -108,15 +108,15 @@ export const k3sTokenNotedStep = defineStep({
     data: ask(serverData(k3sNode(host).settings.k3sServerLocation)),
     noted: askControl(localSecretText(args.path)),
   }),
-  plan(seen, args) {
+  plan(observed, args) {
     if (args.path === '') return unchanged('the inventory contains no token');
-    if (seen.data.token === undefined) return refuse('the server has no token', 'See fleet status.');
-    const wanted = `${passwordOf(seen.data.token)}\n`;
-    if (seen.noted?.reveal() === wanted) return unchanged(`${args.path} holds it`);
+    if (observed.data.token === undefined) return refuse('the server has no token', 'See fleet status.');
+    const desired = `${passwordOf(observed.data.token)}\n`;
+    if (observed.noted?.reveal() === desired) return unchanged(`${args.path} holds it`);
     return change(
       `${args.path} does not contain it`,
-      [{ kind: 'save', path: args.path, content: new Secret(wanted), mode: '0600' }],
-      { after: { noted: new Secret(wanted) } },
+      [{ kind: 'save', path: args.path, content: new Secret(desired), mode: '0600' }],
+      { after: { noted: new Secret(desired) } },
     );
   },
 });

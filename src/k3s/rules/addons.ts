@@ -30,7 +30,7 @@ export const componentNames: readonly string[] = [
 ];
 
 /** A problem that k3s would have with the name of a manifest. */
-export interface ManifestFault {
+export interface ManifestProblem {
   readonly code: 'MANIFEST_NAME';
   readonly message: string;
   readonly fix: string;
@@ -93,22 +93,22 @@ const namedBy = 'names an add-on after the file name up to the first dot';
  * add-on that are no longer in the file, so two files with one add-on name would delete each other's objects.
  * @param fileNames all files for `server/manifests`, except those of k3s itself
  */
-export function manifestFault(
+export function manifestProblem(
   fileNames: readonly string[],
   disabled: ReadonlySet<string>,
-): ManifestFault | undefined {
+): ManifestProblem | undefined {
   const byAddon = new Map<string, string>();
   for (const name of fileNames) {
     const addon = isManifest(name) ? addonOf(name) : name;
     const other = byAddon.get(addon);
-    const fault = (isManifest(name) ? ownFault(name, disabled) : undefined) ?? sharedFault(name, other);
-    if (fault !== undefined) return fault;
+    const problem = (isManifest(name) ? ownProblem(name, disabled) : undefined) ?? sharedProblem(name, other);
+    if (problem !== undefined) return problem;
     byAddon.set(addon, name);
   }
   return undefined;
 }
 
-function ownFault(name: string, disabled: ReadonlySet<string>): ManifestFault | undefined {
+function ownProblem(name: string, disabled: ReadonlySet<string>): ManifestProblem | undefined {
   const addon = addonOf(name);
   if (isAddonOfK3s(addon, disabled)) {
     return wrong(
@@ -129,7 +129,7 @@ function ownFault(name: string, disabled: ReadonlySet<string>): ManifestFault | 
   );
 }
 
-function sharedFault(name: string, other: string | undefined): ManifestFault | undefined {
+function sharedProblem(name: string, other: string | undefined): ManifestProblem | undefined {
   if (other === undefined) return undefined;
   if (other === name) return wrong(`two manifests are called ${name}`, 'Rename one of the files.');
   return wrong(
@@ -138,7 +138,7 @@ function sharedFault(name: string, other: string | undefined): ManifestFault | u
   );
 }
 
-function wrong(message: string, fix: string): ManifestFault {
+function wrong(message: string, fix: string): ManifestProblem {
   return { code: 'MANIFEST_NAME', message, fix };
 }
 

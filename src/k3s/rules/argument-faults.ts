@@ -5,7 +5,7 @@ import { type ReadFlag, readFlags, switches } from './read-flags.ts';
 import { typographicIn } from './typographic.ts';
 
 /** A word among the arguments of k3s that does something else than it seems to say. */
-export interface ArgumentFault {
+export interface ArgumentProblem {
   /** The word as it is shown, without secrets. */
   readonly setting: string;
   /** Its index. */
@@ -22,18 +22,18 @@ export interface ArgumentFault {
  * @param isKnown whether a flag has this name
  * @see https://pkg.go.dev/flag#hdr-Command_line_flag_syntax
  */
-export function argumentFaults(
+export function argumentProblems(
   args: readonly string[],
   isKnown: (name: string) => boolean,
-): readonly ArgumentFault[] {
+): readonly ArgumentProblem[] {
   const { flags, ignored } = readFlags(args);
-  const faults = flags.flatMap((flag) => flagFault(flag, args, isKnown) ?? []);
+  const problems = flags.flatMap((flag) => flagProblem(flag, args, isKnown) ?? []);
   const last = flags.at(-1);
   const isExplained =
-    last !== undefined && (faults.some(({ word }) => word === last.at) || isUnknownSwitch(last, isKnown));
+    last !== undefined && (problems.some(({ word }) => word === last.at) || isUnknownSwitch(last, isKnown));
   return ignored.length === 0 || isExplained
-    ? faults
-    : [...faults, looseWord(ignored, args.length - ignored.length, last, args)];
+    ? problems
+    : [...problems, looseWord(ignored, args.length - ignored.length, last, args)];
 }
 
 function isUnknownSwitch(
@@ -43,13 +43,13 @@ function isUnknownSwitch(
   return valueAt !== at && (value === '' || value.startsWith('-')) && !isKnown(name);
 }
 
-function flagFault(
+function flagProblem(
   { name, value, at, valueAt }: ReadFlag,
   args: readonly string[],
   isKnown: (name: string) => boolean,
-): ArgumentFault | undefined {
+): ArgumentProblem | undefined {
   const written = args[at] ?? '';
-  const fault = (because: string, fix: string): ArgumentFault => ({
+  const problem = (because: string, fix: string): ArgumentProblem => ({
     setting: `--${name}`,
     word: at,
     because,
@@ -58,10 +58,10 @@ function flagFault(
   });
   const strange = typographicIn(name);
   if (strange !== undefined)
-    return fault(`contains ${strange.what}, so k3s knows no such flag`, `Write --${strange.correct}.`);
+    return problem(`contains ${strange.what}, so k3s knows no such flag`, `Write --${strange.correct}.`);
   if (/\s/.test(name)) {
     const plain = name.trim() === name ? `--${name}` : `--${name.trim()}`;
-    return fault(
+    return problem(
       /^\S+\s+$/.test(name)
         ? 'has a blank before "="'
         : 'is one word with a blank in it, because of the quotes around it: k3s knows no such flag',
@@ -72,19 +72,19 @@ function flagFault(
   // A misspelt switch is an unknown flag, not one that lacks a value.
   if (isUnknownSwitch({ name, value, at, valueAt }, isKnown)) return undefined;
   if (valueAt !== at) {
-    if (valueAt >= args.length) return fault('has no value', `Write --${name}=VALUE, or remove it.`);
+    if (valueAt >= args.length) return problem('has no value', `Write --${name}=VALUE, or remove it.`);
     if (value.startsWith('=')) {
       const meant = value === '=' ? (args[valueAt + 1] ?? 'VALUE') : value.slice(1);
-      return fault('has a blank beside "="', `Write --${name}=${meant} without blanks.`);
+      return problem('has a blank beside "="', `Write --${name}=${meant} without blanks.`);
     }
     const next = /^--?([a-z][a-z-]+)/.exec(value)?.[1];
     if (next !== undefined && isKnown(next) && (!name.endsWith('-arg') || isOnlyOfK3s(next)))
-      return fault(`has no value: k3s takes --${next} for it`, `Write --${name}=VALUE, or remove it.`);
+      return problem(`has no value: k3s takes --${next} for it`, `Write --${name}=VALUE, or remove it.`);
   } else if (value === '' && written.endsWith('=') && /^[^-]/.test(args[at + 1] ?? '-')) {
-    return fault('has a blank after "="', `Write --${name}=${args[at + 1]} without blanks.`);
+    return problem('has a blank after "="', `Write --${name}=${args[at + 1]} without blanks.`);
   }
   if (/\s--[a-z][a-z-]+/.test(value))
-    return fault(
+    return problem(
       'has another flag in its value, because of the quotes around both',
       'Write each flag as a word of its own, without quotes around them.',
     );
@@ -103,11 +103,11 @@ function looseWord(
   at: number,
   last: ReadFlag | undefined,
   args: readonly string[],
-): ArgumentFault {
+): ArgumentProblem {
   const isSecret = last !== undefined && secretKeys.has(last.name);
   const setting = isSecret ? `the word after the value of --${last.name}` : word;
   const dropped = after.length === 0 ? '' : ` and all that follows: ${argsWithoutSecrets(after).join(' ')}`;
-  const fault = (because: string, fix: string, isFatal = true): ArgumentFault => ({
+  const problem = (because: string, fix: string, isFatal = true): ArgumentProblem => ({
     setting,
     word: at,
     because,
@@ -116,14 +116,14 @@ function looseWord(
   });
   const strange = isSecret ? undefined : typographicIn(word);
   if (strange !== undefined) {
-    return fault(
+    return problem(
       `${strange.correct.startsWith('-') ? 'begins with' : 'contains'} ${strange.what}, so k3s ignores it${dropped}`,
       `Write ${strange.correct.replace(/^-(?=[A-Za-z]{2})/, '--')}.`,
     );
   }
   if (word === '--')
-    return fault(`ends the flags, so k3s ignores what follows`, 'Remove it.', after.length > 0);
-  if (/^---/.test(word)) return fault('has too many dashes', `Write ${word.replace(/^-+/, '--')}.`);
+    return problem(`ends the flags, so k3s ignores what follows`, 'Remove it.', after.length > 0);
+  if (/^---/.test(word)) return problem('has too many dashes', `Write ${word.replace(/^-+/, '--')}.`);
   const isAfterSwitch =
     last !== undefined &&
     switches.has(last.name) &&
@@ -131,13 +131,13 @@ function looseWord(
     !(args[last.at] ?? '').includes('=');
   if (isAfterSwitch && /^(?:[01tf]|true|false|yes|no|on|off)$/i.test(word)) {
     const isOn = /^(?:[1ty]|true|yes|on)$/i.test(word);
-    return fault(
+    return problem(
       `is not read as the value of --${last.name}, which is on without one: k3s ignores it${dropped}`,
       `Write --${last.name}${isOn ? '' : '=false'}.`,
       !isOn || after.length > 0,
     );
   }
-  return fault(
+  return problem(
     `is neither a flag nor the value of one, so k3s ignores it${dropped}`,
     at === 0 && /^(?:server|agent)$/.test(word)
       ? 'Remove it: fleet writes it itself.'

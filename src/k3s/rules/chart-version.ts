@@ -7,12 +7,12 @@ const loose = { loose: true };
  * wish it is the newest that is no pre-release.
  * @see https://helm.sh/docs/helm/helm_install/
  */
-export function chosenVersion(versions: readonly string[], wanted: string | undefined): string | undefined {
+export function chosenVersion(versions: readonly string[], desired: string | undefined): string | undefined {
   const exact =
-    versions.find((version) => version === wanted) ?? versions.find((one) => one === `v${wanted}`);
+    versions.find((version) => version === desired) ?? versions.find((one) => one === `v${desired}`);
   if (exact !== undefined) return exact;
   // Helm separates the conditions of a range by commas too.
-  const range = semver.validRange((wanted ?? '*').replaceAll(',', ' '), loose);
+  const range = semver.validRange((desired ?? '*').replaceAll(',', ' '), loose);
   if (range === null) return undefined;
   return (
     semver.maxSatisfying(

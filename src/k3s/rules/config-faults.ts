@@ -7,7 +7,7 @@ import { longName } from './read-flags.ts';
 import { typographicIn } from './typographic.ts';
 
 /** A line in a config file of k3s that does something else than it seems to say. */
-export interface ConfigFault {
+export interface ConfigProblem {
   readonly setting: string;
   /** Where it begins in the text, in characters from 0. */
   readonly offset: number;
@@ -17,31 +17,31 @@ export interface ConfigFault {
 }
 
 /** Finds keys that are there twice, and values whose shape k3s cannot make arguments of. */
-export function configFaults(text: string): readonly ConfigFault[] {
+export function configProblems(text: string): readonly ConfigProblem[] {
   const entries = readConfig(text).entries ?? [];
   return entries.flatMap((entry, index) => {
-    const fault = (because: string, fix: string, isFatal = true): ConfigFault[] => [
+    const problem = (because: string, fix: string, isFatal = true): ConfigProblem[] => [
       { setting: entry.key, offset: entry.at, because, fix, isFatal },
     ];
     const strange = typographicIn(entry.key);
-    if (strange !== undefined) return fault(`contains ${strange.what}`, `Write ${strange.correct}.`);
+    if (strange !== undefined) return problem(`contains ${strange.what}`, `Write ${strange.correct}.`);
     const earlier = entries
       .slice(0, index)
       .find((one) => longName(one.key) === longName(entry.key) && !entry.isAdded);
     if (earlier !== undefined && !isDeepStrictEqual(earlier.value, entry.value)) {
-      return fault(
+      return problem(
         'is there twice, and k3s uses only the last one',
         isList(entry.key) ? `Write one list: ${entry.key}: [FIRST, SECOND].` : 'Remove one of them.',
       );
     }
-    return shapeFault(entry, fault);
+    return shapeProblem(entry, problem);
   });
 }
 
-function shapeFault(
+function shapeProblem(
   { key, value }: ConfigEntry,
-  fault: (because: string, fix: string, isFatal?: boolean) => ConfigFault[],
-): ConfigFault[] {
+  problem: (because: string, fix: string, isFatal?: boolean) => ConfigProblem[],
+): ConfigProblem[] {
   const items = [value].flat();
   const mapping = items.find((item) => item !== null && typeof item === 'object');
   if (mapping !== undefined) {
@@ -52,7 +52,7 @@ function shapeFault(
     const all = items.flatMap((item) =>
       isDict(item) ? Object.entries(item).map(([name, one]) => `${name}=${textOf(one)}`) : [textOf(item)],
     );
-    return fault(
+    return problem(
       Array.isArray(mapping) ? 'has a list inside its list' : 'has a mapping where k3s takes texts',
       isList(key) && !isSecret
         ? `Write ${key}: [${(Array.isArray(mapping) ? pairs : all).join(', ')}].`
@@ -60,8 +60,8 @@ function shapeFault(
     );
   }
   if (secretKeys.has(key) && typeof value === 'string' && /^\d(?:\.\d+)?e\+\d+$/.test(value))
-    return fault('is a number without quotes, of which k3s keeps only 17 digits', 'Write it in quotes.');
+    return problem('is a number without quotes, of which k3s keeps only 17 digits', 'Write it in quotes.');
   if (items.length > 1 && !isList(key))
-    return fault('has several values, and k3s uses only the last one', 'Write one value.', false);
+    return problem('has several values, and k3s uses only the last one', 'Write one value.', false);
   return [];
 }

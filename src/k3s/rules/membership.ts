@@ -3,7 +3,7 @@ import { quote } from '../../core/shell.ts';
 import { listed } from '../../core/words.ts';
 
 /** The state of one server that answered. */
-export interface ServerSeen {
+export interface ObservedServer {
   readonly datastore: 'none' | 'sqlite' | 'etcd' | 'external';
   /** From its token, by `caHashOf`. */
   readonly caHash: string | undefined;
@@ -37,7 +37,7 @@ export type Membership =
  */
 export function membershipOf(
   self: string,
-  servers: ReadonlyMap<string, ServerSeen | undefined>,
+  servers: ReadonlyMap<string, ObservedServer | undefined>,
   externalDatastore: boolean,
   forced = false,
 ): Membership {
@@ -47,7 +47,7 @@ export function membershipOf(
   const own = servers.get(self);
   if (own?.datastore === 'etcd') return { kind: 'member' };
   if (servers.size === 1) return { kind: 'single' };
-  const members = [...servers].filter(([, seen]) => seen?.datastore === 'etcd').map(([name]) => name);
+  const members = [...servers].filter(([, observed]) => observed?.datastore === 'etcd').map(([name]) => name);
   const wipe = `If the data of ${self} is not needed, wipe it first: fleet reset --limit ${quote(self)}`;
   const through = members.find((name) => servers.get(name)?.running === true) ?? members[0];
   if (through !== undefined) {
@@ -64,7 +64,7 @@ export function membershipOf(
           because: `${members.join(', ')} ${members.length === 1 ? 'has' : 'have'} the cluster`,
         };
   }
-  const silent = [...servers].filter(([, seen]) => seen === undefined).map(([name]) => name);
+  const silent = [...servers].filter(([, observed]) => observed === undefined).map(([name]) => name);
   if (silent.length > 0 && !forced) {
     return {
       kind: 'refused',
@@ -73,7 +73,8 @@ export function membershipOf(
       fix: 'Bring these servers back, or remove them from the inventory if they no longer exist.',
     };
   }
-  const first = [...servers].find(([, seen]) => seen?.datastore === 'sqlite')?.[0] ?? [...servers.keys()][0];
+  const first =
+    [...servers].find(([, observed]) => observed?.datastore === 'sqlite')?.[0] ?? [...servers.keys()][0];
   if (own?.datastore === 'sqlite' && first !== self) {
     return {
       kind: 'refused',
@@ -106,12 +107,12 @@ export interface SeveralClusters {
 
 /** A server that was wiped and started again without its settings has a new cluster of its own, with another CA. */
 export function severalClusters(
-  servers: ReadonlyMap<string, Pick<ServerSeen, 'caHash'> | undefined>,
+  servers: ReadonlyMap<string, Pick<ObservedServer, 'caHash'> | undefined>,
 ): SeveralClusters | undefined {
   const byHash = new Map<string, string[]>();
-  for (const [name, seen] of servers) {
-    if (seen?.caHash === undefined) continue;
-    byHash.set(seen.caHash, [...(byHash.get(seen.caHash) ?? []), name]);
+  for (const [name, observed] of servers) {
+    if (observed?.caHash === undefined) continue;
+    byHash.set(observed.caHash, [...(byHash.get(observed.caHash) ?? []), name]);
   }
   const [largest = [], ...others] = [...byHash.values()].sort((a, b) => b.length - a.length);
   if (others.length === 0) return undefined;

@@ -24,7 +24,7 @@ export interface NetworkSettings {
   /** Whether the API server keeps a bitmap of the services' addresses, as it did before v1.34. */
   readonly hasBitmap: boolean;
   /** The variable or file that sets `cluster-cidr` …, or could. */
-  readonly writtenIn: Readonly<Record<NetworkFault['setting'], string>>;
+  readonly writtenIn: Readonly<Record<NetworkProblem['setting'], string>>;
 }
 
 /** What the sources of a server's settings do not tell. */
@@ -81,7 +81,7 @@ export function networkSettings(sources: SettingSources, context: NetworkContext
  */
 export function cureText(
   settings: NetworkSettings,
-  { setting, harm, cure }: NetworkFault,
+  { setting, harm, cure }: NetworkProblem,
   exists: boolean | undefined,
 ): string {
   if ('fix' in cure) return cure.fix;
@@ -101,7 +101,7 @@ export function cureText(
 }
 
 /** Something wrong with the networks of a cluster. */
-export interface NetworkFault {
+export interface NetworkProblem {
   readonly setting: CidrSetting | 'cluster-dns' | 'kube-controller-manager-arg';
   /**
    * `start`: k3s ends soon after its start. `cluster`: k3s runs, but nodes or pods are cut off. `doubt`: it works, though with a catch

@@ -2,21 +2,21 @@ import { contains, firstOf, formatAddress, type Network, parseNetwork, width } f
 import { type CidrSetting, cidrText, freeNetwork, readCidr, resized } from './cidr.ts';
 import {
   type ClusterNetworks,
-  type NetworkFault,
+  type NetworkProblem,
   type NetworkSettings,
   networksOf,
 } from './network-settings.ts';
-import { podNetworkFaults } from './pod-networks.ts';
+import { podNetworkProblems } from './pod-networks.ts';
 
 /**
  * Checks the networks of a cluster with each other.
  * @param taken what the hosts use, so that advice does not name it
  * @see in k3s: pkg/cli/server/server.go; in Kubernetes: cmd/kube-apiserver/app/options/validation.go
  */
-export function networkFaults(
+export function networkProblems(
   settings: NetworkSettings,
   taken: readonly Network[] = [],
-): readonly NetworkFault[] {
+): readonly NetworkProblem[] {
   const written = [
     ['cluster-cidr', settings.pods],
     ['service-cidr', settings.services],
@@ -30,14 +30,14 @@ export function networkFaults(
   return [
     ...written.flatMap(([setting, text]) => hostBits(setting, text)),
     ...networks.services.flatMap((network) => serviceSize(settings, network, networks)),
-    ...podNetworkFaults(settings, networks, taken),
+    ...podNetworkProblems(settings, networks, taken),
     ...dnsAddresses(settings, networks),
   ];
 }
 
 const usualPrefix = { 'cluster-cidr': { 4: 16, 6: 56 }, 'service-cidr': { 4: 16, 6: 112 } } as const;
 
-function notNetworks(setting: CidrSetting, text: string | undefined): readonly NetworkFault[] {
+function notNetworks(setting: CidrSetting, text: string | undefined): readonly NetworkProblem[] {
   const parts = text?.split(',') ?? [];
   const wrong = parts.find((part) => readCidr(part) === undefined);
   if (wrong === undefined) return [];
@@ -65,14 +65,14 @@ function meantBy(text: string, prefixes: Readonly<Record<4 | 6, number>>): Netwo
   return alone && resized(alone, prefixes[alone.version]);
 }
 
-function hostBits(setting: CidrSetting, text: string | undefined): readonly NetworkFault[] {
+function hostBits(setting: CidrSetting, text: string | undefined): readonly NetworkProblem[] {
   const networks = text?.split(',').flatMap((part) => readCidr(part) ?? []) ?? [];
   if (networks.every((network) => firstOf(network) === network.value)) return [];
   const value = networks.map(cidrText).join(',');
   return [{ setting, harm: 'doubt', because: `is ${text}, which k3s reads as ${value}`, cure: { value } }];
 }
 
-function tooMany(setting: CidrSetting, networks: readonly Network[]): readonly NetworkFault[] {
+function tooMany(setting: CidrSetting, networks: readonly Network[]): readonly NetworkProblem[] {
   const firsts = ([4, 6] as const).flatMap(
     (version) => networks.find((network) => network.version === version) ?? [],
   );
@@ -96,21 +96,21 @@ function tooMany(setting: CidrSetting, networks: readonly Network[]): readonly N
 function familiesDiffer(
   { pods: written, family }: NetworkSettings,
   { pods, services }: ClusterNetworks,
-): readonly NetworkFault[] {
+): readonly NetworkProblem[] {
   const chosen = (written === undefined ? services : pods).map(({ version }) => version);
-  const wanted = family === undefined ? chosen : [family, ...chosen.filter((version) => version !== family)];
+  const desired = family === undefined ? chosen : [family, ...chosen.filter((version) => version !== family)];
   const cidrs = { 'cluster-cidr': pods, 'service-cidr': services } as const;
-  return (['cluster-cidr', 'service-cidr'] as const).flatMap((setting): readonly NetworkFault[] => {
+  return (['cluster-cidr', 'service-cidr'] as const).flatMap((setting): readonly NetworkProblem[] => {
     const own = cidrs[setting];
-    if (own.map(({ version }) => version).join() === wanted.join()) return [];
-    const value = wanted.map(
+    if (own.map(({ version }) => version).join() === desired.join()) return [];
+    const value = desired.map(
       (version) => own.find((one) => one.version === version) ?? freeNetwork(setting, version, []),
     );
     return [
       {
         setting,
         harm: 'start',
-        because: `has ${familiesOf(own)}, but needs ${familiesOf(wanted.map((version) => ({ version })))}: pods and services have the same families, in the order of the servers' own addresses`,
+        because: `has ${familiesOf(own)}, but needs ${familiesOf(desired.map((version) => ({ version })))}: pods and services have the same families, in the order of the servers' own addresses`,
         cure: { value: value.map(cidrText).join(',') },
       },
     ];
@@ -128,7 +128,7 @@ function serviceSize(
   { dns, hasBitmap }: NetworkSettings,
   network: Network,
   { services }: ClusterNetworks,
-): readonly NetworkFault[] {
+): readonly NetworkProblem[] {
   const bits = width(network.version);
   // The API needs eight addresses; the tenth is the default for DNS.
   const smallest = bits - (dns === undefined ? 4 : 3);
@@ -151,23 +151,24 @@ function serviceSize(
 function dnsAddresses(
   { dns, hasCoreDns }: NetworkSettings,
   { services }: ClusterNetworks,
-): readonly NetworkFault[] {
+): readonly NetworkProblem[] {
   const [first] = services;
   const value = services.map((one) => formatAddress(one.version, firstOf(one) + 10n)).join(',');
-  return (dns?.split(',') ?? []).flatMap((text): readonly NetworkFault[] => {
-    const fault = (harm: NetworkFault['harm'], because: string): readonly NetworkFault[] => [
+  return (dns?.split(',') ?? []).flatMap((text): readonly NetworkProblem[] => {
+    const problem = (harm: NetworkProblem['harm'], because: string): readonly NetworkProblem[] => [
       { setting: 'cluster-dns', harm, because, cure: { value } },
     ];
     const address = /^[0-9a-fA-F.:]+$/.test(text) ? parseNetwork(text) : undefined;
-    if (address === undefined) return fault('start', `has ${JSON.stringify(text)}, which is not an address`);
+    if (address === undefined)
+      return problem('start', `has ${JSON.stringify(text)}, which is not an address`);
     if (!hasCoreDns || first === undefined) return [];
     if (!services.some((network) => contains(network, address)))
-      return fault(
+      return problem(
         'cluster',
         `is ${text}, which is outside of the services' network ${services.map(cidrText).join(',')}, so that CoreDNS cannot have it`,
       );
     return address.version === first.version && address.value === firstOf(first) + 1n
-      ? fault('cluster', `is ${text}, which the API has`)
+      ? problem('cluster', `is ${text}, which the API has`)
       : [];
   });
 }

@@ -2,7 +2,7 @@ import { contains, formatAddress, type Network } from '../../core/ip.ts';
 import { type CidrSetting, cidrText, freeNetwork, overlap } from './cidr.ts';
 import {
   type ClusterNetworks,
-  type NetworkFault,
+  type NetworkProblem,
   type NetworkSettings,
   networksOf,
 } from './network-settings.ts';
@@ -30,12 +30,12 @@ export function clashOf({ pods, services }: ClusterNetworks, address: Network): 
 }
 
 /** Networks that hold addresses of the nodes, each with the first node. */
-export function addressFaults(
+export function addressProblems(
   settings: NetworkSettings,
   addresses: readonly HostAddress[],
-): readonly NetworkFault[] {
+): readonly NetworkProblem[] {
   const networks = networksOf(settings);
-  return (['cluster-cidr', 'service-cidr'] as const).flatMap((setting): readonly NetworkFault[] => {
+  return (['cluster-cidr', 'service-cidr'] as const).flatMap((setting): readonly NetworkProblem[] => {
     const inside = addresses.flatMap((one) => {
       const clash = clashOf(networks, one.address);
       return clash?.setting === setting ? [{ ...one, clash }] : [];

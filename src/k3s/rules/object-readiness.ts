@@ -17,14 +17,14 @@ export interface ObjectWithStatus {
 }
 
 /** A condition to wait for instead of the usual one for the kind. */
-export interface WantedCondition {
+export interface DesiredCondition {
   readonly type: string;
   /** Default `True`. */
   readonly status?: string;
 }
 
 /** `true` if an object is ready, or else the reason. Kinds without a known condition are ready as soon as they exist. */
-export function objectReady(object: ObjectWithStatus, wanted?: WantedCondition): true | string {
+export function objectReady(object: ObjectWithStatus, wanted?: DesiredCondition): true | string {
   const name = `${object.kind ?? 'object'} ${object.metadata?.name ?? ''}`.trim();
   if (wanted !== undefined) return conditionHolds(object, wanted, name);
   const { status = {}, spec = {} } = object;
@@ -70,13 +70,13 @@ export function objectReady(object: ObjectWithStatus, wanted?: WantedCondition):
   }
 }
 
-function conditionHolds(object: ObjectWithStatus, wanted: WantedCondition, name: string): true | string {
-  const found = object.status?.conditions?.find(({ type }) => type === wanted.type);
-  const status = wanted.status ?? 'True';
+function conditionHolds(object: ObjectWithStatus, desired: DesiredCondition, name: string): true | string {
+  const found = object.status?.conditions?.find(({ type }) => type === desired.type);
+  const status = desired.status ?? 'True';
   if (found?.status === status) return true;
   const now =
     found === undefined
-      ? `has no condition ${wanted.type}`
-      : `is ${wanted.type}=${found.status ?? 'Unknown'}, not ${status}`;
+      ? `has no condition ${desired.type}`
+      : `is ${desired.type}=${found.status ?? 'Unknown'}, not ${status}`;
   return `${name} ${now}${found?.message === undefined || found.message === '' ? '' : `: ${found.message}`}`;
 }

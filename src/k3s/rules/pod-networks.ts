@@ -1,20 +1,20 @@
 import { contains, firstOf, type Network, width } from '../../core/ip.ts';
 import { cidrText, freeNetwork, overlap, resized } from './cidr.ts';
-import type { ClusterNetworks, NetworkFault, NetworkSettings } from './network-settings.ts';
+import type { ClusterNetworks, NetworkProblem, NetworkSettings } from './network-settings.ts';
 
 /**
  * Checks that each node can get its part of the pods' network. The controller manager gives none that services have.
  * @see in Kubernetes: cmd/kube-controller-manager/app/core.go, pkg/controller/nodeipam/ipam/range_allocator.go
  */
-export function podNetworkFaults(
+export function podNetworkProblems(
   { controllerArgs, hasFlannel, nodes }: NetworkSettings,
   { pods, services }: ClusterNetworks,
   taken: readonly Network[],
-): readonly NetworkFault[] {
+): readonly NetworkProblem[] {
   if (controllerArgs.some((arg) => /^(?:--)?allocate-node-cidrs=(?:false|f|0)$/i.test(arg))) return [];
   const sizes = nodeSizes(controllerArgs, pods);
   if ('harm' in sizes) return [sizes];
-  return pods.flatMap((network): readonly NetworkFault[] => {
+  return pods.flatMap((network): readonly NetworkProblem[] => {
     const size = sizes[network.version];
     const is = `is ${cidrText(network)}`;
     const prefix = size - Math.max(8, Math.ceil(Math.log2(nodes + 1)));
@@ -22,12 +22,12 @@ export function podNetworkFaults(
       prefix,
       preferred: network,
     });
-    const fault = (harm: NetworkFault['harm'], because: string): readonly NetworkFault[] => {
+    const problem = (harm: NetworkProblem['harm'], because: string): readonly NetworkProblem[] => {
       const value = pods.map((one) => cidrText(one === network ? better : one)).join(',');
       return [{ setting: 'cluster-cidr', harm, because: `${is}${because}`, cure: { value } }];
     };
     if (network.prefix > size)
-      return fault('start', `, which is smaller than the /${size} that each node gets`);
+      return problem('start', `, which is smaller than the /${size} that each node gets`);
     if (network.version === 6 && size - network.prefix > 16)
       return [
         {
@@ -44,8 +44,8 @@ export function podNetworkFaults(
     const shared = other === undefined ? '' : `, which overlaps the services' network ${cidrText(other)}`;
     // Another network plugin can have networks of its own.
     if (room < nodes && hasFlannel)
-      return fault('cluster', `${shared}, with room for ${room} of ${nodes} nodes: each needs a /${size}`);
-    return other === undefined ? [] : fault('doubt', shared);
+      return problem('cluster', `${shared}, with room for ${room} of ${nodes} nodes: each needs a /${size}`);
+    return other === undefined ? [] : problem('doubt', shared);
   });
 }
 
@@ -74,7 +74,7 @@ function partsIn(pods: Network, services: Network, size: number): number {
 function nodeSizes(
   args: readonly string[],
   pods: readonly Network[],
-): Readonly<Record<4 | 6, number>> | NetworkFault {
+): Readonly<Record<4 | 6, number>> | NetworkProblem {
   const sizeIn = (flag: string): number | undefined =>
     args
       .flatMap((arg) => new RegExp(`^(?:--)?${flag}=(\\d+)$`).exec(arg)?.[1] ?? [])
@@ -83,7 +83,7 @@ function nodeSizes(
   const flag = 'node-cidr-mask-size';
   const general = sizeIn(flag);
   const own = { 4: sizeIn(`${flag}-ipv4`), 6: sizeIn(`${flag}-ipv6`) };
-  const wrong = (because: string, fix: string): NetworkFault => ({
+  const wrong = (because: string, fix: string): NetworkProblem => ({
     setting: 'kube-controller-manager-arg',
     harm: 'start',
     because,

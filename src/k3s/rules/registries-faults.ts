@@ -4,7 +4,7 @@ import { nearest } from '../../core/nearest.ts';
 import { typographicIn } from './typographic.ts';
 
 /** A place in registries.yaml with a wrong shape. */
-export interface RegistriesFault {
+export interface RegistriesProblem {
   /** `mirrors.docker.io.endpoint` */
   readonly path: string;
   /** In characters from 0. */
@@ -67,42 +67,42 @@ const registries: Shape = {
  * Finds what k3s cannot read in registries.yaml: then it does not start. It ignores unknown keys, which are warnings unless they look like
  * a typo. Messages name keys and never values, because these can be passwords.
  */
-export function registriesFaults(written: string): readonly RegistriesFault[] {
+export function registriesProblems(written: string): readonly RegistriesProblem[] {
   const { root, findings } = readYaml(written);
-  return root === null || findings.length > 0 ? [] : faultsIn(root, registries, []);
+  return root === null || findings.length > 0 ? [] : problemsIn(root, registries, []);
 }
 
-function faultsIn(node: Node | null, shape: Shape, path: readonly string[]): readonly RegistriesFault[] {
-  const fault = (because: string, fix: string): readonly RegistriesFault[] => [
+function problemsIn(node: Node | null, shape: Shape, path: readonly string[]): readonly RegistriesProblem[] {
+  const problem = (because: string, fix: string): readonly RegistriesProblem[] => [
     { path: path.join('.'), offset: node?.range?.[0] ?? 0, because, fix, isFatal: true },
   ];
   // An empty value is the same as none.
   if (node === null || isAlias(node) || isNothing(node)) return [];
-  if (shape.is === 'text') return isScalar(node) ? [] : fault('must be one text', 'Write one text.');
+  if (shape.is === 'text') return isScalar(node) ? [] : problem('must be one text', 'Write one text.');
   if (shape.is === 'truth') {
     return isScalar(node) && isPlain(node) && /^(?:y|yes|true|on|n|no|false|off)$/i.test(String(node.value))
       ? []
-      : fault('must be true or false, without quotes', 'Write true or false.');
+      : problem('must be true or false, without quotes', 'Write true or false.');
   }
   if (shape.is === 'texts') {
-    if (!isSeq(node)) return fault('must be a list', `Write a list: ${shape.example}.`);
-    return node.items.flatMap((item) => faultsIn(item as Node | null, text, path));
+    if (!isSeq(node)) return problem('must be a list', `Write a list: ${shape.example}.`);
+    return node.items.flatMap((item) => problemsIn(item as Node | null, text, path));
   }
   if (!isMap(node)) {
     const { example } = shape.is === 'each' ? shape : { example: Object.keys(shape.of).join(', ') };
-    return fault(
+    return problem(
       isScalar(node) && !/:\s/.test(String(node.value)) && path.length > 0
         ? 'must be a mapping: perhaps a colon is missing'
         : 'must be a mapping',
       shape.is === 'each' ? `Write for example ${example}.` : `It can have the keys ${example}.`,
     );
   }
-  return node.items.flatMap(({ key, value }): readonly RegistriesFault[] => {
+  return node.items.flatMap(({ key, value }): readonly RegistriesProblem[] => {
     const name = isScalar(key) ? String(key.value) : '';
     const below = [...path, name];
-    if (shape.is === 'each') return faultsIn(value as Node | null, shape.of, below);
+    if (shape.is === 'each') return problemsIn(value as Node | null, shape.of, below);
     const known = Object.hasOwn(shape.of, name) ? shape.of[name] : undefined;
-    if (known !== undefined) return faultsIn(value as Node | null, known, below);
+    if (known !== undefined) return problemsIn(value as Node | null, known, below);
     const near = nearest(typographicIn(name)?.correct.trim() ?? name, Object.keys(shape.of));
     const keys = Object.keys(shape.of).join(', ');
     return [

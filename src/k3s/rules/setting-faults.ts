@@ -1,11 +1,11 @@
-import { argumentFaults } from './argument-faults.ts';
-import { configFaults } from './config-faults.ts';
+import { argumentProblems } from './argument-faults.ts';
+import { configProblems } from './config-faults.ts';
 import { configOf, secretKeys } from './config-text.ts';
 import { readConfig, textOf } from './config-yaml.ts';
 import { isKnownSetting, unknownSettings } from './known-flags.ts';
 import type { Role } from './paths.ts';
 import { longName, readFlags } from './read-flags.ts';
-import { registriesFaults } from './registries-faults.ts';
+import { registriesProblems } from './registries-faults.ts';
 import { wrongValue } from './setting-values.ts';
 import type { K3sVersion } from './version.ts';
 
@@ -20,7 +20,7 @@ export interface WrittenForK3s {
 }
 
 /** A setting that k3s would refuse, ignore, or take for something else. */
-export interface SettingFault {
+export interface SettingProblem {
   /** Without secrets. */
   readonly setting: string;
   readonly because: string;
@@ -34,16 +34,16 @@ export interface SettingFault {
 }
 
 /** Everything that is wrong with the settings of a node for a release, at most one fault for each setting. */
-export function settingFaults(written: WrittenForK3s, version: K3sVersion): readonly SettingFault[] {
+export function settingProblems(written: WrittenForK3s, version: K3sVersion): readonly SettingProblem[] {
   const { role, args, config, registries } = written;
   const isKnown = (name: string): boolean => isKnownSetting(role, version, name);
   const shapes = [
-    ...argumentFaults(args, isKnown).map(({ word, ...fault }) => ({
-      ...fault,
+    ...argumentProblems(args, isKnown).map(({ word, ...problem }) => ({
+      ...problem,
       at: { in: 'args', index: word } as const,
     })),
-    ...configFaults(config ?? '').map(({ offset, ...fault }) => ({
-      ...fault,
+    ...configProblems(config ?? '').map(({ offset, ...problem }) => ({
+      ...problem,
       at: { in: 'config', index: offset } as const,
     })),
   ];
@@ -57,19 +57,19 @@ export function settingFaults(written: WrittenForK3s, version: K3sVersion): read
     ...shapes,
     ...others,
     ...values,
-    ...registriesFaults(registries ?? '').map(({ path, offset, ...fault }) => ({
-      ...fault,
+    ...registriesProblems(registries ?? '').map(({ path, offset, ...problem }) => ({
+      ...problem,
       setting: path === '' ? 'the text' : path,
       at: { in: 'registries', index: offset } as const,
     })),
   ];
 }
 
-function unknownNames({ role, args, config }: WrittenForK3s, version: K3sVersion): readonly SettingFault[] {
+function unknownNames({ role, args, config }: WrittenForK3s, version: K3sVersion): readonly SettingProblem[] {
   const entries = readConfig(config ?? '').entries ?? [];
   return unknownSettings(role, version, configOf(config), args).map(
-    ({ setting, word, isFlag, ...fault }) => ({
-      ...fault,
+    ({ setting, word, isFlag, ...problem }) => ({
+      ...problem,
       setting,
       isName: true,
       at: isFlag
@@ -79,7 +79,7 @@ function unknownNames({ role, args, config }: WrittenForK3s, version: K3sVersion
   );
 }
 
-function wrongValues(written: WrittenForK3s, version: K3sVersion): readonly SettingFault[] {
+function wrongValues(written: WrittenForK3s, version: K3sVersion): readonly SettingProblem[] {
   const { role, args, config } = written;
   const flags = readFlags(args).flags.map(({ name, value, at }) => ({
     name,
@@ -95,7 +95,7 @@ function wrongValues(written: WrittenForK3s, version: K3sVersion): readonly Sett
       at: { in: 'config', index: at } as const,
     })),
   );
-  return [...entries, ...flags].flatMap(({ name, value, setting, at }): SettingFault[] => {
+  return [...entries, ...flags].flatMap(({ name, value, setting, at }): SettingProblem[] => {
     if (!isKnownSetting(role, version, name)) return [];
     const wrong = wrongValue(name, value, version);
     if (wrong === undefined) return [];

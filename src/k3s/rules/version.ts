@@ -1,5 +1,5 @@
 import semver from 'semver';
-import { type Fault, usageError } from '../../core/errors.ts';
+import { type Problem, usageError } from '../../core/errors.ts';
 
 /**
  * A k3s release: `vMAJOR.MINOR.PATCH[-rcN]+k3sN`. semver calls `+k3sN` build metadata and ignores it when ordering
@@ -29,12 +29,12 @@ export function parseVersion(text: string): K3sVersion | undefined {
 /** @throws FleetError K3S_VERSION_FORM */
 export function mustParseVersion(text: string): K3sVersion {
   const version = parseVersion(text);
-  if (version === undefined) throw usageError(versionFault(text));
+  if (version === undefined) throw usageError(versionProblem(text));
   return version;
 }
 
 /** Says why a text is neither a version nor a channel. */
-export function versionFault(text: string): Fault {
+export function versionProblem(text: string): Problem {
   return {
     code: 'K3S_VERSION_FORM',
     message: `${JSON.stringify(text)} is not a k3s version`,

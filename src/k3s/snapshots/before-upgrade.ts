@@ -12,7 +12,7 @@ import { type SnapshotFolder, snapshotFolder } from './facts/snapshots.ts';
 import { saveAction } from './snapshot.ts';
 import { k3sSetting, snapshotFolderOf } from './snapshot-folder.ts';
 
-interface Seen {
+interface Observed {
   readonly hostName: HostName;
   readonly wanted: K3sVersion;
   readonly servers: ReadonlyMap<string, ServerData | undefined>;
@@ -25,7 +25,7 @@ interface Seen {
  * server takes it while all still run the old release.
  * @see https://docs.k3s.io/upgrades/manual and https://docs.k3s.io/datastore/backup-restore
  */
-export const k3sSavedBeforeStep = nodeStep<Seen>({
+export const k3sSavedBeforeStep = nodeStep<Observed>({
   name: 'k3s_saved_before',
   summary:
     'Before k3s is upgraded, and before SQLite is converted to etcd, the database is saved, as one snapshot for the cluster and release.',
@@ -42,31 +42,31 @@ export const k3sSavedBeforeStep = nodeStep<Seen>({
       snapshots: askEach(isServer ? servers : [], snapshotFolder(snapshotFolderOf(node))),
     };
   },
-  plan(seen, node, host): Plan<Seen> {
-    const own = seen.servers.get(host.name);
+  plan(observed, node, host): Plan<Observed> {
+    const own = observed.servers.get(host.name);
     if (node.role !== 'server' || own === undefined || own.datastore === 'none')
       return unchanged('it has no data of a cluster');
     if (!own.running) return unchanged('k3s does not run, so its files do not change');
-    const name = nodeNameOf(node, seen.hostName.inUse);
-    const running = parseVersion(nodeNamed(seen.nodes.get(host.name), name)?.version ?? '');
-    const upgrades = running !== undefined && compareVersions(running, seen.wanted) !== 0;
-    const label = `fleet-before-${seen.wanted.text.replace('+', '-')}`;
+    const name = nodeNameOf(node, observed.hostName.inUse);
+    const running = parseVersion(nodeNamed(observed.nodes.get(host.name), name)?.version ?? '');
+    const upgrades = running !== undefined && compareVersions(running, observed.wanted) !== 0;
+    const label = `fleet-before-${observed.wanted.text.replace('+', '-')}`;
     switch (own.datastore) {
       case 'external':
         return upgrades
           ? unchangedBut('fleet does not save external databases', {
               code: 'EXTERNAL_DATASTORE',
-              message: `fleet does not save the external database of the cluster before the upgrade to ${seen.wanted.text}`,
+              message: `fleet does not save the external database of the cluster before the upgrade to ${observed.wanted.text}`,
               fix: 'Back it up with its own tools, together with server/token of any server.',
             })
           : unchanged('k3s is not upgraded');
       case 'etcd':
-        return upgrades ? saveOnce(seen, node, host, name, label) : unchanged('k3s is not upgraded');
+        return upgrades ? saveOnce(observed, node, host, name, label) : unchanged('k3s is not upgraded');
       case 'sqlite': {
         // k3s_membership has already refused conversions that are not possible.
         const migrates = node.servers.length > 1 || k3sSetting(node, 'cluster-init') === 'true';
         if (!upgrades && !migrates) return unchanged('k3s is not upgraded');
-        return saveOnce(seen, node, host, name, upgrades ? label : beforeEtcd);
+        return saveOnce(observed, node, host, name, upgrades ? label : beforeEtcd);
       }
     }
   },
@@ -74,20 +74,28 @@ export const k3sSavedBeforeStep = nodeStep<Seen>({
 
 const beforeEtcd = 'fleet-before-etcd';
 
-function saveOnce(seen: Seen, node: K3sNodeView, host: HostView, name: string, label: string): Plan<Seen> {
-  const has = [...seen.snapshots].find(([, told]) => told?.files.some((file) => isCalled(file.name, label)));
+function saveOnce(
+  observed: Observed,
+  node: K3sNodeView,
+  host: HostView,
+  name: string,
+  label: string,
+): Plan<Observed> {
+  const has = [...observed.snapshots].find(([, told]) =>
+    told?.files.some((file) => isCalled(file.name, label)),
+  );
   if (has !== undefined) return unchanged(`a snapshot ${label}-… is on ${has[0]}`);
-  const isSqlite = seen.servers.get(host.name)?.datastore === 'sqlite';
+  const isSqlite = observed.servers.get(host.name)?.datastore === 'sqlite';
   const save = saveAction(node, isSqlite, name, label, `as ${label}-…`);
-  const before = seen.snapshots.get(host.name);
+  const before = observed.snapshots.get(host.name);
   const because =
     label === beforeEtcd
       ? 'SQLite will be converted to etcd, and there is no snapshot of it yet'
-      : `there is no snapshot from before the upgrade to ${seen.wanted.text}`;
+      : `there is no snapshot from before the upgrade to ${observed.wanted.text}`;
   return change(because, [save], {
     after: {
       snapshots: new Map([
-        ...seen.snapshots,
+        ...observed.snapshots,
         [host.name, withFile(before ?? { folder: snapshotFolderOf(node), files: [] }, label)],
       ]),
     },

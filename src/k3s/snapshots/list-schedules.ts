@@ -1,4 +1,4 @@
-import type { Fault, FleetError } from '../../core/errors.ts';
+import type { FleetError, Problem } from '../../core/errors.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
@@ -33,7 +33,7 @@ export async function listSchedules(
   context: OperationContext,
 ): Promise<{
   readonly servers: readonly ServerSchedule[];
-  readonly warnings: readonly Fault[];
+  readonly warnings: readonly Problem[];
   readonly errors: readonly FleetError[];
 }> {
   const servers = await queryServers(loaded, context);
@@ -46,7 +46,7 @@ export async function listSchedules(
     return { failure: scheduleFailureOf(node), timer: snapshotSchedule(node.settings.systemdDir) };
   });
   const factsOf = new Map(queried.map(({ host, facts }) => [host, facts]));
-  const warnings: Fault[] = [];
+  const warnings: Problem[] = [];
   const schedules = servers.map(({ host, node, data, snapshots }): ServerSchedule => {
     const isSqlite = data?.datastore === 'sqlite';
     const { isDisabled, cron, keep, prefix } = scheduleOf(node, data?.datastore);

@@ -28,17 +28,17 @@ export const k3sRestoreAddressStep = defineStep<typeof args, Observed>({
   plan({ there, inUse }, { target }, host): Plan<Observed> {
     const current = joinedBy(there);
     if (current === undefined) return unchanged('its config file has the address of the cluster');
-    const wanted = agentJoinUrl(k3sNode(host), host, current, target);
-    if (current === wanted) return unchanged(`it finds the cluster at ${wanted}`);
+    const desired = agentJoinUrl(k3sNode(host), host, current, target);
+    if (current === desired) return unchanged(`it finds the cluster at ${desired}`);
     if (there.env.get('K3S_URL')?.reveal() !== current) {
       return refuse(
-        `its unit has the address ${current} among its arguments, and the cluster is now at ${wanted}`,
+        `its unit has the address ${current} among its arguments, and the cluster is now at ${desired}`,
         'Run fleet up, which rewrites the unit. Then run the same restore again to finish it.',
       );
     }
     return {
-      ...setVariable({ there, inUse }, 'K3S_URL', new Secret(wanted), `the cluster is now at ${wanted}`),
-      diff: [{ subject: 'address at which k3s-agent finds the cluster', before: current, after: wanted }],
+      ...setVariable({ there, inUse }, 'K3S_URL', new Secret(desired), `the cluster is now at ${desired}`),
+      diff: [{ subject: 'address at which k3s-agent finds the cluster', before: current, after: desired }],
     };
   },
 });

@@ -20,7 +20,7 @@ const args = argumentsOf(['stamp'], {
   stamp: text('The suffix of the folder that receives the database: `server/db-before-restore-STAMP`.'),
 });
 
-interface Seen {
+interface Observed {
   readonly service: InUse;
   readonly state: RestoreState;
   readonly data: ServerData;
@@ -32,7 +32,7 @@ interface Seen {
  * stay.
  * @see https://docs.k3s.io/cli/etcd-snapshot#restoring-snapshots
  */
-export const k3sRestoreAsideStep = defineStep<typeof args, Seen>({
+export const k3sRestoreAsideStep = defineStep<typeof args, Observed>({
   name: 'k3s_restore_aside',
   summary:
     'The old database of a server that will join the restored one is moved to server/db-before-restore-STAMP, with its authorities, credentials and tokens. Its snapshots stay.',
@@ -46,11 +46,11 @@ export const k3sRestoreAsideStep = defineStep<typeof args, Seen>({
       data: askServerData(node),
     };
   },
-  plan(seen, args, host): Plan<Seen> {
+  plan(observed, args, host): Plan<Observed> {
     const folder = k3sNode(host).settings.k3sServerLocation;
-    if (seen.state.movedAside.includes(args.stamp)) return unchanged('its database was moved aside');
-    if (seen.data.datastore === 'none') return unchanged('it has no database');
-    const running = seen.service.state === 'absent' ? undefined : refuseUnlessStopped(seen.service);
+    if (observed.state.movedAside.includes(args.stamp)) return unchanged('its database was moved aside');
+    if (observed.data.datastore === 'none') return unchanged('it has no database');
+    const running = observed.service.state === 'absent' ? undefined : refuseUnlessStopped(observed.service);
     if (running !== undefined) return running;
     const aside = asideFolder(folder, args.stamp);
     const next = nextDatabase(folder);
@@ -78,11 +78,11 @@ sync`,
         touches: ['k3s:snapshots:*', 'k3s:ca-rotation:*', 'k3s:token-rotation:*'],
         after: {
           state: {
-            pending: seen.state.pending,
-            movedAside: [...seen.state.movedAside, args.stamp],
-            keptFolders: [...seen.state.keptFolders, aside],
+            pending: observed.state.pending,
+            movedAside: [...observed.state.movedAside, args.stamp],
+            keptFolders: [...observed.state.keptFolders, aside],
           },
-          data: { datastore: 'none', token: undefined, running: seen.data.running },
+          data: { datastore: 'none', token: undefined, running: observed.data.running },
         },
       },
     );

@@ -30,14 +30,14 @@ export const k3sRestoreBackStep = defineStep({
       state: ask(restoreState(node.settings.k3sServerLocation)),
     };
   },
-  plan(seen, args, host) {
+  plan(observed, args, host) {
     const folder = k3sNode(host).settings.k3sServerLocation;
-    const isTarget = seen.state.pending?.stamp === args.stamp;
-    const isMoved = seen.state.movedAside.includes(args.stamp);
-    if (!isTarget && !isMoved && seen.state.isHalfMoved !== true)
+    const isTarget = observed.state.pending?.stamp === args.stamp;
+    const isMoved = observed.state.movedAside.includes(args.stamp);
+    if (!isTarget && !isMoved && observed.state.isHalfMoved !== true)
       return unchanged('this restore moved nothing');
-    if (seen.service.state !== 'absent' && !isStopped(seen.service)) {
-      return refuse(`k3s is ${seen.service.state}`, 'Stop the servers first: fleet stop --limit server.');
+    if (observed.service.state !== 'absent' && !isStopped(observed.service)) {
+      return refuse(`k3s is ${observed.service.state}`, 'Stop the servers first: fleet stop --limit server.');
     }
     const aside = asideFolder(folder, args.stamp);
     const next = nextDatabase(folder);
@@ -49,7 +49,7 @@ export const k3sRestoreBackStep = defineStep({
         {
           kind: 'run',
           what:
-            seen.state.pending?.isOnEmpty === true
+            observed.state.pending?.isOnEmpty === true
               ? 'delete what the restore has written'
               : 'move the old database back',
           danger: 'removes',
@@ -70,7 +70,7 @@ if [ -d "$aside" ]; then
   sync; mv "$aside" ${next}
 fi
 ${endMove(folder)}
-${seen.state.pending?.isOnEmpty === true ? emptyAgain(folder) : []}
+${observed.state.pending?.isOnEmpty === true ? emptyAgain(folder) : []}
 for name in ${[...rotationFiles]}; do
   from=${folder}/server/$name-before-restore-${args.stamp}
   if [ -e "$from" ]; then mv "$from" ${folder}/server/"$name"; fi
@@ -83,8 +83,8 @@ rm -f ${restoreMarker(folder)}; sync`,
         after: {
           state: {
             pending: undefined,
-            movedAside: seen.state.movedAside.filter((stamp) => stamp !== args.stamp),
-            keptFolders: seen.state.keptFolders.filter((kept) => kept !== aside),
+            movedAside: observed.state.movedAside.filter((stamp) => stamp !== args.stamp),
+            keptFolders: observed.state.keptFolders.filter((kept) => kept !== aside),
           },
         },
       },

@@ -51,14 +51,14 @@ const args = argumentsOf(['snapshot', 'stamp'], {
   stamp: text('Identifies this restore and what it moves, `20261121-003000`.'),
 });
 
-interface Seen {
+interface Observed {
   readonly state: RestoreState;
   readonly there: Installation;
   readonly snapshots: SnapshotFolder;
   readonly local: LocalSnapshot | undefined;
 }
 
-export const k3sRestoreBeginStep = defineStep<typeof args, Seen>({
+export const k3sRestoreBeginStep = defineStep<typeof args, Observed>({
   name: 'k3s_restore_begin',
   summary:
     'The server has the snapshot, and a marker shows that its restore has begun, until `k3s_restore_end`.',
@@ -73,16 +73,16 @@ export const k3sRestoreBeginStep = defineStep<typeof args, Seen>({
       local: askControl(args.file === undefined ? noLocalSnapshot : localSnapshot(args.file)),
     };
   },
-  plan(seen, args, host): Plan<Seen> {
+  plan(observed, args, host): Plan<Observed> {
     const { k3sServerLocation } = k3sNode(host).settings;
-    const { pending } = seen.state;
-    if (seen.there.args === undefined && args.empty !== true) {
+    const { pending } = observed.state;
+    if (observed.there.args === undefined && args.empty !== true) {
       return refuse('k3s is not installed', 'Install it: fleet up. Then restore.');
     }
-    const found = seen.snapshots.files.find(({ name }) => name === args.snapshot);
-    const isThere = args.stored === true || isTheSame(found?.sizeBytes, seen.local);
+    const found = observed.snapshots.files.find(({ name }) => name === args.snapshot);
+    const isThere = args.stored === true || isTheSame(found?.sizeBytes, observed.local);
     if (!isThere && args.file === undefined) {
-      return refuse(`${args.snapshot} is not in ${seen.snapshots.folder}`, 'See fleet snapshot ls.');
+      return refuse(`${args.snapshot} is not in ${observed.snapshots.folder}`, 'See fleet snapshot ls.');
     }
     if (isThere && pending?.stamp === args.stamp && pending.snapshot === args.snapshot) {
       return unchanged(`the restore of ${args.snapshot} has begun`);
@@ -99,23 +99,25 @@ export const k3sRestoreBeginStep = defineStep<typeof args, Seen>({
       ...(args.empty === true
         ? [makeFolder(k3sServerLocation), makeFolder(`${k3sServerLocation}/server`, true)]
         : []),
-      ...(isThere || args.file === undefined ? [] : upload(args.file, seen.snapshots.folder, args.snapshot)),
+      ...(isThere || args.file === undefined
+        ? []
+        : upload(args.file, observed.snapshots.folder, args.snapshot)),
       write,
     ];
     return change(`${args.snapshot} is to be restored`, [first, ...rest], {
       dangers: [laterChangesLost(args.snapshot), ...goneNodesDeleted(args.gone)],
       after: {
         state: {
-          ...seen.state,
+          ...observed.state,
           pending: begun,
         },
         snapshots: {
-          ...seen.snapshots,
+          ...observed.snapshots,
           files: [
-            ...seen.snapshots.files.filter(({ name }) => name !== args.snapshot),
+            ...observed.snapshots.files.filter(({ name }) => name !== args.snapshot),
             {
               name: args.snapshot,
-              sizeBytes: seen.local?.sizeBytes ?? found?.sizeBytes ?? 0,
+              sizeBytes: observed.local?.sizeBytes ?? found?.sizeBytes ?? 0,
               at: new Date(0),
             },
           ],

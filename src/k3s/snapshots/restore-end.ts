@@ -27,18 +27,18 @@ export const k3sRestoreEndStep = defineStep({
     state: ask(restoreState(k3sNode(host).settings.k3sServerLocation)),
     nodes: ask(k3sNodes),
   }),
-  plan(seen, args, host) {
+  plan(observed, args, host) {
     const { settings, cluster } = k3sNode(host);
-    if ('unavailable' in seen.nodes)
-      return refuse(`the API does not answer: ${seen.nodes.unavailable}`, 'See fleet status.');
+    if ('unavailable' in observed.nodes)
+      return refuse(`the API does not answer: ${observed.nodes.unavailable}`, 'See fleet status.');
     const gone = cluster.nodes.filter(({ name }) => args.gone?.includes(name) === true);
-    const stale = seen.nodes.nodes.filter((node) =>
+    const stale = observed.nodes.nodes.filter((node) =>
       gone.some((one) => isNodeOf(viewOf(one, host.fleet), node)),
     );
     const deletions = stale
       .flatMap(({ name }): readonly Action[] => deleteNode(name, host.name))
       .map((action): Action => (action.kind === 'run' ? { ...action, danger: 'none' } : action));
-    if (deletions.length === 0 && seen.state.pending === undefined)
+    if (deletions.length === 0 && observed.state.pending === undefined)
       return unchanged('no restore is under way');
     const remove: Action = {
       kind: 'remove',
@@ -53,8 +53,8 @@ export const k3sRestoreEndStep = defineStep({
     return change(because, deletions.length === 0 ? [remove] : [first, ...rest, remove], {
       ...(deletions.length === 0 ? { changesNothing: true } : { dangers: goneNodesDeleted(args.gone) }),
       after: {
-        state: { ...seen.state, pending: undefined },
-        nodes: { nodes: seen.nodes.nodes.filter((node) => !stale.includes(node)) },
+        state: { ...observed.state, pending: undefined },
+        nodes: { nodes: observed.nodes.nodes.filter((node) => !stale.includes(node)) },
       },
     });
   },
@@ -71,8 +71,8 @@ export const k3sRestoreOverStep = nodeStep({
   summary: 'No restore was interrupted before the snapshot was restored.',
   readsOnly: true,
   look: (node) => ({ servers: askEach(node.servers, inDataFolder(node, restoreState)) }),
-  plan(seen) {
-    for (const [server, state] of seen.servers) {
+  plan(observed) {
+    for (const [server, state] of observed.servers) {
       if (state?.pending?.phase !== 'begun') continue;
       const { snapshot, isOnEmpty } = state.pending;
       return refuse(

@@ -56,7 +56,7 @@ const args = argumentsOf(['snapshot', 'stamp'], {
   stamp: text('Identifies this restore, `20261121-003000`.'),
 });
 
-interface Seen {
+interface Observed {
   readonly state: RestoreState;
   readonly there: Installation;
   readonly service: InUse;
@@ -65,7 +65,7 @@ interface Seen {
 
 const resetDeadlineMs = 900_000;
 
-export const k3sRestoreResetStep = defineStep<typeof args, Seen>({
+export const k3sRestoreResetStep = defineStep<typeof args, Observed>({
   name: 'k3s_restore_reset',
   summary:
     'The etcd of this server contains the data of the snapshot, with this server as its only member. k3s keeps the old database as server/db/etcd-old-TIME.',
@@ -80,16 +80,16 @@ export const k3sRestoreResetStep = defineStep<typeof args, Seen>({
       servers: askServersData(node),
     };
   },
-  plan(seen, args, host): Plan<Seen> {
-    const { pending } = seen.state;
+  plan(observed, args, host): Plan<Observed> {
+    const { pending } = observed.state;
     if (pending?.stamp === args.stamp && pending.phase === 'reset')
       return unchanged('its database is restored');
     if (pending?.stamp !== args.stamp) {
       return refuse('this restore has not begun here', 'Put the step k3s_restore_begin before this one.');
     }
-    const running = refuseUnlessStopped(seen.service);
+    const running = refuseUnlessStopped(observed.service);
     if (running !== undefined) return running;
-    const others = [...seen.servers].filter(
+    const others = [...observed.servers].filter(
       ([name, data]) => name !== host.name && data?.datastore === 'etcd',
     );
     if (others.length > 0) {
@@ -107,7 +107,7 @@ export const k3sRestoreResetStep = defineStep<typeof args, Seen>({
           danger: 'none',
           survives: true,
           deadlineMs: resetDeadlineMs,
-          script: resetScript(seen, args, host),
+          script: resetScript(observed, args, host),
         },
       ],
       {
@@ -122,9 +122,9 @@ export const k3sRestoreResetStep = defineStep<typeof args, Seen>({
           'content:*',
         ],
         after: {
-          state: { ...seen.state, pending: { ...pending, phase: 'reset' } },
+          state: { ...observed.state, pending: { ...pending, phase: 'reset' } },
           servers: new Map(
-            [...seen.servers].map(([name, data]) => [name, restored(data, name === host.name)]),
+            [...observed.servers].map(([name, data]) => [name, restored(data, name === host.name)]),
           ),
         },
       },
@@ -141,7 +141,7 @@ function restored(data: ServerData | undefined, isOwn: boolean): ServerData | un
  * script moves back the database that k3s moved in this attempt.
  */
 function resetScript(
-  seen: Seen,
+  observed: Observed,
   args: { readonly snapshot: string; readonly stored?: boolean; readonly stamp: string },
   host: HostView,
 ): ShellScript {
@@ -150,7 +150,7 @@ function resetScript(
   const marker = restoreMarker(node.settings.k3sServerLocation);
   const { path, before, after } = snapshotPath(args.snapshot, args.stored === true, snapshotFolderOf(node));
   const words = [
-    ...(seen.there.args ?? ['server']),
+    ...(observed.there.args ?? ['server']),
     // This server will be the first member, so it must not join another one, whichever setting or variable names it.
     '--server=',
     '--cluster-reset',
@@ -158,7 +158,7 @@ function resetScript(
     ...(args.stored !== true && usesObjectStore(node) ? ['--etcd-s3=false'] : []),
   ];
   return sh`umask 077
-if [ -r ${seen.there.envPath} ]; then set -a; . ${seen.there.envPath}; set +a; fi
+if [ -r ${observed.there.envPath} ]; then set -a; . ${observed.there.envPath}; set +a; fi
 rm -f ${`${folder}/db/reset-flag`}
 log=/run/fleet/k3s-restore.log; mkdir -p /run/fleet
 before=$(ls -d ${folder}/db/etcd-old-* 2> /dev/null)
@@ -173,7 +173,7 @@ if [ "$code" = 0 ]; then
   for name in ${[...rotationFiles]}; do
     if [ -e ${folder}/"$name" ]; then mv ${folder}/"$name" ${folder}/"$name"-before-restore-${args.stamp}; fi
   done
-  printf '%s\n' ${markerLines({ ...seen.state.pending, stamp: args.stamp, snapshot: args.snapshot, phase: 'reset' })} > ${marker}.new && sync && mv ${marker}.new ${marker} && rm -f "$log"
+  printf '%s\n' ${markerLines({ ...observed.state.pending, stamp: args.stamp, snapshot: args.snapshot, phase: 'reset' })} > ${marker}.new && sync && mv ${marker}.new ${marker} && rm -f "$log"
 else
   rm -f "$old"
   for database in ${folder}/db/etcd-old-*; do

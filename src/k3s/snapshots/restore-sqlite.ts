@@ -59,14 +59,14 @@ export const k3sRestoreUnpackedStep = defineStep<
     const node = k3sNode(host);
     return { state: ask(restoreState(node.settings.k3sServerLocation)), data: askServerData(node) };
   },
-  plan(seen, args, host) {
+  plan(observed, args, host) {
     const node = k3sNode(host);
     const data = node.settings.k3sServerLocation;
-    if (seen.state.pending?.phase === 'reset') return unchanged('its database is restored');
-    const { pending, movedAside } = seen.state;
+    if (observed.state.pending?.phase === 'reset') return unchanged('its database is restored');
+    const { pending, movedAside } = observed.state;
     // The marker stays while the server has no database, so that `fleet up` does not create an empty one.
     const isBegun = pending !== undefined && movedAside.includes(pending.stamp);
-    const token = args.token ?? seen.data.token;
+    const token = args.token ?? observed.data.token;
     if (token === undefined)
       return refuse('the server has no token', 'Name the token of the snapshot: --token FILE.');
     return change(
@@ -103,13 +103,13 @@ const restoreArgs = argumentsOf(['snapshot', 'stamp'], {
   stamp: text('Identifies this restore, `20261121-003000`.'),
 });
 
-interface Seen {
+interface Observed {
   readonly state: RestoreState;
   readonly service: InUse;
   readonly data: ServerData;
 }
 
-export const k3sRestoreSqliteStep = defineStep<typeof restoreArgs, Seen>({
+export const k3sRestoreSqliteStep = defineStep<typeof restoreArgs, Observed>({
   name: 'k3s_restore_sqlite',
   summary:
     'The server has the SQLite database of the snapshot that k3s_restore_unpacked unpacked. The old one is kept as server/db-before-restore-STAMP, with its authorities, credentials and token.',
@@ -125,14 +125,14 @@ export const k3sRestoreSqliteStep = defineStep<typeof restoreArgs, Seen>({
       data: askServerData(node),
     };
   },
-  plan(seen, args, host): Plan<Seen> {
+  plan(observed, args, host): Plan<Observed> {
     const folder = k3sNode(host).settings.k3sServerLocation;
-    const { pending } = seen.state;
+    const { pending } = observed.state;
     if (pending?.stamp === args.stamp && pending.phase === 'reset')
       return unchanged('its database is restored');
     if (pending?.stamp !== args.stamp)
       return refuse('this restore has not begun here', 'Put the step k3s_restore_begin before this one.');
-    const running = refuseUnlessStopped(seen.service);
+    const running = refuseUnlessStopped(observed.service);
     if (running !== undefined) return running;
     const aside = asideFolder(folder, args.stamp);
     const marker = restoreMarker(folder);
@@ -172,12 +172,12 @@ rmdir "$aside" 2> /dev/null || true`,
         touches: ['k3s:snapshots:*', 'file:*', 'content:*'],
         after: {
           state: {
-            ...seen.state,
+            ...observed.state,
             pending: { ...pending, phase: 'reset' },
-            movedAside: [...seen.state.movedAside, args.stamp],
-            keptFolders: [...seen.state.keptFolders, aside],
+            movedAside: [...observed.state.movedAside, args.stamp],
+            keptFolders: [...observed.state.keptFolders, aside],
           },
-          data: { ...seen.data, datastore: 'sqlite' },
+          data: { ...observed.data, datastore: 'sqlite' },
         },
       },
     );

@@ -12,7 +12,7 @@ import { askService } from '../node/questions.ts';
 import { startAction } from '../node/service.ts';
 import { kubectl, unitName } from '../rules/paths.ts';
 
-interface Seen {
+interface Observed {
   readonly hostName: HostName;
   readonly service: InUse;
 }
@@ -25,17 +25,17 @@ const refused = 'Node password rejected';
  * node connects again.
  * @see https://docs.k3s.io/architecture#how-agent-node-registration-works
  */
-export const k3sRestoreStartedStep = nodeStep<Seen>({
+export const k3sRestoreStartedStep = nodeStep<Observed>({
   name: 'k3s_restore_started',
   summary:
     'k3s starts with the restored database. The node passwords in it are deleted, because machines that were replaced since have others.',
   look: (node) => ({ hostName: ask(hostName), service: askService(node) }),
-  plan(seen, node): Plan<Seen> {
+  plan(observed, node): Plan<Observed> {
     const { role, settings } = node;
     const unit = unitName(role);
-    const { state } = seen.service;
+    const { state } = observed.service;
     if (state === 'active') return unchanged(`${unit} is active`);
-    const secret = `${nodeNameOf(node, seen.hostName.inUse)}.node-password.k3s`;
+    const secret = `${nodeNameOf(node, observed.hostName.inUse)}.node-password.k3s`;
     const wait = waitUntil({
       what: `${unit} to start, or to report why its node is refused`,
       fact: startState(role),
@@ -76,7 +76,7 @@ printf '%s\n' "$names" | grep '\\.node-password\\.k3s$' | xargs -r -n 100 env ${
     return change(`${unit} is ${state}`, [first, ...rest], {
       imperative: true,
       touches: ['k3s:server-data:*', 'k3s:kubeconfig', 'file:*', 'content:*'],
-      after: { service: { ...seen.service, state: 'activating' } },
+      after: { service: { ...observed.service, state: 'activating' } },
     });
   },
 });

@@ -12,14 +12,14 @@ import { unitName } from '../rules/paths.ts';
 
 const args = argumentsOf(['target'], { target: text('The server on which the snapshot is restored.') });
 
-interface Seen {
+interface Observed {
   readonly service: InUse;
   readonly own: RestoreState;
   readonly target: RestoreState;
 }
 
 /** No server may run while etcd is reset on another one, because there would be two clusters. */
-export const k3sRestoreStoppedStep = defineStep<typeof args, Seen>({
+export const k3sRestoreStoppedStep = defineStep<typeof args, Observed>({
   name: 'k3s_restore_stopped',
   summary:
     'The server is stopped for a restore. A server that has already been restored or has joined the restored one continues to run.',
@@ -33,31 +33,35 @@ export const k3sRestoreStoppedStep = defineStep<typeof args, Seen>({
       target: askOn(args.target, restoreState(node.settings.k3sServerLocation)),
     };
   },
-  plan(seen, args, host): Plan<Seen> {
+  plan(observed, args, host): Plan<Observed> {
     const unit = unitName(k3sNode(host).role);
-    const { pending } = seen.target;
-    if (seen.service.state === 'absent') return unchanged('k3s is not installed');
+    const { pending } = observed.target;
+    if (observed.service.state === 'absent') return unchanged('k3s is not installed');
     // `k3s_service` enables it again.
-    if (pending?.isOnEmpty === true && pending.phase === 'begun' && seen.service.enabled) {
+    if (pending?.isOnEmpty === true && pending.phase === 'begun' && observed.service.enabled) {
       const disable = disableAction(unit);
       return change(
         'after a reboot it would begin a new cluster',
-        isStopped(seen.service) ? [disable] : [disable, stopAction(unit)],
+        isStopped(observed.service) ? [disable] : [disable, stopAction(unit)],
         {
           touches: ['k3s:server-data:*'],
-          after: { service: { ...seen.service, state: 'inactive', enabled: false } },
+          after: { service: { ...observed.service, state: 'inactive', enabled: false } },
         },
       );
     }
-    if (isStopped(seen.service)) return unchanged(`${unit} is stopped`);
+    if (isStopped(observed.service)) return unchanged(`${unit} is stopped`);
     const isPast = pending?.phase === 'reset';
     if (isPast && host.name === args.target) return unchanged('its database has been restored');
-    if (isPast && seen.own.movedAside.includes(pending.stamp))
+    if (isPast && observed.own.movedAside.includes(pending.stamp))
       return unchanged('it has joined the restored database');
-    return change(`${unit} is ${seen.service.state}, and a restore needs it stopped`, [stopAction(unit)], {
-      touches: ['k3s:server-data:*'],
-      after: { service: { ...seen.service, state: 'inactive' } },
-    });
+    return change(
+      `${unit} is ${observed.service.state}, and a restore needs it stopped`,
+      [stopAction(unit)],
+      {
+        touches: ['k3s:server-data:*'],
+        after: { service: { ...observed.service, state: 'inactive' } },
+      },
+    );
   },
 });
 

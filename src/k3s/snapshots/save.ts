@@ -1,4 +1,4 @@
-import { type Fault, usageError } from '../../core/errors.ts';
+import { type Problem, usageError } from '../../core/errors.ts';
 import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import type { PlaybookOptions } from '../operation/playbook-run.ts';
@@ -15,7 +15,7 @@ export interface SavedSnapshot {
   /** Its URL, if it was uploaded to the object store too. */
   readonly objectStoreLocation: string | undefined;
   /** Why it is not in the object store that the inventory configures. */
-  readonly warning: Fault | undefined;
+  readonly warning: Problem | undefined;
 }
 
 /** Saves a snapshot on one server. @param options.name the prefix of its name */
@@ -58,7 +58,7 @@ export async function saveSnapshot(
   };
 }
 
-function notUploaded({ host, node, data }: ServerState): Fault | undefined {
+function notUploaded({ host, node, data }: ServerState): Problem | undefined {
   if (data?.datastore === 'sqlite') return sqliteNotStored(node, host.name);
   if (!usesObjectStore(node) || commandsUseObjectStore(node)) return undefined;
   return {

@@ -20,14 +20,14 @@ export const k3sSnapshotAbsentStep = defineStep({
     snapshots: ask(snapshotFolder(snapshotFolderOf(k3sNode(host)))),
     stored: ask(storedSnapshots),
   }),
-  plan(seen, args, host) {
+  plan(observed, args, host) {
     const node = k3sNode(host);
     const isNamed = ({ name }: { readonly name: string }): boolean => name === args.name;
-    const stored = commandsUseObjectStore(node) ? seen.stored.find(isNamed) : undefined;
-    const isHere = seen.snapshots.files.some(isNamed);
+    const stored = commandsUseObjectStore(node) ? observed.stored.find(isNamed) : undefined;
+    const isHere = observed.snapshots.files.some(isNamed);
     if (!isHere && stored === undefined) return unchanged('there is no snapshot of this name');
     const places = [
-      ...(isHere ? [seen.snapshots.folder] : []),
+      ...(isHere ? [observed.snapshots.folder] : []),
       ...(stored === undefined ? [] : [stored.location]),
     ];
     return change(
@@ -35,7 +35,7 @@ export const k3sSnapshotAbsentStep = defineStep({
       [
         // k3s deletes only while it runs on etcd, because it also deletes from the object store and from its records.
         isSqliteSnapshot(args.name)
-          ? { kind: 'remove', path: posix.join(seen.snapshots.folder, args.name) }
+          ? { kind: 'remove', path: posix.join(observed.snapshots.folder, args.name) }
           : {
               kind: 'run',
               what: `delete the snapshot ${args.name}`,
@@ -44,8 +44,11 @@ export const k3sSnapshotAbsentStep = defineStep({
       ],
       {
         after: {
-          snapshots: { ...seen.snapshots, files: seen.snapshots.files.filter((file) => !isNamed(file)) },
-          stored: stored === undefined ? seen.stored : seen.stored.filter((file) => !isNamed(file)),
+          snapshots: {
+            ...observed.snapshots,
+            files: observed.snapshots.files.filter((file) => !isNamed(file)),
+          },
+          stored: stored === undefined ? observed.stored : observed.stored.filter((file) => !isNamed(file)),
         },
       },
     );

@@ -33,7 +33,7 @@ const args = argumentsOf([], {
   state: choice(['present', 'absent'], 'Whether snapshots are scheduled. Default present.'),
 });
 
-interface Seen {
+interface Observed {
   readonly hostName: HostName;
   readonly data?: ServerData;
   readonly schedule: SnapshotSchedule;
@@ -61,7 +61,7 @@ export function sqliteNotStored(node: K3sNodeView, host: string): Notice | undef
 }
 
 /** `etcd-snapshot-schedule-cron` has no effect on SQLite. */
-export const k3sSnapshotScheduleStep = defineStep<typeof args, Seen>({
+export const k3sSnapshotScheduleStep = defineStep<typeof args, Observed>({
   name: 'k3s_snapshot_schedule',
   summary:
     'A server on SQLite saves snapshots by itself, as the settings for etcd say: with a systemd timer, or with cron. On etcd k3s does so.',
@@ -76,12 +76,12 @@ export const k3sSnapshotScheduleStep = defineStep<typeof args, Seen>({
       schedule: ask(snapshotSchedule(node.settings.systemdDir)),
     };
   },
-  plan(seen, args, host): Plan<Seen> {
+  plan(observed, args, host): Plan<Observed> {
     const node = k3sNode(host);
     const { isDisabled, cron, keep, prefix } = scheduleOf(node, 'sqlite');
     const isSqlite =
-      seen.data?.datastore === 'sqlite' || (seen.data?.datastore === 'none' && startsOnSqlite(node));
-    if (args.state === 'absent' || !isSqlite || isDisabled) return without(seen, node);
+      observed.data?.datastore === 'sqlite' || (observed.data?.datastore === 'none' && startsOnSqlite(node));
+    if (args.state === 'absent' || !isSqlite || isDisabled) return without(observed, node);
     const when = cronSchedule(cron);
     if (when === undefined) {
       return refuse(
@@ -89,21 +89,21 @@ export const k3sSnapshotScheduleStep = defineStep<typeof args, Seen>({
         'Write five fields, `0 */12 * * *`, or a name such as `@daily`.',
       );
     }
-    const name = `${prefix}-${nodeNameOf(node, seen.hostName.inUse)}`;
-    const wanted = wantedSchedule(seen.schedule, scriptFor(node, name, keep), when);
-    if ('because' in wanted) {
+    const name = `${prefix}-${nodeNameOf(node, observed.hostName.inUse)}`;
+    const desired = desiredSchedule(observed.schedule, scriptFor(node, name, keep), when);
+    if ('because' in desired) {
       return unchangedBut('no snapshots are scheduled', {
         code: 'NO_SCHEDULE',
-        message: `${host.name} saves no snapshots by itself: ${wanted.because}`,
-        fix: wanted.fix,
+        message: `${host.name} saves no snapshots by itself: ${desired.because}`,
+        fix: desired.fix,
       });
     }
-    if (isSame(wanted, seen.schedule)) return unchanged('its snapshots are scheduled');
+    if (isSame(desired, observed.schedule)) return unchanged('its snapshots are scheduled');
     const warning = sqliteNotStored(node, host.name);
     return change(
       `a snapshot is saved at ${JSON.stringify(cron)}, and the last ${keep} are kept`,
-      [makeFolder(fleetFolder), ...actionsFor(wanted, node)],
-      { after: { schedule: wanted }, ...(warning === undefined ? {} : { warning }) },
+      [makeFolder(fleetFolder), ...actionsFor(desired, node)],
+      { after: { schedule: desired }, ...(warning === undefined ? {} : { warning }) },
     );
   },
 });
@@ -151,7 +151,7 @@ const job = {
   job: `/bin/sh ${scheduledScript} 2> ${cronErrorFile} && rm -f ${cronErrorFile}`,
 };
 
-function wantedSchedule(
+function desiredSchedule(
   now: SnapshotSchedule,
   script: string,
   { timer, crontab }: CronSchedule,
@@ -193,14 +193,14 @@ function isSame(one: SnapshotSchedule, other: SnapshotSchedule): boolean {
   );
 }
 
-function actionsFor(wanted: SnapshotSchedule, { settings }: K3sNodeView): readonly Action[] {
-  const script = rootFile(scheduledScript, wanted.script);
-  if (wanted.crontab !== undefined) return [script, writeCrontab(wanted.crontab)];
+function actionsFor(desired: SnapshotSchedule, { settings }: K3sNodeView): readonly Action[] {
+  const script = rootFile(scheduledScript, desired.script);
+  if (desired.crontab !== undefined) return [script, writeCrontab(desired.crontab)];
   const unit = `${settings.systemdDir}/${scheduledUnit}`;
   return [
     script,
-    rootFile(`${unit}.service`, wanted.service, '0644'),
-    rootFile(`${unit}.timer`, wanted.timer, '0644'),
+    rootFile(`${unit}.service`, desired.service, '0644'),
+    rootFile(`${unit}.timer`, desired.timer, '0644'),
     {
       kind: 'run',
       what: `start ${scheduledUnit}.timer`,
@@ -218,13 +218,13 @@ function writeCrontab(text: string): Action {
   };
 }
 
-function without({ schedule }: Seen, { settings }: K3sNodeView): Plan<Seen> {
+function without({ schedule }: Observed, { settings }: K3sNodeView): Plan<Observed> {
   const crontab =
     schedule.crontab === undefined
       ? undefined
       : withJob(schedule.crontab, { ...job, state: 'absent' }, undefined);
-  const wanted = { ...schedule, script: '', service: '', timer: '', enabled: false, crontab };
-  if (isSame(wanted, schedule)) return unchanged('fleet schedules no snapshots here');
+  const desired = { ...schedule, script: '', service: '', timer: '', enabled: false, crontab };
+  if (isSame(desired, schedule)) return unchanged('fleet schedules no snapshots here');
   const unit = `${settings.systemdDir}/${scheduledUnit}`;
   const stop: Action = {
     kind: 'run',
@@ -241,6 +241,6 @@ rm -f ${unit}.timer ${unit}.service /var/lib/systemd/timers/stamp-${scheduledUni
       { kind: 'remove', path: scheduledScript, danger: 'none' },
       ...(crontab === undefined ? [] : [{ kind: 'remove', path: cronErrorFile, danger: 'none' } as const]),
     ],
-    { after: { schedule: wanted } },
+    { after: { schedule: desired } },
   );
 }

@@ -46,14 +46,14 @@ export const k3sSnapshotStep = defineStep({
     data: ask(serverData(k3sNode(host).settings.k3sServerLocation)),
     api: ask(apiReady),
   }),
-  plan(seen, args, host) {
+  plan(observed, args, host) {
     const node = k3sNode(host);
-    const isSqlite = seen.data.datastore === 'sqlite';
+    const isSqlite = observed.data.datastore === 'sqlite';
     const hindrance =
-      noSnapshots(seen.data.datastore) ??
-      (seen.api === true || isSqlite
+      noSnapshots(observed.data.datastore) ??
+      (observed.api === true || isSqlite
         ? undefined
-        : { because: `the API of ${host.name} is not ready: ${seen.api}`, fix: 'See fleet status.' });
+        : { because: `the API of ${host.name} is not ready: ${observed.api}`, fix: 'See fleet status.' });
     if (hindrance !== undefined) {
       return args.required === false
         ? unchanged(`no snapshot can be taken: ${hindrance.because}`)
@@ -62,7 +62,7 @@ export const k3sSnapshotStep = defineStep({
     const place = `to ${snapshotFolderOf(node)}${args.name === undefined ? '' : ` as ${args.name}-…`}`;
     return change(
       'a snapshot was requested',
-      [saveAction(node, isSqlite, nodeNameOf(node, seen.hostName.inUse), args.name, place)],
+      [saveAction(node, isSqlite, nodeNameOf(node, observed.hostName.inUse), args.name, place)],
       { imperative: true, touches: ['k3s:snapshots:*'] },
     );
   },

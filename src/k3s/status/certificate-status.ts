@@ -1,4 +1,4 @@
-import type { Fault, FleetError } from '../../core/errors.ts';
+import type { FleetError, Problem } from '../../core/errors.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf, selectedNodes } from '../operation/loaded-cluster.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
@@ -27,7 +27,7 @@ export interface CertificateStatus {
   /** All nodes are reachable, and no certificate has expired. */
   readonly isHealthy: boolean;
   readonly nodes: readonly NodeCertificateStatus[];
-  readonly warnings: readonly Fault[];
+  readonly warnings: readonly Problem[];
   readonly errors: readonly FleetError[];
 }
 
@@ -49,7 +49,7 @@ export async function certificateStatus(
   const expiring = nodes.flatMap(({ host, certificates: [first] }) =>
     first !== undefined && first.days < expiryWarningDays ? [{ host, days: first.days }] : [],
   );
-  const warnings: Fault[] = expiring.map(({ host, days }) => ({
+  const warnings: Problem[] = expiring.map(({ host, days }) => ({
     code: 'CERTIFICATE_ENDS',
     message:
       days < 0

@@ -1,4 +1,4 @@
-import type { Fault, FleetError } from '../../core/errors.ts';
+import type { FleetError, Problem } from '../../core/errors.ts';
 import type { Fact } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { viewOf } from '../../engine/step.ts';
@@ -11,7 +11,7 @@ import {
   manifestStates,
 } from '../manifests/facts/manifest-states.ts';
 import { manifestsFolder } from '../node/manifests-folder.ts';
-import { serversSeen } from '../node/membership.ts';
+import { observedServers } from '../node/membership.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import type { HostQueries, QueryResult } from '../operation/query-hosts.ts';
 import { type SeveralClusters, severalClusters } from '../rules/membership.ts';
@@ -35,7 +35,7 @@ export interface ObservedCluster {
   readonly failures: readonly FleetError[];
   /** Of servers whose last scheduled snapshot has failed. */
   readonly snapshotErrors?: readonly FleetError[];
-  readonly quorum?: Fault | undefined;
+  readonly quorum?: Problem | undefined;
   readonly api: ApiAddress;
   /** `undefined` if no API has listed them. */
   readonly services: ObservedServices | undefined;
@@ -110,7 +110,7 @@ export class ClusterObserver {
     );
     const resultOf = new Map(results.map((result) => [result.host, result]));
     const several = severalClusters(
-      serversSeen(
+      observedServers(
         new Map(
           this.#targets.map(({ host, facts: { data } }) => [host.name, resultOf.get(host.name)?.of(data)]),
         ),

@@ -70,7 +70,7 @@ export function serviceErrors({ charts, manifests = [] }: ObservedServices): rea
       message: `Helm could not install ${name}: ${reason}`,
       fix: `Correct the chart or its values, and run fleet up. Helm's log: kubectl logs -n ${namespace} job/helm-install-${name}`,
     })),
-  ].map((fault) => new FleetError(fault));
+  ].map((problem) => new FleetError(problem));
 }
 
 /** A line for each workload; those that wait for the same node share one. */

@@ -1,11 +1,14 @@
-import type { Fault } from '../../core/errors.ts';
+import type { Problem } from '../../core/errors.ts';
 import { listed } from '../../core/words.ts';
 import type { K3sNode } from '../facts/nodes.ts';
 import { spareVotes } from '../planner/may-server-stop.ts';
 import type { NodeStatus } from './node-status.ts';
 
 /** Warns if etcd has lost members, and has none to spare. */
-export function quorumWarning(nodes: readonly K3sNode[], statuses: readonly NodeStatus[]): Fault | undefined {
+export function quorumWarning(
+  nodes: readonly K3sNode[],
+  statuses: readonly NodeStatus[],
+): Problem | undefined {
   const members = nodes.filter(({ etcdVoter }) => etcdVoter !== undefined);
   const down = members.filter(({ name, ready }) => {
     const own = statuses.find(({ node, error }) => node === name && error === undefined);

@@ -1,12 +1,12 @@
 import { formatDeadline } from '../../core/duration-text.ts';
-import { type Fault, FleetError, usageError } from '../../core/errors.ts';
+import { FleetError, type Problem, usageError } from '../../core/errors.ts';
 import { oneLine } from '../../core/wording.ts';
 import { changesByHost } from '../../engine/plan-counts.ts';
 import { prepareClusterRun } from '../operation/cluster-run.ts';
 import { Interrupted, note, type OperationContext, withNoticesOnly } from '../operation/context.ts';
 import { type LoadedCluster, withConnection } from '../operation/loaded-cluster.ts';
 import { withHostQueries } from '../operation/query-hosts.ts';
-import { maskFault } from '../operation/quoted-secrets.ts';
+import { maskProblem } from '../operation/quoted-secrets.ts';
 import { planRun } from '../operation/run.ts';
 import type { ApiAddress } from './api-address.ts';
 import type { NotRunning } from './facts/pods.ts';
@@ -40,9 +40,9 @@ export interface StatusReport extends Partial<Omit<ObservedServices, 'pods'>> {
   readonly nodes: readonly NodeStatus[];
   /** Nodes that are not in the inventory. */
   readonly strangers: readonly string[];
-  readonly warnings: readonly Fault[];
+  readonly warnings: readonly Problem[];
   /** Failed manifests, charts and scheduled snapshots. */
-  readonly errors: readonly Fault[];
+  readonly errors: readonly Problem[];
   readonly api: ApiAddress;
   readonly pods: readonly Omit<NotRunning, 'isStarting'>[] | undefined;
   /** The problems that `waitMs` waits for. */
@@ -120,7 +120,7 @@ function reportOf(loaded: LoadedCluster, observed: ObservedCluster, drift: Drift
       ...(quorum === undefined ? [] : [quorum]),
       ...(drift?.warnings ?? []),
     ],
-    errors: errors.map((error) => maskFault(error.toFault(), loaded.options.redactor)),
+    errors: errors.map((error) => maskProblem(error.toFault(), loaded.options.redactor)),
     api: observed.api,
     charts: services?.charts,
     manifests: services?.manifests,
@@ -141,7 +141,7 @@ function stillUnhealthy(problems: readonly string[], waitMs: number): FleetError
 interface Drift {
   /** How many steps would change, by host. */
   readonly changes: ReadonlyMap<string, number>;
-  readonly warnings: readonly Fault[];
+  readonly warnings: readonly Problem[];
 }
 
 /** Plans `up` without the unreachable hosts. `undefined` if the plan fails. */

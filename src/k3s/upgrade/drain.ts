@@ -9,7 +9,7 @@ import { withNode } from '../node/cluster-nodes.ts';
 import { drainAction, uncordonScript } from '../node/drain-script.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
-import { type NodesSeen, ownNode } from '../node/own-node.ts';
+import { type ObservedNodes, ownNode } from '../node/own-node.ts';
 import { askNodes, askRelease, askService } from '../node/questions.ts';
 import { unitName } from '../rules/paths.ts';
 import { compareVersions, type K3sVersion, parseVersion } from '../rules/version.ts';
@@ -20,7 +20,7 @@ const args = argumentsOf([], {
   ),
 });
 
-interface Seen extends NodesSeen {
+interface Observed extends ObservedNodes {
   readonly service: InUse;
   /** Absent before a reboot. */
   readonly wanted?: K3sVersion;
@@ -36,7 +36,7 @@ const forReboot = 'reboot';
  * The same request that cordons the node also marks it, so that the next run uncordons only what fleet has cordoned.
  * @see https://kubernetes.io/docs/tasks/administer-cluster/kubeadm/upgrading-linux-nodes/
  */
-export const k3sDrainStep = defineStep<typeof args, Seen>({
+export const k3sDrainStep = defineStep<typeof args, Observed>({
   name: 'k3s_drain',
   summary:
     'Before an upgrade or a reboot the node is cordoned and its pods are evicted, according to their PodDisruptionBudgets and the variable drain.',
@@ -52,18 +52,18 @@ export const k3sDrainStep = defineStep<typeof args, Seen>({
       barePods: askEach(node.settings.drainForce ? node.servers : [], barePods),
     };
   },
-  plan(seen, _args, host): Plan<Seen> {
+  plan(observed, _args, host): Plan<Observed> {
     const node = k3sNode(host);
-    const { wanted } = seen;
-    if (seen.service.state !== 'active') return unchanged(`${unitName(node.role)} does not run`);
-    const { name, server, answer, own } = ownNode(node, host, seen);
+    const { wanted } = observed;
+    if (observed.service.state !== 'active') return unchanged(`${unitName(node.role)} does not run`);
+    const { name, server, answer, own } = ownNode(node, host, observed);
     const nodes = answer !== undefined && 'nodes' in answer ? answer.nodes : [];
     if (own === undefined) return unchanged(`the cluster has no node ${name}`);
     const kept = whyPodsStay(node, own, nodes, wanted);
     if (kept !== undefined) return unchanged(kept);
     if (node.servers.length === 0) return unchangedBut('only a server can drain it', notDrained(name));
     const purpose = wanted?.text ?? forReboot;
-    const lost = (seen.barePods.get(server) ?? []).filter((pod) => pod.node === name);
+    const lost = (observed.barePods.get(server) ?? []).filter((pod) => pod.node === name);
     return change(
       wanted === undefined
         ? 'its pods move before it reboots'
@@ -72,7 +72,7 @@ export const k3sDrainStep = defineStep<typeof args, Seen>({
       {
         ...(lost.length === 0 ? {} : { warning: losesPods(name, lost), dangers: [podsLost(name, lost)] }),
         after: {
-          nodes: withNode(seen.nodes, {
+          nodes: withNode(observed.nodes, {
             ...own,
             unschedulable: true,
             cordonedByFleet: !own.unschedulable || own.cordonedByFleet,
@@ -111,21 +111,21 @@ function losesPods(node: string, pods: readonly BarePod[]): Notice {
 
 /**
  * Why a node is not drained; `undefined` if it must be.
- * @param wanted the release of an upgrade; `undefined` before a reboot, which ends all pods
+ * @param desired the release of an upgrade; `undefined` before a reboot, which ends all pods
  */
 function whyPodsStay(
   node: K3sNodeView,
   own: K3sNode,
   nodes: readonly K3sNode[],
-  wanted: K3sVersion | undefined,
+  desired: K3sVersion | undefined,
 ): string | undefined {
   const { drain } = node.settings;
   if (drain === 'never') return 'drain is off';
   if ((drain === 'servers' || drain === 'agents') && drain !== `${node.role}s`)
     return `drain: ${drain} does not include ${node.role}s`;
-  const kept = wanted === undefined ? undefined : whyPodsSurvive(drain, parseVersion(own.version), wanted);
+  const kept = desired === undefined ? undefined : whyPodsSurvive(drain, parseVersion(own.version), desired);
   if (kept !== undefined) return kept;
-  const purpose = wanted?.text ?? forReboot;
+  const purpose = desired?.text ?? forReboot;
   if (own.unschedulable && own.drainedFor === purpose) return `it has been drained for ${purpose}`;
   if (!own.ready) return `${own.name} is not Ready, so that its kubelet could not end the pods`;
   if (node.servers.length === 0) return own.unschedulable ? 'it is cordoned' : undefined;
@@ -137,24 +137,24 @@ function whyPodsStay(
 function whyPodsSurvive(
   drain: K3sNodeView['settings']['drain'],
   running: K3sVersion | undefined,
-  wanted: K3sVersion,
+  desired: K3sVersion,
 ): string | undefined {
-  if (running === undefined || compareVersions(running, wanted) === 0)
+  if (running === undefined || compareVersions(running, desired) === 0)
     return `${running?.text ?? 'an unknown release'} runs`;
-  return drain === 'minor' && running.major === wanted.major && running.minor === wanted.minor
+  return drain === 'minor' && running.major === desired.major && running.minor === desired.minor
     ? 'pods keep running during a patch upgrade'
     : undefined;
 }
 
 /** Decides only from the mark on the Node, so that it also repairs what an interrupted run left. */
-export const k3sUncordonStep = nodeStep<NodesSeen>({
+export const k3sUncordonStep = nodeStep<ObservedNodes>({
   name: 'k3s_uncordon',
   summary:
     'If fleet cordoned the node, in this run or in an interrupted one, the node accepts pods again. A node that somebody else cordoned stays cordoned.',
   alters: ['nodes'],
   look: (node) => askNodes(node),
-  plan(seen, node, host): Plan<NodesSeen> {
-    const { name, server, own } = ownNode(node, host, seen);
+  plan(observed, node, host): Plan<ObservedNodes> {
+    const { name, server, own } = ownNode(node, host, observed);
     if (own === undefined) return unchanged(`no server reports the node ${name}`);
     if (node.servers.length === 0) return unchanged('only a server can uncordon it');
     if (!own.cordonedByFleet && own.drainedFor === undefined)
@@ -172,7 +172,7 @@ export const k3sUncordonStep = nodeStep<NodesSeen>({
       ],
       {
         after: {
-          nodes: withNode(seen.nodes, {
+          nodes: withNode(observed.nodes, {
             ...own,
             unschedulable: own.unschedulable && !own.cordonedByFleet,
             cordonedByFleet: false,

@@ -19,20 +19,22 @@ export const k3sKeepStep = nodeStep({
     service: askService(node),
     kept: ask(kept(node.role, node.settings.systemdDir)),
   }),
-  plan(seen, node) {
+  plan(observed, node) {
     const { role, settings } = node;
-    const { service } = seen;
+    const { service } = observed;
     const unit = unitName(role);
     if (service.state !== 'active') return unchanged(`${unit} is ${service.state}`);
     if (service.newerThanStart.length > 0) return unchanged(`${unit} has not read all files on disk yet`);
     const readAnew = service.readAnew ?? [];
-    const differs = [...new Set([...(seen.kept?.differs ?? []), ...readAnew])];
+    const differs = [...new Set([...(observed.kept?.differs ?? []), ...readAnew])];
     // A deleted file has no timestamp to compare. If the process is still the same one, it runs with the saved files.
-    const isTheKept = service.invocation !== '' && seen.kept?.invocation === service.invocation;
-    if (seen.kept !== undefined && (differs.length === 0 || (isTheKept && readAnew.length === 0)))
+    const isTheKept = service.invocation !== '' && observed.kept?.invocation === service.invocation;
+    if (observed.kept !== undefined && (differs.length === 0 || (isTheKept && readAnew.length === 0)))
       return unchanged('the working files are saved');
     return change(
-      seen.kept === undefined ? 'nothing is saved yet' : `${differs.join(', ')} changed since the last save`,
+      observed.kept === undefined
+        ? 'nothing is saved yet'
+        : `${differs.join(', ')} changed since the last save`,
       [
         {
           kind: 'run',
@@ -44,7 +46,7 @@ export const k3sKeepStep = nodeStep({
       {
         after: {
           service: { ...service, readAnew: [] },
-          kept: { version: seen.kept?.version ?? '', invocation: service.invocation, differs: [] },
+          kept: { version: observed.kept?.version ?? '', invocation: service.invocation, differs: [] },
         },
       },
     );

@@ -10,13 +10,13 @@ import type { InUse } from '../facts/in-use.ts';
 import { configPartsFolder, type Kept, kept } from '../facts/kept.ts';
 import { ownFileFunctions, readRecord } from '../facts/own-files.ts';
 import { k3sNode, nodeNameOf } from '../node/node.ts';
-import type { NodesSeen } from '../node/own-node.ts';
+import type { ObservedNodes } from '../node/own-node.ts';
 import { askNodes, askService } from '../node/questions.ts';
 import { nodeIsReady, nodeWait, serverToAsk, withReadyNode } from '../node/readiness.ts';
 import { startAction, startWait } from '../node/service.ts';
 import { binaryPath, configFolder, formerAgentUnit, keptFolder, unitName } from '../rules/paths.ts';
 
-interface Seen extends NodesSeen {
+interface Observed extends ObservedNodes {
   readonly service: InUse;
   readonly kept: Kept | undefined;
 }
@@ -32,7 +32,7 @@ export const rejectedFolder = `${keptFolder}/rejected`;
  * For the `rescue` of a block that changes a node: restores the last working files, restarts k3s and waits until it is
  * ready.
  */
-export const k3sRollbackStep = defineStep<typeof args, Seen>({
+export const k3sRollbackStep = defineStep<typeof args, Observed>({
   name: 'k3s_rollback',
   summary:
     'If the node does not run well with the files on disk, those that k3s_keep saved are restored, and the step waits until the node is Ready (and its etcd member votes). Nothing changes if the node runs well or nothing is saved.',
@@ -46,14 +46,14 @@ export const k3sRollbackStep = defineStep<typeof args, Seen>({
       ...askNodes(node),
     };
   },
-  plan(seen, { failure }, host): Plan<Seen> {
+  plan(observed, { failure }, host): Plan<Observed> {
     const node = k3sNode(host);
-    const { service } = seen;
-    const name = nodeNameOf(node, seen.hostName.inUse);
-    if (seen.kept === undefined) return unchanged('nothing is saved, because k3s never ran well here');
-    const { differs, version, invocation } = seen.kept;
+    const { service } = observed;
+    const name = nodeNameOf(node, observed.hostName.inUse);
+    if (observed.kept === undefined) return unchanged('nothing is saved, because k3s never ran well here');
+    const { differs, version, invocation } = observed.kept;
     if (differs.length === 0) return unchanged('the files on disk are the saved ones');
-    const answer = seen.nodes.get(serverToAsk(node, host.name, seen.nodes));
+    const answer = observed.nodes.get(serverToAsk(node, host.name, observed.nodes));
     const isReady = nodeIsReady(node, name, answer, false, service);
     if (service.state === 'active' && service.newerThanStart.length === 0 && isReady === true)
       return unchanged(`${name} runs well with the files on disk`);
@@ -74,15 +74,15 @@ ${putBackImages(imagesFolderOf(node), version)}`,
             putBack,
             startAction(unitName(node.role), true),
             afterFailure(startWait(node, service), failure),
-            afterFailure(nodeWait(node, nodeNameOf(node, seen.hostName.inUse)), failure),
+            afterFailure(nodeWait(node, nodeNameOf(node, observed.hostName.inUse)), failure),
           ]
         : [putBack],
       {
         touches: ['file:*', 'content:*', 'digest:*', 'k3s:binary', 'k3s:installation:*', 'k3s:images:*'],
         after: {
           service: { ...service, state: 'active', newerThanStart: [] },
-          kept: { ...seen.kept, differs: [] },
-          nodes: withReadyNode(node, name, seen.nodes),
+          kept: { ...observed.kept, differs: [] },
+          nodes: withReadyNode(node, name, observed.nodes),
         },
         result: () => ({ put_back: differs, version }),
       },

@@ -2,11 +2,11 @@ import { posix } from 'node:path';
 import { sh } from '../../core/shell.ts';
 import { change, type Plan, unchanged } from '../../engine/step.ts';
 import {
-  type BinarySeen,
   binaryAction,
-  binaryQuestions,
+  binaryQueries,
   isRelease,
   isStaged,
+  type ObservedBinary,
   stagedPath,
 } from '../node/binary.ts';
 import { nodeStep } from '../node/node-step.ts';
@@ -18,22 +18,22 @@ import { beginToUnpack } from './unpack.ts';
  * The transfer is slow and may fail. It is finished on all nodes before the first one changes, so that no node waits
  * for it while its service is stopped.
  */
-export const k3sStageStep = nodeStep<BinarySeen>({
+export const k3sStageStep = nodeStep<ObservedBinary>({
   name: 'k3s_stage',
   onlyFiles: true,
   summary:
     'The binary of the release in k3s_version is on the host and verified: installed, or next to the installed one, so that k3s_binary only has to rename it.',
-  look: (node) => binaryQuestions(node),
-  plan(seen, node, host): Plan<BinarySeen> {
-    const { installed, wanted } = seen;
+  look: (node) => binaryQueries(node),
+  plan(observed, node, host): Plan<ObservedBinary> {
+    const { installed, wanted } = observed;
     const isFirst = installed.version === undefined && installed.broken === undefined;
     if (isRelease(installed, wanted))
-      return seen.staged.size === 0 ? unchanged(`${wanted.text} is installed`) : tidied(wanted);
-    const fetch = binaryAction(host, seen, binaryPath);
+      return observed.staged.size === 0 ? unchanged(`${wanted.text} is installed`) : tidied(wanted);
+    const fetch = binaryAction(host, observed, binaryPath);
     if ('verdict' in fetch) return fetch;
-    const path = stagedPath(fetch, seen);
-    if (isStaged(path, seen)) return unchanged(`${wanted.text} is staged`);
-    const stage = binaryAction(host, seen, path);
+    const path = stagedPath(fetch, observed);
+    if (isStaged(path, observed)) return unchanged(`${wanted.text} is staged`);
+    const stage = binaryAction(host, observed, path);
     if ('verdict' in stage) return stage;
     return change(
       `${wanted.text} is not on the host yet`,
@@ -53,9 +53,9 @@ export const k3sStageStep = nodeStep<BinarySeen>({
 });
 
 /** After a cancelled upgrade, the nodes that were not upgraded still have its staged binary. */
-function tidied(wanted: K3sVersion): Plan<BinarySeen> {
+function tidied(desired: K3sVersion): Plan<ObservedBinary> {
   return change(
-    `${wanted.text} is installed, and another release is still staged`,
+    `${desired.text} is installed, and another release is still staged`,
     [{ kind: 'run', what: `remove ${stagedFolder}`, danger: 'none', script: sh`rm -rf ${stagedFolder}` }],
     { after: { staged: new Map() } },
   );

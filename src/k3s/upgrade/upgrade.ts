@@ -1,6 +1,6 @@
 import { FleetError, FleetErrors } from '../../core/errors.ts';
 import { k3sNodes } from '../../k3s/facts/nodes.ts';
-import { releaseAt, wantedRelease } from '../../k3s/facts/release.ts';
+import { desiredRelease, releaseAt } from '../../k3s/facts/release.ts';
 import { serverData } from '../../k3s/facts/server-data.ts';
 import { firstNodeOf } from '../../k3s/inventory/cluster.ts';
 import { settingsOf } from '../../k3s/inventory/settings.ts';
@@ -77,7 +77,7 @@ async function versionsToInstall(
   const { k3sVersion, channelsUrl, airgapDir } = settingsOf(firstNodeOf(cluster));
   // Agents may skip minor versions.
   if (cluster.servers.length === 0) return [k3sVersion];
-  const to = await wantedRelease(k3sVersion, channelsUrl, airgapDir).read();
+  const to = await desiredRelease(k3sVersion, channelsUrl, airgapDir).read();
   const { running, hasEtcd } = await runningVersions(loaded, context);
   // The run resolves the channel again, for each node, and never goes back.
   if (isChannel(k3sVersion) && running.some((from) => compareVersions(from, to) >= 0)) return [k3sVersion];

@@ -1,5 +1,5 @@
 import type { PageElement, PageWindow } from './dom.ts';
-import { clusterFilter, type PageCluster, type Wish } from './filter.ts';
+import { clusterFilter, type PageCluster, type Request } from './filter.ts';
 import { pageList } from './list.ts';
 import { pageRows } from './rows.ts';
 
@@ -23,7 +23,7 @@ export function connectControls(window: PageWindow): void {
   const data = JSON.parse(byId('data').textContent ?? '') as PageData;
   const filter = clusterFilter(data.clusters, data);
   const { columns, make, ...rows } = pageRows(document, data.clusters);
-  let wish: Wish = filter.read(window.location.hash);
+  let request: Request = filter.read(window.location.hash);
   let shown: readonly PageCluster[] = [];
 
   const amount = (value: number): string => value.toLocaleString('en');
@@ -33,18 +33,18 @@ export function connectControls(window: PageWindow): void {
   function keepAddress(): void {
     window.clearTimeout(addressTimer);
     addressTimer = window.setTimeout(() => {
-      window.history.replaceState(null, '', filter.write(wish));
+      window.history.replaceState(null, '', filter.write(request));
     }, ADDRESS_DELAY_MS);
   }
 
-  function change(next: Partial<Wish>): void {
-    wish = { ...wish, ...next };
+  function change(next: Partial<Request>): void {
+    request = { ...request, ...next };
     paint();
     keepAddress();
   }
 
   function allow(name: string, values: readonly string[]): void {
-    const filters = new Map(wish.filters);
+    const filters = new Map(request.filters);
     if (values.length === 0) filters.delete(name);
     else filters.set(name, values);
     change({ filters });
@@ -61,8 +61,8 @@ export function connectControls(window: PageWindow): void {
       const row = rows.row(cluster, { number: at + 2, isOpen, onKey });
       // The name is a button for keyboards and screen readers; a mouse or a finger may hit the whole row.
       row.addEventListener('click', () => {
-        const open = cluster.name === wish.open ? undefined : cluster;
-        wish = { ...wish, open: open?.name ?? '' };
+        const open = cluster.name === request.open ? undefined : cluster;
+        request = { ...request, open: open?.name ?? '' };
         list.open(open, cluster);
         keepAddress();
       });
@@ -76,7 +76,7 @@ export function connectControls(window: PageWindow): void {
     if (key === undefined) head.append(title);
     else {
       const button = make('button', { type: 'button' }, title);
-      button.addEventListener('click', () => change({ sort: wish.sort === key ? `-${key}` : key }));
+      button.addEventListener('click', () => change({ sort: request.sort === key ? `-${key}` : key }));
       head.append(button);
     }
     return { key, head };
@@ -99,7 +99,7 @@ export function connectControls(window: PageWindow): void {
     const number = make('b', {});
     const button = make('button', { type: 'button' }, number, ` ${state}`);
     button.addEventListener('click', () => {
-      const now = wish.filters.get('state') ?? [];
+      const now = request.filters.get('state') ?? [];
       allow('state', now.includes(state) ? now.filter((each) => each !== state) : [...now, state]);
     });
     return { state, number, button };
@@ -128,7 +128,7 @@ export function connectControls(window: PageWindow): void {
 
   function paintChooser(name: string, counts: ReadonlyMap<string, number>): void {
     const chooser = chooserOf(name);
-    const chosen = wish.filters.get(name) ?? [];
+    const chosen = request.filters.get(name) ?? [];
     const known = name === 'version' ? data.versions.filter((each) => counts.has(each)) : [...counts.keys()];
     const titled = (value: string): string => value || (name === 'version' ? 'unknown' : 'none');
     const options = [...new Set([...chosen, ...known.slice(0, MOST_VALUES)])].map((value) =>
@@ -149,9 +149,9 @@ export function connectControls(window: PageWindow): void {
   }
 
   function paint(): void {
-    const found = filter.find(wish);
+    const found = filter.find(request);
     shown = found.clusters;
-    const chosenStates = wish.filters.get('state') ?? [];
+    const chosenStates = request.filters.get('state') ?? [];
     for (const { state, number, button } of states) {
       const many = found.counts.get('state')?.get(state) ?? 0;
       number.textContent = amount(many);
@@ -159,14 +159,14 @@ export function connectControls(window: PageWindow): void {
       button.className = `${state}${many === 0 ? ' none' : ''}`;
     }
     for (const [name, counts] of found.counts) if (name !== 'state') paintChooser(name, counts);
-    const column = wish.sort.replace('-', '');
+    const column = request.sort.replace('-', '');
     for (const { key, head } of heads) {
-      const order = wish.sort.startsWith('-') ? 'descending' : 'ascending';
+      const order = request.sort.startsWith('-') ? 'descending' : 'ascending';
       head.setAttribute('aria-sort', key === column ? order : 'none');
     }
     sort.value = column;
-    if (search.value !== wish.text) search.value = wish.text;
-    byId('clear').hidden = wish.filters.size === 0 && wish.text === '';
+    if (search.value !== request.text) search.value = request.text;
+    byId('clear').hidden = request.filters.size === 0 && request.text === '';
     const all = inWords(data.clusters.length);
     byId('found').textContent =
       shown.length === data.clusters.length ? all : `${amount(shown.length)} of ${all}`;
@@ -175,22 +175,22 @@ export function connectControls(window: PageWindow): void {
     byId('table').setAttribute('aria-rowcount', String(shown.length + 1));
     list.show(
       shown,
-      shown.find(({ name }) => name === wish.open),
+      shown.find(({ name }) => name === request.open),
     );
   }
 
   /** Narrow windows have a heading to open the filters; wide ones have none and always show them. */
   function unfold(): void {
     const isWide = byId('fold').getBoundingClientRect().height === 0;
-    if (isWide || [...wish.filters.keys()].some((name) => name !== 'state'))
+    if (isWide || [...request.filters.keys()].some((name) => name !== 'state'))
       byId('more').setAttribute('open', '');
   }
 
   function follow(): void {
-    wish = filter.read(window.location.hash);
+    request = filter.read(window.location.hash);
     unfold();
     paint();
-    const at = shown.findIndex(({ name }) => name === wish.open);
+    const at = shown.findIndex(({ name }) => name === request.open);
     if (at >= 0) list.focus(at);
   }
   window.addEventListener('resize', unfold);

@@ -1,19 +1,19 @@
 import type { ClusterRow } from '../../clusters/cluster-row.ts';
 import { orElse } from '../../core/or-else.ts';
-import type { ShownFault } from '../../engine/event-error.ts';
+import type { ShownProblem } from '../../engine/event-error.ts';
 
 /** A cluster as the page over all clusters has it. Its texts are safe to show. */
 export interface PageCluster extends Pick<ClusterRow, 'name' | 'labels' | 'versions' | 'inventory'> {
   readonly state: string;
   readonly nodes?: ClusterRow['nodes'];
   readonly drift?: number | undefined;
-  readonly fault?: ShownFault | undefined;
+  readonly fault?: ShownProblem | undefined;
   /** The flags that make a command work on it alone. */
   readonly flags: string;
 }
 
 /** What the page is asked to show. Its address says the same: `#state=failed,drifted&site=north&q=disk&sort=-name`. */
-export interface Wish {
+export interface Request {
   /** Words that all must occur in a cluster. */
   readonly text: string;
   /** The allowed values by filter: `state`, `version`, or the name of a label. An empty value stands for "has none". */
@@ -33,9 +33,9 @@ export interface Found {
 export interface ClusterFilter {
   /** `state`, `version` and the labels, by name. */
   readonly filters: readonly string[];
-  read(address: string): Wish;
-  write(wish: Wish): string;
-  find(wish: Wish): Found;
+  read(address: string): Request;
+  write(request: Request): string;
+  find(request: Request): Found;
 }
 
 /**
@@ -157,23 +157,23 @@ export function clusterFilter(
         ),
       };
     },
-    write(wish) {
+    write(request) {
       const encoded = (text: string): string => encodeURIComponent(text).replaceAll('%2B', '+');
       const parts = [
-        ...[...wish.filters].map(([name, values]) => [encoded(name), values.map(encoded).join(',')]),
-        ...(wish.text.trim() === '' ? [] : [['q', encoded(wish.text.trim())]]),
-        ...(wish.sort === 'state' ? [] : [['sort', encoded(wish.sort)]]),
-        ...(wish.open === '' ? [] : [['cluster', encoded(wish.open)]]),
+        ...[...request.filters].map(([name, values]) => [encoded(name), values.map(encoded).join(',')]),
+        ...(request.text.trim() === '' ? [] : [['q', encoded(request.text.trim())]]),
+        ...(request.sort === 'state' ? [] : [['sort', encoded(request.sort)]]),
+        ...(request.open === '' ? [] : [['cluster', encoded(request.open)]]),
       ];
       return `#${parts.map((part) => part.join('=')).join('&')}`;
     },
-    find(wish) {
-      const words = wish.text.toLowerCase().split(/\s+/).filter(Boolean);
+    find(request) {
+      const words = request.text.toLowerCase().split(/\s+/).filter(Boolean);
       // A link may name a label that no cluster has.
-      const names = [...new Set([...filters, ...wish.filters.keys()])];
+      const names = [...new Set([...filters, ...request.filters.keys()])];
       const checks = names.map((name) => {
         const { all, of } = valuesBy(name);
-        const allowed = wish.filters.get(name);
+        const allowed = request.filters.get(name);
         return {
           name,
           all,
@@ -183,7 +183,7 @@ export function clusterFilter(
         };
       });
       const found: PageCluster[] = [];
-      for (const number of sorted(wish.sort)) {
+      for (const number of sorted(request.sort)) {
         const cluster = clusters[number];
         const text = texts[number] ?? '';
         if (cluster === undefined || !words.every((word) => text.includes(word))) continue;

@@ -43,7 +43,7 @@ export function pageList<Item>(
     return Math.floor(above / rowHeight);
   }
 
-  function wanted(): readonly number[] {
+  function desired(): readonly number[] {
     const top = -box.getBoundingClientRect().top;
     const first = isPrinted ? 0 : Math.max(0, rowAt(top) - SPARE);
     const last = isPrinted
@@ -58,7 +58,7 @@ export function pageList<Item>(
 
   function paint(): void {
     isAwaited = false;
-    const numbers = wanted();
+    const numbers = desired();
     const kept = new Set(numbers);
     for (const [at, row] of drawn) {
       if (kept.has(at)) continue;

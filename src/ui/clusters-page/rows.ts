@@ -90,7 +90,7 @@ export function pageRows(document: PageWindow['document'], clusters: readonly Pa
       ...rows.flatMap(([term, text]) => [make('dt', {}, term), make('dd', {}, text)]),
     );
 
-  function faultOf({ fault, state }: PageCluster): readonly PageElement[] {
+  function problemOf({ fault, state }: PageCluster): readonly PageElement[] {
     if (fault === undefined) return [];
     const about = [fault.host, fault.step].filter(Boolean).join(', ');
     const { where } = fault;
@@ -166,7 +166,12 @@ export function pageRows(document: PageWindow['document'], clusters: readonly Pa
       return make(
         'div',
         { role: 'row', class: 'details' },
-        make('div', { role: 'cell' }, ...faultOf(cluster), make('div', { class: 'sides' }, about, commands)),
+        make(
+          'div',
+          { role: 'cell' },
+          ...problemOf(cluster),
+          make('div', { class: 'sides' }, about, commands),
+        ),
       );
     },
   };

@@ -68,7 +68,7 @@ SLE Micro 5                              | x86_64  | 5.14.21-150500.55.12-defaul
 SL Micro 6                               | aarch64 | 6.4.0-18-default                | zypper | Suse   | NAME="SL-Micro"; VERSION="6.0"; VERSION_ID="6.0"; ID="sl-micro"; ID_LIKE="suse"
 `;
 
-type Case = readonly [name: string, capture: Capture, wanted: Record<string, unknown>];
+type Case = readonly [name: string, capture: Capture, desired: Record<string, unknown>];
 
 const serverCases = servers
   .trim()
@@ -219,7 +219,7 @@ const captures: readonly Case[] = [
   ],
 ];
 
-test.each(captures)('%s', (_name, capture, wanted) => {
+test.each(captures)('%s', (_name, capture, desired) => {
   const facts = parseHostFacts({ stdout: told(capture), stderr: '', code: 0 });
   expect({
     family: ansibleFactsOf(facts).ansible_facts.os_family,
@@ -229,5 +229,5 @@ test.each(captures)('%s', (_name, capture, wanted) => {
     memory: facts.cgroupMemory,
     container: facts.container,
     init: facts.init,
-  }).toEqual({ pi: '', memory: true, container: '', init: 'systemd', ...wanted });
+  }).toEqual({ pi: '', memory: true, container: '', init: 'systemd', ...desired });
 });

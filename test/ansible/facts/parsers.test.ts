@@ -602,10 +602,10 @@ IST
       { container: 'lxc', rebootPending: false },
     ],
     ['WSL', '===virt\nwsl\n===container\n', { container: 'wsl' }],
-  ])('%s', (_name, sections, wanted) => {
+  ])('%s', (_name, sections, desired) => {
     expect(
       parseHostFacts(said(`===os\nID=debian\n===uname\nx86_64\n6.1.0\n#1\nn1\n${sections}`)),
-    ).toMatchObject(wanted);
+    ).toMatchObject(desired);
   });
 
   test('an answer without sections', () => {

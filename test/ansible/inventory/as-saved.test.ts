@@ -57,7 +57,7 @@ async function varsOf(options: Partial<LoadOptions> & Pick<LoadOptions, 'sources
   return Object.fromEntries((vars?.names() ?? []).map((name) => [name, vars?.get(name)]));
 }
 
-async function faultOf(work: Promise<unknown> | (() => unknown)): Promise<string> {
+async function problemOf(work: Promise<unknown> | (() => unknown)): Promise<string> {
   try {
     await (typeof work === 'function' ? work() : work);
   } catch (error) {
@@ -127,9 +127,9 @@ describe('comments may be of any encoding, values may not', () => {
       /^YAML_VALUE h\.yml:4:15 .*0xFC, which is "ü"/,
     ],
   ])('%s', async (name, text, message) => {
-    const fault = await faultOf(loadFleet({ sources: [put(name, ansi(text))] }));
-    expect(fault).toMatch(message);
-    expect(fault.split('\n')).toHaveLength(1);
+    const problem = await problemOf(loadFleet({ sources: [put(name, ansi(text))] }));
+    expect(problem).toMatch(message);
+    expect(problem.split('\n')).toHaveLength(1);
   });
 });
 
@@ -232,25 +232,27 @@ describe('one error names the cause and the place', () => {
     ['rich text', 'h', '{\\rtf1\\ansi node1}', /a document with formatting/],
     ['a zero byte', 'h', 'node1 x=1\nnode2 \0\0', /zero byte in line 2/],
   ])('%s', async (_what, name, text, message) => {
-    const fault = await faultOf(loadFleet({ sources: [put(name, text)] }));
-    expect(fault).toMatch(message);
-    if (!name.startsWith('h.ini') || !text.includes('```')) expect(fault.split('\n')).toHaveLength(1);
+    const problem = await problemOf(loadFleet({ sources: [put(name, text)] }));
+    expect(problem).toMatch(message);
+    if (!name.startsWith('h.ini') || !text.includes('```')) expect(problem.split('\n')).toHaveLength(1);
   });
 
   test('a file of variables whose second extension Windows hides', async () => {
     put('group_vars/all.yml.txt', 'x: 1\n');
     put('group_vars/README.txt', 'notes');
-    const fault = await faultOf(loadFleet({ sources: [put('h', 'node1\n')] }));
-    expect(fault).toMatch(/^VARS_FOLDER group_vars\/all\.yml\.txt .*ignored/);
+    const problem = await problemOf(loadFleet({ sources: [put('h', 'node1\n')] }));
+    expect(problem).toMatch(/^VARS_FOLDER group_vars\/all\.yml\.txt .*ignored/);
     put('group_vars/all.yml', 'x: 2\n');
     expect(await varsOf({ sources: [put('h', 'node1\n')] })).toEqual({ x: 2 });
   });
 
   test('in playbooks and lists of hosts too', async () => {
     const playbook = put('p.yml', '- hosts:\u00a0all\n  tasks: []\n');
-    expect(await faultOf(() => new PlaybookFiles().yaml(playbook))).toMatch(/p\.yml:1:9 .*a no-break space/);
+    expect(await problemOf(() => new PlaybookFiles().yaml(playbook))).toMatch(
+      /p\.yml:1:9 .*a no-break space/,
+    );
     const list = put('limit', Buffer.from('node1\nk\xf6ln\n', 'latin1'));
-    expect(await faultOf(withLimitFiles(`@${list}`))).toMatch(/^LIMIT_FILE limit:2:2 /);
+    expect(await problemOf(withLimitFiles(`@${list}`))).toMatch(/^LIMIT_FILE limit:2:2 /);
   });
 
   test('what belongs to a value stays in it', async () => {
@@ -295,9 +297,9 @@ describe('a script that cannot run', () => {
     ],
     ['with CR LF', script.replaceAll('\n', '\r\n'), 0o755, /^INVENTORY_PROGRAM_FAILED hosts\.sh cannot run/],
   ])('%s is named', async (_what, text, mode, message) => {
-    const fault = await faultOf(loadFleet({ sources: [put('hosts.sh', text, mode)] }));
-    expect(fault).toMatch(message);
-    expect(fault.split('\n')).toHaveLength(1);
+    const problem = await problemOf(loadFleet({ sources: [put('hosts.sh', text, mode)] }));
+    expect(problem).toMatch(message);
+    expect(problem.split('\n')).toHaveLength(1);
   });
 });
 
@@ -324,6 +326,6 @@ describe('a vault password file', () => {
   });
   test('a program that cannot run is not taken for the password', async () => {
     put('vault-pass.sh', '#!/bin/sh\necho sesame\n');
-    expect(await faultOf(opened('vault-pass.sh', 'x'))).toMatch(/is a program, but not executable/);
+    expect(await problemOf(opened('vault-pass.sh', 'x'))).toMatch(/is a program, but not executable/);
   });
 });

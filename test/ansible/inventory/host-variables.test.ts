@@ -66,11 +66,11 @@ describe('variables of a host', () => {
         vars?.get(name);
         expect.unreachable();
       } catch (error) {
-        const [fault] = asFleetErrors(error);
-        expect(fault.code).toBe(code);
-        expect(fault.host).toBe('s1');
-        expect(fault.message).toMatch(message);
-        expect(fault.where === undefined ? '' : formatPlace(fault.where)).toBe(place);
+        const [problem] = asFleetErrors(error);
+        expect(problem.code).toBe(code);
+        expect(problem.host).toBe('s1');
+        expect(problem.message).toMatch(message);
+        expect(problem.where === undefined ? '' : formatPlace(problem.where)).toBe(place);
       }
     }
   });

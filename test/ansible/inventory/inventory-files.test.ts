@@ -26,7 +26,7 @@ async function codeOf(work: Promise<unknown>): Promise<string> {
     await work;
   } catch (error) {
     return asFleetErrors(error)
-      .map((fault) => fault.code)
+      .map((problem) => problem.code)
       .join(' ');
   }
   return '';

@@ -8,8 +8,8 @@ async function faults(work: Promise<unknown>): Promise<readonly string[]> {
     await work;
   } catch (error) {
     return asFleetErrors(error).map(
-      (fault) =>
-        `${fault.code}${fault.where === undefined ? '' : ` ${formatPlace(fault.where).replace('/inv/', '')}`}`,
+      (problem) =>
+        `${problem.code}${problem.where === undefined ? '' : ` ${formatPlace(problem.where).replace('/inv/', '')}`}`,
     );
   }
   return [];

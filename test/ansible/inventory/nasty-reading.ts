@@ -94,7 +94,9 @@ export async function readByFleet(inventory: NastyInventory): Promise<Reading> {
       said: fleet.warnings.map((warning) => `${warning.code}: ${warning.message}`.replaceAll(cwd, '')),
     };
   } catch (error) {
-    const said = asFleetErrors(error).map((fault) => `${fault.code}: ${fault.message}`.replaceAll(cwd, ''));
+    const said = asFleetErrors(error).map((problem) =>
+      `${problem.code}: ${problem.message}`.replaceAll(cwd, ''),
+    );
     return { list: null, patterns: {}, said };
   } finally {
     rmSync(cwd, { recursive: true });

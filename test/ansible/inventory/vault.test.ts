@@ -131,9 +131,9 @@ describe('encrypted values', () => {
       vars?.get('line');
       expect.unreachable();
     } catch (error) {
-      const [fault] = asFleetErrors(error);
-      expect(fault.code).toBe('VAULT_PASSWORD_MISSING');
-      expect(fault.where === undefined ? '' : formatPlace(fault.where)).toMatch(/^\/inv\/hosts.yml:6:/);
+      const [problem] = asFleetErrors(error);
+      expect(problem.code).toBe('VAULT_PASSWORD_MISSING');
+      expect(problem.where === undefined ? '' : formatPlace(problem.where)).toMatch(/^\/inv\/hosts.yml:6:/);
     }
   });
 

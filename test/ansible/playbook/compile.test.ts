@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { Fault } from '../../../src/core/errors.ts';
-import { compiled, faultsOf, firstTask, namesIn, tasksOf } from './project.ts';
+import type { Problem } from '../../../src/core/errors.ts';
+import { compiled, firstTask, namesIn, problemsOf, tasksOf } from './project.ts';
 
 describe('plays', () => {
   test('have hosts and settings', async () => {
@@ -45,7 +45,7 @@ describe('plays', () => {
   });
 
   test('on an unknown group have no hosts, and a warning', async () => {
-    const warnings: Fault[] = [];
+    const warnings: Problem[] = [];
     const [play] = await compiled('- hosts: databases\n', { onWarning: (warning) => warnings.push(warning) });
     expect(play?.hosts).toEqual([]);
     expect(warnings).toMatchObject([{ code: 'HOSTS_UNKNOWN', where: { line: 1, column: 10 } }]);
@@ -57,8 +57,10 @@ describe('plays', () => {
     ['nobody:!server', []],
     ['server:&nobody', []],
   ])('on %s run on the known hosts', async (pattern, hosts) => {
-    const warnings: Fault[] = [];
-    const [play] = await compiled(`- hosts: "${pattern}"\n`, { onWarning: (fault) => warnings.push(fault) });
+    const warnings: Problem[] = [];
+    const [play] = await compiled(`- hosts: "${pattern}"\n`, {
+      onWarning: (problem) => warnings.push(problem),
+    });
     expect(play?.hosts.map((host) => host.name)).toEqual(hosts);
     expect(warnings).toHaveLength(1);
   });
@@ -156,7 +158,7 @@ describe('plays', () => {
     ]);
     await compiled(playbook, { prompt, extraVars: { pin: 'x' } });
     expect(asked).toHaveLength(1);
-    expect(await faultsOf('- hosts: all\n  vars_prompt: [{name: pin}]\n')).toEqual([
+    expect(await problemsOf('- hosts: all\n  vars_prompt: [{name: pin}]\n')).toEqual([
       "PLAYBOOK_PROMPT 2:17 'pin' must be asked for, and there is no terminal | Give it with -e pin=…, or run on a terminal.",
     ]);
   });
@@ -166,7 +168,7 @@ describe('plays', () => {
       throw new Error('asked');
     };
     expect(
-      await faultsOf('- hosts: all\n  vars_prompt: [{name: pin}]\n  tasks: [{pong: }]\n', { prompt }),
+      await problemsOf('- hosts: all\n  vars_prompt: [{name: pin}]\n  tasks: [{pong: }]\n', { prompt }),
     ).toHaveLength(1);
   });
 });

@@ -3,7 +3,7 @@ import { compilePlaybook } from '../../../src/ansible/playbook/compile.ts';
 import { asFleetErrors } from '../../../src/core/errors.ts';
 import type { DynamicInclude } from '../../../src/engine/play.ts';
 import { mkfifoSync } from './fifo.ts';
-import { compiled, fakeVariables, faultsOf, namesIn, testOptions, writeProject } from './project.ts';
+import { compiled, fakeVariables, namesIn, problemsOf, testOptions, writeProject } from './project.ts';
 
 const play = (tasks: string): string => `- hosts: all\n  tasks:\n${tasks.replace(/^/gm, '    ')}\n`;
 
@@ -33,13 +33,13 @@ describe('import_tasks', () => {
   });
 
   test('that imports itself is an error with the chain of files', async () => {
-    const faults = await faultsOf({
+    const problems = await problemsOf({
       'site.yml': play('- import_tasks: a.yml'),
       'a.yml': '- import_tasks: b.yml\n',
       'b.yml': '- import_tasks: a.yml\n',
     });
-    expect(faults).toHaveLength(1);
-    expect(faults[0]).toMatch(/^PLAYBOOK_INCLUDE_LOOP 1:17 .*a\.yml → .*b\.yml → .*a\.yml/);
+    expect(problems).toHaveLength(1);
+    expect(problems[0]).toMatch(/^PLAYBOOK_INCLUDE_LOOP 1:17 .*a\.yml → .*b\.yml → .*a\.yml/);
   });
 
   test('has a limit for tasks from nested files', async () => {
@@ -49,12 +49,12 @@ describe('import_tasks', () => {
         `- import_tasks: f${n + 1}.yml\n- import_tasks: f${n + 1}.yml\n`,
       ]),
     );
-    const faults = await faultsOf({
+    const problems = await problemsOf({
       'site.yml': play('- import_tasks: f0.yml'),
       ...files,
       'f20.yml': '- ping:\n',
     });
-    expect(faults.join()).toContain('PLAYBOOK_TOO_LARGE');
+    expect(problems.join()).toContain('PLAYBOOK_TOO_LARGE');
   });
 });
 
@@ -112,11 +112,11 @@ describe('include_tasks', () => {
   });
 
   test('with a plain name is checked before the run', async () => {
-    const faults = await faultsOf({
+    const problems = await problemsOf({
       'site.yml': play('- include_tasks: a.yml\n  when: x'),
       'a.yml': '- comand: x\n',
     });
-    expect(faults[0]).toContain("PLAYBOOK_STEP_UNKNOWN 1:3 no step is called 'comand'");
+    expect(problems[0]).toContain("PLAYBOOK_STEP_UNKNOWN 1:3 no step is called 'comand'");
   });
 
   test('chooses its tasks by their own tags', async () => {
@@ -147,11 +147,11 @@ describe('include_tasks', () => {
   });
 
   test('of a playbook is refused', async () => {
-    const faults = await faultsOf({
+    const problems = await problemsOf({
       'site.yml': play('- import_tasks: other.yml'),
       'other.yml': '- hosts: all\n',
     });
-    expect(faults[0]).toContain('is a playbook, not a file of tasks');
+    expect(problems[0]).toContain('is a playbook, not a file of tasks');
   });
 });
 
@@ -194,7 +194,7 @@ describe('include_vars', () => {
       { verdict: 'unchanged', result: { ansible_facts: { x: '{{ y }}' } } },
       { verdict: 'unchanged', result: { ansible_facts: { all: { a: 1, b: 2 } } } },
     ]);
-    expect((await faultsOf(play('- include_vars: none.yml')))[0]).toContain(
+    expect((await problemsOf(play('- include_vars: none.yml')))[0]).toContain(
       "PLAYBOOK_FILE_MISSING 3:21 no file 'none.yml'",
     );
   });

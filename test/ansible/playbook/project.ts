@@ -74,7 +74,7 @@ function fakeFleet(): Fleet {
       ]),
     ),
     select: (pattern) => {
-      const wanted = new Set(
+      const desired = new Set(
         pattern.split(/[,:]/).flatMap((part) => {
           const members = groups[part.trim()] ?? (hosts.has(part.trim()) ? [part.trim()] : undefined);
           if (members === undefined) {
@@ -88,7 +88,7 @@ function fakeFleet(): Fleet {
           return members;
         }),
       );
-      return [...hosts.values()].filter((host) => wanted.has(host.name));
+      return [...hosts.values()].filter((host) => desired.has(host.name));
     },
     hostvars: () => ({}),
   };
@@ -173,7 +173,7 @@ export async function firstTask(tasks: string, more: Partial<CompileOptions> = {
 }
 
 /** What compiling complains about: `CODE line:column message | fix`. */
-export async function faultsOf(
+export async function problemsOf(
   files: string | ProjectFiles,
   more: Partial<CompileOptions> = {},
 ): Promise<readonly string[]> {

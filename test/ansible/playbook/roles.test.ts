@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { portablePath } from '../../../src/core/local-system.ts';
 import type { DynamicInclude } from '../../../src/engine/play.ts';
-import { compiled, fakeVariables, faultsOf, namesIn } from './project.ts';
+import { compiled, fakeVariables, namesIn, problemsOf } from './project.ts';
 
 const web = {
   'roles/web/tasks/main.yml': '- {name: install, command: x, notify: restart}\n- import_tasks: more.yml\n',
@@ -67,7 +67,7 @@ test('import_role is replaced by its tasks, include_role is read during the run,
 
 test('roles that depend on each other, and missing ones, are errors', async () => {
   expect(
-    await faultsOf({
+    await problemsOf({
       'site.yml': '- hosts: all\n  roles: [a]\n',
       'roles/a/meta/main.yml': 'dependencies: [b]\n',
       'roles/b/meta/main.yml': 'dependencies: [a]\n',
@@ -76,10 +76,10 @@ test('roles that depend on each other, and missing ones, are errors', async () =
     expect.stringContaining('PLAYBOOK_INCLUDE_LOOP 1:16 roles depend on each other in a loop: a → b → a'),
   ]);
   expect(
-    await faultsOf({ 'site.yml': '- hosts: all\n  tasks: [{import_role: {name: wep}}]\n', ...web }),
+    await problemsOf({ 'site.yml': '- hosts: all\n  tasks: [{import_role: {name: wep}}]\n', ...web }),
   ).toMatchObject([expect.stringContaining("no role 'wep' | Did you mean 'web'?")]);
   expect(
-    await faultsOf({
+    await problemsOf({
       'site.yml': '- hosts: all\n  tasks: [{import_role: {name: web, tasks_from: othr}}]\n',
       ...web,
     }),
@@ -89,10 +89,13 @@ test('roles that depend on each other, and missing ones, are errors', async () =
 test('a role that imports itself is an error, one that includes itself is not', async () => {
   const site = '- hosts: all\n  roles: [a]\n';
   expect(
-    await faultsOf({ 'site.yml': site, 'roles/a/tasks/main.yml': '- import_role: {name: a}\n' }),
+    await problemsOf({ 'site.yml': site, 'roles/a/tasks/main.yml': '- import_role: {name: a}\n' }),
   ).toMatchObject([expect.stringContaining('PLAYBOOK_INCLUDE_LOOP')]);
   expect(
-    await faultsOf({ 'site.yml': site, 'roles/a/tasks/main.yml': '- include_role: {name: a}\n  when: x\n' }),
+    await problemsOf({
+      'site.yml': site,
+      'roles/a/tasks/main.yml': '- include_role: {name: a}\n  when: x\n',
+    }),
   ).toEqual([]);
 });
 

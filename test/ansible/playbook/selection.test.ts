@@ -3,7 +3,7 @@ import { bundledPlaybook } from '../../../src/ansible/playbook/bundled.ts';
 import { listingOf } from '../../../src/ansible/playbook/listing.ts';
 import { isSelected } from '../../../src/ansible/playbook/tags.ts';
 import { setupStep } from '../../../src/ansible/steps/setup.ts';
-import { compiled, faultsOf, namesIn } from './project.ts';
+import { compiled, namesIn, problemsOf } from './project.ts';
 
 describe('tags choose as in Ansible', () => {
   // own tags, --tags, --skip-tags, chosen: each line seen with ansible-playbook 2.14 --list-tasks.
@@ -107,7 +107,7 @@ describe('--start-at', () => {
   });
 
   test('names the nearest task when there is none', async () => {
-    expect(await faultsOf(playbook, { startAt: 'thre' })).toMatchObject([
+    expect(await problemsOf(playbook, { startAt: 'thre' })).toMatchObject([
       expect.stringContaining("no task is called 'thre' | Did you mean 'three'?"),
     ]);
   });

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import type { Fault } from '../../../src/core/errors.ts';
+import type { Problem } from '../../../src/core/errors.ts';
 import { allSteps, stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
-import { faultsOf, type ProjectFiles } from './project.ts';
+import { type ProjectFiles, problemsOf } from './project.ts';
 
 const steps = { allSteps, stepNamed };
 const play = (task: string, keywords = ''): string =>
@@ -23,7 +23,7 @@ describe('what fleet does not have is refused when the playbook is loaded', () =
     ["x | to_yaml(default_style='|')", "the filter 'to_yaml' has no argument 'default_style'"],
     ["x | b64encode('koi8-r')", 'the encoding "koi8-r" is not supported'],
   ])('%s', async (expression, message) => {
-    expect(await faultsOf(play(shows(expression)), { steps })).toEqual([expect.stringContaining(message)]);
+    expect(await problemsOf(play(shows(expression)), { steps })).toEqual([expect.stringContaining(message)]);
   });
 
   const places: Readonly<Record<string, ProjectFiles>> = {
@@ -57,21 +57,21 @@ describe('what fleet does not have is refused when the playbook is loaded', () =
     },
   };
   test.each(Object.entries(places))('in %s', async (_place, files) => {
-    expect(await faultsOf(files, { steps })).toEqual([
+    expect(await problemsOf(files, { steps })).toEqual([
       expect.stringContaining("lookup('pipe') is not supported"),
     ]);
   });
 
   test('a prompt that hashes its answer', async () => {
     const prompt = 'vars_prompt: [{name: pw, default: x, encrypt: sha512_crypt}]';
-    expect(await faultsOf(play('ping:', prompt))).toEqual([
+    expect(await problemsOf(play('ping:', prompt))).toEqual([
       expect.stringContaining("'encrypt' is not supported"),
     ]);
   });
 
   test('a statement, with its line in the template file', async () => {
     const files = { 'site.yml': play(renders('a.j2')), 'templates/a.j2': "one\n{% extends 'b.j2' %}" };
-    expect(await faultsOf(files, { steps })).toEqual([
+    expect(await problemsOf(files, { steps })).toEqual([
       expect.stringMatching(/^PLAYBOOK_TEMPLATE 2:1 .*extends/),
     ]);
   });
@@ -86,7 +86,7 @@ describe('what fleet does not have is refused when the playbook is loaded', () =
       'roles/r/templates/c.j2': '{{ own() }}{{ b.other() }}',
       'roles/r/defaults/main.yml': `v: "${pipe}"\nunused: "${pipe}"`,
     };
-    expect(await faultsOf(files, { steps })).toEqual([]);
+    expect(await problemsOf(files, { steps })).toEqual([]);
   });
 });
 
@@ -98,9 +98,9 @@ describe('a warning names', () => {
     ['{include_tasks: empty.yml, register: r}', 'PLAYBOOK_KEY_WITHOUT_EFFECT', 'register'],
     ['local_action: command x\n    - include_vars: made.yml', 'PLAYBOOK_FILE_MISSING', 'made.yml'],
   ])('%s', async (task, code, words) => {
-    const warnings: Fault[] = [];
-    const onWarning = (warning: Fault): void => void warnings.push(warning);
-    expect(await faultsOf({ 'site.yml': play(task), 'empty.yml': '' }, { steps, onWarning })).toEqual([]);
+    const warnings: Problem[] = [];
+    const onWarning = (warning: Problem): void => void warnings.push(warning);
+    expect(await problemsOf({ 'site.yml': play(task), 'empty.yml': '' }, { steps, onWarning })).toEqual([]);
     expect(warnings).toMatchObject([{ code, message: expect.stringContaining(words) }]);
   });
 });

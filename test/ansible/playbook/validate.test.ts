@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { Secret } from '../../../src/core/secret.ts';
-import { compiled, faultsOf, firstTask } from './project.ts';
+import { compiled, firstTask, problemsOf } from './project.ts';
 
 /** A task at line 3, column 7 of a play. */
 const inPlay = (task: string): string => `- hosts: all\n  tasks:\n    - ${task.replace(/\n/g, '\n      ')}\n`;
@@ -228,9 +228,9 @@ describe('an error has its place and a suggestion', () => {
     ['an alias that contains itself', '- &a [*a]', 'PLAYBOOK_YAML 1:'],
   ];
   test.each(cases)('%s', async (_, playbook, expected) => {
-    const faults = await faultsOf(playbook);
-    expect(faults).toHaveLength(1);
-    expect(faults[0]).toContain(expected);
+    const problems = await problemsOf(playbook);
+    expect(problems).toHaveLength(1);
+    expect(problems[0]).toContain(expected);
   });
 
   const templates: readonly (readonly [string, string])[] = [
@@ -241,9 +241,9 @@ describe('an error has its place and a suggestion', () => {
     ['ping:\nvars: {x: "{% if a %}"}', 'PLAYBOOK_TEMPLATE 4:13 '],
   ];
   test.each(templates)('Jinja that does not parse: %j', async (task, expected) => {
-    const faults = await faultsOf(inPlay(task));
-    expect(faults).toHaveLength(1);
-    expect(faults[0]).toContain(expected);
+    const problems = await problemsOf(inPlay(task));
+    expect(problems).toHaveLength(1);
+    expect(problems[0]).toContain(expected);
   });
 
   test.each([
@@ -264,15 +264,15 @@ describe('an error has its place and a suggestion', () => {
       'compatibility.md',
     ],
   ])('unknown filters and tests: %j', async (task, message, fix) => {
-    const faults = await faultsOf(inPlay(task));
-    expect(faults).toHaveLength(1);
-    expect(faults[0]).toContain(message);
-    expect(faults[0]).toContain(fix);
+    const problems = await problemsOf(inPlay(task));
+    expect(problems).toHaveLength(1);
+    expect(problems[0]).toContain(message);
+    expect(problems[0]).toContain(fix);
   });
 
   test('names of collections and words inside of texts are no unknown names', async () => {
     expect(
-      await faultsOf(
+      await problemsOf(
         inPlay(
           'copy: {dest: /x, content: "{{ a | ansible.builtin.upper ~ \'| nosuch\' is not ansible.builtin.match }}"}',
         ),
@@ -281,7 +281,7 @@ describe('an error has its place and a suggestion', () => {
   });
 
   test('all errors are reported at once', async () => {
-    const faults = await faultsOf(`
+    const problems = await problemsOf(`
 - hosts: all
   tags: {}
   tasks:
@@ -294,7 +294,7 @@ describe('an error has its place and a suggestion', () => {
 - hosts: all
   strategie: free
 `);
-    expect(faults.map((fault) => fault.split(' ', 2).join(' '))).toEqual([
+    expect(problems.map((problem) => problem.split(' ', 2).join(' '))).toEqual([
       'PLAYBOOK_VALUE 3:9',
       'PLAYBOOK_STEP_UNKNOWN 5:7',
       'UNKNOWN_ARGUMENT 6:24',
@@ -305,7 +305,7 @@ describe('an error has its place and a suggestion', () => {
   });
 
   test('errors in tasks that --tags leaves out are reported too', async () => {
-    expect(await faultsOf(inPlay('pong:\ntags: x'), { tags: ['y'] })).toHaveLength(1);
+    expect(await problemsOf(inPlay('pong:\ntags: x'), { tags: ['y'] })).toHaveLength(1);
   });
 
   test('values with templates are not checked', async () => {
@@ -371,14 +371,14 @@ describe('YAML is read as Ansible reads it', () => {
       { length: 30 },
       (_, level) => `    l${level + 1}: &l${level + 1} [*l${level}, *l${level}]`,
     );
-    const faults = await faultsOf(`- hosts: all\n  vars:\n    l0: &l0 [x]\n${levels.join('\n')}\n`);
-    expect(faults[0]).toContain('PLAYBOOK_TOO_LARGE');
+    const problems = await problemsOf(`- hosts: all\n  vars:\n    l0: &l0 [x]\n${levels.join('\n')}\n`);
+    expect(problems[0]).toContain('PLAYBOOK_TOO_LARGE');
   });
 
   test('endless nesting is an error', async () => {
-    expect((await faultsOf(`${'['.repeat(100_000)}`))[0]).toContain('PLAYBOOK_YAML');
-    expect((await faultsOf(`- hosts: all\n  vars: {a: ${'['.repeat(500)}${']'.repeat(500)}}`))[0]).toContain(
-      'levels deep',
-    );
+    expect((await problemsOf(`${'['.repeat(100_000)}`))[0]).toContain('PLAYBOOK_YAML');
+    expect(
+      (await problemsOf(`- hosts: all\n  vars: {a: ${'['.repeat(500)}${']'.repeat(500)}}`))[0],
+    ).toContain('levels deep');
   });
 });

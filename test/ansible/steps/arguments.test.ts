@@ -120,14 +120,14 @@ describe('all errors are reported at once', () => {
   });
 
   test('a misspelt argument gets a suggestion', () => {
-    const [fault] = checkArguments(step('copy'), { dest: '/a', src: 'x', onwer: 'root' });
-    expect(fault).toMatchObject({
+    const [problem] = checkArguments(step('copy'), { dest: '/a', src: 'x', onwer: 'root' });
+    expect(problem).toMatchObject({
       code: 'UNKNOWN_ARGUMENT',
       fix: 'Write owner instead of onwer.',
       argument: 'onwer',
       blame: 'usage',
     });
-    expect(fault?.toFault()).not.toHaveProperty('argument');
+    expect(problem?.toFault()).not.toHaveProperty('argument');
   });
 
   test('an error contains no secret', () => {

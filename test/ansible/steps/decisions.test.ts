@@ -12,13 +12,13 @@ import { hostView } from './here.ts';
 
 function decide(
   name: string,
-  seen: Record<string, unknown>,
+  observed: Record<string, unknown>,
   written: unknown,
   values: Record<string, unknown> = {},
 ): Plan<never> {
   const step = stepNamed(name);
   if (step === undefined) throw new Error(name);
-  return step.plan(seen, readArguments(step, written), hostView(values)) as Plan<never>;
+  return step.plan(observed, readArguments(step, written), hostView(values)) as Plan<never>;
 }
 
 function what(plan: Plan<never>): readonly string[] {
@@ -105,8 +105,8 @@ describe('packages', () => {
     ],
     ['no package manager', has({}, { manager: undefined }), { name: 'curl' }, 'refuse', []],
   ];
-  test.each(rows)('%s', (_what, seen, args, verdict, actions) => {
-    const plan = decide('package', seen, args);
+  test.each(rows)('%s', (_what, observed, args, verdict, actions) => {
+    const plan = decide('package', observed, args);
     expect(plan.verdict, plan.because).toBe(verdict);
     expect(what(plan)).toEqual(actions);
   });
@@ -162,8 +162,8 @@ describe('packages', () => {
     ['2.30', '2.3', false],
     ['2.3.1', '2.3*', true],
     ['2.3+dfsg', '2.3+dfsg', true],
-  ])('version %s is %s: %s', (installed, wanted, is) => {
-    expect(matchesVersion(installed, wanted)).toBe(is);
+  ])('version %s is %s: %s', (installed, desired, is) => {
+    expect(matchesVersion(installed, desired)).toBe(is);
   });
 });
 
@@ -266,7 +266,7 @@ describe('services', () => {
 });
 
 describe('kernel modules', () => {
-  const seen = (module: string, onDisk?: string) => ({
+  const observed = (module: string, onDisk?: string) => ({
     module,
     file:
       onDisk === undefined
@@ -283,24 +283,24 @@ describe('kernel modules', () => {
     [
       'loaded, but not at boot',
       'kernel_module',
-      seen('loaded'),
+      observed('loaded'),
       {},
       ['write /etc/modules-load.d/overlay.conf'],
     ],
     [
       'available',
       'kernel_module',
-      seen('available'),
+      observed('available'),
       {},
       ['load overlay', 'write /etc/modules-load.d/overlay.conf'],
     ],
-    ['available, modprobe', 'modprobe', seen('available'), {}, ['load overlay']],
-    ['built in', 'kernel_module', seen('built-in'), {}, []],
-    ['missing', 'kernel_module', seen('missing'), {}, []],
+    ['available, modprobe', 'modprobe', observed('available'), {}, ['load overlay']],
+    ['built in', 'kernel_module', observed('built-in'), {}, []],
+    ['missing', 'kernel_module', observed('missing'), {}, []],
     [
       'removed',
       'kernel_module',
-      seen('loaded', 'x'),
+      observed('loaded', 'x'),
       { state: 'absent' },
       ['unload overlay', 'remove /etc/modules-load.d/overlay.conf'],
     ],
@@ -371,8 +371,8 @@ describe('waits', () => {
     ['a bad pattern', { content: { text: '' } }, { path: '/a', search_regex: '(' }, 'refuse', []],
     ['only a time', {}, { timeout: 5 }, 'change', ['pause']],
     ['nothing', {}, {}, 'refuse', []],
-  ])('%s', (_what, seen, args, verdict, actions) => {
-    const plan = decide('wait_for', seen, args);
+  ])('%s', (_what, observed, args, verdict, actions) => {
+    const plan = decide('wait_for', observed, args);
     expect(plan.verdict, plan.because).toBe(verdict);
     expect(what(plan).map((one) => one.split(' ')[0])).toEqual(actions);
   });
@@ -382,8 +382,8 @@ describe('waits', () => {
     ['wait_for', { port: 'closed' }, { port: 22 }],
     ['wait_for', {}, { timeout: 1 }],
     ['wait_for_connection', { me: { user: 'root' } }, { delay: 1 }],
-  ])('after %s all facts are read again', (step, seen, args) => {
-    expect(decide(step, seen, args)).toMatchObject({ touches: 'everything', changesNothing: true });
+  ])('after %s all facts are read again', (step, observed, args) => {
+    expect(decide(step, observed, args)).toMatchObject({ touches: 'everything', changesNothing: true });
   });
 
   test('a reboot', () => {

@@ -22,13 +22,13 @@ function edited(
   const now: FileStat | undefined =
     text === undefined ? undefined : { type: 'file', mode: '0644', owner: 'root', group: 'root' };
   const folder: FileStat = { type: 'directory', mode: '0755', owner: 'root', group: 'root' };
-  const seen: LandingSite = {
+  const observed: LandingSite = {
     file: { self: now, followed: now },
     content: text === undefined ? { sha256: undefined } : { sha256: sha256Of(text), text },
     parent: { self: folder, followed: folder },
     me: { user: 'root', group: 'root', uid: 0, home: '/root' },
   };
-  const plan = found.plan(seen, readArguments(found, { path: '/f', ...args }), hostView()) as Plan<never>;
+  const plan = found.plan(observed, readArguments(found, { path: '/f', ...args }), hostView()) as Plan<never>;
   const write =
     plan.verdict === 'change' ? plan.actions.find((action) => action.kind === 'write') : undefined;
   return { plan, text: write?.kind === 'write' ? String(write.content) : (text ?? '') };

@@ -10,10 +10,10 @@ import { hostView } from './here.ts';
 
 /** Plans of common steps, for given answers of a host. */
 
-function decide(name: string, seen: Record<string, unknown>, written: unknown): Plan<never> {
+function decide(name: string, observed: Record<string, unknown>, written: unknown): Plan<never> {
   const step = stepNamed(name);
   if (step === undefined) throw new Error(name);
-  return step.plan(seen, readArguments(step, written), hostView()) as Plan<never>;
+  return step.plan(observed, readArguments(step, written), hostView()) as Plan<never>;
 }
 
 /** All scripts of a plan, and the content of the files that it writes. */
@@ -78,46 +78,52 @@ describe('cron', () => {
 describe('mount', () => {
   const line = '/dev/vdb /data ext4 noatime 0 0\n';
   const mounted = [{ source: '/dev/vdb', target: '/data', type: 'ext4', options: ['noatime'] }];
-  const seen = (fstab: string, mounts: unknown = [], point: FileState = folder) => ({
+  const observed = (fstab: string, mounts: unknown = [], point: FileState = folder) => ({
     ...holding(fstab),
     mounts,
     point,
   });
-  const wanted = { path: '/data', src: '/dev/vdb', fstype: 'ext4', opts: 'noatime' };
-  const rows: [string, ReturnType<typeof seen>, Record<string, unknown>, string, string?][] = [
-    ['exists', seen(line, mounted), { ...wanted, state: 'mounted' }, 'unchanged'],
+  const desired = { path: '/data', src: '/dev/vdb', fstype: 'ext4', opts: 'noatime' };
+  const rows: [string, ReturnType<typeof observed>, Record<string, unknown>, string, string?][] = [
+    ['exists', observed(line, mounted), { ...desired, state: 'mounted' }, 'unchanged'],
     [
       'written with tabs',
-      seen('/dev/vdb\t/data\text4\tnoatime\n', mounted),
-      { ...wanted, state: 'mounted' },
+      observed('/dev/vdb\t/data\text4\tnoatime\n', mounted),
+      { ...desired, state: 'mounted' },
       'unchanged',
     ],
-    ['only in fstab', seen(line), { ...wanted, state: 'mounted' }, 'mount -- /data', '/etc/fstab:'],
-    ['not in fstab and not mounted', seen(''), { ...wanted, state: 'mounted' }, `/etc/fstab: ${line}`],
-    ['with other options', seen(line, mounted), { ...wanted, opts: 'ro', state: 'mounted' }, 'remount'],
-    ['only for the next boot', seen(''), { ...wanted, state: 'present' }, '/etc/fstab:', 'mount --'],
-    ['not for the next boot', seen(''), { ...wanted, boot: false, state: 'present' }, 'noatime,noauto'],
-    ['only until the next boot', seen(''), { ...wanted, state: 'ephemeral' }, 'mount -t ext4', '/etc/fstab:'],
+    ['only in fstab', observed(line), { ...desired, state: 'mounted' }, 'mount -- /data', '/etc/fstab:'],
+    ['not in fstab and not mounted', observed(''), { ...desired, state: 'mounted' }, `/etc/fstab: ${line}`],
+    ['with other options', observed(line, mounted), { ...desired, opts: 'ro', state: 'mounted' }, 'remount'],
+    ['only for the next boot', observed(''), { ...desired, state: 'present' }, '/etc/fstab:', 'mount --'],
+    ['not for the next boot', observed(''), { ...desired, boot: false, state: 'present' }, 'noatime,noauto'],
+    [
+      'only until the next boot',
+      observed(''),
+      { ...desired, state: 'ephemeral' },
+      'mount -t ext4',
+      '/etc/fstab:',
+    ],
     [
       'unmounted',
-      seen(line, mounted),
+      observed(line, mounted),
       { path: '/data', state: 'unmounted' },
       'umount -- /data',
       '/etc/fstab:',
     ],
-    ['removed', seen(line, mounted), { path: '/data', state: 'absent' }, 'rmdir -- /data'],
+    ['removed', observed(line, mounted), { path: '/data', state: 'absent' }, 'rmdir -- /data'],
     [
       'removed only from fstab',
-      seen(line, mounted),
+      observed(line, mounted),
       { path: '/data', state: 'absent_from_fstab' },
       '/etc/fstab: ',
       'umount',
     ],
-    ['already absent', seen('', [], nothing), { path: '/data', state: 'absent' }, 'unchanged'],
-    ['without a device', seen(''), { path: '/data', state: 'mounted' }, 'refuse: src or fstype'],
+    ['already absent', observed('', [], nothing), { path: '/data', state: 'absent' }, 'unchanged'],
+    ['without a device', observed(''), { path: '/data', state: 'mounted' }, 'refuse: src or fstype'],
     [
       'remounted without being mounted',
-      seen(line),
+      observed(line),
       { path: '/data', state: 'remounted' },
       'refuse: /data is not mounted',
     ],
@@ -154,8 +160,8 @@ describe('authorized_key', () => {
     ['that is a URL', keys(''), { key: 'https://example.org/ops.keys' }, 'refuse: key is a URL'],
     ['that is not a key', keys(''), { key: 'secret' }, 'refuse: secret is not a public key'],
   ];
-  test.each(rows)('a key %s', (_what, seen, args, expected) => {
-    expect(does(decide('authorized_key', seen, { user: 'ops', ...args }))).toContain(expected);
+  test.each(rows)('a key %s', (_what, observed, args, expected) => {
+    expect(does(decide('authorized_key', observed, { user: 'ops', ...args }))).toContain(expected);
   });
 });
 
@@ -173,8 +179,8 @@ describe('selinux', () => {
     ['with another policy', host('1', targeted), { state: 'enforcing', policy: 'mls' }, 'SELINUXTYPE=mls'],
     ['only reported', host('0', targeted), {}, 'unchanged: SELinux is permissive'],
   ];
-  test.each(rows)('%s', (_what, seen, args, expected) => {
-    expect(does(decide('selinux', seen, args))).toContain(expected);
+  test.each(rows)('%s', (_what, observed, args, expected) => {
+    expect(does(decide('selinux', observed, args))).toContain(expected);
   });
 
   test('a host without SELinux accepts only disabled', () => {
@@ -201,8 +207,8 @@ describe('host name, time zone, rules of nftables', () => {
     ['another only after a reboot', name('n1', 'n2'), 'n1', 'hostnamectl'],
     ['without systemd', name('n2', 'n2', false), 'n1', '/etc/hostname'],
     ['that is not valid', name('n2', 'n2'), 'no_name', 'refuse: no_name is not a valid host name'],
-  ] as const)('a name %s', (_what, seen, wanted, expected) => {
-    expect(does(decide('hostname', seen, wanted))).toContain(expected);
+  ] as const)('a name %s', (_what, observed, desired, expected) => {
+    expect(does(decide('hostname', observed, desired))).toContain(expected);
   });
 
   test.each([
@@ -251,10 +257,10 @@ describe('unarchive', () => {
     const args = { src: 'a.tgz', dest: '/opt' };
     const plan = decide('unarchive', { ...base, source: local }, args);
     expect(does(plan)).toMatch(/upload .*\.archive\n[\s\S]*rm -f[\s\S]*tar -x[\s\S]*abc/);
-    const seen = { ...done(plan), source: local };
-    expect(decide('unarchive', seen, args).verdict).toBe('unchanged');
-    expect(decide('unarchive', seen, { ...args, owner: 'k3s' }).verdict).toBe('change');
-    expect(decide('unarchive', { ...seen, source: { ...local, sha256: 'new' } }, args).verdict).toBe(
+    const observed = { ...done(plan), source: local };
+    expect(decide('unarchive', observed, args).verdict).toBe('unchanged');
+    expect(decide('unarchive', observed, { ...args, owner: 'k3s' }).verdict).toBe('change');
+    expect(decide('unarchive', { ...observed, source: { ...local, sha256: 'new' } }, args).verdict).toBe(
       'change',
     );
   });
@@ -304,14 +310,16 @@ describe('unarchive', () => {
 });
 
 describe('fetch and slurp', () => {
-  const seen = { source: found({ sizeBytes: 20_000_000 }), digest: { sha256: 'abc' } };
+  const observed = { source: found({ sizeBytes: 20_000_000 }), digest: { sha256: 'abc' } };
   test.each([
     ['does not exist here', { kind: 'missing', searched: [] }, 'change'],
     ['exists here', { kind: 'file', path: '/x', sha256: 'abc' }, 'unchanged'],
     ['differs', { kind: 'file', path: '/x', sha256: 'def' }, 'change'],
     ['would replace a folder', { kind: 'directory', path: '/x' }, 'refuse'],
   ])('a file that %s', (_what, target, verdict) => {
-    expect(decide('fetch', { ...seen, target }, { src: '/a', dest: '/x', flat: true }).verdict).toBe(verdict);
+    expect(decide('fetch', { ...observed, target }, { src: '/a', dest: '/x', flat: true }).verdict).toBe(
+      verdict,
+    );
   });
 
   test('a missing file, and a folder', () => {
@@ -343,7 +351,7 @@ describe('find', () => {
     ...stat({ sizeBytes, modifiedAtS: 1_000_000 - ageS, accessedAtS: 0, changedAtS: 0 }),
     name,
   });
-  const seen = {
+  const observed = {
     0: {
       clockS: 1_000_000,
       files: [file('a.log', 90_000, 10), file('b.gz', 10, 2000), file('.c.log', 10, 10)],
@@ -359,28 +367,30 @@ describe('find', () => {
     [{ size: '1k' }, ['/l/b.gz']],
     [{ size: '-1k' }, ['/l/a.log']],
   ])('%j', (args, paths) => {
-    const plan = decide('find', seen, { paths: '/l', ...args });
+    const plan = decide('find', observed, { paths: '/l', ...args });
     const result = (plan as { result?: { files: { path: string }[] } }).result;
     expect(result?.files.map((one) => one.path)).toEqual(paths);
   });
 });
 
 describe('file that is touched', () => {
-  const seen = { file: found(), me };
+  const observed = { file: found(), me };
   const touch = { path: '/f', state: 'touch' };
   const both = { ...touch, access_time: 'preserve', modification_time: 'preserve' };
   test('sets the times that are not preserved', () => {
-    expect(does(decide('file', seen, touch))).toContain('touch -c -a -m -- /f');
-    expect(does(decide('file', seen, { ...touch, access_time: 'preserve' }))).toContain('touch -c -m -- /f');
-    expect(does(decide('file', seen, { ...touch, modification_time: 'preserve' }))).toContain(
+    expect(does(decide('file', observed, touch))).toContain('touch -c -a -m -- /f');
+    expect(does(decide('file', observed, { ...touch, access_time: 'preserve' }))).toContain(
+      'touch -c -m -- /f',
+    );
+    expect(does(decide('file', observed, { ...touch, modification_time: 'preserve' }))).toContain(
       'touch -c -a -- /f',
     );
   });
 
   test('with both preserved: is created once, and else gets only attributes', () => {
-    expect(decide('file', seen, both).verdict).toBe('unchanged');
-    expect(does(decide('file', seen, { ...both, mode: '0600' }))).toContain('chmod 0600');
-    expect(does(decide('file', { ...seen, file: nothing }, both))).toContain(': >> /f');
+    expect(decide('file', observed, both).verdict).toBe('unchanged');
+    expect(does(decide('file', observed, { ...both, mode: '0600' }))).toContain('chmod 0600');
+    expect(does(decide('file', { ...observed, file: nothing }, both))).toContain(': >> /f');
   });
 });
 
@@ -429,8 +439,8 @@ describe('user', () => {
       '-k /etc/skel2 -K UMASK=0077',
     ],
   ];
-  test.each(rows)('that %s', (_what, seen, args, expected) => {
-    expect(does(decide('user', seen, { name: 'ops', ...args }))).toContain(expected);
+  test.each(rows)('that %s', (_what, observed, args, expected) => {
+    expect(does(decide('user', observed, { name: 'ops', ...args }))).toContain(expected);
   });
 
   test('the result has the SSH key, and the passphrase is in no argument', () => {
@@ -590,8 +600,8 @@ describe('packages', () => {
       'apk upgrade',
     ],
   ];
-  test.each(rows)('%s, by %s', (_what, step, seen, args, expected) => {
-    expect(does(decide(step, seen, args))).toContain(expected);
+  test.each(rows)('%s, by %s', (_what, step, observed, args, expected) => {
+    expect(does(decide(step, observed, args))).toContain(expected);
   });
 
   test('zypper installs recommended packages if asked', () => {

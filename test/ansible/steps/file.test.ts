@@ -194,26 +194,26 @@ test.each([
   ['u+s,o+t', '0755', false, '5755'],
   ['g+s', '0755', true, '2755'],
   ['o-rwx,u+w', '0444', false, '0640'],
-])('mode %s on %s (directory: %s) is %s', (wanted, now, isDirectory, mode) => {
-  expect(resolveMode(wanted, now, isDirectory)).toBe(mode);
+])('mode %s on %s (directory: %s) is %s', (desired, now, isDirectory, mode) => {
+  expect(resolveMode(desired, now, isDirectory)).toBe(mode);
 });
 
 describe('copy', () => {
-  const seen = (file: FileState, text?: string) => ({
+  const observed = (file: FileState, text?: string) => ({
     file,
     content: text === undefined ? noContent : { sha256: sha256Of(text), text },
     parent: directory,
     me,
   });
-  const plan = (state: ReturnType<typeof seen>, args: Record<string, unknown>) =>
+  const plan = (state: ReturnType<typeof observed>, args: Record<string, unknown>) =>
     copyStep.plan(state, { dest: '/etc/a', content: 'new\n', ...args } as never, hostView());
 
   test('equal content is unchanged', () => {
-    expect(plan(seen(present(stat('file')), 'new\n'), {})).toMatchObject({ verdict: 'unchanged' });
+    expect(plan(observed(present(stat('file')), 'new\n'), {})).toMatchObject({ verdict: 'unchanged' });
   });
 
   test('different content: with a diff, and the same owner and mode', () => {
-    expect(plan(seen(present(stat('file', '0664', 'k3s')), 'old\n'), {})).toMatchObject({
+    expect(plan(observed(present(stat('file', '0664', 'k3s')), 'old\n'), {})).toMatchObject({
       verdict: 'change',
       diff: [{ subject: '/etc/a', before: 'old\n', after: 'new\n' }],
       actions: [{ kind: 'write', path: '/etc/a', mode: '0664', owner: 'k3s', group: 'root' }],
@@ -229,7 +229,7 @@ describe('copy', () => {
     ['a file that other users cannot read', present(stat('file', '0640')), {}],
     ['a secret', noFile, { content: new Secret('new\n') }],
   ])('no diff for %s', (_what, file, args) => {
-    const made = plan(seen(file, file === noFile ? undefined : 'old\n'), args);
+    const made = plan(observed(file, file === noFile ? undefined : 'old\n'), args);
     expect(made.verdict).toBe('change');
     expect(made).not.toHaveProperty('diff.0');
   });
@@ -240,13 +240,13 @@ describe('copy', () => {
   });
 
   test('if only attributes differ, only they change', () => {
-    const made = plan(seen(present(stat('file', '0600')), 'new\n'), { mode: '0644' });
+    const made = plan(observed(present(stat('file', '0600')), 'new\n'), { mode: '0644' });
     expect(scripts(made as Plan<never>)).toBe('chmod 0644 /etc/a');
   });
 
   test('later steps of a plan see the directory that dest names', () => {
     const source = { kind: 'file', path: '/play/a', sha256: '', mode: '0644', bytes: Buffer.from('a') };
-    const state = { ...seen(noFile), parent: noFile, source };
+    const state = { ...observed(noFile), parent: noFile, source };
     const args = { src: 'a', content: undefined, dest: '/etc/new/', directory_mode: '0750' };
     expect(plan(state, args)).toMatchObject({
       after: { parent: { self: { type: 'directory', mode: '0750' } } },
@@ -254,7 +254,7 @@ describe('copy', () => {
   });
 
   test('a missing folder is refused', () => {
-    const made = plan({ ...seen(noFile), parent: noFile }, {});
+    const made = plan({ ...observed(noFile), parent: noFile }, {});
     expect(made).toMatchObject({ verdict: 'refuse', because: 'the folder /etc does not exist' });
   });
 
@@ -262,24 +262,24 @@ describe('copy', () => {
     ['force: false keeps the old file', { force: false }, 'unchanged'],
     ['a link is replaced', { dest: '/etc/a' }, 'change'],
   ])('%s', (_what, args, verdict) => {
-    expect(plan(seen(present(stat('file')), 'old\n'), args).verdict).toBe(verdict);
+    expect(plan(observed(present(stat('file')), 'old\n'), args).verdict).toBe(verdict);
   });
 
   test('follow writes to the target of a link', () => {
-    const made = plan(seen(link('/real', stat('file')), 'old\n'), { follow: true });
+    const made = plan(observed(link('/real', stat('file')), 'old\n'), { follow: true });
     expect(scripts(made as Plan<never>)).toMatch(/^write \/real/);
-    expect(plan(seen(link('/real', stat('file')), 'old\n'), {})).toMatchObject({
+    expect(plan(observed(link('/real', stat('file')), 'old\n'), {})).toMatchObject({
       actions: [{ kind: 'write', path: '/etc/a' }],
     });
   });
 
   test('validate gets the temporary path as one word', () => {
-    const made = plan(seen(noFile), { validate: 'visudo -cf %s' });
+    const made = plan(observed(noFile), { validate: 'visudo -cf %s' });
     const write = made.verdict === 'change' ? made.actions[0] : undefined;
     expect(write?.kind === 'write' && write.validate?.("/etc/x y'").text).toBe(`visudo -cf '/etc/x y'\\'''`);
   });
 
   test('a directory at the path is refused', () => {
-    expect(plan(seen(directory), {})).toMatchObject({ verdict: 'refuse' });
+    expect(plan(observed(directory), {})).toMatchObject({ verdict: 'refuse' });
   });
 });

@@ -117,14 +117,14 @@ export async function planHere(
   view = hostView(),
 ): Promise<Plan<Record<string, unknown>>> {
   const args = readArguments<unknown>(step, written);
-  const seen: Record<string, unknown> = {};
+  const observed: Record<string, unknown> = {};
   for (const [name, question] of Object.entries(step.look(args, view))) {
     const { fact } = question as {
       fact: { key: string; sh?: ShellScript; parse?: (a: Answer) => unknown; read?: () => unknown };
     };
-    seen[name] = fact.sh === undefined ? await fact.read?.() : fact.parse?.(runIn(shell, fact.sh));
+    observed[name] = fact.sh === undefined ? await fact.read?.() : fact.parse?.(runIn(shell, fact.sh));
   }
-  return step.plan(seen, args, view);
+  return step.plan(observed, args, view);
 }
 
 /** Performs actions with the scripts of the engine. Throws the stderr of one that failed. */

@@ -349,14 +349,14 @@ describe('downloads', () => {
     const found = named(step);
     const read = readArguments<unknown>(found, args);
     const look = async () => {
-      const seen: Record<string, unknown> = {};
+      const observed: Record<string, unknown> = {};
       for (const [name, question] of Object.entries(found.look(read, hostView()))) {
         const { fact } = question as unknown as {
           fact: { sh: { text: string }; parse: (answer: unknown) => unknown };
         };
-        seen[name] = fact.parse(await run(fact.sh.text));
+        observed[name] = fact.parse(await run(fact.sh.text));
       }
-      return found.plan(seen, read, hostView());
+      return found.plan(observed, read, hostView());
     };
     const first = await look();
     const [action] = first.verdict === 'change' ? first.actions : [];

@@ -49,16 +49,16 @@ export class StepNode {
     const step = stepNamed(name);
     if (step === undefined) throw new Error(name);
     const args = readArguments<unknown>(step, written);
-    const seen: Record<string, unknown> = {};
+    const observed: Record<string, unknown> = {};
     for (const [question, asked] of Object.entries(step.look(args, hostView()))) {
       const { fact } = asked as unknown as {
         fact: { sh: ShellScript; parse: (answer: Answer) => unknown; key: string };
       };
       const answer = await this.run(fact.sh.text);
       expect(answer.stderr, fact.key).toBe('');
-      seen[question] = fact.parse(answer);
+      observed[question] = fact.parse(answer);
     }
-    return step.plan(seen, args, hostView());
+    return step.plan(observed, args, hostView());
   }
 
   async perform(actions: readonly Action[]): Promise<readonly (Answer | undefined)[]> {

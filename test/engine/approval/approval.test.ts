@@ -8,9 +8,9 @@ const remove = (name: string, more = '') =>
   `- name: Remove ${name}\n  file: {path: "{{ playbook_dir }}/${name}", state: absent}\n${more}`;
 const make = (name: string) => `- name: Make ${name}\n  command: touch {{ playbook_dir }}/${name}\n`;
 
-async function approved(files: Record<string, string>, tasks: string, wanted = {}) {
+async function approved(files: Record<string, string>, tasks: string, desired = {}) {
   const where = await here(files);
-  const { run, events } = await opened(where, play(tasks), wanted);
+  const { run, events } = await opened(where, play(tasks), desired);
   await run.plan();
   const planLength = events.length;
   const result = await run.apply(new Approval(events));

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { applied, here, onHost, only, play, type Wanted } from '../run-here.ts';
+import { applied, type Desired, here, onHost, only, play } from '../run-here.ts';
 
 /** A host that is down until a task waits for it. */
-function startsLate(): Pick<Wanted, 'unreachable' | 'onEvent'> {
+function startsLate(): Pick<Desired, 'unreachable' | 'onEvent'> {
   const unreachable = ['a'];
   return {
     unreachable,

@@ -197,8 +197,11 @@ describe.runIf(isIsolated)('the locks of the servers of a cluster', () => {
     const winner = runs.find(({ events }) => only(events, 'host-failed').length === 0)?.run.id ?? '';
     expect(owners.length).toBeGreaterThan(0);
     expect(owners.filter((owner) => !owner.includes(winner))).toEqual([]);
-    const [fault] = runs.flatMap(({ events }) => only(events, 'host-failed'));
-    expect(fault?.error).toMatchObject({ code: 'LOCKED', message: expect.stringContaining(`run ${winner}`) });
+    const [problem] = runs.flatMap(({ events }) => only(events, 'host-failed'));
+    expect(problem?.error).toMatchObject({
+      code: 'LOCKED',
+      message: expect.stringContaining(`run ${winner}`),
+    });
     expect(names.map(ownerOn)).toEqual(['', '', '']);
   });
 

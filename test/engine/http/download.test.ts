@@ -99,8 +99,8 @@ describe('a verified download', () => {
     ['slowed down', status(429, { 'retry-after': '0' })],
     ['slowed down until a date', status(429, { 'retry-after': 'Wed, 21 Oct 2015 07:28:00 GMT' })],
     ['hung up on', (response) => response.destroy()],
-  ])('that is %s is tried again', async (_what, fault) => {
-    answers = [fault, whole];
+  ])('that is %s is tried again', async (_what, problem) => {
+    answers = [problem, whole];
     expect(readFileSync(await fetchVerified(url, sha256)).equals(content)).toBe(true);
     expect(asked).toHaveLength(2);
     expect(cached()).toEqual([join('sha256', sha256)]);

@@ -150,8 +150,8 @@ describe('a proxy is used', () => {
       const before = asked.length;
       const env = { PATH: process.env.PATH, ...variablesIn(environment) };
       await curl('curl', ['-sko', '/dev/null', '--max-time', '10', filled(url)], { env }).catch(() => {});
-      const seen = asked.slice(before).some((line) => /^(CONNECT|GET http)/.test(line));
-      expect(seen, `${environment} ${url}`).toBe(isProxied);
+      const observed = asked.slice(before).some((line) => /^(CONNECT|GET http)/.test(line));
+      expect(observed, `${environment} ${url}`).toBe(isProxied);
     }
   });
 });

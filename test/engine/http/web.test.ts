@@ -50,16 +50,16 @@ describe('access to a server', () => {
       elsewhere.push(request.headers.authorization);
       response.end('there');
     });
-    const seen: (string | undefined)[] = [];
+    const observed: (string | undefined)[] = [];
     const url = await serve((request, response) => {
-      seen.push(request.headers.authorization);
+      observed.push(request.headers.authorization);
       if (request.headers.authorization === undefined)
         response.writeHead(401, { 'www-authenticate': 'Bearer realm="x"' }).end();
       else response.writeHead(307, { location: `${other}/blob` }).end();
     });
     const access = new Tokens();
     expect(await new Web({ firstPauseMs: 1 }).text(url, { access })).toBe('there');
-    expect(seen).toEqual([undefined, 'Bearer 1']);
+    expect(observed).toEqual([undefined, 'Bearer 1']);
     expect(elsewhere).toEqual([undefined]);
   });
 

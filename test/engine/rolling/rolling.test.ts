@@ -323,17 +323,17 @@ describe('a rolling play', () => {
 
   it('fails if the planner names the same finished hosts again and again', async () => {
     const where = await here();
-    const seen: number[] = [];
+    const observed: number[] = [];
     const again: WaveSource = {
       look: () => new Map(),
       next: async ({ previews }) => {
-        seen.push(previews.length);
+        observed.push(previews.length);
         return rollout([wave('a')]);
       },
     };
     const { result, events } = await applied(where, rolling(once), { waves: again });
     expect(order(where.folder)).toEqual(['a']);
-    expect(seen.length).toBeGreaterThan(2);
+    expect(observed.length).toBeGreaterThan(2);
     expect(result.status).toBe('failed');
     expect(only(events, 'run-failed')[0]?.error.code).toBe('NOT_SETTLED');
   });
@@ -352,10 +352,10 @@ describe('a rolling play', () => {
         return { ...decided, waves };
       },
     };
-    const seen = await planned(where, rolling(once), { hosts, waves: untilA });
-    expect(seen.result.status).toBe('would-change');
-    expect(seen.tasks).toEqual(['a Once would-change', 'b Once would-change', 'c Once would-change']);
-    expect(only(seen.events, 'warning')).toMatchObject([{ code: 'OUTSIDE_WINDOW', fix: 'Wait.' }]);
+    const observed = await planned(where, rolling(once), { hosts, waves: untilA });
+    expect(observed.result.status).toBe('would-change');
+    expect(observed.tasks).toEqual(['a Once would-change', 'b Once would-change', 'c Once would-change']);
+    expect(only(observed.events, 'warning')).toMatchObject([{ code: 'OUTSIDE_WINDOW', fix: 'Wait.' }]);
     const { result, events } = await applied(where, rolling(once), { hosts, waves: untilA });
     expect(result.status).toBe('failed');
     expect(only(events, 'run-failed')[0]?.error).toMatchObject({ code: 'OUTSIDE_WINDOW', fix: 'Wait.' });

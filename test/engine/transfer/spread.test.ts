@@ -135,10 +135,10 @@ describe.each(servers)('a file served by %s', (tool) => {
 
   it('keeps its secret out of the arguments of processes', async () => {
     const { child } = await serving(pathOf(tool));
-    const seen = execFileSync('ps', ['-eo', 'ppid,pid,args', '-ww'], { encoding: 'utf8' })
+    const observed = execFileSync('ps', ['-eo', 'ppid,pid,args', '-ww'], { encoding: 'utf8' })
       .split('\n')
       .filter((line) => line.includes(secret) && !line.includes('FLEET_SECRET='));
-    expect(seen, String(child.pid)).toEqual([]);
+    expect(observed, String(child.pid)).toEqual([]);
   });
 });
 

@@ -37,8 +37,8 @@ interface Written {
 export async function readWorkflow(content: string): Promise<Workflow> {
   const { convertWorkflowTemplate, NoOperationTraceWriter, parseWorkflow } = await workflowParser;
   const { context, value } = parseWorkflow({ name: 'fleet.yml', content }, new NoOperationTraceWriter());
-  const faults = context.errors.getErrors().map(({ message }) => message);
-  if (value === undefined || faults.length > 0) throw new Error(faults.join('\n'));
+  const problems = context.errors.getErrors().map(({ message }) => message);
+  if (value === undefined || problems.length > 0) throw new Error(problems.join('\n'));
   const template = await convertWorkflowTemplate(context, value);
   if (template.errors !== undefined) throw new Error(JSON.stringify(template.errors));
   const written = parse(content) as Written;

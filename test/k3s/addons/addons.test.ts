@@ -17,8 +17,8 @@ const pod = (name: string, more: Partial<AddonPod> = {}): AddonPod => ({
   ...more,
 });
 
-type Seen = Extract<AddonPods, { kind: 'seen' }>;
-const seen = (pods: readonly AddonPod[], available: number, more: Partial<Seen> = {}): Seen => ({
+type Observed = Extract<AddonPods, { kind: 'seen' }>;
+const seen = (pods: readonly AddonPod[], available: number, more: Partial<Observed> = {}): Observed => ({
   kind: 'seen',
   enabled: ['coredns'],
   deployments: new Map([['coredns', { wanted: 1, available }]]),
@@ -38,7 +38,7 @@ describe("k3s' own add-ons", () => {
     expect((await plan({ kind: 'ran' })).verdict).toBe('unchanged');
   });
 
-  it.each<[string, Seen, boolean]>([
+  it.each<[string, Observed, boolean]>([
     ['not installed yet', seen([], 0, { deployments: new Map() }), true],
     ['a pod that starts', seen([pod('coredns-1', { phase: 'Pending', isReady: false })], 0), true],
     ['an image that may still come', seen([pod('coredns-1', pulling)], 0), true],

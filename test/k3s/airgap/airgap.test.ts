@@ -4,7 +4,7 @@ import type { FolderNeeds } from '../../../src/k3s/airgap/cluster-needs.ts';
 import { k3sImagesStep } from '../../../src/k3s/airgap/images.ts';
 import { k3sPolicyBootStep } from '../../../src/k3s/airgap/policy-boot.ts';
 import { k3sAirgapSelinuxStep } from '../../../src/k3s/airgap/selinux.ts';
-import type { WantedImage } from '../../../src/k3s/airgap/wanted-images.ts';
+import type { DesiredImage } from '../../../src/k3s/airgap/wanted-images.ts';
 import type { AirgapBundle } from '../../../src/k3s/facts/airgap-bundle.ts';
 import type { AirgapFile } from '../../../src/k3s/facts/airgap-folder.ts';
 import type { InspectedFile } from '../../../src/k3s/facts/airgap-inspection.ts';
@@ -52,9 +52,9 @@ describe('the images of an airgap folder', () => {
         { sizeBytes: 1, sha256: sumOf(name), ours: true as const },
       ]),
     );
-  const seen = (archives: ReadonlyMap<string, unknown>, machine = 'x86_64', wanted = release) => ({
+  const observed = (archives: ReadonlyMap<string, unknown>, machine = 'x86_64', desired = release) => ({
     installed: { machine, version: undefined },
-    wanted: mustParseVersion(wanted),
+    wanted: mustParseVersion(desired),
     folder,
     inspection: inspected(folder),
     archives,
@@ -62,10 +62,10 @@ describe('the images of an airgap folder', () => {
   const amd64 = ['k3s-airgap-images-amd64.tar.zst', 'own.tar.gz', 'images/site.tar.zst'];
 
   it('stay if they are right, and are not sent without the folder', async () => {
-    expect(decided(k3sImagesStep, seen(there(...amd64)), (await nodesOf(nodes))('s1')).verdict).toBe(
+    expect(decided(k3sImagesStep, observed(there(...amd64)), (await nodesOf(nodes))('s1')).verdict).toBe(
       'unchanged',
     );
-    const none = { ...seen(there()), folder: [], inspection: inspected([]) };
+    const none = { ...observed(there()), folder: [], inspection: inspected([]) };
     expect(decided(k3sImagesStep, none, (await nodesOf())('s1')).verdict).toBe('unchanged');
   });
 
@@ -86,17 +86,17 @@ describe('the images of an airgap folder', () => {
     ],
   ])('are sent: %s', async (_name, machine, names, sent) => {
     const host = (await nodesOf(nodes))('s1');
-    const plan = decided(k3sImagesStep, seen(there(...names), machine), host);
+    const plan = decided(k3sImagesStep, observed(there(...names), machine), host);
     expect(actionsIn(plan).slice(1, -1).sort()).toEqual(
       sent.map((name) => `send /var/lib/rancher/k3s/agent/images/${name.replace('images/', '')}`).sort(),
     );
-    expect(settled(k3sImagesStep, seen(there(...names), machine), host).verdict).toBe('unchanged');
+    expect(settled(k3sImagesStep, observed(there(...names), machine), host).verdict).toBe('unchanged');
   });
 
   it('are those of the wanted release if the folder has several', async () => {
     const plan = decided(
       k3sImagesStep,
-      seen(there(...amd64), 'x86_64', 'v1.34.1+k3s1'),
+      observed(there(...amd64), 'x86_64', 'v1.34.1+k3s1'),
       (await nodesOf(nodes))('s1'),
     );
     const sources =
@@ -118,7 +118,7 @@ describe('the images of an airgap folder', () => {
     ['where it is auto', { airgap_spread: 'auto' }, true],
   ])('are handed on from node to node: %s', async (_when, vars, isSpread) => {
     const host = (await nodesOf({ vars: { ...nodes.vars, ...vars } }))('s1');
-    const plan = decided(k3sImagesStep, seen(there()), host);
+    const plan = decided(k3sImagesStep, observed(there()), host);
     const uploads = plan.verdict === 'change' ? plan.actions.filter(({ kind }) => kind === 'upload') : [];
     expect(uploads.map((upload) => 'spread' in upload)).toEqual(amd64.map(() => isSpread));
   });
@@ -128,7 +128,7 @@ describe('the images of an airgap folder', () => {
       ...there(...amd64, 'gone.tar'),
       ['theirs.tar', { sizeBytes: 1, sha256: 'other' }],
     ]);
-    const plan = decided(k3sImagesStep, seen(archives), (await nodesOf(nodes))('s1'));
+    const plan = decided(k3sImagesStep, observed(archives), (await nodesOf(nodes))('s1'));
     expect(actionsIn(plan)).toEqual([
       'make /var/lib/rancher/k3s/agent/images',
       'remove /var/lib/rancher/k3s/agent/images/gone.tar',
@@ -142,7 +142,9 @@ describe('the images of an airgap folder', () => {
       ...there(...amd64),
       ['k3s-airgap-images-amd64.tar.zst', { sizeBytes: 1, sha256: 'other' }],
     ]);
-    expect(actionsIn(decided(k3sImagesStep, seen(damaged), (await nodesOf(nodes))('s1')))).toHaveLength(3);
+    expect(actionsIn(decided(k3sImagesStep, observed(damaged), (await nodesOf(nodes))('s1')))).toHaveLength(
+      3,
+    );
   });
 });
 
@@ -181,7 +183,7 @@ describe('the check of an airgap folder before anything is sent', () => {
 
   async function checked(given: Case) {
     const folder = (given.names ?? names).map((name) => file(name, given.bytes));
-    const seen = {
+    const observed = {
       installed: {
         machine: given.machine ?? 'x86_64',
         version: given.version === undefined ? undefined : parseVersion(given.version),
@@ -199,7 +201,7 @@ describe('the check of an airgap folder before anything is sent', () => {
       served: new Map([['s1', given.served]]),
     };
     const host = (await nodesOf({ vars: { airgap_dir: '/srv/airgap', ...given.vars } }))('s1');
-    return decided(k3sAirgapStep, seen, host);
+    return decided(k3sAirgapStep, observed, host);
   }
 
   it.each<[string, Case]>([
@@ -389,7 +391,7 @@ describe('the check of an airgap folder before anything is sent', () => {
       'images/web-amd64.tar',
       'images/web-arm64.tar',
     ];
-    const wanted = (from: WantedImage['from'], name: string, isSure = true): WantedImage => ({
+    const desired = (from: DesiredImage['from'], name: string, isSure = true): DesiredImage => ({
       name,
       isSure,
       from,
@@ -397,7 +399,7 @@ describe('the check of an airgap folder before anything is sent', () => {
     });
     const needs = {
       archives,
-      images: [wanted('chart', 'docker.io/shop/web:2'), wanted('chart', 'quay.io/shop/api:1')],
+      images: [desired('chart', 'docker.io/shop/web:2'), desired('chart', 'quay.io/shop/api:1')],
     };
 
     it('names the images that are missing for the node, and the command that fetches them', async () => {
@@ -414,7 +416,7 @@ describe('the check of an airgap folder before anything is sent', () => {
     });
 
     it('accepts an image that is only there for other architectures', async () => {
-      const images = [wanted('chart', 'quay.io/shop/arm:1')];
+      const images = [desired('chart', 'quay.io/shop/arm:1')];
       expect(await checked({ names: all, needs: { archives, images } })).toEqual({
         verdict: 'unchanged',
         because: expect.stringContaining('quay.io/shop/arm:1, which is not there for amd64'),
@@ -438,7 +440,7 @@ describe('the check of an airgap folder before anything is sent', () => {
     });
 
     it('only warns of images of manifests, which nodes may have, and of those that pods may never need', async () => {
-      const images = [wanted('manifest', 'quay.io/shop/api:1')];
+      const images = [desired('manifest', 'quay.io/shop/api:1')];
       const warned = {
         verdict: 'unchanged',
         warning: {
@@ -447,7 +449,7 @@ describe('the check of an airgap folder before anything is sent', () => {
         },
       };
       expect(await checked({ names: all, needs: { archives, images } })).toMatchObject(warned);
-      const unsure = [wanted('chart', 'quay.io/shop/api:1', false)];
+      const unsure = [desired('chart', 'quay.io/shop/api:1', false)];
       expect(await checked({ names: all, needs: { archives, images: unsure } })).toMatchObject(warned);
       expect(await checked({ names: all, needs, runs: true })).toMatchObject({ verdict: 'refuse' });
     });

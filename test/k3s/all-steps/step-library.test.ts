@@ -49,7 +49,7 @@ describe.each(steps.map((step) => [step.name, step] as const))('%s', (_name, ste
       const named = stepNamed(used ?? '');
       expect(named, used).toBeDefined();
       if (named !== undefined)
-        expect(checkArguments(named, task[used ?? '']).map((fault) => fault.message)).toEqual([]);
+        expect(checkArguments(named, task[used ?? '']).map((problem) => problem.message)).toEqual([]);
     }
     expect(tasks.some((task) => stepNamed(Object.keys(task)[0] ?? '') === step)).toBe(true);
   });
@@ -80,11 +80,11 @@ describe('names', () => {
   });
 
   test('every usual name of a module has its step', () => {
-    const wanted =
+    const desired =
       'apt dnf yum zypper pacman apk package service systemd unit openrc file directory link copy template lineinfile blockinfile ' +
       'replace stat find fetch get_url unarchive user group authorized_key cron mount swap sysctl kernel_module modprobe hostname ' +
       'hosts_entry timezone ufw firewalld nftables selinux reboot wait_for command shell script raw assert fail debug set_fact pause uri ' +
       'ping setup gather_facts wait_for_connection';
-    expect(wanted.split(' ').filter((name) => stepNamed(name) === undefined)).toEqual([]);
+    expect(desired.split(' ').filter((name) => stepNamed(name) === undefined)).toEqual([]);
   });
 });

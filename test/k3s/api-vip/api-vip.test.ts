@@ -107,9 +107,9 @@ describe('a server that shares a virtual address', () => {
     });
     const packages = { manager: 'apt', installed: new Map(), upgrades: new Map(), listsAgeS: 5 };
     const own = { ...nothing, program: '' };
-    const seen = { own, packages, network: networks.get('s3') };
-    expect(decided(k3sKeepalivedStep, seen, host('s3')).verdict).toBe('unchanged');
-    expect(decided(k3sKeepalivedStep, { ...seen, network: at() }, host('s3')).verdict).toBe('change');
+    const observed = { own, packages, network: networks.get('s3') };
+    expect(decided(k3sKeepalivedStep, observed, host('s3')).verdict).toBe('unchanged');
+    expect(decided(k3sKeepalivedStep, { ...observed, network: at() }, host('s3')).verdict).toBe('change');
   });
 });
 

@@ -9,8 +9,8 @@ test.each([
   'chart requires kubeVersion: <1.20 which is incompatible with Kubernetes v1.36.0',
   'library charts are not installable',
   'validation: chart.metadata.version is required',
-])('no other attempt renders the chart: %s', (fault) => {
-  expect(willLast(`Error: INSTALLATION FAILED: ${fault}`)).toBe(true);
+])('no other attempt renders the chart: %s', (problem) => {
+  expect(willLast(`Error: INSTALLATION FAILED: ${problem}`)).toBe(true);
 });
 
 test('a lookup may succeed later', () => {

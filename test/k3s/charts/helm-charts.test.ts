@@ -9,7 +9,7 @@ import { chartFiles } from '../../../src/k3s/charts/chart-files.ts';
 import type { HelmChart } from '../../../src/k3s/charts/facts/helm-charts.ts';
 import type { InstalledCharts } from '../../../src/k3s/charts/facts/helm-holdings.ts';
 import { k3sHelmChartsStep } from '../../../src/k3s/charts/helm-charts.ts';
-import { durationOf, wantedChart } from '../../../src/k3s/charts/wanted-chart.ts';
+import { desiredChart, durationOf } from '../../../src/k3s/charts/wanted-chart.ts';
 import { settingsOf } from '../../../src/k3s/inventory/settings.ts';
 import {
   type AnyPlan,
@@ -244,7 +244,7 @@ describe('what a chart is made of', () => {
     const files = await chartFiles(charts, host).read();
     const [first] = charts;
     if (first === undefined) throw new Error('no chart');
-    return wantedChart(first, { files, airgap: undefined }, host);
+    return desiredChart(first, { files, airgap: undefined }, host);
   }
 
   it('are files of values, of which later ones win, and the inventory over all', async () => {
@@ -319,14 +319,14 @@ describe('what a chart is made of', () => {
 
   it('is in the airgap folder, if there is one', async () => {
     const host = await hostWith([web], { airgap_dir: folder });
-    const seen = { files: new Map(), folder: [] };
-    expect(() => decided(k3sHelmChartsStep, seen, host, { state: 'checked' })).toThrow(
+    const observed = { files: new Map(), folder: [] };
+    expect(() => decided(k3sHelmChartsStep, observed, host, { state: 'checked' })).toThrow(
       'airgap_dir has no archive of the chart web 1.2.0',
     );
     const file = { name: 'charts/web-1.2.0.tgz', path: join(folder, 'web-1.2.0.tgz'), sizeBytes: 1 };
     const [chart] = settingsOf(host).charts;
     if (chart === undefined) throw new Error('no chart');
-    expect(wantedChart(chart, { files: new Map(), airgap: [file] }, host).spec.chart).toBe(
+    expect(desiredChart(chart, { files: new Map(), airgap: [file] }, host).spec.chart).toBe(
       'https://%{KUBERNETES_API}%/static/charts/web-1.2.0.tgz',
     );
   });

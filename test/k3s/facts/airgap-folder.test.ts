@@ -13,7 +13,7 @@ import {
   selinuxFilesIn,
 } from '../../../src/k3s/facts/airgap-folder.ts';
 import { airgapInspection } from '../../../src/k3s/facts/airgap-inspection.ts';
-import { releaseAt, wantedRelease } from '../../../src/k3s/facts/release.ts';
+import { desiredRelease, releaseAt } from '../../../src/k3s/facts/release.ts';
 import { type Stop, upgradePath } from '../../../src/k3s/rules/upgrade-path.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
 import { machines, program, sha256 } from '../../airgap/releases-folder.ts';
@@ -165,7 +165,7 @@ describe('an airgap folder', () => {
   });
 
   it('resolves a channel without network access', async () => {
-    const asked = (channel: string) => wantedRelease(channel, 'https://unused.invalid', folder).read();
+    const asked = (channel: string) => desiredRelease(channel, 'https://unused.invalid', folder).read();
     await expect(asked('stable')).rejects.toMatchObject({ code: 'CHANNEL_OFFLINE' });
     for (const version of ['v1.33.9+k3s1', 'v1.33.10+k3s1', 'v1.34.1+k3s1', 'v1.35.0-rc1+k3s1'])
       put(`${version}/k3s`, 'x');

@@ -5,7 +5,7 @@ import {
   type ServedSpec,
 } from '../../../src/k3s/status/facts/cluster-services.ts';
 import { servedAddresses } from '../../../src/k3s/status/facts/cluster-services-addresses.ts';
-import { nowS, served, type Wanted } from './served-objects.ts';
+import { type Desired, nowS, served } from './served-objects.ts';
 
 test('an API that does not answer has not said that there is nothing', () => {
   const stderr = 'Unable to connect to the server: net/http: TLS handshake timeout\n';
@@ -22,7 +22,7 @@ describe('where users reach what a cluster serves', () => {
     servedAddresses({ nowS, objects: [served(...args)] }).flatMap(({ urls }) => urls);
   const rules = [{ host: 'shop.example.org', http: { paths: [{ path: '/' }] } }];
 
-  it.each<[string, Wanted, readonly string[]]>([
+  it.each<[string, Desired, readonly string[]]>([
     ['without TLS', { spec: { rules } }, ['http://shop.example.org']],
     [
       'with a certificate',

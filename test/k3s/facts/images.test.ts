@@ -37,12 +37,12 @@ describe.each(available)('the archives that a release runs with, in %s', (shell)
   const run = (script: ShellScript): void => {
     expect(runIn(shell, script)).toMatchObject({ code: 0, stderr: '' });
   };
-  const seen = () => imageArchives(images).parse(runIn(shell, imageArchives(images).sh));
+  const observed = () => imageArchives(images).parse(runIn(shell, imageArchives(images).sh));
   const remember = (...names: readonly string[]): void =>
     run(
       rememberImages(
         images,
-        names.map((name) => ({ name, sha256: seen().get(name)?.sha256 ?? '' })),
+        names.map((name) => ({ name, sha256: observed().get(name)?.sha256 ?? '' })),
       ),
     );
   /** As an upload lands: by a rename. */
@@ -58,13 +58,13 @@ describe.each(available)('the archives that a release runs with, in %s', (shell)
     for (const name of ['k3s images.tar', 'same.tar', 'gone.tar']) land(name, 'old');
     land('theirs.tar', 'theirs');
     remember('k3s images.tar', 'same.tar', 'gone.tar');
-    const [before, found] = [contents(), seen()];
+    const [before, found] = [contents(), observed()];
     const upgrade = (): void => {
       run(
         keepImages(
           images,
           old,
-          [...seen()].flatMap(([name, { ours }]) => (ours ? [name] : [])),
+          [...observed()].flatMap(([name, { ours }]) => (ours ? [name] : [])),
         ),
       );
       land('k3s images.tar', 'next');
@@ -81,13 +81,13 @@ describe.each(available)('the archives that a release runs with, in %s', (shell)
     expect(contents()).toEqual(after);
     run(putBackImages(images, old));
     expect(contents()).toEqual(before);
-    expect(seen()).toEqual(found);
+    expect(observed()).toEqual(found);
 
     upgrade();
     run(forgetOtherImages(images, sh`${next}`));
     run(putBackImages(images, old));
     expect(contents()).toEqual(after);
-    expect(seen().get('same.tar')).toMatchObject({ ours: true });
+    expect(observed().get('same.tar')).toMatchObject({ ours: true });
     expect(readdirSync(agent).sort()).toEqual(['fleet-image-archives', 'images']);
   });
 });

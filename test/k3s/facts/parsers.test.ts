@@ -9,7 +9,7 @@ import { type InUse, inUse, withNewer } from '../../../src/k3s/facts/in-use.ts';
 import { installScript } from '../../../src/k3s/facts/install-script.ts';
 import { installation } from '../../../src/k3s/facts/installation.ts';
 import { apiReady, k3sNodes } from '../../../src/k3s/facts/nodes.ts';
-import { wantedRelease } from '../../../src/k3s/facts/release.ts';
+import { desiredRelease } from '../../../src/k3s/facts/release.ts';
 import { serverData } from '../../../src/k3s/facts/server-data.ts';
 import { startState } from '../../../src/k3s/facts/start.ts';
 
@@ -35,10 +35,10 @@ describe('the binary', () => {
     ],
     ['x86_64\nexit status 139\n', 'x86_64', undefined, /139/],
   ])('%j', (stdout, machine, version, broken) => {
-    const seen = read(installedBinary, stdout);
-    expect([seen.machine, seen.version?.text]).toEqual([machine, version]);
-    if (broken === undefined) expect(seen.broken).toBeUndefined();
-    else expect(seen.broken).toMatch(broken);
+    const observed = read(installedBinary, stdout);
+    expect([observed.machine, observed.version?.text]).toEqual([machine, version]);
+    if (broken === undefined) expect(observed.broken).toBeUndefined();
+    else expect(observed.broken).toMatch(broken);
   });
 });
 
@@ -117,8 +117,8 @@ ExecStart=/usr/local/bin/k3s \\
   const fact = installation('server', '/etc/systemd/system');
 
   it('under systemd', () => {
-    const seen = read(fact, systemd({}));
-    expect(seen).toMatchObject({
+    const observed = read(fact, systemd({}));
+    expect(observed).toMatchObject({
       manager: 'systemd',
       envPath: '/etc/systemd/system/k3s.service.env',
       args: ['server', '--node-label', 'a=b c'],
@@ -126,11 +126,11 @@ ExecStart=/usr/local/bin/k3s \\
       uninstaller: true,
       otherRole: false,
     });
-    expect([...seen.env].map(([name, value]) => [name, value.reveal()])).toEqual([
+    expect([...observed.env].map(([name, value]) => [name, value.reveal()])).toEqual([
       ['K3S_TOKEN', 'to ken'],
       ['HTTP_PROXY', 'http://p:3128'],
     ]);
-    expect(inspect(seen, { depth: 9 }), 'its token').not.toContain('to ken');
+    expect(inspect(observed, { depth: 9 }), 'its token').not.toContain('to ken');
   });
 
   it('nothing', () => {
@@ -166,11 +166,11 @@ set -o allexport
 if [ -f /etc/environment ]; then sourcex /etc/environment; fi
 if [ -f /etc/rancher/k3s/k3s.env ]; then sourcex /etc/rancher/k3s/k3s.env; fi
 `;
-    const seen = read(
+    const observed = read(
       fact,
       `openrc\n/etc/rancher/k3s/k3s.env\nyes\nno\n600\n${mark}\npresent\n${script}\n${mark}\nK3S_TOKEN="a"\n`,
     );
-    expect(seen).toMatchObject({ manager: 'openrc', args: ['server', '--node-label', 'a=b c'] });
+    expect(observed).toMatchObject({ manager: 'openrc', args: ['server', '--node-label', 'a=b c'] });
   });
 
   it('without any service manager', () => {
@@ -271,8 +271,8 @@ describe('the nodes', () => {
     ['by our template', `${byTemplate}\n`],
     ['whole', JSON.stringify({ kind: 'List', items: objects }, undefined, 4)],
   ])('as kubectl prints them %s', (_how, stdout) => {
-    const seen = read(k3sNodes, stdout);
-    expect(seen).toEqual({
+    const observed = read(k3sNodes, stdout);
+    expect(observed).toEqual({
       nodes: [
         {
           name: 's1',
@@ -324,8 +324,11 @@ describe('the nodes', () => {
   ])('%s that is Ready: %s and EtcdIsVoter: %s, of an etcd member', (kubeletVersion, ready, voter, votes) => {
     const labels = { 'node-role.kubernetes.io/etcd': 'true' };
     const status = { conditions: conditions(ready, '', voter), nodeInfo: { kubeletVersion } };
-    const seen = read(k3sNodes, JSON.stringify({ items: [{ metadata: { name: 's1', labels }, status }] }));
-    expect(seen).toMatchObject({ nodes: [{ etcdVoter: votes }] });
+    const observed = read(
+      k3sNodes,
+      JSON.stringify({ items: [{ metadata: { name: 's1', labels }, status }] }),
+    );
+    expect(observed).toMatchObject({ nodes: [{ etcdVoter: votes }] });
   });
 
   it.each<[string, object, object]>([
@@ -374,10 +377,10 @@ describe('the data of a server', () => {
   const fact = serverData('/var/lib/rancher/k3s');
 
   it('has its token as a secret', () => {
-    const seen = read(fact, `etcd\nrunning\nK10${'a'.repeat(64)}::server:hunter2\n`);
-    expect(seen).toMatchObject({ datastore: 'etcd', running: true });
-    expect(seen.token?.reveal()).toContain('hunter2');
-    expect(inspect(seen, { depth: 9 }) + JSON.stringify(seen)).not.toContain('hunter2');
+    const observed = read(fact, `etcd\nrunning\nK10${'a'.repeat(64)}::server:hunter2\n`);
+    expect(observed).toMatchObject({ datastore: 'etcd', running: true });
+    expect(observed.token?.reveal()).toContain('hunter2');
+    expect(inspect(observed, { depth: 9 }) + JSON.stringify(observed)).not.toContain('hunter2');
   });
 
   it('none of it', () => {
@@ -491,8 +494,8 @@ describe('facts of the control node', () => {
   const script = '#!/bin/sh\n# INSTALL_K3S_EXEC and so on\n';
 
   it('an exact version needs no channel server', async () => {
-    expect((await wantedRelease('v1.33.4+k3s1', 'https://unused.invalid').read()).text).toBe('v1.33.4+k3s1');
-    await expect(wantedRelease('v1.33.4', 'https://unused.invalid').read()).rejects.toMatchObject({
+    expect((await desiredRelease('v1.33.4+k3s1', 'https://unused.invalid').read()).text).toBe('v1.33.4+k3s1');
+    await expect(desiredRelease('v1.33.4', 'https://unused.invalid').read()).rejects.toMatchObject({
       code: 'K3S_VERSION_FORM',
     });
   });

@@ -9,13 +9,13 @@ export function ago(seconds: number): string {
 }
 
 /** What differs from the usual. */
-export type Wanted = Partial<Omit<ServedObject, 'metadata' | 'spec'>> & {
+export type Desired = Partial<Omit<ServedObject, 'metadata' | 'spec'>> & {
   readonly metadata?: Partial<ServedObject['metadata']>;
   readonly spec?: Partial<ServedObject['spec']>;
 };
 
 /** An object that was made an hour ago in the namespace `shop`, as `clusterServices` reads it. */
-export function served(kind: string, name: string, { metadata, spec, ...more }: Wanted = {}): ServedObject {
+export function served(kind: string, name: string, { metadata, spec, ...more }: Desired = {}): ServedObject {
   return {
     kind,
     metadata: { namespace: 'shop', name, generation: 0, labels: {}, ownerReferences: [], ...metadata },
@@ -32,7 +32,7 @@ export function served(kind: string, name: string, { metadata, spec, ...more }: 
 }
 
 /** A pod of the Deployment `web`. */
-export function podOfWeb(more: Wanted = {}): ServedObject {
+export function podOfWeb(more: Desired = {}): ServedObject {
   return served('Pod', 'web-5d8f-x2k', {
     ...more,
     metadata: {

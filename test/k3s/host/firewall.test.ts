@@ -59,9 +59,9 @@ describe('the ports that a node needs', () => {
       '7443/tcp clients, 7443/tcp nodes, 10250/tcp nodes',
     ],
   ];
-  test.each(rows)('%s', (_name, more, wanted) => {
+  test.each(rows)('%s', (_name, more, desired) => {
     const openings = openingsOf({ ...setup, ...more });
-    expect(openings.map((one) => `${portText(one)}/${one.protocol} ${one.from}`).join(', ')).toBe(wanted);
+    expect(openings.map((one) => `${portText(one)}/${one.protocol} ${one.from}`).join(', ')).toBe(desired);
   });
 });
 
@@ -150,11 +150,11 @@ const noFirewalld: K3sFirewalld = parseK3sFirewalld('');
 
 function planOn(
   host: HostView,
-  seen: Record<string, unknown>,
+  observed: Record<string, unknown>,
   written: unknown = {},
 ): Plan<Record<string, unknown>> {
   return k3sFirewallStep.plan(
-    { ufw: parseUfw(''), ufwIpv6: true, firewalld: noFirewalld, addresses, ...seen } as never,
+    { ufw: parseUfw(''), ufwIpv6: true, firewalld: noFirewalld, addresses, ...observed } as never,
     readArguments(k3sFirewallStep, written),
     host,
   ) as Plan<Record<string, unknown>>;
@@ -350,9 +350,9 @@ describe('no firewall', () => {
       { firewalld: parseK3sFirewalld('=installed\n') },
       'no firewall is active (firewalld: installed, off)',
     ],
-  ])('%s', async (manage_firewall, seen, because) => {
+  ])('%s', async (manage_firewall, observed, because) => {
     const host = await cluster(['s1'], ['a1'], { manage_firewall }, 's1');
-    expect(planOn(host, seen)).toEqual({ verdict: 'unchanged', because });
+    expect(planOn(host, observed)).toEqual({ verdict: 'unchanged', because });
     if (manage_firewall === false)
       expect(Object.keys(k3sFirewallStep.look({}, host))).toEqual(['addresses', 'ports']);
   });

@@ -42,10 +42,10 @@ test.each<[string, object, ReturnType<typeof seenOf>, string[]]>([
   ['a router, which ignores advertisements', dual, seenOf([former, '/etc/sysctl.conf']), [write]],
   ['forwarding that another program has switched on', {}, seenOf([]), []],
   ['IPv6 networks that are gone', {}, seenOf(undefined, '', '# fleet\n'), [`remove ${forwardingFile}`]],
-])('%s', async (_, vars, seen, actions) => {
+])('%s', async (_, vars, observed, actions) => {
   const host = (await nodesOf({ vars: { ...vars } }))('s1');
-  expect(actionsIn(decided(k3sIpv6ForwardingStep, seen, host))).toEqual(actions);
-  if (actions.length > 0) expect(settled(k3sIpv6ForwardingStep, seen, host).verdict).toBe('unchanged');
+  expect(actionsIn(decided(k3sIpv6ForwardingStep, observed, host))).toEqual(actions);
+  if (actions.length > 0) expect(settled(k3sIpv6ForwardingStep, observed, host).verdict).toBe('unchanged');
 });
 
 test('an interface that is unplugged stays in the file, and one that ignores advertisements by now leaves it', async () => {

@@ -22,7 +22,7 @@ describe('the step', () => {
   const path = '/etc/sysctl.d/zz-fleet-k3s-ipv6.conf';
   const networks = { cluster_cidr: '10.42.0.0/16,fd42::/48', service_cidr: '10.43.0.0/16,fd43::/112' };
   const noSettings = { forNew: [], forAll: [] };
-  async function plan(seen: Record<string, unknown>, vars: object = networks): Promise<AnyPlan> {
+  async function plan(observed: Record<string, unknown>, vars: object = networks): Promise<AnyPlan> {
     return decided(
       k3sIpv6Step,
       {
@@ -32,7 +32,7 @@ describe('the step', () => {
         me: { user: 'root', group: 'root', uid: 0, home: '/root' },
         files: parseSysctlFiles('file /etc/sysctl.d/99-sysctl.conf /etc/sysctl.conf\n'),
         ...(vars === networks ? noSettings : {}),
-        ...seen,
+        ...observed,
       },
       (await nodesOf({ vars: { ...vars } }))('s1'),
     );

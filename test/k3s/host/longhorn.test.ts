@@ -21,9 +21,9 @@ const prepared = {
 };
 
 /** On an agent: the charts are in the variables of the servers. */
-async function told(seen: Readonly<Record<string, unknown>>): Promise<AnyPlan> {
+async function told(observed: Readonly<Record<string, unknown>>): Promise<AnyPlan> {
   const host = await nodesOf({ agents: ['a1'], vars: { charts: ['longhorn'] } });
-  return decided(k3sLonghornStep, { ...prepared, ...seen }, host('a1'));
+  return decided(k3sLonghornStep, { ...prepared, ...observed }, host('a1'));
 }
 
 test('nothing is asked without Longhorn', async () => {
@@ -72,8 +72,8 @@ test('a running multipathd is told to leave the disks alone, once', async () => 
 });
 
 test('a kernel without iSCSI is refused before anything is installed', async () => {
-  const seen = { iscsi: 'missing', packages: has('apt') };
-  expect(await told(seen)).toMatchObject({
+  const observed = { iscsi: 'missing', packages: has('apt') };
+  expect(await told(observed)).toMatchObject({
     verdict: 'refuse',
     because: expect.stringContaining('iscsi_tcp'),
   });

@@ -32,14 +32,14 @@ const has = (manager: PackageState['manager'], ...installed: readonly string[]):
 
 async function decide(
   name: string,
-  seen: Record<string, unknown>,
+  observed: Record<string, unknown>,
   written: unknown = {},
   vars: Record<string, unknown> = {},
 ): Promise<Plan<Record<string, unknown>>> {
   const step = stepNamed(name);
   if (step === undefined) throw new Error(name);
   const host = (await nodesOf({ servers: ['s1'], agents: ['a1'], vars }))('s1');
-  return step.plan(seen, readArguments(step, written), host) as Plan<Record<string, unknown>>;
+  return step.plan(observed, readArguments(step, written), host) as Plan<Record<string, unknown>>;
 }
 
 const me = { user: 'root', group: 'root', uid: 0, home: '/root' };
@@ -73,25 +73,27 @@ describe('packages with kernel modules', () => {
     ['Ubuntu on a Pi', ubuntu, '6.2.0-1004-raspi', ['vxlan'], 'linux-modules-extra-6.2.0-1004-raspi'],
     ['Ubuntu elsewhere', ubuntu, '6.2.0-generic', ['vxlan'], undefined],
     ['nothing missing', rocky10, '6.12.0', [], undefined],
-  ])('%s', (_name, os, kernel, missing, wanted) =>
-    expect(packageWith(system(os, kernel), missing)).toBe(wanted),
+  ])('%s', (_name, os, kernel, missing, desired) =>
+    expect(packageWith(system(os, kernel), missing)).toBe(desired),
   );
 
   test('are installed only for the running kernel', async () => {
-    const seen = (bridge: KernelModuleState, packages: PackageState) => ({
+    const observed = (bridge: KernelModuleState, packages: PackageState) => ({
       facts: system(rocky10, '6.12.0'),
       bridge,
       vxlan: 'loaded',
       packages,
     });
-    expect(actionsIn(await decide('k3s_kernel_packages', seen('missing', has('dnf'))))).toEqual([
+    expect(actionsIn(await decide('k3s_kernel_packages', observed('missing', has('dnf'))))).toEqual([
       'install kernel-modules-extra-6.12.0',
     ]);
-    expect((await decide('k3s_kernel_packages', seen('available', has('dnf')))).verdict).toBe('unchanged');
+    expect((await decide('k3s_kernel_packages', observed('available', has('dnf')))).verdict).toBe(
+      'unchanged',
+    );
   });
 
   test('of an upgraded kernel need a reboot, which a new host may be given', async () => {
-    const seen = (state: string) => ({
+    const observed = (state: string) => ({
       facts: { ...system(ubuntu), rebootPending: true },
       bridge: 'missing',
       vxlan: 'missing',
@@ -99,13 +101,13 @@ describe('packages with kernel modules', () => {
       service: { state },
     });
     const allowed = { allow_reboot: true };
-    expect(await decide('k3s_kernel_packages', seen('absent'), allowed)).toMatchObject({
+    expect(await decide('k3s_kernel_packages', observed('absent'), allowed)).toMatchObject({
       verdict: 'change',
       actions: [{ kind: 'reboot' }],
     });
-    expect((await decide('k3s_kernel_packages', seen('absent'))).verdict).toBe('unchanged');
+    expect((await decide('k3s_kernel_packages', observed('absent'))).verdict).toBe('unchanged');
     // All nodes are prepared at the same time.
-    expect((await decide('k3s_kernel_packages', seen('inactive'), allowed)).verdict).toBe('unchanged');
+    expect((await decide('k3s_kernel_packages', observed('inactive'), allowed)).verdict).toBe('unchanged');
   });
 });
 
@@ -128,8 +130,8 @@ describe('clock', () => {
       'no time service is installed',
       ['install chrony', 'start chronyd, now and at boot'],
     ],
-  ])('%s', async (_name, seen, packages, because, actions) => {
-    const plan = await decide('k3s_time_sync', { time: seen, packages });
+  ])('%s', async (_name, observed, packages, because, actions) => {
+    const plan = await decide('k3s_time_sync', { time: observed, packages });
     expect(plan.because).toBe(because);
     expect(actionsIn(plan)).toEqual(actions);
   });
@@ -158,25 +160,25 @@ describe('clock', () => {
 
 describe("SELinux' policy", () => {
   const policy = (mode: string, installed: string[] = []) => ({ mode, installed });
-  const seen = (mode: string, os: string, packages: PackageState, installed: string[] = []) => ({
+  const observed = (mode: string, os: string, packages: PackageState, installed: string[] = []) => ({
     policy: policy(mode, installed),
     facts: system(os),
     packages,
   });
   test.each([
-    ['off', seen('disabled', rocky10, has('dnf')), 'SELinux is off'],
-    ['there', seen('enforcing', rocky10, has('dnf'), ['k3s-selinux']), "k3s' policy is installed"],
+    ['off', observed('disabled', rocky10, has('dnf')), 'SELinux is off'],
+    ['there', observed('enforcing', rocky10, has('dnf'), ['k3s-selinux']), "k3s' policy is installed"],
   ])('%s', async (_name, answers, because) => {
     expect(await decide('k3s_selinux', answers)).toMatchObject({ verdict: 'unchanged', because });
   });
 
   test('comes from a repository that is removed afterwards', async () => {
-    const plan = await decide('k3s_selinux', seen('enforcing', rocky10, has('dnf')));
+    const plan = await decide('k3s_selinux', observed('enforcing', rocky10, has('dnf')));
     expect(scriptsIn(plan)).toContain('rpm --import https://rpm.rancher.io/public.key');
     expect(scriptsIn(plan)).toContain(
       'dnf -y -q install --setopt=exit_on_lock=True --repofrompath=fleet-k3s,https://rpm.rancher.io/k3s/stable/common/centos/9/noarch --setopt=fleet-k3s.gpgcheck=1 k3s-selinux',
     );
-    const own = await decide('k3s_selinux', seen('permissive', leap, has('zypper')), {
+    const own = await decide('k3s_selinux', observed('permissive', leap, has('zypper')), {
       repo_url: 'https://mirror/k3s',
       repo_key: 'none',
     });
@@ -185,11 +187,11 @@ describe("SELinux' policy", () => {
   });
 
   test('Debian has no policy for k3s', async () => {
-    expect(actionsIn(await decide('k3s_selinux', seen('enforcing', ubuntu, has('apt'))))).toEqual([
+    expect(actionsIn(await decide('k3s_selinux', observed('enforcing', ubuntu, has('apt'))))).toEqual([
       'install policycoreutils',
     ]);
     expect(
-      await decide('k3s_selinux', seen('enforcing', ubuntu, has('apt', 'policycoreutils'))),
+      await decide('k3s_selinux', observed('enforcing', ubuntu, has('apt', 'policycoreutils'))),
     ).toMatchObject({ verdict: 'unchanged', warning: { code: 'SELINUX_POLICY_NONE' } });
   });
 
@@ -240,8 +242,8 @@ describe('names', () => {
   });
   test('a node keeps its name', async () => {
     const name = { inUse: 's1', onDisk: 's1', hasHostnamectl: true };
-    const rename = (state: string, wanted: string, vars = {}) =>
-      decide('k3s_host_name', { name, service: { state } }, { name: wanted }, vars);
+    const rename = (state: string, desired: string, vars = {}) =>
+      decide('k3s_host_name', { name, service: { state } }, { name: desired }, vars);
     expect((await rename('absent', 'other')).verdict).toBe('change');
     expect((await rename('active', 's1')).verdict).toBe('unchanged');
     expect(await rename('active', 'other')).toMatchObject({
@@ -256,16 +258,16 @@ describe('names', () => {
 describe('pods that swap', () => {
   test('need a configuration file and cgroup v2', async () => {
     const limited = { swap: 'limited' };
-    const seen = { facts: system(ubuntu), ...noFile };
-    expect(actionsIn(await decide('k3s_kubelet_swap', seen, {}, limited))).toEqual([
+    const observed = { facts: system(ubuntu), ...noFile };
+    expect(actionsIn(await decide('k3s_kubelet_swap', observed, {}, limited))).toEqual([
       `write ${kubeletSwapPath} (0644 root:root)`,
     ]);
-    expect((await decide('k3s_kubelet_swap', seen)).verdict).toBe('unchanged');
-    expect(actionsIn(await decide('k3s_kubelet_swap', { ...seen, ...file('x') }))).toEqual([
+    expect((await decide('k3s_kubelet_swap', observed)).verdict).toBe('unchanged');
+    expect(actionsIn(await decide('k3s_kubelet_swap', { ...observed, ...file('x') }))).toEqual([
       `remove ${kubeletSwapPath}`,
     ]);
     const beside = (text: string) =>
-      decide('k3s_kubelet_swap', seen, {}, { ...limited, server_config_yaml: text });
+      decide('k3s_kubelet_swap', observed, {}, { ...limited, server_config_yaml: text });
     expect(actionsIn(await beside('kubelet-arg: [config=/etc/kubelet.yaml]\n'))).toContainEqual(
       expect.stringMatching(/^write \/etc\/rancher\/k3s\/fleet-kubelet\.conf\.d\/swap\.conf /),
     );
@@ -275,18 +277,18 @@ describe('pods that swap', () => {
       verdict: 'refuse',
       because: expect.stringContaining('kubelet-arg already has both config and config-dir'),
     });
-    const old = { ...seen, facts: { ...seen.facts, cgroupVersion: 1 } };
+    const old = { ...observed, facts: { ...observed.facts, cgroupVersion: 1 } };
     expect((await decide('k3s_kubelet_swap', old, {}, limited)).verdict).toBe('refuse');
   });
 
   test("leave no copy of k3s, and the file only as long as k3s' configuration names it", async () => {
     const copy = '/var/lib/rancher/k3s/agent/etc/kubelet.conf.d/10-cli-config.conf';
-    const seen = { facts: system(ubuntu), ...file('x'), copies: [copy] };
+    const observed = { facts: system(ubuntu), ...file('x'), copies: [copy] };
     const config = { sha256: 'x', text: `kubelet-arg:\n  - config=${kubeletSwapPath}\n` };
-    expect(actionsIn(await decide('k3s_kubelet_swap', { ...seen, config }))).toEqual([`remove ${copy}`]);
-    expect((await decide('k3s_kubelet_swap', { ...seen, config, copies: [] })).verdict).toBe('unchanged');
+    expect(actionsIn(await decide('k3s_kubelet_swap', { ...observed, config }))).toEqual([`remove ${copy}`]);
+    expect((await decide('k3s_kubelet_swap', { ...observed, config, copies: [] })).verdict).toBe('unchanged');
     const changed = { sha256: 'y', text: 'server: https://10.0.0.1:6443\n' };
-    expect(actionsIn(await decide('k3s_kubelet_swap', { ...seen, config: changed }))).toEqual([
+    expect(actionsIn(await decide('k3s_kubelet_swap', { ...observed, config: changed }))).toEqual([
       `remove ${copy}`,
       `remove ${kubeletSwapPath}`,
     ]);
@@ -310,14 +312,14 @@ describe('newest packages', () => {
     expect((await decide('system_upgrade', newest)).verdict).toBe('unchanged');
   });
   test('the reboot follows in the next run if one ended in between', async () => {
-    const seen = {
+    const observed = {
       upgrades: systemUpgrades.parse(said('dnf\n')),
       traces: traces([]),
       reboot: [packagesUpgraded],
     };
-    expect(actionsIn(await decide('system_upgrade', seen))).toEqual(['reboot']);
-    expect((await decide('system_upgrade', seen, { reboot: false })).verdict).toBe('unchanged');
-    const node = { ...seen, traces: traces(['/usr/local/bin/k3s']) };
+    expect(actionsIn(await decide('system_upgrade', observed))).toEqual(['reboot']);
+    expect((await decide('system_upgrade', observed, { reboot: false })).verdict).toBe('unchanged');
+    const node = { ...observed, traces: traces(['/usr/local/bin/k3s']) };
     expect((await decide('system_upgrade', node)).verdict).toBe('unchanged');
     expect(await decide('reboot_needed', { reasons: [packagesUpgraded] })).toMatchObject({
       result: { needed: true, because: packagesUpgraded },
@@ -329,11 +331,11 @@ describe('newest packages', () => {
     expect(plan).toMatchObject({ after: { reboot: [packagesUpgraded] } });
   });
   test('nodes are upgraded one after the other', async () => {
-    const seen = { upgrades, traces: traces(['/usr/local/bin/k3s']) };
-    expect(await decide('system_upgrade', seen)).toMatchObject({
+    const observed = { upgrades, traces: traces(['/usr/local/bin/k3s']) };
+    expect(await decide('system_upgrade', observed)).toMatchObject({
       verdict: 'unchanged',
       warning: { message: '2 packages could be upgraded (kernel, openssl)' },
     });
-    expect((await decide('system_upgrade', seen, { nodes: true })).verdict).toBe('change');
+    expect((await decide('system_upgrade', observed, { nodes: true })).verdict).toBe('change');
   });
 });

@@ -21,12 +21,12 @@ const present = { self: isFile, followed: isFile };
 
 function decide(
   name: string,
-  seen: Record<string, unknown>,
+  observed: Record<string, unknown>,
   written: unknown = {},
 ): Plan<Record<string, unknown>> {
   const step = stepNamed(name);
   if (step === undefined) throw new Error(name);
-  return step.plan(seen, readArguments(step, written), hostView()) as Plan<Record<string, unknown>>;
+  return step.plan(observed, readArguments(step, written), hostView()) as Plan<Record<string, unknown>>;
 }
 
 function what(plan: Plan<Record<string, unknown>>): readonly string[] {
@@ -39,12 +39,12 @@ function what(plan: Plan<Record<string, unknown>>): readonly string[] {
 describe('memory cgroups', () => {
   const pi = (file: string, line: string) => `no\n=file ${file}\n${line}\n`;
   const line = 'console=serial0,115200 root=PARTUUID=1-02 rootwait cgroup_disable=memory';
-  const wanted =
+  const desired =
     'console=serial0,115200 root=PARTUUID=1-02 rootwait cgroup_enable=cpuset cgroup_memory=1 cgroup_enable=memory';
 
   test('the flags are added once', () => {
-    expect(withFlags(line)).toBe(wanted);
-    expect(withFlags(wanted)).toBe(wanted);
+    expect(withFlags(line)).toBe(desired);
+    expect(withFlags(desired)).toBe(desired);
   });
 
   test.each([
@@ -54,20 +54,20 @@ describe('memory cgroups', () => {
       'bookworm',
       pi('/boot/firmware/cmdline.txt', line),
       'refuse',
-      `the line in /boot/firmware/cmdline.txt to this one and reboot: ${wanted}`,
+      `the line in /boot/firmware/cmdline.txt to this one and reboot: ${desired}`,
     ],
     [
       'bullseye',
       pi('/boot/cmdline.txt', line),
       'refuse',
-      `the line in /boot/cmdline.txt to this one and reboot: ${wanted}`,
+      `the line in /boot/cmdline.txt to this one and reboot: ${desired}`,
     ],
-    ['edited, not rebooted', pi('/boot/cmdline.txt', wanted), 'refuse', 'Reboot the host'],
+    ['edited, not rebooted', pi('/boot/cmdline.txt', desired), 'refuse', 'Reboot the host'],
     ['Arch on a Pi', 'no\n=uboot /boot/boot.txt\n', 'refuse', 'run mkscr'],
     ['another board', 'no\n', 'refuse', 'in the settings of the boot loader'],
     [
       'rebooted in vain',
-      `${pi('/boot/cmdline.txt', wanted)}=started quiet ${wanted}\n`,
+      `${pi('/boot/cmdline.txt', desired)}=started quiet ${desired}\n`,
       'refuse',
       'boot a kernel that is built with memory cgroups',
     ],
@@ -81,8 +81,8 @@ describe('memory cgroups', () => {
     const boot = parseCgroupBoot(said(pi('/boot/firmware/cmdline.txt', line)));
     const plan = decide('k3s_cgroups', { boot }, { allow_reboot: true });
     expect(what(plan)).toEqual(['write /boot/firmware/cmdline.txt', 'reboot']);
-    expect(plan).toMatchObject({ diff: [{ before: `${line}\n`, after: `${wanted}\n` }] });
-    const edited = parseCgroupBoot(said(pi('/boot/firmware/cmdline.txt', wanted)));
+    expect(plan).toMatchObject({ diff: [{ before: `${line}\n`, after: `${desired}\n` }] });
+    const edited = parseCgroupBoot(said(pi('/boot/firmware/cmdline.txt', desired)));
     expect(what(decide('k3s_cgroups', { boot: edited }, { allow_reboot: true }))).toEqual(['reboot']);
   });
 });
@@ -121,8 +121,8 @@ describe('AppArmor', () => {
       has('apt', ['apparmor']),
       ['refuse: apparmor is installed, but apparmor_parser is missing'],
     ],
-  ])('%s', (_name, appArmor, packages, wanted) => {
-    expect(what(decide('k3s_apparmor', { appArmor, packages }))).toEqual(wanted);
+  ])('%s', (_name, appArmor, packages, desired) => {
+    expect(what(decide('k3s_apparmor', { appArmor, packages }))).toEqual(desired);
   });
 });
 
@@ -154,7 +154,7 @@ describe("sudo's path", () => {
       'Defaults secure_path = /bin\n',
       ["refuse: sudo's secure_path lacks /usr/local/bin, and /etc/sudoers does not include /etc/sudoers.d"],
     ],
-  ])('%s', (_name, stdout, wanted) => expect(what(plan(stdout))).toEqual(wanted));
+  ])('%s', (_name, stdout, desired) => expect(what(plan(stdout))).toEqual(desired));
 
   test('is written, checked by visudo, and removed again', () => {
     const change = plan(rocky);
@@ -226,8 +226,8 @@ describe('swap', () => {
       ['swapon -a', 'remove /run/swaps-before-fleet', 'remove /var/lib/fleet if it is empty'],
     ],
     ['nothing to restore', {}, fstab, 'restored', ['unchanged: fleet has not disabled any swap']],
-  ] as const)('%s', (_name, swap, text, state, wanted) => {
-    expect(what(plan(swap, text, state))).toEqual(wanted);
+  ] as const)('%s', (_name, swap, text, state, desired) => {
+    expect(what(plan(swap, text, state))).toEqual(desired);
   });
 
   test.each(['off', 'on'])('%s does not overwrite an fstab whose text is unknown', (state) => {
@@ -247,10 +247,10 @@ describe('kernel', () => {
   const site = { file: nothing, content: { sha256: undefined }, parent, me };
   test('an unknown kernel parameter is skipped if requested', () => {
     const args = { name: 'net.bridge.bridge-nf-call-iptables', value: '1', if_present: true };
-    const seen = { files: [], settings: [], ...site };
-    expect(decide('sysctl', { inUse: undefined, ...seen }, args).verdict).toBe('unchanged');
-    expect(decide('sysctl', { inUse: '0', ...seen }, args).verdict).toBe('change');
-    expect(decide('sysctl', { inUse: undefined, ...seen }, { ...args, if_present: false }).verdict).toBe(
+    const observed = { files: [], settings: [], ...site };
+    expect(decide('sysctl', { inUse: undefined, ...observed }, args).verdict).toBe('unchanged');
+    expect(decide('sysctl', { inUse: '0', ...observed }, args).verdict).toBe('change');
+    expect(decide('sysctl', { inUse: undefined, ...observed }, { ...args, if_present: false }).verdict).toBe(
       'refuse',
     );
   });
@@ -258,14 +258,14 @@ describe('kernel', () => {
   test('the parameters of a module are kept over a reboot', () => {
     const options = { file: nothing, content: { sha256: undefined }, parent };
     const args = { name: 'nf_conntrack', params: 'hashsize=131072', persistent: 'present' };
-    const seen = {
+    const observed = {
       module: 'loaded',
       ...site,
       options: options.file,
       optionsText: options.content,
       optionsParent: parent,
     };
-    expect(what(decide('modprobe', seen, args))).toEqual([
+    expect(what(decide('modprobe', observed, args))).toEqual([
       'write /etc/modules-load.d/nf_conntrack.conf',
       'write /etc/modprobe.d/nf_conntrack.conf',
     ]);

@@ -108,11 +108,11 @@ function renameKey(top: YAMLMap, from: string, to: string | undefined): void {
   }
 }
 
-async function faultsOf(text: string): Promise<Record<'errors' | 'warnings', readonly FleetError[]>> {
+async function problemsOf(text: string): Promise<Record<'errors' | 'warnings', readonly FleetError[]>> {
   return validateFleet(await loadYaml(text));
 }
 
-const codesOf = (faults: readonly FleetError[]) => faults.map(({ code }) => code);
+const codesOf = (problems: readonly FleetError[]) => problems.map(({ code }) => code);
 
 const hosts = 'server: {hosts: {s1: }}, agent: {hosts: {a1: , a2: }}';
 const cluster = (vars: string, inside = hosts) =>
@@ -179,16 +179,16 @@ describe('whoever follows the advice of validate gets an inventory that works', 
       ['K3S_NETWORK'],
     ],
   ])('%s', async (_what, text, expected) => {
-    const first = await faultsOf(text);
+    const first = await problemsOf(text);
     expect(codesOf([...first.errors, ...first.warnings])).toEqual(expected);
-    const seen = new Set([text]);
+    const observed = new Set([text]);
     for (let now = text, left = first; left.errors.length + left.warnings.length > 0; ) {
-      const fault = [...left.errors, ...left.warnings][0];
-      const next = fault && followed(now, fault);
-      if (next === undefined) expect.unreachable(`cannot be followed: ${fault?.message}. ${fault?.fix}`);
-      expect(seen, `the advice goes in circles: ${fault?.fix}`).not.toContain(next);
-      seen.add(next);
-      const after = await faultsOf(next);
+      const problem = [...left.errors, ...left.warnings][0];
+      const next = problem && followed(now, problem);
+      if (next === undefined) expect.unreachable(`cannot be followed: ${problem?.message}. ${problem?.fix}`);
+      expect(observed, `the advice goes in circles: ${problem?.fix}`).not.toContain(next);
+      observed.add(next);
+      const after = await problemsOf(next);
       const were = codesOf(left.errors);
       expect(codesOf(after.errors).filter((code) => !were.includes(code))).toEqual([]);
       [now, left] = [next, after];

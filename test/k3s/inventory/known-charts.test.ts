@@ -311,7 +311,7 @@ describe('the check of an inventory', () => {
       [],
     ],
     ['a faulty chart', [{ name: 'metallb' }], {}, ['the chart metallb has no addresses']],
-  ])('%s', async (_name, charts, vars, wanted) => {
-    expect(await found(charts, vars), stringify(charts)).toEqual(wanted);
+  ])('%s', async (_name, charts, vars, desired) => {
+    expect(await found(charts, vars), stringify(charts)).toEqual(desired);
   });
 });

@@ -16,8 +16,8 @@ async function said(vars: string, release = 'v1.35.6+k3s1'): Promise<readonly st
   const { errors, warnings } = validateFleet(
     await loadYaml(`${cluster.replace('v1.35.6+k3s1', release)}${vars}`),
   );
-  const line = (mark: string) => (fault: (typeof errors)[number]) =>
-    `${mark}${fault.where === undefined ? '' : formatPlace(fault.where).replace('/inv/hosts.yml:', '')} ${fault.message} | ${fault.fix}`;
+  const line = (mark: string) => (problem: (typeof errors)[number]) =>
+    `${mark}${problem.where === undefined ? '' : formatPlace(problem.where).replace('/inv/hosts.yml:', '')} ${problem.message} | ${problem.fix}`;
   return [...errors.map(line('')), ...warnings.map(line('warning '))];
 }
 

@@ -140,9 +140,9 @@ describe('the charts of an inventory of techno-tim’s playbook', () => {
       'metal_lb_mode: bgp\nmetal_lb_bgp_my_asn: "64513"\nmetal_lb_bgp_peer_asn: "64512"\nmetal_lb_bgp_peer_address: 10.9.0.1\n',
       { mode: 'bgp', asn: '64513', peers: [{ address: '10.9.0.1', asn: '64512' }] },
     ],
-  ])('have MetalLB with its addresses: %j', async (more, wanted) => {
+  ])('have MetalLB with its addresses: %j', async (more, desired) => {
     const { charts } = await first(more);
-    expect(charts).toEqual([expect.objectContaining({ name: 'metallb', ...wanted })]);
+    expect(charts).toEqual([expect.objectContaining({ name: 'metallb', ...desired })]);
   });
 
   it('have the defaults of its roles', async () => {

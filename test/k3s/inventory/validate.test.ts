@@ -24,8 +24,8 @@ const GOOD = `k3s_cluster:
 
 async function codes(text: string, what: 'errors' | 'warnings' = 'errors'): Promise<readonly string[]> {
   return validateFleet(await loadYaml(text))[what].map(
-    (fault) =>
-      `${fault.code}${fault.where === undefined ? '' : ` ${formatPlace(fault.where).replace('/inv/hosts.yml:', '')}`}`,
+    (problem) =>
+      `${problem.code}${problem.where === undefined ? '' : ` ${formatPlace(problem.where).replace('/inv/hosts.yml:', '')}`}`,
   );
 }
 
@@ -483,7 +483,7 @@ describe('inventory-sample.yml', () => {
     for (const uncommented of [text, text.replace(/^( {4,10})# (?=[a-z_0-9]+:| {2})/gm, '$1')]) {
       const fleet = await loadYaml(uncommented);
       const { errors, warnings } = validateFleet(fleet);
-      expect([...errors, ...warnings].map((fault) => fault.message)).toEqual([]);
+      expect([...errors, ...warnings].map((problem) => problem.message)).toEqual([]);
       isValid(parse(uncommented));
       expect(isValid.errors ?? []).toEqual([]);
     }

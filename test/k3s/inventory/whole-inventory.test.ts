@@ -5,8 +5,8 @@ import { type ValidationResult, validateFleet } from '../../../src/k3s/inventory
 import { load, loadIni, loadYaml } from '../../ansible/inventory/files-in-memory.ts';
 
 const version = { k3s_version: 'v1.33.9+k3s1' };
-const shown = (faults: ValidationResult['errors']): readonly string[] =>
-  faults.map(({ code, message, fix }) => `${code} ${message} | ${fix}`);
+const shown = (problems: ValidationResult['errors']): readonly string[] =>
+  problems.map(({ code, message, fix }) => `${code} ${message} | ${fix}`);
 
 function cluster(children: Readonly<Record<string, object>>, vars: object = {}): string {
   const groups = Object.entries(children).map(([name, hosts]) => [name, { hosts }]);

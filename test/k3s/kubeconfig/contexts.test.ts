@@ -68,8 +68,8 @@ describe('a cluster without a cluster_context', () => {
   it('is called after its inventory if another one has the usual name, and is found again', async () => {
     const host = await hostWith();
     const own = ownNameOf(host);
-    const seen = { remote: ours, local: localOf(theirs) };
-    const plan = decided(k3sKubeconfigStep, seen, host);
+    const observed = { remote: ours, local: localOf(theirs) };
+    const plan = decided(k3sKubeconfigStep, observed, host);
     expect(plan).toMatchObject({
       warning: {
         code: 'CONTEXT_NAMED',
@@ -80,7 +80,7 @@ describe('a cluster without a cluster_context', () => {
     });
     const text = saved(plan, theirs);
     expect(leadsTo(text)).toEqual({ 'k3s-ansible': 'VEhFSVJT', [own]: 'T1VSUw==' });
-    expect(settled(k3sKubeconfigStep, seen, host)).toMatchObject({
+    expect(settled(k3sKubeconfigStep, observed, host)).toMatchObject({
       verdict: 'unchanged',
       because: `${path} has the context ${own}`,
     });
@@ -121,10 +121,10 @@ describe('a cluster without a cluster_context', () => {
       ['k3s-ansible', '10.9.9.9', 'VEhFSVJT'],
       [ownNameOf(host), '10.0.0.1', 'T1VSUw=='],
     );
-    const seen = { remote: ours, local: localOf(both) };
-    const plan = decided(k3sKubeconfigStep, seen, host, { state: 'absent' });
+    const observed = { remote: ours, local: localOf(both) };
+    const plan = decided(k3sKubeconfigStep, observed, host, { state: 'absent' });
     expect(leadsTo(saved(plan, both))).toEqual({ 'k3s-ansible': 'VEhFSVJT' });
-    expect(settled(k3sKubeconfigStep, seen, host, { state: 'absent' }).verdict).toBe('unchanged');
+    expect(settled(k3sKubeconfigStep, observed, host, { state: 'absent' }).verdict).toBe('unchanged');
   });
 
   it('is found in the second file of KUBECONFIG, too', async () => {

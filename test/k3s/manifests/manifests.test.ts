@@ -82,8 +82,8 @@ describe('manifests on a server', () => {
     const plan = await planned({ local: ['b.yaml'], there, written: both, secluded: there });
     expect(actionsIn(plan).slice(-1)).toEqual([`remove ${folder}/a.yaml`]);
     const edited = seenWith({ there: ['a.yaml'], written: [] });
-    const seen = { ...edited, written: new Map([[`${folder}/a.yaml`, ['other']]]) };
-    expect(decided(k3sManifestsStep, seen, (await nodesOf())('s1'))).toMatchObject({
+    const observed = { ...edited, written: new Map([[`${folder}/a.yaml`, ['other']]]) };
+    expect(decided(k3sManifestsStep, observed, (await nodesOf())('s1'))).toMatchObject({
       verdict: 'unchanged',
       warning: { code: 'MANIFEST_LEFT' },
     });
@@ -102,8 +102,8 @@ describe('manifests on a server', () => {
   it('that were edited make another plan, although their content is not shown', async () => {
     const host = (await nodesOf())('s1');
     const replaced = ['old', 'edited'].map((sha256) => {
-      const seen = { ...seenWith({ local: ['app.yaml'] }), there: new Map([['app.yaml', sha256]]) };
-      return decided(k3sManifestsStep, seen, host);
+      const observed = { ...seenWith({ local: ['app.yaml'] }), there: new Map([['app.yaml', sha256]]) };
+      return decided(k3sManifestsStep, observed, host);
     });
     expect(replaced).toMatchObject([{ replaces: 'old' }, { replaces: 'edited' }]);
   });
@@ -230,12 +230,12 @@ describe('objects of manifests that have left the inventory', () => {
 
   it('stay if another manifest has them, as after a file was renamed', async () => {
     const content = 'apiVersion: v1\nkind: ConfigMap\nmetadata: {name: settings}\n';
-    const seen = {
+    const observed = {
       local: [{ path: '/inv/renamed.yaml', content, sha256: '' }],
       airgap: [],
       removed: new Map([['s1', told({ objects: [config, object('Secret', 'default/old')] })]]),
     };
-    expect(actionsIn(decided(k3sRemovedManifestsStep, seen, (await nodesOf())('s1')))[0]).toBe(
+    expect(actionsIn(decided(k3sRemovedManifestsStep, observed, (await nodesOf())('s1')))[0]).toBe(
       'delete Secret default/old',
     );
   });
@@ -271,8 +271,8 @@ describe('objects of manifests that have left the inventory', () => {
       const content = 'kind: ConfigMap\nmetadata: {name: settings}\n';
       const files = [{ name: 'app.changed', state: 'gone' as const }];
       const local = [{ path: '/inv/app.yaml', content, sha256: '' }];
-      const seen = { local, airgap: [], removed: new Map([['s1', told({ files, objects })]]) };
-      return decided(k3sRemovedManifestsStep, seen, (await nodesOf())('s1'));
+      const observed = { local, airgap: [], removed: new Map([['s1', told({ files, objects })]]) };
+      return decided(k3sRemovedManifestsStep, observed, (await nodesOf())('s1'));
     };
     expect(await plan([claim, config, object('Secret', 'default/old')])).toMatchObject({
       verdict: 'unchanged',

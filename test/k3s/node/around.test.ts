@@ -84,8 +84,8 @@ describe('the kubeconfig of the control node', () => {
       /cannot use \/home\/me\/\.kube\/config: (?![\s\S]*hunter2).* at line \d+, column \d+$/,
     ],
   ])('is left alone: %s', async (_name, from, local, because) => {
-    const seen = { remote: from, local: localOf(local) };
-    expect(decided(k3sKubeconfigStep, seen, (await nodesOf(nodes))('s1'))).toMatchObject({
+    const observed = { remote: from, local: localOf(local) };
+    expect(decided(k3sKubeconfigStep, observed, (await nodesOf(nodes))('s1'))).toMatchObject({
       verdict: 'refuse',
       because: expect.stringMatching(because),
     });
@@ -107,15 +107,15 @@ describe('files of an airgap folder for servers', () => {
       bundle: undefined,
       files: new Map(folder.map(({ name }) => [name, { sha256: `sum of ${name}` }])),
     };
-    const seen = { folder, inspection, there: new Map([['traefik.tgz', 'x']]) };
-    expect(actionsIn(decided(k3sChartsStep, seen, nodes('s1')))).toEqual([
+    const observed = { folder, inspection, there: new Map([['traefik.tgz', 'x']]) };
+    expect(actionsIn(decided(k3sChartsStep, observed, nodes('s1')))).toEqual([
       `make ${place}/static/charts`,
       `send ${place}/static/charts/shop-1.4.0.tgz`,
     ]);
-    expect(settled(k3sChartsStep, seen, nodes('s1')).verdict).toBe('unchanged');
-    const other = { ...seen, there: new Map([['shop-1.4.0.tgz', 'other']]) };
+    expect(settled(k3sChartsStep, observed, nodes('s1')).verdict).toBe('unchanged');
+    const other = { ...observed, there: new Map([['shop-1.4.0.tgz', 'other']]) };
     expect(decided(k3sChartsStep, other, nodes('s1')).verdict).toBe('change');
-    expect(decided(k3sChartsStep, seen, nodes('a1')).verdict).toBe('unchanged');
+    expect(decided(k3sChartsStep, observed, nodes('a1')).verdict).toBe('unchanged');
   });
 });
 
@@ -162,9 +162,9 @@ describe('kubectl for the login user', () => {
     ['root', { vars: { user_kubectl: true, ansible_user: 'root' } }, user('', ''), kubeconfig, []],
     ['no such user', nodes, undefined, kubeconfig, []],
     ['no kubeconfig yet', nodes, user('', ''), undefined, []],
-  ])('%s', async (_name, given, seen, config, actions) => {
+  ])('%s', async (_name, given, observed, config, actions) => {
     const host = (await nodesOf(given))('s1');
-    const all = { user: seen, kubeconfig: config, service: running };
+    const all = { user: observed, kubeconfig: config, service: running };
     const plan = decided(k3sUserKubectlStep, all, host);
     expect(actionsIn(plan)).toEqual(actions);
     expect(shownOf(plan)).not.toContain('client-key-data');
@@ -174,8 +174,8 @@ describe('kubectl for the login user', () => {
   it.each([true, undefined])(
     'keeps a backup if the file has other clusters: %j',
     async (hasOtherClusters) => {
-      const seen = { user: { ...user('other', line), hasOtherClusters }, kubeconfig, service: running };
-      const plan = decided(k3sUserKubectlStep, seen, (await nodesOf(nodes))('s1'));
+      const observed = { user: { ...user('other', line), hasOtherClusters }, kubeconfig, service: running };
+      const plan = decided(k3sUserKubectlStep, observed, (await nodesOf(nodes))('s1'));
       const write = plan.verdict === 'change' ? plan.actions[1] : undefined;
       expect(write).toMatchObject({ kind: 'write', backup: hasOtherClusters === true });
     },
@@ -204,12 +204,12 @@ describe('removing k3s', () => {
     ],
   ])('%s', async (_name, traces, actions) => {
     const host = (await nodesOf({ vars: { k3s_server_location: '/mnt/k3s' } }))('s1');
-    const seen = { traces: { ...noTraces, ...traces } };
-    const plan = decided(k3sAbsentStep, seen, host);
+    const observed = { traces: { ...noTraces, ...traces } };
+    const plan = decided(k3sAbsentStep, observed, host);
     expect(actionsIn(plan)).toEqual(actions);
     if (actions.includes(end))
       expect(scriptsIn(plan), 'whose containers end').toContain('K3S_DATA_DIR in /mnt/k3s');
-    if (actions.length > 0) expect(settled(k3sAbsentStep, seen, host).verdict).toBe('unchanged');
+    if (actions.length > 0) expect(settled(k3sAbsentStep, observed, host).verdict).toBe('unchanged');
   });
 });
 
@@ -228,8 +228,8 @@ describe('a lost quorum', () => {
     ['it runs itself', running, servers(member, down, down), []],
     ['no member yet', stopped, servers(fresh, down, down), []],
     ['one server alone', stopped, servers(down), []],
-  ])('%s', async (_name, service, seen, actions) => {
-    const plan = decided(k3sQuorumStep, { service, servers: seen }, (await nodesOf(three))('s1'));
+  ])('%s', async (_name, service, observed, actions) => {
+    const plan = decided(k3sQuorumStep, { service, servers: observed }, (await nodesOf(three))('s1'));
     expect(actionsIn(plan)).toEqual(actions);
     expect(scriptsIn(plan)).not.toMatch(/systemctl start (?!--no-block)/);
   });
@@ -273,9 +273,9 @@ describe('a reinstalled host', () => {
       api(node('s1', { ready: true, addresses: ['10.9.9.9'] })),
       /^refuse/,
     ],
-  ])('%s', async (_name, on, hasPassword, data, seen, verdict, etcd = 'used') => {
+  ])('%s', async (_name, on, hasPassword, data, observed, verdict, etcd = 'used') => {
     const host = (await nodesOf(nodes))(on);
-    const all = { hostName: hostName(on), data, etcd, hasPassword, nodes: seen };
+    const all = { hostName: hostName(on), data, etcd, hasPassword, nodes: observed };
     const plan = decided(k3sStaleNodeStep, all, host);
     expect(plan.verdict).toMatch(verdict);
     if (plan.verdict === 'change') {

@@ -30,12 +30,12 @@ function told(servers: readonly string[], nodes: readonly K3sNode[]): Map<string
 
 /** The plan of a step with arguments. */
 function planned(
-  step: { plan(seen: never, args: never, host: HostView): unknown },
-  seen: object,
+  step: { plan(observed: never, args: never, host: HostView): unknown },
+  observed: object,
   args: object,
   host: HostView,
 ): AnyPlan {
-  return step.plan(seen as never, args as never, host) as AnyPlan;
+  return step.plan(observed as never, args as never, host) as AnyPlan;
 }
 
 describe('removing a node', () => {
@@ -50,14 +50,14 @@ describe('removing a node', () => {
 
   it('an agent is drained and stopped before its Node is deleted', async () => {
     const host = (await nodesOf(three))('a1');
-    const seen = seenOn('a1', three.servers, all);
-    expect(actionsIn(decided(k3sNodeAbsentStep, seen, host))).toEqual([
+    const observed = seenOn('a1', three.servers, all);
+    expect(actionsIn(decided(k3sNodeAbsentStep, observed, host))).toEqual([
       'drain a1 (on s1)',
       'stop k3s-agent',
       'delete the node a1 and its node password (on s1)',
       expect.stringContaining('the cluster to remove a1'),
     ]);
-    expect(settled(k3sNodeAbsentStep, seen, host).verdict).toBe('unchanged');
+    expect(settled(k3sNodeAbsentStep, observed, host).verdict).toBe('unchanged');
   });
 
   it('names the pods that are lost, unless the drain stops at them', async () => {
@@ -120,14 +120,14 @@ describe('removing a node', () => {
       [node('s1', { etcdVoter: undefined }), node('s2', { etcdVoter: undefined, ready: false })],
       /no server except s1 is ready/,
     ],
-  ])('refused: %s', async (_what, nodes, on, seen, because) => {
-    const plan = decided(k3sNodeAbsentStep, seenOn(on, nodes.servers, seen), (await nodesOf(nodes))(on));
+  ])('refused: %s', async (_what, nodes, on, observed, because) => {
+    const plan = decided(k3sNodeAbsentStep, seenOn(on, nodes.servers, observed), (await nodesOf(nodes))(on));
     expect(plan).toMatchObject({ verdict: 'refuse', because: expect.stringMatching(because) });
   });
 
   it('a dead member can be removed with two of three left, which improves the quorum', async () => {
-    const seen = seenOn('s1', three.servers, [node('s1'), node('s2'), node('s3', { ready: false })]);
-    const plan = planned(k3sNodeAbsentStep, seen, { node: 's3' }, (await nodesOf(three))('s1'));
+    const observed = seenOn('s1', three.servers, [node('s1'), node('s2'), node('s3', { ready: false })]);
+    const plan = planned(k3sNodeAbsentStep, observed, { node: 's3' }, (await nodesOf(three))('s1'));
     expect(actionsIn(plan)[0]).toBe('delete the node s3 and its node password (on s1)');
     expect(actionsIn(plan).join()).not.toMatch(/stop|drain/);
   });
@@ -154,16 +154,16 @@ describe('removing a node', () => {
       node('s3', { ready: false, etcdVoter: false, memberSilent: true }),
     ];
     const verdictWith = async (answering: readonly string[]): Promise<string> => {
-      const seen = seenOn('s1', answering, flagged);
-      return planned(k3sNodeAbsentStep, seen, { node: 's3' }, (await nodesOf(three))('s1')).verdict;
+      const observed = seenOn('s1', answering, flagged);
+      return planned(k3sNodeAbsentStep, observed, { node: 's3' }, (await nodesOf(three))('s1')).verdict;
     };
     expect([await verdictWith(['s1', 's2']), await verdictWith(['s1'])]).toEqual(['change', 'refuse']);
   });
 
   it('is refused if no other server answers', async () => {
     const host = (await nodesOf(three))('a1');
-    const seen = { ...seenOn('a1', [], []), nodes: new Map([['s1', silent]]) };
-    expect(decided(k3sNodeAbsentStep, seen, host)).toMatchObject({ verdict: 'refuse' });
+    const observed = { ...seenOn('a1', [], []), nodes: new Map([['s1', silent]]) };
+    expect(decided(k3sNodeAbsentStep, observed, host)).toMatchObject({ verdict: 'refuse' });
   });
 });
 
@@ -173,8 +173,8 @@ describe('cluster nodes that are missing from the inventory', () => {
   const servers = [node('s1'), node('s2'), node('s3')];
 
   it('are named', async () => {
-    const seen = { nodes: told(nodes.servers, [...servers, node('a1'), node('old')]), hostNames: names };
-    const plan = decided(k3sStrangersStep, seen, (await nodesOf(nodes))('s1'));
+    const observed = { nodes: told(nodes.servers, [...servers, node('a1'), node('old')]), hostNames: names };
+    const plan = decided(k3sStrangersStep, observed, (await nodesOf(nodes))('s1'));
     expect(plan).toMatchObject({
       verdict: 'unchanged',
       warning: { code: 'NODE_NOT_IN_INVENTORY', message: expect.stringContaining('old') },
@@ -183,25 +183,27 @@ describe('cluster nodes that are missing from the inventory', () => {
 
   it('are removed, those that are not Ready first', async () => {
     const strangers = [node('b-alive'), node('c-dead', { ready: false })];
-    const seen = { nodes: told(nodes.servers, [...servers, node('a1'), ...strangers]), hostNames: names };
+    const observed = { nodes: told(nodes.servers, [...servers, node('a1'), ...strangers]), hostNames: names };
     const host = (await nodesOf(nodes))('s1');
-    const plan = planned(k3sStrangersStep, seen, { prune: true }, host);
+    const plan = planned(k3sStrangersStep, observed, { prune: true }, host);
     expect(actionsIn(plan).filter((action) => /^(drain|delete)/.test(action))).toEqual([
       'delete the node c-dead and its node password (on s1)',
       'drain b-alive (on s1)',
       'delete the node b-alive and its node password (on s1)',
     ]);
     const after = plan.verdict === 'change' ? plan.after : {};
-    expect(planned(k3sStrangersStep, { ...seen, ...after }, { prune: true }, host).verdict).toBe('unchanged');
+    expect(planned(k3sStrangersStep, { ...observed, ...after }, { prune: true }, host).verdict).toBe(
+      'unchanged',
+    );
   });
 
   it('are neither reported nor removed if a host does not answer, since it may be any of them', async () => {
     const hostNames = new Map([...names, ['a1', undefined] as const]);
-    const seen = { nodes: told(nodes.servers, [...servers, node('renamed')]), hostNames };
+    const observed = { nodes: told(nodes.servers, [...servers, node('renamed')]), hostNames };
     const host = (await nodesOf(nodes))('s1');
-    const named = decided(k3sStrangersStep, seen, host);
+    const named = decided(k3sStrangersStep, observed, host);
     expect(named.verdict === 'unchanged' && named.warning).toBeUndefined();
-    expect(planned(k3sStrangersStep, seen, { prune: true }, host).verdict).toBe('refuse');
+    expect(planned(k3sStrangersStep, observed, { prune: true }, host).verdict).toBe('refuse');
   });
 
   it('are not looked for with --limit', async () => {
@@ -235,17 +237,22 @@ describe('stop, start and restart', () => {
     ['two of three', ['s1', 's2'], healthy, 'refuse'],
     ['the one that is away', ['s3'], oneDown, 'change'],
   ])('stop %s', async (_what, hosts, nodes, verdict, services = allRun) => {
-    const seen = { hostName: hostName(hosts[0] ?? ''), names, services, service: running, nodes };
+    const observed = { hostName: hostName(hosts[0] ?? ''), names, services, service: running, nodes };
     const host = await inPlay(hosts[0] ?? '', hosts);
-    const plan = planned(k3sRunningStep, seen, { state: 'stopped' }, host);
+    const plan = planned(k3sRunningStep, observed, { state: 'stopped' }, host);
     expect(plan.verdict).toBe(verdict);
     if (verdict === 'change')
       expect(actionsIn(plan)).toEqual(['stop k3s', expect.stringMatching(/k3s to stop/)]);
   });
 
   it('stop ends the pods only if requested', async () => {
-    const seen = { hostName: hostName('a1'), names, services: allRun, service: running, nodes: healthy };
-    const plan = planned(k3sRunningStep, seen, { state: 'stopped', pods: true }, await inPlay('a1', ['a1']));
+    const observed = { hostName: hostName('a1'), names, services: allRun, service: running, nodes: healthy };
+    const plan = planned(
+      k3sRunningStep,
+      observed,
+      { state: 'stopped', pods: true },
+      await inPlay('a1', ['a1']),
+    );
     expect(actionsIn(plan)).toEqual([
       'stop k3s-agent',
       expect.stringMatching(/k3s-agent to stop/),
@@ -254,8 +261,14 @@ describe('stop, start and restart', () => {
   });
 
   it('start does not wait for a single server', async () => {
-    const seen = { hostName: hostName('s1'), names, services: allRun, service: stopped, nodes: new Map() };
-    const plan = planned(k3sRunningStep, seen, { state: 'started' }, await inPlay('s1', three.servers));
+    const observed = {
+      hostName: hostName('s1'),
+      names,
+      services: allRun,
+      service: stopped,
+      nodes: new Map(),
+    };
+    const plan = planned(k3sRunningStep, observed, { state: 'started' }, await inPlay('s1', three.servers));
     expect(actionsIn(plan)).toEqual(['start k3s']);
     expect(scriptsIn(plan)).toContain('--no-block');
   });
@@ -299,8 +312,8 @@ describe('labels and taints', () => {
     const host = (
       await nodes({ node_labels: ['disk=ssd', 'zone='], node_taints: ['dedicated=db:NoSchedule'] })
     )('a1');
-    const seen = seenWith(marksOf());
-    const plan = decided(k3sNodeLabelsStep, seen, host);
+    const observed = seenWith(marksOf());
+    const plan = decided(k3sNodeLabelsStep, observed, host);
     expect(actionsIn(plan)).toEqual(['mark a1: disk=ssd, zone=, dedicated=db:NoSchedule (on s1)']);
     expect(plan).toMatchObject({
       diff: [
@@ -309,12 +322,12 @@ describe('labels and taints', () => {
       ],
     });
     expect(scriptsIn(plan)).toMatch(/fleet\.k3s\/marks.*\\?"labels\\?"/);
-    expect(settled(k3sNodeLabelsStep, seen, host).verdict).toBe('unchanged');
+    expect(settled(k3sNodeLabelsStep, observed, host).verdict).toBe('unchanged');
   });
 
   it('are removed if fleet set them and the inventory no longer has them; others stay', async () => {
     const host = (await nodes({}))('a1');
-    const seen = seenWith(
+    const observed = seenWith(
       marksOf({
         labels: { disk: 'ssd', mine: 'yes' },
         taints: [
@@ -324,10 +337,10 @@ describe('labels and taints', () => {
         byFleet: { labels: ['disk', 'long-gone'], taints: ['dedicated:NoSchedule', 'long-gone:NoExecute'] },
       }),
     );
-    const plan = decided(k3sNodeLabelsStep, seen, host);
+    const plan = decided(k3sNodeLabelsStep, observed, host);
     expect(actionsIn(plan)).toEqual(['mark a1: disk-, dedicated:NoSchedule- (on s1)']);
     expect(scriptsIn(plan)).toContain('"fleet.k3s/marks":null');
-    expect(settled(k3sNodeLabelsStep, seen, host).verdict).toBe('unchanged');
+    expect(settled(k3sNodeLabelsStep, observed, host).verdict).toBe('unchanged');
   });
 
   it('need no change if there are none and none are wanted', async () => {
@@ -338,17 +351,17 @@ describe('labels and taints', () => {
 
   it('are changed if a value differs', async () => {
     const host = (await nodes({ node_labels: 'disk=hdd', node_taints: 'dedicated=web:NoSchedule' }))('a1');
-    const seen = seenWith(
+    const observed = seenWith(
       marksOf({
         labels: { disk: 'ssd' },
         taints: [{ key: 'dedicated', value: 'db', effect: 'NoSchedule' }],
         byFleet: { labels: ['disk'], taints: ['dedicated:NoSchedule'] },
       }),
     );
-    expect(actionsIn(decided(k3sNodeLabelsStep, seen, host))).toEqual([
+    expect(actionsIn(decided(k3sNodeLabelsStep, observed, host))).toEqual([
       'mark a1: disk=hdd, dedicated=web:NoSchedule (on s1)',
     ]);
-    expect(settled(k3sNodeLabelsStep, seen, host).verdict).toBe('unchanged');
+    expect(settled(k3sNodeLabelsStep, observed, host).verdict).toBe('unchanged');
   });
 });
 
@@ -376,15 +389,15 @@ describe('files of interrupted runs', () => {
     ['a file', left({ files: ['/etc/.fleet-0123~'] }), 'change'],
     ['the beginning of an upload', left({ parts: ['/usr/local/bin/.fleet-k3s-1.part'] }), 'unchanged'],
   ])('%s', async (_what, found, verdict) => {
-    const seen = { left: found, here };
+    const observed = { left: found, here };
     const host = (await nodesOf())('s1');
-    expect(decided(leftoversStep, seen, host).verdict).toBe(verdict);
-    if (verdict === 'change') expect(settled(leftoversStep, seen, host).verdict).toBe('unchanged');
+    expect(decided(leftoversStep, observed, host).verdict).toBe(verdict);
+    if (verdict === 'change') expect(settled(leftoversStep, observed, host).verdict).toBe('unchanged');
   });
 
   it('partial uploads are removed if requested', async () => {
-    const seen = { left: left({ parts: ['/usr/local/bin/.fleet-k3s-1.part'] }), here };
-    const plan = planned(leftoversStep, seen, { parts: true }, (await nodesOf())('s1'));
+    const observed = { left: left({ parts: ['/usr/local/bin/.fleet-k3s-1.part'] }), here };
+    const plan = planned(leftoversStep, observed, { parts: true }, (await nodesOf())('s1'));
     expect(actionsIn(plan)).toEqual(['remove /usr/local/bin/.fleet-k3s-1.part']);
   });
 });
@@ -406,10 +419,10 @@ users: [{name: default, user: {client-key-data: a2V5}}]
     ['s1', new Secret(k3sYaml('T1VSUw=='))],
     ['s2', undefined],
   ]);
-  const absent = async (seen: object, inPlay = nodes.servers, authority = ''): Promise<AnyPlan> => {
+  const absent = async (observed: object, inPlay = nodes.servers, authority = ''): Promise<AnyPlan> => {
     const host = (await nodesOf(nodes))('s1');
     const view = { ...host, vars: host.vars.with({ ansible_play_hosts_all: inPlay }) };
-    return planned(k3sKubeconfigStep, seen, { state: 'absent', authority }, view);
+    return planned(k3sKubeconfigStep, observed, { state: 'absent', authority }, view);
   };
 
   it('removes only its context from the kubeconfig', async () => {
@@ -445,8 +458,8 @@ users: [{name: default, user: {client-key-data: a2V5}}]
       undefined,
       'CONTEXT_LEFT',
     ],
-  ])('keeps the context of %s', async (_what, seen, inPlay, warning) => {
-    const plan = await absent(seen, inPlay);
+  ])('keeps the context of %s', async (_what, observed, inPlay, warning) => {
+    const plan = await absent(observed, inPlay);
     expect(plan.verdict).toBe('unchanged');
     expect(plan.verdict === 'unchanged' ? plan.warning?.code : '').toBe(warning);
   });
@@ -459,10 +472,10 @@ users: [{name: default, user: {client-key-data: a2V5}}]
     profile: 'alias ll="ls -l"\nexport KUBECONFIG=~/.kube/config\n',
   };
   const userSeen = (more: object = {}) => ({ user: { ...user, ...more }, kubeconfig, service: running });
-  const userPlan = async (seen: object): Promise<AnyPlan> =>
+  const userPlan = async (observed: object): Promise<AnyPlan> =>
     planned(
       k3sUserKubectlStep,
-      seen,
+      observed,
       { state: 'absent' },
       (await nodesOf({ vars: { ansible_user: 'ops' } }))('s1'),
     );
@@ -487,11 +500,11 @@ users: [{name: default, user: {client-key-data: a2V5}}]
   });
 
   it('reports what it keeps', async () => {
-    const seen = {
+    const observed = {
       left: { paths: ['/var/log/pods'], devices: ['cni0'], processes: [] },
       traces: { ...noTraces, kept: [{ kind: 'storage' as const, path: '/mnt/volumes' }] },
     };
-    expect(decided(k3sLeftoversStep, seen, (await nodesOf())('s1'))).toMatchObject({
+    expect(decided(k3sLeftoversStep, observed, (await nodesOf())('s1'))).toMatchObject({
       warning: {
         code: 'LEFT_BEHIND',
         message: 's1 still has /var/log/pods, the network device cni0, the local volumes in /mnt/volumes',

@@ -138,8 +138,8 @@ describe('config.yaml', () => {
   });
 
   it('that is a folder is refused', async () => {
-    const seen = { ...ownSite(undefined), file: { self: folder, followed: folder } };
-    expect(decided(k3sConfigStep, seen, (await nodesOf(nodes))('s1'))).toMatchObject({
+    const observed = { ...ownSite(undefined), file: { self: folder, followed: folder } };
+    expect(decided(k3sConfigStep, observed, (await nodesOf(nodes))('s1'))).toMatchObject({
       verdict: 'refuse',
       because: expect.stringContaining('is a directory'),
     });
@@ -238,7 +238,7 @@ describe('how a node joins its cluster', () => {
     const usual = { address: '10.0.0.1', interface: 'eth0' };
     const routes = { candidates: [usual], hasDefault: true, usual, asUsual: [], toOthers: [] };
     const selinux = { inUse: 'disabled', onDisk: undefined, policy: '' };
-    const seen = {
+    const observed = {
       ...site(onDisk),
       inUse,
       servers: all(member),
@@ -248,7 +248,7 @@ describe('how a node joins its cluster', () => {
       routes,
       keptConfig: undefined,
     };
-    const plan = decided(k3sMembershipStep, seen, (await nodesOf({}))('s1'));
+    const plan = decided(k3sMembershipStep, observed, (await nodesOf({}))('s1'));
     const text = plan.verdict === 'change' ? writtenBy(plan, fleetConfigPath).text : (onDisk ?? '');
     expect(text.includes('10.0.0.1')).toBe(isNamed);
   });

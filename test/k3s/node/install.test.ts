@@ -57,9 +57,9 @@ interface Case {
   readonly servers?: ReadonlyMap<string, ServerData | undefined>;
 }
 
-async function planned({ host = 's1', nodes = {}, ...seen }: Case) {
+async function planned({ host = 's1', nodes = {}, ...observed }: Case) {
   const view = (await nodesOf(nodes))(host);
-  const all = { inUse: running, servers: servers(empty), airgap: [], ...seen };
+  const all = { inUse: running, servers: servers(empty), airgap: [], ...observed };
   return { plan: decided(k3sInstallStep, all, view), all, view };
 }
 

@@ -16,9 +16,9 @@ test.each<[string, Readonly<Record<string, unknown>>, readonly string[]]>([
   ['already off by a flag', { charts: [metallb], extra_server_args: '--disable traefik,servicelb' }, []],
   ['already off in a file', { charts: [metallb], server_config_yaml: 'disable: [servicelb]\n' }, []],
   ['another component is off', { charts: [metallb], extra_server_args: '--disable traefik' }, ['servicelb']],
-])('%s', async (_name, vars, wanted) => {
+])('%s', async (_name, vars, desired) => {
   const host = await nodesOf({ servers: ['s1', 's2'], vars });
-  expect(replacedComponents(k3sNode(host('s2')), {})).toEqual(wanted);
+  expect(replacedComponents(k3sNode(host('s2')), {})).toEqual(desired);
 });
 
 test('it stays off until MetalLB is gone', async () => {

@@ -371,14 +371,14 @@ describe('waiting for the start', () => {
 
 describe('ready', () => {
   const plan = async (
-    seen: ReadonlyMap<string, K3sNodes | undefined>,
+    observed: ReadonlyMap<string, K3sNodes | undefined>,
     on = 's1',
     nodes: Nodes = { agents: ['a1'] },
     service: InUse = running,
   ) =>
     decided(
       k3sReadyStep,
-      { hostName: { ...host.hostName, inUse: on }, nodes: seen, service },
+      { hostName: { ...host.hostName, inUse: on }, nodes: observed, service },
       (await nodesOf(nodes))(on),
     );
 
@@ -458,8 +458,8 @@ describe('ready', () => {
       true,
     ],
     ['by a host name in capitals', new Map([['s1', api(node('s1'))]]), 's1', {}, true],
-  ])('%s', async (_name, seen, on, nodes, because) => {
-    const decision = await plan(seen, on, nodes);
+  ])('%s', async (_name, observed, on, nodes, because) => {
+    const decision = await plan(observed, on, nodes);
     if (because === true) expect(decision.verdict).toBe('unchanged');
     else expect([decision.verdict, decision.because]).toEqual(['change', expect.stringMatching(because)]);
   });
@@ -481,17 +481,17 @@ describe('ready', () => {
     ['was stopped a moment ago', stopped, { at: 99, bootId: 'b2' }, /its k3s is inactive/],
     ['is starting', { ...since100, state: 'activating' }, { at: 101, bootId: 'b2' }, /its k3s is activating/],
   ])('a node that the API calls Ready and that %s', async (_what, service, reported, because) => {
-    const seen = new Map([['s1', api(node('s1', { reported }))]]);
-    const decision = await plan(seen, 's1', {}, service);
+    const observed = new Map([['s1', api(node('s1', { reported }))]]);
+    const decision = await plan(observed, 's1', {}, service);
     if (because === true) expect(decision.verdict).toBe('unchanged');
     else expect([decision.verdict, decision.because]).toEqual(['change', expect.stringMatching(because)]);
   });
 
   it('waits until the node is ready, and predicts that in a plan', async () => {
     const reported = { at: 99, bootId: 'b2' };
-    const seen = new Map([['s1', api(node('s1', { ready: false, etcdVoter: false, reported }))]]);
+    const observed = new Map([['s1', api(node('s1', { ready: false, etcdVoter: false, reported }))]]);
     const view = (await nodesOf())('s1');
-    const all = { hostName: host.hostName, nodes: seen, service: { ...since100, state: 'activating' } };
+    const all = { hostName: host.hostName, nodes: observed, service: { ...since100, state: 'activating' } };
     expect(settled(k3sReadyStep, all, view).verdict).toBe('unchanged');
   });
 

@@ -32,13 +32,13 @@ function planned({ hosts, now, window, canary = [], pauseAfter = [] }: Situation
       .filter((host) => host.startsWith(role[0] ?? ''))
       .map((host) => ({ host, nodeName: host, role, version: wants, holdsEtcd: role === 'server' }));
   const nodes: ObservedNode[] = [];
-  const seen = new Map<string, ObservedHost>();
+  const observed = new Map<string, ObservedHost>();
   for (const [host, state] of Object.entries(hosts)) {
     const role = host.startsWith('s') ? 'server' : 'agent';
     const version = state.includes('old') ? old : wants;
     const isBlank = state === 'blank';
     const ready = !state.startsWith('down');
-    seen.set(host, {
+    observed.set(host, {
       installedRole: isBlank ? undefined : role,
       service: isBlank ? 'absent' : 'active',
       runningVersion: isBlank ? undefined : version,
@@ -50,7 +50,7 @@ function planned({ hosts, now, window, canary = [], pauseAfter = [] }: Situation
     const etcdVoter = role === 'server' ? true : undefined;
     nodes.push({ name: host, ready, etcdVoter, version, role, unschedulable: false, cordonedByFleet: false });
   }
-  const servers = [...seen].filter(([host, { data }]) => host.startsWith('s') && data !== 'none');
+  const servers = [...observed].filter(([host, { data }]) => host.startsWith('s') && data !== 'none');
   const policy: Policy = {
     agentBatch: 1,
     maxUnavailable: '100%',
@@ -71,7 +71,7 @@ function planned({ hosts, now, window, canary = [], pauseAfter = [] }: Situation
   const plan = planCluster(
     { servers: desired('server'), agents: desired('agent'), datastore: 'etcd' },
     {
-      hosts: seen,
+      hosts: observed,
       nodes: servers.length === 0 ? undefined : nodes,
       readyApis: servers.map(([host]) => host),
     },

@@ -6,7 +6,7 @@ import { parseRoutesInto } from '../../../src/k3s/preflight/facts/routes-into.ts
 import type { PreflightHost } from '../../../src/k3s/preflight/finding.ts';
 import { networkSettings } from '../../../src/k3s/rules/network-settings.ts';
 
-interface Seen {
+interface Observed {
   /** `k3s server` runs, is installed, or is not there. */
   readonly service?: 'active' | 'inactive' | 'absent';
   readonly args?: string;
@@ -20,9 +20,9 @@ interface Seen {
 }
 
 /** A host as far as these checks look at it: eth0 with the default route, and more. */
-function host(name: string, address: string, seen: Seen = {}): PreflightHost {
-  const { service = 'absent', args = '', gateway = '192.168.1.1', nameServers = ['192.168.1.1'] } = seen;
-  const lines = [`eth0 inet ${address}/24 scope global`, ...(seen.addresses ?? [])];
+function host(name: string, address: string, observed: Observed = {}): PreflightHost {
+  const { service = 'absent', args = '', gateway = '192.168.1.1', nameServers = ['192.168.1.1'] } = observed;
+  const lines = [`eth0 inet ${address}/24 scope global`, ...(observed.addresses ?? [])];
   const facts = {
     addresses: lines.flatMap((line, index) => parseAddress(`${index + 2}: ${line}`)),
     defaultIpv4: { interface: 'eth0', gateway, address },
@@ -34,14 +34,14 @@ function host(name: string, address: string, seen: Seen = {}): PreflightHost {
     role: name.startsWith('s') ? 'server' : 'agent',
     facts,
     service: { state: service },
-    nodeIps: seen.nodeIps ?? [],
-    routes: parseRoutesInto(seen.routes ?? ''),
+    nodeIps: observed.nodeIps ?? [],
+    routes: parseRoutesInto(observed.routes ?? ''),
     networks: networkSettings(
       { args: args.split(' ').filter((word) => word !== ''), env: new Map(), configs: [] },
       {
         variables: { pods: undefined, services: undefined, nodeIp: undefined },
         configName: 'server_config_yaml',
-        nodes: seen.nodes ?? 2,
+        nodes: observed.nodes ?? 2,
         version: undefined,
         family: 4,
       },

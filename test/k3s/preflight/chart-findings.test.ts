@@ -53,8 +53,8 @@ test.each<[string, Readonly<Record<string, unknown>>, readonly string[]]>([
     ],
   ],
   ['another network, which routers learn', { addresses: '192.168.2.80-99', ...bgp }, []],
-])('%s', async (_name, entry, wanted) => {
-  expect(await found(entry)).toEqual(wanted);
+])('%s', async (_name, entry, desired) => {
+  expect(await found(entry)).toEqual(desired);
 });
 
 test('a Rancher that refuses the release to which a channel leads', async () => {

@@ -59,7 +59,7 @@ async function fixedSettings(found: Cluster): Promise<AnyPlan> {
   const installed = { machine: 'x86_64', version: parseVersion(found.release ?? 'v1.36.3+k3s1') };
   const name = { inUse: on, onDisk: on, hasHostnamectl: true };
   const written = new Map(found.isWritten === true ? [[configPath, ['sum']]] : []);
-  const seen = {
+  const observed = {
     name,
     there,
     installed,
@@ -70,7 +70,7 @@ async function fixedSettings(found: Cluster): Promise<AnyPlan> {
     hasPassword: found.hasJoined ?? true,
     keptConfig: undefined,
   };
-  return decided(k3sFixedSettingsStep, seen, view);
+  return decided(k3sFixedSettingsStep, observed, view);
 }
 
 const yaml = (config: object): { server_config_yaml: string } => ({ server_config_yaml: stringify(config) });

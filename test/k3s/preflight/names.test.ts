@@ -139,8 +139,8 @@ describe('a name that k3s will not find', () => {
 
 describe('hosts_entries', () => {
   const of = (type: string) => {
-    const seen = { type, mode: '0644', owner: 'root', group: 'root' };
-    return { self: seen, followed: seen };
+    const observed = { type, mode: '0644', owner: 'root', group: 'root' };
+    return { self: observed, followed: observed };
   };
   const names = ['s1.local', 'a1.local'];
 

@@ -443,7 +443,7 @@ describe('preflight', () => {
       ],
     ],
   ];
-  test.each(rows)('%s', (_name, hosts, wanted) => expect(found(...hosts)).toEqual(wanted));
+  test.each(rows)('%s', (_name, hosts, desired) => expect(found(...hosts)).toEqual(desired));
 
   test('every finding says what to do and where it is explained', () => {
     for (const [, hosts] of rows)
@@ -612,10 +612,10 @@ describe('what fleet up mends', () => {
       ],
       [['warning a1 api-endpoint, mended', 'it opens the port in the firewall of s1 (manage_firewall)']],
     ],
-  ])('%s', (_name, hosts, wanted) => {
-    const seen = rowsOf(...hosts);
-    expect(seen.map(({ what }) => what)).toEqual(wanted.map(([what]) => what));
-    for (const [index, [, fix]] of wanted.entries()) expect(seen[index]?.fix).toContain(fix);
+  ])('%s', (_name, hosts, desired) => {
+    const observed = rowsOf(...hosts);
+    expect(observed.map(({ what }) => what)).toEqual(desired.map(([what]) => what));
+    for (const [index, [, fix]] of desired.entries()) expect(observed[index]?.fix).toContain(fix);
   });
 });
 
@@ -666,8 +666,8 @@ udp   UNCONN 0 0 0.0.0.0:51820 0.0.0.0:* users:(("boringtun",pid=7,fd=4))
 test.each([
   ['', { isSet: false, spared: [] }],
   ['set \nset \nspared 10.0.0.0/8, .corp,\n', { isSet: true, spared: ['10.0.0.0/8', '.corp'] }],
-])('the proxy of a host: %j', (stdout, wanted) => {
-  expect(hostProxy.parse({ stdout, stderr: '', code: 0 })).toEqual(wanted);
+])('the proxy of a host: %j', (stdout, desired) => {
+  expect(hostProxy.parse({ stdout, stderr: '', code: 0 })).toEqual(desired);
 });
 
 test.each([
@@ -677,8 +677,8 @@ test.each([
   ],
   ['Filesystem 1024-blocks Used Available Capacity Mounted on\nsysfs 0 0 0 - /sys\n', undefined],
   ['', undefined],
-])('free space', (stdout, wanted) => {
-  expect(freeSpace('/var/lib').parse({ stdout, stderr: '', code: 0 })).toBe(wanted);
+])('free space', (stdout, desired) => {
+  expect(freeSpace('/var/lib').parse({ stdout, stderr: '', code: 0 })).toBe(desired);
 });
 
 test('what a host without k3s could reach', () => {

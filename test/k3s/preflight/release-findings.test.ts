@@ -33,15 +33,15 @@ describe('cgroup v1', () => {
     ['v1.36.3+k3s1', 'v1.35.2+k3s1', false, 1, false],
   ])(
     '%s on a host with %j, allowed %j, cgroup v%j: refused %j',
-    (wanted, there, allows, version, isRefused) => {
+    (desired, there, allows, version, isRefused) => {
       const host = {
-        release: mustParseVersion(wanted),
+        release: mustParseVersion(desired),
         installed: there === undefined ? undefined : mustParseVersion(there),
         allowsCgroupV1: allows,
         service: { state: there === undefined ? 'absent' : 'active' } as PreflightHost['service'],
       };
       expect(found({ cgroupVersion: version, kernel: '6.1.0' }, host)).toEqual(
-        isRefused ? [refused(wanted)] : [],
+        isRefused ? [refused(desired)] : [],
       );
     },
   );
@@ -82,12 +82,12 @@ describe('an upgrade through several releases', () => {
         agent: { state: 'absent' },
         iptables: { version: '1.8.9', flavour: 'nf_tables' },
       };
-      const seen = Object.fromEntries(
+      const observed = Object.fromEntries(
         Object.keys(preflightFacts(host)).map((name) => [name, new Map([['s1', answers[name]]])]),
       );
       return decided(
         k3sPreflightStep,
-        { ...seen, sources: [], release: mustParseVersion('v1.34.1+k3s1') },
+        { ...observed, sources: [], release: mustParseVersion('v1.34.1+k3s1') },
         host,
       );
     };

@@ -48,7 +48,7 @@ const asked = deprecatedRequests('v1.32').parse({ stdout: metrics, stderr: '', c
 
 describe('before an upgrade', () => {
   const decide = async (
-    seen: {
+    observed: {
       wanted?: typeof v32;
       manifest?: string;
       requests?: ReadonlyMap<string, typeof asked | undefined>;
@@ -57,10 +57,10 @@ describe('before an upgrade', () => {
   ) => {
     const view = (await nodesOf({ servers: ['s1', 's2', 's3'] }))('s1');
     const local =
-      seen.manifest === undefined
+      observed.manifest === undefined
         ? []
-        : [{ path: '/home/me/things.yaml', content: seen.manifest, sha256: '' }];
-    const all = { wanted: seen.wanted ?? v32, local, requests: seen.requests ?? new Map() };
+        : [{ path: '/home/me/things.yaml', content: observed.manifest, sha256: '' }];
+    const all = { wanted: observed.wanted ?? v32, local, requests: observed.requests ?? new Map() };
     return k3sRemovedApisStep.plan(all, allow === undefined ? {} : { allow }, view);
   };
 

@@ -9,19 +9,19 @@ const release = (text: string) => mustParseVersion(`${text}+k3s1`);
 
 async function planned(
   running: readonly string[],
-  wanted: string,
+  desired: string,
   { data = member, hasValues = false }: { data?: ServerData; hasValues?: boolean } = {},
 ) {
   const names = running.map((_one, index) => `s${index + 1}`);
   const each = <Value>(value: (index: number) => Value) =>
     new Map(names.map((name, index) => [name, value(index)]));
-  const seen = {
-    wanted: release(wanted),
+  const observed = {
+    wanted: release(desired),
     installed: each((index) => ({ machine: 'x86_64', version: release(running[index] ?? '') })),
     data: each(() => data),
     hasTraefikValues: each(() => hasValues),
   };
-  return decided(k3sUpgradePathStep, seen, (await nodesOf({ servers: names }))('s1'));
+  return decided(k3sUpgradePathStep, observed, (await nodesOf({ servers: names }))('s1'));
 }
 
 describe('the way to a release', () => {
@@ -40,8 +40,8 @@ describe('the way to a release', () => {
     ['of an external database', ['v1.33.4'], 'v1.34.1', { ...member, datastore: 'external' }],
     ['of a new cluster', ['v1.33.4'], 'v1.34.1', noData],
     ['of an upgrade that has begun', ['v1.34.1', 'v1.33.4'], 'v1.34.1', undefined],
-  ])('is free: %s', async (_case, running, wanted, data) => {
-    expect(await planned(running, wanted, data && { data })).toMatchObject({ verdict: 'unchanged' });
+  ])('is free: %s', async (_case, running, desired, data) => {
+    expect(await planned(running, desired, data && { data })).toMatchObject({ verdict: 'unchanged' });
   });
 
   it('warns of a chart of Traefik that may not accept the values of the cluster', async () => {

@@ -107,7 +107,7 @@ test("a server that becomes an agent keeps the user's settings where k3s does no
   const host = (await nodesOf({ servers: ['s1'], agents: ['a1'] }))('a1');
   const query = tracesQuery({ dataFolder: data, systemdFolder: '/etc/systemd/system', formerRole: 'server' });
   const setup = `${put}\n${install}\nput ${data}/server/token /etc/rancher/k3s/config.yaml.d/10-site.yaml`;
-  const seen = {
+  const observed = {
     there: { otherRole: true },
     service: running,
     data: {},
@@ -115,7 +115,7 @@ test("a server that becomes an agent keeps the user's settings where k3s does no
     hostName: { inUse: 'a1' },
     nodes: new Map([['s1', { nodes: [serverNode('s1')] }]]),
   };
-  const plan = decided(k3sOtherRoleStep, seen, host);
+  const plan = decided(k3sOtherRoleStep, observed, host);
   const actions = scriptsOf(plan.verdict === 'change' ? plan.actions : []);
   expect(onScratchHost(`${setup}\n{ ${actions}\n} >&2\n${files('/etc/rancher /var/lib')}`)).toBe(
     '/etc/rancher/k3s/config.yaml.d/10-site.yaml.of-server\n',
@@ -172,8 +172,8 @@ test("a rollback keeps the user's files and links beside their places, also afte
   const rollback = (...differs: string[]): string => {
     const service = { ...running, newerThanStart: differs };
     const kept = { version: 'v1.33.4+k3s1', invocation: service.invocation, differs };
-    const seen = { service, kept, hostName: { inUse: 's1', configured: 's1' }, nodes: new Map() };
-    return script(scriptsIn(k3sRollbackStep.plan(seen as never, {}, host)));
+    const observed = { service, kept, hostName: { inUse: 's1', configured: 's1' }, nodes: new Map() };
+    return script(scriptsIn(k3sRollbackStep.plan(observed as never, {}, host)));
   };
   const said = onScratchHost(`${put}; kept=/usr/local/lib/fleet/k3s-kept
 put $kept/a/files/etc/rancher/k3s/config.yaml ${parts}/90-fleet.yaml; echo a > $kept/current

@@ -183,10 +183,10 @@ test('a restore and its undoing leave them too, and move all data of the server'
     fc.asyncProperty(layouts, fc.boolean(), async (layout, isSqlite) => {
       const { setup, check } = disksOf(layout);
       const host = (await nodesOf({ vars: { k3s_server_location: layout.data } }))('s1');
-      const run = (step: AnyStep, seen: object): string =>
+      const run = (step: AnyStep, observed: object): string =>
         script(
           scriptsIn(
-            step.plan({ service: stopped, data: member, state: seen }, { stamp, snapshot: 'x' }, host),
+            step.plan({ service: stopped, data: member, state: observed }, { stamp, snapshot: 'x' }, host),
           ),
         );
       const holders = `for name in ${replaced.join(' ')}; do if grep -qs SECRET "$name"; then echo "$name"; fi; done; echo`;

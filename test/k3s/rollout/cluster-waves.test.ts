@@ -510,12 +510,12 @@ describe('what is waited for after a wave', () => {
     if (wave === undefined) throw new Error('a cluster is to begin');
     const gate = wave.gates().find(({ wait }) => wait.fact.key.endsWith('k3s:nodes'));
     const node = nodeOf(member('s1', { etcdVoter: undefined }));
-    const seen = (state: string, etcdVoter?: boolean) =>
+    const observed = (state: string, etcdVoter?: boolean) =>
       gate?.wait.holds({ process: { state }, value: { nodes: [{ ...node, etcdVoter }] } });
-    expect(seen('active')).toMatch(/not reported yet/);
-    expect(seen('active', true)).toBe(true);
+    expect(observed('active')).toMatch(/not reported yet/);
+    expect(observed('active', true)).toBe(true);
     // The API still calls it Ready.
-    expect(seen('failed', true)).toBe('its k3s is failed');
+    expect(observed('failed', true)).toBe('its k3s is failed');
   });
 });
 

@@ -52,7 +52,7 @@ describe('a new cluster starts with the authorities of its inventory', () => {
   const empty: ServerData = { datastore: 'none', token: undefined, running: false };
   const full: ServerData = { ...empty, datastore: 'etcd', token: new Secret('t'), running: true };
   const vars = { ca_dir: './ca' };
-  const seen = (s1: ServerData | undefined, s2: ServerData | undefined, there = none) => ({
+  const observed = (s1: ServerData | undefined, s2: ServerData | undefined, there = none) => ({
     servers: new Map([
       ['s1', s1],
       ['s2', s2],
@@ -60,7 +60,7 @@ describe('a new cluster starts with the authorities of its inventory', () => {
     there,
     own: one,
   });
-  const decide = async (what: ReturnType<typeof seen>, on = 's1', more: object = {}) =>
+  const decide = async (what: ReturnType<typeof observed>, on = 's1', more: object = {}) =>
     k3sAuthoritiesStep.plan(
       what,
       {},
@@ -68,7 +68,7 @@ describe('a new cluster starts with the authorities of its inventory', () => {
     ) as AnyPlan;
 
   it('the first server gets them once, with keys that only root can read', async () => {
-    const plan = await decide(seen(empty, empty));
+    const plan = await decide(observed(empty, empty));
     const key = one.authorities.get('client-ca')?.key.reveal() ?? '';
     expect(writtenBy(plan, `${data}/server/tls/client-ca.key`)).toEqual({
       text: key,
@@ -77,16 +77,20 @@ describe('a new cluster starts with the authorities of its inventory', () => {
     expect(shownOf(plan)).not.toContain(key.split('\n')[1]);
     expect(actionsIn(plan).length).toBe(12);
     const host = (await nodesOf({ servers: ['s1', 's2'], vars }))('s1');
-    expect(settled(k3sAuthoritiesStep, seen(empty, empty), host).verdict).toBe('unchanged');
+    expect(settled(k3sAuthoritiesStep, observed(empty, empty), host).verdict).toBe('unchanged');
   });
 
   it.each<[string, () => Promise<AnyPlan>, string]>([
-    ['not on one that joins', () => decide(seen(empty, empty), 's2'), 'unchanged'],
-    ['not on a wiped one that joins again', () => decide(seen(empty, full)), 'unchanged'],
-    ['not while one that may hold the cluster is away', () => decide(seen(empty, undefined)), 'unchanged'],
+    ['not on one that joins', () => decide(observed(empty, empty), 's2'), 'unchanged'],
+    ['not on a wiped one that joins again', () => decide(observed(empty, full)), 'unchanged'],
+    [
+      'not while one that may hold the cluster is away',
+      () => decide(observed(empty, undefined)),
+      'unchanged',
+    ],
     [
       'on a database elsewhere',
-      () => decide(seen(empty, empty), 's1', { use_external_database: true }),
+      () => decide(observed(empty, empty), 's1', { use_external_database: true }),
       'change',
     ],
   ])('%s', async (_what, plan, verdict) => {
@@ -94,13 +98,13 @@ describe('a new cluster starts with the authorities of its inventory', () => {
   });
 
   it('an existing cluster keeps its own, with one warning', async () => {
-    const has = seen(full, full, onServer('two'));
+    const has = observed(full, full, onServer('two'));
     expect(await decide(has)).toMatchObject({
       verdict: 'unchanged',
       warning: { code: 'CA_DIFFERS', fix: expect.stringContaining(`fleet rotate ca --path ${one.folder}`) },
     });
     expect(await decide(has, 's2')).not.toHaveProperty('warning');
-    expect(await decide(seen(full, full, onServer('one')))).not.toHaveProperty('warning');
+    expect(await decide(observed(full, full, onServer('one')))).not.toHaveProperty('warning');
   });
 
   it('agents, and clusters without ca_dir, are not asked', async () => {

@@ -61,12 +61,12 @@ function installed(variables: Readonly<Record<string, string>>): Installation {
 async function planned(
   step: AnyStep,
   args: object,
-  seen: object,
+  observed: object,
   on = 's1',
   nodes: Nodes = {},
 ): Promise<AnyPlan> {
   return step.plan(
-    seen,
+    observed,
     args,
     (await nodesOf({ servers: ['s1', 's2'], agents: ['a1'], ...nodes }))(on),
   ) as AnyPlan;
@@ -204,8 +204,12 @@ describe('new authorities', () => {
   it('are refused if a node has a full token in another place, which would name the old ones', async () => {
     const movable = async (written: string) => {
       const view = (await nodesOf({ vars: { server_config_yaml: `token: ${written}\n` } }))('s1');
-      const seen = { config: { text: undefined, sha256: undefined }, source: source(old), rotation: 'none' };
-      return k3sTokenMovableStep.plan(seen as never, { from: 's1', full: true }, view);
+      const observed = {
+        config: { text: undefined, sha256: undefined },
+        source: source(old),
+        rotation: 'none',
+      };
+      return k3sTokenMovableStep.plan(observed as never, { from: 's1', full: true }, view);
     };
     expect((await movable(full(old))).verdict).toBe('refuse');
     expect((await movable(old)).verdict).toBe('unchanged');

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { disabledComponents, isPackaged, manifestFault } from '../../../src/k3s/rules/addons.ts';
+import { disabledComponents, isPackaged, manifestProblem } from '../../../src/k3s/rules/addons.ts';
 
 const told = (files: readonly string[], disabled: readonly string[] = []): string =>
-  manifestFault(files, new Set(disabled))?.message ?? 'fine';
+  manifestProblem(files, new Set(disabled))?.message ?? 'fine';
 
 describe('names of manifests', () => {
   it.each<[string, readonly string[], readonly string[], RegExp]>([

@@ -15,8 +15,8 @@ describe('registries.yaml of nodes that share images', () => {
       { configs: { 'a.b': { auth: { password: 'x' } } }, mirrors: { '*': null } },
     ],
     ['mirrors of its own', 'mirrors:\n  docker.io:\n', { mirrors: { 'docker.io': null } }],
-  ])('with %s', (_what, written, wanted) => {
-    expect(parse(withMirrors(written))).toEqual(wanted);
+  ])('with %s', (_what, written, desired) => {
+    expect(parse(withMirrors(written))).toEqual(desired);
   });
 
   it('does not change the text of the user', () => {

@@ -54,14 +54,16 @@ export type AnyPlan = Plan<Record<string, unknown>>;
 /** What a step without arguments decides. */
 export function decided(
   step: AnyStep,
-  seen: Readonly<Record<string, unknown>>,
+  observed: Readonly<Record<string, unknown>>,
   host: HostView,
   args: object = {},
 ): AnyPlan {
   const questions = Object.keys(step.look(args, host)).sort();
-  if (questions.join() !== Object.keys(seen).sort().join())
-    throw new Error(`the step asks ${questions.join()}, the test answers ${Object.keys(seen).sort().join()}`);
-  return step.plan(seen, args, host) as AnyPlan;
+  if (questions.join() !== Object.keys(observed).sort().join())
+    throw new Error(
+      `the step asks ${questions.join()}, the test answers ${Object.keys(observed).sort().join()}`,
+    );
+  return step.plan(observed, args, host) as AnyPlan;
 }
 
 /** What a person is shown of the actions, in order. */
@@ -103,11 +105,11 @@ export function scriptsIn(plan: AnyPlan): string {
 /** The plan once its own foresight has come true: what the engine finds when it looks again. */
 export function settled(
   step: AnyStep,
-  seen: Readonly<Record<string, unknown>>,
+  observed: Readonly<Record<string, unknown>>,
   host: HostView,
   args: object = {},
 ): AnyPlan {
-  const plan = decided(step, seen, host, args);
+  const plan = decided(step, observed, host, args);
   if (plan.verdict !== 'change') throw new Error(`no change but ${plan.verdict}: ${plan.because}`);
-  return decided(step, { ...seen, ...plan.after }, host, args);
+  return decided(step, { ...observed, ...plan.after }, host, args);
 }

@@ -4,12 +4,12 @@ import {
   caHashOf,
   type Membership,
   membershipOf,
+  type ObservedServer,
   passwordOf,
-  type ServerSeen,
 } from '../../../src/k3s/rules/membership.ts';
 import { fc } from '../../core/fast-check.ts';
 
-function seen(datastore: ServerSeen['datastore'], ca?: string, running = true): ServerSeen {
+function seen(datastore: ObservedServer['datastore'], ca?: string, running = true): ObservedServer {
   return { datastore, caHash: ca?.repeat(64), running };
 }
 
@@ -21,7 +21,7 @@ const away = undefined;
 
 /** What each server that answers is told, as `kind` or `join NAME`. */
 function decided(
-  servers: Readonly<Record<string, ServerSeen | undefined>>,
+  servers: Readonly<Record<string, ObservedServer | undefined>>,
   external = false,
 ): Record<string, string> {
   const known = new Map(Object.entries(servers));
@@ -37,7 +37,7 @@ function shown(membership: Membership): string {
 }
 
 describe('the role of each server', () => {
-  it.each<[string, Record<string, ServerSeen | undefined>, Record<string, string>]>([
+  it.each<[string, Record<string, ObservedServer | undefined>, Record<string, string>]>([
     ['a single new one', { s1: wiped }, { s1: 'single' }],
     ['a single one on SQLite', { s1: sqlite }, { s1: 'single' }],
     ['a single etcd member', { s1: member }, { s1: 'member' }],
@@ -132,7 +132,7 @@ describe('over any states of the servers', () => {
     {
       weight: 5,
       arbitrary: fc.record({
-        datastore: fc.constantFrom<ServerSeen['datastore']>('none', 'sqlite', 'etcd', 'external'),
+        datastore: fc.constantFrom<ObservedServer['datastore']>('none', 'sqlite', 'etcd', 'external'),
         ca: fc.constantFrom('a', 'a', 'a', 'b', undefined),
         running: fc.boolean(),
       }),
@@ -151,7 +151,7 @@ describe('over any states of the servers', () => {
     );
 
   const checked = (
-    property: (servers: Map<string, ServerSeen | undefined>, all: Map<string, Membership>) => void,
+    property: (servers: Map<string, ObservedServer | undefined>, all: Map<string, Membership>) => void,
   ) =>
     fc.assert(
       fc.property(states, (servers) => {

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { parseNetwork } from '../../../src/core/ip.ts';
 import { cureText, type NetworkContext, networkSettings } from '../../../src/k3s/rules/network-settings.ts';
-import { networkFaults } from '../../../src/k3s/rules/networks.ts';
-import { addressFaults, missingFamilies } from '../../../src/k3s/rules/node-addresses.ts';
+import { networkProblems } from '../../../src/k3s/rules/networks.ts';
+import { addressProblems, missingFamilies } from '../../../src/k3s/rules/node-addresses.ts';
 import { parseVersion } from '../../../src/k3s/rules/version.ts';
 
 function settingsOf(args: string, more: Partial<NetworkContext> = {}) {
@@ -25,7 +25,7 @@ function settingsOf(args: string, more: Partial<NetworkContext> = {}) {
 
 /** `harm setting → what to write`, for each fault. */
 function found(args: string, more: Partial<NetworkContext> = {}): readonly string[] {
-  return networkFaults(settingsOf(args, more)).map(
+  return networkProblems(settingsOf(args, more)).map(
     ({ harm, setting, cure }) => `${harm} ${setting} → ${'value' in cure ? cure.value : cure.fix}`,
   );
 }
@@ -131,8 +131,8 @@ describe('the networks of a cluster', () => {
       '10.42.0.0/16,10.1.0.0/16',
     ];
     for (const pods of cures) {
-      const [fault] = networkFaults(settingsOf(`--cluster-cidr ${pods}`));
-      const value = fault !== undefined && 'value' in fault.cure ? fault.cure.value : '';
+      const [problem] = networkProblems(settingsOf(`--cluster-cidr ${pods}`));
+      const value = problem !== undefined && 'value' in problem.cure ? problem.cure.value : '';
       expect([pods, value, found(`--cluster-cidr ${value}`)]).toEqual([pods, value, []]);
     }
   });
@@ -173,9 +173,9 @@ describe('the addresses of nodes', () => {
   ])('%s', (_where, args, addresses, expected) => {
     const settings = settingsOf(args);
     expect(
-      addressFaults(settings, addresses).map(
-        (fault) =>
-          `${fault.harm}: ${fault.setting} ${fault.because}. ${cureText(settings, fault, false).replace(' A cluster cannot change its networks later.', '')}`,
+      addressProblems(settings, addresses).map(
+        (problem) =>
+          `${problem.harm}: ${problem.setting} ${problem.because}. ${cureText(settings, problem, false).replace(' A cluster cannot change its networks later.', '')}`,
       ),
     ).toEqual(expected);
   });

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { splitWords } from '../../../src/core/words.ts';
-import { settingFaults, type WrittenForK3s } from '../../../src/k3s/rules/setting-faults.ts';
+import { settingProblems, type WrittenForK3s } from '../../../src/k3s/rules/setting-faults.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
 
 /** Each fault as `setting because | fix`; those that k3s starts with begin with `warning`. */
 function found(part: Partial<WrittenForK3s>, version = 'v1.36.3+k3s1'): readonly string[] {
   const written = { role: 'server', args: [], config: undefined, registries: undefined, ...part } as const;
-  return settingFaults(written, mustParseVersion(version)).map(
+  return settingProblems(written, mustParseVersion(version)).map(
     ({ setting, because, fix, isFatal }) => `${isFatal ? '' : 'warning '}${setting} ${because} | ${fix}`,
   );
 }
@@ -45,8 +45,8 @@ describe('arguments that k3s reads in another way than they were meant', () => {
     ['--tls‑san=a', /typographic dash \(‑, U\+2011\).* \| Write --tls-san/],
     ['--disable\u00a0traefik', /no-break space \(U\+00A0\).* \| Write --disable traefik/],
     ['--node-label=„a=b“', /typographic quote/],
-  ])('%s', (line, fault) => {
-    expect(ofArgs(line)).toEqual([expect.stringMatching(fault)]);
+  ])('%s', (line, problem) => {
+    expect(ofArgs(line)).toEqual([expect.stringMatching(problem)]);
   });
 
   it('are only a warning where k3s does the same', () => {
@@ -91,8 +91,8 @@ describe('values that a release does not take', () => {
     [`--node-label=a=${'b'.repeat(64)}`, /is not a label/],
     ['--node-taint=a=b:noexecute', /Did you mean a=b:NoExecute/],
     ['--node-taint=a=b', /Write for example a=b:NoSchedule/],
-  ])('%s', (line, fault) => {
-    expect(ofArgs(line)).toEqual([expect.stringMatching(fault)]);
+  ])('%s', (line, problem) => {
+    expect(ofArgs(line)).toEqual([expect.stringMatching(problem)]);
   });
 
   it.each([
@@ -128,8 +128,8 @@ describe('a config file with a wrong', () => {
     ['backend', 'flannel-backend: wireguard\n', /removed in v1\.26/],
     ['mode', 'write-kubeconfig-mode: 0644\n', /^warning .*: 420 is what YAML makes of 0644/],
     ['schedule', 'etcd-snapshot-schedule-cron: daily\n', /^warning .*no snapshots/],
-  ])('%s', (_what, text, fault) => {
-    expect(ofConfig(text)).toEqual([expect.stringMatching(fault)]);
+  ])('%s', (_what, text, problem) => {
+    expect(ofConfig(text)).toEqual([expect.stringMatching(problem)]);
   });
 
   it('nothing is found in what k3s reads as meant', () => {
@@ -160,8 +160,8 @@ describe('registries with a wrong shape', () => {
     ['configs:\n  r:\n    tls: {insecure_skip_verify: "true"}\n', /without quotes/],
     ['configs:\n  r:\n    something: 1\n', /^warning .*something is unknown/],
     ['- mirrors\n', /must be a mapping/],
-  ])('%j', (text, fault) => {
-    expect(ofRegistries(text)).toEqual([expect.stringMatching(fault)]);
+  ])('%j', (text, problem) => {
+    expect(ofRegistries(text)).toEqual([expect.stringMatching(problem)]);
     expect(ofRegistries(text).join()).not.toContain('hunter2');
   });
 });

@@ -44,8 +44,11 @@ describe('the server for a restore', () => {
 
   it('continues an interrupted restore of the same snapshot, with its timestamp', () => {
     const pending = { stamp: '20261120-000000', snapshot: 'weekly-s1-1', phase: 'reset' as const };
-    const seen = [servers[0], server('s2', ['weekly-s1-1'], { pending, movedAside: [], keptFolders: [] })];
-    expect(restoreTargetOf('weekly-s1-1', false, seen as ServerState[], now)).toMatchObject({
+    const observed = [
+      servers[0],
+      server('s2', ['weekly-s1-1'], { pending, movedAside: [], keptFolders: [] }),
+    ];
+    expect(restoreTargetOf('weekly-s1-1', false, observed as ServerState[], now)).toMatchObject({
       target: { host: { name: 's2' } },
       stamp: '20261120-000000',
       resumes: true,

@@ -55,12 +55,12 @@ const three: Nodes = { servers: ['s1', 's2', 's3'] };
 async function planned(
   step: AnyStep,
   args: object,
-  seen: object,
+  observed: object,
   on = 's1',
   nodes = three,
 ): Promise<AnyPlan> {
   const host: HostView = (await nodesOf(nodes))(on);
-  return step.plan(seen, args, host) as AnyPlan;
+  return step.plan(observed, args, host) as AnyPlan;
 }
 
 describe('stopping servers for a restore', () => {
@@ -97,8 +97,11 @@ describe('the database of another server', () => {
     symlinkSync(join(server, 'token'), join(server, 'node-token'));
     const run = async (step: AnyStep, state: RestoreState): Promise<void> => {
       const vars = { k3s_server_location: folder };
-      const seen = { service: stopped, state, data: member };
-      execFileSync('sh', ['-c', scriptsIn(await planned(step, { stamp }, seen, 's2', { ...three, vars }))]);
+      const observed = { service: stopped, state, data: member };
+      execFileSync('sh', [
+        '-c',
+        scriptsIn(await planned(step, { stamp }, observed, 's2', { ...three, vars })),
+      ]);
     };
     return { server, aside: join(server, `db-before-restore-${stamp}`), run };
   };
@@ -170,7 +173,7 @@ describe('resetting etcd', () => {
   const servers = (...others: (ServerData | undefined)[]) =>
     new Map([['s1', member], ...others.map((one, index) => [`s${index + 2}`, one] as const)]);
   const emptied = { ...member, datastore: 'none' as const };
-  const seen = (more: object = {}) => ({
+  const observed = (more: object = {}) => ({
     state: at('begun'),
     there,
     service: stopped,
@@ -178,7 +181,7 @@ describe('resetting etcd', () => {
     ...more,
   });
   const reset = (more: object = {}, nodes: Nodes = three, args: object = {}) =>
-    planned(k3sRestoreResetStep, { snapshot, stamp, ...args }, seen(more), 's1', nodes);
+    planned(k3sRestoreResetStep, { snapshot, stamp, ...args }, observed(more), 's1', nodes);
 
   it('runs k3s once with the arguments of its unit, without a token in the command line', async () => {
     const script = scriptsIn(await reset());

@@ -41,12 +41,12 @@ describe('the schedule for snapshots of SQLite', () => {
     const config =
       'etcd-snapshot-schedule-cron: "@daily"\netcd-snapshot-retention: 3\netcd-snapshot-name: nightly';
     const plan = await planned(empty, config);
-    const wanted = plan.after?.schedule ?? empty;
-    expect(wanted.timer).toContain('OnCalendar=*-*-* 0:0:00');
-    expect(wanted.script).toMatch(/nightly-s1.*while \[ \$# -gt 3 \]/s);
-    execFileSync('sh', ['-n'], { input: wanted.script });
-    expect((await planned(wanted, config)).verdict).toBe('unchanged');
-    expect((await planned(wanted, '')).verdict).toBe('change');
+    const desired = plan.after?.schedule ?? empty;
+    expect(desired.timer).toContain('OnCalendar=*-*-* 0:0:00');
+    expect(desired.script).toMatch(/nightly-s1.*while \[ \$# -gt 3 \]/s);
+    execFileSync('sh', ['-n'], { input: desired.script });
+    expect((await planned(desired, config)).verdict).toBe('unchanged');
+    expect((await planned(desired, '')).verdict).toBe('change');
   });
 
   it('is also there before k3s has created its database', async () => {
@@ -55,18 +55,18 @@ describe('the schedule for snapshots of SQLite', () => {
   });
 
   it('goes with SQLite, with k3s, or if snapshots are switched off', async () => {
-    const wanted = (await planned(empty)).after?.schedule ?? empty;
-    expect((await planned(wanted, '', 'etcd')).after?.schedule).toEqual(empty);
-    expect((await planned(wanted, '', 'sqlite', 'absent')).after?.schedule).toEqual(empty);
-    expect((await planned(wanted, 'etcd-disable-snapshots: true')).after?.schedule).toEqual(empty);
+    const desired = (await planned(empty)).after?.schedule ?? empty;
+    expect((await planned(desired, '', 'etcd')).after?.schedule).toEqual(empty);
+    expect((await planned(desired, '', 'sqlite', 'absent')).after?.schedule).toEqual(empty);
+    expect((await planned(desired, 'etcd-disable-snapshots: true')).after?.schedule).toEqual(empty);
     expect((await planned(empty, '', 'etcd')).verdict).toBe('unchanged');
   });
 
   it('is a job of cron without systemd, beside the jobs of others', async () => {
-    const wanted = (await planned(onOpenRc)).after?.schedule ?? empty;
-    expect(wanted.crontab).toMatch(/^0 1 \* \* \* mine\n#Ansible: .*\n0 0,12 \* \* \* \/bin\/sh /);
-    expect((await planned(wanted)).verdict).toBe('unchanged');
-    expect((await planned(wanted, '', 'sqlite', 'absent')).after?.schedule).toEqual(onOpenRc);
+    const desired = (await planned(onOpenRc)).after?.schedule ?? empty;
+    expect(desired.crontab).toMatch(/^0 1 \* \* \* mine\n#Ansible: .*\n0 0,12 \* \* \* \/bin\/sh /);
+    expect((await planned(desired)).verdict).toBe('unchanged');
+    expect((await planned(desired, '', 'sqlite', 'absent')).after?.schedule).toEqual(onOpenRc);
   });
 
   it('that cannot be kept is told', async () => {

@@ -30,12 +30,12 @@ async function noteOf(inventory: string, { now, old = [] }: Tokens, vars = 'toke
   const [cluster] = clustersOf(fleet);
   const [server] = cluster?.servers ?? [];
   if (cluster === undefined || server === undefined) throw new Error('the inventory has no cluster');
-  const seen = {
+  const observed = {
     node: { settings: settingsOf(server) },
     data: { token: full(now) },
     oldTokens: old.map((password) => ({ until: new Date(), token: full(password) })),
   } as unknown as Parameters<typeof tokenFileOf>[0];
-  return tokenFileOf(seen, { fleet, cluster: () => cluster });
+  return tokenFileOf(observed, { fleet, cluster: () => cluster });
 }
 
 function noted(path: string, token: string): void {

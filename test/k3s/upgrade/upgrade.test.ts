@@ -26,7 +26,7 @@ const told = (...nodes: readonly K3sNode[]): K3sNodes => ({ nodes });
 describe('draining', () => {
   const nodes = { agents: ['a1'] };
   const drain = async (
-    seen: {
+    observed: {
       own?: Partial<K3sNode>;
       others?: readonly K3sNode[];
       wanted?: string;
@@ -36,13 +36,13 @@ describe('draining', () => {
     } = {},
     args: { reboot?: boolean } = {},
   ) => {
-    const view = (await nodesOf({ ...nodes, vars: seen.vars ?? {} }))('a1');
+    const view = (await nodesOf({ ...nodes, vars: observed.vars ?? {} }))('a1');
     const all = {
       hostName: named('a1'),
-      service: seen.service ?? running,
-      ...(args.reboot === true ? {} : { wanted: mustParseVersion(seen.wanted ?? next) }),
-      nodes: new Map([['s1', told(agent('a1', seen.own), ...(seen.others ?? [node('s1')]))]]),
-      barePods: new Map([['s1', seen.bare ?? []]]),
+      service: observed.service ?? running,
+      ...(args.reboot === true ? {} : { wanted: mustParseVersion(observed.wanted ?? next) }),
+      nodes: new Map([['s1', told(agent('a1', observed.own), ...(observed.others ?? [node('s1')]))]]),
+      barePods: new Map([['s1', observed.bare ?? []]]),
     };
     return { plan: decided(k3sDrainStep, all, view, args), all, view };
   };
@@ -65,8 +65,8 @@ describe('draining', () => {
     ['it is alone', { others: [] }, /no other node/],
     ['its kubelet is away', { own: { ready: false } }, /not Ready/],
     ['it does not run', { service: { ...running, state: 'failed' } }, /does not run/],
-  ])('is left out where %s', async (_case, seen, because) => {
-    expect((await drain(seen)).plan).toMatchObject({
+  ])('is left out where %s', async (_case, observed, because) => {
+    expect((await drain(observed)).plan).toMatchObject({
       verdict: 'unchanged',
       because: expect.stringMatching(because),
     });
@@ -274,7 +274,7 @@ describe('the end of a failed change', () => {
 
 describe('a backup before an upgrade', () => {
   const save = async (
-    seen: {
+    observed: {
       data?: Partial<ServerData>;
       files?: readonly string[];
       wanted?: string;
@@ -288,10 +288,10 @@ describe('a backup before an upgrade', () => {
     });
     const all = {
       hostName: named('s1'),
-      wanted: mustParseVersion(seen.wanted ?? next),
-      servers: new Map([['s1', { ...member, ...seen.data }]]),
+      wanted: mustParseVersion(observed.wanted ?? next),
+      servers: new Map([['s1', { ...member, ...observed.data }]]),
       nodes: new Map([['s1', told(node('s1'))]]),
-      snapshots: new Map([['s2', folder(seen.files)]]),
+      snapshots: new Map([['s2', folder(observed.files)]]),
     };
     return { plan: decided(k3sSavedBeforeStep, all, view), all, view };
   };
@@ -333,7 +333,7 @@ describe('a host with the other role', () => {
   const leave = async (on: string, nodes: Nodes, others: readonly K3sNode[], otherRole = true) => {
     const view = (await nodesOf(nodes))(on);
     const servers = (nodes.servers ?? []).filter((name) => name !== on);
-    const seen = {
+    const observed = {
       there: { otherRole },
       service: running,
       data: { datastore: 'none', token: undefined, running: true, hostName: on },
@@ -341,7 +341,7 @@ describe('a host with the other role', () => {
       hostName: named(on),
       nodes: new Map(servers.map((name) => [name, told(...others)])),
     };
-    return decided(k3sOtherRoleStep, seen, view);
+    return decided(k3sOtherRoleStep, observed, view);
   };
 
   it('leaves the cluster before k3s is removed from it', async () => {

@@ -197,14 +197,14 @@ export function parseHelmCharts(answer: Answer): HelmCharts {
     const key = `${targetNamespace} ${name}`;
     const release = releases.get(key);
     const told = linesOf(stdout, `of ${key}`);
-    const fault = (): string | undefined => {
+    const problem = (): string | undefined => {
       if (row.unmanaged === 'fleet') return 'a run of fleet ended while it repaired it';
       if (row.failed === 'True') return row.failure;
       if (release?.status === 'failed') return wordsOf(told, 'because') ?? 'Helm gives no reason';
       const pod = pods.find((one) => one.namespace === namespace && one.chart === name);
       return linesOf(stdout, `log ${namespace} ${pod?.name}`).join('\n') || (pod && podError(pod));
     };
-    const reason = deletedAt === '' ? fault() : undefined;
+    const reason = deletedAt === '' ? problem() : undefined;
     const course = release?.status === 'deployed' ? 'deployed' : 'installing';
     return {
       name,

@@ -51,24 +51,24 @@ const kept =
 /**
  * A cluster without charts of fleet costs one short question if none is wanted, and a new one none.
  * @param folder `server` in the data folder of k3s
- * @param wanted names of charts that stay
+ * @param desired names of charts that stay
  * @param usesSecrets asks for `takesSecrets`, if no chart does so already
  * @param asksSecurityLevels asks for `withSecurityLevel`
  */
 export function installedCharts(
   folder: string,
-  wanted: readonly string[],
+  desired: readonly string[],
   usesSecrets: boolean,
   asksSecurityLevels = false,
 ): Fact<InstalledCharts> {
   return {
-    key: `kubernetes:installed-charts:${usesSecrets}:${asksSecurityLevels}:${wanted.join(':')}`,
-    sh: sh`${wanted.length > 0 ? sh`` : sh`[ -e ${chartsWrittenMark} ] || ! ${hasJustBegun(folder)} || exit 0\n${guard}`}
+    key: `kubernetes:installed-charts:${usesSecrets}:${asksSecurityLevels}:${desired.join(':')}`,
+    sh: sh`${desired.length > 0 ? sh`` : sh`[ -e ${chartsWrittenMark} ] || ! ${hasJustBegun(folder)} || exit 0\n${guard}`}
 ${askCharts}
 ${usesSecrets ? schema : sh``}
 ${asksSecurityLevels ? securityLevels : sh``}
 printf '%s\\n' "$found" | awk -F '\\t' '${chartTable.awk('namespace')} == "kube-system" && ${chartTable.awk('owned')} != "" { print ${chartTable.awk('name')}, ${chartTable.awk('target')} }' | while read -r name namespace; do
-  for one in ${wanted}; do [ "$name" != "$one" ] || continue 2; done
+  for one in ${desired}; do [ "$name" != "$one" ] || continue 2; done
   revision=$(printf '%s\\n' "$releases" | awk -v name="$name" -v space="$namespace" '$1 == space && $2 == name { print $3 }')
   [ -n "$revision" ] || continue
   ${releaseJson(sh`$namespace`, sh`$name`, sh`$revision`)} | grep -oE ${kept} | sort -u | sed "s/^/in $name /"

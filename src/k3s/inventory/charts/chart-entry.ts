@@ -3,7 +3,7 @@ import { isDict } from '../../../core/dict.ts';
 import { Secret } from '../../../core/secret.ts';
 import { truthOf } from '../../../core/truth.ts';
 import type { Host } from '../../../engine/fleet.ts';
-import { variableFault } from '../variable-fault.ts';
+import { variableProblem } from '../variable-fault.ts';
 import type { Chart } from './chart.ts';
 
 type Entry = Readonly<Record<string, unknown>>;
@@ -78,7 +78,7 @@ export class ChartEntry {
 
   /** @param fix what to do; the problem is told with the name of the chart */
   fault(problem: string, fix = 'Correct it; docs/services.md says what a chart takes.'): Error {
-    return variableFault(this.host, 'charts', {
+    return variableProblem(this.host, 'charts', {
       code: 'CHART_SETTING',
       message: `the chart ${this.name} ${problem}`,
       fix,

@@ -3,7 +3,7 @@ import { secondsIn } from '../../../core/duration.ts';
 import { meant } from '../../../core/nearest.ts';
 import { Secret } from '../../../core/secret.ts';
 import type { Host } from '../../../engine/fleet.ts';
-import { variableFault } from '../variable-fault.ts';
+import { variableProblem } from '../variable-fault.ts';
 import type { Chart, ChartAccess, ChartSource } from './chart.ts';
 import { ChartEntry, entryOf, type KnownChart } from './chart-entry.ts';
 import { knownCharts } from './known-charts.ts';
@@ -34,7 +34,7 @@ export function readCharts(host: Host): readonly Chart[] {
   const value = host.vars.get('charts');
   if (value === undefined || value === null || value === '') return [];
   if (!Array.isArray(value))
-    throw variableFault(host, 'charts', {
+    throw variableProblem(host, 'charts', {
       code: 'VARIABLE_TYPE',
       message: '"charts" must be a list',
       fix: 'Begin each chart with a hyphen: - name: podinfo',
@@ -42,7 +42,7 @@ export function readCharts(host: Host): readonly Chart[] {
   const charts = value.flatMap((item: unknown, index) => {
     const entry = entryOf(item);
     if (!isDict(entry))
-      throw variableFault(host, 'charts', {
+      throw variableProblem(host, 'charts', {
         code: 'CHART_SETTING',
         message: `charts[${index}] is not a dict`,
         fix: 'Write for example - {name: podinfo, repository: https://charts.example.org}.',
@@ -51,7 +51,7 @@ export function readCharts(host: Host): readonly Chart[] {
   });
   const twice = charts.find(({ name }, index) => charts.findIndex((one) => one.name === name) !== index);
   if (twice === undefined) return charts;
-  throw variableFault(host, 'charts', {
+  throw variableProblem(host, 'charts', {
     code: 'CHART_SETTING',
     message: `two charts have the name ${twice.name}`,
     fix: 'Give one of them another name; `chart` says which chart it is.',

@@ -1,8 +1,8 @@
-import type { Fault } from '../../../core/errors.ts';
+import type { Problem } from '../../../core/errors.ts';
 import { ifReadable } from '../../../core/or-else.ts';
 import type { Host, Variables } from '../../../engine/fleet.ts';
 import type { SharedFindings } from '../shared-findings.ts';
-import { variableFault } from '../variable-fault.ts';
+import { variableProblem } from '../variable-fault.ts';
 import { isRouted } from './implied.ts';
 import { isOfTechnoTim, PlaybookValues } from './values.ts';
 
@@ -63,7 +63,7 @@ export function checkTechnoTim(host: Host, findings: SharedFindings): void {
   const values = new PlaybookValues(host.vars);
   for (const { variable, asks, kind, because, fix } of gaps) {
     if (ifReadable(() => asks(values, host.vars)) !== true) continue;
-    const fault: Fault = { code: 'PLAYBOOK_SETTING', message: `"${variable}" ${because}`, fix };
-    findings.report(kind, variableFault(host, variable, fault));
+    const problem: Problem = { code: 'PLAYBOOK_SETTING', message: `"${variable}" ${because}`, fix };
+    findings.report(kind, variableProblem(host, variable, problem));
   }
 }

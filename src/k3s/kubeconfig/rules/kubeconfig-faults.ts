@@ -19,7 +19,7 @@ const encoded: readonly string[] = [
  * Why kubectl refuses a whole kubeconfig, with the lines of its text; `undefined` if it does not. Names entries and fields, never values.
  * @param document parsed from the text; nodes that are new since are right
  */
-export function kubeconfigFault(document: Document, text: string): string | undefined {
+export function kubeconfigProblem(document: Document, text: string): string | undefined {
   const line = (node: unknown): string =>
     isNode(node) && node.range ? `line ${text.slice(0, node.range[0]).split('\n').length}` : 'a new line';
   for (const [field, only] of [

@@ -10,7 +10,7 @@ import {
   type YAMLMap,
   type YAMLSeq,
 } from 'yaml';
-import { isReadAsText, kubeconfigFault, kubeconfigLists } from './kubeconfig-faults.ts';
+import { isReadAsText, kubeconfigLists, kubeconfigProblem } from './kubeconfig-faults.ts';
 import { asWritten, type Fields, kubeconfigDocument, wholeKubeconfig } from './whole-kubeconfig.ts';
 
 /** One cluster in a kubeconfig; its cluster, context and user have the same name. */
@@ -64,8 +64,8 @@ export function mergeKubeconfig(
   const current = document.get('current-context');
   if (mayBeCurrent && (typeof current !== 'string' || isNothing(current)))
     document.set('current-context', plainOrQuoted(entry.name));
-  const fault = kubeconfigFault(document, existing ?? '');
-  if (fault !== undefined) throw new Error(fault);
+  const problem = kubeconfigProblem(document, existing ?? '');
+  if (problem !== undefined) throw new Error(problem);
   return textOf(document, existing);
 }
 
@@ -90,16 +90,16 @@ function isKnownToDescribe(existing: string, entry: KubeconfigEntry, mayBeCurren
   if (fault !== undefined || (mayBeCurrent && isNothing(current))) return false;
   const has = (
     list: ReadonlyMap<string, Fields>,
-    wanted: Fields,
+    desired: Fields,
     unwanted: readonly string[] = [],
   ): boolean => {
     const there = list.get(entry.name);
     return (
       there !== undefined &&
-      Object.entries(wanted).every(
+      Object.entries(desired).every(
         ([field, value]) => there[field] === value && typeof value === 'string' && isReadAsText(value),
       ) &&
-      !unwanted.some((field) => field in there && !(field in wanted))
+      !unwanted.some((field) => field in there && !(field in desired))
     );
   };
   return (
@@ -176,7 +176,7 @@ function put(
   document: Document,
   list: keyof typeof kubeconfigLists,
   name: string,
-  wanted: Readonly<Record<string, unknown>>,
+  desired: Readonly<Record<string, unknown>>,
   unwanted: readonly string[] = [],
 ): void {
   const sequence = listIn(document, list);
@@ -184,17 +184,17 @@ function put(
   const found = named(sequence, name)[0];
   if (found === undefined) {
     sequence.flow = false;
-    sequence.add(document.createNode({ name: plainOrQuoted(name), [key]: fieldsOf(document, wanted) }));
+    sequence.add(document.createNode({ name: plainOrQuoted(name), [key]: fieldsOf(document, desired) }));
     return;
   }
   if (!isText(found.get('name', true))) found.set('name', quoted(name));
   const body = found.get(key);
   if (!isMap(body)) {
-    found.set(key, fieldsOf(document, wanted));
+    found.set(key, fieldsOf(document, desired));
     return;
   }
-  for (const field of unwanted) if (!(field in wanted)) body.delete(field);
-  for (const [field, value] of Object.entries(wanted)) {
+  for (const field of unwanted) if (!(field in desired)) body.delete(field);
+  for (const [field, value] of Object.entries(desired)) {
     if (body.get(field) !== value || !isText(body.get(field, true)))
       body.set(field, valueNode(document, value));
   }
@@ -252,13 +252,13 @@ function named(sequence: YAMLSeq, name: string): readonly YAMLMap[] {
  */
 function removeRepeated(sequence: unknown, own: string): void {
   if (!isSeq(sequence)) return;
-  const seen = new Map<string, string>();
+  const observed = new Map<string, string>();
   sequence.items = sequence.items.filter((item) => {
     if (!isMap(item)) return true;
     const name = String(item.get('name'));
     const content = JSON.stringify(item);
-    const earlier = seen.get(name);
-    seen.set(name, earlier ?? content);
+    const earlier = observed.get(name);
+    observed.set(name, earlier ?? content);
     return earlier === undefined || (name !== own && earlier !== content);
   });
 }

@@ -8,7 +8,7 @@ import {
   type YAMLMap,
 } from 'yaml';
 import { forLongText } from '../../../core/once-per.ts';
-import { kubeconfigFault, kubeconfigLists } from './kubeconfig-faults.ts';
+import { kubeconfigLists, kubeconfigProblem } from './kubeconfig-faults.ts';
 
 /** All scalars stay the text that they are, so that writing the file changes no number and no `yes` of others. */
 export const asWritten: ParseOptions & DocumentOptions & SchemaOptions = { schema: 'failsafe' };
@@ -41,7 +41,7 @@ export interface WholeKubeconfig
 export const wholeKubeconfig = forLongText((text): WholeKubeconfig => {
   try {
     const document = kubeconfigDocument(text);
-    const fault = kubeconfigFault(document, text);
+    const fault = kubeconfigProblem(document, text);
     const all = document.toJS() as Readonly<Record<string, unknown>>;
     const entries = (list: keyof typeof kubeconfigLists): ReadonlyMap<string, Fields> => {
       const items = all[list];

@@ -7,11 +7,11 @@ import type { ObjectWithStatus } from '../../rules/object-readiness.ts';
 import { kubectl } from '../../rules/paths.ts';
 
 /** Wanted objects of a cluster: a text, or a file on the server. */
-type WantedObjects = { readonly text: string } | { readonly path: string };
+type DesiredObjects = { readonly text: string } | { readonly path: string };
 
 /** Objects for `kubectl`, and the namespace for those without one. */
 export interface ObjectsQuery {
-  readonly objects: WantedObjects;
+  readonly objects: DesiredObjects;
   readonly namespace?: string | undefined;
 }
 

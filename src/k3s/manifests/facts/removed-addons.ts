@@ -68,17 +68,17 @@ const protectedKinds = raw('PersistentVolumeClaim PersistentVolume Namespace Cus
  * Asks the API only if the record of this server has manifests that are not wanted. k3s notes in each Addon which kinds it applied, and
  * in each object which Addon it belongs to; it deletes neither when the file is removed.
  * @param folder `server/manifests`
- * @param wanted file names
+ * @param desired file names
  */
-export function removedAddons(folder: string, wanted: readonly string[]): Fact<RemovedAddons> {
+export function removedAddons(folder: string, desired: readonly string[]): Fact<RemovedAddons> {
   return {
-    key: `k3s:removed-addons:${folder}:${wanted.join(':')}`,
+    key: `k3s:removed-addons:${folder}:${desired.join(':')}`,
     sh: sh`[ -r ${writtenRecord} ] || exit 0
 addons=; last=
 while read -r _ path; do
   case $path in ${folder}/*) ;; *) continue ;; esac
   file=\${path#${folder}/}
-  for one in ${wanted}; do [ "$file" != "$one" ] || continue 2; done
+  for one in ${desired}; do [ "$file" != "$one" ] || continue 2; done
   [ "$file" != "$last" ] || continue
   last=$file; addons="$addons \${file%%.*} "
   if [ ! -f "$path" ]; then echo "gone $file"; continue; fi

@@ -144,7 +144,7 @@ export function addressToOthers(
   const equal = usual === undefined ? candidates : [usual, ...asUsual];
   const isQuestion = way === undefined && equal.length > 1 && (usual !== undefined || !routes.hasDefault);
   if (isQuestion) return { is: 'unclear', among: equal };
-  const wanted = way ?? (usual === undefined && candidates.length === 1 ? candidates[0] : undefined);
-  if (wanted === undefined || wanted.address === usual?.address) return { is: 'usual' };
-  return { is: 'told', interface: wanted.interface, address: wanted.address };
+  const desired = way ?? (usual === undefined && candidates.length === 1 ? candidates[0] : undefined);
+  if (desired === undefined || desired.address === usual?.address) return { is: 'usual' };
+  return { is: 'told', interface: desired.interface, address: desired.address };
 }

@@ -1,6 +1,6 @@
 import { sh } from '../../../core/shell.ts';
 import type { Fact } from '../../../engine/fact.ts';
-import { type StartState, startQuestions, startStateIn } from '../../facts/start.ts';
+import { type StartState, startQueries, startStateIn } from '../../facts/start.ts';
 import type { Role } from '../../rules/paths.ts';
 
 /** k3s on a host, and the answer to a question about the cluster from the same moment. */
@@ -21,7 +21,7 @@ export function withProcess<Value>(role: Role, fact: Fact<Value>): Fact<WithProc
     key: `k3s:process+${fact.key}`,
     sh: sh`{ ( ${fact.sh}
 ); code=$?; printf '\n%s\n' ${ended}"$code"; } | { {
-${startQuestions(role)}
+${startQueries(role)}
 } < /dev/null; echo ${between}; cat; }`,
     parse: (answer) => {
       const [process = '', rest = ''] = answer.stdout.split(`${between}\n`);

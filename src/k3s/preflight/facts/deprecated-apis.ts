@@ -19,13 +19,13 @@ const metric = 'apiserver_requested_deprecated_apis';
 /**
  * The deprecated APIs that clients use, from a metric of the API server. Servers that already have the wanted minor version are not
  * asked, because the metrics are megabytes.
- * @param wantedMinor `v1.34`; `undefined` if only the control node knows it
+ * @param desiredMinor `v1.34`; `undefined` if only the control node knows it
  * @see https://kubernetes.io/blog/2020/09/03/warnings/#metrics
  */
-export function deprecatedRequests(wantedMinor: string | undefined): Fact<readonly DeprecatedRequest[]> {
+export function deprecatedRequests(desiredMinor: string | undefined): Fact<readonly DeprecatedRequest[]> {
   return {
-    key: `k3s:deprecated-requests:${wantedMinor ?? ''}`,
-    sh: metricsUnless(wantedMinor),
+    key: `k3s:deprecated-requests:${desiredMinor ?? ''}`,
+    sh: metricsUnless(desiredMinor),
     parse: ({ stdout }) =>
       stdout.split('\n').flatMap((line): DeprecatedRequest[] => {
         const [, labels, value] = /^[a-z_]+\{(.*)\} (\S+)$/.exec(line) ?? [];
@@ -40,8 +40,8 @@ export function deprecatedRequests(wantedMinor: string | undefined): Fact<readon
   };
 }
 
-function metricsUnless(wantedMinor: string | undefined): ShellScript {
-  const isThere = wantedMinor === undefined ? 'no version' : `${wantedMinor}.`;
+function metricsUnless(desiredMinor: string | undefined): ShellScript {
+  const isThere = desiredMinor === undefined ? 'no version' : `${desiredMinor}.`;
   return sh`if [ -x ${binaryPath} ]; then
   case "$(${binaryPath} --version 2> /dev/null | ${versionFilter})" in
     ${isThere}*) ;;

@@ -71,7 +71,7 @@ export type Reached =
 const quietPort = 33434;
 
 /** A DNS query for the name servers of the root zone. Every name server answers it, at least with a refusal. Its id begins with `f`. */
-const rootQuestion = 'fl\\001\\000\\000\\001\\000\\000\\000\\000\\000\\000\\000\\000\\002\\000\\001';
+const rootQuery = 'fl\\001\\000\\000\\001\\000\\000\\000\\000\\000\\000\\000\\000\\002\\000\\001';
 
 /**
  * Tests whether a host reaches the other nodes and its name servers, also with large packets. Hosts with k3s are skipped, because their
@@ -134,7 +134,7 @@ try() {
 serves() {
   if [ -n "$bash" ]; then
     said=$(timeout ${scaled(6)} bash -c 'exec 3<>"/dev/udp/$0/53" || exit 1
-for i in 1 2 3; do printf "$1" >&3 || exit 1; if read -r -n 1 -t ${scaled(0.5)} -u 3 f && [ "$f" = f ]; then exit 0; fi; done; exit 9' "$1" ${rootQuestion} 2>&1)
+for i in 1 2 3; do printf "$1" >&3 || exit 1; if read -r -n 1 -t ${scaled(0.5)} -u 3 f && [ "$f" = f ]; then exit 0; fi; done; exit 9' "$1" ${rootQuery} 2>&1)
     end=$(ended $? "$said" open)
   elif command -v nslookup >/dev/null 2>&1; then
     case $(timeout ${scaled(3)} nslookup -type=ns . "$1" 2>&1) in

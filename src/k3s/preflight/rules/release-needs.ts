@@ -21,6 +21,6 @@ export const nftablesKernel = '5.13';
 /** @param release of a kernel, as `uname -r` prints it: `5.4.0-200-generic` */
 export function isOlderKernel(release: string, than: string): boolean {
   const [major = 0, minor = 0] = release.split('.').map((part) => Number.parseInt(part, 10));
-  const [wantedMajor = 0, wantedMinor = 0] = than.split('.').map(Number);
-  return major < wantedMajor || (major === wantedMajor && minor < wantedMinor);
+  const [desiredMajor = 0, desiredMinor = 0] = than.split('.').map(Number);
+  return major < desiredMajor || (major === desiredMajor && minor < desiredMinor);
 }

@@ -45,7 +45,7 @@ const usualWaits: ReadonlySet<string | undefined> = new Set([
   'ContainerCreating',
   'PodInitializing',
 ]);
-const pullFaults: ReadonlySet<string | undefined> = new Set([
+const pullProblems: ReadonlySet<string | undefined> = new Set([
   'ErrImagePull',
   'ImagePullBackOff',
   'ErrImageNeverPull',
@@ -59,24 +59,24 @@ export function podTrouble(pod: ServedObject, nowS: number): PodTrouble | undefi
   const condition = (type: string): Readonly<Record<string, string>> | undefined =>
     status.conditions?.find((one) => one.type === type);
   const since = (from: number | undefined): number => Math.max(0, nowS - (from ?? pod.madeAtS));
-  const fault = (reason: string): PodTrouble => ({ reason, isFault: true, forS: since(undefined) });
+  const problem = (reason: string): PodTrouble => ({ reason, isFault: true, forS: since(undefined) });
 
   if (status.phase === 'Failed')
-    return fault([status.reason ?? 'it has failed', status.message ?? []].flat().join(': '));
+    return problem([status.reason ?? 'it has failed', status.message ?? []].flat().join(': '));
   const scheduled = condition('PodScheduled');
   if (scheduled?.status === 'False')
-    return fault(`no node takes it: ${withoutPreemption(scheduled.message ?? scheduled.reason ?? '')}`);
+    return problem(`no node takes it: ${withoutPreemption(scheduled.message ?? scheduled.reason ?? '')}`);
 
   const containers = [...(status.initContainerStatuses ?? []), ...(status.containerStatuses ?? [])];
   for (const { state = {}, lastState, image = '', restartCount = 0 } of containers) {
     const { waiting, running, terminated } = state;
-    if (pullFaults.has(waiting?.reason))
-      return fault(`the image ${image} cannot be pulled${pullError(waiting?.message ?? '')}`);
+    if (pullProblems.has(waiting?.reason))
+      return problem(`the image ${image} cannot be pulled${pullError(waiting?.message ?? '')}`);
     const ended = terminated ?? lastState?.terminated;
     const hasFailed = terminated !== undefined && terminated.exitCode !== 0;
-    if (waiting?.reason === 'CrashLoopBackOff' || hasFailed) return fault(endingOf(ended, restartCount));
+    if (waiting?.reason === 'CrashLoopBackOff' || hasFailed) return problem(endingOf(ended, restartCount));
     if (!usualWaits.has(waiting?.reason))
-      return fault(`it cannot start: ${waiting?.message || waiting?.reason}`);
+      return problem(`it cannot start: ${waiting?.message || waiting?.reason}`);
     const runsForS = since(secondsOf(running?.startedAt));
     const isProven = runsForS >= provenAfterS || ended === undefined || ended.exitCode === 0;
     if (running !== undefined && !isProven)

@@ -138,9 +138,9 @@ test.each([
     [toPrivate],
     { is: 'told', interface: 'eth1', address: '10.0.0.5' },
   ],
-])('%s', (_name, addresses, defaults, routes, wanted) => {
+])('%s', (_name, addresses, defaults, routes, desired) => {
   const said = `${addresses.join('\n')}\n=\n${defaults}\n=\n${routes.join('\n')}\n`;
-  expect(addressToOthers(parseNodeRoutes(said))).toEqual(wanted);
+  expect(addressToOthers(parseNodeRoutes(said))).toEqual(desired);
 });
 
 test('the lasting IPv6 address of each interface', () => {

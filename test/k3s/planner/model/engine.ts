@@ -7,7 +7,7 @@ import type {
 import { planCluster } from '../../../../src/k3s/planner/plan-cluster.ts';
 import { membershipOf } from '../../../../src/k3s/rules/membership.ts';
 import type { Tape } from './tape.ts';
-import { clusterOf, desiredOf, hostsOf, isUp, observe, pendingOf, roleOf, type Wish } from './wish.ts';
+import { clusterOf, desiredOf, hostsOf, isUp, observe, pendingOf, type Request, roleOf } from './wish.ts';
 import { Broken, type Cluster, type Machine, minorOf, releases, type World } from './world.ts';
 
 /** How a run ended: nothing was left to do, it was refused, or something failed on the way. */
@@ -19,7 +19,7 @@ export type Ending =
 /** What may go wrong, or be done by others, while fleet works. */
 export interface Disturbance {
   /** Called after each single thing that fleet did; `true` kills fleet there and then. */
-  meanwhile(world: World, wish: Wish): boolean;
+  meanwhile(world: World, request: Request): boolean;
   /** Moments that a start takes. */
   slowness(): number;
 }
@@ -33,36 +33,36 @@ const patience = 8;
  */
 export function run(
   world: World,
-  wish: Wish,
+  request: Request,
   disturbance: Disturbance,
-  seen?: (plan: ClusterPlan) => void,
+  observed?: (plan: ClusterPlan) => void,
 ): Ending {
   const done = new Set<string>();
   const failed: string[] = [];
   for (let waves = 0; ; waves += 1) {
-    if (waves > 3 * hostsOf(wish).length + 4) throw new Broken(`${waves} waves and still more to do`);
-    const plan = planCluster(desiredOf(wish, world), observe(wish, world), {
-      ...wish.policy,
+    if (waves > 3 * hostsOf(request).length + 4) throw new Broken(`${waves} waves and still more to do`);
+    const plan = planCluster(desiredOf(request, world), observe(request, world), {
+      ...request.policy,
       failed,
       done: [...done],
     });
-    seen?.(plan);
+    observed?.(plan);
     const canWorkOn = (name: string): boolean =>
-      isReached(world, name) && isInLimit(wish, name) && !done.has(name) && !failed.includes(name);
+      isReached(world, name) && isInLimit(request, name) && !done.has(name) && !failed.includes(name);
     if (plan.verdict === 'refused') {
-      mustBeHindered(world, wish, plan, canWorkOn);
+      mustBeHindered(world, request, plan, canWorkOn);
       return { kind: 'refused', refusal: plan };
     }
     const [wave] = plan.waves;
-    mustUncordonFirst(world, wish, plan.waves, canWorkOn);
+    mustUncordonFirst(world, request, plan.waves, canWorkOn);
     if (wave === undefined) return { kind: failed.length > 0 ? 'failed' : 'done' };
     if (wave.hosts.some((name) => done.has(name))) throw new Broken(`works on ${wave.hosts.join()} again`);
     for (const name of wave.hosts) done.add(name);
-    const outcome = work(world, wish, wave, disturbance);
+    const outcome = work(world, request, wave, disturbance);
     if (outcome === 'killed') return { kind: 'failed' };
     for (const name of outcome) failed.push(name);
-    for (const name of await_(world, wish, wave.gates)) if (!failed.includes(name)) failed.push(name);
-    if (failed.some((name) => wish.servers.includes(name))) return { kind: 'failed' };
+    for (const name of await_(world, request, wave.gates)) if (!failed.includes(name)) failed.push(name);
+    if (failed.some((name) => request.servers.includes(name))) return { kind: 'failed' };
   }
 }
 
@@ -72,18 +72,18 @@ export function run(
  */
 function mustBeHindered(
   world: World,
-  wish: Wish,
+  request: Request,
   { code, because }: RefusedCluster,
   canWorkOn: (name: string) => boolean,
 ): void {
   if (code !== 'QUORUM_AT_RISK' && code !== 'MEMBER_NOT_WELL') return;
-  const cluster = clusterOf(wish, world);
+  const cluster = clusterOf(request, world);
   if (cluster === undefined) throw new Broken(`${code} without a cluster`);
   const isHindrance = (name: string): boolean => {
     const machine = world.machine(name);
-    const isSeenTo = !world.isAlive(machine) || pendingOf(wish, world, machine) !== 'restart';
-    if (wish.servers.includes(name) && canWorkOn(name) && isSeenTo) return false;
-    const isAsked = wish.servers.includes(name) || wish.agents.includes(name);
+    const isSeenTo = !world.isAlive(machine) || pendingOf(request, world, machine) !== 'restart';
+    if (request.servers.includes(name) && canWorkOn(name) && isSeenTo) return false;
+    const isAsked = request.servers.includes(name) || request.agents.includes(name);
     return (isAsked && !isReached(world, name)) || !world.isToldToVote(machine, cluster);
   };
   if (![...cluster.members.keys()].some(isHindrance))
@@ -93,16 +93,16 @@ function mustBeHindered(
 /** Nodes that an earlier run left cordoned must be uncordoned first, or with their own wave, because other waves may fail. */
 function mustUncordonFirst(
   world: World,
-  wish: Wish,
+  request: Request,
   waves: readonly ClusterWave[],
   canWorkOn: (name: string) => boolean,
 ): void {
   const [first] = waves;
   if (first === undefined || first.kind === 'uncordon') return;
-  const cluster = clusterOf(wish, world);
-  if (cluster === undefined || !isSeen(world, wish, cluster)) return;
+  const cluster = clusterOf(request, world);
+  if (cluster === undefined || !isSeen(world, request, cluster)) return;
   const busy = new Set(waves.flatMap(({ kind, hosts }) => (kind === 'live' ? [] : hosts)));
-  for (const name of hostsOf(wish)) {
+  for (const name of hostsOf(request)) {
     const isLeft = cluster.nodes.get(name)?.cordon === 'fleet' && canWorkOn(name) && !busy.has(name);
     if (isLeft) throw new Broken(`${name} stays cordoned while ${first.hosts.join()} is worked on`);
   }
@@ -111,7 +111,7 @@ function mustUncordonFirst(
 /** The hosts of a wave take their steps in turn, which is the worst case of working independently. */
 function work(
   world: World,
-  wish: Wish,
+  wish: Request,
   wave: ClusterWave,
   disturbance: Disturbance,
 ): readonly string[] | 'killed' {
@@ -140,29 +140,29 @@ function work(
 }
 
 /** The hosts whose gate stays closed. */
-function await_(world: World, wish: Wish, gates: readonly Gate[]): string[] {
-  let missing = unmet(world, wish, gates);
+function await_(world: World, request: Request, gates: readonly Gate[]): string[] {
+  let missing = unmet(world, request, gates);
   for (let moment = 0; moment < patience && missing.length > 0; moment += 1) {
     world.pass();
-    missing = unmet(world, wish, gates);
+    missing = unmet(world, request, gates);
   }
   return missing;
 }
 
-function unmet(world: World, wish: Wish, gates: readonly Gate[]): string[] {
+function unmet(world: World, request: Request, gates: readonly Gate[]): string[] {
   return gates.flatMap((gate) => {
     if (gate.kind === 'api')
       return gate.servers.filter((name) => !isReached(world, name) || !world.answers(world.machine(name)));
     return gate.hosts.filter((name) => {
       const machine = world.machine(name);
       const cluster = machine.cluster;
-      if (cluster === undefined || !isSeen(world, wish, cluster)) return true;
+      if (cluster === undefined || !isSeen(world, request, cluster)) return true;
       return gate.kind === 'ready' ? !world.isReady(machine, cluster) : !world.isToldToVote(machine, cluster);
     });
   });
 }
 
-function isInLimit({ policy: { limit } }: Wish, name: string): boolean {
+function isInLimit({ policy: { limit } }: Request, name: string): boolean {
   return limit === undefined || limit.includes(name);
 }
 
@@ -171,14 +171,14 @@ function isReached(world: World, name: string): boolean {
   return machine.on && machine.reachable;
 }
 
-function isSeen(world: World, wish: Wish, cluster: Cluster): boolean {
-  return world.apiOf(cluster, new Set(wish.servers)) !== undefined;
+function isSeen(world: World, request: Request, cluster: Cluster): boolean {
+  return world.apiOf(cluster, new Set(request.servers)) !== undefined;
 }
 
 /** What the steps of a wave's hosts go by. */
 interface Turn {
   readonly world: World;
-  readonly wish: Wish;
+  readonly wish: Request;
   readonly kind: ClusterWave['kind'];
   readonly disturbance: Disturbance;
   /** How much had happened when the wave was planned. */
@@ -267,10 +267,10 @@ function starts({ world, wish, disturbance }: Turn, machine: Machine): void {
 }
 
 /** What Kubernetes forbids between releases. */
-function mustFit(world: World, wish: Wish, machine: Machine): void {
+function mustFit(world: World, request: Request, machine: Machine): void {
   const { cluster, binary = 0, ran } = machine;
-  if (cluster === undefined || wish.policy.forceBootstrap) return;
-  const isSeenNow = isSeen(world, wish, cluster);
+  if (cluster === undefined || request.policy.forceBootstrap) return;
+  const isSeenNow = isSeen(world, request, cluster);
   const servers = [...world.machines.values()].filter(
     (other) =>
       other !== machine &&
@@ -278,7 +278,7 @@ function mustFit(world: World, wish: Wish, machine: Machine): void {
       other.installed === 'server' &&
       isPart(cluster, other) &&
       // A host that is not asked, and that no API lists, cannot be known.
-      (isSeenNow || isAsked(world, wish, other.name)),
+      (isSeenNow || isAsked(world, request, other.name)),
   );
   if (machine.installed === 'server') {
     const from = machine.data === 'none' || ran === undefined ? minorOf(binary) : minorOf(ran);
@@ -296,9 +296,9 @@ function mustFit(world: World, wish: Wish, machine: Machine): void {
   }
 }
 
-function isAsked(world: World, wish: Wish, name: string): boolean {
-  if (wish.servers.includes(name) || isReached(world, name)) return hostsOf(wish).includes(name);
-  return wish.agents.includes(name) && wish.policy.limit?.includes(name) !== false;
+function isAsked(world: World, request: Request, name: string): boolean {
+  if (request.servers.includes(name) || isReached(world, name)) return hostsOf(request).includes(name);
+  return request.agents.includes(name) && request.policy.limit?.includes(name) !== false;
 }
 
 function isPart(cluster: Cluster, server: Machine): boolean {
@@ -307,9 +307,10 @@ function isPart(cluster: Cluster, server: Machine): boolean {
     : server.data !== 'none' && cluster.nodes.has(server.name);
 }
 
-function cordon(world: World, wish: Wish, machine: Machine, cluster: Cluster): void {
+function cordon(world: World, request: Request, machine: Machine, cluster: Cluster): void {
   const node = cluster.nodes.get(machine.name);
-  if (node !== undefined && node.cordon === undefined && isSeen(world, wish, cluster)) node.cordon = 'fleet';
+  if (node !== undefined && node.cordon === undefined && isSeen(world, request, cluster))
+    node.cordon = 'fleet';
 }
 
 /** The member goes first, while it still helps to decide that; then the data, then the service. */
@@ -336,10 +337,10 @@ function* leaveServers(turn: Turn, machine: Machine): Generator<undefined> {
   yield;
 }
 
-function* leaveAgents(world: World, wish: Wish, machine: Machine): Generator<undefined> {
+function* leaveAgents(world: World, request: Request, machine: Machine): Generator<undefined> {
   const { cluster } = machine;
-  if (cluster !== undefined && isSeen(world, wish, cluster)) {
-    cordon(world, wish, machine, cluster);
+  if (cluster !== undefined && isSeen(world, request, cluster)) {
+    cordon(world, request, machine, cluster);
     yield;
     world.deleteNode(cluster, machine.name);
     yield;
@@ -349,16 +350,16 @@ function* leaveAgents(world: World, wish: Wish, machine: Machine): Generator<und
 }
 
 /** As `k3s_stale_node`: only with a server's API can the earlier life of a machine be forgotten. */
-function forgetEarlierLife(world: World, wish: Wish, machine: Machine, cluster: Cluster): void {
-  if (machine.known || !cluster.nodes.has(machine.name) || !isSeen(world, wish, cluster)) return;
+function forgetEarlierLife(world: World, request: Request, machine: Machine, cluster: Cluster): void {
+  if (machine.known || !cluster.nodes.has(machine.name) || !isSeen(world, request, cluster)) return;
   const hadQuorum = world.hasQuorum(cluster);
   world.deleteNode(cluster, machine.name);
   if (hadQuorum && !world.hasQuorum(cluster))
     throw new Broken(`forgetting ${machine.name} took the quorum away`);
 }
 
-function clusterFor(world: World, wish: Wish): Cluster | undefined {
-  for (const name of wish.servers) {
+function clusterFor(world: World, request: Request): Cluster | undefined {
+  for (const name of request.servers) {
     const machine = world.machine(name);
     if (isReached(world, name) && machine.data !== 'none' && machine.cluster !== undefined)
       return machine.cluster;
@@ -424,14 +425,14 @@ function* becomeServer(turn: Turn, machine: Machine): Generator<undefined, 'done
   return 'done';
 }
 
-function beginCluster(world: World, wish: Wish, machine: Machine): void {
-  const holder = hostsOf(wish).find((name) => world.machine(name).data !== 'none');
-  if (holder !== undefined && !isExcused(world, wish, holder))
+function beginCluster(world: World, request: Request, machine: Machine): void {
+  const holder = hostsOf(request).find((name) => world.machine(name).data !== 'none');
+  if (holder !== undefined && !isExcused(world, request, holder))
     throw new Broken(`${machine.name} begins a cluster while ${holder} holds one`);
   const cluster = world.newCluster();
   machine.cluster = cluster;
   machine.known = true;
-  machine.data = wish.servers.length > 1 ? 'etcd' : 'sqlite';
+  machine.data = request.servers.length > 1 ? 'etcd' : 'sqlite';
   if (machine.data === 'etcd') cluster.members.set(machine.name, 'voter');
   cluster.nodes.set(machine.name, { role: 'server', version: machine.binary ?? 0, cordon: undefined });
 }
@@ -440,25 +441,27 @@ function beginCluster(world: World, wish: Wish, machine: Machine): void {
  * Somebody said `--force-bootstrap`; or made an agent of the only server, and ran fleet with a limit that leaves it out, while it
  * was away.
  */
-function isExcused(world: World, wish: Wish, holder: string): boolean {
-  if (wish.policy.forceBootstrap) return true;
+function isExcused(world: World, request: Request, holder: string): boolean {
+  if (request.policy.forceBootstrap) return true;
   return (
-    wish.agents.includes(holder) && !isReached(world, holder) && wish.policy.limit?.includes(holder) === false
+    request.agents.includes(holder) &&
+    !isReached(world, holder) &&
+    request.policy.limit?.includes(holder) === false
   );
 }
 
-function serversAsSeen(world: World, wish: Wish) {
+function serversAsSeen(world: World, request: Request) {
   return new Map(
-    wish.servers.map((name) => {
+    request.servers.map((name) => {
       const { data, cluster } = world.machine(name);
-      const seen = isReached(world, name)
+      const observed = isReached(world, name)
         ? {
             datastore: data,
             caHash: data === 'none' ? undefined : cluster?.ca,
             running: world.answers(world.machine(name)),
           }
         : undefined;
-      return [name, seen];
+      return [name, observed];
     }),
   );
 }
@@ -467,11 +470,11 @@ function serversAsSeen(world: World, wish: Wish) {
 export const quiet: Disturbance = { meanwhile: () => false, slowness: () => 0 };
 
 /** The failures that the tape contains. */
-export function disturbed(tape: Tape, event: (world: World, wish: Wish) => void): Disturbance {
+export function disturbed(tape: Tape, event: (world: World, request: Request) => void): Disturbance {
   return {
-    meanwhile(world, wish) {
+    meanwhile(world, request) {
       if (tape.ended) return false;
-      if (tape.percent(6)) event(world, wish);
+      if (tape.percent(6)) event(world, request);
       return tape.percent(4);
     },
     slowness: () => (tape.percent(12) ? tape.below(12) : 0),

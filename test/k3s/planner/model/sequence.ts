@@ -2,7 +2,7 @@ import type { ClusterPlan } from '../../../../src/k3s/planner/cluster-plan.ts';
 import { quorumOf } from '../../../../src/k3s/rules/quorum.ts';
 import { disturbed, type Ending, quiet, run } from './engine.ts';
 import { Tape } from './tape.ts';
-import { desiredOf, hostsOf, pendingOf, type Wish } from './wish.ts';
+import { desiredOf, hostsOf, pendingOf, type Request } from './wish.ts';
 import { Broken, type Cluster, minorOf, type Role, releases, World } from './world.ts';
 
 /** What happened in one sequence, for the counts that show what was covered. */
@@ -21,25 +21,25 @@ const agents = ['a1', 'a2', 'a3', 'a4', 'a5'] as const;
  */
 export function play(
   bytes: ArrayLike<number>,
-  watch?: (world: World, wish: Wish, plan: ClusterPlan) => void,
+  watch?: (world: World, request: Request, plan: ClusterPlan) => void,
 ): Story {
   const tape = new Tape(bytes);
   const world = new World();
-  const wish = beginning(tape, world);
+  const request = beginning(tape, world);
   const endings: string[] = [];
-  const seen = watch && ((plan: ClusterPlan) => watch(world, wish, plan));
+  const observed = watch && ((plan: ClusterPlan) => watch(world, request, plan));
   const rounds = 1 + tape.below(4);
-  const disturbance = disturbed(tape, (now) => happen(tape, now, wish));
+  const disturbance = disturbed(tape, (now) => happen(tape, now, request));
   for (let round = 0; round < rounds && !tape.ended; round += 1) {
-    if (tape.percent(60)) edit(tape, world, wish);
-    if (tape.percent(50)) happen(tape, world, wish);
-    if (tape.percent(15)) happen(tape, world, wish);
-    wish.policy = policyOf(tape, wish);
-    const ending = run(world, wish, disturbance, seen);
+    if (tape.percent(60)) edit(tape, world, request);
+    if (tape.percent(50)) happen(tape, world, request);
+    if (tape.percent(15)) happen(tape, world, request);
+    request.policy = policyOf(tape, request);
+    const ending = run(world, request, disturbance, observed);
     endings.push(told(ending));
     world.pass();
   }
-  endings.push(calm(world, wish, seen));
+  endings.push(calm(world, request, observed));
   return { endings };
 }
 
@@ -48,10 +48,10 @@ function told(ending: Ending): string {
 }
 
 /** Nothing yet; or a cluster that runs as the inventory says. */
-function beginning(tape: Tape, world: World): Wish {
+function beginning(tape: Tape, world: World): Request {
   const kind = tape.below(8);
   const count = [1, 3, 3, 1, 2, 5, 4, 7][tape.below(8)] ?? 1;
-  const wish: Wish = {
+  const request: Request = {
     servers: servers.slice(0, count),
     agents: agents.slice(0, tape.below(6)),
     release: [1, 0, 2, 3][tape.below(4)] ?? 1,
@@ -60,32 +60,32 @@ function beginning(tape: Tape, world: World): Wish {
     isExternal: kind === 7 || kind === 6,
     policy: calmPolicy,
   };
-  if (kind >= 2 && kind !== 7) found(world, wish);
-  return wish;
+  if (kind >= 2 && kind !== 7) found(world, request);
+  return request;
 }
 
-function found(world: World, wish: Wish): void {
+function found(world: World, request: Request): void {
   const cluster = world.newCluster();
-  if (wish.isExternal) world.database = cluster;
-  for (const name of hostsOf(wish)) {
-    const role: Role = wish.servers.includes(name) ? 'server' : 'agent';
+  if (request.isExternal) world.database = cluster;
+  for (const name of hostsOf(request)) {
+    const role: Role = request.servers.includes(name) ? 'server' : 'agent';
     const machine = world.machine(name);
     Object.assign(machine, {
       installed: role,
-      binary: wish.release,
-      ran: wish.release,
+      binary: request.release,
+      ran: request.release,
       started: true,
       cluster,
       known: true,
     });
     if (role === 'server')
-      machine.data = wish.isExternal ? 'external' : wish.servers.length > 1 ? 'etcd' : 'sqlite';
+      machine.data = request.isExternal ? 'external' : request.servers.length > 1 ? 'etcd' : 'sqlite';
     if (machine.data === 'etcd') cluster.members.set(name, 'voter');
-    cluster.nodes.set(name, { role, version: wish.release, cordon: undefined });
+    cluster.nodes.set(name, { role, version: request.release, cordon: undefined });
   }
 }
 
-const calmPolicy: Wish['policy'] = {
+const calmPolicy: Request['policy'] = {
   agentBatch: '50%',
   maxUnavailable: '100%',
   tolerateDown: true,
@@ -94,8 +94,8 @@ const calmPolicy: Wish['policy'] = {
   limit: undefined,
 };
 
-function policyOf(tape: Tape, wish: Wish): Wish['policy'] {
-  const hosts = hostsOf(wish);
+function policyOf(tape: Tape, request: Request): Request['policy'] {
+  const hosts = hostsOf(request);
   return {
     agentBatch: tape.one([1, 2, '25%', '100%']) ?? 1,
     maxUnavailable: tape.one([1, 2, '34%', 0, '100%']) ?? 1,
@@ -107,50 +107,52 @@ function policyOf(tape: Tape, wish: Wish): Wish['policy'] {
 }
 
 /** Somebody edits the inventory. */
-function edit(tape: Tape, world: World, wish: Wish): void {
+function edit(tape: Tape, world: World, request: Request): void {
   switch (tape.below(11)) {
     case 0:
-      wish.config += 1;
+      request.config += 1;
       return;
     case 1:
     case 2:
     case 3: {
       // Mostly the next release, at times any.
-      wish.release = tape.percent(25)
+      request.release = tape.percent(25)
         ? tape.below(releases.length)
-        : Math.min(wish.release + 1, releases.length - 1);
+        : Math.min(request.release + 1, releases.length - 1);
       return;
     }
     case 4:
-      wish.live += 1;
+      request.live += 1;
       return;
     case 5: {
-      const free = servers.find((name) => !hostsOf(wish).includes(name));
-      if (free !== undefined) wish.servers.splice(tape.below(wish.servers.length + 1), 0, free);
+      const free = servers.find((name) => !hostsOf(request).includes(name));
+      if (free !== undefined) request.servers.splice(tape.below(request.servers.length + 1), 0, free);
       return;
     }
     case 6: {
-      const free = agents.find((name) => !hostsOf(wish).includes(name));
-      if (free !== undefined) wish.agents.push(free);
+      const free = agents.find((name) => !hostsOf(request).includes(name));
+      if (free !== undefined) request.agents.push(free);
       return;
     }
     case 7:
-      if (wish.agents.length > 0) wish.agents.splice(tape.below(wish.agents.length), 1);
+      if (request.agents.length > 0) request.agents.splice(tape.below(request.agents.length), 1);
       return;
     case 8:
-      if (wish.servers.length > 1) wish.servers.splice(tape.below(wish.servers.length), 1);
+      if (request.servers.length > 1) request.servers.splice(tape.below(request.servers.length), 1);
       return;
     case 9: {
-      const [moved] = wish.servers.length > 1 ? wish.servers.splice(tape.below(wish.servers.length), 1) : [];
-      if (moved !== undefined) wish.agents.push(moved);
+      const [moved] =
+        request.servers.length > 1 ? request.servers.splice(tape.below(request.servers.length), 1) : [];
+      if (moved !== undefined) request.agents.push(moved);
       return;
     }
     case 10: {
-      const [moved] = wish.agents.length > 0 ? wish.agents.splice(tape.below(wish.agents.length), 1) : [];
-      if (moved !== undefined) wish.servers.unshift(moved);
+      const [moved] =
+        request.agents.length > 0 ? request.agents.splice(tape.below(request.agents.length), 1) : [];
+      if (moved !== undefined) request.servers.unshift(moved);
       // Both at once: the two swap.
-      const [other] = wish.servers.length > 1 && tape.percent(30) ? wish.servers.splice(1, 1) : [];
-      if (other !== undefined) wish.agents.push(other);
+      const [other] = request.servers.length > 1 && tape.percent(30) ? request.servers.splice(1, 1) : [];
+      if (other !== undefined) request.agents.push(other);
       return;
     }
   }
@@ -158,8 +160,8 @@ function edit(tape: Tape, world: World, wish: Wish): void {
 }
 
 /** Something happens to a machine, or an operator does something. */
-function happen(tape: Tape, world: World, wish: Wish): void {
-  const machine = world.machine(tape.one(hostsOf(wish)) ?? 's1');
+function happen(tape: Tape, world: World, request: Request): void {
+  const machine = world.machine(tape.one(hostsOf(request)) ?? 's1');
   world.events += 1;
   switch (tape.below(14)) {
     case 0:
@@ -208,7 +210,7 @@ function happen(tape: Tape, world: World, wish: Wish): void {
       }
       return;
     case 12:
-      for (const name of wish.servers) world.stop(world.machine(name));
+      for (const name of request.servers) world.stop(world.machine(name));
       return;
     case 13:
       world.pass();
@@ -217,48 +219,48 @@ function happen(tape: Tape, world: World, wish: Wish): void {
 }
 
 /** Everything answers again and nobody interferes: within two runs all is as the inventory says, or the refusal is right. */
-function calm(world: World, wish: Wish, seen?: (plan: ClusterPlan) => void): string {
+function calm(world: World, request: Request, observed?: (plan: ClusterPlan) => void): string {
   for (const machine of world.machines.values()) {
     machine.reachable = true;
     machine.cut = false;
     world.powerOn(machine, 0);
   }
   for (let moment = 0; moment < 12; moment += 1) world.pass();
-  wish.policy = calmPolicy;
-  let ending = run(world, wish, quiet, seen);
+  request.policy = calmPolicy;
+  let ending = run(world, request, quiet, observed);
   for (let again = 0; again < 3 && ending.kind !== 'done'; again += 1) {
-    if (ending.kind === 'refused') relent(world, wish, ending.refusal.code);
+    if (ending.kind === 'refused') relent(world, request, ending.refusal.code);
     for (let moment = 0; moment < 12; moment += 1) world.pass();
-    ending = run(world, wish, quiet, seen);
+    ending = run(world, request, quiet, observed);
   }
   if (ending.kind === 'refused') {
     const { code, because } = ending.refusal;
-    if (!isJustified(code, world, wish)) throw new Broken(`refused without need: ${code}: ${because}`);
+    if (!isJustified(code, world, request)) throw new Broken(`refused without need: ${code}: ${because}`);
     return `in the end ${code}`;
   }
   if (ending.kind === 'failed') {
-    if (!isStuck(world, wish)) throw new Broken('a quiet run fails again and again');
+    if (!isStuck(world, request)) throw new Broken('a quiet run fails again and again');
     return 'in the end stuck';
   }
-  whatIsMissing(world, wish);
+  whatIsMissing(world, request);
   return 'in the end done';
 }
 
 /** A person who reads the refusal does what it says. */
-function relent(world: World, wish: Wish, code: string): void {
-  const cluster = holding(world, wish);
+function relent(world: World, request: Request, code: string): void {
+  const cluster = holding(world, request);
   const running = [...world.machines.values()].filter(
     (one) => one.cluster === cluster && one.data !== 'none',
   );
   if (['MINOR_SKIPPED', 'MINOR_DOWNGRADE', 'AGENT_NEWER', 'AGENT_TOO_OLD'].includes(code)) {
     const newest = Math.max(...running.map(({ ran }) => ran ?? 0));
-    if (running.length > 0) wish.release = newest;
+    if (running.length > 0) request.release = newest;
   }
-  if (code === 'API_SILENT') for (const name of wish.servers) world.stop(world.machine(name));
+  if (code === 'API_SILENT') for (const name of request.servers) world.stop(world.machine(name));
   if ((code === 'QUORUM_AT_RISK' || code === 'MEMBER_NOT_WELL') && cluster !== undefined) {
     for (const name of [...cluster.members.keys()]) {
       const machine = world.machine(name);
-      const isGone = machine.data === 'none' || (wish.agents.includes(name) && !world.isAlive(machine));
+      const isGone = machine.data === 'none' || (request.agents.includes(name) && !world.isAlive(machine));
       if (!isGone || !world.canSpare(cluster, name)) continue;
       world.deleteNode(cluster, name);
       world.uninstall(machine);
@@ -266,26 +268,26 @@ function relent(world: World, wish: Wish, code: string): void {
   }
   if (code === 'QUORUM_LOST' || code === 'LAST_SERVER' || code === 'AGENT_NEWER') {
     for (const { name, installed } of running) {
-      if (installed !== 'server' || !wish.agents.includes(name)) continue;
-      wish.agents.splice(wish.agents.indexOf(name), 1);
-      wish.servers.push(name);
+      if (installed !== 'server' || !request.agents.includes(name)) continue;
+      request.agents.splice(request.agents.indexOf(name), 1);
+      request.servers.push(name);
     }
   }
 }
 
-function holding(world: World, wish: Wish): Cluster | undefined {
-  for (const name of hostsOf(wish)) {
+function holding(world: World, request: Request): Cluster | undefined {
+  for (const name of hostsOf(request)) {
     const { data, cluster } = world.machine(name);
     if (data !== 'none' && cluster !== undefined) return cluster;
   }
   return undefined;
 }
 
-function isJustified(code: string, world: World, wish: Wish): boolean {
-  const cluster = holding(world, wish);
+function isJustified(code: string, world: World, request: Request): boolean {
+  const cluster = holding(world, request);
   if (cluster === undefined) return code === 'CLUSTER_ELSEWHERE';
   const clusters = new Set(
-    hostsOf(wish).flatMap((name) => {
+    hostsOf(request).flatMap((name) => {
       const { data, cluster: own } = world.machine(name);
       return data === 'none' || own === undefined ? [] : [own];
     }),
@@ -295,23 +297,25 @@ function isJustified(code: string, world: World, wish: Wish): boolean {
   const back = voters.filter((name) => {
     const machine = world.machine(name);
     const holds = machine.data === 'etcd' && machine.cluster === cluster;
-    return holds && (wish.servers.includes(name) || world.isAlive(machine));
+    return holds && (request.servers.includes(name) || world.isAlive(machine));
   });
   const isLost = voters.length > 0 && back.length < quorumOf(voters.length);
   if (code === 'QUORUM_LOST') return isLost;
   if (code === 'QUORUM_AT_RISK' || code === 'MEMBER_NOT_WELL')
-    return isLost || hasDeadStranger(world, wish, cluster);
+    return isLost || hasDeadStranger(world, request, cluster);
   const lagging = [...cluster.nodes].some(
     ([name, { role, version }]) =>
-      role === 'server' && !wish.servers.includes(name) && version < wish.release,
+      role === 'server' && !request.servers.includes(name) && version < request.release,
   );
   // A server outside of the inventory keeps its old release, also after it was switched off.
   if (code === 'AGENT_NEWER') return lagging;
   if (code === 'MINOR_SKIPPED') return lagging || isTornApart(world, cluster);
   if (code === 'AGENT_TOO_OLD')
-    return hostsOf(wish).some((name) => minorOf(wish.release) - minorOf(world.machine(name).ran ?? 0) > 3);
+    return hostsOf(request).some(
+      (name) => minorOf(request.release) - minorOf(world.machine(name).ran ?? 0) > 3,
+    );
   if (code === 'MINOR_DOWNGRADE')
-    return hostsOf(wish).some((name) => (world.machine(name).ran ?? 0) > wish.release);
+    return hostsOf(request).some((name) => (world.machine(name).ran ?? 0) > request.release);
   return false;
 }
 
@@ -322,33 +326,37 @@ function isTornApart(world: World, cluster: Cluster): boolean {
   return Math.max(...ran) - Math.min(...ran) > 1;
 }
 
-function hasDeadStranger(world: World, wish: Wish, cluster: Cluster): boolean {
+function hasDeadStranger(world: World, request: Request, cluster: Cluster): boolean {
   return [...cluster.members.keys()].some(
-    (name) => !hostsOf(wish).includes(name) && !world.votes(world.machine(name), cluster),
+    (name) => !hostsOf(request).includes(name) && !world.votes(world.machine(name), cluster),
   );
 }
 
 /** Without disturbance a run may only fail if etcd waits for a learner outside of the inventory, or if the quorum is lost. */
-function isStuck(world: World, wish: Wish): boolean {
-  const cluster = holding(world, wish);
+function isStuck(world: World, request: Request): boolean {
+  const cluster = holding(world, request);
   if (cluster === undefined) return false;
-  return isJustified('QUORUM_LOST', world, wish) || hasDeadStranger(world, wish, cluster);
+  return isJustified('QUORUM_LOST', world, request) || hasDeadStranger(world, request, cluster);
 }
 
-function whatIsMissing(world: World, wish: Wish): void {
-  const cluster = holding(world, wish);
+function whatIsMissing(world: World, request: Request): void {
+  const cluster = holding(world, request);
   const complaints: string[] = [];
-  const desired = desiredOf(wish, world);
-  for (const name of hostsOf(wish)) {
+  const desired = desiredOf(request, world);
+  for (const name of hostsOf(request)) {
     const machine = world.machine(name);
-    const pending = pendingOf(wish, world, machine);
+    const pending = pendingOf(request, world, machine);
     if (pending !== 'nothing') complaints.push(`${name} has ${pending} pending`);
     if (machine.cluster !== cluster) complaints.push(`${name} is in another cluster`);
     if (cluster?.nodes.get(name)?.cordon === 'fleet') complaints.push(`${name} is left cordoned`);
     if (cluster !== undefined && !world.isReady(machine, cluster)) complaints.push(`${name} is not ready`);
-    if (desired.datastore === 'etcd' && wish.servers.includes(name) && cluster?.members.get(name) !== 'voter')
+    if (
+      desired.datastore === 'etcd' &&
+      request.servers.includes(name) &&
+      cluster?.members.get(name) !== 'voter'
+    )
       complaints.push(`${name} is no voter`);
-    if (wish.agents.includes(name) && cluster?.members.has(name) === true)
+    if (request.agents.includes(name) && cluster?.members.has(name) === true)
       complaints.push(`${name} is still a member`);
   }
   if (complaints.length > 0) throw new Broken(`done, but ${complaints.join(', ')}`);

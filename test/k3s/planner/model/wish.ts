@@ -10,7 +10,7 @@ import type {
 import { type Cluster, type Machine, type Role, releases, type World } from './world.ts';
 
 /** The inventory as it is written now, and with what the next run is called. */
-export interface Wish {
+export interface Request {
   readonly servers: string[];
   readonly agents: string[];
   release: number;
@@ -20,48 +20,49 @@ export interface Wish {
   policy: Policy;
 }
 
-export function desiredOf(wish: Wish, world: World): DesiredCluster {
+export function desiredOf(request: Request, world: World): DesiredCluster {
   const node =
     (role: Role) =>
     (host: string): DesiredNode => ({
       host,
       nodeName: host,
       role,
-      version: releases[wish.release],
-      holdsEtcd: role === 'server' && !wish.isExternal,
+      version: releases[request.release],
+      holdsEtcd: role === 'server' && !request.isExternal,
     });
-  const hasEtcd = wish.servers.length > 1 || wish.servers.some((name) => world.machine(name).data === 'etcd');
+  const hasEtcd =
+    request.servers.length > 1 || request.servers.some((name) => world.machine(name).data === 'etcd');
   return {
-    servers: wish.servers.map(node('server')),
-    agents: wish.agents.map(node('agent')),
-    datastore: wish.isExternal ? 'external' : hasEtcd ? 'etcd' : 'sqlite',
+    servers: request.servers.map(node('server')),
+    agents: request.agents.map(node('agent')),
+    datastore: request.isExternal ? 'external' : hasEtcd ? 'etcd' : 'sqlite',
   };
 }
 
-export function hostsOf(wish: Wish): string[] {
-  return [...wish.servers, ...wish.agents];
+export function hostsOf(request: Request): string[] {
+  return [...request.servers, ...request.agents];
 }
 
-export function roleOf(wish: Wish, name: string): Role {
-  return wish.servers.includes(name) ? 'server' : 'agent';
+export function roleOf(request: Request, name: string): Role {
+  return request.servers.includes(name) ? 'server' : 'agent';
 }
 
 /** What the steps of a host would do now. */
-export function pendingOf(wish: Wish, world: World, machine: Machine): PendingWork {
-  const role = roleOf(wish, machine.name);
+export function pendingOf(request: Request, world: World, machine: Machine): PendingWork {
+  const role = roleOf(request, machine.name);
   const needsRestart =
     machine.installed !== role ||
     !machine.started ||
     (role === 'server' && machine.data === 'none') ||
-    (role === 'server' && machine.data === 'sqlite' && wish.servers.length > 1) ||
-    machine.ran !== wish.release ||
-    machine.binary !== wish.release ||
-    machine.config !== wish.config ||
-    machine.runsConfig !== wish.config ||
-    (role === 'agent' && machine.cluster !== clusterOf(wish, world));
+    (role === 'server' && machine.data === 'sqlite' && request.servers.length > 1) ||
+    machine.ran !== request.release ||
+    machine.binary !== request.release ||
+    machine.config !== request.config ||
+    machine.runsConfig !== request.config ||
+    (role === 'agent' && machine.cluster !== clusterOf(request, world));
   if (needsRestart) return 'restart';
   const isCordoned = machine.cluster?.nodes.get(machine.name)?.cordon === 'fleet';
-  return machine.live !== wish.live || isCordoned || !isUp(world, machine) ? 'live' : 'nothing';
+  return machine.live !== request.live || isCordoned || !isUp(world, machine) ? 'live' : 'nothing';
 }
 
 /** Whether systemd calls the service active: it told that it is ready. */
@@ -71,33 +72,33 @@ export function isUp(world: World, machine: Machine): boolean {
 }
 
 /** The cluster that the servers of the inventory hold. */
-export function clusterOf(wish: Wish, world: World): Cluster | undefined {
-  for (const name of wish.servers) {
+export function clusterOf(request: Request, world: World): Cluster | undefined {
+  for (const name of request.servers) {
     const machine = world.machine(name);
     if (machine.data !== 'none' && machine.cluster !== undefined) return machine.cluster;
   }
-  return wish.isExternal ? world.database : undefined;
+  return request.isExternal ? world.database : undefined;
 }
 
 /** What a run finds out before it plans. The API's word on who is Ready lags behind; a host's own does not. */
-export function observe(wish: Wish, world: World): ObservedCluster {
+export function observe(request: Request, world: World): ObservedCluster {
   const hosts = new Map<string, ObservedHost>();
   const readyApis: string[] = [];
   let api: Machine | undefined;
-  for (const name of hostsOf(wish)) {
+  for (const name of hostsOf(request)) {
     const machine = world.machine(name);
     if (!machine.on || !machine.reachable) continue;
-    hosts.set(name, seenOf(wish, world, machine));
+    hosts.set(name, seenOf(request, world, machine));
     if (!world.answers(machine)) continue;
-    if (wish.servers.includes(name)) readyApis.push(name);
+    if (request.servers.includes(name)) readyApis.push(name);
     api ??= machine;
   }
-  const nodes = api?.cluster && nodesOf(wish, world, api.cluster);
+  const nodes = api?.cluster && nodesOf(request, world, api.cluster);
   for (const machine of world.machines.values()) machine.justDied = false;
   return { hosts, nodes, readyApis };
 }
 
-function seenOf(wish: Wish, world: World, machine: Machine): ObservedHost {
+function seenOf(request: Request, world: World, machine: Machine): ObservedHost {
   const runs = world.isAlive(machine);
   const version = machine.ran === undefined ? undefined : releases[machine.ran];
   return {
@@ -114,12 +115,12 @@ function seenOf(wish: Wish, world: World, machine: Machine): ObservedHost {
     lastVersion: version,
     data: machine.data,
     caHash: machine.data === 'none' ? undefined : machine.cluster?.ca,
-    pending: pendingOf(wish, world, machine),
+    pending: pendingOf(request, world, machine),
   };
 }
 
-function nodesOf(wish: Wish, world: World, cluster: Cluster): ObservedNode[] {
-  const listed = new Set(hostsOf(wish));
+function nodesOf(request: Request, world: World, cluster: Cluster): ObservedNode[] {
+  const listed = new Set(hostsOf(request));
   return [...cluster.nodes].map(([name, node]) => {
     const machine = world.machine(name);
     const isBelieved = machine.justDied && listed.has(name);

@@ -18,7 +18,7 @@ afterEach(() => {
 });
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-const faultOf = (at = copy): Promise<unknown> =>
+const problemOf = (at = copy): Promise<unknown> =>
   ownAuthorities([at])
     .read()
     .then(
@@ -81,7 +81,7 @@ describe('own certificate authorities', () => {
     ['it has ended', () => vi.setSystemTime(new Date('2099-01-01')), /expired at/],
   ])('%s', async (_what, spoil, because) => {
     spoil();
-    expect(await faultOf()).toMatchObject({
+    expect(await problemOf()).toMatchObject({
       code: 'CA_FOLDER',
       blame: 'usage',
       message: expect.stringMatching(because),
@@ -89,6 +89,6 @@ describe('own certificate authorities', () => {
   });
 
   it('are refused if the folder does not exist', async () => {
-    expect(await faultOf(join(folder, 'nowhere'))).toMatchObject({ code: 'CA_FOLDER' });
+    expect(await problemOf(join(folder, 'nowhere'))).toMatchObject({ code: 'CA_FOLDER' });
   });
 });

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { ServedObject } from '../../../../src/k3s/status/facts/cluster-services.ts';
 import { type NotRunning, podsNotRunning } from '../../../../src/k3s/status/facts/pods.ts';
 import { podTrouble } from '../../../../src/k3s/status/facts/pods-trouble.ts';
-import { ago, nowS, podOfWeb, served, type Wanted } from '../../facts/served-objects.ts';
+import { ago, type Desired, nowS, podOfWeb, served } from '../../facts/served-objects.ts';
 
 const notRunning = (objects: readonly ServedObject[], ...unready: string[]): readonly NotRunning[] =>
   podsNotRunning({ nowS, objects }, new Set(unready));
@@ -191,7 +191,7 @@ describe('what does not run', () => {
   });
 
   const job = { ownerReferences: [{ kind: 'Job', name: 'backup-29312345', controller: true }] };
-  it.each<[string, Wanted, readonly string[]]>([
+  it.each<[string, Desired, readonly string[]]>([
     ['a Job that has failed', { metadata: job, status: { phase: 'Failed' }, restartPolicy: 'Never' }, []],
     ['a Job without its image', { metadata: job, status: pullFails, restartPolicy: 'Never' }, ['backup']],
     ['an evicted pod that should run on', { status: { phase: 'Failed', reason: 'Evicted' } }, ['pod-1']],

@@ -8,10 +8,10 @@ import { defaultNetworks } from '../../../rules/network-needs.ts';
 import { parseVersion } from '../../../rules/version.ts';
 import { type NodeSettings, settingsOf } from '../../settings.ts';
 import type { SharedFindings } from '../../shared-findings.ts';
-import { variableFault } from '../../variable-fault.ts';
+import { variableProblem } from '../../variable-fault.ts';
 import { sourcesOf, type WrittenNode } from '../../written-node.ts';
 import type { Chart } from '../chart.ts';
-import { bgpFaults, chartFaults, type TakenNetwork } from './faults.ts';
+import { bgpProblems, chartProblems, type TakenNetwork } from './faults.ts';
 
 /**
  * Checks the charts of a cluster as far as its inventory suffices. They are those of the first server.
@@ -28,7 +28,7 @@ export function checkCharts(
   const charts = chartsIn(settings, findings);
   if (charts.length === 0) return;
   const release = parseVersion(ifReadable(() => server.values.text('k3s_version'))?.trim() ?? '');
-  const faults = chartFaults(charts, {
+  const problems = chartProblems(charts, {
     release,
     disabled: disabledComponents(server.config, server.args),
     proxyArgs: settingValues('kube-proxy-arg', sourcesOf(server)).map((one) => one.replace(/^--/, '')),
@@ -38,9 +38,15 @@ export function checkCharts(
       ...clusterNetworks(server, settings),
     ],
   });
-  for (const { severity, because, fix } of [...faults, ...(asksHosts ? [] : bgpFaults(charts, release))]) {
+  for (const { severity, because, fix } of [
+    ...problems,
+    ...(asksHosts ? [] : bgpProblems(charts, release)),
+  ]) {
     const message = `the chart ${because}`;
-    findings.report(severity, variableFault(server.host, 'charts', { code: 'CHART_SETTING', message, fix }));
+    findings.report(
+      severity,
+      variableProblem(server.host, 'charts', { code: 'CHART_SETTING', message, fix }),
+    );
   }
 }
 

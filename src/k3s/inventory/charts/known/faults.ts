@@ -5,7 +5,7 @@ import { type AddressRange, addressRange, rangeOf, rangesOverlap, rangeText } fr
 import { hasChart } from './has-chart.ts';
 
 /** Something that the charts of a cluster would fail with, or harm. */
-export interface ChartFault {
+export interface ChartProblem {
   readonly severity: 'error' | 'warning';
   /** A clause that begins with the name of the chart. */
   readonly because: string;
@@ -30,14 +30,14 @@ export interface ChartSurroundings {
 }
 
 /** Compares the charts of a cluster with each other and with the cluster. */
-export function chartFaults(charts: readonly Chart[], around: ChartSurroundings): readonly ChartFault[] {
+export function chartProblems(charts: readonly Chart[], around: ChartSurroundings): readonly ChartProblem[] {
   const present = charts.filter(({ state }) => state === 'present');
   return [
-    ...poolFaults(present, around.taken),
-    ...present.flatMap((chart, index) => orderFaults(chart, present.slice(0, index), present)),
-    ...present.flatMap((chart) => componentFaults(chart, around.disabled)),
-    ...releaseFaults(present, around.release),
-    ...(hasChart(present, 'metallb') ? proxyFaults(around.proxyArgs) : []),
+    ...poolProblems(present, around.taken),
+    ...present.flatMap((chart, index) => orderProblems(chart, present.slice(0, index), present)),
+    ...present.flatMap((chart) => componentProblems(chart, around.disabled)),
+    ...releaseProblems(present, around.release),
+    ...(hasChart(present, 'metallb') ? proxyProblems(around.proxyArgs) : []),
   ];
 }
 
@@ -62,10 +62,10 @@ export function poolsOf(charts: readonly Chart[]): readonly Pool[] {
   );
 }
 
-function poolFaults(charts: readonly Chart[], taken: readonly TakenNetwork[]): readonly ChartFault[] {
+function poolProblems(charts: readonly Chart[], taken: readonly TakenNetwork[]): readonly ChartProblem[] {
   const pools = poolsOf(charts);
   const fix = 'Give it free addresses that nothing else uses and no DHCP server hands out.';
-  return pools.flatMap(({ chart, range }, index): readonly ChartFault[] => {
+  return pools.flatMap(({ chart, range }, index): readonly ChartProblem[] => {
     const double = pools.slice(0, index).find((other) => rangesOverlap(other.range, range));
     const clash = taken.find(({ network }) => rangesOverlap(rangeOf(network), range));
     const shown = rangeText(range);
@@ -91,7 +91,11 @@ const providers: Readonly<Record<string, string>> = {
   'longhorn.io': 'longhorn',
 };
 
-function orderFaults(chart: Chart, before: readonly Chart[], all: readonly Chart[]): readonly ChartFault[] {
+function orderProblems(
+  chart: Chart,
+  before: readonly Chart[],
+  all: readonly Chart[],
+): readonly ChartProblem[] {
   const groups = objectsOf(chart).map(({ apiVersion }) => String(apiVersion).split('/')[0] ?? '');
   const needed = new Set([
     ...groups.flatMap((group) => providers[group] ?? []),
@@ -117,7 +121,7 @@ function needsIssuer({ source, values, valuesFiles }: Chart): boolean {
   return tls !== 'external' && ingress?.tls?.source !== 'secret';
 }
 
-function componentFaults(chart: Chart, disabled: ReadonlySet<string>): readonly ChartFault[] {
+function componentProblems(chart: Chart, disabled: ReadonlySet<string>): readonly ChartProblem[] {
   return objectsOf(chart).flatMap(({ kind, metadata }) => {
     const { name } = { ...(metadata as { readonly name?: string } | undefined) };
     return kind === 'HelmChartConfig' && name !== undefined && disabled.has(name)
@@ -145,10 +149,10 @@ const tooNewForRancher: Readonly<Record<string, number>> = {
 };
 
 /** Charts that refuse the Kubernetes of a release. */
-export function releaseFaults(
+export function releaseProblems(
   charts: readonly Chart[],
   release: K3sVersion | undefined,
-): readonly ChartFault[] {
+): readonly ChartProblem[] {
   return charts.flatMap(({ name, source, state }) => {
     if (source.from !== 'repository' || source.chart !== 'rancher' || state === 'absent') return [];
     const limit = tooNewForRancher[minorVersionOf(source.version)];
@@ -166,7 +170,10 @@ export function releaseFaults(
 export const strictAsnMinor = 36;
 
 /** @see https://github.com/metallb/metallb/issues/3034 */
-export function bgpFaults(charts: readonly Chart[], release: K3sVersion | undefined): readonly ChartFault[] {
+export function bgpProblems(
+  charts: readonly Chart[],
+  release: K3sVersion | undefined,
+): readonly ChartProblem[] {
   const present = charts.filter(({ state }) => state === 'present');
   const hasPeer = present
     .flatMap(objectsOf)
@@ -192,7 +199,7 @@ function minorVersionOf(version: string | undefined): string {
 }
 
 /** @see https://metallb.io/installation/#preparation */
-function proxyFaults(args: readonly string[]): readonly ChartFault[] {
+function proxyProblems(args: readonly string[]): readonly ChartProblem[] {
   if (!args.includes('proxy-mode=ipvs') || args.includes('ipvs-strict-arp=true')) return [];
   return [
     fault(
@@ -206,6 +213,6 @@ function objectsOf({ source }: Chart): readonly Readonly<Record<string, unknown>
   return source.from === 'objects' ? source.objects : [];
 }
 
-function fault(because: string, fix: string): ChartFault {
+function fault(because: string, fix: string): ChartProblem {
   return { severity: 'error', because, fix };
 }

@@ -4,10 +4,10 @@ import type { Chart } from '../chart.ts';
 export function hasChart(
   charts: readonly Chart[],
   chart: string,
-  wanted: Chart['state'] = 'present',
+  desired: Chart['state'] = 'present',
 ): boolean {
   return charts.some(({ name, source, state }) => {
     const own = source.from === 'repository' ? source.chart : name;
-    return state === wanted && own === chart;
+    return state === desired && own === chart;
   });
 }
