@@ -34,7 +34,7 @@ export class Confinement {
         throw usageError({
           code: 'PROGRAM_NOT_RUN',
           message: `${purpose} ${program} is not run`,
-          fix: 'To check what it gives, run `fleet validate` without --no-programs where you trust it.',
+          fix: 'To check its output, run `fleet validate` without --no-programs where you trust it.',
         });
       },
     };
@@ -82,7 +82,7 @@ export class Confinement {
         throw usageError({
           code: 'FILE_UNREADABLE',
           message: `${found} has more than ${MOST_ENTRIES} entries, or links in a loop`,
-          fix: 'Name the directory that has only the needed files.',
+          fix: 'Use a directory that contains only the required files.',
         });
     }
     return false;
@@ -94,8 +94,8 @@ export class Confinement {
     if (!this.#isBelowProject(full) || this.#isInside(realPath(full))) return path;
     throw usageError({
       code: 'FILE_OUTSIDE',
-      message: `${path} is a link that leads out of the project, and is not read`,
-      fix: 'Put the file itself there, or run `fleet validate` without --no-programs where you trust it.',
+      message: `${path} is a symlink that points outside the project, and is not read`,
+      fix: 'Replace the symlink with the file, or run `fleet validate` without --no-programs where you trust it.',
       where: { file: path },
     });
   }

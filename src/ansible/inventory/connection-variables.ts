@@ -16,7 +16,7 @@ export const connectionVariables = {
   ansible_host: option('The name or address to connect to; the inventory name by default.', {
     example: '192.168.1.10',
   }),
-  ansible_port: number({ scope, minimum: 1, maximum: 65535, default: 22, description: 'The port of sshd.' }),
+  ansible_port: number({ scope, minimum: 1, maximum: 65535, default: 22, description: 'The SSH port.' }),
   ansible_user: option('The login user.', { example: 'debian' }),
   // Only checked for nodes: other machines may need a connection that fleet does not have.
   ansible_connection: text({
@@ -49,11 +49,11 @@ export const connectionVariables = {
   ansible_become_user: option('The user to become.', { default: 'root' }),
   ansible_become_password: password('The password for becoming another user.'),
   ansible_become_pass: password('Another name for ansible_become_password.'),
-  ansible_ssh_args: option('Options of ssh, instead of the default ones.'),
-  ansible_ssh_common_args: option('Options of ssh: -J, -o ProxyCommand, -i, -p and others.', {
+  ansible_ssh_args: option('Arguments for ssh that replace the defaults.'),
+  ansible_ssh_common_args: option('Arguments for ssh: -J, -o ProxyCommand, -i, -p and others.', {
     example: '-J jump.example.org',
   }),
-  ansible_ssh_extra_args: option('More options of ssh.'),
+  ansible_ssh_extra_args: option('Extra arguments for ssh.'),
   ansible_ssh_host_key_checking: hostKeys(
     'Whether the host key must be known; host_key_checking has more choices.',
   ),
@@ -62,10 +62,10 @@ export const connectionVariables = {
     '`yes`: only known host keys; `accept-new`: unknown ones are added, changed ones refused; `no`: any.',
     { default: 'yes' },
   ),
-  ansible_ssh_timeout: seconds('Seconds that connecting may take.'),
+  ansible_ssh_timeout: seconds('The connection timeout in seconds.'),
   ansible_timeout: seconds('Another name for ansible_ssh_timeout.'),
   ssh_transport: option(
-    '`ssh2`: only fleet’s own SSH client. `openssh`: the `ssh` program, which is slower, and supports more, such as GSSAPI. If it is not set, fleet tries its own client first, and then `ssh` if you have a certificate or a FIDO key.',
+    '`ssh2`: only the built-in SSH client. `openssh`: the `ssh` program, which is slower, and supports more, such as GSSAPI. If it is not set, fleet tries the built-in client first, and then `ssh` if you have a certificate or a FIDO key.',
     { choices: ['ssh2', 'openssh'], example: 'openssh' },
   ),
   fleet_ssh_transport: option('Another name for ssh_transport.', { choices: ['ssh2', 'openssh'] }),

@@ -34,7 +34,7 @@ export function skippedFile({ path }: FolderEntry): Problem {
   return {
     code: 'INVENTORY_FILE_SKIPPED',
     message: `${path} is not read: in a folder Ansible ignores *${NOT_IN_FOLDERS} files`,
-    fix: `Rename it to hosts or *.yml, or name it with -i ${path}`,
+    fix: `Rename it to hosts or *.yml, or pass it with -i ${path}`,
     where: { file: path },
   };
 }

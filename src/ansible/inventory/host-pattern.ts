@@ -80,7 +80,7 @@ interface Members {
 function expandRanges(text: string): readonly string[] {
   const parts = partsOf(text);
   const { most } = inventoryLimits.hosts;
-  if (countOf(parts) > most) throw new HostRangeError(`it means more than ${most} hosts`);
+  if (countOf(parts) > most) throw new HostRangeError(`it expands to more than ${most} hosts`);
   return parts.reduce<readonly string[]>(
     (heads, { count, at }) =>
       heads.flatMap((head) => Array.from({ length: count }, (_, index) => head + at(index))),
@@ -109,7 +109,7 @@ function rangeMembers(range: string): Members {
   }
   const begin = from === '' ? '0' : from;
   if (to === '') throw new HostRangeError(`"[${range}]" has no end`);
-  if (!/^\d+$/.test(by) || Number(by) === 0) throw new HostRangeError(`"${by}" is not a step of a range`);
+  if (!/^\d+$/.test(by) || Number(by) === 0) throw new HostRangeError(`"${by}" is not a valid range step`);
   const step = Number(by);
   if (/^[a-zA-Z]$/.test(begin) && /^[a-zA-Z]$/.test(to)) {
     const [first, last] = [LETTERS.indexOf(begin), LETTERS.indexOf(to)];

@@ -128,7 +128,7 @@ function matchPattern<One extends { readonly name: string }>(
       throw usageError({
         code: 'HOSTS_PATTERN',
         message: `"${part}" asks for host ${single} of ${hosts.length} in "${name}"`,
-        fix: 'Counting starts at 0; -1 is the last.',
+        fix: 'Indexes start at 0; -1 is the last host.',
       });
     }
     return [host];

@@ -287,7 +287,10 @@ export class HostVariables implements Variables {
       const magic = this.#magic(name);
       const known = magic === undefined ? this.#implied(name) : magic;
       if (known === undefined && this.#isUnaskedFact(name))
-        throw new TemplateError('unasked', `${name} of ${this.host} is a fact that was not read yet`);
+        throw new TemplateError(
+          'unasked',
+          `${name} of ${this.host} is a fact that has not been gathered yet`,
+        );
       return known;
     }
     const loop = working.findIndex((one) => one.layers === this && one.name === name);
@@ -325,7 +328,7 @@ export class HostVariables implements Variables {
     return usageError({
       code: 'TEMPLATE_LOOP',
       message: `variables refer to each other in a loop: ${chain.join(' → ')}`,
-      fix: 'Give one of them a value without the others.',
+      fix: 'Give one of the variables a value that does not depend on the others.',
       host: this.host,
       where: placeOf(written),
     });

@@ -101,7 +101,7 @@ class IniReader {
         offset,
         'INI_SECTION',
         `section [${name}:${state}] has an unknown type "${state}"`,
-        'It can be hosts, vars or children.',
+        'Use hosts, vars or children.',
       );
       return;
     }
@@ -133,7 +133,7 @@ class IniReader {
       this.draft.findings.warn({
         code: 'INI_COMMENT_IN_VALUE',
         message: `the value of "${split.cut.split('=')[0] ?? ''}" ends at the "#", which starts a comment`,
-        fix: 'Put the whole value into quotes if the "#" belongs to it, or a space before a comment.',
+        fix: 'Quote the whole value if the "#" is part of it, or put a space before the comment.',
         where: this.source.place(offset),
       });
     }
@@ -172,15 +172,15 @@ class IniReader {
       this.#error(
         at,
         'INI_VARIABLE',
-        `there are blanks around the "=" after "${name ?? ''}"`,
-        `Write ${name ?? 'name'}=value without them.`,
+        `there are spaces around the "=" after "${name ?? ''}"`,
+        `Write ${name ?? 'name'}=value without spaces.`,
       );
     } else if (texts.every((text) => !text.includes('='))) {
       this.#error(
         at,
         'INI_VARIABLE',
         `"${wrong}" after "${host}" is not name=value`,
-        'Write one host a line, "#" before a title or comment, and quotes around a value with spaces: name="a b".',
+        'Write one host per line, "#" before a title or comment, and quotes around a value with spaces: name="a b".',
       );
     } else
       this.#error(
@@ -218,8 +218,8 @@ class IniReader {
     if (typeof value === 'string' && /\s#/.test(value) && !/^["']/.test(line.slice(equals + 1).trim())) {
       this.draft.findings.warn({
         code: 'INI_COMMENT_IN_VALUE',
-        message: `the "#" and what follows belong to the value of "${name}"`,
-        fix: 'In a section of variables a comment has a line of its own. If the "#" is meant, put quotes around the value.',
+        message: `the "#" and the text after it are part of the value of "${name}"`,
+        fix: 'In a vars section, put comments on a separate line. If the "#" is intended, quote the value.',
         where: this.source.place(offset),
       });
     }
@@ -234,7 +234,7 @@ class IniReader {
         offset,
         'INI_SECTION',
         `"${line}" in [${this.#group.name}:children] is not a group name`,
-        'Write one group name a line.',
+        'Write one group name per line.',
       );
       return;
     }

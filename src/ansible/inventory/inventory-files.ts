@@ -45,7 +45,7 @@ export const realFiles: InventoryFiles = {
         throw usageError({
           code: 'INVENTORY_TOO_LARGE',
           message: `${path} is larger than 64 MiB`,
-          fix: 'Split it.',
+          fix: 'Split the file.',
           where: { file: path },
         });
       }
@@ -100,7 +100,7 @@ async function outputOf(program: string, args: readonly string[], purpose: strin
     // The system names the script, and means the program in its first line.
     const fix =
       kind === 'not-found'
-        ? 'Correct the program that its first line names after "#!". That line must end in LF, not in CR LF.'
+        ? 'Correct the interpreter after "#!" in the first line. That line must end in LF, not in CR LF.'
         : 'Check that it is executable and has a "#!" line.';
     throw refused(`cannot run ${purpose} "${shown}": ${reason}`, fix);
   }

@@ -19,7 +19,7 @@ export const inventoryLimits = {
   depth: { most: 60, noun: 'levels of nested groups', fix: 'Flatten the inventory.' },
   memberships: {
     most: 2_000_000,
-    noun: 'memberships of hosts and groups in groups, inherited ones included',
+    noun: 'group memberships, including inherited ones',
     fix: 'Put large ranges into fewer groups, or flatten the inventory.',
   },
   variables: {

@@ -47,7 +47,7 @@ async function textOf(file: string): Promise<string> {
     throw usageError({
       code: 'LIMIT_FILE',
       message: `cannot read ${file}, which --limit names: ${isNoText ? `it is ${error.message}` : whyFailed(error)}`,
-      fix: 'Name a text file with one host or pattern a line.',
+      fix: 'Pass a text file with one host or pattern per line.',
       where: { file },
     });
   }

@@ -208,7 +208,7 @@ async function readFile(
   errors.splice(before);
   draft.findings.error({
     code: 'INVENTORY_PROGRAM_FAILED',
-    message: `${path} begins with "#!" as programs do, but it is not one that can run`,
+    message: `${path} begins with "#!" but cannot be run as a script`,
     fix: `Run: chmod +x ${quote(path)}. If it is executable, save it without a byte order mark.`,
     where: { file: path, line: 1 },
   });
@@ -267,7 +267,7 @@ function warnOfSharedNames(draft: InventoryDraft): void {
     draft.findings.warn({
       code: 'INVENTORY_NAME_SHARED',
       message: `"${name}" names both a host and a group`,
-      fix: 'Rename one: patterns take such a name for the host.',
+      fix: 'Rename the host or the group: in a pattern, this name selects the host.',
       where: host.where,
     });
   }

@@ -47,7 +47,7 @@ export function firstFound(
   const path = names.flatMap((name) => placesOf(name, folders)).find(isFileOf(files));
   if (path !== undefined) return [path];
   if (terms.some((term) => isMapping(term) && truthOf(dictGet(term, 'skip')) === true)) return [];
-  throw new TemplateError('failed', `first_found finds none of ${names.slice(0, 6).join(', ')}`);
+  throw new TemplateError('failed', `first_found found none of ${names.slice(0, 6).join(', ')}`);
 }
 
 /** The terms of `first_found` with its named arguments, which count for every name. */

@@ -27,16 +27,16 @@ export async function readScriptAnswer(
     draft.findings.error({
       code: 'INVENTORY_PROGRAM_ANSWER',
       message,
-      fix: `Run "${program} --list" and correct what it prints: one JSON object of groups.`,
+      fix: `Run "${program} --list" and correct its output, which must be one JSON object of groups.`,
       where: { file: program },
     });
   let data: unknown;
   try {
     data = asWritten(readJson(answer), vault, { file: program });
   } catch (error) {
-    return refuse(`the inventory program did not answer JSON: ${whyFailed(error)}`);
+    return refuse(`the inventory program did not print valid JSON: ${whyFailed(error)}`);
   }
-  if (!isDict(data)) return refuse('the inventory program must answer a JSON object of groups');
+  if (!isDict(data)) return refuse('the inventory program must print a JSON object of groups');
   const meta = data._meta;
   for (const [name, content] of Object.entries(data)) {
     if (name !== '_meta') readGroup(name, content, draft, program, refuse);
@@ -72,7 +72,7 @@ async function askedVars(host: string, ask: AskForHost, refuse: (message: string
   try {
     return readJson(text);
   } catch {
-    refuse(`the inventory program did not answer JSON to --host ${host}`);
+    refuse(`the inventory program did not print valid JSON for --host ${host}`);
     return {};
   }
 }

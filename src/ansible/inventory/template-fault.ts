@@ -71,7 +71,7 @@ const FIXES = {
   failed: 'Correct the template or the value it is given.',
   limit: 'Make the template smaller.',
   unasked:
-    'fleet reads facts when it connects to the nodes of the cluster (`fleet facts`). For other hosts, write the value itself.',
+    'fleet gathers facts when it connects to the nodes of the cluster (`fleet facts`). For other hosts, write a literal value.',
   barred: 'To check it, run `fleet validate` without --no-programs where you trust the inventory.',
 } as const;
 

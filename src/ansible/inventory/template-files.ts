@@ -21,7 +21,8 @@ export function templatePath(
   control: Pick<ControlMachine, 'stateOf'>,
 ): string {
   const path = placesOf(name, folders).find((place) => control.stateOf(place).kind === 'file');
-  if (path === undefined) throw new TemplateError('failed', `lookup('template') finds no file ${name}`);
+  if (path === undefined)
+    throw new TemplateError('failed', `lookup('template') cannot find the file ${name}`);
   return path;
 }
 

@@ -66,7 +66,7 @@ async function readPassword(
     findings.error({ code: 'VAULT_PASSWORD_SOURCE', message, fix });
   if (source === 'prompt' || source === 'prompt_ask_vault_pass') {
     if (ask !== undefined) return formsOf(Buffer.from(await ask(id)));
-    const message = `the password of vault id "${id}" must be asked for, and there is no terminal`;
+    const message = `the password of vault id "${id}" needs a prompt, but there is no terminal`;
     return refuse(message, 'Give --vault-password-file FILE.');
   }
   const path = resolve(cwd, expandHome(source));
@@ -79,7 +79,7 @@ async function readPassword(
       inputs.run(path, args, 'the vault password program'),
     );
     if (answer.trim() === '')
-      return refuse(`the vault password program ${source} prints nothing`, 'Correct it.');
+      return refuse(`the vault password program ${source} prints nothing`, 'Make it print the password.');
     // Ansible keeps the blanks that a program prints.
     return [...new Set([answer.replace(/^[\r\n]+|[\r\n]+$/g, ''), answer.trim()])];
   }

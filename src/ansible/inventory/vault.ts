@@ -52,7 +52,7 @@ export class Vault {
       parts.length !== 3 ||
       mac.length !== 32
     ) {
-      throw damaged('the vault is damaged: it does not hold a salt, a checksum and a text', where);
+      throw damaged('the vault is damaged: expected a salt, a checksum and a ciphertext', where);
     }
     if (this.passwords.length === 0) {
       throw usageError({
@@ -69,7 +69,7 @@ export class Vault {
     }
     throw usageError({
       code: 'VAULT_PASSWORD_WRONG',
-      message: `no vault password given opens this value${id === undefined ? '' : ` (vault id "${id}")`}`,
+      message: `none of the given vault passwords decrypts this value${id === undefined ? '' : ` (vault id "${id}")`}`,
       fix: 'Check the vault password; known ids are tried first, then all others.',
       where,
     });

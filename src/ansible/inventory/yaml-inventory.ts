@@ -61,7 +61,7 @@ class YamlInventoryReader {
       return this.#error(
         keyNode,
         'INVENTORY_NAME',
-        `the group name ${name} is not text but ${kindOf(keyNode)}`,
+        `the group name ${name} must be a string, not ${kindOf(keyNode)}`,
         'Put quotes around it.',
       );
     }
@@ -131,11 +131,11 @@ class YamlInventoryReader {
       node.entries === undefined
         ? ['is ignored: a variable belongs below "vars:"', `Put it below "vars:" of "${group.name}".`]
         : [
-            'is ignored: only hosts, children and vars count there',
+            'is ignored: only hosts, children and vars are valid there',
             isGroup
               ? `Put "children:" between "${group.name}:" and "${key}:".`
               : near !== undefined
-                ? `Rename it to "${near}" if that is what it means.`
+                ? `Rename it to "${near}" if it is a typo.`
                 : `Put it below "hosts:", "children:" or "vars:" of "${group.name}".`,
           ];
     this.#warn(keyNode, 'INVENTORY_LEVEL', `"${key}" directly below group "${group.name}" ${message}`, fix);
@@ -153,7 +153,7 @@ class YamlInventoryReader {
       this.#error(
         keyNode,
         'INVENTORY_NAME',
-        `the host name ${key} is not text but ${kindOf(keyNode)}`,
+        `the host name ${key} must be a string, not ${kindOf(keyNode)}`,
         'Put quotes around it.',
       );
     } else if (!isEmpty(node) && node.entries === undefined) {

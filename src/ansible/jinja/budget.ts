@@ -18,7 +18,8 @@ export class Budget {
   spend(steps: number, at?: number): void {
     const before = this.#steps;
     this.#steps += steps;
-    if (this.#steps > this.mostSteps) throw new TemplateError('limit', 'the template does too much work', at);
+    if (this.#steps > this.mostSteps)
+      throw new TemplateError('limit', 'the template exceeds the limit of evaluation steps', at);
     if (
       Math.trunc(before / STEPS_BETWEEN_CLOCKS) !== Math.trunc(this.#steps / STEPS_BETWEEN_CLOCKS) &&
       performance.now() > this.#until

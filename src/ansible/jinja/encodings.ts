@@ -24,7 +24,8 @@ function singleByte(characters: () => string): Codec {
         [...text].map((character) => {
           const byte = all.indexOf(character);
           // The character is not quoted, because it may be part of a secret.
-          if (byte < 0) throw new TemplateError('failed', 'the text has a character that its encoding lacks');
+          if (byte < 0)
+            throw new TemplateError('failed', 'the text has a character that the encoding cannot represent');
           return byte;
         }),
       );
@@ -74,7 +75,9 @@ function findCodec(name: string): Codec | undefined {
 
 /** The error for an encoding that fleet does not have. */
 export function whyNoEncoding(name: string): string | undefined {
-  return findCodec(name) ? undefined : `the encoding "${name}" is not supported; known are ${ENCODING_NAMES}`;
+  return findCodec(name)
+    ? undefined
+    : `the encoding "${name}" is not supported; use one of ${ENCODING_NAMES}`;
 }
 
 function codecOf(name: string): Codec {

@@ -152,7 +152,7 @@ export class Evaluator {
       case 'choice': {
         if (isTrue(this.value(expression.condition, frame))) return this.value(expression.yes, frame);
         if (expression.no !== undefined) return this.value(expression.no, frame);
-        return new Undefined('the condition does not hold and there is no else', expression.at, true);
+        return new Undefined('the condition is false and there is no else', expression.at, true);
       }
     }
   }

@@ -136,7 +136,7 @@ export const DATA_FILTERS: Readonly<Record<string, Filter>> = {
     const key = args.text(0, 'key');
     const duplicates = args.text(1, 'duplicates', 'error');
     if (duplicates !== 'error' && duplicates !== 'overwrite')
-      throw new TemplateError('failed', `duplicates is "error" or "overwrite", not "${duplicates}"`);
+      throw new TemplateError('failed', `duplicates must be "error" or "overwrite", not "${duplicates}"`);
     const rows = rowsOf(value);
     const keyed = new Map(rows.map((row) => [hashKey(dictGet(needDict(row), key)), row]));
     if (keyed.has(undefined))

@@ -20,7 +20,7 @@ function hashText(value: unknown, algorithm: string): string {
   try {
     return createHash(algorithm).update(toText(value)).digest('hex');
   } catch {
-    throw new TemplateError('failed', `there is no hash "${algorithm}"`);
+    throw new TemplateError('failed', `unknown hash algorithm "${algorithm}"`);
   }
 }
 

@@ -37,7 +37,7 @@ export const IP_FILTERS: Readonly<Record<string, Filter>> = {
     const network = needNetwork(toText(value).split('/')[0]);
     const sum = network.value + BigInt(Math.trunc(args.number(0, 'amount')));
     if (sum >= 0n && sum < 1n << BigInt(width(network.version))) return address(network, sum);
-    throw new TemplateError('failed', 'ipmath leaves the range of addresses');
+    throw new TemplateError('failed', 'the result of ipmath is outside the address range');
   }),
   nthhost: onValue((value, args) => {
     const network = needNetwork(value);

@@ -206,7 +206,7 @@ export const LIST_FILTERS: Readonly<Record<string, Filter>> = {
     return values.reduce(
       (sum, item) => {
         if (isNumber(plainNumber(item))) return operate('+', sum, item, budget);
-        throw new TemplateError('failed', `cannot sum up a ${typeName(item)}`);
+        throw new TemplateError('failed', `cannot sum a ${typeName(item)}`);
       },
       isNumber(start) ? start : 0,
     );
@@ -231,7 +231,7 @@ export const LIST_FILTERS: Readonly<Record<string, Filter>> = {
   zip: onValue((value, { positional, named }) => {
     const lists = [value, ...positional].map(iterate);
     if (isTrue(named.get('strict')) && new Set(lists.map((list) => list.length)).size > 1)
-      throw new TemplateError('failed', 'zip(strict=true) needs lists of one length');
+      throw new TemplateError('failed', 'zip(strict=true) needs lists of equal length');
     return zip(lists, Math.min(...lists.map((list) => list.length)), null);
   }),
   zip_longest: onValue((value, { positional, named }) => {
@@ -241,7 +241,7 @@ export const LIST_FILTERS: Readonly<Record<string, Filter>> = {
   product: onValue((value, args) => {
     const lists = [value, ...args.positional].map(iterate);
     const length = args.number(99, 'repeat', 1);
-    if (length > 100) throw new TemplateError('limit', 'product repeats too often');
+    if (length > 100) throw new TemplateError('limit', 'the repeat of product must be at most 100');
     return combinations(Array.from({ length }, () => lists).flat()).map((row) => tupleOf(...row));
   }),
   permutations: onItems((items, args) => arrange(items, args.number(0, 'r', items.length), true)),

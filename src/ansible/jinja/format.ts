@@ -95,7 +95,7 @@ function maybeNumber(text: string | undefined): number | undefined {
 }
 
 function pad(text: string, width: number, align: string, fill: string): string {
-  if (width > WIDEST) throw new TemplateError('limit', 'the format asks for too wide a field');
+  if (width > WIDEST) throw new TemplateError('limit', 'the field width in the format is too large');
   const missing = width - [...text].length;
   if (missing <= 0) return text;
   if (align === '<') return text + fill.repeat(missing);
@@ -140,7 +140,8 @@ export function formatBraces(
 function applySpec(value: unknown, spec: string): string {
   if (spec === '') return toText(value);
   const match = SPEC.exec(spec);
-  if (match === null) throw new TemplateError('failed', `format() does not know the form "${spec}"`);
+  if (match === null)
+    throw new TemplateError('failed', `format() does not support the format spec "${spec}"`);
   const [, fill, align, sign = '', alternate, zero, width, group, precision, type] = match;
   const numeric = isNumber(plainNumber(value));
   const digits = maybeNumber(precision);

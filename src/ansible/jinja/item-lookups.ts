@@ -41,7 +41,7 @@ function failed(message: string): TemplateError {
 }
 
 function pairsOf(term: unknown): readonly unknown[] {
-  if (!isMapping(term)) throw failed(`wants a dict, not a ${typeName(term)}`);
+  if (!isMapping(term)) throw failed(`needs a dict, not a ${typeName(term)}`);
   return dictEntries(term).map(([key, value]) => ({ key, value }));
 }
 
@@ -51,7 +51,7 @@ function nested(terms: readonly unknown[]): readonly unknown[] {
 
 /** `[items, 'key.of.a.list', {skip_missing: true}]`: pairs of an item, without that list, and an element of the list. */
 function subelements([over, key, options]: readonly unknown[]): readonly unknown[] {
-  if (key === undefined) throw failed('wants a list of items and the name of a list inside them');
+  if (key === undefined) throw failed('needs a list of items and the name of a list inside them');
   const path = toText(key).split('.');
   const mayMiss = isMapping(options) && dictGet(options, 'skip_missing') === true;
   return subelementsOf(over, path, mayMiss).map(([item, element]) => [without(item, path), element]);
@@ -74,7 +74,7 @@ function sequence(term: unknown): readonly string[] {
     const text = options[name];
     if (text === undefined) return undefined;
     const parsed = /^0x/i.test(text) ? Number.parseInt(text, 16) : Number(text);
-    if (!Number.isInteger(parsed)) throw failed(`wants whole numbers; ${name} is '${text}'`);
+    if (!Number.isInteger(parsed)) throw failed(`needs whole numbers; ${name} is '${text}'`);
     return parsed;
   };
   const start = number('start') ?? 1;
@@ -89,7 +89,7 @@ function sequence(term: unknown): readonly string[] {
   if (stride > 0 && last < start) throw failed('counts down only with a negative stride');
   if (stride < 0 && last > start) throw failed('counts up only with a positive stride');
   const length = Math.floor((last - start) / stride) + 1;
-  if (length > MOST_ITEMS) throw failed(`has ${length} items; the most is ${MOST_ITEMS}`);
+  if (length > MOST_ITEMS) throw failed(`has ${length} items; the maximum is ${MOST_ITEMS}`);
   const format = options.format ?? '%d';
   if (!/^(?:[^%]|%%)*%0?\d{0,2}[dxXo](?:[^%]|%%)*$/.test(format))
     throw failed(`cannot use the format '${format}': it needs one of %d, %02d, %x, %o`);

@@ -85,7 +85,7 @@ export function stripText(value: string, characters: unknown, side: 'both' | 'le
 /** Python's split and rsplit: at white space when no separator is given. `most` limits the cuts, unless it is negative. */
 export function splitText(value: string, separator: unknown, most: number, fromRight = false): string[] {
   const mark = separator === undefined || separator === null ? undefined : text(separator);
-  if (mark === '') throw new TemplateError('failed', 'cannot split at nothing');
+  if (mark === '') throw new TemplateError('failed', 'cannot split at an empty separator');
   const parts = mark === undefined ? value.split(/\s+/).filter((word) => word !== '') : value.split(mark);
   if (most < 0 || parts.length <= most + 1) return parts;
   if (fromRight) {
@@ -263,7 +263,8 @@ const LIST: Methods<readonly unknown[]> = {
 /** Changes a list. Lists of the inventory are frozen and cannot be changed. */
 function changed(list: readonly unknown[], change: (list: unknown[]) => void): null {
   if (Object.isFrozen(list)) throw unchangeable();
-  if (list.length > 1_000_000) throw new TemplateError('limit', 'the template makes too long a list');
+  if (list.length > 1_000_000)
+    throw new TemplateError('limit', 'the template creates a list that is too long');
   change(list as unknown[]);
   return null;
 }

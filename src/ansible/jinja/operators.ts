@@ -41,13 +41,16 @@ export function holds(operator: CompareOperator, left: unknown, right: unknown):
 export function contains(container: unknown, item: unknown): boolean {
   if (typeof container === 'string') {
     if (typeof item !== 'string') {
-      throw new TemplateError('failed', `only text can be looked for in text, not ${typeName(item)}`);
+      throw new TemplateError(
+        'failed',
+        `"in" with a string on the right needs a string on the left, not ${typeName(item)}`,
+      );
     }
     return container.includes(item);
   }
   if (isMapping(container)) return dictHas(container, item);
   if (Array.isArray(container)) return container.some((other) => equals(other, item));
-  throw new TemplateError('failed', `cannot look for something in a ${typeName(container)}`);
+  throw new TemplateError('failed', `cannot use "in" on a ${typeName(container)}`);
 }
 
 /** `-value` or `+value`. */
@@ -102,7 +105,7 @@ function repeat(value: unknown, times: unknown): unknown {
   }
   if (!Array.isArray(value)) return undefined;
   if (value.length * count > LARGEST_LIST)
-    throw new TemplateError('limit', 'the template makes too long a list');
+    throw new TemplateError('limit', 'the template creates a list that is too long');
   return likeList(value, Array.from({ length: count }, () => [...value]).flat());
 }
 
@@ -124,7 +127,7 @@ function wholeArithmetic(
   if (operator === '*') return wholeNumber(left * right);
   if (operator === '**' && right >= 0n) {
     if (Math.log2(Math.abs(Number(left))) * Number(right) > MOST_BITS)
-      throw new TemplateError('limit', 'the template makes too large a number');
+      throw new TemplateError('limit', 'the template creates a number that is too large');
     return wholeNumber(left ** right);
   }
   if (right === 0n || (operator !== '//' && operator !== '%')) return undefined;
@@ -159,7 +162,7 @@ export function slice(
   if (Array.isArray(value)) {
     return likeList(value, sliceItems(value, from, to, step));
   }
-  throw new TemplateError('failed', `cannot take a part of a ${typeName(value)}`, at);
+  throw new TemplateError('failed', `cannot slice a ${typeName(value)}`, at);
 }
 
 function sliceItems<T>(

@@ -79,9 +79,9 @@ export function passwordHash(password: string, args: FilterArguments, budget: Bu
   const algorithm = ALGORITHMS.get(name);
   if (algorithm === undefined) {
     const names = [...ALGORITHMS.keys()].join(', ');
-    throw new TemplateError('failed', `password_hash knows ${names}, not "${desired}"`);
+    throw new TemplateError('failed', `password_hash supports ${names}, not "${desired}"`);
   }
-  if (password.includes('\0')) throw new TemplateError('failed', 'a password cannot hold a NUL');
+  if (password.includes('\0')) throw new TemplateError('failed', 'a password cannot contain a NUL character');
   const { saltLetters, exact } = algorithm;
   const size = args.number(2, 'salt_size', saltLetters);
   const given = args.maybeText(1, 'salt');
@@ -89,20 +89,23 @@ export function passwordHash(password: string, args: FilterArguments, budget: Bu
   if (length < 0 || length > saltLetters || (exact === true && length !== saltLetters)) {
     throw new TemplateError(
       'failed',
-      `a salt for ${name} has ${exact === true ? '' : 'at most '}${saltLetters} letters, not ${length}`,
+      `a salt for ${name} must have ${exact === true ? '' : 'at most '}${saltLetters} characters, not ${length}`,
     );
   }
   if (given !== undefined && !/^[./\dA-Za-z]*$/.test(given)) {
-    throw new TemplateError('failed', 'the salt of password_hash is letters, digits, "." and "/"');
+    throw new TemplateError(
+      'failed',
+      'the salt of password_hash may contain only letters, digits, "." and "/"',
+    );
   }
   const rounds = args.number(3, 'rounds', algorithm.rounds) || algorithm.rounds;
   if (!Number.isInteger(rounds) || rounds < algorithm.fewestRounds || rounds > algorithm.mostRounds) {
     const limits = `${algorithm.fewestRounds} to ${algorithm.mostRounds}`;
-    throw new TemplateError('failed', `rounds of ${name} are ${limits} here, not ${rounds}`);
+    throw new TemplateError('failed', `rounds of ${name} must be ${limits}, not ${rounds}`);
   }
   const ident = args.maybeText(4, 'ident') || '2b';
   if (algorithm === bcryptAlgorithm && !['2', '2a', '2b', '2y'].includes(ident)) {
-    throw new TemplateError('failed', `the ident of a bcrypt hash is 2a, 2b or 2y, not "${ident}"`);
+    throw new TemplateError('failed', `the ident of a bcrypt hash must be 2a, 2b or 2y, not "${ident}"`);
   }
   const query = createHash('sha256')
     .update(JSON.stringify([password, name, given || size, rounds, ident]))

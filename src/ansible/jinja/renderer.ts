@@ -248,7 +248,7 @@ export class Renderer {
     const items = iterate(value);
     const { targets } = target;
     if (items.length !== targets.length)
-      throw new TemplateError('failed', `cannot spread ${items.length} values over ${targets.length} names`);
+      throw new TemplateError('failed', `cannot unpack ${items.length} values into ${targets.length} names`);
     targets.forEach((inner, index) => this.#assign(inner, items[index], frame));
   }
 }

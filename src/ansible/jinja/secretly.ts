@@ -121,6 +121,6 @@ export function templatedSecret(secret: Secret, render: (template: string) => un
 
 const REASONS: Readonly<Partial<Record<TemplateError['kind'], string>>> = {
   syntax: 'a secret in it looks like a template, and cannot be read as one',
-  undefined: 'a secret in it is read as a template, and names something that does not exist',
+  undefined: 'a secret in it is read as a template, and uses an undefined variable or key',
   failed: 'a secret in it is read as a template, which fails',
 };

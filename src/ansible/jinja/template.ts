@@ -202,7 +202,7 @@ function withBudget<T>(work: (budget: Budget) => T): T {
     return work(current.budget);
   } catch (error) {
     if (error instanceof RangeError)
-      throw new TemplateError('limit', `the template needs too much: ${error.message}`);
+      throw new TemplateError('limit', `the template exceeds a resource limit: ${error.message}`);
     throw error;
   } finally {
     current.depth -= 1;

@@ -9,5 +9,6 @@ export function limitText(text: string): string {
 
 /** Checks the length of a text before it is made. @throws TemplateError `limit` */
 export function limitLength(length: number): void {
-  if (length > LONGEST_TEXT) throw new TemplateError('limit', 'the template makes more than 16 MiB of text');
+  if (length > LONGEST_TEXT)
+    throw new TemplateError('limit', 'the template produces more than 16 MiB of text');
 }

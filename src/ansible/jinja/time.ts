@@ -48,7 +48,7 @@ function toDatetime(text: string, format: string): DateTime {
     (token, code: string | undefined) => {
       if (code === undefined) return /^\s/.test(token) ? '\\s+' : `\\${token}`;
       const pattern = READS[code];
-      if (pattern === undefined) throw new TemplateError('failed', `to_datetime does not know "%${code}"`);
+      if (pattern === undefined) throw new TemplateError('failed', `to_datetime does not support "%${code}"`);
       return pattern;
     },
   );
@@ -58,7 +58,7 @@ function toDatetime(text: string, format: string): DateTime {
   } catch {
     throw new TemplateError('failed', `to_datetime cannot use the format "${format}"`);
   }
-  if (match === null) throw new TemplateError('failed', `"${text}" is not of the form "${format}"`);
+  if (match === null) throw new TemplateError('failed', `"${text}" does not match the format "${format}"`);
   const found: Readonly<Record<string, string | undefined>> = match.groups ?? {};
   const number = (code: string, otherwise: number): number => Number(found[code] ?? otherwise);
   const decade = number('y', 0);
@@ -74,7 +74,7 @@ function toDatetime(text: string, format: string): DateTime {
   const date = new Date(0);
   date.setUTCFullYear(year, found.j === undefined ? month : 0, day);
   if (found.j === undefined && date.getUTCDate() !== day)
-    throw new TemplateError('failed', `"${text}" is a day that does not exist`);
+    throw new TemplateError('failed', `"${text}" is not a valid date`);
   date.setUTCHours(hour, number('M', 0), number('S', 0));
   return new DateTime(date.getTime() * 1000 + Number((found.f ?? '').padEnd(6, '0')));
 }

@@ -103,7 +103,7 @@ export class NodeReader {
         : this.#build(node, offset);
     this.#depth -= 1;
     if (made.size > MOST_VALUES) {
-      const message = `it has more than ${MOST_VALUES} values once its aliases are written out`;
+      const message = `it has more than ${MOST_VALUES} values once its aliases are expanded`;
       made = this.#refused(message, offset, { fix: 'Do not nest aliases in aliases.', isTooLarge: true });
     }
     if (anchor !== undefined) this.#anchors.set(anchor, made);
@@ -115,7 +115,7 @@ export class NodeReader {
     const { tag } = node;
     if (tag === '!unsafe') this.#unsafe += 1;
     else if (tag !== undefined && !/^(?:!|tag:yaml\.org,2002:(?:map|seq|set))$/.test(tag))
-      return this.#refused(`the tag "${tag}" is not known here`, offset);
+      return this.#refused(`the tag "${tag}" is not supported here`, offset);
     const made = this.#collection(node, offset);
     if (tag === '!unsafe') this.#unsafe -= 1;
     return made;
@@ -162,7 +162,7 @@ export class NodeReader {
         this.warnings.push({
           code: 'YAML_DUPLICATE_KEY',
           message: `'${key}' is written twice in one mapping`,
-          fix: 'Remove one of the two: the last one counts.',
+          fix: 'Remove one of the two: the last one wins.',
           where: keyNode.place,
         });
       }
@@ -228,7 +228,7 @@ export class NodeReader {
         return resolvePlain(text);
       default: {
         const value = this.options.tagged?.(tag, text, this.source.place(offset));
-        if (value === undefined) this.#refused(`the tag "${tag}" is not known here`, offset);
+        if (value === undefined) this.#refused(`the tag "${tag}" is not supported here`, offset);
         return value ?? text;
       }
     }
@@ -237,8 +237,8 @@ export class NodeReader {
   #warnOfEdge(key: string, { what, fix }: LookAlike, node: YamlNode): void {
     this.warnings.push({
       code: 'ODD_CHARACTER',
-      message: `the value of "${key}" has ${what} at its end or beginning, which belongs to the value`,
-      fix: `${fix} If it is meant, put quotes around the value.`,
+      message: `the value of "${key}" has ${what} at its start or end, which becomes part of the value`,
+      fix: `${fix} If it is intended, put quotes around the value.`,
       where: node.place,
     });
   }
@@ -266,7 +266,7 @@ export class NodeReader {
     const following = isScalar(next) ? String(next.value) : '';
     this.warnings.push({
       code: 'YAML_EMPTY_BLOCK',
-      message: `"${key}" is an empty text, and "${following}" below it is a variable of its own`,
+      message: `"${key}" is an empty string, and "${following}" below it is a separate variable`,
       fix: `Indent the lines that belong to "${key}" deeper than it, or remove the "|".`,
       where: keyNode.place,
     });

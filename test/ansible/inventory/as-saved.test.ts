@@ -139,19 +139,19 @@ describe('one error names the cause and the place', () => {
       'blanks around "="',
       'h.ini',
       'node1 ansible_host = 192.0.2.5\n',
-      /^INI_VARIABLE h\.ini:1:\d+ there are blanks around the "=" after "ansible_host"/,
+      /^INI_VARIABLE h\.ini:1:\d+ there are spaces around the "=" after "ansible_host"/,
     ],
     [
       'a blank before "="',
       'h.ini',
       'node1 ansible_host =192.0.2.5\n',
-      /blanks around the "=" after "ansible_host"/,
+      /spaces around the "=" after "ansible_host"/,
     ],
     [
       'a blank after "="',
       'h.ini',
       'node1 ansible_host= 192.0.2.5\n',
-      /blanks around the "=" after "ansible_host"/,
+      /spaces around the "=" after "ansible_host"/,
     ],
     [
       'what is in quotes or in a comment is not the cause',

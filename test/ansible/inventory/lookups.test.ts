@@ -78,12 +78,12 @@ describe('a lookup', () => {
 
   test.each([
     ["lookup('file', 'none.txt')", /cannot read/],
-    ["lookup('first_found', ['nope'])", /finds none of nope/],
+    ["lookup('first_found', ['nope'])", /found none of nope/],
     ["lookup('sequence', 'start=2')", /lookup\('sequence'\) needs end or count/],
     ["lookup('vars', 'none')", /none/],
     ["lookup('pipe', 'id')", /templates run no programs/],
     ["lookup('password', '/tmp/x')", /vault/],
-    ["lookup('template', 'x.j2')", /finds no file x.j2/],
+    ["lookup('template', 'x.j2')", /cannot find the file x.j2/],
     ["lookup('url', 'http://x')", /no network calls/],
     ["lookup('nothing_of_that_name', 'x')", /nothing_of_that_name/],
   ])('%s is refused', (expression, message) => {

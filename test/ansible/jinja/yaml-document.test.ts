@@ -49,7 +49,7 @@ describe('a YAML document', () => {
     ['a: &a [*a]', 'the alias "*a" contains itself'],
     ['a: {<<: 1}', 'only a dict can be merged with "<<"'],
     ['a: {{ b }}', 'a list or dict cannot be a key'],
-    ['a: !nope x', 'the tag "!nope" is not known here'],
+    ['a: !nope x', 'the tag "!nope" is not supported here'],
   ])('%j is an error', (text, message) => {
     expect(read(text).errors).toMatchObject([{ message, where: { line: 1 } }]);
   });
