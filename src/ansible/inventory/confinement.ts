@@ -7,20 +7,20 @@ import { TemplateError } from '../jinja/error.ts';
 import { entriesOf, isFolder, realPath, stateOf } from './control-machine.ts';
 import type { InventoryFiles } from './inventory-files.ts';
 
-/** Links can make a small directory endless. */
-const MOST_ENTRIES = 20_000;
+/** Symlinks can make a small directory tree infinite. */
+const MAX_ENTRIES = 20_000;
 
 /**
- * Keeps an inventory that nobody has reviewed yet to its own project: it runs no program, and reads no file elsewhere and no
- * environment variable, because errors quote what is wrong, and everybody may read the log of a pull request.
+ * Confines an unreviewed inventory to its project: no programs, no files outside it and no environment variables. Errors quote
+ * invalid values, and the log of a pull request may be public.
  */
 export class Confinement {
-  /** The folders of the projects, and the same without links. */
+  /** The project directories, as given and with symlinks resolved. */
   readonly #projects: readonly string[];
 
-  /** @param named the inventories and folders of the command line */
-  constructor(named: readonly string[], cwd: string) {
-    const folders = named.map((path) => resolve(cwd, expandHome(path)));
+  /** @param namedPaths the inventories and directories from the command line */
+  constructor(namedPaths: readonly string[], cwd: string) {
+    const folders = namedPaths.map((path) => resolve(cwd, expandHome(path)));
     const projects = folders.map((path) => projectOf(isFolder(path) ? path : dirname(path)));
     this.#projects = [...new Set(projects.flatMap((folder) => [folder, realPath(folder)]))];
   }
@@ -62,8 +62,8 @@ export class Confinement {
   }
 
   /**
-   * Whether reading the first of these paths that exists would leave the project, also through a link in a directory. Nothing outside is
-   * touched, so that the answer does not reveal what exists there.
+   * Whether reading the first existing candidate would leave the project, including through a symlink in a directory. Nothing
+   * outside is accessed, so the result does not reveal which files exist there.
    * @throws FleetError FILE_UNREADABLE for a directory with too many entries
    */
   leadsOutside(candidates: readonly string[]): boolean {
@@ -78,17 +78,17 @@ export class Confinement {
       if (isFolder(real))
         for (const name of entriesOf(real))
           if (name !== '.git' || stateOf(join(real, name)).isLink) paths.push(join(real, name));
-      if (paths.length > MOST_ENTRIES)
+      if (paths.length > MAX_ENTRIES)
         throw usageError({
           code: 'FILE_UNREADABLE',
-          message: `${found} has more than ${MOST_ENTRIES} entries, or links in a loop`,
+          message: `${found} has more than ${MAX_ENTRIES} entries, or links in a loop`,
           fix: 'Use a directory that contains only the required files.',
         });
     }
     return false;
   }
 
-  /** A path that a person named may be anywhere. In a project, no link leads out of it. */
+  /** A path given by the user may be anywhere, but a symlink inside a project must not point outside it. */
   #checked(path: string): string {
     const full = resolve(path);
     if (!this.#isBelowProject(full) || this.#isInside(realPath(full))) return path;
@@ -100,7 +100,7 @@ export class Confinement {
     });
   }
 
-  /** The folder of git holds the password with which a pipeline fetched the project. */
+  /** `.git` contains the credentials with which a CI pipeline cloned the project. */
   #isInside(path: string): boolean {
     return this.#isBelowProject(path) && !path.split(sep).includes('.git');
   }
@@ -111,8 +111,8 @@ export class Confinement {
 }
 
 /**
- * The nearest folder that is a working tree of git, or else the folder itself. A working tree that is reached through a link in
- * another one does not count: the inventory may have made that link.
+ * The nearest git working tree, or else the directory itself. A working tree reached through a symlink in another one is
+ * ignored, because the inventory's author may have created that symlink.
  */
 function projectOf(start: string): string {
   let found: string | undefined;
@@ -127,8 +127,8 @@ function projectOf(start: string): string {
   }
 }
 
-/** Errors in place of a whole file, whose hosts and variables are unknown. */
+/** Errors for a file that was skipped entirely, so its hosts and variables are unknown. */
 const unreadFiles = ['PROGRAM_NOT_RUN', 'FILE_OUTSIDE', 'SOPS_FAILED', 'VAULT_PASSWORD_MISSING'];
 
-/** Errors that only say that something was not read: the rest can be checked without it. */
+/** Errors that only report unread input. The rest of the inventory can still be validated. */
 export const unreadCodes: ReadonlySet<string> = new Set([...unreadFiles, 'TEMPLATE_NEEDS_MACHINE']);

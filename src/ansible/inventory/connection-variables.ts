@@ -1,7 +1,6 @@
 import { Type } from '@sinclair/typebox';
 import { type About, flag, hostKeyChecking, number, text } from './variable-kinds.ts';
 
-/** The part of a description that is the same for all variables below. */
 const scope = 'connection';
 
 const option = (description: string, more: Partial<Parameters<typeof text>[0]> = {}) =>

@@ -6,9 +6,9 @@ import { orElse } from '../../core/or-else.ts';
 import type { ControlMachine, PathState } from '../jinja/control-machine.ts';
 
 /** A pattern that matches more files is a mistake. */
-const MOST_MATCHES = 100_000;
+const MAX_MATCHES = 100_000;
 
-/** This machine, for the tests and filters of templates that check its files. */
+/** The control node, for template tests and filters that check its files. */
 export function thisMachine(environment: NodeJS.ProcessEnv, cwd: string): ControlMachine {
   return {
     home: portablePath(environment.HOME || homeFolder()),
@@ -20,72 +20,72 @@ export function thisMachine(environment: NodeJS.ProcessEnv, cwd: string): Contro
   };
 }
 
-/** The same machine, which notes the paths and patterns that templates ask about. */
-export function noting(machine: ControlMachine, asked: Set<string>): ControlMachine {
-  const noted = (path: string): string => {
-    asked.add(path);
+/** Wraps a machine to record the paths and patterns that templates access. */
+export function recordingPaths(machine: ControlMachine, accessed: Set<string>): ControlMachine {
+  const record = (path: string): string => {
+    accessed.add(path);
     return path;
   };
   return {
     ...machine,
-    stateOf: (path) => machine.stateOf(noted(path)),
-    realPath: (path) => machine.realPath(noted(path)),
-    matching: (pattern) => machine.matching(noted(pattern)),
+    stateOf: (path) => machine.stateOf(record(path)),
+    realPath: (path) => machine.realPath(record(path)),
+    matching: (pattern) => machine.matching(record(pattern)),
   };
 }
 
 let accesses = 0;
 
-/** Grows with every check of a file. A value during whose making it grew must not be cached: a task may change the file. */
+/** Counts file checks. A value whose evaluation increased it must not be cached, because a task may change the file. */
 export function fileAccesses(): number {
   return accesses;
 }
 
 export function stateOf(path: string): PathState {
   accesses += 1;
-  const own = orElse(() => lstatSync(path), undefined);
+  const entryStats = orElse(() => lstatSync(path), undefined);
   const target = orElse(() => statSync(path), undefined);
   return {
     kind:
       target === undefined ? 'missing' : target.isFile() ? 'file' : target.isDirectory() ? 'folder' : 'other',
-    isLink: own?.isSymbolicLink() === true,
-    isMount: own?.isDirectory() === true && isMountPoint(path, own),
+    isLink: entryStats?.isSymbolicLink() === true,
+    isMount: entryStats?.isDirectory() === true && isMountPoint(path, entryStats),
     identity: target === undefined ? undefined : `${target.dev}:${target.ino}`,
   };
 }
 
-/** Whether there is a regular file (or a link to one). */
+/** Follows symlinks. */
 export function isFile(path: string): boolean {
   return stateOf(path).kind === 'file';
 }
 
-/** Whether there is a folder (or a link to one). */
+/** Follows symlinks. */
 export function isFolder(path: string): boolean {
   return stateOf(path).kind === 'folder';
 }
 
-/** Whether everybody may create files in a folder, as in /tmp. */
+/** Whether a directory is world-writable, like /tmp. */
 export function isShared(folder: string): boolean {
   const mode = orElse(() => statSync(folder), undefined)?.mode ?? 0;
-  // Without the sticky bit it is a folder on a file system that has no permissions, such as /mnt/c.
+  // Without the sticky bit, the directory is on a file system that has no permissions, such as /mnt/c.
   return (mode & 0o1002) === 0o1002;
 }
 
 /** Whether the folder is on another device than its parent, or is the root. */
-function isMountPoint(path: string, own: Stats): boolean {
-  const above = orElse(() => lstatSync(join(path, '..')), undefined);
-  return above !== undefined && (above.dev !== own.dev || above.ino === own.ino);
+function isMountPoint(path: string, entryStats: Stats): boolean {
+  const parent = orElse(() => lstatSync(join(path, '..')), undefined);
+  return parent !== undefined && (parent.dev !== entryStats.dev || parent.ino === entryStats.ino);
 }
 
 /** As in Python, only the part of the path that exists is resolved. */
 export function realPath(path: string): string {
   accesses += 1;
   try {
-    // Node's own implementation removes `..` before it follows links, and the system after.
+    // Node's JavaScript implementation removes `..` before it follows symlinks; the OS does so afterwards.
     return path.includes('..') ? realpathSync.native(path) : realpathSync(path);
   } catch {
-    const above = dirname(path);
-    return above === path ? path : join(realPath(above), path.slice(above.length).replace(/^\/+/, ''));
+    const parent = dirname(path);
+    return parent === path ? path : join(realPath(parent), path.slice(parent.length).replace(/^\/+/, ''));
   }
 }
 
@@ -105,7 +105,7 @@ export function matching(pattern: string): readonly string[] {
       .flatMap((folder) => entriesOf(folder).map((entry) => [folder, entry] as const))
       .filter(([, entry]) => matches(entry) && (part.startsWith('.') || !entry.startsWith('.')))
       .map(([folder, entry]) => join(folder, entry))
-      .slice(0, MOST_MATCHES);
+      .slice(0, MAX_MATCHES);
   }
   return found
     .filter((path) => stateOf(path).kind !== 'missing')
@@ -113,7 +113,7 @@ export function matching(pattern: string): readonly string[] {
     .toSorted();
 }
 
-/** The names in a folder; none if it cannot be read. */
+/** Empty for an unreadable directory. */
 export function entriesOf(folder: string): readonly string[] {
   return orElse(() => readdirSync(folder), []);
 }

@@ -1,6 +1,5 @@
 import { isDict } from '../../core/dict.ts';
 
-/** Freezes plain data with everything in it, and returns it. */
 export function deepFreeze<T>(value: T, depth = 0): T {
   if (!(Array.isArray(value) || isDict(value)) || depth > 200 || Object.isFrozen(value)) return value;
   for (const item of Object.values(value)) deepFreeze(item, depth + 1);

@@ -8,7 +8,7 @@ export class Findings {
   /** @param tolerated codes of errors that count as warnings */
   constructor(private readonly tolerated: ReadonlySet<string> = new Set()) {}
 
-  /** Returns `undefined`, to be used in place of the faulty value. */
+  /** Returns `undefined`, which callers use in place of the invalid value. */
   error(problem: Problem): undefined {
     return this.#add(usageError(problem));
   }
@@ -27,7 +27,7 @@ export class Findings {
     }
   }
 
-  /** The same for work that takes time. */
+  /** Like `gather`, for a promise. */
   gatherFrom<T>(work: Promise<T>): Promise<T | undefined> {
     return work.catch((error: unknown) => this.#collect(error));
   }

@@ -6,12 +6,11 @@ export interface ExpandedHosts {
   readonly port?: number;
 }
 
-/** The reason why an entry cannot be expanded. */
 export class HostRangeError extends Error {
   override readonly name = 'HostRangeError';
 }
 
-/** How many hosts an entry means, without expanding it. @throws HostRangeError for an invalid range */
+/** Counts the hosts of an entry without expanding it. @throws HostRangeError for an invalid range */
 export function countHosts(pattern: string): number {
   const host = splitPort(pattern)?.host ?? pattern;
   return host.includes('[') ? countOf(partsOf(host)) : 1;
@@ -30,15 +29,15 @@ export function expandHostPattern(pattern: string): ExpandedHosts {
 const NUMERIC = String.raw`\[(?:[0-9]+:[0-9]+)(?::[0-9]+)?\]`;
 const HEXADECIMAL = String.raw`\[(?:[0-9a-f]+:[0-9a-f]+)(?::[0-9]+)?\]`;
 const ALPHANUMERIC = String.raw`\[(?:[a-z]:[a-z]|[0-9]+:[0-9]+)(?::[0-9]+)?\]`;
-const FOUR = `(?:[01]?[0-9]{1,2}|2[0-4][0-9]|25[0-5]|${NUMERIC})`;
-const SIX = `(?:[0-9a-f]{1,4}|${HEXADECIMAL})`;
+const IPV4_OCTET = `(?:[01]?[0-9]{1,2}|2[0-4][0-9]|25[0-5]|${NUMERIC})`;
+const IPV6_GROUP = `(?:[0-9a-f]{1,4}|${HEXADECIMAL})`;
 const LABEL = String.raw`(?:[\p{L}\p{N}_]|${ALPHANUMERIC})(?:[\p{L}\p{N}_-]|${ALPHANUMERIC})*(?<![_-])`;
 
-const IPV4 = new RegExp(`^(?:${FOUR}\\.){3}${FOUR}$`, 'i');
+const IPV4 = new RegExp(`^(?:${IPV4_OCTET}\\.){3}${IPV4_OCTET}$`, 'i');
 const IPV6 = new RegExp(
-  `^(?:(?:${SIX}:){7}${SIX}|(?:${SIX}:){1,6}:|(?:${SIX}:)(?::${SIX}){1,6}|(?:${SIX}:){2}(?::${SIX}){1,5}|` +
-    `(?:${SIX}:){3}(?::${SIX}){1,4}|(?:${SIX}:){4}(?::${SIX}){1,3}|(?:${SIX}:){5}(?::${SIX}){1,2}|(?:${SIX}:){6}(?::${SIX})|` +
-    `:(?::${SIX}){1,6}|${SIX}?::|(?:0:){6}(?:${FOUR}\\.){3}${FOUR}|::(?:ffff:)?(?:${FOUR}\\.){3}${FOUR}|(?:0:){5}ffff:(?:${FOUR}\\.){3}${FOUR})$`,
+  `^(?:(?:${IPV6_GROUP}:){7}${IPV6_GROUP}|(?:${IPV6_GROUP}:){1,6}:|(?:${IPV6_GROUP}:)(?::${IPV6_GROUP}){1,6}|(?:${IPV6_GROUP}:){2}(?::${IPV6_GROUP}){1,5}|` +
+    `(?:${IPV6_GROUP}:){3}(?::${IPV6_GROUP}){1,4}|(?:${IPV6_GROUP}:){4}(?::${IPV6_GROUP}){1,3}|(?:${IPV6_GROUP}:){5}(?::${IPV6_GROUP}){1,2}|(?:${IPV6_GROUP}:){6}(?::${IPV6_GROUP})|` +
+    `:(?::${IPV6_GROUP}){1,6}|${IPV6_GROUP}?::|(?:0:){6}(?:${IPV4_OCTET}\\.){3}${IPV4_OCTET}|::(?:ffff:)?(?:${IPV4_OCTET}\\.){3}${IPV4_OCTET}|(?:0:){5}ffff:(?:${IPV4_OCTET}\\.){3}${IPV4_OCTET})$`,
   'i',
 );
 const HOST_NAME = new RegExp(`^${LABEL}(?:\\.${LABEL})*$`, 'iu');
@@ -48,11 +47,11 @@ const PLAIN_NAME =
   /^(?!-)(?:[a-z0-9]|[a-z0-9][a-z0-9-]*[a-z0-9])(?:\.(?!-)(?:[a-z0-9]|[a-z0-9][a-z0-9-]*[a-z0-9]))*$/i;
 
 /** Longer text is not a host name, and could make the patterns above backtrack. */
-const LONGEST_NAME = 512;
+const MAX_NAME_LENGTH = 512;
 
 /** Host and port of an address, as Ansible's `parse_address` reads them; `undefined` for other text. */
 export function splitPort(address: string): { host: string; port: number | undefined } | undefined {
-  if (address.length > LONGEST_NAME) return undefined;
+  if (address.length > MAX_NAME_LENGTH) return undefined;
   if (PLAIN_NAME.test(address)) return { host: address, port: undefined };
   let host = address;
   let port: number | undefined;
@@ -71,7 +70,7 @@ export function splitPort(address: string): { host: string; port: number | undef
 
 const LETTERS = 'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ';
 
-/** The members of a range, or a text between ranges as its only member. */
+/** The values of a range. Literal text between ranges counts as a range with one value. */
 interface Members {
   readonly count: number;
   readonly at: (index: number) => string;
@@ -93,7 +92,8 @@ function countOf(parts: readonly Members[]): number {
 }
 
 function partsOf(text: string): readonly Members[] {
-  if (text.length > LONGEST_NAME) throw new HostRangeError(`it has more than ${LONGEST_NAME} characters`);
+  if (text.length > MAX_NAME_LENGTH)
+    throw new HostRangeError(`it has more than ${MAX_NAME_LENGTH} characters`);
   return text.split(/\[([^\]]*)\]/).map((part, index) => {
     if (index % 2 === 1) return rangeMembers(part);
     if (part.includes('[')) throw new HostRangeError('a range is not closed by "]"');

@@ -5,21 +5,20 @@ import type { Host } from '../../engine/fleet.ts';
 import { splitPort } from './host-pattern.ts';
 
 /** The hosts and groups that a pattern may match, or other things with names and groups, such as clusters. */
-export interface Selectable<One extends { readonly name: string } = Host> {
-  readonly hosts: ReadonlyMap<string, One>;
+export interface Selectable<Item extends { readonly name: string } = Host> {
+  readonly hosts: ReadonlyMap<string, Item>;
   readonly groups: ReadonlyMap<string, { readonly name: string; readonly hosts: readonly string[] }>;
-  /** The error for a name that matches nothing, if they are not hosts. */
+  /** Builds the error for a name without a match, if the items are not hosts. */
   readonly unknown?: (name: string) => FleetError;
 }
 
 /** `&` keeps only the hosts of a term, `!` removes them. */
 export type Operator = '' | '&' | '!';
 
-/** One part of a pattern. */
 export interface PatternTerm {
   readonly operator: Operator;
   readonly name: string;
-  /** The name of a host or group is literal. That of a `pattern` may have wildcards, a subscript or a regular expression. */
+  /** A `host` or `group` name is literal. A `pattern` may have wildcards, a subscript or a regular expression. */
   readonly kind: 'host' | 'group' | 'pattern';
 }
 
@@ -27,20 +26,20 @@ export interface PatternTerm {
  * The hosts that match an Ansible pattern, or a list of patterns and names.
  * @throws FleetError `HOSTS_UNKNOWN` or `HOSTS_PATTERN`.
  */
-export function selectHosts<One extends { readonly name: string }>(
-  fleet: Selectable<One>,
+export function selectHosts<Item extends { readonly name: string }>(
+  fleet: Selectable<Item>,
   patterns: string | readonly string[],
-): readonly One[] {
+): readonly Item[] {
   return hostsOfTerms(fleet, termsOf(fleet, [patterns].flat()));
 }
 
 /** Parses patterns. Text that is exactly the name of a host or group is not parsed, whatever characters it has. */
-export function termsOf<One extends { readonly name: string }>(
-  fleet: Selectable<One>,
+export function termsOf<Item extends { readonly name: string }>(
+  fleet: Selectable<Item>,
   patterns: readonly string[],
 ): readonly PatternTerm[] {
   const literal = (operator: Operator, name: string): PatternTerm | undefined => {
-    // `!all` must leave no host, also if one is named so.
+    // `!all` must exclude every host, even if a host is named `all`.
     if (operator !== '' && name === 'all') return undefined;
     // As in Ansible, a host wins over a group of the same name.
     if (fleet.hosts.has(name)) return { operator, name, kind: 'host' };
@@ -63,14 +62,14 @@ function withOperator(text: string): [Operator, string] {
 }
 
 /**
- * Terms with `&` and `!` are applied after the others, in any position. Without others they are applied to all hosts.
+ * Terms with `&` and `!` are applied last, wherever they appear. If there are no other terms, they apply to all hosts.
  * @throws FleetError `HOSTS_UNKNOWN` or `HOSTS_PATTERN`.
  */
-export function hostsOfTerms<One extends { readonly name: string }>(
-  fleet: Selectable<One>,
+export function hostsOfTerms<Item extends { readonly name: string }>(
+  fleet: Selectable<Item>,
   terms: readonly PatternTerm[],
-): readonly One[] {
-  const matches = (operator: Operator): readonly (readonly One[])[] =>
+): readonly Item[] {
+  const matches = (operator: Operator): readonly (readonly Item[])[] =>
     terms.filter((term) => term.operator === operator).map((term) => matchTerm(fleet, term));
   const added = matches('');
   const chosen = new Set(added.length === 0 ? fleet.hosts.values() : added.flat());
@@ -79,17 +78,17 @@ export function hostsOfTerms<One extends { readonly name: string }>(
   return [...chosen].filter((host) => !excluded.has(host) && kept.every((hosts) => hosts.has(host)));
 }
 
-function matchTerm<One extends { readonly name: string }>(
-  fleet: Selectable<One>,
+function matchTerm<Item extends { readonly name: string }>(
+  fleet: Selectable<Item>,
   { name, kind }: PatternTerm,
-): readonly One[] {
+): readonly Item[] {
   if (kind === 'pattern') return matchPattern(fleet, name);
   const names = kind === 'host' ? [name] : fleet.groups.get(name)?.hosts;
   if (names === undefined) throw unknownName(fleet, name);
   return names.flatMap((member) => fleet.hosts.get(member) ?? []);
 }
 
-/** Splits at commas, or without any at colons, unless the whole is one address or range. */
+/** Splits at commas or, if there are none, at colons, unless the pattern is a single address or range. */
 export function splitPattern(pattern: string): readonly string[] {
   const parts = pattern.includes(',')
     ? pattern.split(',')
@@ -101,22 +100,22 @@ export function splitPattern(pattern: string): readonly string[] {
 
 const LOCALHOST = ['localhost', '127.0.0.1', '::1'];
 
-/** This machine, if the inventory has it under another of its names. */
-function sameMachine<One extends { readonly name: string }>(
-  fleet: Selectable<One>,
+/** Finds localhost under any of its aliases in the inventory. */
+function localhostAlias<Item extends { readonly name: string }>(
+  fleet: Selectable<Item>,
   name: string,
-): One | undefined {
+): Item | undefined {
   if (!LOCALHOST.includes(name)) return undefined;
   return LOCALHOST.map((one) => fleet.hosts.get(one)).find((host) => host !== undefined);
 }
 
 const SUBSCRIPT = /^(.+)\[(?:(-?[0-9]+)|([0-9]+)([:-])([0-9]*))\]$/s;
 
-function matchPattern<One extends { readonly name: string }>(
-  fleet: Selectable<One>,
+function matchPattern<Item extends { readonly name: string }>(
+  fleet: Selectable<Item>,
   part: string,
-): readonly One[] {
-  const local = sameMachine(fleet, part);
+): readonly Item[] {
+  const local = localhostAlias(fleet, part);
   if (local !== undefined) return [local];
   const subscript = part.startsWith('~') ? null : SUBSCRIPT.exec(part);
   if (subscript === null) return matchName(fleet, part);
@@ -136,13 +135,13 @@ function matchPattern<One extends { readonly name: string }>(
   return hosts.slice(Number(from), to === undefined || to === '' ? undefined : Number(to) + 1);
 }
 
-function matchName<One extends { readonly name: string }>(
-  fleet: Selectable<One>,
+function matchName<Item extends { readonly name: string }>(
+  fleet: Selectable<Item>,
   name: string,
-): readonly One[] {
+): readonly Item[] {
   if (name === 'all' || name === '*') return [...fleet.hosts.values()];
   const matches = matcherOf(name);
-  const hosts = new Set<One>();
+  const hosts = new Set<Item>();
   const groups = [...fleet.groups.values()].filter((group) => matches(group.name));
   for (const group of groups) {
     for (const member of group.hosts) {
@@ -158,8 +157,8 @@ function matchName<One extends { readonly name: string }>(
   return [...hosts];
 }
 
-function unknownName<One extends { readonly name: string }>(
-  fleet: Selectable<One>,
+function unknownName<Item extends { readonly name: string }>(
+  fleet: Selectable<Item>,
   name: string,
 ): FleetError {
   return (
@@ -177,10 +176,10 @@ function shortList(names: readonly string[]): string {
 }
 
 /** A longer pattern matches no host name, and could take very long. */
-const LONGEST_PATTERN = 1000;
+const MAX_PATTERN_LENGTH = 1000;
 
 function matcherOf(name: string): (candidate: string) => boolean {
-  if (name.length > LONGEST_PATTERN) {
+  if (name.length > MAX_PATTERN_LENGTH) {
     throw usageError({
       code: 'HOSTS_PATTERN',
       message: 'a host pattern is too long',

@@ -19,66 +19,63 @@ import { CONNECTION_DEFAULTS, CONNECTION_KEYWORDS, CONNECTION_NAMES } from './im
 import { plainText } from './lookups.ts';
 import { MAGIC_NAMES } from './magic-names.ts';
 import { ScopeMap } from './scope-map.ts';
-import { insideVariable, type TemplatePlace, templateProblem } from './template-fault.ts';
+import { insideVariable, type TemplatePlace, templateFailure } from './template-fault.ts';
 import { includedPath, templateFolders, templatePath, templateVariables } from './template-files.ts';
 import { templatedValue } from './templated-value.ts';
 import type { VarLayer } from './vars-files.ts';
 
-/** The value of a variable in the form that is meant, if its spelling leaves no doubt. */
+/** Coerces the value of a variable to its intended type, if the spelling is unambiguous. */
 export type AsMeant = (name: string, value: unknown) => unknown;
 
-/**
- * The value of a variable that nothing sets, if others say what it would be. It does not belong to the names of the host.
- * @param vars the variables of the host
- */
+/** Derives the value of an unset variable from other variables. Such a variable is not listed in `names()`. */
 export type Implied = (name: string, vars: HostVariables) => WrittenValue | undefined;
 
-/** What the variables of all hosts have in common. */
-export interface VariableWorld {
+/** State shared by the variables of all hosts. */
+export interface SharedVariables {
   readonly asMeant: AsMeant;
   readonly implied: Implied;
   /** Variables that Ansible provides, such as `hostvars`, `groups` and `inventory_hostname`, and known facts. */
   magic(host: string | undefined, name: string): unknown;
   readonly lookups: ReadonlyMap<string, Lookup>;
-  /** The files of the control machine, as far as templates may check them. */
+  /** The files on the control node that templates may check. */
   readonly control: ControlMachine;
-  /** Whether facts were read from the hosts. A host without facts did not answer then. */
-  readonly factsAsked: boolean;
+  /** Whether facts were gathered. If so, a host without facts was unreachable. */
+  readonly factsGathered: boolean;
 }
 
-/** The facts that inventories use, network interfaces included. */
+/** The facts that inventories use, including network interfaces. */
 const FACT =
   /^ansible_(?:facts|(?:default|all)_ipv[46]\w*|hostname|nodename|fqdn|domain|interfaces|architecture|machine\w*|kernel\w*|os_family|distribution\w*|processor\w*|mem\w*|virtualization\w*|(?:en|eth|wl|br|bond|team|vlan|wg|ib|tailscale|zt|tun|tap)\w*)$/;
 
 /** A variable that is being templated, for errors about loops. */
-interface Working {
+interface PendingVariable {
   readonly layers: HostVariables;
   readonly name: string;
 }
 
 /** The variables that are being templated, each needed by the one before it. */
-const working: Working[] = [];
+const pendingVariables: PendingVariable[] = [];
 
 /** The variables of one host in one scope. A variable is templated when it is first read. */
 export class HostVariables implements Variables {
   readonly #cache = new Map<string, { readonly value: unknown } | { readonly error: unknown }>();
   readonly #scope: TemplateScope;
-  /** The variables whose templates gave a number such as `1.0`. */
+  /** The variables whose templates produced a whole float such as `1.0`. */
   readonly #floats = new Set<string>();
   #names: readonly string[] | undefined;
   #asWritten: HostVariables | undefined;
 
   constructor(
-    readonly world: VariableWorld,
+    readonly shared: SharedVariables,
     /** `undefined` for variables without a host. */
     readonly host: string | undefined,
-    /** From the weakest to the strongest. */
+    /** In order of precedence, lowest first. */
     readonly layers: readonly VarLayer[],
     /** The variables of `-e`, which override all others. */
     readonly extra: VarLayer,
-    /** The variables of plays, steps and loops, the strongest last. */
+    /** The variables of plays, steps and loops, lowest precedence first. */
     readonly overlays: readonly VarLayer[] = [],
-    /** Whether only values from a vault are Secrets, and large integers are texts. */
+    /** If set, only vault values are Secrets, and large integers are strings. */
     readonly isAsWritten = false,
   ) {
     this.#scope = {
@@ -88,26 +85,26 @@ export class HostVariables implements Variables {
         included: (names, from) => this.#included(names, from),
         render: (name, variables) => this.#renderNamed(name, variables),
       },
-      lookups: world.lookups,
-      control: world.control,
+      lookups: shared.lookups,
+      control: shared.control,
     };
   }
 
   #templateFolders(): readonly string[] {
-    const homes = [this.raw('role_path'), this.raw('playbook_dir')];
-    return templateFolders(homes.filter((home) => typeof home === 'string'));
+    const baseFolders = [this.raw('role_path'), this.raw('playbook_dir')];
+    return templateFolders(baseFolders.filter((home) => typeof home === 'string'));
   }
 
   #included(names: readonly string[], from: TemplateFile | undefined): TemplateFile | undefined {
-    const path = includedPath(names, from ?? { searchPath: this.#templateFolders() }, this.world.control);
+    const path = includedPath(names, from ?? { searchPath: this.#templateFolders() }, this.shared.control);
     return path === undefined ? undefined : new TemplateFile(path, plainText(path), [], from?.whitespace);
   }
 
   #renderNamed(name: string, variables: Readonly<Record<string, unknown>>): string | Secret {
     const folders = this.#templateFolders();
-    const path = templatePath(name, folders, this.world.control);
-    // The lookup `unvault` reads a file as it is, and decrypts it if need be.
-    const [text] = this.world.lookups.get('unvault')?.([path], new Map(), () => undefined) ?? [];
+    const path = templatePath(name, folders, this.shared.control);
+    // The `unvault` lookup reads a file verbatim, and decrypts it if needed.
+    const [text] = this.shared.lookups.get('unvault')?.([path], new Map(), () => undefined) ?? [];
     const file = new TemplateFile(path, String(reveal(text as string | Secret)), folders);
     const scope = this.with(
       asData({ ...templateVariables(name, path, null, this), ...variables }),
@@ -139,12 +136,12 @@ export class HostVariables implements Variables {
     return placeOf(this.#find(name) ?? { value: undefined });
   }
 
-  /** The strongest value with its place in the source, for places inside it. */
+  /** The value with the highest precedence and its source position, for locating nested values. */
   written(name: string): WrittenValue | undefined {
     return this.#find(name);
   }
 
-  /** The value as `with` takes it: before templating, and with numbers such as `1.0` as they were written. */
+  /** The untemplated value for `with`, with whole floats such as `1.0` preserved. */
   typed(name: string): unknown {
     const written = this.#find(name);
     return written === undefined ? this.#magic(name) : asTyped(written);
@@ -154,10 +151,11 @@ export class HostVariables implements Variables {
     try {
       return this.#value(name);
     } catch (error) {
-      const isUnasked = error instanceof TemplateError && error.kind === 'unasked';
-      // An unreachable host needs no value. If another host needs one of its facts, that is an error there.
-      if (isUnasked && this.world.factsAsked && this.#isUnaskedFact('ansible_facts')) return undefined;
-      throw this.#named(error, name);
+      const needsFacts = error instanceof TemplateError && error.kind === 'unasked';
+      // An unreachable host needs no value. If another host needs one of its facts, the error is raised for that host.
+      if (needsFacts && this.shared.factsGathered && this.#isUngatheredFact('ansible_facts'))
+        return undefined;
+      throw this.#variableError(error, name);
     }
   }
 
@@ -168,7 +166,7 @@ export class HostVariables implements Variables {
         return written === undefined ? [] : [deepFreeze(toPlainNumber(this.#template(written.value)))];
       });
     } catch (error) {
-      throw this.#named(error, name);
+      throw this.#variableError(error, name);
     }
   }
 
@@ -181,7 +179,7 @@ export class HostVariables implements Variables {
       if (value !== undefined) layer.set(name, { ...written(value), where });
     }
     return new HostVariables(
-      this.world,
+      this.shared,
       this.host,
       this.layers,
       outranksExtra ? new Map([...this.extra].filter(([name]) => !layer.has(name))) : this.extra,
@@ -193,7 +191,7 @@ export class HostVariables implements Variables {
   asWritten(): Variables {
     if (this.isAsWritten) return this;
     this.#asWritten ??= new HostVariables(
-      this.world,
+      this.shared,
       this.host,
       this.layers,
       this.extra,
@@ -203,7 +201,7 @@ export class HostVariables implements Variables {
     return this.#asWritten;
   }
 
-  /** Marks the secrets in a value by their places. */
+  /** Wraps sensitive parts of a value in Secrets, by their names and positions. */
   #marked(name: string, value: unknown): unknown {
     return this.isAsWritten ? withTextForLarge(value) : withSecretPlaces(name, value);
   }
@@ -212,7 +210,7 @@ export class HostVariables implements Variables {
     try {
       return toPlainNumber(this.#template(this.#marked('', value)));
     } catch (error) {
-      throw this.#fault(error, { expression: quotable('', value), where });
+      throw this.#toFleetError(error, { expression: quotable('', value), where });
     }
   }
 
@@ -225,26 +223,26 @@ export class HostVariables implements Variables {
       if (typeof text !== 'string') return Boolean(text);
       return text.trim() === '' ? true : testExpression(text, this.#scope);
     } catch (error) {
-      throw this.#fault(error, { expression: quotable('', expression), where });
+      throw this.#toFleetError(error, { expression: quotable('', expression), where });
     }
   }
 
   /** The value for templates of other hosts. An undefined part throws a TemplateError, so that `default()` works. */
-  fromOutside(name: string): unknown {
-    return this.hasOutside(name) ? this.#forTemplates(name) : undefined;
+  getForHostvars(name: string): unknown {
+    return this.hasForHostvars(name) ? this.#forTemplates(name) : undefined;
   }
 
-  /** Whether the variable exists for templates of other hosts, which includes facts that were not read yet. */
-  hasOutside(name: string): boolean {
-    return this.has(name) || this.#isUnaskedFact(name);
+  /** Whether the variable exists for templates of other hosts. Facts that have not been gathered yet count as existing. */
+  hasForHostvars(name: string): boolean {
+    return this.has(name) || this.#isUngatheredFact(name);
   }
 
-  /** Whether a fact was not read yet. Once facts were read, `ansible_facts` exists. */
-  #isUnaskedFact(name: string): boolean {
+  /** `ansible_facts` exists once facts have been gathered. */
+  #isUngatheredFact(name: string): boolean {
     return this.host !== undefined && FACT.test(name) && !this.has('ansible_facts');
   }
 
-  /** As in Ansible, a host has the variables of its connection in its own templates, but not in `hostvars`. */
+  /** As in Ansible, connection variables are visible in the host's templates, but not in `hostvars`. */
   #implied(name: string): unknown {
     const names = CONNECTION_NAMES.get(name);
     if (names === undefined || this.host === undefined) return undefined;
@@ -259,17 +257,17 @@ export class HostVariables implements Variables {
 
   #magic(name: string): unknown {
     if (name === 'vars') return new ScopeMap(this);
-    return this.world.magic(this.host, name);
+    return this.shared.magic(this.host, name);
   }
 
   #find(name: string): WrittenValue | undefined {
     const overlaid = lastOf(this.overlays, name);
     if (MAGIC_NAMES.has(name)) return overlaid;
     const written = this.extra.get(name) ?? overlaid ?? lastOf(this.layers, name);
-    return written ?? (this.host === undefined ? undefined : this.world.implied(name, this));
+    return written ?? (this.host === undefined ? undefined : this.shared.implied(name, this));
   }
 
-  /** The value with numbers such as `1.0` as they were written. */
+  /** The value with whole floats such as `1.0` preserved. */
   #forTemplates(name: string): unknown {
     const value = this.#value(name);
     if (value === null && isRenderedEmpty(this.#find(name)?.value)) return '';
@@ -286,16 +284,17 @@ export class HostVariables implements Variables {
     if (written === undefined) {
       const magic = this.#magic(name);
       const known = magic === undefined ? this.#implied(name) : magic;
-      if (known === undefined && this.#isUnaskedFact(name))
+      if (known === undefined && this.#isUngatheredFact(name))
         throw new TemplateError(
           'unasked',
           `${name} of ${this.host} is a fact that has not been gathered yet`,
         );
       return known;
     }
-    const loop = working.findIndex((one) => one.layers === this && one.name === name);
-    if (loop >= 0) throw this.#loopError([...working.slice(loop).map((one) => one.name), name], written);
-    working.push({ layers: this, name });
+    const loop = pendingVariables.findIndex((one) => one.layers === this && one.name === name);
+    if (loop >= 0)
+      throw this.#loopError([...pendingVariables.slice(loop).map((one) => one.name), name], written);
+    pendingVariables.push({ layers: this, name });
     const accesses = fileAccesses();
     try {
       const templated = this.#template(this.#marked(name, asTyped(written)));
@@ -306,18 +305,19 @@ export class HostVariables implements Variables {
     } catch (error) {
       const problem = error instanceof TemplateError ? insideVariable(error, name, written) : error;
       // Not cached: a loop has another message for each of its variables, and limits depend on earlier work.
-      const lasting = problem instanceof TemplateError ? problem.kind !== 'limit' : working.length === 1;
-      if (lasting && accesses === fileAccesses()) this.#cache.set(name, { error: problem });
+      const isCacheable =
+        problem instanceof TemplateError ? problem.kind !== 'limit' : pendingVariables.length === 1;
+      if (isCacheable && accesses === fileAccesses()) this.#cache.set(name, { error: problem });
       throw problem;
     } finally {
-      working.pop();
+      pendingVariables.pop();
     }
   }
 
-  /** Plays have variables of their own, whose names may be those of fleet. */
+  /** Play variables are not coerced, because they may share a name with a fleet setting. */
   #asMeant(name: string, value: unknown): unknown {
-    const isOfPlay = !this.extra.has(name) && lastOf(this.overlays, name) !== undefined;
-    return this.isAsWritten || isOfPlay ? value : this.world.asMeant(name, value);
+    const isPlayVariable = !this.extra.has(name) && lastOf(this.overlays, name) !== undefined;
+    return this.isAsWritten || isPlayVariable ? value : this.shared.asMeant(name, value);
   }
 
   #template(value: unknown): unknown {
@@ -334,17 +334,17 @@ export class HostVariables implements Variables {
     });
   }
 
-  #named(error: unknown, name: string): unknown {
+  #variableError(error: unknown, name: string): unknown {
     const written = this.#find(name);
     const expression = quotable(name, written?.value);
-    return this.#fault(error, { variable: name, expression, where: this.where(name) });
+    return this.#toFleetError(error, { variable: name, expression, where: this.where(name) });
   }
 
-  #fault(error: unknown, about: TemplatePlace): unknown {
+  #toFleetError(error: unknown, about: TemplatePlace): unknown {
     if (error instanceof FleetError) {
       return error.host === undefined && this.host !== undefined ? error.within({ host: this.host }) : error;
     }
-    return error instanceof TemplateError ? templateProblem(error, about, this.host) : error;
+    return error instanceof TemplateError ? templateFailure(error, about, this.host) : error;
   }
 }
 

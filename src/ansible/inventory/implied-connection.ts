@@ -1,4 +1,4 @@
-/** The names of one setting, the usual one first. Ansible gives a task all of them if one is set. */
+/** The aliases of each setting, canonical name first. If one is set, Ansible defines all of them for a task. */
 const SYNONYMS: readonly (readonly string[])[] = [
   ['ansible_host', 'ansible_ssh_host'],
   ['ansible_user', 'ansible_ssh_user'],
@@ -22,5 +22,5 @@ export const CONNECTION_DEFAULTS: Readonly<Record<string, unknown>> = {
   ansible_shell_executable: '/bin/sh',
 };
 
-/** The variable with the settings that keywords and flags give, by their usual names. No template can name it. */
+/** Holds the settings from play keywords and flags, by canonical name. The space keeps templates from referencing it. */
 export const CONNECTION_KEYWORDS = 'connection keywords';

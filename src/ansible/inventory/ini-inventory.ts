@@ -13,7 +13,7 @@ const GROUP_NAME = /^([^:\]\s]+)\s*(?:#.*)?$/u;
 
 type State = 'hosts' | 'children' | 'vars';
 
-/** A group that is named before its own section. */
+/** A group that is referenced before its section. */
 interface Pending {
   readonly state: 'vars' | 'children';
   readonly offset: number;
@@ -107,7 +107,7 @@ class IniReader {
     }
     if (state === 'vars' && !this.draft.groups.has(name) && !this.#pending.has(name))
       this.#pending.set(name, { state: 'vars', offset, parents: [] });
-    if (!this.#isLegible(name, offset)) return;
+    if (!this.#isUtf8(name, offset)) return;
     const where = this.source.place(offset);
     this.#group = this.draft.addGroup(name, where);
     this.#state = state;
@@ -151,10 +151,10 @@ class IniReader {
     }
     const wrong = rest.find(({ text }) => text.indexOf('=') < 1);
     if (wrong !== undefined) {
-      this.#notVariables(pattern, rest, offset + wrong.at, wrong.text);
+      this.#reportInvalidVariables(pattern, rest, offset + wrong.at, wrong.text);
       return;
     }
-    if (!split?.words.every(({ text, at }) => this.#isLegible(text, offset + at))) return;
+    if (!split?.words.every(({ text, at }) => this.#isUtf8(text, offset + at))) return;
     const vars = rest.map(({ text, at }) => {
       const equals = text.indexOf('=');
       const literal = literalIn(text.slice(equals + 1));
@@ -163,8 +163,13 @@ class IniReader {
     this.draft.addHosts(this.#group, pattern, { source: this.source, offset }, vars);
   }
 
-  /** Says why the words after a host are not its variables. */
-  #notVariables(host: string, words: readonly { readonly text: string }[], at: number, wrong: string): void {
+  /** Reports why the words after a host are not valid variables. */
+  #reportInvalidVariables(
+    host: string,
+    words: readonly { readonly text: string }[],
+    at: number,
+    wrong: string,
+  ): void {
     const texts = words.map(({ text }) => text);
     const equals = texts.findIndex((text) => /^=|=$/.test(text));
     if (equals >= 0) {
@@ -191,8 +196,8 @@ class IniReader {
       );
   }
 
-  /** Whether a text is UTF-8. Comments need not be. */
-  #isLegible(text: string, offset: number): boolean {
+  /** Whether the text is valid UTF-8. Comments are exempt. */
+  #isUtf8(text: string, offset: number): boolean {
     const foreign = foreignLetter(text);
     if (foreign === undefined) return true;
     const at = this.source.text.indexOf(text.charAt(foreign.at), offset);
@@ -201,7 +206,7 @@ class IniReader {
   }
 
   #variable(line: string, offset: number): void {
-    if (!this.#isLegible(line, offset)) return;
+    if (!this.#isUtf8(line, offset)) return;
     const equals = line.indexOf('=');
     if (equals < 0) {
       this.#error(
@@ -228,7 +233,7 @@ class IniReader {
 
   #child(line: string, offset: number): void {
     const name = GROUP_NAME.exec(line)?.[1];
-    if (!this.#isLegible(name ?? '', offset)) return;
+    if (!this.#isUtf8(name ?? '', offset)) return;
     if (name === undefined) {
       this.#error(
         offset,

@@ -9,12 +9,12 @@ import { InventorySize } from './inventory-limits.ts';
 /** A host while inventories are being read: later files may add to it. */
 export class DraftHost {
   readonly vars = new Map<string, WrittenValue>();
-  /** Groups that name it directly. */
+  /** The groups that list the host directly. */
   readonly groups = new Set<DraftGroup>();
 
   constructor(
     readonly name: string,
-    /** The first source that names it, for `inventory_file` and `inventory_dir`. */
+    /** The first source that lists the host, for `inventory_file` and `inventory_dir`. */
     readonly source: string,
     readonly where: Place | undefined,
   ) {}
@@ -38,9 +38,9 @@ export class DraftGroup {
 
   /** The group and all groups below it, level by level as in Ansible. */
   descendants(): readonly DraftGroup[] {
-    const observed = new Set<DraftGroup>([this]);
-    for (const group of observed) for (const child of group.children) observed.add(child);
-    return [...observed];
+    const visited = new Set<DraftGroup>([this]);
+    for (const group of visited) for (const child of group.children) visited.add(child);
+    return [...visited];
   }
 
   /** Puts a group below this one; `false` if that would make a loop. */
@@ -53,14 +53,13 @@ export class DraftGroup {
     return true;
   }
 
-  /** All groups above it. */
   ancestors(): ReadonlySet<DraftGroup> {
-    const observed = new Set<DraftGroup>(this.parents);
-    for (const group of observed) for (const parent of group.parents) observed.add(parent);
-    return observed;
+    const visited = new Set<DraftGroup>(this.parents);
+    for (const group of visited) for (const parent of group.parents) visited.add(parent);
+    return visited;
   }
 
-  /** The hosts in it and in the groups below it, in inventory order. */
+  /** The hosts of this group and its descendants, in inventory order. */
   allHosts(): readonly DraftHost[] {
     const hosts = new Set<DraftHost>();
     for (const group of this.descendants()) for (const host of group.hosts) hosts.add(host);
@@ -68,19 +67,19 @@ export class DraftGroup {
   }
 }
 
-/** The number of links that lead upwards from a group, which is the work of finding its ancestors. */
-function stepsUpFrom(group: DraftGroup): number {
+/** The number of parent edges above a group, which is the cost of finding its ancestors. */
+function ancestorEdgeCount(group: DraftGroup): number {
   return [...group.ancestors()].reduce((sum, { parents }) => sum + parents.size, group.parents.size);
 }
 
-/** The levels above a group by way of the first parents, which is enough to stop a long chain early. */
-function chainAbove({ parents: [first] }: DraftGroup): number {
-  return first === undefined ? 0 : 1 + chainAbove(first);
+/** The depth along first parents only, which is enough to reject a long chain early. */
+function firstParentDepth({ parents: [first] }: DraftGroup): number {
+  return first === undefined ? 0 : 1 + firstParentDepth(first);
 }
 
 type WrittenVars = readonly (readonly [name: string, value: WrittenValue])[];
 
-/** What one file or program adds to an inventory, before later ones override it. */
+/** The hosts and variables that one source declares, before later sources override them. */
 export interface Declarations {
   readonly hosts: {
     readonly group: DraftGroup;
@@ -90,7 +89,7 @@ export interface Declarations {
   readonly groupVars: (readonly [group: DraftGroup, name: string, value: WrittenValue])[];
 }
 
-/** A line of hosts that is counted, and not yet expanded. */
+/** A host pattern that has been counted but not yet expanded. */
 interface HostEntry {
   readonly group: DraftGroup;
   readonly pattern: string;
@@ -114,9 +113,9 @@ export class InventoryDraft {
   /** Ranges are expanded only once all files are counted. */
   readonly #entries: HostEntry[] = [];
   readonly #counted = new Set<string>();
-  /** How many hosts each group names directly. */
+  /** The number of direct hosts of each group. */
   readonly #hostCounts = new Map<DraftGroup, number>();
-  /** Groups that were visited in the search for loops. */
+  /** The number of groups visited during cycle detection. */
   #visited = 0;
 
   constructor(readonly findings: Findings) {
@@ -124,7 +123,7 @@ export class InventoryDraft {
     this.addGroup('all').addChild(this.addGroup('ungrouped'));
   }
 
-  /** Whether a limit is exceeded, which is reported. Nothing more is added then. */
+  /** Whether a size limit was exceeded and reported. Nothing is added afterwards. */
   get isTooLarge(): boolean {
     return this.#size.isExceeded;
   }
@@ -139,7 +138,7 @@ export class InventoryDraft {
     return group;
   }
 
-  /** Adds a host whose name is no pattern. */
+  /** Adds a host by its literal name, without expanding ranges. */
   addHost(name: string, group: DraftGroup, where?: Place): void {
     if (!this.#count(name, 1, group, where)) return;
     this.#expandEntries();
@@ -154,7 +153,7 @@ export class InventoryDraft {
     return host;
   }
 
-  /** A pattern that is written again means the same hosts. @returns whether the limits hold */
+  /** The hosts of a repeated pattern are counted once. @returns whether the inventory is within its limits */
   #count(pattern: string, hosts: number, group: DraftGroup, where: Place | undefined): boolean {
     const isNew = !this.#counted.has(pattern);
     this.#counted.add(pattern);
@@ -167,11 +166,11 @@ export class InventoryDraft {
     return kept(this.declarations, source, () => ({ hosts: [], groupVars: [] }));
   }
 
-  /** Refuses names that look like another one: nothing would find them by what a person reads. */
+  /** Rejects names with look-alike or invisible characters, which would not match the name that the user sees. */
   #checkName(kind: string, name: string, where: Place | undefined): void {
-    const odd = lookAlikeIn(name);
-    if (odd === undefined) return;
-    const { what, fix } = odd;
+    const lookAlike = lookAlikeIn(name);
+    if (lookAlike === undefined) return;
+    const { what, fix } = lookAlike;
     this.findings.error({
       code: 'INVENTORY_NAME',
       message: `the name of the ${kind} "${name}" has ${what} in it`,
@@ -225,7 +224,7 @@ export class InventoryDraft {
     }
   }
 
-  /** Files of different clusters often have the same names of hosts, which become one host if the files are read as one inventory. */
+  /** Inventories of different clusters often reuse host names. Such hosts are merged if the files are loaded together. */
   #warnOfTwoAddresses({ name, vars }: DraftHost, second: WrittenValue): void {
     const first = vars.get('ansible_host');
     const [one, two] = [first && placeOf(first), placeOf(second)];
@@ -239,11 +238,10 @@ export class InventoryDraft {
     });
   }
 
-  /** Puts a group below another one. */
   addChild(parent: DraftGroup, child: DraftGroup, where: Place): void {
     if (this.isTooLarge) return;
-    if (!this.#size.allows('depth', chainAbove(parent), where)) return;
-    this.#visited += stepsUpFrom(parent);
+    if (!this.#size.allows('depth', firstParentDepth(parent), where)) return;
+    this.#visited += ancestorEdgeCount(parent);
     if (!this.#size.allows('memberships', this.#visited, where) || parent.addChild(child)) return;
     this.findings.error({
       code: 'INVENTORY_GROUP_LOOP',
@@ -306,14 +304,14 @@ export class InventoryDraft {
       groups.every((group) =>
         this.#size.add(
           'memberships',
-          stepsUpFrom(group) * (1 + (this.#hostCounts.get(group) ?? 0)),
+          ancestorEdgeCount(group) * (1 + (this.#hostCounts.get(group) ?? 0)),
           group.where,
         ),
       )
     );
   }
 
-  /** A group's depth is the longest way down to it from `all`. */
+  /** A group's depth is the longest path to it from `all`. */
   #measureDepths(all: DraftGroup): void {
     const waiting = new Map([...this.groups.values()].map((group) => [group, group.parents.size]));
     const ready = [...this.groups.values()].filter((group) => group.parents.size === 0);

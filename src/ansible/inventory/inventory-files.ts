@@ -8,25 +8,24 @@ import { slowHostAdvice } from '../../core/timeout-factor.ts';
 
 /** The files and programs of the control machine. Tests replace them. */
 export interface InventoryFiles {
-  /** What exists at a path. */
   kind(path: string): Promise<'file' | 'folder' | 'missing'>;
   /** @throws FleetError when it cannot be read or is too large. */
   read(path: string): Promise<Uint8Array>;
   /** Sorted by name. */
   list(folder: string): Promise<readonly string[]>;
   /**
-   * Whether a file is a program: it has the executable bit, and begins with `#!` or as binaries do. The bit alone says nothing, for on
-   * Windows' drives, exFAT and network shares every file has it.
+   * Whether a file is executable and starts with `#!` or a binary's magic number. The executable bit alone is not enough: on
+   * Windows drives, exFAT and network shares every file has it.
    */
   isProgram(path: string): Promise<boolean>;
   /** Runs a program and returns its output. @throws FleetError if it fails, prints too much or takes too long */
   run(program: string, args: readonly string[], purpose: string): Promise<string>;
 }
 
-const LARGEST_FILE = 64 * 1024 * 1024;
-/** `#!`, ELF, Mach-O of either byte order and for several processors, and Windows' programs, which have zeros where text has none. */
+const MAX_FILE_BYTES = 64 * 1024 * 1024;
+/** `#!`, ELF, Mach-O (either byte order, or universal), and Windows executables, which unlike text contain NUL bytes. */
 const PROGRAM = /^(?:#!|\x7fELF|\xfe\xed\xfa[\xce\xcf]|[\xce\xcf]\xfa\xed\xfe|\xca\xfe\xba\xbe|MZ[\s\S]*\0)/;
-const PROGRAM_MILLISECONDS = 60_000;
+const PROGRAM_TIMEOUT_MS = 60_000;
 
 export const realFiles: InventoryFiles = {
   async kind(path) {
@@ -41,7 +40,7 @@ export const realFiles: InventoryFiles = {
   async read(path) {
     try {
       const found = await stat(path);
-      if (found.size > LARGEST_FILE) {
+      if (found.size > MAX_FILE_BYTES) {
         throw usageError({
           code: 'INVENTORY_TOO_LARGE',
           message: `${path} is larger than 64 MiB`,
@@ -85,25 +84,27 @@ export const realFiles: InventoryFiles = {
 };
 
 async function outputOf(program: string, args: readonly string[], purpose: string): Promise<string> {
-  // One that is only named, such as sops, is found by the system.
+  // A bare name, such as sops, is not a file here: the OS finds it in PATH.
   const begin = await beginOf(program).catch(() => '');
   const [started, ...words] = startOf(program, args, begin);
-  const { stdout, stderr, failure } = await runProgram(started, words, { timeoutMs: PROGRAM_MILLISECONDS });
+  const { stdout, stderr, failure } = await runProgram(started, words, { timeoutMs: PROGRAM_TIMEOUT_MS });
   if (failure === undefined) return stdout;
   const shown = [program, ...args].join(' ');
-  const refused = (message: string, fix = `Run "${shown}" by hand to see why.`): FleetError =>
+  const programError = (message: string, fix = `Run "${shown}" by hand to see why.`): FleetError =>
     usageError({ code: 'INVENTORY_PROGRAM_FAILED', message, fix, where: { file: program } });
   const { kind, reason } = failure;
-  if (kind === 'output-limit') throw refused(`${purpose} "${shown}" ${reason}`);
-  if (kind === 'timeout') throw refused(`${purpose} "${shown}" ${reason}. ${slowHostAdvice}`);
+  if (kind === 'output-limit') throw programError(`${purpose} "${shown}" ${reason}`);
+  if (kind === 'timeout') throw programError(`${purpose} "${shown}" ${reason}. ${slowHostAdvice}`);
   if (kind !== 'exit') {
-    // The system names the script, and means the program in its first line.
+    // ENOENT names the script, although the missing file is the interpreter in its shebang line.
     const fix =
       kind === 'not-found'
         ? 'Correct the interpreter after "#!" in the first line. That line must end in LF, not in CR LF.'
         : 'Check that it is executable and has a "#!" line.';
-    throw refused(`cannot run ${purpose} "${shown}": ${reason}`, fix);
+    throw programError(`cannot run ${purpose} "${shown}": ${reason}`, fix);
   }
   const last = stderr.trim().split('\n').at(-1) ?? '';
-  throw refused(`${purpose} "${shown}" ended with ${reason}${last === '' ? '' : `: ${last.slice(0, 300)}`}`);
+  throw programError(
+    `${purpose} "${shown}" ended with ${reason}${last === '' ? '' : `: ${last.slice(0, 300)}`}`,
+  );
 }

@@ -31,7 +31,7 @@ export const inventoryLimits = {
 
 type Limit = keyof typeof inventoryLimits;
 
-/** Counts what an inventory is about to become, and reports the first limit that it exceeds. */
+/** Tracks the expanded size of an inventory, and reports the first limit that it exceeds. */
 export class InventorySize {
   readonly #counts = new Map<Limit, number>();
   #isExceeded = false;
@@ -49,7 +49,7 @@ export class InventorySize {
     return this.allows(limit, count, where);
   }
 
-  /** The same for a total that the caller keeps. */
+  /** Like `add`, for a total that the caller tracks. */
   allows(limit: Limit, count: number, where: Place | undefined): boolean {
     const { most, noun, fix } = inventoryLimits[limit];
     if (count > most && !this.#isExceeded) {

@@ -10,7 +10,7 @@ import type { InventoryFiles } from './inventory-files.ts';
 import { isVaultText, type Vault } from './vault.ts';
 import { VaultText } from './vault-text.ts';
 
-/** Reads files, encrypted ones too. After an error, which is added to the findings, the answer is `undefined`. */
+/** Reads plain and encrypted files. On error, methods add it to the findings and return `undefined`. */
 export class InventoryReader {
   constructor(
     readonly files: InventoryFiles,
@@ -59,7 +59,7 @@ export class InventoryReader {
     return root;
   }
 
-  /** Reads a source, and names the cause of errors in lines with a character that only looks like syntax. */
+  /** Runs `read`, and explains errors in lines that contain a look-alike of a syntax character. */
   explaining<T>(source: SourceText, read: () => T): T {
     const before = this.findings.errors.length;
     const result = read();
@@ -89,7 +89,7 @@ function textOf(bytes: Uint8Array, path: string): string {
   }
 }
 
-/** A variable, with the place of its name. */
+/** A variable's value, with the source position of its name. */
 export function writtenValue({ keyNode, node }: YamlEntry): WrittenValue {
   const { value, isWholeFloat } = node;
   const written = { value, source: keyNode.source, offset: keyNode.offset };

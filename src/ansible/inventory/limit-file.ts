@@ -13,9 +13,9 @@ import { splitPattern } from './host-selection.ts';
  */
 export async function withLimitFiles(limit: string, cwd = process.cwd()): Promise<readonly string[]> {
   if (!/(?:^|[\s,:])@/.test(limit)) return [limit];
-  // Blanks separate patterns, but a folder may have one in its name.
-  const alone = resolve(cwd, limit.slice(1));
-  if (limit.startsWith('@') && isFile(alone)) return patternsIn(alone);
+  // Spaces separate patterns, but a path may contain one.
+  const wholePath = resolve(cwd, limit.slice(1));
+  if (limit.startsWith('@') && isFile(wholePath)) return patternsIn(wholePath);
   const parts = await Promise.all(
     splitPattern(limit).map((part) =>
       part.startsWith('@') ? patternsIn(resolve(cwd, part.slice(1))) : [part],
@@ -43,10 +43,10 @@ async function textOf(file: string): Promise<string> {
   try {
     return decodeText(await readFileOrPipe(file));
   } catch (error) {
-    const isNoText = error instanceof NotText;
+    const isBinary = error instanceof NotText;
     throw usageError({
       code: 'LIMIT_FILE',
-      message: `cannot read ${file}, which --limit names: ${isNoText ? `it is ${error.message}` : whyFailed(error)}`,
+      message: `cannot read ${file}, which --limit names: ${isBinary ? `it is ${error.message}` : whyFailed(error)}`,
       fix: 'Pass a text file with one host or pattern per line.',
       where: { file },
     });

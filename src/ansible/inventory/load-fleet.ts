@@ -6,7 +6,7 @@ import { quote } from '../../core/shell.ts';
 import { SourceText } from '../../core/source-text.ts';
 import type { ControlMachine } from '../jinja/control-machine.ts';
 import type { YamlNode } from '../jinja/yaml-node.ts';
-import { noting, thisMachine } from './control-machine.ts';
+import { recordingPaths, thisMachine } from './control-machine.ts';
 import { readExtraVars } from './extra-vars.ts';
 import { Findings } from './findings.ts';
 import { folderEntries, isWavesFile, skippedFile } from './folder-entries.ts';
@@ -17,7 +17,7 @@ import { type InventoryFiles, realFiles } from './inventory-files.ts';
 import { InventoryReader } from './inventory-reader.ts';
 import { LoadedFleet } from './loaded-fleet.ts';
 import { lookupsOf } from './lookups.ts';
-import { readScriptAnswer } from './script-inventory.ts';
+import { readScriptInventory } from './script-inventory.ts';
 import { readVarsFolder, type VarsOfFolder } from './vars-files.ts';
 import { Vault } from './vault.ts';
 import { type AskPassword, vaultPasswords } from './vault-passwords.ts';
@@ -39,16 +39,14 @@ export interface LoadOptions {
   /** For `lookup('env', …)` and ANSIBLE_VAULT_PASSWORD_FILE. */
   readonly env?: NodeJS.ProcessEnv;
   readonly cwd?: string;
-  /** Gives the value of a variable in the form that is meant, when it is read. */
   readonly asMeant?: AsMeant;
-  /** Gives variables that nothing sets a value from others. */
   readonly implied?: Implied;
   readonly files?: InventoryFiles;
-  /** What templates may look at on this machine. */
+  /** The files and environment variables that templates may access. */
   readonly control?: ControlMachine;
-  /** Codes of errors that count as warnings: what has them is left out. */
+  /** Error codes that are downgraded to warnings. The affected input is skipped. */
   readonly tolerates?: ReadonlySet<string>;
-  /** Called with the warnings if errors prevent a fleet, which would have them in `warnings`. */
+  /** Receives the warnings if loading fails. Otherwise they are in the fleet's `warnings`. */
   readonly onUnreadable?: (warnings: readonly FleetError[]) => void;
 }
 
@@ -62,7 +60,7 @@ export async function loadFleet(options: LoadOptions): Promise<LoadedFleet> {
   const cwd = options.cwd ?? process.cwd();
   const env = options.env ?? process.env;
   const askedPaths = new Set<string>();
-  const control = noting(options.control ?? thisMachine(env, cwd), askedPaths);
+  const control = recordingPaths(options.control ?? thisMachine(env, cwd), askedPaths);
   const passwords = await vaultPasswords({
     ids: options.vaultIds ?? [],
     files: options.vaultPasswordFiles ?? [],
@@ -215,18 +213,18 @@ async function readFile(
 }
 
 /**
- * Whether a file is YAML rather than INI, by its extension. A `.yml` with an unindented `[section]`, or with `name=value` in its
- * first line, is INI after all. Of `.txt` files and those without an extension, the first line decides that is neither empty nor a
- * comment.
+ * Whether a file is YAML rather than INI, by its extension. A `.yml` file with an unindented `[section]`, or with `name=value`
+ * in its first line, is still INI. For `.txt` files and files without an extension, the first line that is neither empty nor a
+ * comment decides.
  */
 function looksLikeYaml(path: string, text: string): boolean {
   const extension = extname(path).toLowerCase();
   if (extension === '.json') return true;
-  const isCalledYaml = YAML_EXTENSIONS.includes(extension);
+  const hasYamlExtension = YAML_EXTENSIONS.includes(extension);
   // Windows hides the second extension of `hosts.yml.txt`.
-  if (!isCalledYaml && extension !== '' && extension !== '.txt') return false;
+  if (!hasYamlExtension && extension !== '' && extension !== '.txt') return false;
   const first = text.split('\n').find((line) => line.trim() !== '' && !/^\s*[#;]/.test(line)) ?? '';
-  if (isCalledYaml)
+  if (hasYamlExtension)
     return !/^\[[\w.-]+(?::\w+)?\]\s*(?:[#;].*)?$/m.test(text) && !/^\s*[^\s:="']+\s+\w+=/.test(first);
   return /^(?:---|\{|%YAML)|^["']?[\p{L}\p{N}_.-]+["']?\s*:(?:\s|$)/u.test(first.trimEnd());
 }
@@ -237,8 +235,8 @@ async function readProgram(
   { files, vault }: InventoryReader,
 ): Promise<void> {
   const run = (...args: readonly string[]): Promise<string> => files.run(path, args, 'the inventory program');
-  const read = run('--list').then((answer) =>
-    readScriptAnswer(path, answer, draft, (host) => run('--host', host), vault),
+  const read = run('--list').then((output) =>
+    readScriptInventory(path, output, draft, (host) => run('--host', host), vault),
   );
   await draft.findings.gatherFrom(read);
 }

@@ -6,16 +6,16 @@ import type { WrittenValue } from '../../engine/written-value.ts';
 import type { ControlMachine } from '../jinja/control-machine.ts';
 import type { Lookup } from '../jinja/scope.ts';
 import { selectHosts } from './host-selection.ts';
-import { type AsMeant, HostVariables, type Implied, type VariableWorld } from './host-variables.ts';
+import { type AsMeant, HostVariables, type Implied, type SharedVariables } from './host-variables.ts';
 import { HostVarsMap } from './host-vars-map.ts';
 import type { Declarations, DraftGroup, DraftHost, InventoryDraft } from './inventory-draft.ts';
 import type { VarLayer, VarsOfFolder } from './vars-files.ts';
 import type { Vault } from './vault.ts';
 
-/** What the folder of a playbook adds to an inventory. */
+/** The variables and lookups that the playbook directory adds to an inventory. */
 interface PlaybookParts {
   readonly playbookFolder: string;
-  /** `undefined` if they are those beside the last inventory. */
+  /** `undefined` if the playbook is in the directory of the last inventory. */
   readonly besidePlaybook: VarsOfFolder | undefined;
   readonly lookups: ReadonlyMap<string, Lookup>;
   readonly warnings: readonly FleetError[];
@@ -31,11 +31,11 @@ export interface FleetParts extends PlaybookParts {
   readonly asMeant: AsMeant;
   readonly implied: Implied;
   readonly vault: Vault;
-  /** The files of the control machine, as far as templates may check them. */
+  /** The files on the control node that templates may check. */
   readonly control: ControlMachine;
-  /** Those that its templates have asked about. */
+  /** The paths that templates have accessed. */
   readonly askedPaths: ReadonlySet<string>;
-  /** Reads what another folder adds. Files for lookups are also searched in the earlier folder. @throws FleetErrors */
+  /** Reads the variables of another playbook directory. Lookups also search the `earlier` one. @throws FleetErrors */
   readonly readBeside: (folder: string, earlier: string) => Promise<PlaybookParts>;
   readonly facts?: HostsFacts;
 }
@@ -57,12 +57,12 @@ export class LoadedFleet implements Fleet {
     this.warnings = parts.warnings;
     const { draft } = parts;
     this.groups = new Map([...draft.groups].map(([name, group]) => [name, new LoadedGroup(group)]));
-    const world = new FleetWorld(this, parts);
+    const shared = new FleetVariables(this, parts);
     const all = draft.groups.get('all');
     this.hosts = new Map(
-      (all?.allHosts() ?? []).map((host) => [host.name, new LoadedHost(host, parts, world)]),
+      (all?.allHosts() ?? []).map((host) => [host.name, new LoadedHost(host, parts, shared)]),
     );
-    this.vars = new HostVariables(world, undefined, [], parts.extra);
+    this.vars = new HostVariables(shared, undefined, [], parts.extra);
     Object.freeze(this);
   }
 
@@ -78,22 +78,22 @@ export class LoadedFleet implements Fleet {
     return new HostVarsMap([...this.hosts.keys()], variablesOf);
   }
 
-  /** The folders of its inventories, whose group_vars and host_vars are read. */
+  /** The inventory directories, whose group_vars and host_vars are read. */
   get folders(): readonly string[] {
     return this.parts.folders;
   }
 
-  /** What each file or program has added, by its path. */
+  /** The declarations of each inventory source, by path. */
   get declarations(): ReadonlyMap<string, Declarations> {
     return this.parts.draft.declarations;
   }
 
-  /** Has the passwords that the inventory was read with. */
+  /** Holds the passwords that the inventory was loaded with. */
   get vault(): Vault {
     return this.parts.vault;
   }
 
-  /** Paths and patterns of files that the templates read so far have asked about. */
+  /** The paths and glob patterns that templates have accessed so far. */
   get askedPaths(): ReadonlySet<string> {
     return this.parts.askedPaths;
   }
@@ -185,7 +185,7 @@ class LoadedHost implements Host {
   constructor(
     private readonly draft: DraftHost,
     private readonly parts: FleetParts,
-    private readonly world: FleetWorld,
+    private readonly shared: FleetVariables,
   ) {
     this.name = draft.name;
     this.source = draft.source;
@@ -197,7 +197,7 @@ class LoadedHost implements Host {
 
   get groups(): readonly string[] {
     this.#groups ??= Object.freeze(
-      namesOf(this.world.groupsOf(this.draft))
+      namesOf(this.shared.groupsOf(this.draft))
         .filter((name) => name !== 'all')
         .sort(),
     );
@@ -207,10 +207,10 @@ class LoadedHost implements Host {
   get vars(): Variables {
     const { extra } = this.parts;
     this.#vars ??= new HostVariables(
-      this.world,
+      this.shared,
       this.name,
       [
-        ...this.world.groupLayers(this.draft),
+        ...this.shared.groupLayers(this.draft),
         this.draft.vars,
         ...layersOf(foldersOf(this.parts), 'hosts', [this.name]),
       ].filter((layer) => layer.size > 0),
@@ -220,7 +220,7 @@ class LoadedHost implements Host {
   }
 }
 
-/** The folders of variables, the strongest last. */
+/** In order of precedence, lowest first. */
 function foldersOf({ besideInventory, besidePlaybook }: FleetParts): readonly VarsOfFolder[] {
   return besidePlaybook === undefined ? besideInventory : [...besideInventory, besidePlaybook];
 }
@@ -233,13 +233,13 @@ function layersOf(
   return folders.flatMap((folder) => names.flatMap((name) => folder[kind].get(name) ?? []));
 }
 
-/** What all hosts have in common: Ansible's own variables, and the layers of each combination of groups. */
-class FleetWorld implements VariableWorld {
+/** State shared by all hosts: Ansible's magic variables, and the layers of each combination of groups. */
+class FleetVariables implements SharedVariables {
   readonly lookups: ReadonlyMap<string, Lookup>;
   readonly asMeant: AsMeant;
   readonly implied: Implied;
   readonly control: ControlMachine;
-  readonly factsAsked: boolean;
+  readonly factsGathered: boolean;
   readonly #layers = new Map<string, readonly VarLayer[]>();
   readonly #ancestors = new Map<DraftGroup, ReadonlySet<DraftGroup>>();
   #groups: Readonly<Record<string, readonly string[]>> | undefined;
@@ -252,7 +252,7 @@ class FleetWorld implements VariableWorld {
     this.control = parts.control;
     this.asMeant = parts.asMeant;
     this.implied = parts.implied;
-    this.factsAsked = parts.facts !== undefined;
+    this.factsGathered = parts.facts !== undefined;
     this.lookups = new Map<string, Lookup>([
       ...parts.lookups,
       [
@@ -262,7 +262,7 @@ class FleetWorld implements VariableWorld {
     ]);
   }
 
-  /** All groups of a host, the one with the weakest variables first: by depth, priority and name. */
+  /** All groups of a host, lowest precedence first: by depth, priority and name. */
   groupsOf(host: DraftHost): readonly DraftGroup[] {
     const groups = new Set<DraftGroup>();
     for (const group of host.groups) {

@@ -12,7 +12,7 @@ import { dictEntries, dictGet, dictKeys, isMapping, isTrue } from '../jinja/valu
 import { matching, stateOf } from './control-machine.ts';
 import { isVaultText, type Vault } from './vault.ts';
 
-const LARGEST_FILE = 16 * 1024 * 1024;
+const MAX_FILE_BYTES = 16 * 1024 * 1024;
 
 export function placesOf(name: string, folders: readonly string[]): readonly string[] {
   const path = expandHome(name);
@@ -50,7 +50,7 @@ export function firstFound(
   throw new TemplateError('failed', `first_found found none of ${names.slice(0, 6).join(', ')}`);
 }
 
-/** The terms of `first_found` with its named arguments, which count for every name. */
+/** Merges the named arguments of `first_found` into each of its terms. */
 function withOptions(
   terms: readonly unknown[],
   options: Readonly<Record<string, unknown>>,
@@ -79,8 +79,8 @@ function namesToTry(term: unknown): readonly string[] {
 }
 
 /**
- * The lookups that read environment variables and files of the control machine. Nothing else is in reach of a template. Files are
- * searched in these folders, after those of a role.
+ * The lookups that read environment variables and files on the control node. Templates can access nothing else. Files are
+ * searched in the role's directories first, then in `folders`.
  */
 export function lookupsOf(
   control: ControlMachine,
@@ -90,8 +90,8 @@ export function lookupsOf(
   /** Where Ansible looks for the files of a role and of a playbook, nearest first. */
   const foldersFor = (variable: (name: string) => unknown): readonly string[] => {
     const role = variable('role_path');
-    const homes = [...(typeof role === 'string' ? [role] : []), ...folders];
-    return homes.flatMap((home) => [join(home, 'files'), home]);
+    const baseFolders = [...(typeof role === 'string' ? [role] : []), ...folders];
+    return baseFolders.flatMap((home) => [join(home, 'files'), home]);
   };
   const contents = (change: (text: string, options: ReadonlyMap<string, unknown>) => string): Lookup => {
     return (terms, options, variable) =>
@@ -130,7 +130,7 @@ export function lookupsOf(
   ]);
 }
 
-/** Also a key that PowerShell saved as UTF-16. Bytes that are no text are replaced, as in every template. */
+/** Also decodes UTF-16, in which PowerShell saves keys. Invalid bytes are replaced, as in every template. */
 function textOf(bytes: Buffer): string {
   try {
     return decodeWhole(bytes);
@@ -145,7 +145,7 @@ export function plainText(path: string): string {
   try {
     const found = statSync(path);
     if (!found.isFile()) throw new TemplateError('failed', `lookup('file'): ${path} is not a file`);
-    if (found.size > LARGEST_FILE)
+    if (found.size > MAX_FILE_BYTES)
       throw new TemplateError('failed', `lookup('file'): ${path} is larger than 16 MiB`);
     return textOf(readFileSync(path));
   } catch (error) {

@@ -1,4 +1,4 @@
-/** Names that only the run can set (`with`), not the inventory. */
+/** Ansible's magic variables, which only the run can set (`with`), not the inventory. */
 export const MAGIC_NAMES: ReadonlySet<string> = new Set([
   'hostvars',
   'groups',

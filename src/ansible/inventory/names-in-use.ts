@@ -7,9 +7,9 @@ import { isTemplate } from '../jinja/template-text.ts';
 import { HostVariables } from './host-variables.ts';
 import type { VarLayer } from './vars-files.ts';
 
-/** Files that can name variables: playbooks, templates, variables, and programs that write or read inventories. */
-const telling = /\.(?:ya?ml|j2|jinja2?|ini|cfg|json|tf|tpl|tftpl|py|sh)$/;
-const skipped: ReadonlySet<string> = new Set([
+/** Files that can reference variables: playbooks, templates, vars files, and scripts that write or read inventories. */
+const scannedFiles = /\.(?:ya?ml|j2|jinja2?|ini|cfg|json|tf|tpl|tftpl|py|sh)$/;
+const skippedFolders: ReadonlySet<string> = new Set([
   '.git',
   'node_modules',
   '.terraform',
@@ -18,17 +18,17 @@ const skipped: ReadonlySet<string> = new Set([
   '__pycache__',
 ]);
 
-/** A larger project is read only in part, so that a typo in it may be named although the name is in use. */
-const mostFiles = 2000;
-const largestFile = 256 * 1024;
-const deepest = 8;
+/** A larger project is only partly scanned, so a name that is in use may be reported as a typo. */
+const maxFiles = 2000;
+const maxFileBytes = 256 * 1024;
+const maxDepth = 8;
 
 const word = /[A-Za-z_]\w*/g;
 
 /** The words in the templates of an inventory. */
 export function wordsInTemplates(fleet: Fleet): ReadonlySet<string> {
   const words = new Set<string>();
-  const observed = new Set<VarLayer>();
+  const visited = new Set<VarLayer>();
   const read = (value: unknown, depth: number): void => {
     if (typeof value === 'string') {
       if (isTemplate(value)) for (const [one] of value.matchAll(word)) words.add(one);
@@ -39,8 +39,8 @@ export function wordsInTemplates(fleet: Fleet): ReadonlySet<string> {
   for (const { vars } of fleet.hosts.values()) {
     if (!(vars instanceof HostVariables)) continue;
     for (const layer of vars.layers) {
-      if (observed.has(layer)) continue;
-      observed.add(layer);
+      if (visited.has(layer)) continue;
+      visited.add(layer);
       for (const { value } of layer.values()) read(value, 0);
     }
   }
@@ -49,19 +49,22 @@ export function wordsInTemplates(fleet: Fleet): ReadonlySet<string> {
 
 /**
  * The words in the other files of the project that the inventory is part of: playbooks, roles, other inventories.
- * @param own the files of the inventory itself
+ * @param inventoryFiles the files of the inventory itself
  */
-export function wordsInProject(sources: readonly string[], own: ReadonlySet<string>): ReadonlySet<string> {
+export function wordsInProject(
+  sources: readonly string[],
+  inventoryFiles: ReadonlySet<string>,
+): ReadonlySet<string> {
   const words = new Set<string>();
-  const ownPaths = new Set([...own].map(realPath));
-  let left = mostFiles;
+  const inventoryPaths = new Set([...inventoryFiles].map(realPath));
+  let left = maxFiles;
   const read = (folder: string, depth: number): void => {
     for (const entry of orElse(() => readdirSync(folder, { withFileTypes: true }), [])) {
       if (left <= 0) return;
       const path = join(folder, entry.name);
       if (entry.isDirectory()) {
-        if (depth < deepest && !skipped.has(entry.name)) read(path, depth + 1);
-      } else if (entry.isFile() && telling.test(entry.name) && !ownPaths.has(realPath(path))) {
+        if (depth < maxDepth && !skippedFolders.has(entry.name)) read(path, depth + 1);
+      } else if (entry.isFile() && scannedFiles.test(entry.name) && !inventoryPaths.has(realPath(path))) {
         left -= 1;
         for (const [one] of textOf(path).matchAll(word)) words.add(one);
       }
@@ -89,7 +92,7 @@ function projectOf(source: string): string | undefined {
 }
 
 function textOf(path: string): string {
-  return orElse(() => (statSync(path).size > largestFile ? '' : readFileSync(path, 'utf8')), '');
+  return orElse(() => (statSync(path).size > maxFileBytes ? '' : readFileSync(path, 'utf8')), '');
 }
 
 function realPath(path: string): string {

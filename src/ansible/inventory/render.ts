@@ -94,10 +94,10 @@ export function inventoryGraph(fleet: Fleet, options: GraphOptions = {}): string
 }
 
 /** A group is drawn below each of its parents, which can multiply the lines. */
-const MOST_LINES = 500_000;
+const MAX_LINES = 500_000;
 
 function addGraph(lines: string[], fleet: Fleet, group: Group, depth: number, options: GraphOptions): void {
-  if (lines.length > MOST_LINES) {
+  if (lines.length > MAX_LINES) {
     throw usageError({
       code: 'GRAPH_TOO_LARGE',
       message: 'the tree of groups has too many lines to draw',

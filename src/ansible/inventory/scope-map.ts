@@ -1,12 +1,12 @@
 import { LazyMap } from '../jinja/value.ts';
 import { MAGIC_NAMES } from './magic-names.ts';
 
-/** The variables of a host as templates of other hosts see them. */
+/** The variables of a host as seen through `hostvars`. */
 export interface VariablesFromOutside {
   names(): readonly string[];
   has(name: string): boolean;
-  hasOutside(name: string): boolean;
-  fromOutside(name: string): unknown;
+  hasForHostvars(name: string): boolean;
+  getForHostvars(name: string): unknown;
 }
 
 /** `vars` and the values of `hostvars`: a dict that templates a variable when it is read. */
@@ -23,10 +23,10 @@ export class ScopeMap extends LazyMap {
   }
 
   has(key: string): boolean {
-    return this.variables.hasOutside(key);
+    return this.variables.hasForHostvars(key);
   }
 
   get(key: string): unknown {
-    return this.variables.fromOutside(key);
+    return this.variables.getForHostvars(key);
   }
 }

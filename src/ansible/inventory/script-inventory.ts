@@ -9,18 +9,18 @@ import type { InventoryDraft } from './inventory-draft.ts';
 import type { Vault } from './vault.ts';
 import { VaultText } from './vault-text.ts';
 
-/** Runs `program --host NAME` for a program whose answer has no `_meta`. Returns the JSON text. */
-export type AskForHost = (host: string) => Promise<string>;
+/** Runs `program --host NAME` if the `--list` output has no `_meta`. Returns the JSON output. */
+export type QueryHost = (host: string) => Promise<string>;
 
 /**
- * Reads the answer of a dynamic inventory to `--list` into the draft, as Ansible's script plugin does: a group is a dict of
- * hosts, vars and children, or a list of hosts. With `_meta.hostvars` the program is not called for each host.
+ * Reads the `--list` output of a dynamic inventory into the draft, as Ansible's script plugin does: a group is a dict of hosts,
+ * vars and children, or a list of hosts. With `_meta.hostvars` the program is not called for each host.
  */
-export async function readScriptAnswer(
+export async function readScriptInventory(
   program: string,
-  answer: string,
+  output: string,
   draft: InventoryDraft,
-  askForHost: AskForHost,
+  queryHost: QueryHost,
   vault: Vault,
 ): Promise<void> {
   const refuse = (message: string): undefined =>
@@ -32,7 +32,7 @@ export async function readScriptAnswer(
     });
   let data: unknown;
   try {
-    data = asWritten(readJson(answer), vault, { file: program });
+    data = asWritten(readJson(output), vault, { file: program });
   } catch (error) {
     return refuse(`the inventory program did not print valid JSON: ${whyFailed(error)}`);
   }
@@ -47,27 +47,31 @@ export async function readScriptAnswer(
     if (host.source !== draft.source) continue;
     const vars =
       hostvars === undefined
-        ? asWritten(await askedVars(host.name, askForHost, refuse), vault, { file: program })
+        ? asWritten(await queriedVars(host.name, queryHost, refuse), vault, { file: program })
         : hostvars[host.name];
     for (const [name, value] of Object.entries(isDict(vars) ? vars : {}))
       host.vars.set(name, { value: deepFreeze(value), where: { file: program } });
   }
 }
 
-/** The forms in which `ansible-inventory --list` writes vault texts and text that is not templated. */
+/** Decodes the `__ansible_vault` and `__ansible_unsafe` objects that `ansible-inventory --list` writes. */
 function asWritten(value: unknown, vault: Vault, where: Place): unknown {
   if (Array.isArray(value)) return value.map((item) => asWritten(item, vault, where));
   if (!isDict(value)) return value;
-  const { __ansible_vault: sealed, __ansible_unsafe: unsafe } = value;
-  if (typeof sealed === 'string') return new VaultText(sealed, vault, where);
+  const { __ansible_vault: encrypted, __ansible_unsafe: unsafe } = value;
+  if (typeof encrypted === 'string') return new VaultText(encrypted, vault, where);
   if (typeof unsafe === 'string') return new UnsafeText(unsafe);
   const result: Record<string, unknown> = {};
   for (const [key, item] of Object.entries(value)) setOwn(result, key, asWritten(item, vault, where));
   return result;
 }
 
-async function askedVars(host: string, ask: AskForHost, refuse: (message: string) => void): Promise<unknown> {
-  const text = await ask(host);
+async function queriedVars(
+  host: string,
+  queryHost: QueryHost,
+  refuse: (message: string) => void,
+): Promise<unknown> {
+  const text = await queryHost(host);
   if (text.trim() === '') return {};
   try {
     return readJson(text);
@@ -108,6 +112,6 @@ function groupBody(name: string, content: unknown): Readonly<Record<string, unkn
   if (Array.isArray(content)) return { hosts: content };
   if (!isDict(content)) return undefined;
   const known = ['hosts', 'vars', 'children'].some((key) => key in content);
-  // An old form: an object without these keys has the variables of a host with the group's name.
+  // Legacy format: an object without these keys holds the variables of a host named like the group.
   return known || Object.keys(content).length === 0 ? content : { hosts: [name], vars: content };
 }

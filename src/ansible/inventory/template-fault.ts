@@ -4,15 +4,15 @@ import { TemplateError } from '../jinja/error.ts';
 import { interfaceFix } from '../jinja/missing-interface.ts';
 import { quotable } from '../jinja/secretly.ts';
 
-/** What was being templated: a variable, or an expression of a playbook. */
+/** The variable or playbook expression that was being templated. */
 export interface TemplatePlace {
   readonly variable?: string;
   readonly expression?: string | undefined;
   readonly where?: Place | undefined;
 }
 
-/** The error for the user, which names the variable with the faulty template, and the one that needs it. */
-export function templateProblem(
+/** The user-facing error. It names the variable whose template failed, and the variable that depends on it. */
+export function templateFailure(
   error: TemplateError,
   about: TemplatePlace,
   host: string | undefined,

@@ -9,9 +9,9 @@ import { TemplateError } from '../jinja/error.ts';
 import type { TemplateFile } from '../jinja/template-file.ts';
 import { placesOf } from './lookups.ts';
 
-/** The directories of templates below these, nearest first. */
-export function templateFolders(homes: readonly string[]): readonly string[] {
-  return [...new Set(homes.flatMap((home) => [join(home, 'templates'), home]))];
+/** The template search path for role and playbook directories, nearest first. */
+export function templateFolders(baseFolders: readonly string[]): readonly string[] {
+  return [...new Set(baseFolders.flatMap((home) => [join(home, 'templates'), home]))];
 }
 
 /** The path of `lookup('template', name)`. @throws TemplateError if there is none */
@@ -26,7 +26,7 @@ export function templatePath(
   return path;
 }
 
-/** The path of the first file that `include` or `import` can have. As in Jinja, no name leads out of the directories. */
+/** Resolves an `include` or `import` to the first existing file. As in Jinja, a name cannot escape the search path. */
 export function includedPath(
   names: readonly string[],
   from: Pick<TemplateFile, 'searchPath'> & { readonly path?: string },
@@ -69,7 +69,7 @@ function localTime(at: Date): DateTime {
   return new DateTime((at.getTime() - at.getTimezoneOffset() * 60_000) * 1000);
 }
 
-/** Node knows only the name of the current user. Ansible gives the number too if it finds no name. */
+/** Node can only resolve the current user's name. Ansible also falls back to the uid. */
 function ownerName(uid: number): string | number {
   if (uid === 0) return 'root';
   return orElse(() => (uid === process.getuid?.() ? userInfo().username : uid), uid);

@@ -12,7 +12,7 @@ import { LazyMap } from '../jinja/value.ts';
 import { setPlain } from '../jinja/written-floats.ts';
 import { VaultText } from './vault-text.ts';
 
-/** A value with all its templates filled in, also those inside of lists and mappings. Undefined items are left out. */
+/** Renders all templates in a value, recursing into lists and dicts. Undefined items are omitted. */
 export function templatedValue(value: unknown, scope: TemplateScope, depth = 0): unknown {
   if (typeof value === 'string') return isTemplate(value) ? renderValue(value, scope) : value;
   if (value === null || typeof value !== 'object') return value;

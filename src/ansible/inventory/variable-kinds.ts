@@ -3,7 +3,6 @@ import { Type } from '@sinclair/typebox';
 /** The machines that use a variable. It is checked only there. */
 export type VariableScope = 'connection' | 'node' | 'server' | 'agent' | 'control';
 
-/** The description of a variable. */
 export interface About {
   readonly description: string;
   readonly scope: VariableScope;
@@ -69,7 +68,7 @@ export function flagOr(words: readonly string[], about: About) {
   return Type.Union([...flag(about).anyOf, Type.String({ enum: [...words] })], about);
 }
 
-/** A list of words, or one text with all of them. */
+/** A list of words, or one string with all of them. */
 export function list(about: About) {
   return Type.Union(
     [Type.Array(Type.Union([Type.String(), Type.Number(), Type.Boolean()])), Type.String()],
@@ -77,12 +76,12 @@ export function list(about: About) {
   );
 }
 
-/** Names or addresses: a list, or one text with all of them. */
+/** Names or addresses: a list, or one string with all of them. */
 export function words(about: About) {
   return Type.Union(list(about).anyOf, { ...about, reading: 'words' });
 }
 
-/** Environment variables: `NAME=value` texts, or a dict. */
+/** Environment variables: `NAME=value` strings, or a dict. */
 export function assignments(about: About) {
   const dict = Type.Record(Type.String(), scalar);
   return Type.Union([Type.Array(Type.Union([Type.String(), dict])), dict, Type.String()], {
@@ -91,7 +90,7 @@ export function assignments(about: About) {
   });
 }
 
-/** Labels or taints: one text with all of them, a list of texts or dicts, or a dict. */
+/** Labels or taints: one string with all of them, a list of strings or dicts, or a dict. */
 export function marks(about: About) {
   const dict = Type.Record(Type.String(), Type.Unknown());
   return Type.Union(
@@ -100,12 +99,11 @@ export function marks(about: About) {
   );
 }
 
-/** Arguments of a command: one text or a list. */
+/** Arguments of a command: a string or a list. */
 export function args(about: About) {
   return Type.Union([Type.String(), Type.Number(), Type.Array(Type.String())], about);
 }
 
-/** A single value. */
 export const scalar = Type.Union([Type.String(), Type.Number(), Type.Boolean(), Type.Null()]);
 
 /** Whether and how host keys are checked: a boolean or a word. */

@@ -7,7 +7,6 @@ import { type InventoryReader, writtenValue } from './inventory-reader.ts';
 
 const EXTENSIONS = ['.yml', '.yaml', '.json'];
 
-/** Variables by name. */
 export type VarLayer = ReadonlyMap<string, WrittenValue>;
 
 /** The variables in the `group_vars` and `host_vars` of a folder, by group and by host. */
@@ -17,8 +16,8 @@ export interface VarsOfFolder {
 }
 
 /**
- * Reads a `group_vars` or `host_vars` folder, by the name of the group or host. As in Ansible, the first counts that exists of
- * `NAME` (a file, or a folder of files), `NAME.yml`, `NAME.yaml` and `NAME.json`.
+ * Reads a `group_vars` or `host_vars` directory, by group or host name. As in Ansible, the first that exists is used: `NAME` (a
+ * file, or a directory of files), `NAME.yml`, `NAME.yaml` or `NAME.json`.
  */
 export async function readVarsFolder(
   reader: InventoryReader,
@@ -36,7 +35,7 @@ export async function readVarsFolder(
     });
   }
   if (kind !== 'folder') return layers;
-  // Old Macs write an "é" in names as two letters, and git keeps them so.
+  // Older macOS versions store file names decomposed (NFD), and git preserves that.
   const entries = new Map((await listed(reader, folder)).map((entry) => [entry.normalize(), entry]));
   for (const name of names) {
     // A name with a slash, such as the path of a chroot, must not lead out of the folder.
@@ -60,7 +59,7 @@ export async function readVarsFolder(
   return layers;
 }
 
-/** Windows' editors add `.txt`, and its Explorer hides it. */
+/** Windows editors append `.txt`, and Explorer hides it. */
 function refuseHidden(reader: InventoryReader, path: string): void {
   reader.findings.error({
     code: 'VARS_FOLDER',
@@ -120,10 +119,10 @@ export async function readVarsFile(reader: InventoryReader, path: string): Promi
     );
   }
   for (const { key, keyPlace } of entries ?? []) {
-    const unseen = unseenIn(key);
-    if (unseen !== undefined) {
-      const message = `the name of the variable "${key}" has ${unseen.what} in it`;
-      reader.findings.error({ code: 'VARS_SHAPE', message, fix: unseen.fix, where: keyPlace });
+    const invisible = unseenIn(key);
+    if (invisible !== undefined) {
+      const message = `the name of the variable "${key}" has ${invisible.what} in it`;
+      reader.findings.error({ code: 'VARS_SHAPE', message, fix: invisible.fix, where: keyPlace });
     }
   }
   return new Map(

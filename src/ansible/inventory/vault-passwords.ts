@@ -18,7 +18,7 @@ export interface VaultPasswordSources {
   readonly askAlways: boolean;
   readonly ask?: AskPassword;
   readonly env: NodeJS.ProcessEnv;
-  /** The folder in which files without a path are. */
+  /** The base directory for relative paths. */
   readonly cwd?: string;
   readonly inputs: InventoryFiles;
   readonly findings: Findings;
@@ -36,27 +36,27 @@ export async function vaultPasswords(sources: VaultPasswordSources): Promise<rea
     ...(files.length === 0 && file !== undefined ? [file] : files),
     ...(askAlways ? ['prompt'] : []),
   ];
-  const desired = [
+  const requested = [
     ...[...list, ...ids].map((entry) => splitId(entry.trim())),
     ...byDefault.map((source) => ({ id: 'default', source })),
   ];
   const passwords: VaultPassword[] = [];
-  for (const { id, source } of desired) {
+  for (const { id, source } of requested) {
     const forms = await sources.findings.gatherFrom(readPassword(id, source, sources));
     for (const form of forms ?? []) passwords.push({ id, password: new Secret(form) });
   }
   return passwords;
 }
 
-/** What the password programs printed. Many ask their user, who must not be asked for each inventory and each playbook. */
-const answersOf = oncePer((_inputs: InventoryFiles) => new Map<string, Promise<string>>());
+/** Caches the output of password programs. Many prompt the user, who must not be asked once per inventory and playbook. */
+const outputsOf = oncePer((_inputs: InventoryFiles) => new Map<string, Promise<string>>());
 
 function splitId(entry: string): { id: string; source: string } {
   const at = entry.indexOf('@');
   return at < 0 ? { id: 'default', source: entry } : { id: entry.slice(0, at), source: entry.slice(at + 1) };
 }
 
-/** The password, in each form that may have been meant. */
+/** The candidate passwords from one source. */
 async function readPassword(
   id: string,
   source: string,
@@ -75,13 +75,13 @@ async function readPassword(
   if (await inputs.isProgram(path)) {
     const isClient = /-client(?:\.\w+)?$/.test(source);
     const args = isClient ? ['--vault-id', id] : [];
-    const answer = await kept(answersOf(inputs), [path, ...args].join('\0'), () =>
+    const output = await kept(outputsOf(inputs), [path, ...args].join('\0'), () =>
       inputs.run(path, args, 'the vault password program'),
     );
-    if (answer.trim() === '')
+    if (output.trim() === '')
       return refuse(`the vault password program ${source} prints nothing`, 'Make it print the password.');
     // Ansible keeps the blanks that a program prints.
-    return [...new Set([answer.replace(/^[\r\n]+|[\r\n]+$/g, ''), answer.trim()])];
+    return [...new Set([output.replace(/^[\r\n]+|[\r\n]+$/g, ''), output.trim()])];
   }
   const forms = formsOf(await inputs.read(path));
   const [password = ''] = forms;
@@ -96,8 +96,8 @@ async function readPassword(
 }
 
 /**
- * The password in a file without the blanks and line ends around it. Editors add a byte order mark or save UTF-16; Ansible takes the
- * bytes as they are, so these follow, in case it encrypted with them.
+ * The password in a file, trimmed. Editors may add a byte order mark or save UTF-16. Ansible uses the raw bytes, so these are
+ * the next candidate, in case it encrypted with them.
  */
 function formsOf(bytes: Uint8Array): readonly string[] {
   const asAnsible = decodeUtf8(bytes).replace(/^[ \t-\r]+|[ \t-\r]+$/g, '');
@@ -105,7 +105,7 @@ function formsOf(bytes: Uint8Array): readonly string[] {
   return [...new Set([asMeant ?? asAnsible, asAnsible, (asMeant ?? asAnsible).trim()])];
 }
 
-/** `undefined` for random bytes, which are a good password too. */
+/** `undefined` for binary data, which is a valid password too. */
 function textIn(bytes: Uint8Array): string | undefined {
   try {
     return decodeText(bytes);

@@ -10,7 +10,7 @@ export class VaultText {
     readonly where?: Place,
   ) {}
 
-  /** @throws FleetError if no password opens it */
+  /** @throws FleetError if no password decrypts it */
   decrypt(): Secret {
     return this.vault.decrypt(this.text, this.where);
   }

@@ -16,9 +16,9 @@ export function isVaultText(text: string): boolean {
   return text.startsWith('$ANSIBLE_VAULT;');
 }
 
-/** The passwords of a run. As in Ansible, those with the id of a text are tried first, then the others. */
+/** The passwords of a run. As in Ansible, those with a matching vault id are tried first. */
 export class Vault {
-  readonly #opened = new Map<string, string>();
+  readonly #decrypted = new Map<string, string>();
 
   constructor(readonly passwords: readonly VaultPassword[]) {}
 
@@ -28,11 +28,11 @@ export class Vault {
    */
   decrypt(text: string, where?: Place): Secret {
     const key = text.trim();
-    const known = this.#opened.get(key);
+    const known = this.#decrypted.get(key);
     if (known !== undefined) return new Secret(known);
-    const opened = this.#decrypt(key, where);
-    this.#opened.set(key, opened);
-    return new Secret(opened);
+    const decrypted = this.#decrypt(key, where);
+    this.#decrypted.set(key, decrypted);
+    return new Secret(decrypted);
   }
 
   #decrypt(text: string, where: Place | undefined): string {
@@ -64,8 +64,8 @@ export class Vault {
     }
     const order = this.passwords.toSorted((a, b) => Number(b.id === id) - Number(a.id === id));
     for (const { password } of order) {
-      const opened = open(password, salt, mac, body);
-      if (opened !== undefined) return opened;
+      const decrypted = tryDecrypt(password, salt, mac, body);
+      if (decrypted !== undefined) return decrypted;
     }
     throw usageError({
       code: 'VAULT_PASSWORD_WRONG',
@@ -90,7 +90,7 @@ export function keysOf(password: Secret, salt: Buffer): { cipher: Buffer; hmac: 
   return { cipher: derived.subarray(0, 32), hmac: derived.subarray(32, 64), iv: derived.subarray(64, 80) };
 }
 
-function open(password: Secret, salt: Buffer, mac: Buffer, body: Buffer): string | undefined {
+function tryDecrypt(password: Secret, salt: Buffer, mac: Buffer, body: Buffer): string | undefined {
   const keys = keysOf(password, salt);
   const expected = createHmac('sha256', keys.hmac).update(body).digest();
   if (!timingSafeEqual(expected, mac)) return undefined;

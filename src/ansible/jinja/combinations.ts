@@ -2,7 +2,7 @@ import { TemplateError } from './error.ts';
 import { toText } from './python-text.ts';
 import { dictEntries, dictGet, dictHas, isMapping, iterate, tupleOf } from './value.ts';
 
-const MOST_COMBINATIONS = 100_000;
+const MAX_COMBINATIONS = 100_000;
 
 /** The items of a list, or the values of a dict. */
 export function rowsOf(value: unknown): readonly unknown[] {
@@ -22,7 +22,7 @@ export function flatten(
   });
 }
 
-/** Tuples of the items with one index, `undefined` where a list is too short. */
+/** Tuples of the items at each index, with `fill` where a list is too short. */
 export function zip(lists: readonly (readonly unknown[])[], length: number, fill: unknown): unknown[] {
   return Array.from({ length }, (_item, index) =>
     tupleOf(...lists.map((list) => (index < list.length ? list[index] : fill))),
@@ -31,7 +31,7 @@ export function zip(lists: readonly (readonly unknown[])[], length: number, fill
 
 /** Every combination of one item of each list. */
 export function combinations(lists: readonly (readonly unknown[])[]): readonly (readonly unknown[])[] {
-  if (lists.reduce((size, list) => size * list.length, 1) > MOST_COMBINATIONS) {
+  if (lists.reduce((size, list) => size * list.length, 1) > MAX_COMBINATIONS) {
     throw new TemplateError('limit', 'there are too many combinations');
   }
   return lists.reduce<unknown[][]>(
@@ -40,11 +40,11 @@ export function combinations(lists: readonly (readonly unknown[])[]): readonly (
   );
 }
 
-/** Every choice of so many items, with `ordered` in every order. */
+/** All combinations of `size` items, or all permutations if `ordered`. */
 export function arrange(items: readonly unknown[], size: number, ordered: boolean): unknown[] {
   const rows: unknown[] = [];
   const walk = (taken: readonly number[]): void => {
-    if (rows.length > MOST_COMBINATIONS) throw new TemplateError('limit', 'there are too many combinations');
+    if (rows.length > MAX_COMBINATIONS) throw new TemplateError('limit', 'there are too many combinations');
     if (taken.length === size) {
       rows.push(tupleOf(...taken.map((index) => items[index])));
       return;
@@ -61,13 +61,13 @@ export function arrange(items: readonly unknown[], size: number, ordered: boolea
 export function subelementsOf(
   value: unknown,
   path: readonly unknown[],
-  mayMiss: boolean,
+  skipMissing: boolean,
 ): readonly (readonly [unknown, unknown])[] {
   return rowsOf(value).flatMap((element) => {
     let inner: unknown = element;
     for (const key of path) {
       if (!isMapping(inner) || !dictHas(inner, key)) {
-        if (mayMiss) return [];
+        if (skipMissing) return [];
         throw new TemplateError('failed', `there is no key '${toText(key)}' in an item of subelements`);
       }
       inner = dictGet(inner, key);

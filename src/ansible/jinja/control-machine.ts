@@ -1,4 +1,3 @@
-/** What exists at a path. */
 export interface PathState {
   readonly kind: 'file' | 'folder' | 'other' | 'missing';
   readonly isLink: boolean;
@@ -8,15 +7,15 @@ export interface PathState {
 }
 
 /**
- * The files of the control machine, as far as templates may check them: without their content. As in Ansible, relative paths
- * start at the current folder.
+ * The files on the control node that templates may check, without their content. As in Ansible, relative paths start at the
+ * working directory.
  */
 export interface ControlMachine {
   readonly home: string;
   readonly cwd: string;
   readonly environment: Readonly<Record<string, string | undefined>>;
   stateOf(path: string): PathState;
-  /** The path without links. */
+  /** Resolves symlinks. */
   realPath(path: string): string;
   /** Sorted paths that match a shell pattern. */
   matching(pattern: string): readonly string[];

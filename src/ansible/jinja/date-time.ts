@@ -56,25 +56,27 @@ export function isTime(value: unknown): value is DateTime | TimeDelta {
   return value instanceof DateTime || value instanceof TimeDelta;
 }
 
-/** The order of two dates or two spans; `undefined` for other values. */
+/** Compares two datetimes or two timedeltas; `undefined` for other values. */
 export function compareTimes(left: unknown, right: unknown): number | undefined {
-  const areAlike = isTime(left) && isTime(right) && left.constructor === right.constructor;
-  return areAlike ? left.microseconds - right.microseconds : undefined;
+  const isSameType = isTime(left) && isTime(right) && left.constructor === right.constructor;
+  return isSameType ? left.microseconds - right.microseconds : undefined;
 }
 
-/** `a - b` and `a + b` of dates and spans; `undefined` for other values. @throws TemplateError for a date and a number */
+/** `a - b` and `a + b` of datetimes and timedeltas; `undefined` for other values. @throws TemplateError for a date and a number */
 export function timeArithmetic(operator: string, left: unknown, right: unknown): unknown {
   if (!isTime(left) && !isTime(right)) return undefined;
   if (isTime(left) && isTime(right)) {
     const [isDate, isOtherDate] = [left instanceof DateTime, right instanceof DateTime];
-    const made = isDate === isOtherDate ? TimeDelta : DateTime;
-    if (operator === '-' && (isDate || !isOtherDate)) return new made(left.microseconds - right.microseconds);
-    if (operator === '+' && !(isDate && isOtherDate)) return new made(left.microseconds + right.microseconds);
+    const ResultType = isDate === isOtherDate ? TimeDelta : DateTime;
+    if (operator === '-' && (isDate || !isOtherDate))
+      return new ResultType(left.microseconds - right.microseconds);
+    if (operator === '+' && !(isDate && isOtherDate))
+      return new ResultType(left.microseconds + right.microseconds);
   }
   throw new TemplateError('failed', `"${operator}" does not work between these dates and times`);
 }
 
-/** A whole number with zeros in front. */
+/** Truncates and zero-pads a number. */
 export function padded(number: number, width: number): string {
   return String(Math.trunc(number)).padStart(width, '0');
 }

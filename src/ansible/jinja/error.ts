@@ -1,7 +1,7 @@
 /**
- * `undefined`: a name or key does not exist; `syntax`: not valid Jinja; `failed`: a filter, lookup or operator refused its
- * input; `limit`: too many steps, or too much time or text; `unasked`: a fact that was not read yet, and `barred`:
- * something outside of the inventory that may not be read; `default()` must not replace these two.
+ * `undefined`: a name or key does not exist; `syntax`: invalid Jinja; `failed`: a filter, lookup or operator rejected its input;
+ * `limit`: too many steps, or too much time or text; `unasked`: a fact has not been gathered yet; `barred`: access outside the
+ * project is denied. `default()` must not hide the last two.
  */
 export type TemplateErrorKind = 'undefined' | 'syntax' | 'failed' | 'limit' | 'unasked' | 'barred';
 
@@ -12,7 +12,7 @@ export class TemplateError extends Error {
   constructor(
     readonly kind: TemplateErrorKind,
     message: string,
-    /** The place in the template, in characters from 0. */
+    /** The zero-based character offset in the template. */
     readonly offset?: number,
   ) {
     super(message);

@@ -48,18 +48,18 @@ export type Test = Operation<boolean>;
 /** The filters and tests by name. */
 export type Vocabulary = Readonly<Record<'filter' | 'test', ReadonlyMap<string, Operation>>>;
 
-/** What an evaluation uses: names, filters, tests and limits. */
-export interface Surroundings {
+/** The context of an evaluation: names, filters, tests and limits. */
+export interface EvaluationContext {
   /** The value of a variable, `Undefined` if there is none. Secrets are revealed. */
   name(name: string, at: number): unknown;
-  /** The same without variables: only functions. */
+  /** Like `name`, but resolves only global functions. */
   global(name: string, at: number): unknown;
   /** The first of these template files that exists, for `include` and `import`. */
   included(names: readonly string[]): { readonly path: string; readonly block: Block } | undefined;
   /** Results that stay text even if they look like a list or dict. */
   readonly texts: Set<unknown>;
-  /** Runs a check for existence. A secret that it touches does not make the result secret. */
-  unnoticed<T>(ask: () => T): T;
+  /** Runs an existence check. Secrets that it reads do not mark the result as secret. */
+  withoutTainting<T>(check: () => T): T;
   readonly vocabulary: Vocabulary;
   readonly budget: Budget;
   /** The files of the control machine, if the template may check them. */
@@ -71,7 +71,7 @@ const STRING_FILTERS = /^(?:string|to_json|to_nice_json|to_yaml|to_nice_yaml|toj
 
 /** Evaluates the expressions of one rendering. */
 export class Evaluator {
-  constructor(readonly surroundings: Surroundings) {}
+  constructor(readonly context: EvaluationContext) {}
 
   /** Applies a filter or test by name, as `map('upper')` does. @throws TemplateError for an unknown one */
   apply(
@@ -82,28 +82,28 @@ export class Evaluator {
     named: NamedArguments = new Map(),
     at?: number,
   ): unknown {
-    const found = this.surroundings.vocabulary[kind].get(name);
+    const found = this.context.vocabulary[kind].get(name);
     if (found === undefined) throw new TemplateError('failed', `there is no ${kind} "${name}"`, at);
-    this.surroundings.budget.spend(1, at);
+    this.context.budget.spend(1, at);
     if (found.seesUndefined !== true) [value, ...args].forEach(defined);
     const result = locate(at, () => {
       checkCall(kind, name, args, named);
       return found.apply(value, args, named, this);
     });
-    if (kind === 'filter' && STRING_FILTERS.test(name)) this.surroundings.texts.add(result);
+    if (kind === 'filter' && STRING_FILTERS.test(name)) this.context.texts.add(result);
     return result;
   }
 
   /** The value of an expression, with the local names around it. */
   value(expression: Expression, frame = new Frame()): unknown {
-    this.surroundings.budget.spend(1);
+    this.context.budget.spend(1);
     switch (expression.kind) {
       case 'literal':
         return expression.value;
       case 'name': {
         const local = frame.find(expression.name);
         if (local !== undefined) return local.value;
-        return this.surroundings[frame.hasContext ? 'name' : 'global'](expression.name, expression.at);
+        return this.context[frame.hasContext ? 'name' : 'global'](expression.name, expression.at);
       }
       case 'list':
         return expression.items.map((item) => this.value(item, frame));
@@ -140,7 +140,7 @@ export class Evaluator {
       case 'binary': {
         const left = this.value(expression.left, frame);
         return locate(expression.at, () =>
-          operate(expression.operator, left, this.value(expression.right, frame), this.surroundings.budget),
+          operate(expression.operator, left, this.value(expression.right, frame), this.context.budget),
         );
       }
       case 'logic':
@@ -185,9 +185,9 @@ export class Evaluator {
   }
 
   #testOn(expression: Extract<Expression, { kind: 'test' }>, frame: Frame): boolean {
-    const asksExistence = expression.name === 'defined' || expression.name === 'undefined';
-    const value = asksExistence
-      ? this.surroundings.unnoticed(() => this.value(expression.of, frame))
+    const checksExistence = expression.name === 'defined' || expression.name === 'undefined';
+    const value = checksExistence
+      ? this.context.withoutTainting(() => this.value(expression.of, frame))
       : this.value(expression.of, frame);
     const { args, named } = this.#arguments(expression.args, frame);
     return this.apply('test', expression.name, value, args, named, expression.at) !== expression.negated;
@@ -199,7 +199,7 @@ export class Evaluator {
     const method = methodOf(value, name);
     if (method === undefined) return this.attribute(value, name, at);
     return (args: readonly unknown[], named: NamedArguments) => {
-      this.surroundings.budget.spend(1, at);
+      this.context.budget.spend(1, at);
       return method(args, named);
     };
   }

@@ -4,9 +4,9 @@ import { TokenReader } from './token-reader.ts';
 import { readNumber } from './value.ts';
 
 /** Deeper expressions are refused, so that hostile input cannot exhaust the stack. */
-const DEEPEST = 100;
+const MAX_DEPTH = 100;
 /** The longest chain of operators (`a + b + …`, `x | f | …`), whose tree is as deep as the chain is long. */
-const LONGEST_CHAIN = 500;
+const MAX_CHAIN_LENGTH = 500;
 
 const COMPARISONS = new Set(['==', '!=', '<', '<=', '>', '>=']);
 const RESERVED = new Set(['and', 'or', 'not', 'in', 'is', 'if', 'else']);
@@ -17,13 +17,13 @@ const CONSTANTS: ReadonlyMap<string, unknown> = new Map([
 ]);
 const NO_ARGUMENTS: Arguments = { positional: [], named: [] };
 
-/** Parses expressions of Jinja 3. Each method calls the one of the operators that bind more tightly. */
+/** Parses Jinja 3 expressions by recursive descent: each method calls the one for the next higher precedence. */
 export class ExpressionParser extends TokenReader {
   #depth = 0;
 
   protected deeper<T>(read: () => T): T {
     this.#depth += 1;
-    if (this.#depth > DEEPEST)
+    if (this.#depth > MAX_DEPTH)
       throw new TemplateError('limit', 'the expression is nested too deeply', this.token.at);
     const result = read();
     this.#depth -= 1;
@@ -31,7 +31,8 @@ export class ExpressionParser extends TokenReader {
   }
 
   #checkChain(length: number): void {
-    if (length > LONGEST_CHAIN) throw new TemplateError('limit', 'the expression is too long', this.token.at);
+    if (length > MAX_CHAIN_LENGTH)
+      throw new TemplateError('limit', 'the expression is too long', this.token.at);
   }
 
   /** An expression, or a tuple: several expressions with commas between them. */
@@ -167,9 +168,9 @@ export class ExpressionParser extends TokenReader {
   }
 
   /** The last part of `ansible.utils.ipaddr`: filters are known without their collection. */
-  #dottedName(desired: string): string {
-    let name = this.takeName(desired);
-    while (this.accept('.')) name = this.takeName(desired);
+  #dottedName(expected: string): string {
+    let name = this.takeName(expected);
+    while (this.accept('.')) name = this.takeName(expected);
     return name;
   }
 
@@ -281,7 +282,7 @@ export class ExpressionParser extends TokenReader {
     return value;
   }
 
-  /** What stands between commas up to a closing bracket. A comma may follow the last item. */
+  /** Comma-separated items up to a closing bracket. A trailing comma is allowed. */
   #list<T>(close: string, read: () => T): readonly T[] {
     const items: T[] = [];
     while (!this.accept(close)) {

@@ -60,7 +60,7 @@ function mergeLists(low: readonly unknown[], high: readonly unknown[], how: stri
   throw new TemplateError('failed', `combine has no list_merge '${how}'`);
 }
 
-/** `key_name` and `value_name`, which two filters have in common. */
+/** The `key_name` and `value_name` arguments of `dict2items` and `items2dict`. */
 function entryNames(args: FilterArguments): readonly [string, string] {
   return [args.text(0, 'key_name', 'key'), args.text(1, 'value_name', 'value')];
 }

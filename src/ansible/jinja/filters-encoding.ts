@@ -78,7 +78,12 @@ function jsonStyle(args: FilterArguments): JsonStyle {
   };
 }
 
-function toYaml(value: unknown, args: FilterArguments, indent: number, usual: YamlStyle['flow']): string {
+function toYaml(
+  value: unknown,
+  args: FilterArguments,
+  indent: number,
+  defaultFlow: YamlStyle['flow'],
+): string {
   const flow = args.get(99, 'default_flow_style');
   const width = args.maybeNumber(99, 'width') ?? 80;
   // libyaml replaces an indent or a width that is out of its range.
@@ -86,7 +91,7 @@ function toYaml(value: unknown, args: FilterArguments, indent: number, usual: Ya
   const text = dumpYaml(value, {
     indent: step,
     width: width < 0 ? Infinity : width > step * 2 ? width : 80,
-    flow: flow === undefined ? usual : flow === null ? 'auto' : isTrue(flow) ? 'flow' : 'block',
+    flow: flow === undefined ? defaultFlow : flow === null ? 'auto' : isTrue(flow) ? 'flow' : 'block',
     sortKeys: args.flag(99, 'sort_keys', true),
     hasStart: args.flag(99, 'explicit_start', false),
   });
@@ -101,10 +106,10 @@ export const ENCODING_FILTERS: Readonly<Record<string, Filter>> = {
   }),
   urlsplit: onValue((value, args) => {
     const parts = urlParts(toText(value));
-    const desired = args.maybeText(0, 'query') ?? '';
-    if (desired === '') return parts;
-    if (Object.hasOwn(parts, desired)) return parts[desired];
-    throw new TemplateError('failed', `urlsplit has no "${desired}"`);
+    const component = args.maybeText(0, 'query') ?? '';
+    if (component === '') return parts;
+    if (Object.hasOwn(parts, component)) return parts[component];
+    throw new TemplateError('failed', `urlsplit has no "${component}"`);
   }),
 
   b64encode: onValue((value, args) => {
@@ -119,9 +124,7 @@ export const ENCODING_FILTERS: Readonly<Record<string, Filter>> = {
   md5: onValue((value) => hashText(value, 'md5')),
   'sha1 checksum': onValue((value) => hashText(value, 'sha1')),
   to_uuid: onValue((value, args) => uuidOf(toText(value), args)),
-  password_hash: onValue((value, args, { surroundings }) =>
-    passwordHash(toText(value), args, surroundings.budget),
-  ),
+  password_hash: onValue((value, args, { context }) => passwordHash(toText(value), args, context.budget)),
 
   to_json: onValue((value, args) =>
     dumpJson(value, {
@@ -156,7 +159,6 @@ export const ENCODING_FILTERS: Readonly<Record<string, Filter>> = {
   to_yaml: onValue((value, args) => toYaml(value, args, args.number(99, 'indent', 2), 'auto')),
   to_nice_yaml: onValue((value, args) => toYaml(value, args, args.number(0, 'indent', 4), 'block')),
   from_yaml: onValue(fromYaml),
-  /** Every document of a YAML text. */
   from_yaml_all: onValue((value) =>
     typeof value === 'string' ? splitDocuments(value).map(fromYaml) : value,
   ),

@@ -7,7 +7,7 @@ import { ipsubnet, isUsable, mergeNetworks, spanOf } from './ip-subnets.ts';
 import { toText } from './python-text.ts';
 import { iterate } from './value.ts';
 
-/** Answers a query for one value, or for a list without the values to which it does not apply. */
+/** Applies a query to one value or to a list, dropping the items to which it does not apply. */
 function family(version?: 4 | 6): Filter {
   return onValue((value, args) => {
     const query = args.get(0, 'query');

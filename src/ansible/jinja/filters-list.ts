@@ -27,7 +27,7 @@ export function onItems(
 ): Filter {
   return onValue((value, args, evaluator) => {
     const items = iterate(value);
-    evaluator.surroundings.budget.spend(items.length);
+    evaluator.context.budget.spend(items.length);
     return apply(items, args, evaluator);
   });
 }
@@ -80,8 +80,8 @@ function membership(items: unknown): Set<unknown> {
   return new Set(iterate(items).map(identity));
 }
 
-/** The items that are also in another list, or that are not. */
-function thoseIn(keep: boolean): Filter {
+/** `intersect` if `keep` is set, else `difference`. */
+function byMembership(keep: boolean): Filter {
   return onItems((items, args) => {
     const other = membership(args.get(0, 'b'));
     return distinct(items.filter((item) => other.has(identity(item)) === keep));
@@ -89,7 +89,7 @@ function thoseIn(keep: boolean): Filter {
 }
 
 /** `select`, `reject`, `selectattr` and `rejectattr`. */
-function chosen(keep: boolean, byAttribute: boolean): Filter {
+function selectFilter(keep: boolean, byAttribute: boolean): Filter {
   return onValue((value, { positional, named }, evaluator) => {
     const read = readerOf(byAttribute ? positional[0] : undefined, evaluator);
     const [name, ...rest] = byAttribute ? positional.slice(1) : positional;
@@ -100,18 +100,20 @@ function chosen(keep: boolean, byAttribute: boolean): Filter {
   });
 }
 
-function extreme(desired: 1 | -1): Filter {
+function extreme(direction: 1 | -1): Filter {
   return onItems((items, args, evaluator) => {
     const read = readerOf(args.get(1, 'attribute'), evaluator);
     const caseSensitive = args.flag(0, 'case_sensitive', false);
     const key = (item: unknown): unknown => sortKey(read(item), caseSensitive);
     if (items.length === 0) return new Undefined('there is no item in an empty list');
-    return items.reduce((best, item) => (Math.sign(compare(key(item), key(best))) === desired ? item : best));
+    return items.reduce((best, item) =>
+      Math.sign(compare(key(item), key(best))) === direction ? item : best,
+    );
   });
 }
 
 /** Without a seed the numbers differ each time. */
-function diceOf(seed: unknown): PythonRandom {
+function randomOf(seed: unknown): PythonRandom {
   if (seed === undefined || seed === null) return new PythonRandom(Math.floor(Math.random() * 2 ** 31));
   return new PythonRandom(isNumber(seed) ? numberOf(seed) : toText(seed));
 }
@@ -167,10 +169,10 @@ export const LIST_FILTERS: Readonly<Record<string, Filter>> = {
     const short = name.replace(/^.*\./, '');
     return iterate(value).map((item) => evaluator.apply('filter', short, item, rest, named));
   }),
-  select: chosen(true, false),
-  reject: chosen(false, false),
-  selectattr: chosen(true, true),
-  rejectattr: chosen(false, true),
+  select: selectFilter(true, false),
+  reject: selectFilter(false, false),
+  selectattr: selectFilter(true, true),
+  rejectattr: selectFilter(false, true),
   sort: onItems((items, args, evaluator) => {
     const attribute = args.get(2, 'attribute');
     const caseSensitive = args.flag(1, 'case_sensitive', false);
@@ -188,8 +190,8 @@ export const LIST_FILTERS: Readonly<Record<string, Filter>> = {
     return distinct(items, (item) => sortKey(read(item), caseSensitive));
   }),
   union: onItems((items, args) => distinct([...items, ...iterate(args.get(0, 'b'))])),
-  intersect: thoseIn(true),
-  difference: thoseIn(false),
+  intersect: byMembership(true),
+  difference: byMembership(false),
   symmetric_difference: onItems((items, args) => {
     const others = iterate(args.get(0, 'b'));
     const [mine, theirs] = [membership(items), membership(others)];
@@ -202,7 +204,7 @@ export const LIST_FILTERS: Readonly<Record<string, Filter>> = {
     const values = items.map(readerOf(args.get(0, 'attribute'), evaluator));
     const start = args.get(1, 'start') ?? 0;
     if (Array.isArray(start)) return [...start, ...values.flatMap((item) => [...iterate(item)])];
-    const { budget } = evaluator.surroundings;
+    const { budget } = evaluator.context;
     return values.reduce(
       (sum, item) => {
         if (isNumber(plainNumber(item))) return operate('+', sum, item, budget);
@@ -252,18 +254,18 @@ export const LIST_FILTERS: Readonly<Record<string, Filter>> = {
     return subelementsOf(value, keys, args.flag(1, 'skip_missing', false)).map((pair) => tupleOf(...pair));
   }),
   random: onValue((value, args) => {
-    const dice = diceOf(args.get(2, 'seed'));
+    const random = randomOf(args.get(2, 'seed'));
     const start = args.number(0, 'start', 0);
     const step = args.number(1, 'step', 1) || 1;
     const items = isNumber(value) ? undefined : iterate(value);
     const count = items?.length ?? Math.ceil((needNumber(value) - start) / step);
     if (count <= 0) throw new TemplateError('failed', 'random has nothing to choose from');
-    const place = dice.below(count);
+    const place = random.below(count);
     return items === undefined ? start + step * place : items[place];
   }),
   shuffle: onItems((items, args) => {
     const list = [...items];
-    diceOf(args.get(0, 'seed')).shuffle(list);
+    randomOf(args.get(0, 'seed')).shuffle(list);
     return list;
   }),
 };

@@ -5,8 +5,8 @@ import type { Filter } from './evaluator.ts';
 import { toText } from './python-text.ts';
 import { isFloat, isNumber, makeFloat, needNumber, numberOf, plainNumber, typeName } from './value.ts';
 
-/** Python reads no longer integers. */
-const MOST_DIGITS = 4300;
+/** Python's limit for parsing integers. */
+const MAX_DIGITS = 4300;
 
 function toInteger(value: unknown, base: number): WholeNumber | undefined {
   const plain = plainNumber(value);
@@ -17,12 +17,12 @@ function toInteger(value: unknown, base: number): WholeNumber | undefined {
   return integerIn(text, base) ?? wholePart(floatIn(text));
 }
 
-/** The integer of a text in a base, which may have the prefix of that base. */
+/** Parses an integer in the given base, with an optional `0x`, `0o` or `0b` prefix. */
 function integerIn(text: string, base: number): WholeNumber | undefined {
   const [, sign = '', body = ''] = /^([-+]?)([\da-z]+)$/.exec(text.toLowerCase()) ?? [];
   const prefix = { 16: '0x', 8: '0o', 2: '0b' }[base];
   const digits = prefix !== undefined && body.startsWith(prefix) ? body.slice(2) : body;
-  if (digits === '' || digits.length > MOST_DIGITS) return undefined;
+  if (digits === '' || digits.length > MAX_DIGITS) return undefined;
   if ([...digits].some((digit) => Number.parseInt(digit, 36) >= base)) return undefined;
   if (base === 10) return wholeNumber(sign + digits);
   const radix = BigInt(base);
@@ -48,17 +48,17 @@ function toFloat(value: unknown, fallback: unknown): unknown {
   return fallback;
 }
 
-function fallbackOf(args: FilterArguments, usual: unknown): unknown {
+function fallbackOf(args: FilterArguments, fallback: unknown): unknown {
   const given = args.get(0, 'default');
-  return given === undefined ? usual : given;
+  return given === undefined ? fallback : given;
 }
 
 const UNITS = 'BKMGTPEZY';
 
 function humanReadable(size: number, bits: boolean, unit: string | undefined): string {
-  const asked = unit === undefined ? -1 : UNITS.indexOf(unit.charAt(0).toUpperCase());
+  const requested = unit === undefined ? -1 : UNITS.indexOf(unit.charAt(0).toUpperCase());
   const largest = [...UNITS].findLastIndex((_letter, power) => size >= 1024 ** power);
-  const power = Math.max(0, unit === undefined ? largest : asked);
+  const power = Math.max(0, unit === undefined ? largest : requested);
   const suffix = power === 0 ? (bits ? 'bits' : 'Bytes') : UNITS.charAt(power) + (bits ? 'b' : 'B');
   return `${(size / 1024 ** power).toFixed(2)} ${suffix}`;
 }
@@ -87,7 +87,6 @@ function roundNumber(value: unknown, precision: number, method: string): unknown
   return isFloat(value) ? makeFloat(result) : Math.trunc(result);
 }
 
-/** Filters of numbers and sizes. */
 export const NUMBER_FILTERS: Readonly<Record<string, Filter>> = {
   int: onValue((value, args) => toInteger(value, args.number(1, 'base', 10)) ?? fallbackOf(args, 0)),
   float: onValue((value, args) => toFloat(value, fallbackOf(args, makeFloat(0)))),

@@ -7,7 +7,7 @@ import type { Evaluator, Filter, Test } from './evaluator.ts';
 import { toText } from './python-text.ts';
 
 function machineOf(evaluator: Evaluator): ControlMachine {
-  const { control } = evaluator.surroundings;
+  const { control } = evaluator.context;
   if (control === undefined) {
     throw new TemplateError('failed', 'files of the control machine cannot be checked here');
   }
@@ -33,7 +33,7 @@ function pathFilter(
   return onValue((value, args, evaluator) => apply(toText(value), machineOf(evaluator), args));
 }
 
-/** Ansible's tests of files, which look at the control machine. A key lists all names of a test. */
+/** Ansible's file tests, which check the control node. A key lists all names of a test. */
 export const PATH_TESTS: Readonly<Record<string, Test>> = {
   'file is_file': pathTest(({ kind }) => kind === 'file'),
   'directory is_dir': pathTest(({ kind }) => kind === 'folder'),

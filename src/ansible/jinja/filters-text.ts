@@ -51,11 +51,11 @@ function regexReplace(value: string, args: FilterArguments): string {
 function regexSearch(value: string, args: FilterArguments): unknown {
   const match = firstMatch(compileRegex(args.text(0, 'regex'), regexFlags(args, 99, 99)), value);
   if (match === null) return null;
-  const groups = args.positional.slice(1).map((desired) => {
-    const [, name, number] = /^\\(?:g<(\w+)>|(\d+))$/.exec(toText(desired)) ?? [];
+  const groups = args.positional.slice(1).map((reference) => {
+    const [, name, number] = /^\\(?:g<(\w+)>|(\d+))$/.exec(toText(reference)) ?? [];
     const group = name ?? number;
     if (group !== undefined) return groupOf(match, group) ?? null;
-    throw new TemplateError('failed', `regex_search does not know the group "${toText(desired)}"`);
+    throw new TemplateError('failed', `regex_search does not know the group "${toText(reference)}"`);
   });
   return groups.length === 0 ? match[0] : groups;
 }

@@ -4,7 +4,7 @@ import { exponential, repr, toText } from './python-text.ts';
 import { dictGet, isFloat, isMapping, isNumber, needNumber, plainNumber, Tuple, typeName } from './value.ts';
 
 const PERCENT = /%(?:\(([^)]*)\))?([-+ 0#]*)(\*|\d+)?(?:\.(\*|\d+))?[hlL]?([diouxXeEfFgGcrsa%])/g;
-const WIDEST = 10_000;
+const MAX_WIDTH = 10_000;
 
 /** Python's `template % values`. @throws TemplateError for values that do not fit */
 export function formatPercent(template: string, values: unknown): string {
@@ -95,7 +95,7 @@ function maybeNumber(text: string | undefined): number | undefined {
 }
 
 function pad(text: string, width: number, align: string, fill: string): string {
-  if (width > WIDEST) throw new TemplateError('limit', 'the field width in the format is too large');
+  if (width > MAX_WIDTH) throw new TemplateError('limit', 'the field width in the format is too large');
   const missing = width - [...text].length;
   if (missing <= 0) return text;
   if (align === '<') return text + fill.repeat(missing);

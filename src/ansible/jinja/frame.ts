@@ -8,7 +8,7 @@ export class Frame {
     readonly hasContext: boolean = outer?.hasContext ?? true,
   ) {}
 
-  /** The names that `import` gets from a file. */
+  /** The names that a file exports to `import`. */
   exported(): Map<unknown, unknown> {
     return new Map([...this.#values].filter(([name]) => !name.startsWith('_')));
   }

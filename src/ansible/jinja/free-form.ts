@@ -69,8 +69,8 @@ export interface FreeForm {
 }
 
 /**
- * Takes the `key=value` words out of a text. `isOption` chooses the keys: only options of a command such as `creates=…`, so
- * that `make FOO=bar` is not changed.
+ * Extracts the `key=value` words from a string. `isOption` restricts the keys to options such as `creates=…`, so that `make
+ * FOO=bar` stays intact.
  */
 export function parseFreeForm(text: string, isOption: (key: string) => boolean = () => true): FreeForm {
   const pairs: [string, string][] = [];
@@ -89,7 +89,7 @@ export function parseFreeForm(text: string, isOption: (key: string) => boolean =
   return { pairs: Object.fromEntries(pairs), rest: rest.trim() };
 }
 
-/** Octal escapes stay: `\\1` is a reference to a group. */
+/** Octal escapes are kept, because `\\1` is a regex backreference. */
 const ESCAPE = /\\(?:U[\da-fA-F]{8}|u[\da-fA-F]{4}|x[\da-fA-F]{2}|[\\'"abfnrtv])/g;
 
 function unquote(text: string): string {

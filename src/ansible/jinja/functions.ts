@@ -15,7 +15,7 @@ import {
   Undefined,
 } from './value.ts';
 
-const LARGEST_RANGE = 1_000_000;
+const MAX_RANGE_LENGTH = 1_000_000;
 
 /** The functions of templates, besides those for lookups. */
 export const FUNCTIONS: Readonly<Record<string, (budget: Budget) => Callable>> = {
@@ -72,7 +72,7 @@ function rangeOf(args: readonly unknown[], budget: Budget): readonly unknown[] {
   const [from = 0, to = 0, step = 1] = numbers.length === 1 ? [0, numbers[0]] : numbers;
   if (step === 0) throw new TemplateError('failed', 'the step of range cannot be zero');
   const length = Math.max(0, Math.ceil((to - from) / step));
-  if (length > LARGEST_RANGE) throw new TemplateError('limit', 'the range is too long');
+  if (length > MAX_RANGE_LENGTH) throw new TemplateError('limit', 'the range is too long');
   budget.spend(length);
   return Array.from({ length }, (_item, index) => from + index * step);
 }

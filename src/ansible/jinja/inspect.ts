@@ -6,7 +6,7 @@ import { argumentError, type CallableKind, LOOKUP_NAMES } from './signatures.ts'
 import { type Arguments, type Block, type Expression, nodesIn, type Statement } from './syntax.ts';
 import { templateVocabulary } from './template.ts';
 
-/** Something in a template that fleet does not have. */
+/** A template feature that fleet does not support. */
 export interface Unsupported {
   readonly message: string;
   /** For a name that does not exist. */
@@ -19,14 +19,14 @@ export interface Unsupported {
   readonly at: number;
 }
 
-/** What can be known of a template without running it. */
+/** The result of analysing a template without rendering it. */
 export interface Inspection {
   readonly unsupported: readonly Unsupported[];
-  /** The variables that it names. */
+  /** The variables that the template references. */
   readonly variables: ReadonlySet<string>;
-  /** The names that it gives a value: files that it includes see them. */
+  /** The names that the template assigns, which included files can see. */
   readonly locals: ReadonlySet<string>;
-  /** The names in `include` and `import`, and in `lookup('template')`, that are constants. */
+  /** The constant file names in `include` and `import`, and in `lookup('template')`. */
   readonly included: readonly string[];
   readonly lookedUp: readonly string[];
 }
@@ -34,10 +34,10 @@ export interface Inspection {
 const vocabulary = templateVocabulary();
 const NAMES = { filter: vocabulary.filters, test: vocabulary.tests };
 const LOOKUP_FUNCTIONS = ['lookup', 'query', 'q'];
-/** Of `loop` and `cycler()`. */
+/** The methods of `loop` and `cycler()`. */
 const OTHER_METHODS = ['cycle', 'changed', 'next', 'reset'];
 /** Filters that apply a filter or test, and the position of its name. */
-const APPLYING: ReadonlyMap<string, readonly ['filter' | 'test', number]> = new Map([
+const HIGHER_ORDER_FILTERS: ReadonlyMap<string, readonly ['filter' | 'test', number]> = new Map([
   ['map', ['filter', 0]],
   ['select', ['test', 0]],
   ['reject', ['test', 0]],
@@ -55,9 +55,9 @@ export function inspect(tree: Block | Expression, outer: ReadonlySet<string> = n
   ]);
   return {
     unsupported: nodes.flatMap((node) => {
-      if (node.kind === 'call') return ofCall(node, locals, modules);
+      if (node.kind === 'call') return callProblems(node, locals, modules);
       return node.kind === 'filter' || node.kind === 'test'
-        ? ofOperation(node.kind, node.name, node.args, node.at)
+        ? operationProblems(node.kind, node.name, node.args, node.at)
         : [];
     }),
     variables: new Set(
@@ -90,7 +90,7 @@ function constantText(expression: Expression | undefined): string | undefined {
     : undefined;
 }
 
-/** Without the name of a collection. */
+/** Strips the collection prefix. */
 function short(name: string): string {
   return name.replace(/^.*\./, '');
 }
@@ -112,7 +112,7 @@ function unknown(
   return [{ message: `there is no ${kind} '${name}'`, unknown: { kind, name, known }, at }];
 }
 
-function ofArguments(
+function argumentProblems(
   kind: CallableKind,
   name: string,
   { positional, named }: Arguments,
@@ -129,20 +129,25 @@ function ofArguments(
   return message === undefined ? [] : [{ message, at }];
 }
 
-function ofOperation(
+function operationProblems(
   kind: 'filter' | 'test',
   name: string,
   args: Arguments,
   at: number,
 ): readonly Unsupported[] {
   if (!NAMES[kind].includes(name)) return unknown(kind, name, NAMES[kind], at);
-  const [innerKind, place = 0] = (kind === 'filter' && APPLYING.get(name)) || [];
+  const [innerKind, place = 0] = (kind === 'filter' && HIGHER_ORDER_FILTERS.get(name)) || [];
   const inner = constantText(args.positional[place]?.value);
-  if (innerKind === undefined || inner === undefined) return ofArguments(kind, name, args, at);
-  return ofOperation(innerKind, short(inner), { ...args, positional: args.positional.slice(place + 1) }, at);
+  if (innerKind === undefined || inner === undefined) return argumentProblems(kind, name, args, at);
+  return operationProblems(
+    innerKind,
+    short(inner),
+    { ...args, positional: args.positional.slice(place + 1) },
+    at,
+  );
 }
 
-function ofCall(
+function callProblems(
   call: Extract<Expression, { kind: 'call' }>,
   locals: ReadonlySet<string>,
   modules: ReadonlySet<string>,
@@ -152,16 +157,16 @@ function ofCall(
     const isOfModule = callee.of.kind === 'name' && modules.has(callee.of.name);
     if (isOfModule || OTHER_METHODS.includes(callee.name) || locals.has(callee.name)) return [];
     return isMethodName(callee.name)
-      ? ofArguments('method', callee.name, args, at)
+      ? argumentProblems('method', callee.name, args, at)
       : unknown('method', callee.name, [], at);
   }
   if (callee.kind !== 'name' || locals.has(callee.name)) return [];
-  if (Object.hasOwn(FUNCTIONS, callee.name)) return ofArguments('function', callee.name, args, at);
+  if (Object.hasOwn(FUNCTIONS, callee.name)) return argumentProblems('function', callee.name, args, at);
   if (!LOOKUP_FUNCTIONS.includes(callee.name))
     return unknown('function', callee.name, [...Object.keys(FUNCTIONS), ...LOOKUP_FUNCTIONS], at);
   const name = lookupOf(call);
   if (name === undefined) return [];
   const message = whyNoLookup(name);
-  if (message === undefined) return ofArguments('lookup', name, args, at);
+  if (message === undefined) return argumentProblems('lookup', name, args, at);
   return [{ message, unknown: { kind: 'lookup', name, known: LOOKUP_NAMES }, at }];
 }

@@ -26,29 +26,29 @@ function isIn(network: Network, ranges: readonly string[]): boolean {
   return ranges.some((range) => contains(needNetwork(range), network));
 }
 
-/** `null` (None in Ansible) if a query does not apply to the address, `false` if there is no answer. */
-type Answer = string | number | boolean | null;
-type Query = (network: Network, text: string) => Answer;
+/** `null` (None in Ansible) if a query does not apply to the address, `false` if it has no result. */
+type QueryResult = string | number | boolean | null;
+type Query = (network: Network, text: string) => QueryResult;
 
-/** Whether an address is the one of its network, and not of a host. */
-function isNetworkItself(network: Network): boolean {
+/** Whether this is the network address rather than a host address. */
+function isNetworkAddress(network: Network): boolean {
   return network.sized && sizeOf(network) > 2n && network.value === firstOf(network);
 }
 
-/** Whether a network is written, and not one of its hosts. */
-function isWrittenNetwork(network: Network): boolean {
+/** Like `isNetworkAddress`, but also true for a network of two addresses. */
+function denotesNetwork(network: Network): boolean {
   return network.sized && sizeOf(network) > 1n && network.value === firstOf(network);
 }
 
-function usable(network: Network, answer: (first: bigint, last: bigint) => string | null): string | null {
+function usable(network: Network, compute: (first: bigint, last: bigint) => string | null): string | null {
   if (!network.sized) throw new TemplateError('failed', 'Not a network address');
   const size = sizeOf(network);
   if (size === 1n) return null;
   const first = firstOf(network);
-  return size === 2n ? answer(first, first + 1n) : answer(first + 1n, first + size - 2n);
+  return size === 2n ? compute(first, first + 1n) : compute(first + 1n, first + size - 2n);
 }
 
-/** The next or previous address, if hosts can have it. */
+/** The next or previous address, if it is a usable host address. */
 function neighbour(step: bigint): Query {
   return (network) => {
     const value = network.value + step;
@@ -67,24 +67,24 @@ function within(ranges: readonly string[]): Query {
   return (network, text) => (isIn(network, ranges) ? text : null);
 }
 
-/** An answer about hosts of a written network. */
-function ofHost(answer: Query): Query {
+/** Restricts a query to host addresses with a prefix length. */
+function ofHost(compute: Query): Query {
   return (network, text) =>
-    !network.sized || sizeOf(network) === 1n || isNetworkItself(network) ? null : answer(network, text);
+    !network.sized || sizeOf(network) === 1n || isNetworkAddress(network) ? null : compute(network, text);
 }
 
 /** The queries of `ipaddr`. A key lists all names of a query. */
 const QUERIES: Readonly<Record<string, Query>> = {
   '': (network) => (network.sized ? withPrefix(network) : address(network)),
   bool: () => true,
-  'address ip': (network) => (network.version === 4 && isNetworkItself(network) ? null : address(network)),
-  host: (network) => (isNetworkItself(network) ? null : withPrefix(network)),
+  'address ip': (network) => (network.version === 4 && isNetworkAddress(network) ? null : address(network)),
+  host: (network) => (isNetworkAddress(network) ? null : withPrefix(network)),
   'host/prefix address/prefix gateway gw': (network) =>
-    isNetworkItself(network) ? false : withPrefix(network),
+    isNetworkAddress(network) ? false : withPrefix(network),
   'ip/prefix': ofHost((network) => withPrefix(network)),
   ip_netmask: ofHost((network) => `${address(network)} ${address(network, maskOf(network))}`),
   'network network_id': (network) => address(network, firstOf(network)),
-  net: (network) => (isWrittenNetwork(network) ? withPrefix(network) : null),
+  net: (network) => (denotesNetwork(network) ? withPrefix(network) : null),
   'network/prefix subnet': (network) => withPrefix(network, firstOf(network)),
   cidr: (network) => withPrefix(network),
   netmask: (network) => address(network, maskOf(network)),
@@ -97,7 +97,7 @@ const QUERIES: Readonly<Record<string, Query>> = {
     sizeOf(network) > 2n ? address(network, firstOf(network) + sizeOf(network) - 1n) : null,
   size: (network) => Number(sizeOf(network)),
   version: (network) => network.version,
-  type: (network) => (isWrittenNetwork(network) ? 'network' : 'address'),
+  type: (network) => (denotesNetwork(network) ? 'network' : 'address'),
   first_usable: (network) => usable(network, (first) => address(network, first)),
   last_usable: (network) => usable(network, (_first, last) => address(network, last)),
   range_usable: (network) =>
@@ -125,7 +125,7 @@ const QUERIES: Readonly<Record<string, Query>> = {
   private: within(PRIVATE),
   public: (network, text) =>
     isIn(network, [...PRIVATE, ...LOOPBACK, ...LINK_LOCAL, ...MULTICAST, ...RESERVED]) ||
-    (network.version === 4 && isNetworkItself(network))
+    (network.version === 4 && isNetworkAddress(network))
       ? null
       : text,
   unicast: (network, text) => (isIn(network, MULTICAST) ? null : text),
@@ -134,7 +134,7 @@ const QUERIES: Readonly<Record<string, Query>> = {
   'link-local': within(LINK_LOCAL),
   '6to4': (network) => {
     if (network.version === 6) return isIn(network, ['2002::/16']) ? withPrefix(network) : false;
-    if (isNetworkItself(network) || isIn(network, [...LOOPBACK, ...MULTICAST, ...RESERVED])) return false;
+    if (isNetworkAddress(network) || isIn(network, [...LOOPBACK, ...MULTICAST, ...RESERVED])) return false;
     const hex = network.value.toString(16).padStart(8, '0');
     return `2002:${hex.slice(0, 4)}:${hex.slice(4)}::1/48`;
   },
@@ -157,16 +157,16 @@ export function bracketed(network: Network, text: string): string {
   return `[${host}]${size === undefined ? '' : `/${size}`}`;
 }
 
-export function queryAddress(value: unknown, query: unknown, version: 4 | 6 | undefined): Answer {
+export function queryAddress(value: unknown, query: unknown, version: 4 | 6 | undefined): QueryResult {
   const text = addressText(value);
   const network = parseNetwork(text);
   if (network === undefined || (version !== undefined && network.version !== version)) return false;
-  const desired = toText(query ?? '');
-  const answer = Object.entries(QUERIES).find(([names]) => names.split(' ').includes(desired))?.[1];
-  if (answer !== undefined) return answer(network, text);
-  if (/^-?\d+$/.test(desired)) return nth(network, BigInt(desired));
-  const outer = parseNetwork(desired);
-  if (outer === undefined) throw new TemplateError('failed', `ipaddr has no query "${desired}"`);
+  const queryText = toText(query ?? '');
+  const compute = Object.entries(QUERIES).find(([names]) => names.split(' ').includes(queryText))?.[1];
+  if (compute !== undefined) return compute(network, text);
+  if (/^-?\d+$/.test(queryText)) return nth(network, BigInt(queryText));
+  const outer = parseNetwork(queryText);
+  if (outer === undefined) throw new TemplateError('failed', `ipaddr has no query "${queryText}"`);
   return contains(outer, network) ? text : null;
 }
 
@@ -178,7 +178,7 @@ export function addressText(value: unknown): string {
   return number >= 1n << 128n ? '' : formatAddress(number < 1n << 32n ? 4 : 6, number);
 }
 
-/** The place of an index, which counts from the end if it is negative; `undefined` if there are too few. */
+/** Resolves an index, counting from the end if it is negative; `undefined` if it is out of range. */
 export function indexIn(index: number | bigint, count: bigint): bigint | undefined {
   const whole = typeof index === 'bigint' ? index : BigInt(Math.trunc(index));
   const place = whole < 0n ? count + whole : whole;
@@ -186,7 +186,7 @@ export function indexIn(index: number | bigint, count: bigint): bigint | undefin
 }
 
 /** The address with this index; `false` if it is outside of the network. */
-function nth(network: Network, index: bigint): Answer {
+function nth(network: Network, index: bigint): QueryResult {
   // A single address is the whole network.
   if (sizeOf(network) === 1n) return network.sized ? withPrefix(network) : address(network);
   const place = indexIn(index, sizeOf(network));

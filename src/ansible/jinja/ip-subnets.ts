@@ -20,7 +20,7 @@ export function ipsubnet(value: unknown, args: FilterArguments): unknown {
   const index = args.get(1, 'index') === undefined ? undefined : args.number(1, 'index');
   if (prefix > width(network.version)) return false;
   if (prefix < network.prefix) {
-    // A larger network than its own: the one around it.
+    // A shorter prefix selects an enclosing supernet.
     if (index === undefined)
       throw new TemplateError('failed', `Requested subnet size of ${query} is invalid`);
     const levels = indexIn(index, BigInt(network.prefix - prefix));
@@ -36,7 +36,7 @@ export function ipsubnet(value: unknown, args: FilterArguments): unknown {
   return withPrefix(subnet, firstOf(network) + place * sizeOf(subnet));
 }
 
-/** One network around all of these. */
+/** The smallest network that contains all of these. */
 export function spanOf(networks: readonly Network[]): string | null {
   const [first] = networks;
   if (first === undefined) return null;

@@ -5,12 +5,12 @@ import { parseFreeForm } from './free-form.ts';
 import { toText } from './python-text.ts';
 import { dictEntries, dictGet, isMapping, typeName } from './value.ts';
 
-/** More items are a mistake, and would fill the memory. */
+/** More items indicate a mistake, and would exhaust memory. */
 export const MOST_ITEMS = 100_000;
 
 type ItemLookup = (terms: readonly unknown[]) => readonly unknown[];
 
-/** Lookups that make items out of their terms alone: for `lookup('sequence', …)` and for loops such as `with_sequence`. */
+/** Lookups that depend only on their terms: for `lookup('sequence', …)` and for loops such as `with_sequence`. */
 export const ITEM_LOOKUPS: ReadonlyMap<string, ItemLookup> = new Map<string, ItemLookup>([
   ['items', (terms) => terms.flat()],
   ['list', (terms) => terms],
@@ -53,8 +53,8 @@ function nested(terms: readonly unknown[]): readonly unknown[] {
 function subelements([over, key, options]: readonly unknown[]): readonly unknown[] {
   if (key === undefined) throw failed('needs a list of items and the name of a list inside them');
   const path = toText(key).split('.');
-  const mayMiss = isMapping(options) && dictGet(options, 'skip_missing') === true;
-  return subelementsOf(over, path, mayMiss).map(([item, element]) => [without(item, path), element]);
+  const skipMissing = isMapping(options) && dictGet(options, 'skip_missing') === true;
+  return subelementsOf(over, path, skipMissing).map(([item, element]) => [without(item, path), element]);
 }
 
 function without(value: unknown, [first, ...path]: readonly string[]): unknown {

@@ -2,9 +2,9 @@ import { TemplateError } from './error.ts';
 
 export interface TemplateToken {
   readonly kind: 'name' | 'string' | 'number' | 'operator' | 'end';
-  /** The text; of a string, its value. */
+  /** The source text, or the value of a string literal. */
   readonly text: string;
-  /** Where it starts in the template, from 0. */
+  /** The zero-based offset in the template. */
   readonly at: number;
 }
 
@@ -14,10 +14,10 @@ export type TemplatePiece =
   | { readonly kind: 'print' | 'statement'; readonly tokens: readonly TemplateToken[]; readonly at: number };
 
 /** Deeper brackets are refused, so that hostile input cannot exhaust the stack of the parser. */
-const DEEPEST_BRACKETS = 100;
+const MAX_BRACKET_DEPTH = 100;
 
 const OPEN = /\{\{|\{%|\{#/g;
-/** As in Python, a no-break space is a blank. */
+/** As in Python, a no-break space is whitespace. */
 const SPACE = /[^\S\ufeff]+/y;
 const NAME = /[\p{L}_][\p{L}\p{N}_]*/uy;
 const NUMBER =
@@ -25,7 +25,7 @@ const NUMBER =
 const STRING = /'([^'\\]*(?:\\[\s\S][^'\\]*)*)'|"([^"\\]*(?:\\[\s\S][^"\\]*)*)"/y;
 const OPERATOR = /\/\/|\*\*|==|!=|<=|>=|[-+*/%~<>=()[\]{}.,:|;]/y;
 
-/** The start of a first line with options for white space. */
+/** The prefix of a first line that sets whitespace options. */
 const WHITESPACE_HEADER = '#jinja2:';
 
 export interface Whitespace {
@@ -35,7 +35,7 @@ export interface Whitespace {
   readonly lstripBlocks: boolean;
 }
 
-export const USUAL_WHITESPACE: Whitespace = { trimBlocks: true, lstripBlocks: false };
+export const DEFAULT_WHITESPACE: Whitespace = { trimBlocks: true, lstripBlocks: false };
 
 /** Reads Ansible's `#jinja2: lstrip_blocks: True, trim_blocks: False`, and finds the start of the template after it. */
 function headerOf(
@@ -66,8 +66,8 @@ function headerOf(
  */
 export function lexTemplate(source: string, file?: Whitespace): readonly TemplatePiece[] {
   const pieces: TemplatePiece[] = [];
-  const { whitespace, end: beginning } = headerOf(source, file ?? USUAL_WHITESPACE);
-  const behindTag = (at: number): number => (whitespace.trimBlocks ? skipNewline(source, at) : at);
+  const { whitespace, end: beginning } = headerOf(source, file ?? DEFAULT_WHITESPACE);
+  const afterTag = (at: number): number => (whitespace.trimBlocks ? skipNewline(source, at) : at);
   let position = beginning;
   let stripNext = false;
   const pushText = (text: string): void => {
@@ -95,7 +95,7 @@ export function lexTemplate(source: string, file?: Whitespace): readonly Templat
       const end = source.indexOf('#}', start + 2);
       if (end < 0) throw new TemplateError('syntax', 'a comment is not closed by #}', start);
       stripNext = source[end - 1] === '-';
-      position = behindTag(end + 2);
+      position = afterTag(end + 2);
       continue;
     }
     const isPrint = opener === '{{';
@@ -110,7 +110,7 @@ export function lexTemplate(source: string, file?: Whitespace): readonly Templat
     const code = lexCode(source, inside, isPrint ? '}}' : '%}', isPrint && file === undefined);
     pieces.push({ kind: isPrint ? 'print' : 'statement', tokens: code.tokens, at: start });
     stripNext = code.strip;
-    position = isPrint || code.keepNewline ? code.end : behindTag(code.end);
+    position = isPrint || code.keepNewline ? code.end : afterTag(code.end);
   }
   return pieces;
 }
@@ -248,7 +248,7 @@ function trackBrackets(brackets: string[], operator: string, at: number): void {
   const closer = CLOSERS[operator];
   if (closer !== undefined) {
     brackets.push(closer);
-    if (brackets.length > DEEPEST_BRACKETS)
+    if (brackets.length > MAX_BRACKET_DEPTH)
       throw new TemplateError('limit', 'brackets are nested too deeply', at);
   } else if (/[)\]}]/.test(operator) && brackets.pop() !== operator)
     throw new TemplateError('syntax', `unexpected: "${operator}"`, at);

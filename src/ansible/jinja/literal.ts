@@ -2,7 +2,7 @@ import { wholeNumber } from '../../core/whole-number.ts';
 import { unescapeString } from './lexer.ts';
 import { isFloat, isNumber, makeFloat, numberOf, readNumber, tupleOf } from './value.ts';
 
-const DEEPEST = 100;
+const MAX_DEPTH = 100;
 const SPACE = /[ \t\r\n\f]*/y;
 const NUMBER =
   /0[xX][0-9a-fA-F](?:_?[0-9a-fA-F])*|0[oO][0-7](?:_?[0-7])*|0[bB][01](?:_?[01])*|(?:(?:\d(?:_?\d)*)?\.\d(?:_?\d)*|\d(?:_?\d)*\.?)(?:[eE][+-]?\d(?:_?\d)*)?/y;
@@ -78,7 +78,7 @@ class LiteralReader {
   }
 
   #value(depth: number): unknown {
-    if (depth > DEEPEST) throw NOT_LITERAL;
+    if (depth > MAX_DEPTH) throw NOT_LITERAL;
     this.#match(SPACE);
     const character = this.text[this.#at];
     if (character === undefined) throw NOT_LITERAL;
@@ -109,7 +109,7 @@ class LiteralReader {
     const minus = this.text[this.#at] === '-';
     this.#at += 1;
     this.#match(SPACE);
-    // Python takes one sign.
+    // `literal_eval` accepts only one sign.
     if (/[-+]/.test(this.text.charAt(this.#at))) throw NOT_LITERAL;
     const value = this.#value(depth + 1);
     if (!isNumber(value)) throw NOT_LITERAL;

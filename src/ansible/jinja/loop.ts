@@ -1,7 +1,6 @@
 import { equals } from './compare.ts';
 import { type Callable, Undefined } from './value.ts';
 
-/** The state of a loop. */
 export interface LoopState {
   /** The arguments of the last call of `loop.changed(…)`. */
   changed?: readonly unknown[];
@@ -16,8 +15,8 @@ export class RecursiveLoop {
 }
 
 /**
- * The attributes of `loop` in one round.
- * @param depth the number of recursive loops around it
+ * The attributes of `loop` in one iteration.
+ * @param depth the number of enclosing recursive loops
  */
 export function loopVariables(
   items: readonly unknown[],

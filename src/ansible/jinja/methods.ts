@@ -45,7 +45,7 @@ export function methodOf(value: unknown, name: string): Callable | undefined {
 
 /** Whether any type has a method of this name. */
 export function isMethodName(name: string): boolean {
-  return [TEXT, LIST, DICT, DATE, SPAN, NUMBER].some((methods) => Object.hasOwn(methods, name));
+  return [TEXT, LIST, DICT, DATE, TIMEDELTA, NUMBER].some((methods) => Object.hasOwn(methods, name));
 }
 
 function methodsOf(value: unknown): Methods<never> {
@@ -53,7 +53,7 @@ function methodsOf(value: unknown): Methods<never> {
   if (Array.isArray(value)) return LIST;
   if (isMapping(value)) return DICT;
   if (value instanceof DateTime) return DATE;
-  if (value instanceof TimeDelta) return SPAN;
+  if (value instanceof TimeDelta) return TIMEDELTA;
   return isNumber(value) ? NUMBER : {};
 }
 
@@ -82,26 +82,27 @@ export function stripText(value: string, characters: unknown, side: 'both' | 'le
   return start < 0 ? '' : letters.slice(start, end).join('');
 }
 
-/** Python's split and rsplit: at white space when no separator is given. `most` limits the cuts, unless it is negative. */
-export function splitText(value: string, separator: unknown, most: number, fromRight = false): string[] {
-  const mark = separator === undefined || separator === null ? undefined : text(separator);
-  if (mark === '') throw new TemplateError('failed', 'cannot split at an empty separator');
-  const parts = mark === undefined ? value.split(/\s+/).filter((word) => word !== '') : value.split(mark);
-  if (most < 0 || parts.length <= most + 1) return parts;
+/** Python's split and rsplit: at white space when no separator is given. `limit` caps the number of splits, unless it is negative. */
+export function splitText(value: string, separator: unknown, limit: number, fromRight = false): string[] {
+  const delimiter = separator === undefined || separator === null ? undefined : text(separator);
+  if (delimiter === '') throw new TemplateError('failed', 'cannot split at an empty separator');
+  const parts =
+    delimiter === undefined ? value.split(/\s+/).filter((word) => word !== '') : value.split(delimiter);
+  if (limit < 0 || parts.length <= limit + 1) return parts;
   if (fromRight) {
-    const end = parts.length - most;
-    return [parts.slice(0, end).join(mark ?? ' '), ...parts.slice(end)];
+    const end = parts.length - limit;
+    return [parts.slice(0, end).join(delimiter ?? ' '), ...parts.slice(end)];
   }
   const rest =
-    mark === undefined
-      ? value.replace(new RegExp(`^\\s*(?:\\S+\\s+){${most}}`), '')
-      : parts.slice(most).join(mark);
-  return [...parts.slice(0, most), rest];
+    delimiter === undefined
+      ? value.replace(new RegExp(`^\\s*(?:\\S+\\s+){${limit}}`), '')
+      : parts.slice(limit).join(delimiter);
+  return [...parts.slice(0, limit), rest];
 }
 
-/** Python's replace; `most` limits the number of replacements, unless it is negative. */
-export function replaceText(value: string, from: string, to: string, most: number): string {
-  const pieces = most < 0 && from === '' ? ['', ...value, ''] : splitText(value, from, most);
+/** Python's replace; `limit` caps the number of replacements, unless it is negative. */
+export function replaceText(value: string, from: string, to: string, limit: number): string {
+  const pieces = limit < 0 && from === '' ? ['', ...value, ''] : splitText(value, from, limit);
   limitLength(pieces.length * to.length);
   return limitText(pieces.join(to));
 }
@@ -116,7 +117,7 @@ function titleText(value: string): string {
   return value.replace(/\p{L}+/gu, capitalizeText);
 }
 
-/** Whether a part of the text satisfies one of the affixes: `startswith(affixes, start, end)`. */
+/** Whether `startswith(affixes, start, end)` or `endswith(…)` matches any of the affixes. */
 function anyAffix(
   value: string,
   [affixes, start, end]: readonly unknown[],
@@ -126,8 +127,8 @@ function anyAffix(
   return [affixes].flat().some((affix) => holds(part, text(affix)));
 }
 
-/** The place of something between the arguments `start` and `end`; -1 if it is not there. */
-function placeIn<Items extends string | readonly unknown[]>(
+/** The index of a match between the arguments `start` and `end`; -1 if there is none. */
+function indexWithin<Items extends string | readonly unknown[]>(
   items: Items,
   [, start, end]: readonly unknown[],
   find: (part: Items) => number,
@@ -147,9 +148,11 @@ export function fillTo(value: string, width: number, fill: string, side: 'left' 
   return fill.repeat(left) + value + fill.repeat(missing - left);
 }
 
-/** Cuts a text at a mark: `a=b=c` into `a`, `=` and `b=c`. `undefined` if the mark is not in it. */
-function cutAt(value: string, mark: string, place: number): readonly unknown[] | undefined {
-  return place < 0 ? undefined : tupleOf(value.slice(0, place), mark, value.slice(place + mark.length));
+/** Splits at a separator: `a=b=c` into `a`, `=` and `b=c`. `undefined` if the separator was not found. */
+function cutAt(value: string, delimiter: string, place: number): readonly unknown[] | undefined {
+  return place < 0
+    ? undefined
+    : tupleOf(value.slice(0, place), delimiter, value.slice(place + delimiter.length));
 }
 
 const TEXT: Methods<string> = {
@@ -163,10 +166,10 @@ const TEXT: Methods<string> = {
   strip: (value, [characters]) => stripText(value, characters, 'both'),
   lstrip: (value, [characters]) => stripText(value, characters, 'left'),
   rstrip: (value, [characters]) => stripText(value, characters, 'right'),
-  split: (value, [separator, most], named) =>
-    splitText(value, separator ?? named.get('sep'), whole(most ?? named.get('maxsplit'), -1)),
-  rsplit: (value, [separator, most], named) =>
-    splitText(value, separator ?? named.get('sep'), whole(most ?? named.get('maxsplit'), -1), true),
+  split: (value, [separator, limit], named) =>
+    splitText(value, separator ?? named.get('sep'), whole(limit ?? named.get('maxsplit'), -1)),
+  rsplit: (value, [separator, limit], named) =>
+    splitText(value, separator ?? named.get('sep'), whole(limit ?? named.get('maxsplit'), -1), true),
   splitlines: (value, [keep], named) => {
     const rows = value.split(isTrue(keep ?? named.get('keepends')) ? /(?<=\n|\r(?!\n))/ : /\r\n|\r|\n/);
     if (rows.at(-1) === '') rows.pop();
@@ -176,23 +179,23 @@ const TEXT: Methods<string> = {
     const parts = iterate(items).map((item) => text(item));
     return limitText(parts.join(value));
   },
-  replace: (value, [from, to, most]) => replaceText(value, text(from), text(to), whole(most, -1)),
+  replace: (value, [from, to, limit]) => replaceText(value, text(from), text(to), whole(limit, -1)),
   startswith: (value, args) => anyAffix(value, args, (part, affix) => part.startsWith(affix)),
   endswith: (value, args) => anyAffix(value, args, (part, affix) => part.endsWith(affix)),
   removeprefix: (value, [prefix]) =>
     value.startsWith(text(prefix)) ? value.slice(text(prefix).length) : value,
   removesuffix: (value, [suffix]) =>
     value.endsWith(text(suffix)) ? value.slice(0, value.length - text(suffix).length) : value,
-  find: (value, args) => placeIn(value, args, (part) => part.indexOf(text(args[0]))),
-  rfind: (value, args) => placeIn(value, args, (part) => part.lastIndexOf(text(args[0]))),
+  find: (value, args) => indexWithin(value, args, (part) => part.indexOf(text(args[0]))),
+  rfind: (value, args) => indexWithin(value, args, (part) => part.lastIndexOf(text(args[0]))),
   index: (value, args) => {
-    const place = placeIn(value, args, (part) => part.indexOf(text(args[0])));
+    const place = indexWithin(value, args, (part) => part.indexOf(text(args[0])));
     if (place < 0) throw new TemplateError('failed', `"${text(args[0])}" is not in the text`);
     return place;
   },
-  count: (value, [mark, start, end]) => {
+  count: (value, [delimiter, start, end]) => {
     const part = value.slice(whole(start, 0), whole(end, value.length));
-    return text(mark) === '' ? [...part].length + 1 : part.split(text(mark)).length - 1;
+    return text(delimiter) === '' ? [...part].length + 1 : part.split(text(delimiter)).length - 1;
   },
   format: (value, args, named) => limitText(formatBraces(value, args, named)),
   format_map: (value, [map]) => {
@@ -207,9 +210,10 @@ const TEXT: Methods<string> = {
   ljust: (value, [width, fill]) => fillTo(value, whole(width, 0), text(fill, ' '), 'right'),
   rjust: (value, [width, fill]) => fillTo(value, whole(width, 0), text(fill, ' '), 'left'),
   center: (value, [width, fill]) => fillTo(value, whole(width, 0), text(fill, ' '), 'both'),
-  partition: (value, [mark]) => cutAt(value, text(mark), value.indexOf(text(mark))) ?? tupleOf(value, '', ''),
-  rpartition: (value, [mark]) =>
-    cutAt(value, text(mark), value.lastIndexOf(text(mark))) ?? tupleOf('', '', value),
+  partition: (value, [delimiter]) =>
+    cutAt(value, text(delimiter), value.indexOf(text(delimiter))) ?? tupleOf(value, '', ''),
+  rpartition: (value, [delimiter]) =>
+    cutAt(value, text(delimiter), value.lastIndexOf(text(delimiter))) ?? tupleOf('', '', value),
   isdigit: (value) => /^\p{Nd}+$/u.test(value),
   isnumeric: (value) => /^\p{N}+$/u.test(value),
   isdecimal: (value) => /^\p{Nd}+$/u.test(value),
@@ -236,7 +240,7 @@ const TEXT: Methods<string> = {
 const LIST: Methods<readonly unknown[]> = {
   index: (value, args) => {
     const [item] = args;
-    const place = placeIn(value, args, (part) => part.findIndex((other) => equals(other, item)));
+    const place = indexWithin(value, args, (part) => part.findIndex((other) => equals(other, item)));
     if (place < 0) throw new TemplateError('failed', `${toText(item)} is not in the list`);
     return place;
   },
@@ -273,8 +277,8 @@ function unchangeable(): TemplateError {
   return new TemplateError('failed', 'a variable cannot be changed by a template');
 }
 
-/** A dict that the template itself made. Dicts of the inventory cannot be changed. */
-function ownDict(value: Dict): Map<unknown, unknown> {
+/** Only dicts created by the template are mutable, not those from the inventory. */
+function mutableDict(value: Dict): Map<unknown, unknown> {
   if (value instanceof Map) return value;
   throw unchangeable();
 }
@@ -286,7 +290,7 @@ const DICT: Methods<Dict> = {
   items: (value) => dictEntries(value).map((entry) => tupleOf(...entry)),
   copy: (value) => new Map(dictEntries(value)),
   update: (value, [more], named) => {
-    const dict = ownDict(value);
+    const dict = mutableDict(value);
     for (const [key, item] of [
       ...(isMapping(more) ? dictEntries(more) : iterate(more ?? []).map(iterate)),
       ...named,
@@ -295,11 +299,11 @@ const DICT: Methods<Dict> = {
     return null;
   },
   setdefault: (value, [key, fallback]) => {
-    if (!dictHas(value, key)) ownDict(value).set(key, fallback ?? null);
+    if (!dictHas(value, key)) mutableDict(value).set(key, fallback ?? null);
     return dictGet(value, key);
   },
   pop: (value, [key, fallback]) => {
-    const dict = ownDict(value);
+    const dict = mutableDict(value);
     const found = dict.has(key) ? dict.get(key) : fallback;
     dict.delete(key);
     return found ?? null;
@@ -308,19 +312,19 @@ const DICT: Methods<Dict> = {
 
 const NUMBER: Methods<number | WholeFloat> = { is_integer: (value) => Number.isInteger(numberOf(value)) };
 
-const SPAN: Methods<TimeDelta> = { total_seconds: (value) => makeFloat(value.microseconds / 1_000_000) };
+const TIMEDELTA: Methods<TimeDelta> = { total_seconds: (value) => makeFloat(value.microseconds / 1_000_000) };
 
 const DATE: Methods<DateTime> = {
   strftime: (value, [format]) => formatDateTime(toText(format ?? ''), value),
   isoformat: (value, [between, precision], named) => {
-    const usual = value.toString(text(between ?? named.get('sep'), 'T'));
+    const full = value.toString(text(between ?? named.get('sep'), 'T'));
     const timespec = text(precision ?? named.get('timespec'), 'auto');
-    if (timespec === 'auto') return usual;
+    if (timespec === 'auto') return full;
     const length = new Map(
       Object.entries({ hours: 13, minutes: 16, seconds: 19, milliseconds: 23, microseconds: 26 }),
     ).get(timespec);
     if (length === undefined) throw new TemplateError('failed', `isoformat has no timespec "${timespec}"`);
-    return (usual.length > 19 ? usual : `${usual}.000000`).slice(0, length);
+    return (full.length > 19 ? full : `${full}.000000`).slice(0, length);
   },
   // Without a time zone, Python takes it for local time, as JavaScript does.
   timestamp: (value) => makeFloat(new Date(value.date.toISOString().replace('Z', '')).getTime() / 1000),

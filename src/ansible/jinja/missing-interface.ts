@@ -6,10 +6,10 @@ const interfaceName =
   /^(?!env$|.*ipv[46])(?:(?:en|eth|wl|ww|br|bond|team|vlan|wg|ib|tailscale|zt|tun|tap)[\w.:-]*|[a-z][\w.:-]*\d)$/i;
 
 /**
- * The message for an undefined fact that is named like a network interface, with the interfaces that the host has; `undefined` for other
+ * The hint for an undefined fact that is named like a network interface, listing the host's interfaces; `undefined` for other
  * names.
  * @param name `eth1` in `ansible_facts`, or the variable `ansible_eth1`
- * @param read reads other names of the same place
+ * @param read reads sibling keys or variables
  */
 export function missingInterface(name: string, read: (name: string) => unknown): string | undefined {
   const lookup = (other: string): unknown => {
@@ -17,11 +17,11 @@ export function missingInterface(name: string, read: (name: string) => unknown):
     return orElse(() => read(other), undefined);
   };
   const prefix = name.startsWith('ansible_') ? 'ansible_' : '';
-  const desired = name.slice(prefix.length);
-  const isFacts = interfaceName.test(desired) && isMapping(lookup(`${prefix}lo`));
+  const interfaceId = name.slice(prefix.length);
+  const isFacts = interfaceName.test(interfaceId) && isMapping(lookup(`${prefix}lo`));
   const names = isFacts ? lookup(`${prefix}interfaces`) : undefined;
   if (!Array.isArray(names)) return undefined;
-  const texts = names
+  const descriptions = names
     .map((one) => String(one).replace(/\W/g, '_'))
     .filter((one) => one !== 'lo' && !/^(?:veth|cali|lxc)/.test(one))
     .map((one) => {
@@ -29,16 +29,16 @@ export function missingInterface(name: string, read: (name: string) => unknown):
       return typeof address === 'string' ? `${one} (${address})` : one;
     });
   const host = lookup(`${prefix}hostname`);
-  return `${typeof host === 'string' ? host : 'the host'} has no interface ${desired}; it has ${texts.join(', ') || 'only lo'}`;
+  return `${typeof host === 'string' ? host : 'the host'} has no interface ${interfaceId}; it has ${descriptions.join(', ') || 'only lo'}`;
 }
 
-/** The message for `ipv4` or `ipv6` of the facts of an interface that has no such address. */
+/** The hint for an interface whose facts lack `ipv4` or `ipv6`. */
 export function missingAddress(key: string, facts: Dict): string | undefined {
   const device = /^ipv[46]$/.test(key) ? dictGet(facts, 'device') : undefined;
   return typeof device === 'string' ? `the interface ${device} has no IPv${key.slice(3)} address` : undefined;
 }
 
-/** The advice for the messages of this file; `undefined` for others. */
+/** The fix for the hints above; `undefined` for other messages. */
 export function interfaceFix(message: string): string | undefined {
   return /has no (?:interface \S+; it has|IPv[46] address)/.test(message)
     ? 'Name a network interface that the host has, with an address. If the hosts differ, set it in host_vars, or use ansible_default_ipv4.interface.'

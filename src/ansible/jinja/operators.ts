@@ -20,9 +20,9 @@ import {
   WholeFloat,
 } from './value.ts';
 
-const LARGEST_LIST = 1_000_000;
-/** Python writes no integers of more than 4300 digits. */
-const MOST_BITS = 14_000;
+const MAX_LIST_LENGTH = 1_000_000;
+/** Python refuses to print integers of more than 4300 digits. */
+const MAX_BITS = 14_000;
 
 /** Compares as Python does. @throws TemplateError for undefined values, and for values without an order */
 export function holds(operator: CompareOperator, left: unknown, right: unknown): boolean {
@@ -104,12 +104,12 @@ function repeat(value: unknown, times: unknown): unknown {
     return value.repeat(count);
   }
   if (!Array.isArray(value)) return undefined;
-  if (value.length * count > LARGEST_LIST)
+  if (value.length * count > MAX_LIST_LENGTH)
     throw new TemplateError('limit', 'the template creates a list that is too long');
   return likeList(value, Array.from({ length: count }, () => [...value]).flat());
 }
 
-/** The result for integers where numbers could lose digits; `undefined` where they cannot, and for fractions. */
+/** Computes with bigint where a float would lose precision; `undefined` otherwise, and for fractions. */
 function wholeArithmetic(
   operator: BinaryOperator,
   a: WholeNumber | WholeFloat,
@@ -126,13 +126,13 @@ function wholeArithmetic(
   if (operator === '-') return wholeNumber(left - right);
   if (operator === '*') return wholeNumber(left * right);
   if (operator === '**' && right >= 0n) {
-    if (Math.log2(Math.abs(Number(left))) * Number(right) > MOST_BITS)
+    if (Math.log2(Math.abs(Number(left))) * Number(right) > MAX_BITS)
       throw new TemplateError('limit', 'the template creates a number that is too large');
     return wholeNumber(left ** right);
   }
   if (right === 0n || (operator !== '//' && operator !== '%')) return undefined;
   const rest = left % right;
-  // Python rounds down, and the rest has the sign of the divisor.
+  // Python rounds down, and the remainder has the sign of the divisor.
   const isBelow = rest !== 0n && rest < 0n !== right < 0n;
   if (operator === '//') return wholeNumber(left / right - (isBelow ? 1n : 0n));
   return wholeNumber(isBelow ? rest + right : rest);

@@ -5,7 +5,7 @@ import type { Block, Expression, Imported, Statement, Target } from './syntax.ts
 import { TagParser } from './tag-parser.ts';
 
 /** Deeper blocks are refused, so that hostile input cannot exhaust the stack. */
-const DEEPEST = 100;
+const MAX_DEPTH = 100;
 
 const INHERITANCE_TAGS = new Set(['extends', 'block']);
 
@@ -36,7 +36,7 @@ class BlockReader {
   /** Statements up to one of the given tags. The returned parser continues after the name of that tag. */
   readUntil(ends: readonly string[], openedAt?: number): { body: Block; end: string; parser: TagParser } {
     this.#depth += 1;
-    if (this.#depth > DEEPEST) throw new TemplateError('limit', 'blocks are nested too deeply', openedAt);
+    if (this.#depth > MAX_DEPTH) throw new TemplateError('limit', 'blocks are nested too deeply', openedAt);
     const body: Statement[] = [];
     for (;;) {
       const piece = this.pieces[this.#next];

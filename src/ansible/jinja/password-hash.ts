@@ -6,45 +6,45 @@ import { TemplateError } from './error.ts';
 import { CRYPT_LETTERS, cryptLetters, shaCrypt } from './sha-crypt.ts';
 
 interface Algorithm {
-  readonly saltLetters: number;
+  readonly saltLength: number;
   /** Whether a salt must have exactly this length. */
   readonly exact?: true;
   /** Ansible's default. */
   readonly rounds: number;
-  readonly fewestRounds: number;
+  readonly minRounds: number;
   /** About a second of work, so that an inventory cannot keep the machine busy. */
-  readonly mostRounds: number;
+  readonly maxRounds: number;
   /** The steps that one hash takes from a template's budget. */
   work(rounds: number): number;
   hash(password: string, salt: string, rounds: number, ident: string): string;
 }
 
 const bcryptAlgorithm: Algorithm = {
-  saltLetters: 22,
+  saltLength: 22,
   // 22 letters have 132 bits for a salt of 128; the last 4 are ignored.
   exact: true,
   rounds: 12,
-  fewestRounds: 4,
-  mostRounds: 15,
+  minRounds: 4,
+  maxRounds: 15,
   work: (rounds) => 150 * 2 ** rounds,
   hash: (password, salt, rounds, ident) =>
     bcrypt(password, `$${ident}$${String(rounds).padStart(2, '0')}$${salt}`),
 };
 
 const shaAlgorithm = (name: 'sha256' | 'sha512', rounds: number): Algorithm => ({
-  saltLetters: 16,
+  saltLength: 16,
   rounds,
-  fewestRounds: 1000,
-  mostRounds: 1_000_000,
-  work: (desired) => desired,
-  hash: (password, salt, desired) => shaCrypt(password, name, salt, desired),
+  minRounds: 1000,
+  maxRounds: 1_000_000,
+  work: (count) => count,
+  hash: (password, salt, count) => shaCrypt(password, name, salt, count),
 });
 
 const md5Algorithm: Algorithm = {
-  saltLetters: 8,
+  saltLength: 8,
   rounds: 1000,
-  fewestRounds: 1000,
-  mostRounds: 1000,
+  minRounds: 1000,
+  maxRounds: 1000,
   work: (rounds) => rounds,
   hash: (password, salt) => md5Crypt(password, salt),
 };
@@ -56,7 +56,7 @@ const ALGORITHMS: ReadonlyMap<string, Algorithm> = new Map([
   ['blowfish', bcryptAlgorithm],
   ['md5', md5Algorithm],
 ]);
-const OTHER_NAMES: ReadonlyMap<string, string> = new Map([
+const ALIASES: ReadonlyMap<string, string> = new Map([
   ['sha512_crypt', 'sha512'],
   ['sha256_crypt', 'sha256'],
   ['bcrypt', 'blowfish'],
@@ -64,32 +64,32 @@ const OTHER_NAMES: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * Hashes of this process. Hashing takes half a second and is repeated for each host. A random salt must stay the same, so that
- * a run does what its plan shows.
+ * Cached per process, because hashing takes half a second for each host. A random salt must also stay the same, so that a run
+ * matches its plan.
  */
-const known = new Map<string, string>();
+const hashCache = new Map<string, string>();
 
 /**
  * Jinja's `password_hash`: a password in the form of /etc/shadow, the same as Ansible makes with passlib.
  * @throws TemplateError for an unknown algorithm, or an invalid salt or number of rounds
  */
 export function passwordHash(password: string, args: FilterArguments, budget: Budget): string {
-  const desired = args.text(0, 'hashtype', 'sha512');
-  const name = OTHER_NAMES.get(desired) ?? desired;
+  const hashType = args.text(0, 'hashtype', 'sha512');
+  const name = ALIASES.get(hashType) ?? hashType;
   const algorithm = ALGORITHMS.get(name);
   if (algorithm === undefined) {
     const names = [...ALGORITHMS.keys()].join(', ');
-    throw new TemplateError('failed', `password_hash supports ${names}, not "${desired}"`);
+    throw new TemplateError('failed', `password_hash supports ${names}, not "${hashType}"`);
   }
   if (password.includes('\0')) throw new TemplateError('failed', 'a password cannot contain a NUL character');
-  const { saltLetters, exact } = algorithm;
-  const size = args.number(2, 'salt_size', saltLetters);
+  const { saltLength, exact } = algorithm;
+  const size = args.number(2, 'salt_size', saltLength);
   const given = args.maybeText(1, 'salt');
   const length = given?.length || size;
-  if (length < 0 || length > saltLetters || (exact === true && length !== saltLetters)) {
+  if (length < 0 || length > saltLength || (exact === true && length !== saltLength)) {
     throw new TemplateError(
       'failed',
-      `a salt for ${name} must have ${exact === true ? '' : 'at most '}${saltLetters} characters, not ${length}`,
+      `a salt for ${name} must have ${exact === true ? '' : 'at most '}${saltLength} characters, not ${length}`,
     );
   }
   if (given !== undefined && !/^[./\dA-Za-z]*$/.test(given)) {
@@ -99,24 +99,24 @@ export function passwordHash(password: string, args: FilterArguments, budget: Bu
     );
   }
   const rounds = args.number(3, 'rounds', algorithm.rounds) || algorithm.rounds;
-  if (!Number.isInteger(rounds) || rounds < algorithm.fewestRounds || rounds > algorithm.mostRounds) {
-    const limits = `${algorithm.fewestRounds} to ${algorithm.mostRounds}`;
+  if (!Number.isInteger(rounds) || rounds < algorithm.minRounds || rounds > algorithm.maxRounds) {
+    const limits = `${algorithm.minRounds} to ${algorithm.maxRounds}`;
     throw new TemplateError('failed', `rounds of ${name} must be ${limits}, not ${rounds}`);
   }
   const ident = args.maybeText(4, 'ident') || '2b';
   if (algorithm === bcryptAlgorithm && !['2', '2a', '2b', '2y'].includes(ident)) {
     throw new TemplateError('failed', `the ident of a bcrypt hash must be 2a, 2b or 2y, not "${ident}"`);
   }
-  const query = createHash('sha256')
+  const cacheKey = createHash('sha256')
     .update(JSON.stringify([password, name, given || size, rounds, ident]))
     .digest('base64');
-  const answer =
-    known.get(query) ??
-    budget.outsideTheClock(algorithm.work(rounds), () =>
+  const hash =
+    hashCache.get(cacheKey) ??
+    budget.untimed(algorithm.work(rounds), () =>
       algorithm.hash(password, given || randomSalt(size), rounds, ident),
     );
-  known.set(query, answer);
-  return answer;
+  hashCache.set(cacheKey, hash);
+  return hash;
 }
 
 function randomSalt(length: number): string {

@@ -26,7 +26,7 @@ export function toPlain(value: unknown, depth = 0): unknown {
   return value;
 }
 
-/** A number such as `1.0` is noted where it is put. */
+/** Whole floats such as `1.0` are kept, so that `setPlain` can record them. */
 function plainItem(item: unknown, depth: number): unknown {
   return item instanceof WholeFloat ? item : toPlain(item, depth + 1);
 }

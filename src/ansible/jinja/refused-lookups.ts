@@ -1,6 +1,6 @@
 import { LOOKUP_NAMES } from './signatures.ts';
 
-/** Lookups of Ansible that reach out of the inventory, with what to do instead. */
+/** Ansible lookups with effects outside the inventory, and their alternatives. */
 const refused: Readonly<Record<string, string>> = {
   pipe: 'templates run no programs; use a dynamic inventory or -e',
   password: "keep the password in a vault, or use lookup('file', …)",

@@ -6,7 +6,7 @@ import { TemplateError } from './error.ts';
 
 /** A pattern with at most one unbounded repetition cannot backtrack for long. */
 const UNBOUNDED = /[*+]|\{\d*,\}/g;
-const REGEX_MILLISECONDS = 1000;
+const REGEX_TIMEOUT_MS = 1000;
 
 /** The flags for `ignorecase` and `multiline`, which filters and tests have at different positions or only by name. */
 export function regexFlags(args: FilterArguments, ignoreCaseAt: number, multilineAt: number): string {
@@ -29,7 +29,7 @@ export function compileRegex(pattern: string, flags = ''): RegExp {
   }
 }
 
-/** The same for arguments of steps. A text is the error in the pattern. */
+/** Like `compileRegex`, for step arguments. Returns the error message for an invalid pattern. */
 export function pythonPattern(pattern: string, flags = ''): RegExp | string {
   try {
     return compileRegex(pattern, flags);
@@ -79,7 +79,7 @@ export function matchAll(regex: RegExp, text: string): RegExpExecArray[] {
   const context = createContext({ regex, text, result: [] });
   try {
     new Script('result = Array.from(text.matchAll(regex))').runInContext(context, {
-      timeout: scaled(REGEX_MILLISECONDS),
+      timeout: scaled(REGEX_TIMEOUT_MS),
     });
   } catch {
     throw new TemplateError(

@@ -8,7 +8,7 @@ import { type Block, nodesIn, type Parameter, type Statement, type Target } from
 import { limitLength, limitText } from './text-limit.ts';
 import { type Callable, defined, isTrue, iterate, Namespace, tupleOf, Undefined } from './value.ts';
 
-const DEEPEST_CALLS = 60;
+const MAX_CALL_DEPTH = 60;
 
 /** Runs the statements of one rendering: text, loops, assignments, macros. */
 export class Renderer {
@@ -19,10 +19,10 @@ export class Renderer {
 
   constructor(evaluator: Evaluator) {
     this.#evaluator = evaluator;
-    this.#budget = evaluator.surroundings.budget;
+    this.#budget = evaluator.context.budget;
   }
 
-  /** Runs a template. @param print gets the texts and values that each of its statements prints */
+  /** Runs a template. @param print receives the output of each top-level statement */
   render(block: Block, print: (statement: Statement, printed: readonly unknown[]) => void): void {
     const frame = new Frame();
     for (const statement of block) {
@@ -136,7 +136,7 @@ export class Renderer {
   ): Map<unknown, unknown> {
     const { at } = statement;
     const names = [defined(this.#evaluator.value(statement.file, frame))].flat().map(toText);
-    const file = locate(at, () => this.#evaluator.surroundings.included(names));
+    const file = locate(at, () => this.#evaluator.context.included(names));
     if (file === undefined) {
       if (statement.kind === 'include' && statement.mayBeMissing) return new Map();
       throw new TemplateError(
@@ -146,7 +146,7 @@ export class Renderer {
       );
     }
     this.#calls += 1;
-    if (this.#calls > DEEPEST_CALLS)
+    if (this.#calls > MAX_CALL_DEPTH)
       throw new TemplateError('limit', `${file.path} includes itself too deeply`, at);
     const inner = statement.hasContext ? new Frame(frame) : new Frame(undefined, false);
     this.#block(file.block, inner, out);
@@ -169,7 +169,8 @@ export class Renderer {
     out: unknown[],
     depth: number,
   ): void {
-    if (depth > DEEPEST_CALLS) throw new TemplateError('limit', 'the loop recurses too deeply', statement.at);
+    if (depth > MAX_CALL_DEPTH)
+      throw new TemplateError('limit', 'the loop recurses too deeply', statement.at);
     const { filter } = statement;
     const items =
       filter === undefined
@@ -207,7 +208,7 @@ export class Renderer {
   ): Callable {
     return (args, named) => {
       this.#calls += 1;
-      if (this.#calls > DEEPEST_CALLS)
+      if (this.#calls > MAX_CALL_DEPTH)
         throw new TemplateError('limit', `macro "${name}" calls itself too deeply`);
       const inner = new Frame(frame);
       const argumentFor = (parameter: Parameter, index: number): unknown => {

@@ -3,7 +3,7 @@ import type { Budget } from './budget.ts';
 import type { ControlMachine } from './control-machine.ts';
 import { converted } from './converted.ts';
 import { TemplateError } from './error.ts';
-import type { NamedArguments, Surroundings, Vocabulary } from './evaluator.ts';
+import type { EvaluationContext, NamedArguments, Vocabulary } from './evaluator.ts';
 import { FUNCTIONS } from './functions.ts';
 import { ITEM_LOOKUPS } from './item-lookups.ts';
 import { missingInterface } from './missing-interface.ts';
@@ -31,7 +31,7 @@ export interface TemplateScope {
   readonly control?: ControlMachine;
 }
 
-/** A lookup returns a list of answers for its terms and options. @throws TemplateError */
+/** A lookup returns a list of results for its terms and options. @throws TemplateError */
 export type Lookup = (
   terms: readonly unknown[],
   options: NamedArguments,
@@ -42,11 +42,11 @@ export type Lookup = (
 /** The value of `omit` inside of a template. */
 export const OMIT = '__omit_place_holder__7f3b2c1e';
 
-/** The names of a scope with Ansible's own functions, and whether a secret was used. */
-export class ScopeSurroundings implements Surroundings {
+/** Resolves variables and Ansible's global functions, and tracks whether a secret was used. */
+export class ScopeContext implements EvaluationContext {
   touchedSecret = false;
   readonly control?: ControlMachine;
-  /** The secrets that were used, by what stands for them in the template. */
+  /** The secrets that were used, keyed by their plain value. */
   readonly revealed = new Map<unknown, Secret>();
   readonly texts = new Set<unknown>();
   readonly #values = new Map<string, unknown>();
@@ -71,10 +71,10 @@ export class ScopeSurroundings implements Surroundings {
     return value;
   }
 
-  unnoticed<T>(ask: () => T): T {
+  withoutTainting<T>(check: () => T): T {
     const before = this.touchedSecret;
     try {
-      return ask();
+      return check();
     } finally {
       this.touchedSecret = before;
     }
@@ -87,7 +87,7 @@ export class ScopeSurroundings implements Surroundings {
     return this.global(name, at);
   }
 
-  included(names: readonly string[]): ReturnType<Surroundings['included']> {
+  included(names: readonly string[]): ReturnType<EvaluationContext['included']> {
     const file = this.scope.templates?.included(names, this.file);
     return file && { path: file.path, block: this.parse(file) };
   }
@@ -95,8 +95,8 @@ export class ScopeSurroundings implements Surroundings {
   global(name: string, at: number): unknown {
     if (name === 'lookup') return this.#lookup;
     if (name === 'query' || name === 'q') return this.#query;
-    const made = Object.hasOwn(FUNCTIONS, name) ? FUNCTIONS[name] : undefined;
-    if (made === undefined) {
+    const create = Object.hasOwn(FUNCTIONS, name) ? FUNCTIONS[name] : undefined;
+    if (create === undefined) {
       const hint = name.startsWith('ansible_')
         ? missingInterface(name, (other) => this.scope.get(other))
         : undefined;
@@ -104,11 +104,11 @@ export class ScopeSurroundings implements Surroundings {
     }
     return ((args, named) => {
       checkCall('function', name, args, named);
-      return made(this.budget)(args, named);
+      return create(this.budget)(args, named);
     }) satisfies Callable;
   }
 
-  /** Replaces Secrets by what they stand for. Dicts with some are wrapped, so that only a secret that is read counts as used. */
+  /** Replaces Secrets with their plain values. Dicts that contain Secrets are wrapped, so that only those read count as used. */
   #reveal(value: unknown, depth: number): unknown {
     if (value instanceof Secret) {
       this.touchedSecret = true;
@@ -126,19 +126,19 @@ export class ScopeSurroundings implements Surroundings {
     );
   }
 
-  readonly #query: Callable = ([lookup, ...terms], named) => [...(this.#answers(lookup, terms, named) ?? [])];
+  readonly #query: Callable = ([lookup, ...terms], named) => [...(this.#results(lookup, terms, named) ?? [])];
 
   readonly #lookup: Callable = (args, named) => {
     if (isTrue(named.get('wantlist'))) return this.#query(args, named);
-    const answers = this.#answers(args[0], args.slice(1), named);
-    if (answers === undefined) return null;
-    if (answers.length === 1) return answers[0];
-    const isText = answers.length > 0 && answers.every((answer) => typeof answer === 'string');
-    return isText ? answers.join(',') : [...answers];
+    const results = this.#results(args[0], args.slice(1), named);
+    if (results === undefined) return null;
+    if (results.length === 1) return results[0];
+    const isText = results.length > 0 && results.every((result) => typeof result === 'string');
+    return isText ? results.join(',') : [...results];
   };
 
-  /** `undefined` for a failure that `errors` says to ignore. */
-  #answers(
+  /** `undefined` for a failure that the `errors` option ignores. */
+  #results(
     name: unknown,
     terms: readonly unknown[],
     options: NamedArguments,
@@ -149,8 +149,8 @@ export class ScopeSurroundings implements Surroundings {
     if (refusal !== undefined) throw new TemplateError('failed', refusal);
     checkCall('lookup', short, terms, options);
     try {
-      return this.#run(short, terms, options).map((answer) =>
-        answer instanceof Secret || short === 'template' ? this.#reveal(answer, 0) : answer,
+      return this.#run(short, terms, options).map((result) =>
+        result instanceof Secret || short === 'template' ? this.#reveal(result, 0) : result,
       );
     } catch (error) {
       if (!(error instanceof TemplateError) || error.kind === 'barred') throw error;
@@ -164,19 +164,19 @@ export class ScopeSurroundings implements Surroundings {
 
   #run(name: string, terms: readonly unknown[], options: NamedArguments): readonly unknown[] {
     if (name === 'vars') return terms.map((term) => this.#variable(toText(term), options));
-    const own = new Map(
+    const lookupOptions = new Map(
       [...options].filter(([key]) => !['wantlist', 'errors', 'allow_unsafe'].includes(key)),
     );
     const onItems = ITEM_LOOKUPS.get(name);
-    if (own.size > 0 && onItems !== undefined && terms.length > 0)
+    if (lookupOptions.size > 0 && onItems !== undefined && terms.length > 0)
       throw new TemplateError('failed', 'takes a term or named arguments, not both');
-    if (onItems !== undefined) return onItems(own.size > 0 ? [own] : terms);
+    if (onItems !== undefined) return onItems(lookupOptions.size > 0 ? [lookupOptions] : terms);
     const { lookups, templates } = this.scope;
     if (name === 'template' && templates !== undefined)
-      return terms.flat().map((term) => this.#rendered(templates, toText(term), own));
+      return terms.flat().map((term) => this.#rendered(templates, toText(term), lookupOptions));
     const lookup = lookups?.get(name);
     if (lookup === undefined) throw new TemplateError('failed', `lookup('${name}') is not available here`);
-    return lookup(terms.flat(), own, this.scope.get);
+    return lookup(terms.flat(), lookupOptions, this.scope.get);
   }
 
   #rendered(templates: TemplateFiles, name: string, options: NamedArguments): unknown {
@@ -248,29 +248,29 @@ class GuardedDict extends LazyMap {
   }
 }
 
-/** The same value with the Secrets of its dicts in their places, for use outside of the template. */
-export function unrevealed(value: unknown, depth = 0): unknown {
+/** Unwraps the dicts in a value, restoring their Secrets for use outside the template. */
+export function withSecretsRestored(value: unknown, depth = 0): unknown {
   if (value instanceof GuardedDict) return value.original;
   if (value instanceof RevealingMap) return value.inner;
   if (depth > 60) return value;
   if (value instanceof Map) {
-    const entries = [...value].map(([key, item]) => [key, unrevealed(item, depth + 1)] as const);
+    const entries = [...value].map(([key, item]) => [key, withSecretsRestored(item, depth + 1)] as const);
     return entries.some(([key, item]) => item !== value.get(key)) ? new Map(entries) : value;
   }
   if (!Array.isArray(value)) return value;
-  const items = value.map((item) => unrevealed(item, depth + 1));
+  const items = value.map((item) => withSecretsRestored(item, depth + 1));
   return items.some((item, index) => item !== value[index]) ? items : value;
 }
 
-/** Results for frozen values: large ones, such as `groups`, are checked for every host. */
-const examined = new WeakMap<object, boolean>();
+/** Cache for frozen values: large ones, such as `groups`, are checked for every host. */
+const holdsSecretCache = new WeakMap<object, boolean>();
 
 function holdsSecret(value: unknown, depth = 0): boolean {
   if (value instanceof Secret || value instanceof LazyMap) return true;
   if (value === null || typeof value !== 'object' || depth > 60) return false;
-  const known = examined.get(value);
+  const known = holdsSecretCache.get(value);
   if (known !== undefined) return known;
   const holds = Object.values(value).some((item) => holdsSecret(item, depth + 1));
-  if (Object.isFrozen(value)) examined.set(value, holds);
+  if (Object.isFrozen(value)) holdsSecretCache.set(value, holds);
   return holds;
 }

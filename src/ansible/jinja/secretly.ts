@@ -14,24 +14,24 @@ import { UnsafeText } from '../../engine/written-value.ts';
 import { TemplateError } from './error.ts';
 import { isTemplate } from './template-text.ts';
 
-/** A copy of plain data in which every text is a Secret. */
+/** A copy of plain data in which every string is a Secret. */
 export function secretly(value: unknown): unknown {
   if (typeof value === 'string') return new Secret(value);
-  if (value instanceof Secret) return entirely(value);
+  if (value instanceof Secret) return fullyMasked(value);
   if (Array.isArray(value)) return Object.freeze(keepingFloats(value, value.map(secretly)));
   if (!isDict(value)) return value;
   const copy = Object.fromEntries(Object.entries(value).map(([key, item]) => [key, secretly(item)]));
   return Object.freeze(keepingFloats(value, copy));
 }
 
-/** The same secret with none of its parts shown. */
-function entirely(secret: Secret): Secret {
+/** The same secret, fully masked. */
+function fullyMasked(secret: Secret): Secret {
   return secret.isPartial ? new Secret(secret.reveal(), { plain: secret.plain }) : secret;
 }
 
 /**
- * The value of a variable with a Secret in each place of one: below names that say so (`db_password`), and inside of texts that are
- * files, arguments or addresses. All else stays as it is.
+ * Wraps the sensitive parts of a variable in Secrets: values under secret-like names (`db_password`), and secrets inside file
+ * contents, arguments or URLs.
  */
 export function withSecretPlaces(name: string, value: unknown): unknown {
   return marked(value, isSecretKey(name, value), 0);
@@ -45,7 +45,7 @@ function marked(value: unknown, isSecret: boolean, depth: number): unknown {
   if (value instanceof UnsafeText)
     return isSecret ? hidden(value.text, value) : withHiddenParts(value.text, value);
   if (value instanceof Secret)
-    return isSecret ? entirely(value) : value.isPartial ? withMoreHidden(value) : value;
+    return isSecret ? fullyMasked(value) : value.isPartial ? withMoreHidden(value) : value;
   if (depth > 100) return value;
   if (Array.isArray(value)) {
     const items = value.map((item, index) => {
@@ -60,7 +60,7 @@ function marked(value: unknown, isSecret: boolean, depth: number): unknown {
   }
   if (!isDict(value)) return value;
   const more = secretKeysOf(value);
-  // Of the result of a task, registered as `join_token`, only the texts are secret, not `changed` and `rc`.
+  // In a task result registered as `join_token`, only the strings are secret, not `changed` and `rc`.
   const isResult = typeof value.changed === 'boolean';
   const entries = Object.entries(value).map(([key, item]) => {
     const inherits = isSecret && !(isResult && (typeof item === 'number' || typeof item === 'boolean'));
@@ -89,19 +89,19 @@ function assignment(item: unknown): Secret | undefined {
   return new Secret(String(item), { shown: `${name}=${MASK}`, parts: [value] });
 }
 
-/** An empty text says that a variable was cleared, and a reference says where the secret is. Both hide nothing. */
+/** An empty string (a cleared variable) and a reference to a secret are not sensitive. */
 function hidden(text: string, plain: unknown): unknown {
   return text === '' || isReference(text) ? plain : new Secret(text, { plain });
 }
 
-/** The text of a template for an error; `undefined` in the place of a secret. */
+/** The template text to quote in an error; `undefined` if it is secret. */
 export function quotable(name: string, value: unknown): string | undefined {
   if (typeof value !== 'string') return undefined;
   const shown = withSecretPlaces(name, value);
   return shown instanceof Secret && !shown.isPartial ? undefined : String(shown);
 }
 
-/** A Secret with its template filled in. An error quotes nothing of it. */
+/** Renders the template inside a Secret. Errors do not quote the secret. */
 export function templatedSecret(secret: Secret, render: (template: string) => unknown): unknown {
   const text = secret.reveal();
   if (secret.plain instanceof UnsafeText) return secret.standingFor(text);
@@ -110,7 +110,7 @@ export function templatedSecret(secret: Secret, render: (template: string) => un
     const rendered = render(text);
     return secret.isPartial ? withSecretPlaces('', rendered) : secretly(rendered);
   } catch (error) {
-    // Another variable has an error of its own, which says what may be said.
+    // An error from another variable has already been redacted.
     if (!(error instanceof TemplateError) || error.constructor !== TemplateError) throw error;
     const { offset } = error;
     const isInside = ([from, to]: Span): boolean => offset === undefined || (offset >= from && offset < to);

@@ -1,7 +1,7 @@
 import { createHash, hash as hashAtOnce } from 'node:crypto';
 
-/** glibc's number of rounds for a hash that names none. */
-const UNNAMED_ROUNDS = 5000;
+/** glibc's default number of rounds, which the hash string omits. */
+const DEFAULT_ROUNDS = 5000;
 /** The digits of crypt(3)'s base 64, also used in salts. */
 export const CRYPT_LETTERS = './0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz';
 
@@ -65,8 +65,8 @@ export function shaCrypt(
     digest = hashAtOnce(algorithm, form.text, 'buffer');
   }
   const id = algorithm === 'sha256' ? '5' : '6';
-  const said = rounds === UNNAMED_ROUNDS ? '' : `rounds=${rounds}$`;
-  return `$${id}$${said}${salt}$${cryptLetters(digest, orderOf(size))}`;
+  const roundsField = rounds === DEFAULT_ROUNDS ? '' : `rounds=${rounds}$`;
+  return `$${id}$${roundsField}${salt}$${cryptLetters(digest, orderOf(size))}`;
 }
 
 /** A digest in crypt(3)'s base 64, with its bytes in the order of the algorithm. */

@@ -95,7 +95,7 @@ const TESTS: Signatures = {
   'version version_compare': 'version operator strict version_type',
 };
 
-/** Types that have a method of one name give it the same parameters, or check the rest themselves. */
+/** Methods of the same name share their parameters across types. Stricter ones check their arguments themselves. */
 const METHODS: Signatures = {
   'append extend format_map join partition removeprefix removesuffix rpartition zfill': 'value /',
   'center ljust rjust': 'width fillchar /',
@@ -139,7 +139,7 @@ const TABLES = { filter: FILTERS, test: TESTS, method: METHODS, function: FUNCTI
 export type CallableKind = keyof typeof TABLES;
 
 interface Signature {
-  readonly mostPositional: number;
+  readonly maxPositional: number;
   /** `undefined`: any name. */
   readonly names: readonly string[] | undefined;
 }
@@ -152,7 +152,7 @@ function signatureOf(kind: CallableKind, name: string): Signature {
     const words = (part = ''): readonly string[] => part.match(/\w+/g) ?? [];
     const [positional = ''] = text.split('|');
     return {
-      mostPositional: positional.split(' ').includes('*') ? Infinity : words(positional).length,
+      maxPositional: positional.split(' ').includes('*') ? Infinity : words(positional).length,
       names: text.endsWith('**') ? undefined : words(text.split('/').at(-1)),
     };
   });
@@ -162,16 +162,16 @@ export const LOOKUP_NAMES: readonly string[] = Object.keys(LOOKUPS)
   .flatMap((names) => names.split(' '))
   .sort();
 
-/** Why a call with so many positional arguments and these named ones is refused; `undefined` if it is not. */
+/** The error for a call with this number of positional arguments and these named ones; `undefined` for a valid call. */
 export function argumentError(
   kind: CallableKind,
   name: string,
   positional: number,
   named: Iterable<string>,
 ): string | undefined {
-  const { mostPositional, names } = signatureOf(kind, name);
-  if (positional > mostPositional)
-    return `the ${kind} '${name}' takes ${mostPositional === 0 ? 'no' : `at most ${mostPositional}`} positional arguments, not ${positional}`;
+  const { maxPositional, names } = signatureOf(kind, name);
+  if (positional > maxPositional)
+    return `the ${kind} '${name}' takes ${maxPositional === 0 ? 'no' : `at most ${maxPositional}`} positional arguments, not ${positional}`;
   const unknown = names && [...named].find((given) => !names.includes(given));
   if (unknown === undefined) return undefined;
   return `the ${kind} '${name}' has no argument '${unknown}' in fleet; it takes ${names?.join(', ') || 'none by name'}`;

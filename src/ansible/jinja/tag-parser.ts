@@ -1,7 +1,7 @@
 import { ExpressionParser } from './expression-parser.ts';
 import type { Expression, Parameter, Target } from './syntax.ts';
 
-/** Parses what only tags (`{% … %}`) have: names to assign to, the parameters of macros, filters without a value. */
+/** Parses the syntax specific to tags (`{% … %}`): assignment targets, macro parameters, filters without a value. */
 export class TagParser extends ExpressionParser {
   target(): Target {
     const targets: Target[] = [];

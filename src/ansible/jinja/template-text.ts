@@ -22,7 +22,7 @@ export function soleExpression(text: string): string | undefined {
   return inner === undefined || /\{\{|\}\}/.test(inner) ? undefined : inner.trim();
 }
 
-/** Whether a value is a template for which Ansible 2.18 gives '' in place of None: any but the name of one variable. */
+/** Whether Ansible 2.18 renders None as '' for this value, which it does for any template but a single variable name. */
 export function isRenderedEmpty(written: unknown): boolean {
   return (
     typeof written === 'string' && isTemplate(written) && !/^\{\{\s*(?![Nn]one\b)\w+\s*\}\}$/.test(written)

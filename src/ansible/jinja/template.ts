@@ -18,7 +18,7 @@ import { parseExpression, parseTemplate } from './parser.ts';
 import { toPlain } from './plain.ts';
 import { printedText, toText } from './python-text.ts';
 import { Renderer } from './renderer.ts';
-import { OMIT, ScopeSurroundings, type TemplateScope, unrevealed } from './scope.ts';
+import { OMIT, ScopeContext, type TemplateScope, withSecretsRestored } from './scope.ts';
 import { secretly } from './secretly.ts';
 import type { Block, Expression } from './syntax.ts';
 import type { TemplateFile } from './template-file.ts';
@@ -49,12 +49,12 @@ const VOCABULARY: Vocabulary = {
   test: byName([VALUE_TESTS, PATH_TESTS]),
 };
 
-/** The limit for a template with all variables that it needs. */
-const MILLISECONDS = 5000;
-const LONGEST_TEMPLATE = 1024 * 1024;
-const MOST_PARSED = 5000;
-/** The most levels of variables that need other variables; more are a loop or a mistake. */
-const DEEPEST_NESTING = 60;
+/** The time limit for a template, including the variables that it references. */
+const TIMEOUT_MS = 5000;
+const MAX_TEMPLATE_LENGTH = 1024 * 1024;
+const MAX_CACHE_ENTRIES = 5000;
+/** The maximum depth of variables that reference other variables. More indicates a loop or a mistake. */
+const MAX_NESTING = 60;
 
 const parsed = new Map<string, Block>();
 const parsedFiles = new Map<string, Map<string, Block>>();
@@ -72,36 +72,35 @@ export function templateVocabulary(): {
 }
 
 /**
- * Templates a text as Ansible does. A template that is one expression gives that expression's own type; a longer one gives
- * text, unless the text reads as a list, a dict or a boolean. What was made from a Secret is a Secret.
- * `undefined` stands for `omit`.
+ * Renders a string as Ansible does. A single expression keeps its type; a longer template yields a string, unless that parses as
+ * a list, a dict or a boolean. A result derived from a Secret is a Secret. `undefined` means `omit`.
  * @throws TemplateError
  */
 export function renderTemplate(text: string, scope: TemplateScope): unknown {
   return toPlainNumber(renderValue(text, scope));
 }
 
-/** The same, but a number such as `1.0` stays one that prints so. */
+/** Like `renderTemplate`, but preserves whole floats such as `1.0`. */
 export function renderValue(text: string, scope: TemplateScope): unknown {
   if (!isTemplate(text)) return text;
   const block = blockOf(text);
   return withBudget((budget) => {
-    const surroundings = new ScopeSurroundings(scope, budget, VOCABULARY, fileBlock);
-    const printed = print(block, surroundings);
+    const context = new ScopeContext(scope, budget, VOCABULARY, fileBlock);
+    const printed = print(block, context);
     const [first] = printed;
     const staysText =
-      printed.length === 1 && (surroundings.texts.has(first?.value) || isRenderedText(block, scope));
+      printed.length === 1 && (context.texts.has(first?.value) || isRenderedText(block, scope));
     const result = resultOf(block, printed, newlinesAtEnd(text), staysText);
     return result === OMIT ? undefined : result;
   });
 }
 
-/** Renders a template file. What was made from a Secret is a Secret. @throws TemplateError */
+/** Renders a template file. A result derived from a Secret is a Secret. @throws TemplateError */
 export function renderFile(file: TemplateFile, scope: TemplateScope): string | Secret {
   const block = fileBlock(file);
   return withBudget((budget) =>
     joined(
-      print(block, new ScopeSurroundings(scope, budget, VOCABULARY, fileBlock, file)),
+      print(block, new ScopeContext(scope, budget, VOCABULARY, fileBlock, file)),
       newlinesAtEnd(file.text),
     ),
   );
@@ -109,13 +108,13 @@ export function renderFile(file: TemplateFile, scope: TemplateScope): string | S
 
 /** The syntax tree of a value. @throws TemplateError */
 export function blockOf(text: string): Block {
-  return remembered(parsed, withoutLastNewline(text), parseTemplate);
+  return parseCached(parsed, withoutLastNewline(text), parseTemplate);
 }
 
 /** The syntax tree of a file. @throws TemplateError */
 export function fileBlock({ text, whitespace }: TemplateFile): Block {
   const cache = kept(parsedFiles, `${whitespace.trimBlocks} ${whitespace.lstripBlocks}`, () => new Map());
-  return remembered(cache, withoutLastNewline(text), (source) => parseTemplate(source, whitespace));
+  return parseCached(cache, withoutLastNewline(text), (source) => parseTemplate(source, whitespace));
 }
 
 /** Jinja removes the last newline. Ansible then adds newlines until the result ends in as many as the template. */
@@ -123,7 +122,7 @@ function withoutLastNewline(text: string): string {
   return text.endsWith('\n') ? text.slice(0, -1) : text;
 }
 
-/** Whether a template only names a value that is the text result of another one, such as `{{ x | to_json }}`. */
+/** Whether a template only references a variable that is itself rendered text, such as `{{ x | to_json }}`. */
 function isRenderedText([only]: Block, scope: TemplateScope): boolean {
   const written = only?.kind === 'print' ? writtenValue(only.value, scope) : undefined;
   return written instanceof UnsafeText || (typeof written === 'string' && isTemplate(written));
@@ -139,65 +138,65 @@ function writtenValue(expression: Expression, scope: TemplateScope): unknown {
   return expression.index.kind === 'literal' ? dictGet(holder, expression.index.value) : undefined;
 }
 
-/** What a template prints in one place. */
+/** One piece of a template's output. */
 interface Printed {
   readonly value: unknown;
-  /** Whether a secret was used for it. */
+  /** Whether the value was derived from a secret. */
   readonly isSecret: boolean;
-  /** The secret that a text is. */
+  /** The Secret that the value came from. */
   readonly source?: Secret;
 }
 
 /** Runs a template, and notes which of its parts come from a secret. */
-function print(block: Block, surroundings: ScopeSurroundings): readonly Printed[] {
+function print(block: Block, context: ScopeContext): readonly Printed[] {
   const printed: Printed[] = [];
-  /** Whether a local name may hold a secret: then all that follows may. */
-  let isCarried = false;
-  new Renderer(new Evaluator(surroundings)).render(block, ({ kind }, values) => {
-    const { revealed, touchedSecret } = surroundings;
+  /** Set once a local variable may hold a secret, which taints all later output. */
+  let isTainted = false;
+  new Renderer(new Evaluator(context)).render(block, ({ kind }, values) => {
+    const { revealed, touchedSecret } = context;
     const isSecret = touchedSecret && kind !== 'text';
-    // What a loop or a condition prints need not be a secret itself, but it is not shown.
+    // The output of a loop or condition that read a secret is masked, even if it is not itself a secret.
     const parts = kind === 'print' ? undefined : [...revealed.values()].flatMap((secret) => secret.parts);
     for (const value of values) {
       const source =
         revealed.get(value) ?? (typeof value === 'string' ? new Secret(value, { parts }) : undefined);
       printed.push({ value, isSecret, source: isSecret ? source : undefined });
     }
-    if (kind === 'print') surroundings.touchedSecret = isCarried;
-    isCarried = surroundings.touchedSecret;
+    if (kind === 'print') context.touchedSecret = isTainted;
+    isTainted = context.touchedSecret;
   });
   return printed;
 }
 
 /**
- * Whether a bare expression holds, as in `when`.
- * @throws TemplateError, also when something in it is undefined.
+ * Evaluates a bare expression as a condition, as in `when`.
+ * @throws TemplateError, also for an undefined variable
  */
 export function testExpression(text: string, scope: TemplateScope): boolean {
-  const expression = remembered(conditions, text, parseExpression);
+  const expression = parseCached(conditions, text, parseExpression);
   return withBudget((budget) =>
-    isTrue(new Evaluator(new ScopeSurroundings(scope, budget, VOCABULARY, fileBlock)).value(expression)),
+    isTrue(new Evaluator(new ScopeContext(scope, budget, VOCABULARY, fileBlock)).value(expression)),
   );
 }
 
-function remembered<T>(cache: Map<string, T>, text: string, parse: (text: string) => T): T {
+function parseCached<T>(cache: Map<string, T>, text: string, parse: (text: string) => T): T {
   const known = cache.get(text);
   if (known !== undefined) return known;
-  if (text.length > LONGEST_TEMPLATE)
+  if (text.length > MAX_TEMPLATE_LENGTH)
     throw new TemplateError('limit', 'the template or expression is longer than 1 MiB');
   const fresh = parse(text);
-  if (cache.size >= MOST_PARSED) cache.clear();
+  if (cache.size >= MAX_CACHE_ENTRIES) cache.clear();
   cache.set(text, fresh);
   return fresh;
 }
 
 function withBudget<T>(work: (budget: Budget) => T): T {
   const outermost = running === undefined;
-  running ??= { budget: new Budget(scaled(MILLISECONDS)), depth: 0 };
+  running ??= { budget: new Budget(scaled(TIMEOUT_MS)), depth: 0 };
   const current = running;
   current.depth += 1;
   try {
-    if (current.depth > DEEPEST_NESTING)
+    if (current.depth > MAX_NESTING)
       throw new TemplateError('limit', 'variables refer to each other too deeply');
     return work(current.budget);
   } catch (error) {
@@ -215,7 +214,11 @@ function resultOf(block: Block, printed: readonly Printed[], newlines: number, s
     const [{ value, isSecret, source } = { value: null, isSecret: false }] = printed;
     const text = typeof value === 'string' ? value : undefined;
     const result =
-      text === undefined ? plainOrFloat(unrevealed(value) ?? null) : staysText ? text : literalOf(text);
+      text === undefined
+        ? plainOrFloat(withSecretsRestored(value) ?? null)
+        : staysText
+          ? text
+          : literalOf(text);
     if (!isSecret) return result;
     return source?.plain === result ? source : secretly(result);
   }
@@ -237,10 +240,10 @@ function plainOrFloat(value: unknown): unknown {
   return value instanceof WholeFloat ? value : toPlain(value);
 }
 
-/** What must not be seen of a part; `undefined` if all of it may. */
+/** The Secret that masks a piece of output; `undefined` if nothing in it is sensitive. */
 function secretIn({ value, isSecret, source }: Printed): Secret | undefined {
   if (isSecret) return source ?? new Secret(printedText(value));
-  const original = unrevealed(value);
+  const original = withSecretsRestored(value);
   if (original === value) return undefined;
   const parts: string[] = [];
   const plain = withSecretsAs(toPlain(original), (secret) => {

@@ -109,13 +109,13 @@ const VERSION_ORDERS: Readonly<Record<string, (a: string, b: string) => number>>
 
 const version: Test = onValue((value, args) => {
   const other = toText(args.get(0, 'version') ?? '');
-  const asked = args.text(1, 'operator', 'eq');
+  const requested = args.text(1, 'operator', 'eq');
   const kind = args.maybeText(3, 'version_type') ?? (args.flag(2, 'strict', false) ? 'strict' : 'loose');
   const order = Object.hasOwn(VERSION_ORDERS, kind) ? VERSION_ORDERS[kind] : undefined;
   if (order === undefined) throw new TemplateError('failed', `version has no version_type "${kind}"`);
-  const name = { '=': '==', '<>': '!=' }[asked] ?? asked;
+  const name = { '=': '==', '<>': '!=' }[requested] ?? requested;
   const operator = OPERATORS.find(([, names]) => names.split(' ').includes(name))?.[0];
-  if (operator === undefined) throw new TemplateError('failed', `version has no operator "${asked}"`);
+  if (operator === undefined) throw new TemplateError('failed', `version has no operator "${requested}"`);
   const text = toText(value);
   if (text === '' || other === '') throw new TemplateError('failed', 'a version to compare is empty');
   return holds(operator, order(text, other), 0);
@@ -136,10 +136,10 @@ const skipped: Test = onValue((value) => {
   return isSkipped(value) || (Array.isArray(results) && results.length > 0 && results.every(isSkipped));
 });
 
-function ipTest(desired?: 4 | 6): Test {
+function ipTest(ipVersion?: 4 | 6): Test {
   return onValue((value) => {
     const network = typeof value === 'string' ? parseNetwork(value) : undefined;
-    return network !== undefined && (desired === undefined || network.version === desired);
+    return network !== undefined && (ipVersion === undefined || network.version === ipVersion);
   });
 }
 
@@ -150,7 +150,6 @@ function isTruthy(expected: boolean): Test {
   });
 }
 
-/** A test of the text of a value. */
 function textTest(holds: (text: string) => boolean): Test {
   return onValue((value) => holds(toText(value)));
 }
@@ -215,8 +214,8 @@ export const VALUE_TESTS: Readonly<Record<string, Test>> = {
   finished: outcome('finished'),
   started: outcome('started'),
   'nan isnan': onValue((value) => isNumber(value) && Number.isNaN(numberOf(value))),
-  filter: onValue((value, _args, { surroundings }) => surroundings.vocabulary.filter.has(toText(value))),
-  test: onValue((value, _args, { surroundings }) => surroundings.vocabulary.test.has(toText(value))),
+  filter: onValue((value, _args, { context }) => context.vocabulary.filter.has(toText(value))),
+  test: onValue((value, _args, { context }) => context.vocabulary.test.has(toText(value))),
   'abs is_abs': textTest((text) => text.startsWith('/')),
   'ip ip_address': ipTest(),
   'ipv4 ipv4_address': ipTest(4),

@@ -23,7 +23,7 @@ function strftime(format: string, args: FilterArguments): string {
 }
 
 /** The pattern of each code of strptime(3). */
-const READS: Readonly<Record<string, string>> = {
+const STRPTIME_PATTERNS: Readonly<Record<string, string>> = {
   Y: '(?<Y>\\d{4})',
   y: '(?<y>\\d{2})',
   m: '(?<m>1[0-2]|0?[1-9])',
@@ -47,7 +47,7 @@ function toDatetime(text: string, format: string): DateTime {
     /%([a-zA-Z%])|\s+|[\\^$.*+?()[\]{}|/]/g,
     (token, code: string | undefined) => {
       if (code === undefined) return /^\s/.test(token) ? '\\s+' : `\\${token}`;
-      const pattern = READS[code];
+      const pattern = STRPTIME_PATTERNS[code];
       if (pattern === undefined) throw new TemplateError('failed', `to_datetime does not support "%${code}"`);
       return pattern;
     },

@@ -12,7 +12,6 @@ export class TokenReader {
     this.#tokens = tokens;
   }
 
-  /** The next token. */
   protected get token(): TemplateToken {
     return this.#tokens[this.#next] ?? this.#tokens.at(-1) ?? END;
   }
@@ -57,19 +56,19 @@ export class TokenReader {
     return text;
   }
 
-  takeName(desired: string): string {
+  takeName(expected: string): string {
     const name = this.tryName();
-    if (name === undefined) throw this.unexpected(desired);
+    if (name === undefined) throw this.unexpected(expected);
     return name;
   }
 
   /** The error for a next token that is not allowed. */
-  protected unexpected(desired?: string): TemplateError {
+  protected unexpected(expected?: string): TemplateError {
     const token = this.token;
     const found = token.kind === 'end' ? 'the end' : JSON.stringify(token.text);
     return new TemplateError(
       'syntax',
-      desired === undefined ? `unexpected: ${found}` : `expected ${desired}, found ${found}`,
+      expected === undefined ? `unexpected: ${found}` : `expected ${expected}, found ${found}`,
       token.at,
     );
   }

@@ -22,7 +22,7 @@ export class Undefined {
   }
 }
 
-/** The value itself. @throws TemplateError if it is undefined */
+/** Returns the value. @throws TemplateError if it is undefined */
 export function defined(value: unknown): unknown {
   if (value instanceof Undefined) throw value.error();
   return value;
@@ -30,7 +30,7 @@ export function defined(value: unknown): unknown {
 
 export { WholeFloat };
 
-/** The number of a float; any other value as it is. */
+/** Unwraps a WholeFloat; other values are returned unchanged. */
 export function toPlainNumber(value: unknown): unknown {
   return value instanceof WholeFloat ? value.value : value;
 }
@@ -140,7 +140,7 @@ export function numberOf(value: WholeNumber | WholeFloat): number {
   return value instanceof WholeFloat ? value.value : Number(value);
 }
 
-/** The number or bigint of a number or boolean, which is a number to Python; other values as they are. */
+/** Unwraps a WholeFloat and, as Python does, treats a boolean as a number. Other values are returned unchanged. */
 export function plainNumber(value: unknown): unknown {
   if (typeof value === 'boolean') return Number(value);
   return value instanceof WholeFloat ? value.value : value;

@@ -17,13 +17,13 @@ export function readYamlDocument(source: SourceText, options: YamlOptions = {}):
   if (findings.length > 0) {
     const foreign = foreignLetter(withBlankComments(source.text));
     if (foreign !== undefined) {
-      // In some encodings a part of a letter is a quote or a backslash.
+      // In some encodings, one byte of a multibyte character is a quote or a backslash.
       const { at, message, fix } = foreign;
       const error: Problem = { code: 'YAML_VALUE', message, fix, where: source.place(at) };
       return { root: undefined, errors: [error], warnings: [] };
     }
     const hasFence = FENCE.test(source.text);
-    // The fence makes a document of its own, and other errors follow from it.
+    // A Markdown fence starts a separate document, which causes the later errors.
     const errors = (hasFence ? findings.slice(0, 1) : findings).map(({ kind, message, offset }): Problem => {
       const where = source.place(offset);
       return kind === 'documents'
@@ -46,12 +46,12 @@ export function readYamlDocument(source: SourceText, options: YamlOptions = {}):
   return { root: reader.read(root), errors: reader.errors, warnings: reader.warnings };
 }
 
-/** Copied from a page in Markdown. */
+/** A Markdown code fence, pasted by accident. */
 const FENCE = /^\s*(?:```|~~~)/m;
 const WITHOUT_TABS = 'Indent with spaces: YAML does not allow tabs.';
 const WITHOUT_FENCE = 'Remove the lines with ```, which belong to Markdown.';
 
-/** The same text at the same offsets without what may be comments, which may be in any encoding. */
+/** Blanks out possible comments, which may be in any encoding. Offsets are preserved. */
 function withBlankComments(text: string): string {
   return text.replace(/(?<=^|\s)#.*/gm, (comment) => ' '.repeat(comment.length));
 }

@@ -9,10 +9,10 @@ import { setOwn } from './value.ts';
 import { resolvePlain } from './yaml-scalar.ts';
 
 /** Larger values come only from aliases that multiply (a "billion laughs" file). */
-const MOST_VALUES = 2_000_000;
-const DEEPEST = 200;
+const MAX_VALUES = 2_000_000;
+const MAX_DEPTH = 200;
 
-/** A YAML value with its place. */
+/** A YAML value with its source position. */
 export class YamlNode {
   constructor(
     /** Plain data, read as PyYAML reads it. Lists and dicts are frozen. */
@@ -22,11 +22,10 @@ export class YamlNode {
     readonly offset: number,
     /** The pairs of a dict, merge keys resolved. */
     readonly entries?: readonly YamlEntry[],
-    /** The items of a list. */
     readonly items?: readonly YamlNode[],
-    /** The number of values in it, aliases written out. */
+    /** The number of values, with aliases expanded. */
     readonly size = 1,
-    /** Whether it is a number such as `1.0`, which Python prints so. */
+    /** Whether it is a whole float such as `1.0`, which Python prints with the `.0`. */
     readonly isWholeFloat = false,
   ) {}
 
@@ -35,7 +34,6 @@ export class YamlNode {
   }
 }
 
-/** One pair of a dict. */
 export class YamlEntry {
   constructor(
     /** The key in plain data: `80`, `true`, `null`. */
@@ -59,12 +57,11 @@ export interface YamlOptions {
   readonly orJson?: boolean;
 }
 
-/** An error in a value. */
 export interface YamlProblem extends Problem {
   readonly isTooLarge?: true;
 }
 
-/** Reads the values of a document, and notes what is wrong with them. */
+/** Reads the values of a document, and collects errors and warnings. */
 export class NodeReader {
   readonly errors: YamlProblem[] = [];
   readonly warnings: Problem[] = [];
@@ -73,14 +70,14 @@ export class NodeReader {
   #depth = 0;
   /** How many lists and dicts with the tag `!unsafe` are around the value. */
   #unsafe = 0;
-  readonly #hasForeign: boolean;
+  readonly #hasNonUtf8: boolean;
 
   constructor(
     private readonly source: SourceText,
     private readonly options: YamlOptions,
     private readonly isJson: boolean,
   ) {
-    this.#hasForeign = foreignLetter(source.text) !== undefined;
+    this.#hasNonUtf8 = foreignLetter(source.text) !== undefined;
   }
 
   /** Reads in the order of the text, so that an alias means the last anchor of its name before it. */
@@ -97,17 +94,17 @@ export class NodeReader {
     const anchor = isNode(node) ? node.anchor : undefined;
     if (anchor !== undefined) this.#anchors.set(anchor, undefined);
     this.#depth += 1;
-    let made =
-      this.#depth > DEEPEST
-        ? this.#refused(`it is nested more than ${DEEPEST} levels deep`, offset)
+    let built =
+      this.#depth > MAX_DEPTH
+        ? this.#refused(`it is nested more than ${MAX_DEPTH} levels deep`, offset)
         : this.#build(node, offset);
     this.#depth -= 1;
-    if (made.size > MOST_VALUES) {
-      const message = `it has more than ${MOST_VALUES} values once its aliases are expanded`;
-      made = this.#refused(message, offset, { fix: 'Do not nest aliases in aliases.', isTooLarge: true });
+    if (built.size > MAX_VALUES) {
+      const message = `it has more than ${MAX_VALUES} values once its aliases are expanded`;
+      built = this.#refused(message, offset, { fix: 'Do not nest aliases in aliases.', isTooLarge: true });
     }
-    if (anchor !== undefined) this.#anchors.set(anchor, made);
-    return made;
+    if (anchor !== undefined) this.#anchors.set(anchor, built);
+    return built;
   }
 
   #build(node: Node | null, offset: number): YamlNode {
@@ -116,9 +113,9 @@ export class NodeReader {
     if (tag === '!unsafe') this.#unsafe += 1;
     else if (tag !== undefined && !/^(?:!|tag:yaml\.org,2002:(?:map|seq|set))$/.test(tag))
       return this.#refused(`the tag "${tag}" is not supported here`, offset);
-    const made = this.#collection(node, offset);
+    const built = this.#collection(node, offset);
     if (tag === '!unsafe') this.#unsafe -= 1;
-    return made;
+    return built;
   }
 
   #single(node: Scalar | null, offset: number): YamlNode {
@@ -138,7 +135,7 @@ export class NodeReader {
   }
 
   #dict(map: YAMLMap, offset: number): YamlNode {
-    const own = new Map<string, YamlEntry>();
+    const explicit = new Map<string, YamlEntry>();
     const merged: YamlEntry[] = [];
     for (const [index, pair] of map.items.entries()) {
       const [written, content] = [pair.key as Node | null, pair.value as Node | null];
@@ -154,11 +151,11 @@ export class NodeReader {
         });
         continue;
       }
-      const odd = typeof node.value === 'string' && isPlain(content) ? oddEdge(node.value) : undefined;
-      if (odd !== undefined) this.#warnOfEdge(String(keyNode.value), odd, node);
+      const lookAlike = typeof node.value === 'string' && isPlain(content) ? oddEdge(node.value) : undefined;
+      if (lookAlike !== undefined) this.#warnOfEdge(String(keyNode.value), lookAlike, node);
       const isWord = this.options.keepsWords === true && typeof keyNode.value === 'boolean';
       const key = String(isWord && isScalar(written) ? written.value : keyNode.value);
-      if (own.has(key)) {
+      if (explicit.has(key)) {
         this.warnings.push({
           code: 'YAML_DUPLICATE_KEY',
           message: `'${key}' is written twice in one mapping`,
@@ -166,13 +163,15 @@ export class NodeReader {
           where: keyNode.place,
         });
       }
-      own.set(key, new YamlEntry(key, keyNode, node));
+      explicit.set(key, new YamlEntry(key, keyNode, node));
       const next = map.items[index + 1]?.key;
       if (next !== undefined && isEmptyBlock(content)) this.#warnOfEmptyBlock(key, keyNode, next);
     }
     // As in PyYAML, merged pairs come first in a dict, and its own pairs replace them.
     const all =
-      merged.length === 0 ? own : new Map([...merged.map((entry) => [entry.key, entry] as const), ...own]);
+      merged.length === 0
+        ? explicit
+        : new Map([...merged.map((entry) => [entry.key, entry] as const), ...explicit]);
     const entries = [...all.values()];
     const special = this.isJson && entries.length === 1 ? this.#specialOf(entries[0]) : undefined;
     if (special !== undefined) return new YamlNode(special, this.source, offset);
@@ -197,7 +196,7 @@ export class NodeReader {
     return this.options.tagged?.(`!${tag}`, value, entry.keyPlace);
   }
 
-  /** The pairs that `<<` brings, the strongest last: in a list of dicts the first wins. */
+  /** The pairs that `<<` merges, lowest precedence first: in a list of dicts the first wins. */
   #merged(node: YamlNode): readonly YamlEntry[] {
     const dicts = node.items?.toReversed() ?? [node];
     if (dicts.some(({ entries }) => entries === undefined))
@@ -208,7 +207,7 @@ export class NodeReader {
   #scalar(node: Scalar, offset: number): unknown {
     const text = this.#textOf(node);
     const { tag } = node;
-    if (this.#hasForeign) this.#refuseForeign(text, offset);
+    if (this.#hasNonUtf8) this.#refuseNonUtf8(text, offset);
     if (tag === undefined) {
       const value = node.type !== Scalar.PLAIN ? text : this.isJson ? readJson(text) : resolvePlain(text);
       if (this.#unsafe === 0 || typeof value !== 'string') return value;
@@ -243,7 +242,7 @@ export class NodeReader {
     });
   }
 
-  /** As in PyYAML, a block text at the end of a file without a last line end has none either. */
+  /** As in PyYAML, a block scalar at the end of a file has no final newline if the file has none. */
   #textOf(node: Scalar): string {
     const text = String(node.value ?? '');
     const { source } = this;
@@ -254,14 +253,14 @@ export class NodeReader {
     return isCut ? text.replace(/\n$/, '') : text;
   }
 
-  #refuseForeign(text: string, offset: number): void {
+  #refuseNonUtf8(text: string, offset: number): void {
     const foreign = foreignLetter(text);
     if (foreign === undefined) return;
     const at = this.source.text.indexOf(text.charAt(foreign.at), offset);
     this.#refused(foreign.message, Math.max(at, offset), foreign);
   }
 
-  /** `key: |` with no deeper line below it is an empty text; the next lines are keys of their own. */
+  /** `key: |` without an indented line below it is an empty string, and the following lines are separate keys. */
   #warnOfEmptyBlock(key: string, keyNode: YamlNode, next: unknown): void {
     const following = isScalar(next) ? String(next.value) : '';
     this.warnings.push({
@@ -272,7 +271,7 @@ export class NodeReader {
     });
   }
 
-  /** Notes an error, each text once, and gives null for the value. */
+  /** Records an error, once per message, and returns a null node. */
   #refused(
     message: string,
     offset: number,

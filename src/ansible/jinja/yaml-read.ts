@@ -23,7 +23,7 @@ export interface YamlReading {
   readonly lines: LineCounter;
 }
 
-/** What the standard forbids and libyaml takes, such as `"text"#comment`. */
+/** Errors for syntax that the standard forbids but libyaml accepts, such as `"text"#comment`. */
 const isTolerated = /^Comments must be separated/;
 
 const OPTIONS = {

@@ -13,8 +13,8 @@ const INTEGER =
   /^(?:[-+]?0b_*[01][01_]*|[-+]?0[0-7_]+|[-+]?(?:0|[1-9][\d_]*)|[-+]?0x_*[\da-fA-F][\da-fA-F_]*|[-+]?[1-9][\d_]*(?::[0-5]?\d)+)$/;
 
 /**
- * The value of an unquoted YAML scalar by YAML 1.1 as PyYAML reads it, and so Ansible: `yes` is true, `0644` is octal,
- * `1:30` counts in sixties, `1e3` is text. Dates stay text.
+ * Resolves an unquoted scalar by YAML 1.1, as PyYAML and therefore Ansible do: `yes` is true, `0644` is octal, `1:30` is base
+ * 60, `1e3` is a string. Dates stay strings.
  */
 export function resolvePlain(text: string): string | WholeNumber | boolean | null {
   const first = text.charCodeAt(0);
@@ -43,9 +43,9 @@ function float(text: string): number {
   const digits = text.replace(/^[-+]/, '');
   if (digits === '.inf') return sign * Number.POSITIVE_INFINITY;
   if (digits === '.nan') return Number.NaN;
-  return sign * (digits.includes(':') ? sixties(digits) : Number(digits));
+  return sign * (digits.includes(':') ? sexagesimal(digits) : Number(digits));
 }
 
-function sixties(digits: string): number {
+function sexagesimal(digits: string): number {
   return digits.split(':').reduce((sum, part) => sum * 60 + Number(part), 0);
 }

@@ -8,7 +8,7 @@ export interface YamlStyle {
   readonly indent: number;
   /** Beyond this column lines are broken at blanks. */
   readonly width: number;
-  /** `block`: one item per line. `flow`: all as `[a, b]`. `auto`, PyYAML's default: only the innermost lists and dicts so. */
+  /** `block`: one item per line. `flow`: `[a, b]`. `auto`, PyYAML's default: flow style for the innermost collections only. */
   readonly flow: 'block' | 'flow' | 'auto';
   readonly sortKeys: boolean;
   /** Whether it begins with `---`. */
@@ -24,7 +24,7 @@ export function dumpYaml(value: unknown, given: Partial<YamlStyle>): string {
   return (style.hasStart ? '---\n' : '') + block(value, style, 0, 0);
 }
 
-/** The text of a value that begins in the line of its key; `undefined` for a block. */
+/** A value that starts on the line of its key; `undefined` for a block. */
 function inline(value: unknown, style: YamlStyle, column: number, indent: number): string | undefined {
   const isInline =
     isScalar(value) || isEmpty(value) || style.flow === 'flow' || (style.flow === 'auto' && isFlat(value));
