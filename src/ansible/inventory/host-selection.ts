@@ -1,6 +1,7 @@
 import { type FleetError, usageError } from '../../core/errors.ts';
 import { globMatcher } from '../../core/glob.ts';
 import { whyFailed } from '../../core/system-failure.ts';
+import { nameList } from '../../core/wording.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { splitPort } from './host-pattern.ts';
 
@@ -166,13 +167,9 @@ function unknownName<Item extends { readonly name: string }>(
     usageError({
       code: 'HOSTS_UNKNOWN',
       message: `no host or group is named "${name}"`,
-      fix: `Known groups: ${shortList([...fleet.groups.keys()])}. List all with: fleet inventory --graph`,
+      fix: `Known groups: ${nameList([...fleet.groups.keys()], 8)}. List all with: fleet inventory --graph`,
     })
   );
-}
-
-function shortList(names: readonly string[]): string {
-  return names.length <= 8 ? names.join(', ') : `${names.slice(0, 8).join(', ')} …`;
 }
 
 /** A longer pattern matches no host name, and could take very long. */

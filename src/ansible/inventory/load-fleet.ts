@@ -18,7 +18,7 @@ import { InventoryReader } from './inventory-reader.ts';
 import { LoadedFleet } from './loaded-fleet.ts';
 import { lookupsOf } from './lookups.ts';
 import { readScriptInventory } from './script-inventory.ts';
-import { readVarsFolder, type VarsOfFolder } from './vars-files.ts';
+import { readVarsFolder, type VarsOfFolder, YAML_EXTENSIONS } from './vars-files.ts';
 import { Vault } from './vault.ts';
 import { type AskPassword, vaultPasswords } from './vault-passwords.ts';
 import { readYamlInventory } from './yaml-inventory.ts';
@@ -132,7 +132,6 @@ export async function loadFleet(options: LoadOptions): Promise<LoadedFleet> {
   });
 }
 
-const YAML_EXTENSIONS = ['.yml', '.yaml', '.json'];
 const TERRAFORM = /\.(?:tf|tfvars|tftpl|tpl|tmpl|hcl)$/;
 
 /** Reads one `-i`. Returns the folder that may have its group_vars and host_vars. */

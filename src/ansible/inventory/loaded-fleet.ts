@@ -1,6 +1,7 @@
 import { dirname, isAbsolute } from 'node:path';
 import type { FleetError } from '../../core/errors.ts';
 import { portablePath } from '../../core/local-system.ts';
+import { kept } from '../../core/once-per.ts';
 import type { Fleet, Group, Host, Variables } from '../../engine/fleet.ts';
 import type { WrittenValue } from '../../engine/written-value.ts';
 import type { ControlMachine } from '../jinja/control-machine.ts';
@@ -67,11 +68,7 @@ export class LoadedFleet implements Fleet {
   }
 
   select(pattern: string): readonly Host[] {
-    const known = this.#selections.get(pattern);
-    if (known !== undefined) return known;
-    const hosts = Object.freeze(selectHosts(this, pattern));
-    this.#selections.set(pattern, hosts);
-    return hosts;
+    return kept(this.#selections, pattern, () => Object.freeze(selectHosts(this, pattern)));
   }
 
   hostvars(variablesOf: (host: string) => Variables | undefined): HostVarsMap {
@@ -267,12 +264,7 @@ class FleetVariables implements SharedVariables {
     const groups = new Set<DraftGroup>();
     for (const group of host.groups) {
       groups.add(group);
-      let ancestors = this.#ancestors.get(group);
-      if (ancestors === undefined) {
-        ancestors = group.ancestors();
-        this.#ancestors.set(group, ancestors);
-      }
-      for (const ancestor of ancestors) groups.add(ancestor);
+      for (const ancestor of kept(this.#ancestors, group, () => group.ancestors())) groups.add(ancestor);
     }
     return [...groups].sort(
       (a, b) => a.depth - b.depth || a.priority - b.priority || (a.name < b.name ? -1 : 1),
@@ -285,20 +277,18 @@ class FleetVariables implements SharedVariables {
    */
   groupLayers(host: DraftHost): readonly VarLayer[] {
     const key = [...host.groups].map((group) => group.name).join('\n');
-    const known = this.#layers.get(key);
-    if (known !== undefined) return known;
-    const { draft } = this.parts;
-    const folders = foldersOf(this.parts);
-    const groups = this.groupsOf(host).filter((group) => group.name !== 'all');
-    const names = groups.map((group) => group.name);
-    const layers = [
-      draft.groups.get('all')?.vars ?? new Map(),
-      ...groups.map((group) => group.vars),
-      ...layersOf(folders, 'groups', ['all']),
-      ...layersOf(folders, 'groups', names),
-    ].filter((layer) => layer.size > 0);
-    this.#layers.set(key, layers);
-    return layers;
+    return kept(this.#layers, key, () => {
+      const { draft } = this.parts;
+      const folders = foldersOf(this.parts);
+      const groups = this.groupsOf(host).filter((group) => group.name !== 'all');
+      const names = groups.map((group) => group.name);
+      return [
+        draft.groups.get('all')?.vars ?? new Map(),
+        ...groups.map((group) => group.vars),
+        ...layersOf(folders, 'groups', ['all']),
+        ...layersOf(folders, 'groups', names),
+      ].filter((layer) => layer.size > 0);
+    });
   }
 
   magic(host: string | undefined, name: string): unknown {

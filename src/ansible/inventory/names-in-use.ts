@@ -1,9 +1,10 @@
-import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { homeFolder } from '../../core/local-system.ts';
 import { orElse } from '../../core/or-else.ts';
 import type { Fleet } from '../../engine/fleet.ts';
 import { isTemplate } from '../jinja/template-text.ts';
+import { realPath } from './control-machine.ts';
 import { HostVariables } from './host-variables.ts';
 import type { VarLayer } from './vars-files.ts';
 
@@ -93,8 +94,4 @@ function projectOf(source: string): string | undefined {
 
 function textOf(path: string): string {
   return orElse(() => (statSync(path).size > maxFileBytes ? '' : readFileSync(path, 'utf8')), '');
-}
-
-function realPath(path: string): string {
-  return orElse(() => realpathSync(path), path);
 }

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { orElse } from '../../core/or-else.ts';
 import type { Variables } from '../../engine/fleet.ts';
 import type { ControlMachine } from '../jinja/control-machine.ts';
-import { DateTime } from '../jinja/date-time.ts';
+import { localTime } from '../jinja/date-time.ts';
 import { TemplateError } from '../jinja/error.ts';
 import type { TemplateFile } from '../jinja/template-file.ts';
 import { placesOf } from './lookups.ts';
@@ -63,10 +63,6 @@ export function templateVariables(
     template_mtime: localTime(mtime),
     template_run_date: localTime(new Date()),
   };
-}
-
-function localTime(at: Date): DateTime {
-  return new DateTime((at.getTime() - at.getTimezoneOffset() * 60_000) * 1000);
 }
 
 /** Node can only resolve the current user's name. Ansible also falls back to the uid. */

@@ -5,7 +5,7 @@ import type { WrittenValue } from '../../engine/written-value.ts';
 import { secretly } from '../jinja/secretly.ts';
 import { type InventoryReader, writtenValue } from './inventory-reader.ts';
 
-const EXTENSIONS = ['.yml', '.yaml', '.json'];
+export const YAML_EXTENSIONS = ['.yml', '.yaml', '.json'];
 
 export type VarLayer = ReadonlyMap<string, WrittenValue>;
 
@@ -40,11 +40,11 @@ export async function readVarsFolder(
   for (const name of names) {
     // A name with a slash, such as the path of a chroot, must not lead out of the folder.
     if (name.includes('/') || name === '.' || name === '..') continue;
-    const found = ['', ...EXTENSIONS]
+    const found = ['', ...YAML_EXTENSIONS]
       .map((extension) => entries.get((name + extension).normalize()))
       .find((entry) => entry !== undefined);
     if (found === undefined) {
-      const hidden = EXTENSIONS.map((extension) => `${name}${extension}.txt`).find((entry) =>
+      const hidden = YAML_EXTENSIONS.map((extension) => `${name}${extension}.txt`).find((entry) =>
         entries.has(entry),
       );
       if (hidden !== undefined) refuseHidden(reader, join(folder, hidden));
@@ -76,7 +76,7 @@ function refuseHidden(reader: InventoryReader, path: string): void {
 export function mayHoldVariables(entry: string, isFolder: boolean): boolean {
   if (entry.startsWith('.') || entry.endsWith('~')) return false;
   const extension = extname(entry);
-  return extension === '' || (!isFolder && EXTENSIONS.includes(extension));
+  return extension === '' || (!isFolder && YAML_EXTENSIONS.includes(extension));
 }
 
 async function listed({ files, findings }: InventoryReader, folder: string): Promise<readonly string[]> {

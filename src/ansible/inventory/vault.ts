@@ -1,5 +1,6 @@
 import { createDecipheriv, createHmac, pbkdf2Sync, timingSafeEqual } from 'node:crypto';
 import { type FleetError, type Place, usageError } from '../../core/errors.ts';
+import { kept } from '../../core/once-per.ts';
 import { Secret } from '../../core/secret.ts';
 import { bytesOf, decodeUtf8 } from '../../core/user-text.ts';
 
@@ -28,11 +29,7 @@ export class Vault {
    */
   decrypt(text: string, where?: Place): Secret {
     const key = text.trim();
-    const known = this.#decrypted.get(key);
-    if (known !== undefined) return new Secret(known);
-    const decrypted = this.#decrypt(key, where);
-    this.#decrypted.set(key, decrypted);
-    return new Secret(decrypted);
+    return new Secret(kept(this.#decrypted, key, () => this.#decrypt(key, where)));
   }
 
   #decrypt(text: string, where: Place | undefined): string {

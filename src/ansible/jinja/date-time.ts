@@ -33,6 +33,10 @@ export class DateTime {
   }
 }
 
+export function localTime(at: Date): DateTime {
+  return new DateTime((at.getTime() - at.getTimezoneOffset() * 60_000) * 1000);
+}
+
 /** Python's `timedelta`. */
 export class TimeDelta {
   constructor(readonly microseconds: number) {}

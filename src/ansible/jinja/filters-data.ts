@@ -2,10 +2,10 @@ import { search } from 'jmespath';
 import { whyFailed } from '../../core/system-failure.ts';
 import { type FilterArguments, onValue } from './arguments.ts';
 import { flatten, rowsOf } from './combinations.ts';
-import { equals } from './compare.ts';
 import { TemplateError } from './error.ts';
 import type { Filter } from './evaluator.ts';
 import { onItems, sorted, sortKey } from './filters-list.ts';
+import { contains } from './operators.ts';
 import { toPlain } from './plain.ts';
 import { repr, toText } from './python-text.ts';
 import {
@@ -51,7 +51,7 @@ function mergeDicts(
 
 function mergeLists(low: readonly unknown[], high: readonly unknown[], how: string): unknown[] {
   const without = (items: readonly unknown[], others: readonly unknown[]): unknown[] =>
-    items.filter((item) => !others.some((other) => equals(item, other)));
+    items.filter((item) => !contains(others, item));
   if (how === 'keep') return [...low];
   if (how === 'append') return [...low, ...high];
   if (how === 'prepend') return [...high, ...low];

@@ -6,6 +6,7 @@ import type { Evaluator, Filter } from './evaluator.ts';
 import { operate } from './operators.ts';
 import { repr, toText } from './python-text.ts';
 import { PythonRandom } from './random.ts';
+import { withoutCollection } from './signatures.ts';
 import { limitText } from './text-limit.ts';
 import {
   Group,
@@ -93,7 +94,7 @@ function selectFilter(keep: boolean, byAttribute: boolean): Filter {
   return onValue((value, { positional, named }, evaluator) => {
     const read = readerOf(byAttribute ? positional[0] : undefined, evaluator);
     const [name, ...rest] = byAttribute ? positional.slice(1) : positional;
-    const test = name === undefined ? undefined : toText(name).replace(/^.*\./, '');
+    const test = name === undefined ? undefined : withoutCollection(toText(name));
     const holds = (subject: unknown): boolean =>
       test === undefined ? isTrue(subject) : evaluator.apply('test', test, subject, rest, named) === true;
     return iterate(value).filter((item) => holds(read(item)) === keep);
@@ -166,7 +167,7 @@ export const LIST_FILTERS: Readonly<Record<string, Filter>> = {
     }
     if (typeof name !== 'string')
       throw new TemplateError('failed', 'map needs the name of a filter, or attribute=');
-    const short = name.replace(/^.*\./, '');
+    const short = withoutCollection(name);
     return iterate(value).map((item) => evaluator.apply('filter', short, item, rest, named));
   }),
   select: selectFilter(true, false),

@@ -1,6 +1,6 @@
 import { FilterArguments } from './arguments.ts';
 import type { Budget } from './budget.ts';
-import { DateTime } from './date-time.ts';
+import { DateTime, localTime } from './date-time.ts';
 import { TemplateError } from './error.ts';
 import { toText } from './python-text.ts';
 import { formatDateTime } from './time-format.ts';
@@ -51,8 +51,7 @@ function cycler(items: readonly unknown[]): Namespace {
 
 function now(args: FilterArguments): DateTime | string {
   const at = new Date();
-  const offsetMs = args.flag(0, 'utc', false) ? 0 : -at.getTimezoneOffset() * 60_000;
-  const time = new DateTime((at.getTime() + offsetMs) * 1000);
+  const time = args.flag(0, 'utc', false) ? new DateTime(at.getTime() * 1000) : localTime(at);
   const format = args.maybeText(1, 'fmt');
   return format === undefined || format === '' ? time : formatDateTime(format, time);
 }

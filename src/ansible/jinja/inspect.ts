@@ -2,7 +2,7 @@ import { whyNoEncoding } from './encodings.ts';
 import { FUNCTIONS } from './functions.ts';
 import { isMethodName } from './methods.ts';
 import { whyNoLookup } from './refused-lookups.ts';
-import { argumentError, type CallableKind, LOOKUP_NAMES } from './signatures.ts';
+import { argumentError, type CallableKind, LOOKUP_NAMES, withoutCollection } from './signatures.ts';
 import { type Arguments, type Block, type Expression, nodesIn, type Statement } from './syntax.ts';
 import { templateVocabulary } from './template.ts';
 
@@ -90,17 +90,12 @@ function constantText(expression: Expression | undefined): string | undefined {
     : undefined;
 }
 
-/** Strips the collection prefix. */
-function short(name: string): string {
-  return name.replace(/^.*\./, '');
-}
-
 /** The name of the lookup that a node calls, if it is a constant. */
 function lookupOf(node: Expression | Statement): string | undefined {
   if (node.kind !== 'call' || node.callee.kind !== 'name' || !LOOKUP_FUNCTIONS.includes(node.callee.name))
     return undefined;
   const name = constantText(node.args.positional[0]?.value);
-  return name === undefined ? undefined : short(name);
+  return name === undefined ? undefined : withoutCollection(name);
 }
 
 function unknown(
@@ -141,7 +136,7 @@ function operationProblems(
   if (innerKind === undefined || inner === undefined) return argumentProblems(kind, name, args, at);
   return operationProblems(
     innerKind,
-    short(inner),
+    withoutCollection(inner),
     { ...args, positional: args.positional.slice(place + 1) },
     at,
   );

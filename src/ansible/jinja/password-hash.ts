@@ -1,5 +1,6 @@
 import { createHash, randomInt } from 'node:crypto';
 import { hashSync as bcrypt } from 'bcryptjs';
+import { kept } from '../../core/once-per.ts';
 import type { FilterArguments } from './arguments.ts';
 import type { Budget } from './budget.ts';
 import { TemplateError } from './error.ts';
@@ -110,13 +111,11 @@ export function passwordHash(password: string, args: FilterArguments, budget: Bu
   const cacheKey = createHash('sha256')
     .update(JSON.stringify([password, name, given || size, rounds, ident]))
     .digest('base64');
-  const hash =
-    hashCache.get(cacheKey) ??
+  return kept(hashCache, cacheKey, () =>
     budget.untimed(algorithm.work(rounds), () =>
       algorithm.hash(password, given || randomSalt(size), rounds, ident),
-    );
-  hashCache.set(cacheKey, hash);
-  return hash;
+    ),
+  );
 }
 
 function randomSalt(length: number): string {

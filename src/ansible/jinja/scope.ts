@@ -10,7 +10,7 @@ import { missingInterface } from './missing-interface.ts';
 import { toPlain } from './plain.ts';
 import { toText } from './python-text.ts';
 import { whyNoLookup } from './refused-lookups.ts';
-import { checkCall } from './signatures.ts';
+import { checkCall, withoutCollection } from './signatures.ts';
 import type { Block } from './syntax.ts';
 import type { TemplateFile, TemplateFiles } from './template-file.ts';
 import { type Callable, defined, isMapping, isTrue, LazyMap, Undefined } from './value.ts';
@@ -144,7 +144,7 @@ export class ScopeContext implements EvaluationContext {
     options: NamedArguments,
   ): readonly unknown[] | undefined {
     [name, ...terms].forEach(defined);
-    const short = toText(name).replace(/^.*\./, '');
+    const short = withoutCollection(toText(name));
     const refusal = whyNoLookup(short);
     if (refusal !== undefined) throw new TemplateError('failed', refusal);
     checkCall('lookup', short, terms, options);

@@ -158,6 +158,11 @@ function signatureOf(kind: CallableKind, name: string): Signature {
   });
 }
 
+/** `ansible.utils.ipaddr` becomes `ipaddr`. */
+export function withoutCollection(name: string): string {
+  return name.replace(/^.*\./, '');
+}
+
 export const LOOKUP_NAMES: readonly string[] = Object.keys(LOOKUPS)
   .flatMap((names) => names.split(' '))
   .sort();

@@ -1,7 +1,7 @@
 import { parseNetwork } from '../../core/ip.ts';
 import { truthOf } from '../../core/truth.ts';
 import { onValue } from './arguments.ts';
-import { compare, equals } from './compare.ts';
+import { compare } from './compare.ts';
 import { TemplateError } from './error.ts';
 import type { Test } from './evaluator.ts';
 import { contains, holds } from './operators.ts';
@@ -233,5 +233,5 @@ function isMultiple(value: unknown, of: number, rest = 0): boolean {
 
 function includesAll(whole: unknown, part: unknown): boolean {
   const items = iterate(whole);
-  return iterate(part).every((item) => items.some((other) => equals(other, item)));
+  return iterate(part).every((item) => contains(items, item));
 }

@@ -1,5 +1,5 @@
 import { type FilterArguments, onValue } from './arguments.ts';
-import { DateTime } from './date-time.ts';
+import { DateTime, localTime } from './date-time.ts';
 import { TemplateError } from './error.ts';
 import type { Filter } from './evaluator.ts';
 import { toText } from './python-text.ts';
@@ -19,7 +19,7 @@ function strftime(format: string, args: FilterArguments): string {
     new Intl.DateTimeFormat('en', { timeZoneName: 'short' })
       .formatToParts(at)
       .find(({ type }) => type === 'timeZoneName')?.value ?? '';
-  return formatTime(format, new DateTime((at.getTime() + offset * 60_000) * 1000), offset, zone);
+  return formatTime(format, localTime(at), offset, zone);
 }
 
 /** The pattern of each code of strptime(3). */
