@@ -12,13 +12,12 @@ import { quotable, withSecretPlaces } from '../jinja/secretly.ts';
 import { renderFile, renderTemplate, testExpression } from '../jinja/template.ts';
 import { TemplateFile } from '../jinja/template-file.ts';
 import { isRenderedEmpty, isTemplate } from '../jinja/template-text.ts';
-import { toPlainNumber } from '../jinja/value.ts';
+import { LazyMap, toPlainNumber } from '../jinja/value.ts';
 import { fileAccesses } from './control-machine.ts';
 import { deepFreeze } from './deep-freeze.ts';
 import { CONNECTION_DEFAULTS, CONNECTION_KEYWORDS, CONNECTION_NAMES } from './implied-connection.ts';
 import { plainText } from './lookups.ts';
 import { MAGIC_NAMES } from './magic-names.ts';
-import { ScopeMap } from './scope-map.ts';
 import { insideVariable, type TemplatePlace, templateFailure } from './template-fault.ts';
 import { includedPath, templateFolders, templatePath, templateVariables } from './template-files.ts';
 import { templatedValue } from './templated-value.ts';
@@ -359,4 +358,26 @@ function asTyped({ value, isWholeFloat }: WrittenValue): unknown {
 
 function lastOf(layers: readonly VarLayer[], name: string): WrittenValue | undefined {
   return layers.findLast((layer) => layer.has(name))?.get(name);
+}
+
+/** `vars` and the values of `hostvars`: a dict that templates a variable when it is read. */
+export class ScopeMap extends LazyMap {
+  constructor(readonly variables: HostVariables) {
+    super();
+  }
+
+  keys(): readonly string[] {
+    const magic = [...MAGIC_NAMES].filter(
+      (name) => name !== 'hostvars' && name !== 'vars' && name !== 'groups',
+    );
+    return [...this.variables.names(), ...magic.filter((name) => this.variables.has(name))];
+  }
+
+  has(key: string): boolean {
+    return this.variables.hasForHostvars(key);
+  }
+
+  get(key: string): unknown {
+    return this.variables.getForHostvars(key);
+  }
 }

@@ -1,7 +1,6 @@
 import type { Variables } from '../../engine/fleet.ts';
 import { LazyMap } from '../jinja/value.ts';
-import { HostVariables } from './host-variables.ts';
-import { ScopeMap } from './scope-map.ts';
+import { HostVariables, ScopeMap } from './host-variables.ts';
 
 /** `hostvars`. The caller finds the variables of a host, because a run adds registered results. */
 export class HostVarsMap extends LazyMap {

@@ -1,10 +1,10 @@
 import type { SourceText } from '../../core/source-text.ts';
 import { foreignLetter } from '../../core/user-text.ts';
+import { WholeFloat } from '../../core/whole-float.ts';
 import { splitLine } from '../../core/words.ts';
 import type { WrittenValue } from '../../engine/written-value.ts';
 import { NOT_LITERAL, parseLiteral } from '../jinja/literal.ts';
 import { toPlain } from '../jinja/plain.ts';
-import { WholeFloat } from '../jinja/value.ts';
 import { deepFreeze } from './deep-freeze.ts';
 import type { DraftGroup, InventoryDraft } from './inventory-draft.ts';
 
@@ -29,11 +29,7 @@ export function readIniInventory(source: SourceText, draft: InventoryDraft): voi
  * The value of an INI variable: a Python literal (`5`, `True`, `[1, 2]`, `'quoted'`) has its type, everything else is text,
  * also `yes` and `true`.
  */
-export function iniValue(text: string): unknown {
-  return literalIn(text).value;
-}
-
-function literalIn(text: string): Pick<WrittenValue, 'value' | 'isWholeFloat'> {
+export function iniValue(text: string): Pick<WrittenValue, 'value' | 'isWholeFloat'> {
   const value = text.length > 100_000 ? NOT_LITERAL : parseLiteral(text);
   if (value === NOT_LITERAL) return { value: text };
   if (value instanceof WholeFloat) return { value: value.value, isWholeFloat: true };
@@ -157,7 +153,7 @@ class IniReader {
     if (!split?.words.every(({ text, at }) => this.#isUtf8(text, offset + at))) return;
     const vars = rest.map(({ text, at }) => {
       const equals = text.indexOf('=');
-      const literal = literalIn(text.slice(equals + 1));
+      const literal = iniValue(text.slice(equals + 1));
       return [text.slice(0, equals), { ...literal, source: this.source, offset: offset + at }] as const;
     });
     this.draft.addHosts(this.#group, pattern, { source: this.source, offset }, vars);
@@ -217,7 +213,7 @@ class IniReader {
       );
       return;
     }
-    const literal = literalIn(line.slice(equals + 1).trim());
+    const literal = iniValue(line.slice(equals + 1).trim());
     const { value } = literal;
     const name = line.slice(0, equals).trim();
     if (typeof value === 'string' && /\s#/.test(value) && !/^["']/.test(line.slice(equals + 1).trim())) {

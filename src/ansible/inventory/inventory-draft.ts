@@ -280,7 +280,7 @@ export class InventoryDraft {
     for (const group of this.groups.values()) {
       if (group !== all && group.parents.size === 0) all.addChild(group);
     }
-    this.#measureDepths(all);
+    this.#measureDepths();
     if (!this.#isWithinLimits()) return;
     this.#expandEntries();
     for (const host of this.hosts.values()) {
@@ -312,10 +312,9 @@ export class InventoryDraft {
   }
 
   /** A group's depth is the longest path to it from `all`. */
-  #measureDepths(all: DraftGroup): void {
+  #measureDepths(): void {
     const waiting = new Map([...this.groups.values()].map((group) => [group, group.parents.size]));
     const ready = [...this.groups.values()].filter((group) => group.parents.size === 0);
-    all.depth = 0;
     for (let group = ready.shift(); group !== undefined; group = ready.shift()) {
       for (const child of group.children) {
         child.depth = Math.max(child.depth, group.depth + 1);

@@ -1,10 +1,15 @@
 import { whyNoEncoding } from './encodings.ts';
 import { FUNCTIONS } from './functions.ts';
 import { isMethodName } from './methods.ts';
-import { whyNoLookup } from './refused-lookups.ts';
-import { argumentError, type CallableKind, LOOKUP_NAMES, withoutCollection } from './signatures.ts';
+import {
+  argumentError,
+  type CallableKind,
+  LOOKUP_NAMES,
+  whyNoLookup,
+  withoutCollection,
+} from './signatures.ts';
 import { type Arguments, type Block, type Expression, nodesIn, type Statement } from './syntax.ts';
-import { templateVocabulary } from './template.ts';
+import { VOCABULARY } from './template.ts';
 
 /** A template feature that fleet does not support. */
 export interface Unsupported {
@@ -31,8 +36,7 @@ export interface Inspection {
   readonly lookedUp: readonly string[];
 }
 
-const vocabulary = templateVocabulary();
-const NAMES = { filter: vocabulary.filters, test: vocabulary.tests };
+const NAMES = { filter: [...VOCABULARY.filter.keys()].sort(), test: [...VOCABULARY.test.keys()].sort() };
 const LOOKUP_FUNCTIONS = ['lookup', 'query', 'q'];
 /** The methods of `loop` and `cycler()`. */
 const OTHER_METHODS = ['cycle', 'changed', 'next', 'reset'];

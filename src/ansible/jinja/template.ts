@@ -34,7 +34,7 @@ function byName(tables: readonly Readonly<Record<string, Operation>>[]): Readonl
   return new Map(all.flatMap(([names, one]) => names.split(' ').map((name) => [name, one] as const)));
 }
 
-const VOCABULARY: Vocabulary = {
+export const VOCABULARY: Vocabulary = {
   filter: byName([
     TEXT_FILTERS,
     ENCODING_FILTERS,
@@ -62,14 +62,6 @@ const conditions = new Map<string, Expression>();
 
 /** The outermost template that is being rendered. Its limits include the templates that it needs. */
 let running: { readonly budget: Budget; depth: number } | undefined;
-
-/** The names of filters and tests, for suggestions and documentation. */
-export function templateVocabulary(): {
-  readonly filters: readonly string[];
-  readonly tests: readonly string[];
-} {
-  return { filters: [...VOCABULARY.filter.keys()].sort(), tests: [...VOCABULARY.test.keys()].sort() };
-}
 
 /**
  * Renders a string as Ansible does. A single expression keeps its type; a longer template yields a string, unless that parses as

@@ -137,8 +137,8 @@ describe('properties', () => {
   test('INI values: numbers and quoted texts keep their value', () => {
     fc.assert(
       fc.property(fc.integer(), fc.stringMatching(/^[\w .:/-]*$/), (number, text) => {
-        expect(iniValue(String(number))).toBe(number);
-        expect(iniValue(`'${text}'`)).toBe(text);
+        expect(iniValue(String(number)).value).toBe(number);
+        expect(iniValue(`'${text}'`).value).toBe(text);
       }),
     );
   });

@@ -59,7 +59,7 @@ export function randomText(dice: Dice): WrittenText {
 
 /** The value as JSON, as fleet reads it; `null` if it refuses it. */
 export function valueByFleet([kind, text]: WrittenText): readonly [string] | null {
-  if (kind === 'ini') return [jsonText({ v: iniValue(text) })];
+  if (kind === 'ini') return [jsonText({ v: iniValue(text).value })];
   const { root, errors } = readYamlDocument(new SourceText('', `v: ${text}`), {
     orJson: true,
     tagged: (tag, content) => (tag === '!unsafe' ? new UnsafeText(content) : undefined),
