@@ -18,7 +18,7 @@ import { deepFreeze } from './deep-freeze.ts';
 import { CONNECTION_DEFAULTS, CONNECTION_KEYWORDS, CONNECTION_NAMES } from './implied-connection.ts';
 import { plainText } from './lookups.ts';
 import { MAGIC_NAMES } from './magic-names.ts';
-import { insideVariable, type TemplatePlace, templateFailure } from './template-fault.ts';
+import { insideVariable, type TemplatePlace, templateFailure } from './template-failure.ts';
 import { includedPath, templateFolders, templatePath, templateVariables } from './template-files.ts';
 import { templatedValue } from './templated-value.ts';
 import type { VarLayer } from './vars-files.ts';
