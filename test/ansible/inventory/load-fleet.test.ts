@@ -126,7 +126,7 @@ describe('YAML', () => {
   test('a misspelt hosts, children or vars gets a suggestion', async () => {
     const { warnings } = await loadYaml('g:\n  hosts: {a: }\n  childrens:\n    h: {hosts: {b: }}\n');
     expect(warnings).toMatchObject([
-      { code: 'INVENTORY_LEVEL', fix: 'Rename it to "children" if that is what it means.' },
+      { code: 'INVENTORY_LEVEL', fix: 'Rename it to "children" if it is a typo.' },
     ]);
   });
 });
