@@ -128,7 +128,7 @@ test('no secret of the machine comes into the output', () => {
   const { code, out, err } = validate(cwd, '--no-programs');
   expect(out + err).not.toContain(canary);
   expect(code).toBe(0);
-  expect(err).toMatch(/not checked\[FILE_OUTSIDE\] .*group_vars\/all\.yml is a link/);
+  expect(err).toMatch(/not checked\[FILE_OUTSIDE\] .*group_vars\/all\.yml is a symlink/);
   expect(err).toMatch(/"api_port": it needs the environment variable CI_SECRET/);
   expect(err).toMatch(/"service_cidr": it needs .*\.git\/config/);
   expect(out).toMatch(/^inventory\.yml is valid, as far as it was checked \(\d+ exceptions\): 1 host/);
