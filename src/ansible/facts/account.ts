@@ -51,7 +51,7 @@ export function parseUser(answer: Answer) {
     answer.stdout.split('\n');
   if (line === '') return undefined;
   const [name = '', , uid = '', gid = '', comment = '', home = '', shell = ''] = line.split(':');
-  if (!/^\d+$/.test(uid)) throw new Error(`getent answered ${JSON.stringify(line)}`);
+  if (!/^\d+$/.test(uid)) throw new Error(`unexpected output from getent: ${JSON.stringify(line)}`);
   // `0:99999:19700`, each of which may be empty.
   const [atLeast, atMost, endsOnDay] = aging
     .split(':')

@@ -122,7 +122,8 @@ export function parseStat(line: string, answer: Answer): FileStat {
   const [uid, gid, sizeBytes, modifiedAtS, accessedAtS, changedAtS, links, inode, device] = rest.map(Number);
   const bits = Number.parseInt(raw, 16);
   const type = typeOfBits(bits);
-  if (type === undefined) throw new Error(`stat answered ${JSON.stringify(line)} ${answer.stderr.trim()}`);
+  if (type === undefined)
+    throw new Error(`unexpected output from stat: ${JSON.stringify(line)} ${answer.stderr.trim()}`);
   return {
     type,
     mode: octal(bits),
@@ -203,7 +204,8 @@ export function digestOf(path: string): Fact<Content> {
 export function parseContent(answer: Answer): Content {
   if (answer.stdout === '' && answer.code === 0) return noContent;
   const match = /^([0-9a-f]{64}) [ *]?-?\n?/.exec(answer.stdout);
-  if (match?.[1] === undefined) throw new Error(`sha256sum answered ${JSON.stringify(answer.stderr.trim())}`);
+  if (match?.[1] === undefined)
+    throw new Error(`unexpected output from sha256sum: ${JSON.stringify(answer.stderr.trim())}`);
   const text = (answer.exactStdout ?? answer.stdout).slice(match[0].length);
   const isWhole = !text.includes('\0') && sha256Of(text) === match[1];
   return { sha256: match[1], text: isWhole ? text : undefined };

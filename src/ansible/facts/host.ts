@@ -69,7 +69,7 @@ export function parseHostFacts(answer: Answer) {
   }
   if (!sections.has('os') || !sections.has('uname')) {
     throw new Error(
-      `the question for host facts was answered by ${JSON.stringify(answer.stdout.slice(0, 80))} ${answer.stderr.trim()}`,
+      `unexpected output while gathering facts: ${JSON.stringify(answer.stdout.slice(0, 80))} ${answer.stderr.trim()}`,
     );
   }
   const read = (name: string) => sections.get(name) ?? '';

@@ -24,7 +24,7 @@ export const identity: Fact<Identity> = {
     const [, uid, user, gid, group] =
       /^uid=(\d+)(?:\((.*?)\))? gid=(\d+)(?:\((.*?)\))?(?: |$)/.exec(ids) ?? [];
     if (uid === undefined || gid === undefined)
-      throw new Error(`id answered ${JSON.stringify(answer.stdout + answer.stderr)}`);
+      throw new Error(`unexpected output from id: ${JSON.stringify(answer.stdout + answer.stderr)}`);
     return {
       user: user ?? uid,
       group: group ?? gid,

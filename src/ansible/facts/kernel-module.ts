@@ -17,7 +17,7 @@ export function kernelModule(name: string): Fact<KernelModuleState> {
       const state = answer.stdout.trim();
       if (state === 'loaded' || state === 'built-in' || state === 'available' || state === 'missing')
         return state;
-      throw new Error(`unknown answer ${JSON.stringify(answer.stdout + answer.stderr)}`);
+      throw new Error(`unexpected output ${JSON.stringify(answer.stdout + answer.stderr)}`);
     },
   });
 }

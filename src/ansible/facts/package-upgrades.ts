@@ -89,7 +89,7 @@ export function throwIfFailed(stdout: string, manager: string): void {
   const held = lock?.holder === undefined ? '' : `\n${lock.holder} holds ${lock.file}`;
   throw new FleetError({
     code: 'PACKAGES_UNREADABLE',
-    message: `${manager} cannot answer about packages:\n${failed.join('\n')}${held}`,
-    fix: 'Mend what the message names, such as a repository or the network, then run the same command again.',
+    message: `${manager} failed to query packages:\n${failed.join('\n')}${held}`,
+    fix: 'Fix the reported problem, such as a broken repository or the network, then run the command again.',
   });
 }

@@ -33,7 +33,7 @@ else echo unknown; exit 0; fi && echo open || echo closed`,
     parse: (answer) => {
       const state = answer.stdout.trim();
       if (state === 'open' || state === 'closed' || state === 'unknown') return state;
-      throw new Error(`unknown answer ${JSON.stringify(answer.stdout + answer.stderr)}`);
+      throw new Error(`unexpected output ${JSON.stringify(answer.stdout + answer.stderr)}`);
     },
   };
 }

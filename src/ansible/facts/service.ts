@@ -97,7 +97,7 @@ export function parseService(answer: Answer) {
   }
   const values = new Map(assignmentsOf(rest.join('\n')));
   if (manager === 'systemd' && !values.has('LoadState')) {
-    throw new Error(`systemctl answered ${JSON.stringify(answer.stderr.trim())}`);
+    throw new Error(`unexpected output from systemctl: ${JSON.stringify(answer.stderr.trim())}`);
   }
   const read = (key: string) => values.get(key) ?? '';
   const load = read('LoadState');

@@ -68,9 +68,7 @@ export function harnessOf(step: AnyStep): StepHarness {
       if (first.verdict === 'refuse') throw new Error(`${step.name} refuses: ${first.because}`);
       if (first.verdict === 'unchanged') return;
       if (first.after === undefined)
-        throw new Error(
-          `the change of ${step.name} has no \`after\`: add the answers to its questions after the change`,
-        );
+        throw new Error(`the change of ${step.name} has no \`after\`: add the expected query results`);
       const second = harness.plan(written, { ...observed, ...first.after }, host);
       if (second.verdict !== 'unchanged')
         throw new Error(`${step.name} would change the host again after its own change: ${second.because}`);

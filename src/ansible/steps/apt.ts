@@ -52,11 +52,11 @@ const args = argumentsOf(
     ),
     purge: flag('Also removes configuration files.'),
     autoremove: autoremoveArgument,
-    autoclean: flag('Without a name: deletes downloaded package files that no repository has any more.'),
+    autoclean: flag('Without a name: deletes downloaded package files that are no longer in any repository.'),
     default_release: text('The release to prefer, for instance bookworm-backports.', {
       aliases: ['default-release'],
     }),
-    install_recommends: flag('Whether recommended packages are installed too. Default: see apt.conf.', {
+    install_recommends: flag('Whether to also install recommended packages. Default: see apt.conf.', {
       aliases: ['install-recommends'],
     }),
     allow_downgrade: flag('Lets an older version replace a newer one.', {
@@ -71,10 +71,10 @@ const args = argumentsOf(
     clean: flag('Deletes downloaded package files first.'),
     update_cache_retries: anything('Ignored: use retries and until.'),
     update_cache_retry_max_delay: anything('Ignored: use retries and until.'),
-    force_apt_get: flag('fleet always uses apt-get, never aptitude.'),
+    force_apt_get: flag('Ignored: fleet always uses apt-get, never aptitude.'),
     lock_timeout: lockTimeoutArgument,
     only_upgrade: flag('Upgrades installed packages and installs no new ones.'),
-    dpkg_options: text('Options of dpkg, separated by commas. Default force-confdef,force-confold.'),
+    dpkg_options: text('Comma-separated dpkg options. Default force-confdef,force-confold.'),
   },
   'Not supported: `policy_rc_d` (create /usr/sbin/policy-rc.d before this step and remove it after it) and `state: build-dep` (use `command`).',
 );
@@ -92,7 +92,7 @@ interface Observed extends ObservedPackage, ObservedMarks {
 /** Ansible's `apt`. */
 export const aptStep = defineStep<typeof args, Observed>({
   name: 'apt',
-  summary: 'Debian packages are installed, up to date or removed.',
+  summary: 'Installs, upgrades or removes Debian packages.',
   args,
   freeForm: 'name',
   aliases: ['apt_get'],
@@ -116,10 +116,11 @@ export const aptStep = defineStep<typeof args, Observed>({
     const targets = [name.length > 0, upgrade !== 'no', deb !== undefined].filter(
       (isGiven) => isGiven,
     ).length;
-    if (targets > 1) return refuse('name, deb and upgrade exclude each other', 'Use a task for each.');
+    if (targets > 1)
+      return refuse('name, deb and upgrade are mutually exclusive', 'Use a separate task for each.');
     if (isEverything({ name, state: args.state }) && name.length > 1)
       return refuse(
-        "name has '*' and other packages",
+        "name combines '*' with other packages",
         'Use one task to upgrade all packages, and one to install.',
       );
     if (targets === 0 && args.clean === true)
@@ -185,10 +186,15 @@ function planMaintenance(observed: Observed, args: AptArgs): Plan<Observed> {
     );
   }
   const { unneeded = [] } = observed;
-  if (unneeded.length === 0) return unchanged('all packages are needed', noTransaction);
+  if (unneeded.length === 0) return unchanged('no unused packages to remove', noTransaction);
   const script = aptGet(options, ...(args.purge === true ? ['--purge'] : []), 'autoremove');
   const removal = runToEnd(`remove ${unneeded.join(' ')}`, script, transactionMinutes(options));
-  return planUnpredictable(observed.packages, options, `${unneeded.length} packages are not needed`, removal);
+  return planUnpredictable(
+    observed.packages,
+    options,
+    `${unneeded.length} packages are no longer needed`,
+    removal,
+  );
 }
 
 /** The result of a transaction that is not needed. Playbooks look for apt's summary in it. */
@@ -261,14 +267,14 @@ function planUpgrade(observed: Observed, args: AptArgs, options: PackageOptions)
   return planUnpredictable(
     packages,
     options,
-    `${unneeded.length} packages are not needed`,
+    `${unneeded.length} packages are no longer needed`,
     upgradeAction(script),
   );
 }
 
 function planDeb({ deb, packages }: Observed, file: string, options: PackageOptions): Plan<Observed> {
   if (deb === undefined)
-    return refuse(`${file} is not a Debian package`, 'Send one to the host with copy or get_url.');
+    return refuse(`${file} is not a Debian package`, 'Put a .deb file on the host with copy or get_url.');
   const { name, version, installedVersion } = deb;
   if (installedVersion === version)
     return unchanged(

@@ -3,9 +3,9 @@ import { anything, argumentsOf, flag, text } from './arguments.ts';
 
 const args = argumentsOf(['that'], {
   that: anything('A Jinja expression, or a list of them. All must be true.'),
-  fail_msg: text('The error message if one is false.', { aliases: ['msg'] }),
-  success_msg: text('The message if all are true.'),
-  quiet: flag('Keeps the output short, as it always is in fleet.'),
+  fail_msg: text('The error message if an expression is false.', { aliases: ['msg'] }),
+  success_msg: text('The message if all expressions are true.'),
+  quiet: flag('No effect: the output is always short.'),
 });
 
 /** Ansible's `assert`. */
@@ -27,7 +27,7 @@ export const assertStep = defineStep({
     for (const expression of expressions) {
       const condition = typeof expression === 'boolean' ? expression : String(expression);
       if (!host.vars.test(condition)) {
-        const untrue = `this is not true: ${String(expression)}`;
+        const untrue = `assertion failed: ${String(expression)}`;
         const refusal = refuse(args.fail_msg ?? untrue, `Check the variables in ${String(expression)}.`);
         const msg = args.fail_msg ?? 'Assertion failed';
         return { ...refusal, details: { assertion: expression, evaluated_to: false, msg } };

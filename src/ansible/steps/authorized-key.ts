@@ -15,9 +15,9 @@ const args = argumentsOf(
     key: text('Public keys, one per line.'),
     state: choice(['present', 'absent'], 'Whether the keys are in the file. Default present.'),
     exclusive: flag('Removes all other lines.'),
-    key_options: text('Options before the key: from="10.0.0.0/8",no-agent-forwarding.'),
+    key_options: text('Options written before the key, such as from="10.0.0.0/8",no-agent-forwarding.'),
     comment: text('Replaces the comment of the key.'),
-    path: path('Another file than ~/.ssh/authorized_keys.'),
+    path: path('The file to edit instead of ~/.ssh/authorized_keys.'),
     manage_dir: flag(
       'When the file changes, creates its directory and makes it private to the user. Default true.',
     ),
@@ -32,7 +32,7 @@ type KeyArgs = Static<typeof args>;
 /** ansible.posix's `authorized_key`. */
 export const authorizedKeyStep = defineStep({
   name: 'authorized_key',
-  summary: 'SSH keys can log in as a user, or no longer can.',
+  summary: 'Adds or removes authorized SSH keys of a user.',
   args,
   examples: [`- authorized_key:\n    user: debian\n    key: "{{ lookup('file', '~/.ssh/id_ed25519.pub') }}"`],
   look: (args) => ({ keys: ask(authorizedKeys(args.user, args.path, args.follow)) }),
@@ -50,7 +50,8 @@ export const authorizedKeyStep = defineStep({
       return refuse(`${wrong ?? 'key'} is not a public key`, 'Use the content of a .pub file.');
     const listed =
       args.path ?? (keys.home === undefined ? undefined : posix.join(keys.home, '.ssh/authorized_keys'));
-    if (listed === undefined) return refuse(`there is no user ${user}`, `Add it first: user: name=${user}.`);
+    if (listed === undefined)
+      return refuse(`user ${user} does not exist`, `Add it first: user: name=${user}.`);
     const file = keys.target ?? listed;
     const now = keys.text === '' ? [] : keys.text.replace(/\n$/, '').split('\n');
     const desired = given.map((line) => asWanted(line, args));

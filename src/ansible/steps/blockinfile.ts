@@ -26,7 +26,7 @@ const args = argumentsOf(
 
 const stepOnAbsolutePaths = defineStep({
   name: 'blockinfile',
-  summary: 'A text file has a block of lines between two marker lines, or does not.',
+  summary: 'Inserts, updates or removes a block of lines between two markers in a text file.',
   args,
   examples: [
     `- blockinfile:\n    path: /etc/hosts\n    block: |\n      10.0.0.1 server1\n      10.0.0.2 agent1`,

@@ -5,7 +5,7 @@ import { expansionScript, hasExpansions } from '../facts/expanded-path.ts';
 import { type FileState, fileAt } from '../facts/file.ts';
 import { type Given, text } from './arguments.ts';
 
-const pathForms = 'It may be a pattern, be relative to chdir, and have `~` or variables.';
+const pathForms = 'The path may be a glob, be relative to chdir, and contain `~` or variables.';
 
 /** The arguments that say whether a command needs to run. */
 export const guardArguments = {

@@ -17,7 +17,7 @@ export const commandArguments = {
   chdir: text('The directory to run in. `~` and variables are expanded.'),
   ...guardArguments,
   stdin: text('Text for the standard input.'),
-  stdin_add_newline: flag('Ends that text with a newline. Default true.'),
+  stdin_add_newline: flag('Appends a newline to stdin. Default true.'),
   strip_empty_ends: flag('Removes line breaks at the end of the output. Default true.'),
 };
 
@@ -33,10 +33,7 @@ export function guardedAway(
   const guard = matchingGuard(observed, args);
   if (guard === undefined) return undefined;
   if (observed.chdir !== undefined && !exists(observed.chdir, true))
-    return refuse(
-      `the directory ${args.chdir} of chdir does not exist`,
-      'Create it first, or correct chdir.',
-    );
+    return refuse(`the chdir directory ${args.chdir} does not exist`, 'Create it first, or correct chdir.');
   const reason = `${guard.path} ${guard.state}`;
   return unchanged(reason, {
     ...notStarted,

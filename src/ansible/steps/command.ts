@@ -6,13 +6,15 @@ import { guardQueries } from './command-guards.ts';
 import { commandArguments, execScript, guardedAway, runAlways, surrounded } from './command-outcome.ts';
 
 const args = argumentsOf([], {
-  cmd: secretText('The command with its arguments. No shell runs it.', { aliases: ['_raw_params'] }),
+  cmd: secretText('The command with its arguments. It is not run through a shell.', {
+    aliases: ['_raw_params'],
+  }),
   argv: list('The command with its arguments as a list, instead of cmd.'),
   ...commandArguments,
   expand_argument_vars: flag(
     'Expands `~` and environment variables such as `$HOME` in the arguments. Default true.',
   ),
-  executable: text('Ignored, as in Ansible: no shell runs the command. Use the step shell.'),
+  executable: text('Ignored, as in Ansible: the command is not run through a shell. Use the shell step.'),
 });
 
 /** Ansible's `command`: no pipes, patterns or redirections. */

@@ -18,7 +18,7 @@ function packageArguments<Properties extends TProperties>(more: Properties, miss
     update_cache: flag('Downloads the package lists first.', {
       aliases: ['update-cache', 'refresh'],
     }),
-    extra_args: list('More arguments for the package manager.'),
+    extra_args: list('Extra arguments for the package manager.'),
   };
   return argumentsOf([], { ...shared, ...more }, `Not supported: ${missing}; use \`command\`.`);
 }
@@ -28,8 +28,8 @@ const upgrade = flag('Upgrades all packages.');
 const apkArgs = packageArguments(
   {
     upgrade,
-    repository: list('More repositories than those in /etc/apk/repositories.'),
-    no_cache: flag('Stores no lists and no packages.'),
+    repository: list('Repositories to use in addition to those in /etc/apk/repositories.'),
+    no_cache: flag('Does not cache package lists or packages.'),
   },
   '`available` and `world`',
 );
@@ -38,11 +38,11 @@ const pacmanArgs = packageArguments({ upgrade }, '`force`, `reason` and `executa
 
 const zypperArgs = packageArguments(
   {
-    disable_recommends: flag('Whether recommended packages are left out. Default true.'),
+    disable_recommends: flag('Whether to skip recommended packages. Default true.'),
     disable_gpg_check: unsignedArgument,
     oldpackage: downgradeArgument,
     force: flag(
-      'Allows a downgrade, or another vendor or architecture. With state: latest it installs a package again.',
+      'Allows a downgrade, or a change of vendor or architecture. With state: latest, reinstalls the package.',
     ),
     force_resolution: flag('Removes packages that conflict.'),
     allow_vendor_change: flag('Lets a package of another vendor replace the installed one.'),
@@ -55,7 +55,7 @@ const zypperArgs = packageArguments(
 /** community.general's `apk`. */
 export const apkStep = defineStep({
   name: 'apk',
-  summary: 'Packages of Alpine are installed, up to date or removed.',
+  summary: 'Installs, upgrades or removes Alpine packages.',
   args: apkArgs,
   freeForm: 'name',
   examples: ['- apk: name=curl state=present'],
@@ -73,7 +73,7 @@ export const apkStep = defineStep({
 /** community.general's `pacman`. */
 export const pacmanStep = defineStep({
   name: 'pacman',
-  summary: 'Packages of Arch Linux are installed, up to date or removed.',
+  summary: 'Installs, upgrades or removes Arch Linux packages.',
   args: pacmanArgs,
   freeForm: 'name',
   examples: ['- pacman: name=curl state=present'],
@@ -84,7 +84,7 @@ export const pacmanStep = defineStep({
 /** community.general's `zypper`. */
 export const zypperStep = defineStep({
   name: 'zypper',
-  summary: 'Packages of openSUSE and SLES are installed, up to date or removed.',
+  summary: 'Installs, upgrades or removes openSUSE and SLES packages.',
   args: zypperArgs,
   freeForm: 'name',
   examples: ['- zypper: name=curl state=present'],

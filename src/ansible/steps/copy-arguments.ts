@@ -11,21 +11,21 @@ import { landingArguments } from './landed-file.ts';
 export const copyArguments = argumentsOf(
   ['dest'],
   {
-    dest: hostPath('The path of the copy. If it is a folder or ends with a slash: the folder for the copy.'),
+    dest: hostPath('The destination. If it is a directory or ends with a slash, src is copied into it.'),
     src: text(
-      'A file or folder on the control node, searched beside the playbook and in its files/. With a trailing slash: only the content of the folder.',
+      'A file or directory on the control node, looked up next to the playbook and in files/. With a trailing slash, only the contents of the directory are copied.',
     ),
     content: secretText('The content itself, instead of src. A map or list is written as JSON.'),
     ...attributeArguments,
-    directory_mode: mode('Permission bits of the folders that are created, and of those in a copied folder.'),
+    directory_mode: mode('Permission bits of created directories and of subdirectories in a recursive copy.'),
     ...landingArguments,
     remote_src: flag('src is a file on the host itself.'),
     checksum: text('The SHA-1 that the source must have.'),
     local_follow: flag(
-      'Whether links in a copied folder are replaced by their targets. Default true, but false with remote_src.',
+      'Whether links in a copied directory are replaced by their targets. Default true, but false with remote_src.',
     ),
     decrypt: flag(
-      'Whether a src that ansible-vault encrypted is decrypted. Default true. Files in a copied folder are never decrypted.',
+      'Whether to decrypt a src encrypted with ansible-vault. Default true. Files in a copied directory are never decrypted.',
     ),
   },
   missingAttributes,

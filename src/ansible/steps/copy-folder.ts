@@ -25,7 +25,7 @@ export function planFolder(
   const attributes = { owner: args.owner, group: args.group, mode: args.directory_mode };
   const parts = new ChangeParts<ObservedCopy>();
   const makeDirectory = (path: string): void =>
-    parts.add(`the folder ${path} is missing`, run(`make ${path}`, directoryScript(path, attributes, me)));
+    parts.add(`the directory ${path} is missing`, run(`make ${path}`, directoryScript(path, attributes, me)));
   if (tree === undefined && entries.length > 0) makeDirectory(root);
   for (const entry of entries) {
     const path = pathIn(root, entry.name);

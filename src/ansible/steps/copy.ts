@@ -16,7 +16,8 @@ import { missingSource, openedVault } from './local-source.ts';
 
 const stepOnAbsolutePaths = defineStep<typeof copyArguments, ObservedCopy>({
   name: 'copy',
-  summary: 'A file or folder on the host equals one on the control node, or a file has the given text.',
+  summary:
+    'Copies a file or directory from the control node to the host, or writes the given text to a file.',
   args: copyArguments,
   examples: [
     `- copy:
@@ -58,7 +59,7 @@ function planCopy(observed: ObservedCopy, args: CopyArgs, host: HostView): Plan<
   const { content, src, dest } = args;
   if (src && content !== undefined) return refuse('both src and content are given', 'Remove one of them.');
   if (content !== undefined) {
-    if (dest.endsWith('/')) return refuse(`${dest} is a folder`, 'Give the path of a file in it.');
+    if (dest.endsWith('/')) return refuse(`${dest} is a directory`, 'Give the path of a file in it.');
     return planCopiedFile(observed, args, { content, mode: '0600' });
   }
   if (!src) return refuse('neither src nor content is given', 'Add one of them.');

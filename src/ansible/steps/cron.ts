@@ -13,7 +13,7 @@ const time = (what: string, aliases?: readonly string[]) => text(`${what} Defaul
 const args = argumentsOf(
   ['name'],
   {
-    name: text('The name of the job. fleet finds the job again by a comment with this name.'),
+    name: text('The name of the job. It is written as a comment that identifies the job in later runs.'),
     job: text('The command.', { aliases: ['value'] }),
     state: choice(['present', 'absent'], 'Whether the job exists. Default present.'),
     user: text('The owner of the crontab. Default: the user of the step; with cron_file, root.'),
@@ -24,11 +24,11 @@ const args = argumentsOf(
     weekday: time('Days of the week, 0 is Sunday.', ['dow']),
     special_time: choice(
       ['reboot', 'yearly', 'annually', 'monthly', 'weekly', 'daily', 'hourly'],
-      'A named time, instead of the others.',
+      'A named schedule, instead of the five time fields.',
     ),
     disabled: flag('Writes the job as a comment.'),
     cron_file: text('A file in /etc/cron.d, instead of a crontab.'),
-    env: flag('Sets a variable for the jobs after it: name is its name, job its value.'),
+    env: flag('Sets an environment variable instead of a job: name is the variable, job is its value.'),
   },
   'Not supported: `backup`, `insertbefore` and `insertafter`.',
 );
@@ -40,7 +40,7 @@ type Observed = Partial<LandingSite> & { readonly crontab?: string };
 /** Ansible's `cron`. */
 export const cronStep = defineStep<typeof args, Observed>({
   name: 'cron',
-  summary: 'A cron job exists, or does not.',
+  summary: 'Adds, updates or removes a cron job.',
   args,
   examples: [`- cron: name="etcd snapshot" minute=0 hour=3 job="/usr/local/bin/k3s etcd-snapshot save"`],
   look: (args) =>
@@ -51,7 +51,7 @@ export const cronStep = defineStep<typeof args, Observed>({
     if (isPresent && args.job === undefined) return refuse('job is missing', 'Add the command to run.');
     if (args.special_time !== undefined && scheduleFields(args).some((field) => field !== '*'))
       return refuse(
-        'special_time and a minute, hour, day, month or weekday exclude each other',
+        'special_time cannot be combined with minute, hour, day, month or weekday',
         'Remove one of them.',
       );
     if (cron_file === '/etc/crontab')
@@ -65,8 +65,8 @@ export const cronStep = defineStep<typeof args, Observed>({
     const before = cron_file === undefined ? observed.crontab : (observed.content?.text ?? '');
     if (before === undefined) {
       return isPresent
-        ? refuse('the host has no cron', 'Install it first: package: name=cron, or cronie.')
-        : unchanged('the host has no cron');
+        ? refuse('cron is not installed', 'Install it first: package: name=cron, or cronie.')
+        : unchanged('cron is not installed');
     }
     const next = withJob(before, args, cron_file === undefined ? undefined : (user ?? 'root'));
     const result = { ...namesIn(next), ...(cron_file === undefined ? {} : { cron_file }) };

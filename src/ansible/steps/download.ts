@@ -167,8 +167,8 @@ export function desiredSum(
   const hex = sum.hex ?? published;
   return hex === undefined
     ? refuse(
-        `the list at ${sum.url} has no checksum for ${nameInAddress(address)}`,
-        'Check both addresses, or give the checksum itself.',
+        `the checksum file at ${sum.url} has no entry for ${nameInAddress(address)}`,
+        'Check both URLs, or give the checksum itself.',
       )
     : { algorithm: sum.algorithm, hex };
 }

@@ -12,10 +12,10 @@ import { worldReadable } from './landed-file.ts';
 
 const args = argumentsOf(['src', 'dest'], {
   src: hostPath('The file, of any size.'),
-  dest: text('A folder on the control node. The file becomes DEST/HOST/SRC, or with flat: DEST itself.'),
-  flat: flag('Creates no folders for host and path. With a trailing slash, dest is a folder.'),
+  dest: text('A directory on the control node. The file is saved as DEST/HOST/SRC, or as DEST with flat.'),
+  flat: flag('Does not append the host name and path to dest. With a trailing slash, dest is a directory.'),
   fail_on_missing: flag('Whether a missing file is a failure. Default true.'),
-  validate_checksum: flag('Whether the copy must be verified. fleet verifies it in any case.'),
+  validate_checksum: flag('No effect: fleet always verifies the copy.'),
 });
 
 const stepOnAbsolutePaths = defineStep({
@@ -49,10 +49,7 @@ const stepOnAbsolutePaths = defineStep({
       return unchanged(`${args.src} is a directory`, { msg });
     }
     if (source.type !== 'file' || sha256 === undefined)
-      return refuse(
-        `${args.src} is not a readable file`,
-        'Use become, or pack a folder into an archive first.',
-      );
+      return refuse(`${args.src} is not a readable file`, 'Use become, or archive the directory first.');
     const result = {
       dest: target,
       checksum: observed.sha1,
@@ -63,7 +60,7 @@ const stepOnAbsolutePaths = defineStep({
     const local =
       observed.target.kind !== 'missing' && observed.target.path === target ? observed.target : undefined;
     if (local?.kind === 'directory')
-      return refuse(`${target} is a folder on the control node`, 'End dest with a slash.');
+      return refuse(`${target} is a directory on the control node`, 'End dest with a slash.');
     if (local?.kind === 'file' && local.sha256 === sha256)
       return unchanged(`${target} is up to date`, { ...result, file: args.src });
     return change(

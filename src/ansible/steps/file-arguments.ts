@@ -28,7 +28,7 @@ export const fileArguments = argumentsOf(
     path: pathArgument,
     state: choice(
       ['file', 'directory', 'absent', 'touch', 'link', 'hard'],
-      'What the path should be. Default: what it is now. `file` only changes attributes of an existing file. `directory` also creates missing parents, with the same attributes. `absent` removes a directory with its content.',
+      'The desired type of the path. Default: its current type. `file` only changes attributes of an existing file. `directory` also creates missing parents, with the same attributes. `absent` removes a directory with its content.',
     ),
     src: text('The target of a link. A symbolic link stores a relative path as it is written.'),
     ...directoryArguments,

@@ -10,8 +10,8 @@ const USUAL_UMASK = 0o022;
 /** The arguments of every step that makes a file. */
 export const attributeArguments = {
   mode: mode('Permission bits.'),
-  owner: text('Name or number of the owning user.'),
-  group: text('Name or number of the owning group.'),
+  owner: text('Name or UID of the owner.'),
+  group: text('Name or GID of the group.'),
   unsafe_writes: flag(
     'Overwrites a file in place if it cannot be replaced atomically, such as a bind mount. Only for files of at most 1 MiB.',
   ),

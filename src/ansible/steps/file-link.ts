@@ -92,7 +92,7 @@ export function planHardLink(observed: ObservedFile, args: FileArgs): Plan<Obser
   if (linkTarget === src || (isSame && (state !== 'file' || force))) {
     return planFileChange(observed, args, { ...common, idle: `${path} is the same file as ${src}` });
   }
-  const other = `${path} is ${isSame ? 'not a hard link' : 'another file'}`;
+  const other = `${path} is ${isSame ? 'not a hard link' : 'a different file'}`;
   if (state === 'directory') return refuse(`${path} is a directory`, 'Remove it first, with state: absent.');
   if (state !== 'absent' && state !== 'link' && !force) return refuse(other, FORCE_IT);
   const follows = follow && self === undefined;

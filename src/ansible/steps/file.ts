@@ -26,7 +26,7 @@ const ALTERED = ['file', 'inner', 'source', 'tree', 'followedTree'] as const;
 
 const stepOnAbsolutePaths = defineStep<typeof fileArguments, ObservedFile>({
   name: 'file',
-  summary: 'A path is a directory, a link, a file with certain attributes, or does not exist.',
+  summary: 'Creates or removes a file, directory or link, and sets its attributes.',
   args: fileArguments,
   examples: [
     `- file:
@@ -54,7 +54,7 @@ const directoryArgs = argumentsOf(['path'], { path: pathArgument, ...directoryAr
 /** `file` with `state: directory`. */
 export const directoryStep = defineStep<typeof directoryArgs, ObservedFile>({
   name: 'directory',
-  summary: 'A directory and its parents exist.',
+  summary: 'Creates a directory and its missing parents.',
   args: directoryArgs,
   freeForm: 'path',
   examples: [`- directory: path=/var/lib/rancher mode=0755`],
@@ -66,7 +66,7 @@ export const directoryStep = defineStep<typeof directoryArgs, ObservedFile>({
 const { owner, group } = attributeArguments;
 const linkArgs = argumentsOf(['path', 'src'], {
   path: pathArgument,
-  src: text('The target, as the link stores it.', { aliases: ['to', 'target'] }),
+  src: text('The target, stored in the link as written.', { aliases: ['to', 'target'] }),
   owner,
   group,
   force,
@@ -75,7 +75,7 @@ const linkArgs = argumentsOf(['path', 'src'], {
 /** `file` with `state: link` and `follow: false`. The target may be missing. */
 export const linkStep = defineStep<typeof linkArgs, ObservedFile>({
   name: 'link',
-  summary: 'A path is a symbolic link with a certain target.',
+  summary: 'Creates or updates a symbolic link.',
   args: linkArgs,
   examples: [`- link: path=/usr/local/bin/kubectl src=k3s`],
   alters: ALTERED,

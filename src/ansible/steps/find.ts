@@ -12,14 +12,14 @@ import { fileResult } from './stat.ts';
 const args = argumentsOf(
   ['paths'],
   {
-    paths: list('Folders to search.', { aliases: ['name', 'path'] }),
+    paths: list('Directories to search.', { aliases: ['name', 'path'] }),
     patterns: list('Patterns for names, see use_regex. Default: all names.', { aliases: ['pattern'] }),
-    excludes: list('Patterns for names to leave out.', { aliases: ['exclude'] }),
+    excludes: list('Patterns for names to exclude.', { aliases: ['exclude'] }),
     use_regex: flag('Patterns are regular expressions. Default: shell patterns.'),
     file_type: choice(['any', 'directory', 'file', 'link'], 'The type of files to find. Default file.'),
-    recurse: flag('Also searches subfolders.'),
+    recurse: flag('Also searches subdirectories.'),
     depth: whole('With recurse: how many levels to search.', { minimum: 1 }),
-    follow: flag('Also searches behind links to folders.'),
+    follow: flag('Follows symlinks to directories.'),
     hidden: flag('Also finds names that begin with a dot.'),
     contains: Type.Unsafe<string>({
       type: 'string',
@@ -62,8 +62,9 @@ const stepOnAbsolutePaths = defineStep<typeof args, Readonly<Record<string, Foun
       args.size === undefined
         ? undefined
         : amount(args.size, { b: 1, k: 1024, m: 1024 ** 2, g: 1024 ** 3, t: 1024 ** 4 });
-    if (Number.isNaN(age)) return refuse(`age ${args.age} is not a time`, 'Write 2w, 3d, 12h, 30m or 10s.');
-    if (Number.isNaN(size)) return refuse(`size ${args.size} is not a size`, 'Write 10m, 1g or 512k.');
+    if (Number.isNaN(age))
+      return refuse(`age ${args.age} is not a valid duration`, 'Write 2w, 3d, 12h, 30m or 10s.');
+    if (Number.isNaN(size)) return refuse(`size ${args.size} is not a valid size`, 'Write 10m, 1g or 512k.');
     const matches = (all: typeof patterns, name: string) =>
       all.some((one) => typeof one !== 'string' && one(name));
     const stamp = { atime: 'accessedAtS', ctime: 'changedAtS', mtime: 'modifiedAtS' }[

@@ -12,12 +12,12 @@ const args = argumentsOf(
   {
     state: choice(['enabled', 'disabled', 'present', 'absent'], 'Whether the zone has the given entry.'),
     zone: text('The zone. Default: the default zone of firewalld.'),
-    service: text('A service of firewalld, for instance ssh.'),
+    service: text('A firewalld service, for instance ssh.'),
     port: text('Port and protocol: 6443/tcp, 30000-32767/tcp.'),
     source: text('A network. Its traffic belongs to the zone.'),
     interface: text('An interface. Its traffic belongs to the zone.'),
     protocol: text('A protocol.'),
-    rich_rule: text('A rule in the rich language of firewalld.'),
+    rich_rule: text('A firewalld rich rule.'),
     masquerade: flag('Masquerading in the zone. Only true is supported; disable it with state.'),
     permanent: flag(
       'Changes the permanent configuration, which survives a reload and a reboot. Default false; always true if firewalld is not running.',
@@ -34,7 +34,7 @@ type ZoneArgs = Static<typeof args>;
 /** ansible.posix's `firewalld`. */
 export const firewalldStep = defineStep({
   name: 'firewalld',
-  summary: 'A zone of firewalld has an entry (a service, port, source, interface or rule), or does not.',
+  summary: 'Adds or removes a service, port, source, interface or rule in a firewalld zone.',
   args,
   examples: [`- firewalld: port=6443/tcp permanent=true immediate=true state=enabled`],
   look: (args) => ({ entry: ask(firewalldEntry(args.zone, optionOf(args) ?? 'masquerade')) }),

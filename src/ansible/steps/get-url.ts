@@ -37,9 +37,11 @@ import { landedAttributes, landingArguments } from './landed-file.ts';
 const args = argumentsOf(
   ['url', 'dest'],
   {
-    url: text('The address: https://, http:// or ftp://.'),
-    dest: hostPath('The path of the file, or an existing folder; the name is then that in the URL.'),
-    checksum: text('ALGORITHM:HEX, or ALGORITHM:URL of a list of checksums. Without it, use only https.'),
+    url: text('The URL: https://, http:// or ftp://.'),
+    dest: hostPath(
+      'The path of the file, or an existing directory, in which case the file name is taken from the URL.',
+    ),
+    checksum: text('ALGORITHM:HEX, or ALGORITHM:URL of a checksum file. Without it, use only https.'),
     force: flag(
       'Without a checksum: downloads the file in every run. Default false: only if the server has a newer one.',
     ),
@@ -53,7 +55,7 @@ const args = argumentsOf(
     http_agent: text('The User-Agent header.'),
     force_basic_auth: flag('A given user name is always sent with the first request; false gives a warning.'),
     decompress: flag('The file is stored as the server sends it; true gives a warning.'),
-    tmp_dest: text('Ignored, with a warning: the temporary file is beside dest.'),
+    tmp_dest: text('Ignored, with a warning: the temporary file is created next to dest.'),
     use_proxy: flag('Whether the proxies in the environment of the host are used. Default true.'),
   },
   `Needs curl or wget on the host, and curl if there are headers or a password. Not supported: \`client_cert\`, \`use_netrc\`, \`ciphers\` and \`unredirected_headers\`; use \`command: curl …\`. ${missingAttributes}`,
@@ -75,7 +77,7 @@ interface Observed {
 
 const stepOnAbsolutePaths = defineStep<typeof args, Observed>({
   name: 'get_url',
-  summary: 'A file on the host is downloaded from a URL, and has the given checksum.',
+  summary: 'Downloads a file from a URL to the host and verifies its checksum.',
   args,
   examples: [
     `- get_url:
@@ -134,7 +136,7 @@ function planDownload(observed: Observed, args: UrlArgs): Plan<Observed> {
       ? args.force !== true && !isInto && observed.isNotModified !== false
       : (isInto ? observed.innerChecksum : observed.checksum) === sum.hex;
   if (now?.type === 'file' && mended !== undefined && isRight) {
-    const idle = sum === undefined ? `${dest} exists` : `${dest} has the checksum`;
+    const idle = sum === undefined ? `${dest} exists` : `${dest} has the expected checksum`;
     const plan = planAttributeChange<Observed>(dest, mended, idle, {}, { touches: touchesOfPath(dest) });
     const exists = `file already exists${plan.verdict === 'change' ? ' but file attributes changed' : ''}`;
     const response =
@@ -158,7 +160,7 @@ function planDownload(observed: Observed, args: UrlArgs): Plan<Observed> {
     now === undefined
       ? `${dest} does not exist`
       : sum !== undefined
-        ? `${dest} has another checksum`
+        ? `${dest} has a different checksum`
         : args.force === true
           ? 'force is set'
           : `the server may have a newer file than ${dest}`;
@@ -199,7 +201,8 @@ function requestOf(args: UrlArgs): Request {
 }
 
 function warningOf(args: UrlArgs): Notice | undefined {
-  if (args.tmp_dest !== undefined) return ignoredArgument('tmp_dest', 'the temporary file is beside dest');
+  if (args.tmp_dest !== undefined)
+    return ignoredArgument('tmp_dest', 'the temporary file is created next to dest');
   if (args.decompress === true)
     return ignoredArgument('decompress', 'the file is stored as the server sends it');
   return basicAuthWarning(args);

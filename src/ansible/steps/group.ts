@@ -7,18 +7,18 @@ import { run } from './run-action.ts';
 
 const args = argumentsOf(['name'], {
   name: text('The group.'),
-  gid: whole('The number of the group.', { minimum: 0 }),
+  gid: whole('The group ID.', { minimum: 0 }),
   state: choice(['present', 'absent'], 'Whether the group exists. Default present.'),
-  system: flag('A new group gets a number from the system range.'),
-  non_unique: flag('The number may belong to another group too.'),
-  local: anything('Ignored: only groups of the host itself are managed.'),
+  system: flag('A new group gets a GID from the system range.'),
+  non_unique: flag('Allows a GID that another group already has.'),
+  local: anything('Ignored: only local groups are managed.'),
   force: flag('With state: absent, removes the group even if it is the primary group of a user.'),
 });
 
 /** Ansible's `group`. */
 export const groupStep = defineStep({
   name: 'group',
-  summary: 'A group exists, or does not.',
+  summary: 'Creates or removes a group.',
   args,
   examples: [`- group: name=k3s system=true`],
   look: (args) => ({ group: ask(group(args.name)) }),
@@ -28,9 +28,9 @@ export const groupStep = defineStep({
     const now = observed.group;
     const shared = non_unique === true ? ['-o'] : [];
     if (state === 'absent') {
-      if (now === undefined) return unchanged(`there is no group ${name}`, absent);
+      if (now === undefined) return unchanged(`group ${name} does not exist`, absent);
       const remove = sh`if command -v groupdel >/dev/null 2>&1; then groupdel ${force === true ? ['-f'] : []} ${name}; else delgroup ${name}; fi`;
-      return change(`there is a group ${name}`, [run(`remove group ${name}`, remove)], {
+      return change(`group ${name} exists`, [run(`remove group ${name}`, remove)], {
         after: { group: undefined },
         touches: accountTouches,
         result: () => absent,
@@ -40,7 +40,7 @@ export const groupStep = defineStep({
       const number = gid === undefined ? [] : ['-g', String(gid)];
       const add = sh`if command -v groupadd >/dev/null 2>&1; then groupadd ${[...(system ? ['-r'] : []), ...number, ...shared]} ${name}; else addgroup ${[...(system ? ['-S'] : []), ...number]} ${name}; fi`;
       return change(
-        `there is no group ${name}`,
+        `group ${name} does not exist`,
         [run(`add group ${name}`, sh`${add} || exit\n${group(name).sh}`)],
         {
           touches: accountTouches,
@@ -53,7 +53,7 @@ export const groupStep = defineStep({
     }
     if (gid !== undefined && gid !== now.gid) {
       return change(
-        `group ${name} has the number ${now.gid}, not ${gid}`,
+        `group ${name} has GID ${now.gid}, not ${gid}`,
         [run(`change the number of group ${name} to ${gid}`, sh`groupmod -g ${gid} ${shared} ${name}`)],
         {
           after: { group: { name, gid } },
@@ -62,6 +62,6 @@ export const groupStep = defineStep({
         },
       );
     }
-    return unchanged(`there is a group ${name}`, { ...result, gid: now.gid });
+    return unchanged(`group ${name} exists`, { ...result, gid: now.gid });
   },
 });

@@ -14,7 +14,7 @@ const args = argumentsOf(['name'], {
 export const hostnameStep = defineStep({
   name: 'hostname',
   setsFacts: true,
-  summary: 'The host has the given name, now and after a reboot.',
+  summary: 'Sets the host name, persistently.',
   args,
   freeForm: 'name',
   examples: [`- hostname: name="{{ inventory_hostname }}"`],
@@ -38,7 +38,7 @@ export const hostnameStep = defineStep({
       name: desired,
       ansible_facts: { ansible_hostname: short, ansible_nodename: desired, ...qualified },
     };
-    if (inUse === desired && onDisk === desired) return unchanged(`the name is ${desired}`, result);
+    if (inUse === desired && onDisk === desired) return unchanged(`the host name is ${desired}`, result);
     const script = hasHostnamectl
       ? sh`hostnamectl set-hostname ${desired}`
       : lines(
@@ -50,7 +50,7 @@ export const hostnameStep = defineStep({
           sh`hostname ${desired} 2>/dev/null || printf %s ${desired} >/proc/sys/kernel/hostname`,
         );
     return change(
-      inUse === desired ? `/etc/hostname says ${onDisk || 'nothing'}` : `the name is ${inUse}`,
+      inUse === desired ? `/etc/hostname contains ${onDisk || 'no name'}` : `the host name is ${inUse}`,
       [{ ...run(`set the host name to ${desired}`, script), danger: 'none' }],
       {
         diff: [{ subject: 'host name', before: inUse === desired ? onDisk : inUse, after: desired }],

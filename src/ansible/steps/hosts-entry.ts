@@ -5,16 +5,16 @@ import { editFile, editQueries, joinLines, splitLines } from './edited-file.ts';
 const args = argumentsOf(['address', 'names'], {
   address: text('The IP address.', { aliases: ['ip'] }),
   names: list(
-    'Its names, the canonical one first. They are removed from all other addresses of the same family (IPv4 or IPv6).',
+    'The host names, canonical name first. They are removed from all other addresses of the same family (IPv4 or IPv6).',
     { aliases: ['name', 'hosts'] },
   ),
-  state: choice(['present', 'absent'], 'Whether the names have this address. Default present.'),
+  state: choice(['present', 'absent'], 'Whether the names map to this address. Default present.'),
   path: path('The file. Default /etc/hosts.'),
 });
 
 export const hostsEntryStep = defineStep({
   name: 'hosts_entry',
-  summary: 'In /etc/hosts, names have the given address and no other.',
+  summary: 'Maps host names to exactly one address in /etc/hosts.',
   args,
   examples: [`- hosts_entry:\n    address: 10.0.0.10\n    names: [k3s.example.com, k3s]`],
   look: (args) => editQueries({ path: args.path ?? '/etc/hosts' }),

@@ -11,12 +11,14 @@ import { run } from './run-action.ts';
 const args = argumentsOf(['name'], {
   name: text('The module, for instance br_netfilter.'),
   state: choice(['present', 'absent'], 'Loaded (the default) or not.'),
-  params: text('Parameters of the module. If it is loaded at boot, also in /etc/modprobe.d/NAME.conf.'),
+  params: text(
+    'Module parameters. If the module is loaded at boot, they are also written to /etc/modprobe.d/NAME.conf.',
+  ),
   persistent: choice(
     ['disabled', 'present', 'absent'],
     'Whether a file in /etc/modules-load.d loads it at boot. `disabled` leaves that file alone. Default: present for `kernel_module`, disabled for `modprobe`.',
   ),
-  load_file: path('The file that loads it at boot. Default /etc/modules-load.d/NAME.conf.'),
+  load_file: path('The file that loads the module at boot. Default /etc/modules-load.d/NAME.conf.'),
 });
 
 interface Observed extends LandingSite {
@@ -47,34 +49,34 @@ function moduleStep(name: string, isPersistent: boolean, summary: string) {
       const parts = new ChangeParts<Observed>();
       if (state === 'present' && observed.module === 'missing') {
         return refuse(
-          `the running kernel has no module ${module}, and none is installed for it`,
+          `kernel module ${module} is neither built in nor installed for the running kernel`,
           'Install the package that has it (kernel-modules-extra, linux-modules-extra-…), or reboot into the installed kernel.',
         );
       }
       if (state === 'present' && observed.module === 'available') {
         const parameters = (args.params ?? '').split(/\s+/).filter((word) => word !== '');
-        parts.add('it is not loaded', run(`load ${module}`, sh`modprobe -- ${module} ${parameters}`));
+        parts.add('not loaded', run(`load ${module}`, sh`modprobe -- ${module} ${parameters}`));
         parts.after = { module: 'loaded' };
       }
       if (state === 'absent' && observed.module === 'loaded') {
-        parts.add('it is loaded', run(`unload ${module}`, sh`modprobe -r -- ${module}`));
+        parts.add('currently loaded', run(`unload ${module}`, sh`modprobe -r -- ${module}`));
         parts.after = { module: 'available' };
       }
       if (persistent === 'present' && observed.module !== 'built-in') {
         const landing = landFile(observed, { path: file, content: `${module}\n`, makeParents: true });
-        parts.join(landing, 'it is not loaded at boot');
+        parts.join(landing, 'not loaded at boot');
         const { options, optionsText, optionsParent } = observed;
         if (options !== undefined && optionsText !== undefined && optionsParent !== undefined) {
           const place = { file: options, content: optionsText, parent: optionsParent, me: observed.me };
           const content = `options ${module} ${args.params?.trim()}\n`;
           const written = landFile(place, { path: optionsFile(args), content, makeParents: true });
           const { after } = parts;
-          parts.join(written, 'its parameters are not set at boot');
+          parts.join(written, 'parameters are not set at boot');
           if (written.verdict === 'change')
             parts.after = { ...after, options: written.after?.file, optionsText: written.after?.content };
         }
       } else if (persistent === 'absent' && observed.file.self !== undefined) {
-        parts.add('it is loaded at boot', { kind: 'remove', path: file, danger: 'none' });
+        parts.add('loaded at boot', { kind: 'remove', path: file, danger: 'none' });
         parts.after = { ...parts.after, file: noFile, content: noContent };
       }
       return parts.plan(unchanged(`${module} is ${observed.module}`, { name: module }), {
@@ -95,11 +97,7 @@ function fileOf(args: { readonly name: string; readonly load_file?: string }): s
   return args.load_file ?? `/etc/modules-load.d/${args.name}.conf`;
 }
 
-export const kernelModuleStep = moduleStep(
-  'kernel_module',
-  true,
-  'A kernel module is loaded now and at boot.',
-);
+export const kernelModuleStep = moduleStep('kernel_module', true, 'Loads a kernel module, now and at boot.');
 
 /** community.general's `modprobe`, which changes nothing for the next boot by default. */
-export const modprobeStep = moduleStep('modprobe', false, 'A kernel module is loaded.');
+export const modprobeStep = moduleStep('modprobe', false, 'Loads or unloads a kernel module.');

@@ -81,10 +81,10 @@ export interface DesiredFile extends DesiredAttributes {
 
 /** The arguments of `copy` and `template` that say how a file is written. */
 export const landingArguments = {
-  backup: flag('Keeps the old file beside the new one, with the time in its name.'),
+  backup: flag('Keeps a timestamped backup of the old file in the same directory.'),
   force: flag('If false, an existing file stays as it is. Default true.'),
   follow: flag('If dest is a link, writes to its target instead of replacing the link.'),
-  validate: text('A command that must accept the new file first; %s stands for its path.'),
+  validate: text('A command that validates the new file before it is put in place; %s is its path.'),
 };
 
 export type LandingArgs = Given<typeof attributeArguments> & Given<typeof landingArguments>;
@@ -123,7 +123,7 @@ export function landFile(site: LandingSite, desired: DesiredFile): LandedPlan {
   const makesFolder = file.self === undefined && site.parent.followed?.type !== 'directory';
   if (makesFolder && makeParents === false) {
     return refuse(
-      `the folder ${folder} does not exist`,
+      `the directory ${folder} does not exist`,
       `Add a step before it: file: path=${folder} state=directory.`,
     );
   }

@@ -30,7 +30,7 @@ type LineArgs = Static<typeof args>;
 
 const stepOnAbsolutePaths = defineStep({
   name: 'lineinfile',
-  summary: 'A text file has a certain line, or does not.',
+  summary: 'Adds, replaces or removes a line in a text file.',
   args,
   examples: [
     `- lineinfile:

@@ -15,7 +15,7 @@ export function isVault(bytes: Buffer | undefined): boolean {
 export function missingSource(name: string, source: ControlFile | undefined): Refuse {
   const searched = source?.kind === 'missing' ? source.searched : [];
   return refuse(
-    `there is no file ${name} on the control node`,
+    `${name} was not found on the control node`,
     searched.length === 0
       ? 'Check its name.'
       : `fleet looked for ${searched.join(', ')}. Put the file there or correct src.`,

@@ -22,15 +22,15 @@ const args = argumentsOf(['path', 'state'], {
   dump: text('The fifth field in fstab. Default 0.'),
   passno: text('The sixth field in fstab. Default 0.'),
   boot: flag('If false, adds the option noauto.'),
-  fstab: path('Another file than /etc/fstab.'),
-  backup: flag('Keeps the old fstab beside the new one.'),
+  fstab: path('The file to edit instead of /etc/fstab.'),
+  backup: flag('Keeps a backup of the old fstab.'),
   opts_no_log: anything('Ignored: use no_log on the task to hide the options.'),
 });
 
 /** ansible.posix's `mount`. */
 export const mountStep = defineStep({
   name: 'mount',
-  summary: 'A filesystem is mounted or not, now and at boot.',
+  summary: 'Mounts or unmounts a filesystem, and manages its fstab entry.',
   args,
   examples: [
     `- mount:\n    path: /var/lib/longhorn\n    src: /dev/disk/by-label/longhorn\n    fstype: ext4\n    opts: noatime\n    state: mounted`,
@@ -72,7 +72,7 @@ export const mountStep = defineStep({
     if (next !== before) {
       parts.join(
         landFile(observed, { path: fstab, content: next, follow: true, backup: args.backup }),
-        wantsEntry ? `${fstab} has no such entry` : `${fstab} mounts it`,
+        wantsEntry ? `${fstab} has no matching entry` : `${fstab} has an entry for ${target}`,
       );
     }
     if ((state === 'mounted' || state === 'ephemeral') && !isMounted) {
@@ -84,7 +84,7 @@ export const mountStep = defineStep({
       parts.add(`${target} is not mounted`, run(`mount ${target}`, script));
     } else if (state === 'mounted' && next !== before) {
       const script = sh`mount -o remount -- ${target} 2>/dev/null || { umount -- ${target} && mount -- ${target}; }`;
-      parts.add('its options change', { ...run(`remount ${target}`, script), danger: 'none' });
+      parts.add('the mount options differ', { ...run(`remount ${target}`, script), danger: 'none' });
     } else if ((state === 'unmounted' || state === 'absent') && isMounted) {
       parts.add(`${target} is mounted`, {
         ...run(`unmount ${target}`, sh`umount -- ${target}`),
@@ -94,7 +94,7 @@ export const mountStep = defineStep({
     if (state === 'absent' && observed.point.self?.type === 'directory') {
       // Not with `rm -r`: files under a mount point do not belong to the filesystem that was mounted there.
       const remove = run(`remove the empty folder ${target}`, sh`rmdir -- ${target}`);
-      parts.add(`the folder ${target} exists`, remove);
+      parts.add(`the directory ${target} exists`, remove);
     }
     return parts.plan(unchanged(`${target} is ${state}`), {
       touches: [

@@ -8,15 +8,17 @@ import { landFile, siteQueries } from './landed-file.ts';
 import { run } from './run-action.ts';
 
 const args = argumentsOf(['content'], {
-  content: text('The whole file of rules, for nft -f.'),
+  content: text('The complete ruleset, as read by nft -f.'),
   path: path('The file. Default /etc/nftables.conf, which Debian loads at boot.'),
-  table: text('A table of these rules, such as inet filter. If it is missing, they are loaded again.'),
+  table: text(
+    'A table in the ruleset, such as inet filter. If the table is missing, the ruleset is reloaded.',
+  ),
 });
 
 /** A file of nftables rules. It is checked before it replaces the old one, and loaded after a change. */
 export const nftablesStep = defineStep({
   name: 'nftables',
-  summary: 'The rules of a file are loaded in nftables, now and at boot.',
+  summary: 'Writes an nftables ruleset and loads it, now and at boot.',
   args,
   examples: [
     `- nftables:\n    table: inet filter\n    content: |\n      flush ruleset\n      table inet filter {\n        chain input { type filter hook input priority 0; policy accept; }\n      }`,

@@ -50,7 +50,7 @@ export function packageName(written: string): PackageName {
 
 /** The refusal for a host whose package manager fleet does not support. */
 export const unknownManager = refuse(
-  'fleet does not know the package manager of the host',
+  'the host has no supported package manager',
   'fleet supports apt, dnf, yum, zypper, pacman and apk. Use command for others.',
 );
 
@@ -193,7 +193,7 @@ function packageChange(
 export function repositoriesSkipped(repositories: readonly string[]): Notice {
   return {
     code: 'REPOSITORIES_SKIPPED',
-    message: `the package manager left out repositories with errors, which may have newer packages: ${repositories.join(', ')}`,
+    message: `the package manager skipped repositories with errors, which may have newer packages: ${repositories.join(', ')}`,
     fix: 'Repair or disable them on the host.',
   };
 }

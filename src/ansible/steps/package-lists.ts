@@ -6,7 +6,7 @@ import { planPackages } from './package-change.ts';
 
 const args = argumentsOf([], {
   wanted: flag('If false, the step does nothing. Default true.'),
-  older_than: whole('When package lists are old, in seconds. Default 86400.', { minimum: 0 }),
+  older_than: whole('The age in seconds after which the lists are refreshed. Default 86400.', { minimum: 0 }),
 });
 
 interface Observed {
@@ -15,7 +15,7 @@ interface Observed {
 
 export const packageListsStep = defineStep<typeof args, Observed>({
   name: 'package_lists',
-  summary: 'The package lists on the host are recent, if its package manager stores any.',
+  summary: 'Refreshes outdated package lists, if the package manager stores any.',
   args,
   examples: ['- package_lists:\n', '- package_lists: older_than=3600\n'],
   look: (args): Queries<Observed> =>

@@ -51,9 +51,13 @@ export function withRefresh<Observed>(
   // Ansible's modules for dnf, yum and zypper never report new lists as a change.
   const countsAlone = isAlone && ['apt', 'apk', 'pacman'].includes(manager);
   const changes = plan.verdict === 'change' && plan.changesNothing !== true;
-  const refreshed = change<Observed>('update_cache asks for new package lists', [first, ...rest], {
-    warning: plan.warning,
-  });
+  const refreshed = change<Observed>(
+    'update_cache requests a refresh of the package lists',
+    [first, ...rest],
+    {
+      warning: plan.warning,
+    },
+  );
   return {
     ...refreshed,
     ...(plan.verdict === 'change' ? { ...plan, actions: refreshed.actions } : {}),

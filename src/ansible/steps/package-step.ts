@@ -23,14 +23,14 @@ export const stateArgument = choice(
   'Installed (the default), the latest version, or removed.',
 );
 
-export const autoremoveArgument = flag('Also removes packages that only the removed ones needed.');
+export const autoremoveArgument = flag('Also removes dependencies that are no longer needed.');
 export const downgradeArgument = flag('Lets an older version replace a newer one.');
 export const unsignedArgument = flag(
   'Installs packages without a valid signature. Importing the key is safer.',
 );
 
 export const lockTimeoutArgument = whole(
-  `How long to wait for another process that uses the packages, in seconds. Default ${usualLockTimeoutS}.`,
+  `How long to wait for the package manager lock, in seconds. Default ${usualLockTimeoutS}.`,
   { minimum: 0 },
 );
 
@@ -99,7 +99,7 @@ export function planPackageStep<Observed extends ObservedPackage>(
         : planUpgradeAll(observed.upgrades);
     const desired = desiredPackages(observed.packages, args, options, onlyInstalled);
     if (desired.names.length === 0)
-      return unchanged(onlyInstalled ? 'none of the packages is installed' : 'no package is named');
+      return unchanged(onlyInstalled ? 'none of the packages is installed' : 'no package is specified');
     const named = desired.names.map(packageName);
     if (manager === 'apt' && desired.state !== 'absent' && named.some(({ name }) => /[*?[]|>=/.test(name)))
       return planUnpredictable(

@@ -16,7 +16,7 @@ export function waitForPackages(
       // Between the two questions the process of a lock can end, so the first answer does not count.
       hopeless: (now, first) =>
         now !== first && now !== undefined && now.holder === undefined
-          ? `${now.file} is left over from a crash: remove it if no package manager runs`
+          ? `${now.file} is left over from a crash: remove it if no package manager is running`
           : undefined,
       deadlineMs: lockTimeoutS * 1000,
       everyMs: 2000,
@@ -25,5 +25,5 @@ export function waitForPackages(
 }
 
 function heldText({ holder, file }: PackageLock): string {
-  return `${holder ?? 'no process that fleet can see'} holds ${file}`;
+  return `${holder ?? 'an unknown process'} holds ${file}`;
 }

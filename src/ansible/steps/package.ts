@@ -10,7 +10,7 @@ const args = argumentsOf(['name'], {
     { aliases: ['pkg'] },
   ),
   state: stateArgument,
-  use: choice(['auto', ...packageManagers], 'The package manager. Default: that of the host.'),
+  use: choice(['auto', ...packageManagers], 'The package manager. Default: detected on the host.'),
   update_cache: flag('Downloads the package lists first.'),
   cache_valid_time: whole('Downloads the package lists only if they are older than this, in seconds.', {
     minimum: 0,
@@ -20,7 +20,7 @@ const args = argumentsOf(['name'], {
 /** Ansible's `package`, for all package managers that fleet supports. */
 export const packageStep = defineStep({
   name: 'package',
-  summary: 'Packages are installed, up to date or removed, with the package manager of the host.',
+  summary: 'Installs, upgrades or removes packages with the package manager of the host.',
   args,
   freeForm: 'name',
   examples: [

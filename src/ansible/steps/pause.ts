@@ -6,9 +6,9 @@ const args = argumentsOf([], {
   seconds: text('Seconds to wait.'),
   minutes: text('Minutes to wait.'),
   prompt: text(
-    'Shown while it waits. Without a time it is not supported: a run does not ask questions. Use vars_prompt.',
+    'Shown during the pause. Needs seconds or minutes, because fleet does not prompt during a run. Use vars_prompt for input.',
   ),
-  echo: flag('Ignored: a run does not ask questions.'),
+  echo: flag('Ignored: fleet does not prompt during a run.'),
 });
 
 /** Ansible's `pause`, without its prompt. */
@@ -22,11 +22,14 @@ export const pauseStep = defineStep({
   plan(_seen, args) {
     const seconds = Number(args.seconds ?? 0) + 60 * Number(args.minutes ?? 0);
     if (!Number.isFinite(seconds) || seconds < 0)
-      return refuse('the length of the pause is not a number', 'Write for instance seconds: 5.');
+      return refuse('the pause duration is not a valid number', 'Write for instance seconds: 5.');
     if (seconds === 0 && args.prompt !== undefined) {
-      return refuse('a run does not ask questions', 'Use vars_prompt, --step, or pause: seconds=….');
+      return refuse(
+        'pause cannot prompt for input during a run',
+        'Use vars_prompt, --step, or pause: seconds=….',
+      );
     }
-    if (seconds === 0) return unchanged('the pause has no length');
+    if (seconds === 0) return unchanged('the duration is 0');
     return waits(
       `waits ${seconds} s${args.prompt === undefined ? '' : `: ${args.prompt}`}`,
       [{ kind: 'pause', durationMs: seconds * 1000 }],

@@ -4,16 +4,16 @@ import { identity } from '../facts/identity.ts';
 import { argumentsOf, text } from './arguments.ts';
 
 const args = argumentsOf([], {
-  data: text('The answer. Default pong.'),
+  data: text('The value to return. Default pong.'),
 });
 
 /** Ansible's `ping`. */
 export const pingStep = defineStep({
   name: 'ping',
-  summary: 'The host answers, and the user of the step can log in.',
+  summary: 'Checks that the host is reachable and the user can log in.',
   args,
   examples: [`- ping:`],
   readsOnly: true,
   look: () => ({ me: ask(identity) }),
-  plan: (observed, args) => unchanged(`answers as ${observed.me.user}`, { ping: args.data ?? 'pong' }),
+  plan: (observed, args) => unchanged(`reachable as ${observed.me.user}`, { ping: args.data ?? 'pong' }),
 });

@@ -5,7 +5,7 @@ import { runAlways, shellScript } from './command-outcome.ts';
 
 const args = argumentsOf(['cmd'], {
   cmd: secretText('The shell script.', { aliases: ['_raw_params'] }),
-  executable: text('Another shell than /bin/sh, for instance /bin/bash.'),
+  executable: text('The shell to use instead of /bin/sh, for instance /bin/bash.'),
 });
 
 /** Ansible's `raw`. No step of fleet needs Python on the host, so it differs from `shell` only in its arguments. */

@@ -107,12 +107,7 @@ function readAll(step: AnyStep, written: unknown, where: Place | undefined, unte
     }
     if (value === undefined || value === null || isOmitted(value)) continue;
     if (name in read) {
-      problem(
-        'INVALID_ARGUMENT',
-        `${name} is given twice (${key} is another name for it)`,
-        'Keep one of them.',
-        key,
-      );
+      problem('INVALID_ARGUMENT', `${name} is given twice (${key} is an alias)`, 'Keep one of them.', key);
       continue;
     }
     if (untemplated && hasTemplate(value)) templated.add(name);

@@ -28,7 +28,7 @@ const args = argumentsOf([], {
 /** Ansible's `reboot`. */
 export const rebootStep = defineStep({
   name: 'reboot',
-  summary: 'Reboots the host and waits until it answers again.',
+  summary: 'Reboots the host and waits until it is reachable again.',
   args,
   examples: [`- reboot: reboot_timeout=300\n  when: cmdline.changed`],
   look: () => ({}),

@@ -15,7 +15,7 @@ const args = argumentsOf(
     replace: text('The new text; \\1 and \\g<name> stand for groups. Without it the matches are removed.'),
     after: text('Replaces only after the first match of this regular expression.'),
     before: text(
-      'Replaces only before the last match of this regular expression, or with after before the next one.',
+      'Replaces only before the last match of this regular expression, or, with after, before the first match that follows it.',
     ),
     encoding: text('Only UTF-8 is supported; any other encoding gives a warning.'),
   },
@@ -24,7 +24,7 @@ const args = argumentsOf(
 
 const stepOnAbsolutePaths = defineStep({
   name: 'replace',
-  summary: 'All matches of a pattern in a text file are replaced.',
+  summary: 'Replaces all matches of a regular expression in a text file.',
   args,
   examples: [`- replace:\n    path: /etc/fstab\n    regexp: '^([^#].*\\sswap\\s.*)$'\n    replace: '# \\1'`],
   alters: ['file', 'content'],

@@ -11,7 +11,7 @@ import { missingSource } from './local-source.ts';
 
 const args = argumentsOf(['cmd'], {
   cmd: text('A script on the control node, with its arguments.', { aliases: ['_raw_params'] }),
-  executable: text('The program that runs the script, instead of the one in its first line.'),
+  executable: text('The program that runs the script, instead of the one in its shebang line.'),
   chdir: commandArguments.chdir,
   ...guardArguments,
 });
@@ -19,7 +19,7 @@ const args = argumentsOf(['cmd'], {
 /** Ansible's `script`. */
 export const scriptStep = defineStep({
   name: 'script',
-  summary: 'Runs a script of the control node on the host, and removes it afterwards.',
+  summary: 'Copies a local script to the host, runs it and removes it.',
   args,
   freeForm: 'cmd',
   examples: [`- script: grow-disk.sh /dev/vda creates=/etc/disk-grown`],

@@ -10,11 +10,11 @@ import { run } from './run-action.ts';
 const args = argumentsOf([], {
   state: choice(
     ['report', 'permissive', 'enforcing', 'disabled'],
-    'The wanted mode. `report` (the default) changes nothing. `disabled` needs a reboot.',
+    'The desired mode. `report` (the default) changes nothing. `disabled` needs a reboot.',
   ),
   policy: text('The policy, for instance targeted.'),
-  configfile: anything('Ignored: it is /etc/selinux/config.', { aliases: ['conf', 'file'] }),
-  update_kernel_param: anything('Ignored: the command line of the kernel does not change.'),
+  configfile: anything('Ignored: the file is always /etc/selinux/config.', { aliases: ['conf', 'file'] }),
+  update_kernel_param: anything('Ignored: the kernel command line is not changed.'),
 });
 
 const CONFIG = '/etc/selinux/config';
@@ -22,7 +22,7 @@ const CONFIG = '/etc/selinux/config';
 /** ansible.posix's `selinux`. */
 export const selinuxStep = defineStep({
   name: 'selinux',
-  summary: 'SELinux is enforcing, permissive or disabled, now and after a reboot.',
+  summary: 'Sets SELinux to enforcing, permissive or disabled, persistently.',
   args,
   freeForm: 'state',
   examples: [`- selinux: state=enforcing policy=targeted`],
@@ -35,20 +35,20 @@ export const selinuxStep = defineStep({
     if (desired === 'report') return unchanged(`SELinux is ${inUse}`, mode);
     const before = observed.content.text;
     if (before === undefined) {
-      const none = 'the host has no SELinux';
+      const none = 'SELinux is not installed';
       return desired === 'disabled' && inUse === 'disabled'
         ? unchanged(none, mode)
-        : refuse(none, 'Install its policy first, or skip this step for this host.');
+        : refuse(none, 'Install the SELinux policy first, or skip this step for this host.');
     }
     const parts = new ChangeParts<typeof observed>();
     const text = withConfig(before, desired, args.policy);
     if (text !== before) {
       const landing = landFile(observed, { path: CONFIG, content: text, follow: true });
-      parts.join(landing, `${CONFIG} says ${onDisk ?? 'nothing'}`);
+      parts.join(landing, `${CONFIG} sets ${onDisk ?? 'no mode'}`);
     }
     if (inUse !== 'disabled' && desired !== 'disabled' && inUse !== desired) {
       const script = sh`setenforce ${desired === 'enforcing' ? 1 : 0}`;
-      parts.add(`it is ${inUse}`, run(`set SELinux to ${desired}`, script));
+      parts.add(`SELinux is ${inUse}`, run(`set SELinux to ${desired}`, script));
       parts.after = { ...parts.after, selinux: { ...selinux, inUse: desired, onDisk: desired } };
     }
     const needsReboot = (inUse === 'disabled') !== (desired === 'disabled');

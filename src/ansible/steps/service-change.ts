@@ -10,7 +10,7 @@ import { run } from './run-action.ts';
 export const serviceArguments = {
   state: choice(
     ['started', 'stopped', 'restarted', 'reloaded'],
-    'The wanted state. `restarted` and `reloaded` act in every run.',
+    'The desired state. `restarted` and `reloaded` act in every run.',
   ),
   enabled: flag('Whether the service starts at boot.'),
 };
@@ -56,9 +56,9 @@ export function planService({ service }: Readonly<Observed>, desired: DesiredSer
   };
   const systemctl = (verb: string): ShellScript => sh`systemctl ${[...flags, verb]} -- ${name}`;
   const isUnmasking = masked === false && service.masked;
-  if (isUnmasking) act('it is masked', 'unmask', systemctl('unmask'), { masked, enablement: 'disabled' });
+  if (isUnmasking) act('masked', 'unmask', systemctl('unmask'), { masked, enablement: 'disabled' });
   if (masked === true && !service.masked)
-    act('it is not masked', 'mask', systemctl('mask'), { masked, enablement: 'masked' });
+    act('not masked', 'mask', systemctl('mask'), { masked, enablement: 'masked' });
   // A mask hides whether the unit is enabled.
   const setsEnablement = enabled !== undefined && (isUnmasking || enabled !== isEnabled(after));
   if (setsEnablement) {
@@ -67,14 +67,14 @@ export function planService({ service }: Readonly<Observed>, desired: DesiredSer
       service.manager === 'systemd'
         ? systemctl(verb)
         : sh`rc-update ${enabled ? 'add' : 'del'} ${name} ${desired.runlevel ?? 'default'}`;
-    act(enabled ? 'it does not start at boot' : 'it starts at boot', verb, script, {
+    act(enabled ? 'not enabled at boot' : 'enabled at boot', verb, script, {
       enablement: `${verb}d`,
     });
   }
   const verb = controlVerb(service, state);
   if (verb !== undefined) {
     const because =
-      verb === 'restart' || verb === 'reload' ? `a ${verb} is requested` : `it is ${service.active}`;
+      verb === 'restart' || verb === 'reload' ? `a ${verb} is requested` : `currently ${service.active}`;
     const script =
       service.manager === 'systemd' ? withJournal(systemctl(verb), name) : sh`rc-service ${name} ${verb}`;
     act(because, verb, script, { active: verb === 'stop' ? 'inactive' : 'active' });

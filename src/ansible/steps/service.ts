@@ -19,7 +19,7 @@ const args = argumentsOf(['name'], {
 export const serviceStep = defineStep({
   name: 'service',
   aliases: ['openrc'],
-  summary: 'A service is started or stopped, and enabled or disabled at boot.',
+  summary: 'Starts or stops a service, and enables or disables it at boot.',
   args,
   examples: [`- service: name=chrony state=started enabled=true`],
   look: (args) => ({ service: ask(serviceInDetail(args.name)) }),

@@ -8,7 +8,7 @@ import { anything, argumentsOf, list, text } from './arguments.ts';
 
 const args = argumentsOf([], {
   filter: list('Only facts whose names match one of these shell patterns.'),
-  gather_subset: anything('Ignored: one question to the host returns all facts.'),
+  gather_subset: anything('Ignored: all facts are gathered in one query.'),
   gather_timeout: anything('Ignored: use the timeout of the task.'),
   fact_path: text('The directory whose files `*.fact` become ansible_local. Default /etc/ansible/facts.d.'),
 });
@@ -52,7 +52,7 @@ export const setupStep = defineStep({
       warning: {
         code: 'LOCAL_FACT_INVALID',
         message: `a local fact cannot be read: ${errors.join('; ')}`,
-        fix: 'Correct the file on the host; until then its entry in ansible_local is this message.',
+        fix: 'Correct the file on the host; until then its entry in ansible_local holds this error.',
       },
     };
   },

@@ -8,7 +8,7 @@ import { commandArguments, guardedAway, runAlways, shellScript, surrounded } fro
 
 const args = argumentsOf(['cmd'], {
   cmd: secretText('The shell script.', { aliases: ['_raw_params'] }),
-  executable: text('Another shell than /bin/sh, for instance /bin/bash.'),
+  executable: text('The shell to use instead of /bin/sh, for instance /bin/bash.'),
   ...commandArguments,
 });
 

@@ -22,7 +22,7 @@ import { run, runToEnd } from './run-action.ts';
 const args = argumentsOf([], {
   state: choice(
     ['off', 'on', 'keep', 'limited', 'restored'],
-    '`off` (the default): no swap now and after a reboot. `on`: the given file is used. `keep` and `limited`: nothing changes. `restored`: undoes what `off` changed, and the swap is used again at once.',
+    '`off` (the default): no swap now and after a reboot. `on`: the given file is used. `keep` and `limited`: nothing changes. `restored`: reverts `off` and enables the swap again immediately.',
   ),
   path: path('With state: on, the swap file. Default /swapfile.'),
   size_mb: whole('With state: on, the size of a new file in MiB. Default 1024.', { minimum: 1 }),
@@ -40,7 +40,7 @@ const FSTAB = '/etc/fstab';
 
 export const swapStep = defineStep<typeof args, Observed>({
   name: 'swap',
-  summary: 'The host uses no swap, now and after a reboot, or it uses a swap file.',
+  summary: 'Disables swap persistently, or enables a swap file.',
   args,
   freeForm: 'state',
   examples: [`- swap: state=off`, `- swap:\n    state: 'on'\n    path: /swapfile\n    size_mb: 2048`],
@@ -128,7 +128,7 @@ function planRestored(observed: Observed): Plan<Observed> {
   const { masked, stopped } = observed.swap;
   if (masked.length > 0) parts.add(`fleet masked ${masked.join(', ')}`, unmask(masked));
   const paths = [...new Set(stopped.map(({ path }) => path))];
-  if (paths.length > 0) parts.add(`fleet switched off ${paths.join(', ')}`);
+  if (paths.length > 0) parts.add(`fleet disabled ${paths.join(', ')}`);
   if (parts.because.length > 0) {
     const directory = posix.dirname(maskedSwapNote);
     parts.actions.push(

@@ -26,10 +26,10 @@ const args = argumentsOf(['name'], {
   value: text('Its value.', { aliases: ['val'] }),
   state: choice(['present', 'absent'], 'Whether the file sets the parameter. Default present.'),
   sysctl_file: path(
-    'The file that sets it at boot. Default /etc/sysctl.conf, which is linked into /etc/sysctl.d where systemd would not read it.',
+    'The file that sets the parameter at boot. Default /etc/sysctl.conf, which is linked into /etc/sysctl.d where systemd would not read it.',
   ),
-  reload: flag('Also sets the running kernel. Default true.'),
-  sysctl_set: flag('Sets the running kernel even with reload: false.'),
+  reload: flag('Also applies the value to the running kernel. Default true.'),
+  sysctl_set: flag('Applies the value to the running kernel even with reload: false.'),
   ignoreerrors: flag('If the kernel does not have the parameter, only writes the file.'),
   if_present: flag('If the kernel does not have the parameter, does nothing.'),
 });
@@ -37,7 +37,7 @@ const args = argumentsOf(['name'], {
 /** Ansible's `sysctl`. */
 export const sysctlStep = defineStep({
   name: 'sysctl',
-  summary: 'A kernel parameter has a value, now and after a reboot.',
+  summary: 'Sets a kernel parameter, persistently.',
   args,
   examples: [
     `- sysctl:
@@ -67,7 +67,7 @@ export const sysctlStep = defineStep({
     const parts = new ChangeParts<typeof observed>();
     if (text !== before) {
       const landing = landFile(observed, { path: file, content: text, follow: true });
-      parts.join(landing, isPresent ? `${file} does not set it to ${value}` : `${file} sets it`);
+      parts.join(landing, isPresent ? `not set to ${value} in ${file}` : `still set in ${file}`);
     }
     const isLinked = isPresent && file === sysctlConf && !isReadAtBoot(observed.files, file);
     if (isLinked && !observed.files.some(({ path }) => path === sysctlConfLink)) {
@@ -88,7 +88,7 @@ export const sysctlStep = defineStep({
     }
     if (setsRunning && inUse !== undefined && inUse !== value) {
       const script = sh`printf '%s\\n' ${value} >${sysctlPath(name)}`;
-      parts.add(`it is ${inUse}, not ${value}`, run(`set ${name} to ${value}`, script));
+      parts.add(`currently ${inUse}, not ${value}`, run(`set ${name} to ${value}`, script));
       parts.diff.push({ subject: `sysctl ${name}`, before: inUse, after: value });
       parts.after = { ...parts.after, inUse: value };
     }
@@ -111,7 +111,7 @@ function warningOf(
   if (!isReadAtBoot(files, file))
     return {
       code: 'SYSCTL_NOT_AT_BOOT',
-      message: `${name} is ${value} only until the next boot, because ${file} is not read then`,
+      message: `${name} is ${value} only until the next boot, because ${file} is not read at boot`,
       fix: 'Choose a sysctl_file in /etc/sysctl.d whose name ends in .conf.',
     };
   const later = laterSetting(files, settings, file, value);
@@ -120,7 +120,7 @@ function warningOf(
     : {
         code: 'SYSCTL_REPLACED_AT_BOOT',
         message: `${name} is ${value} only until the next boot, because ${later.path} then sets it to ${later.value}, after ${file}`,
-        fix: `Remove the line from ${later.path}, or choose a sysctl_file whose name comes later.`,
+        fix: `Remove the line from ${later.path}, or choose a sysctl_file whose name sorts later.`,
       };
 }
 

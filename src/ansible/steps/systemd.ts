@@ -17,7 +17,7 @@ const args = argumentsOf(
       aliases: ['daemon-reexec'],
     }),
     no_block: flag('Does not wait until the service has started or stopped.'),
-    force: flag('Replaces links that are in the way when the unit is enabled or masked.'),
+    force: flag('Overwrites conflicting symlinks when the unit is enabled or masked.'),
     scope: choice(['system'], 'Only system units are supported.'),
   },
   'Not supported: `scope: user` and `scope: global`; use `command: systemctl --user …`.',
@@ -27,7 +27,7 @@ const args = argumentsOf(
 export const systemdStep = defineStep<typeof args, { service?: ServiceState }>({
   name: 'systemd',
   aliases: ['systemd_service'],
-  summary: 'A systemd unit is started, enabled or masked, or not, and systemd has read its unit files.',
+  summary: 'Starts, stops, enables or masks a systemd unit, and reloads unit files.',
   args,
   examples: [
     `- systemd:
@@ -50,7 +50,7 @@ export const systemdStep = defineStep<typeof args, { service?: ServiceState }>({
       return planReloads(reloads);
     }
     if (service.manager !== 'systemd')
-      return refuse('the host does not run systemd', 'Use the step service, which supports OpenRC too.');
+      return refuse('the host does not run systemd', 'Use the service step, which supports OpenRC too.');
     const flags = [
       ...(args.no_block === true ? ['--no-block'] : []),
       ...(args.force === true ? ['--force'] : []),

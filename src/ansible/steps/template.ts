@@ -20,14 +20,14 @@ import { missingSource, openedVault } from './local-source.ts';
 const args = argumentsOf(
   ['src', 'dest'],
   {
-    src: text('A Jinja template on the control node, searched beside the playbook and in its templates/.'),
+    src: text('A Jinja template on the control node, looked up next to the playbook and in templates/.'),
     dest: hostPath('The path of the rendered file. In a directory, the file gets the name of src.'),
     ...attributeArguments,
     ...landingArguments,
     trim_blocks: flag('Removes the newline after {% … %}. Default true.'),
     lstrip_blocks: flag('Removes spaces before {% … %} at the start of a line. Default false.'),
     output_encoding: text(`The encoding of the written file: ${ENCODING_NAMES}. Default utf-8.`),
-    newline_sequence: text('How lines end: "\\n" (the default), "\\r\\n" or "\\r".'),
+    newline_sequence: text('The line ending: "\\n" (the default), "\\r\\n" or "\\r".'),
   },
   `Not supported: \`variable_start_string\` and the other delimiters; \`{% raw %}\` keeps braces as they are. ${missingAttributes}`,
 );
@@ -36,7 +36,7 @@ const args = argumentsOf(
 export const templateStep = withHostPaths(
   defineStep({
     name: 'template',
-    summary: 'A file on the host has the text of a rendered Jinja template.',
+    summary: 'Renders a Jinja template to a file on the host.',
     args,
     examples: [
       `- template:
@@ -54,7 +54,7 @@ export const templateStep = withHostPaths(
       const { source } = observed;
       if (source.kind === 'missing') return missingSource(args.src, source);
       if (source.kind === 'directory')
-        return refuse(`${source.path} is a folder`, 'Set src to a template file.');
+        return refuse(`${source.path} is a directory`, 'Set src to a template file.');
       if (source.bytes === undefined)
         return refuse(`${source.path} is larger than 1 MiB`, 'Use copy for large files.');
       const opened = openedVault(source.bytes, host);

@@ -13,7 +13,7 @@ const args = argumentsOf(['name'], {
 /** community.general's `timezone`. */
 export const timezoneStep = defineStep({
   name: 'timezone',
-  summary: 'The host has the given time zone.',
+  summary: 'Sets the time zone of the host.',
   args,
   freeForm: 'name',
   examples: [`- timezone: name=Etc/UTC`],
@@ -27,7 +27,7 @@ export const timezoneStep = defineStep({
       return refuse(`the host has no time zone ${desired}`, 'Correct the name, or install tzdata first.');
     return change(
       zone.name === desired
-        ? `/etc/timezone says ${zone.noted}`
+        ? `/etc/timezone contains ${zone.noted}`
         : `the time zone is ${zone.name || 'not set'}`,
       [
         run(

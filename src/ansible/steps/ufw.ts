@@ -57,7 +57,7 @@ interface Observed {
 /** community.general's `ufw`. */
 export const ufwStep = defineStep<typeof args, Observed>({
   name: 'ufw',
-  summary: 'ufw has a rule or a default policy, or is on or off.',
+  summary: 'Manages ufw rules and default policies, and enables or disables ufw.',
   args,
   examples: [`- ufw: rule=allow port=6443 proto=tcp from=10.0.0.0/24`, `- ufw: state=enabled default=deny`],
   look(args): Queries<Observed> {
@@ -90,10 +90,10 @@ export const ufwStep = defineStep<typeof args, Observed>({
       const exists = observed.rule?.exists === true;
       const route = args.route === true ? ['route'] : [];
       if (args.delete === true && exists)
-        act(`there is a rule ${words.join(' ')}`, ...route, 'delete', ...words);
+        act(`the rule ${words.join(' ')} exists`, ...route, 'delete', ...words);
       if (args.delete !== true && !exists) {
         act(
-          `there is no rule ${words.join(' ')}`,
+          `the rule ${words.join(' ')} is missing`,
           ...route,
           ...option('insert', args.insert),
           ...words,

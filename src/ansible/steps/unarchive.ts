@@ -30,7 +30,7 @@ interface Observed {
 
 const stepOnAbsolutePaths = defineStep<typeof unarchiveArguments, Observed>({
   name: 'unarchive',
-  summary: 'An archive is unpacked into a folder, and again when the archive or an unpacked file changes.',
+  summary: 'Unpacks an archive into a directory, and again whenever the archive or an unpacked file changes.',
   args: unarchiveArguments,
   examples: [
     `- unarchive: src=helm-v3.16.2-linux-amd64.tar.gz dest=/opt/helm`,
@@ -72,10 +72,11 @@ const stepOnAbsolutePaths = defineStep<typeof unarchiveArguments, Observed>({
       return unchanged(`${args.creates} exists`, { skipped: true, failed: false, msg });
     }
     if (observed.dest.followed?.type !== 'directory')
-      return refuse(`${dest} is not a folder`, `Create it first: file: path=${dest} state=directory.`);
+      return refuse(`${dest} is not a directory`, `Create it first: file: path=${dest} state=directory.`);
     const { source } = observed;
     if (source?.kind === 'missing') return missingSource(src, source);
-    if (source?.kind === 'directory') return refuse(`${source.path} is a folder`, 'Use copy for folders.');
+    if (source?.kind === 'directory')
+      return refuse(`${source.path} is a directory`, 'Use copy for directories.');
     if (source !== undefined && isVault(source.bytes))
       return refuse(`${source.path} is encrypted by ansible-vault`, 'Decrypt the archive first.');
     const version = isAddress(src)
@@ -98,7 +99,7 @@ const stepOnAbsolutePaths = defineStep<typeof unarchiveArguments, Observed>({
               ? `${name} is not unpacked yet`
               : isSame
                 ? `files of ${name} are missing or changed in ${dest}`
-                : `${name} or its options differ from what was unpacked`,
+                : `${name} or its options changed since it was last unpacked`,
             unpackActions(observed, args, { version, options, sum }),
             {
               after: { unpacked: { ...unpacked, version, options, isIntact: true } },
@@ -158,7 +159,7 @@ function unverified(address: string): Notice {
   return {
     code: 'DOWNLOAD_UNVERIFIED',
     message: `${address} is unpacked without verification: 'unarchive' has no checksum`,
-    fix: "Add 'checksum: sha256:HEX', or 'checksum: sha256:URL' with the address of a list of checksums.",
+    fix: "Add 'checksum: sha256:HEX', or 'checksum: sha256:URL' with the URL of a checksum file.",
   };
 }
 

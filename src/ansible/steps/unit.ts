@@ -13,7 +13,7 @@ import { planService, reloadAction, serviceArguments } from './service-change.ts
 const args = argumentsOf(['name'], {
   name: text('The unit file or a drop-in: k3s.service, fstrim.timer, k3s.service.d/10-limits.conf.'),
   content: secretText('The text of the unit file.'),
-  directory: path('The folder for unit files. Default /etc/systemd/system.'),
+  directory: path('The directory for unit files. Default /etc/systemd/system.'),
   ...attributeArguments,
   state: choice(
     ['present', 'absent', 'started', 'stopped'],
@@ -26,7 +26,7 @@ const args = argumentsOf(['name'], {
 export const unitStep = defineStep({
   name: 'unit',
   aliases: ['systemd_unit'],
-  summary: 'A systemd unit file has the given text, and systemd has read it.',
+  summary: 'Writes or removes a systemd unit file, and reloads systemd.',
   args,
   examples: [
     `- unit:
@@ -69,7 +69,7 @@ export const unitStep = defineStep({
     parts.join(landing);
     if (landing.verdict === 'change') parts.actions.push(reload);
     else if (observed.service.needsDaemonReload)
-      parts.add('its unit file changed after systemd read it', reload);
+      parts.add('the unit file changed since the last daemon-reload', reload);
     const state = args.state === 'started' || args.state === 'stopped' ? args.state : undefined;
     if (state !== undefined || args.enabled !== undefined) {
       const known = { ...observed.service, exists: true, needsDaemonReload: false };

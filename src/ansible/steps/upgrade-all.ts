@@ -71,7 +71,7 @@ export function upgradeChange<Observed>(
   const upgrade = upgradeAction(script);
   const [first = upgrade, ...rest]: readonly Action[] = [...before, upgrade];
   return change(
-    `${packages.length} packages can be upgraded, ${packages[0]?.split(' ')[0]} first`,
+    `${packages.length} packages can be upgraded, including ${packages[0]?.split(' ')[0]}`,
     [first, ...rest],
     {
       touches: 'everything',

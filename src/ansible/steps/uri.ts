@@ -24,18 +24,18 @@ import { run } from './run-action.ts';
 const args = argumentsOf(
   ['url'],
   {
-    url: text('The address.'),
+    url: text('The URL.'),
     method: text('GET (the default), POST, PUT, PATCH, DELETE, HEAD …'),
     body: anything('The body of the request. See body_format for maps and lists.'),
     body_format: choice(['raw', 'json', 'form-urlencoded'], 'Default raw, or json for a map or list.'),
     headers: dictionary('Headers of the request.'),
     status_code: list('Status codes that mean success. Default 200.'),
-    return_content: flag('Whether the result has the content. In fleet it has it in any case.'),
+    return_content: flag('No effect: the result always includes the content.'),
     timeout: whole('Time limit for the request, in seconds. Default 30.', { minimum: 1 }),
     url_username: text('User name for the server.', { aliases: ['user'] }),
     url_password: secretText('Password for the server.', { aliases: ['password'] }),
     validate_certs: flag('Whether the certificate of the server must be valid. Default true.'),
-    ca_path: text('A file with the certificate authorities to trust.'),
+    ca_path: text('A file with the CA certificates to trust.'),
     client_cert: path('A client certificate. Its key is in the same file or in client_key.'),
     client_key: path('The key of client_cert.'),
     unix_socket: path('A Unix socket to connect to, instead of the address of the server.'),
@@ -58,7 +58,7 @@ type UriArgs = Static<typeof args>;
 /** Ansible's `uri`. The host sends the request, with curl. */
 export const uriStep = defineStep({
   name: 'uri',
-  summary: 'Sends a request from the host to a web server. As in Ansible, no request counts as a change.',
+  summary: 'Sends an HTTP request from the host. As in Ansible, it is never reported as a change.',
   args,
   examples: [
     `- uri: url=https://127.0.0.1:6443/ping validate_certs=false\n  register: api\n  until: api.status == 200\n  retries: 30`,

@@ -5,9 +5,9 @@ import { flag, type Given, secretText, text, whole } from './arguments.ts';
 /** The arguments of `user` for an SSH key of the user. */
 export const keyArguments = {
   generate_ssh_key: flag('Creates an SSH key for the user, unless there is one.'),
-  ssh_key_file: text('The key file, absolute or relative to the home. Default .ssh/id_TYPE.'),
+  ssh_key_file: text('The key file, absolute or relative to the home directory. Default .ssh/id_TYPE.'),
   ssh_key_type: text('The type of the key. Default rsa, as in Ansible; ed25519 is shorter and as secure.'),
-  ssh_key_bits: whole('The length of the key. Default: that of ssh-keygen.'),
+  ssh_key_bits: whole('The key size in bits. Default: chosen by ssh-keygen.'),
   ssh_key_comment: text('The comment of the key. Default fleet-generated.'),
   ssh_key_passphrase: secretText('The passphrase of the key. Default: none.'),
 };

@@ -18,9 +18,9 @@ const args = argumentsOf(
   {
     name: text('The user.', { aliases: ['user'] }),
     state: choice(['present', 'absent'], 'Whether the user exists. Default present.'),
-    uid: whole('The number of the user.', { minimum: 0 }),
+    uid: whole('The user ID.', { minimum: 0 }),
     group: text('The primary group, which must exist.'),
-    groups: list('The other groups. An empty list removes the user from all of them.'),
+    groups: list('Supplementary groups. An empty list removes the user from all of them.'),
     append: flag('Adds groups and removes none.'),
     shell: path('The login shell.'),
     home: path('The home directory.'),
@@ -35,19 +35,19 @@ const args = argumentsOf(
       'Whether existing users get the password too. Default always.',
     ),
     password_lock: flag('Whether the password is locked.'),
-    system: flag('A new user gets a number from the system range.'),
+    system: flag('A new user gets a UID from the system range.'),
     remove: flag('With state: absent, also removes the home directory.'),
     force: flag(
       'With state: absent, removes the user even while logged in. With generate_ssh_key, replaces the key in every run.',
     ),
-    non_unique: flag('The number may belong to another user too.'),
+    non_unique: flag('Allows a UID that another user already has.'),
     expires: text('The day on which the account expires, in seconds since 1970. A negative number: never.'),
     password_expire_max: whole('Days after which the password must be changed.'),
     password_expire_min: whole('Days before the password can be changed again.'),
-    skeleton: path('The folder that is copied into a new home directory. Default /etc/skel.'),
+    skeleton: path('The directory that is copied into a new home directory. Default /etc/skel.'),
     umask: text('The umask for a new home directory. 0077 makes it private.'),
     ...keyArguments,
-    local: anything('Ignored: only accounts of the host itself are managed.'),
+    local: anything('Ignored: only local accounts are managed.'),
   },
   'Not supported: `seuser`, `login_class`, `hidden`, `authorization`, `role` and `profile`.',
 );
@@ -71,7 +71,7 @@ function touchesOf(...homes: readonly (string | undefined)[]): readonly string[]
 /** Ansible's `user`. */
 export const userStep = defineStep<typeof args, Observed>({
   name: 'user',
-  summary: 'A user exists with certain groups, shell, home and password, or does not exist.',
+  summary: 'Creates, updates or removes a user account.',
   args,
   examples: [`- user:\n    name: deploy\n    groups: [sudo]\n    append: true\n    shell: /bin/bash`],
   look: (args) => ({
@@ -92,10 +92,10 @@ export const userStep = defineStep<typeof args, Observed>({
     if (args.expires !== undefined && !Number.isFinite(Number(args.expires)))
       return refuse(`expires is ${args.expires}`, 'Write seconds since 1970, or -1.');
     if (args.state === 'absent') {
-      if (now === undefined) return unchanged(`there is no user ${name}`, { name, state: 'absent' });
+      if (now === undefined) return unchanged(`user ${name} does not exist`, { name, state: 'absent' });
       const options = [...(args.remove === true ? ['-r'] : []), ...(args.force === true ? ['-f'] : [])];
       const remove = sh`if command -v userdel >/dev/null 2>&1; then userdel ${options} ${name}; else deluser ${args.remove === true ? ['--remove-home'] : []} ${name}; fi`;
-      return change(`there is a user ${name}`, [run(`remove user ${name}`, remove)], {
+      return change(`user ${name} exists`, [run(`remove user ${name}`, remove)], {
         after: { user: undefined },
         touches: touchesOf(now.home),
         result: ([answer]) => ({
@@ -108,7 +108,7 @@ export const userStep = defineStep<typeof args, Observed>({
       });
     }
     if (now === undefined) {
-      return change(`there is no user ${name}`, [run(`add user ${name}`, addScript(args, password))], {
+      return change(`user ${name} does not exist`, [run(`add user ${name}`, addScript(args, password))], {
         touches: touchesOf(args.home ?? `/home/${name}`),
         warning: ignoresExpiry(args)
           ? ignoredArgument(
@@ -147,22 +147,24 @@ function planExisting(
     password !== undefined && args.update_password !== 'on_create' && !hasPassword(now, password);
   const setsLock = !setsPassword && password_lock !== undefined && password_lock !== now.locked;
   if (setsPassword) {
-    because.push('its password differs');
+    because.push('the password differs');
     scripts.push(passwordScript(args, password));
   }
   if (setsLock) {
-    because.push(now.locked ? 'its password is locked' : 'its password is not locked');
+    because.push(now.locked ? 'the password is locked' : 'the password is not locked');
     scripts.push(sh`usermod ${password_lock ? '-L' : '-U'} ${name}`);
   }
   const home = args.home ?? now.home;
   if (args.create_home !== false && (home !== now.home || !now.hasHome)) {
-    if (home === now.home) because.push(`its home ${home} does not exist`);
+    if (home === now.home) because.push(`the home directory ${home} does not exist`);
     scripts.push(homeScript(args, home));
   }
   const replacesKey = key?.exists === true && args.force === true;
   if (replacesKey) scripts.push(sh`rm -f -- ${[`${key.file}`, `${key.file}.pub`]}`);
   if (key?.exists === false || replacesKey) {
-    because.push(replacesKey ? 'a new key is requested' : `there is no key ${key?.file ?? keyFileOf(args)}`);
+    because.push(
+      replacesKey ? 'a new key is requested' : `the key ${key?.file ?? keyFileOf(args)} is missing`,
+    );
     scripts.push(keyScript(args));
   }
   const { uid, gid, shell, comment } = now;

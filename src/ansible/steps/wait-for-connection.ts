@@ -16,7 +16,7 @@ const args = argumentsOf([], {
 /** Ansible's `wait_for_connection`. Without a delay, an answer to its question is the proof. */
 export const waitForConnectionStep = defineStep({
   name: 'wait_for_connection',
-  summary: 'Waits until the host answers.',
+  summary: 'Waits until the host is reachable.',
   args,
   examples: [`- wait_for_connection: timeout=300`],
   readsOnly: true,
@@ -25,7 +25,7 @@ export const waitForConnectionStep = defineStep({
     const { me } = observed;
     // Waiting does not correct an inventory.
     if (me instanceof FleetError && me.blame === 'usage') throw me;
-    if (!delay && !(me instanceof FleetError)) return unchanged(`answers as ${me.user}`, { elapsed: 0 });
+    if (!delay && !(me instanceof FleetError)) return unchanged(`reachable as ${me.user}`, { elapsed: 0 });
     const wait = waitUntil({
       what: 'the host to answer',
       fact: identity,
@@ -34,8 +34,8 @@ export const waitForConnectionStep = defineStep({
       deadlineMs: timeout * 1000,
       everyMs: sleep * 1000,
     });
-    if (!delay) return waits('waits for an answer', [wait]);
+    if (!delay) return waits('waits for a connection', [wait]);
     const pause: Action = { kind: 'pause', durationMs: delay * 1000 };
-    return waits(`waits ${delay} s, then for an answer`, [pause, wait]);
+    return waits(`waits ${delay} s, then for a connection`, [pause, wait]);
   },
 });

@@ -13,16 +13,18 @@ import { waits } from './waiting.ts';
 
 const args = argumentsOf([], {
   port: whole('A TCP port.', { minimum: 1, maximum: 65535 }),
-  host: text('The address of the port, as the host reaches it. Default 127.0.0.1.'),
+  host: text('The address to connect to, from the host. Default 127.0.0.1.'),
   path: hostPath('A file or directory.'),
   search_regex: text(
     'A regular expression that the file must match, or the first bytes that the port sends. ^ and $ match at each line.',
   ),
   state: choice(
     ['started', 'present', 'stopped', 'absent', 'drained'],
-    '`started` and `present` (the default): the port is open, or the path exists. `stopped` and `absent`: not. `drained`: the port has no connections.',
+    '`started` and `present` (the default): the port is open, or the path exists. `stopped` and `absent`: the port is closed, or the path does not exist. `drained`: the port has no connections.',
   ),
-  timeout: whole('Time limit in seconds. Default 300. Alone: how long to wait.', { minimum: 0 }),
+  timeout: whole('Time limit in seconds. Default 300. Without port and path: how long to sleep.', {
+    minimum: 0,
+  }),
   delay: whole('Seconds to wait before the first check.', { minimum: 0 }),
   sleep: whole('Seconds between two checks. Default 1.', { minimum: 1 }),
   connect_timeout: whole('Time limit for one connection attempt, in seconds. Default 5.', { minimum: 1 }),
@@ -78,13 +80,13 @@ const step = defineStep<typeof args, Observed>({
     if (state === 'drained' && port === undefined)
       return refuse('state: drained needs a port', 'Add port, or choose another state.');
     if (port !== undefined && path !== undefined) {
-      return refuse('both port and path are given', 'Use a step for each.');
+      return refuse('both port and path are given', 'Use a separate task for each.');
     }
     if (port === undefined && path === undefined) {
       if (args.timeout === undefined && args.delay === undefined)
         return refuse('there is nothing to wait for', 'Add port, path or timeout.');
       const seconds = delay + (args.timeout ?? 0);
-      if (seconds === 0) return unchanged('the pause has no length', result);
+      if (seconds === 0) return unchanged('the duration is 0', result);
       return waits(`waits ${seconds} s`, [{ kind: 'pause', durationMs: seconds * 1000 }], result);
     }
     const wait = port === undefined ? fileWait(args, path ?? '') : portWait(args, port);
@@ -94,7 +96,7 @@ const step = defineStep<typeof args, Observed>({
       (port !== undefined && readsGreeting(args) && observed.greeting === undefined)
     ) {
       return refuse(
-        'the host has no program that can test a port of another host',
+        'the host has no program to probe a remote port',
         'Install netcat, bash or curl there, or wait on another host (delegate_to).',
       );
     }
@@ -172,7 +174,8 @@ function portWait(args: WaitArgs, port: number) {
       what: args.msg ?? `port ${args.host ?? '127.0.0.1'}:${port} to send ${args.search_regex}`,
       fact: greetingFact(args, port),
       holds: (text = '') =>
-        (text !== '' && pattern.test(text)) || (text === '' ? 'it sends nothing' : 'it sends something else'),
+        (text !== '' && pattern.test(text)) ||
+        (text === '' ? 'no data received' : 'the response does not match'),
     });
   }
   const desired = isGone(args) ? 'closed' : 'open';
@@ -180,7 +183,7 @@ function portWait(args: WaitArgs, port: number) {
     ...times(args),
     what: args.msg ?? `port ${args.host ?? '127.0.0.1'}:${port} to be ${desired}`,
     fact: portFact(args, port),
-    holds: (state) => state === desired || `it is ${state}`,
+    holds: (state) => state === desired || `the port is ${state}`,
   });
 }
 
@@ -192,7 +195,8 @@ function fileWait(args: WaitArgs, path: string) {
       ...times(args),
       what: args.msg ?? `${path} to ${gone ? 'be gone' : 'exist'}`,
       fact: fileAt(path),
-      holds: (file) => (file.followed === undefined) === gone || (gone ? 'it exists' : 'it does not exist'),
+      holds: (file) =>
+        (file.followed === undefined) === gone || (gone ? 'the path exists' : 'the path does not exist'),
     });
   }
   const pattern = pythonPattern(source, 'm');
@@ -202,6 +206,6 @@ function fileWait(args: WaitArgs, path: string) {
     what: args.msg ?? `${path} to ${gone ? 'no longer match' : 'match'} ${source}`,
     fact: contentOf(path),
     holds: (content) =>
-      pattern.test(content.text ?? '') !== gone || (gone ? 'it matches' : 'it does not match'),
+      pattern.test(content.text ?? '') !== gone || (gone ? 'the file matches' : 'the file does not match'),
   });
 }

@@ -318,7 +318,7 @@ describe('messages and failures', () => {
     });
     expect(decide('assert', {}, { that: 'bad' })).toMatchObject({
       verdict: 'refuse',
-      because: 'this is not true: bad',
+      because: 'assertion failed: bad',
     });
   });
   test('fail', () =>

@@ -58,7 +58,7 @@ describe('cron', () => {
     ['removed', there, { state: 'absent' }, "printf %s ''"],
     ['already absent', 'MAILTO=x\n', { state: 'absent' }, 'unchanged'],
     ['without a command', there, {}, 'refuse: job is missing'],
-    ['without cron on the host', undefined, { job: 'x' }, 'refuse: the host has no cron'],
+    ['without cron on the host', undefined, { job: 'x' }, 'refuse: cron is not installed'],
     ['absent, without cron on the host', undefined, { state: 'absent' }, 'unchanged'],
   ];
   test.each(rows)('a job %s', (_what, crontab, args, expected) => {
@@ -300,7 +300,7 @@ describe('unarchive', () => {
     expect(does(decide('unarchive', { ...base, published: 'abc2' }, listed))).toContain('abc2');
     expect(decide('unarchive', base, listed)).toMatchObject({
       verdict: 'refuse',
-      because: 'the list at https://example.org/sums has no checksum for a.tgz',
+      because: 'the checksum file at https://example.org/sums has no entry for a.tgz',
     });
     expect(decide('unarchive', base, { ...address, checksum: 'abc' }).verdict).toBe('refuse');
     expect(decide('unarchive', base, { src: 'a.tgz', dest: '/opt', checksum: 'sha256:abc' }).verdict).toBe(

@@ -255,7 +255,7 @@ describe('copy', () => {
 
   test('a missing folder is refused', () => {
     const made = plan({ ...observed(noFile), parent: noFile }, {});
-    expect(made).toMatchObject({ verdict: 'refuse', because: 'the folder /etc does not exist' });
+    expect(made).toMatchObject({ verdict: 'refuse', because: 'the directory /etc does not exist' });
   });
 
   test.each([

@@ -19,7 +19,7 @@ test('does not wait for a lock that was left over from a crash', () => {
   // The process may have ended between the two looks of the first answer.
   expect(wait?.hopeless?.(leftOver, leftOver)).toBeUndefined();
   expect(wait?.hopeless?.({ ...leftOver }, leftOver)).toBe(
-    `${file} is left over from a crash: remove it if no package manager runs`,
+    `${file} is left over from a crash: remove it if no package manager is running`,
   );
   expect(wait?.hopeless?.(held, leftOver)).toBeUndefined();
 });
