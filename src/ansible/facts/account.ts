@@ -5,7 +5,7 @@ import { markedText } from './answer-lines.ts';
 import { inEnglish } from './english.ts';
 import { touchesOfPath } from './file.ts';
 
-/** The facts that a change of a user or a group alters. */
+/** The facts that a change to a user or group invalidates. */
 export const accountTouches: readonly string[] = [
   'account:*',
   ...['passwd', 'shadow', 'group', 'gshadow', 'subuid', 'subgid'].flatMap((name) =>
@@ -13,7 +13,6 @@ export const accountTouches: readonly string[] = [
   ),
 ];
 
-/** A user of a host. */
 export type User = NonNullable<ReturnType<typeof parseUser>>;
 
 /** The passwd entry of a user, from any source that the host is configured for. */
@@ -45,7 +44,10 @@ function escaped(name: string): string {
   return name.replace(/[.[\]*^$\\]/g, '\\$&');
 }
 
-/** Parses the answer of `user`: nothing, or a line each for the passwd entry, group, groups, lock, hash, aging and a missing home. */
+/**
+ * Parses the output of `user`: empty, or one line each for the passwd entry, group, groups, lock, hash, aging and a missing
+ * home.
+ */
 export function parseUser(answer: Answer) {
   const [line = '', group = '', groups = '', lock = '', hash = '', aging = '', homeless] =
     answer.stdout.split('\n');
@@ -71,7 +73,7 @@ export function parseUser(answer: Answer) {
     hasHome: homeless !== 'homeless',
     /** The groups that list the user as a member, sorted. */
     groups: memberships.map(([group = '']) => group).sort(),
-    /** Their names by their numbers. */
+    /** Group names by GID. */
     groupNames: Object.fromEntries(
       memberships.flatMap(([group = '', gid]) => (gid === undefined ? [] : [[gid, group]])),
     ),
@@ -79,12 +81,11 @@ export function parseUser(answer: Answer) {
     passwordSha256: /^[0-9a-f]{64}/.exec(hash)?.[0] ?? '',
     /** The password field begins with `!`. */
     locked: lock === 'locked',
-    /** From /etc/shadow, in days, the last one counted from 1970; `undefined` if not set or not readable. */
+    /** From /etc/shadow, in days (`endsOnDay` since 1970); `undefined` if unset or unreadable. */
     aging: { atLeast, atMost, endsOnDay },
   };
 }
 
-/** A user's SSH key. */
 export interface UserKey {
   /** The path of the key, even if it does not exist; `undefined` if the user has no home. */
   readonly file: string | undefined;
@@ -146,7 +147,7 @@ export interface AuthorizedKeys {
   readonly exists: boolean;
   readonly mode: string;
   readonly owner: string;
-  /** With `follow`: the path without links, if the file exists. */
+  /** With `follow`: the resolved path, if the file exists. */
   readonly target?: string;
 }
 
@@ -180,7 +181,7 @@ export function crontab(name: string | undefined): Fact<string | undefined> {
   const who = name === undefined ? [] : ['-u', name];
   return {
     key: `cron:${name ?? ''}`,
-    // A crontab that cannot be read is not an empty one: it would be overwritten.
+    // An unreadable crontab must not be treated as empty, or it would be overwritten.
     sh: sh`${inEnglish}
 if command -v crontab >/dev/null 2>&1; then
   e=$(crontab -l ${who} 2>&1 >/dev/null); c=$?

@@ -176,17 +176,17 @@ function routeFacts(
 }
 
 function interfaceFacts(facts: HostFacts, name: string): Record<string, unknown> {
-  const own = facts.addresses.filter((one) => one.interface === name);
-  const v4 = own.find((one) => one.family === 'ipv4');
+  const addresses = facts.addresses.filter((one) => one.interface === name);
+  const v4 = addresses.find((one) => one.family === 'ipv4');
   return {
     device: name,
-    active: own.length > 0,
+    active: addresses.length > 0,
     macaddress: facts.macs.get(name) ?? '',
     mtu: facts.mtus.get(name),
     ...(v4 === undefined
       ? {}
       : { ipv4: { address: v4.address, prefix: String(v4.prefixLength), ...networkFacts(v4) } }),
-    ipv6: own
+    ipv6: addresses
       .filter((one) => one.family === 'ipv6')
       .map((one) => ({ address: one.address, prefix: String(one.prefixLength), scope: one.scope })),
   };

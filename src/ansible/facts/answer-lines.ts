@@ -1,6 +1,6 @@
 import type { Answer } from '../../ssh/connection.ts';
 
-/** The rest of all lines that begin with a word: `path /var/log/pods`. */
+/** The lines that start with `word`, without that prefix: `/var/log/pods` from `path /var/log/pods`. */
 export function linesOf(stdout: string, word: string): readonly string[] {
   return stdout
     .split('\n')
@@ -12,7 +12,7 @@ export function assignmentsOf(stdout: string): readonly (readonly [name: string,
   return [...stdout.matchAll(/^(\w+)=(.*)$/gm)].map(([, name = '', value = '']) => [name, value]);
 }
 
-/** The text after a first line `=`; `undefined` without that line. So an empty text differs from none. */
+/** The text after a leading `=` line, or `undefined` without that line. The marker distinguishes empty from missing. */
 export function markedText({ stdout, exactStdout = stdout }: Answer): string | undefined {
   return stdout.startsWith('=\n') ? exactStdout.slice(2) : undefined;
 }

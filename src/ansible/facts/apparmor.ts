@@ -2,7 +2,7 @@ import { sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 
 export interface AppArmor {
-  /** The kernel enforces profiles and the host can load its own, which a container cannot. */
+  /** The kernel enforces profiles and the host can load profiles, which a container cannot. */
   readonly enabled: boolean;
   /** `apparmor_parser` is installed. If profiles are enforced, containerd needs it to start containers. */
   readonly parser: boolean;
@@ -10,7 +10,7 @@ export interface AppArmor {
 
 const isOn = sh`read -r on 2>/dev/null </sys/module/apparmor/parameters/enabled && [ "$on" = Y ] && [ ! -e /run/systemd/container ] && [ ! -e /.dockerenv ]`;
 
-/** A condition: the host needs the parser and does not have it. */
+/** A shell condition: the host needs the parser and lacks it. */
 export const lacksAppArmorParser = sh`${isOn} && [ ! -x /usr/sbin/apparmor_parser ] && [ ! -x /sbin/apparmor_parser ] && [ ! -x /usr/bin/apparmor_parser ]`;
 
 /** Source: /sys/module/apparmor, /run/systemd/container, the PATH. */

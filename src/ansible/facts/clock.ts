@@ -4,13 +4,13 @@ import type { Fact } from '../../engine/fact.ts';
 export interface Timezone {
   /** `Europe/Berlin`; empty if none is configured. */
   readonly name: string;
-  /** Whether the host has data for the wanted zone. */
+  /** Whether the host has zoneinfo data for the desired zone. */
   readonly known: boolean;
   /** The content of /etc/timezone, which only Debian has; `undefined` without that file. */
   readonly noted: string | undefined;
 }
 
-/** The time zone of the host, and whether it knows the wanted one. Source: /etc/localtime, /etc/timezone, /usr/share/zoneinfo. */
+/** Source: /etc/localtime, /etc/timezone, /usr/share/zoneinfo. */
 export function timezone(desired: string): Fact<Timezone> {
   return {
     key: `clock:timezone ${desired}`,

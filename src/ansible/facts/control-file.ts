@@ -7,7 +7,7 @@ import { beginOf } from '../../core/readable.ts';
 import type { ControlFact } from '../../engine/fact.ts';
 import { localFile } from '../../engine/transfer/local-file.ts';
 
-/** A file or folder on the control node. */
+/** A file or directory on the control node. */
 export type ControlFile =
   | { readonly kind: 'missing'; readonly searched: readonly string[] }
   | {
@@ -22,22 +22,22 @@ export type ControlFile =
     }
   | { readonly kind: 'directory'; readonly path: string; readonly entries: readonly ControlEntry[] };
 
-/** One entry of a folder or its subfolders. */
+/** One entry of a directory tree. */
 export interface ControlEntry {
-  /** The path relative to the folder. */
+  /** Relative to the root of the tree. */
   readonly name: string;
-  /** The type after following links. `link` is a link that leads nowhere, or to a directory above it. */
+  /** The type after following symlinks. `link` is a broken symlink or one that points to an ancestor directory. */
   readonly type: 'file' | 'directory' | 'link';
-  /** Set for every link, as written in it. */
+  /** The unresolved target, set for every symlink. */
   readonly linkTarget?: string;
   readonly file: Extract<ControlFile, { kind: 'file' }> | undefined;
 }
 
-const LARGEST_HELD_BYTES = 1024 * 1024;
+const MAX_IN_MEMORY_BYTES = 1024 * 1024;
 
 /**
- * A file on the control node, searched as in Ansible: a relative path in each folder of the search path, first in its
- * `subfolder` (`files`, `templates`), then in the folder itself.
+ * Looks up a file on the control node as Ansible does: a relative path is tried in each directory of the search path, first
+ * under `subfolder` (`files`, `templates`), then in the directory itself.
  */
 export function controlFile(
   name: string,
@@ -79,7 +79,7 @@ async function firstFound(candidates: readonly string[]): Promise<ControlFile> {
 async function readControlFile(path: string): Promise<Extract<ControlFile, { kind: 'file' }>> {
   const { size, mode } = await stat(path);
   const attributes = { path, sizeBytes: size, mode: await permissionsOf(mode, () => beginOf(path)) };
-  if (size <= LARGEST_HELD_BYTES) {
+  if (size <= MAX_IN_MEMORY_BYTES) {
     const bytes = await readFile(path);
     return { kind: 'file', ...attributes, sha256: createHash('sha256').update(bytes).digest('hex'), bytes };
   }
@@ -94,7 +94,7 @@ async function entriesBelow(root: string, relative: string): Promise<readonly Co
     const path = join(root, name);
     const linkTarget = entry.isSymbolicLink() ? await readlink(path) : undefined;
     const followed = linkTarget === undefined ? entry : await stat(path).catch(() => undefined);
-    if (followed === undefined || (linkTarget !== undefined && (await leadsBack(root, name)))) {
+    if (followed === undefined || (linkTarget !== undefined && (await isLinkLoop(root, name)))) {
       all.push({ name, type: 'link', linkTarget, file: undefined });
     } else if (followed.isDirectory()) {
       all.push({ name, type: 'directory', linkTarget, file: undefined }, ...(await entriesBelow(root, name)));
@@ -105,15 +105,15 @@ async function entriesBelow(root: string, relative: string): Promise<readonly Co
   return all;
 }
 
-/** Whether a link leads to one of the directories through which it was reached. */
-async function leadsBack(root: string, name: string): Promise<boolean> {
+/** Whether a symlink points to one of its ancestor directories, which would be a loop. */
+async function isLinkLoop(root: string, name: string): Promise<boolean> {
   const target = await realpath(join(root, name));
   const parts = name.split('/');
   const passed = await Promise.all(parts.map((_, depth) => realpath(join(root, ...parts.slice(0, depth)))));
   return passed.some((directory) => `${directory}${sep}`.startsWith(`${target}${sep}`));
 }
 
-/** The SHA-1 of the file that `controlFile` finds, if that is too large to be held in memory. */
+/** The SHA-1 of the file that `controlFile` finds, only if the file is too large to hold in memory. */
 export function largeFileSha1(name: string, searchPath: readonly string[]): ControlFact<string | undefined> {
   const candidates = candidatesFor(name, searchPath, 'files');
   return {
@@ -123,7 +123,7 @@ export function largeFileSha1(name: string, searchPath: readonly string[]): Cont
       for (const path of candidates) {
         const found = await stat(path).catch(() => undefined);
         if (found === undefined) continue;
-        if (!found.isFile() || found.size <= LARGEST_HELD_BYTES) return undefined;
+        if (!found.isFile() || found.size <= MAX_IN_MEMORY_BYTES) return undefined;
         const hash = createHash('sha1');
         for await (const chunk of createReadStream(path)) hash.update(chunk);
         return hash.digest('hex');

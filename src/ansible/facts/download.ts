@@ -2,7 +2,10 @@ import { sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Fact } from '../../engine/fact.ts';
 
-/** The checksum of a file in a published list (`HEX  NAME` lines, or a single checksum); `undefined` if the list cannot be read or does not have it. Source: curl or wget on the host. */
+/**
+ * Looks up a file in a checksum file (`HEX  NAME` lines, or a single checksum); `undefined` if the URL cannot be read or has
+ * no such entry. Source: curl or wget on the host.
+ */
 export function publishedSum(url: string, name: string): Fact<string | undefined> {
   return {
     key: `download:sums ${url} ${name}`,
@@ -14,7 +17,6 @@ fi 2>/dev/null | head -c 262144; true`,
   };
 }
 
-/** The checksum of a name in a list. */
 export function sumFor(list: string, name: string): string | undefined {
   const rows = list
     .split('\n')

@@ -24,7 +24,7 @@ export function expansionScript(path: string, keepsRelative = false): ShellScrip
         : sh`p="$p"$(printenv ${part.replace(/\W/g, '')} || printf %s ${part})`,
     );
   return lines(
-    // The shell expands only an unquoted tilde. HOME lets through no character that is special to it.
+    // The shell expands only an unquoted tilde. The HOME pattern admits no shell metacharacters.
     sh`p=${raw(home)}`,
     ...parts,
     ...(keepsRelative ? [] : [sh`case $p in /* | '') ;; *) p=$PWD/$p ;; esac`]),

@@ -2,7 +2,6 @@ import { sh } from '../../core/shell.ts';
 import { type Fact, ofMany } from '../../engine/fact.ts';
 import { sha256Of } from './file.ts';
 
-/** A whole file, in memory. */
 export type FetchedFile =
   | { readonly kind: 'missing' }
   | { readonly kind: 'too-large' }

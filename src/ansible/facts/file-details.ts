@@ -2,11 +2,11 @@ import { lines, sh } from '../../core/shell.ts';
 import { type Fact, ofMany } from '../../engine/fact.ts';
 import { linesOf } from './answer-lines.ts';
 
-/** What Ansible's `stat` reports beyond `fileAt`. */
+/** The fields of Ansible's `stat` that `fileAt` does not provide. */
 export interface FileDetails {
-  /** Why the path cannot be examined, if that is not because nothing is there. */
+  /** Why the path is inaccessible; unset if it simply does not exist. */
   readonly obstacle?: string;
-  /** Under the names of Ansible's result. */
+  /** Keyed as in Ansible's result. */
   readonly values: Readonly<Record<string, unknown>>;
 }
 
@@ -16,7 +16,7 @@ interface DetailsQuery {
   readonly attributes: boolean;
 }
 
-/** The letters of lsattr(1) under the names that Ansible gives them. */
+/** Ansible's names for the lsattr(1) flags. */
 const ATTRIBUTES: Readonly<Record<string, string>> = {
   A: 'noatime',
   a: 'append',
@@ -85,7 +85,7 @@ function valuesOf(stdout: string, { mime, attributes }: DetailsQuery): FileDetai
   };
 }
 
-/** makedev(3), for the numbers that Linux gives out. */
+/** makedev(3), for the range of device numbers that Linux assigns. */
 function deviceNumber(major: number, minor: number): number {
   return (minor & 0xff) + major * 2 ** 8 + (minor >> 8) * 2 ** 20;
 }

@@ -1,7 +1,7 @@
 import { sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 
-/** The sha256 of each regular file in one folder of a host, by name. */
+/** The SHA-256 of each regular file in one directory, by name. */
 export type FileDigests = ReadonlyMap<string, string>;
 
 /** Source: `sha256sum`. */

@@ -1,22 +1,22 @@
 import { posix } from 'node:path';
 
 /** The fields of a `FileState` that identify a file. */
-interface Identity {
+interface FileIdentity {
   readonly self: { readonly inode?: number } | undefined;
   readonly followed: { readonly inode?: number; readonly device?: number } | undefined;
   readonly linkTarget?: string;
   readonly realPath?: string;
 }
 
-/** What check mode knows of a path: what it expects there, then what was observed. */
-type StatesAt = (path: string) => readonly Identity[];
+/** The states of a path in check mode: predicted first, then observed. */
+type StatesAt = (path: string) => readonly FileIdentity[];
 
-/** Linux follows no more: MAXSYMLINKS. */
-const mostLinks = 40;
+/** Linux's limit, MAXSYMLINKS. */
+const maxSymlinks = 40;
 
 /**
- * Names for the file at a path that are the same for all its paths, as far as the known facts show symlinks, hard links and bind mounts: its
- * entry in its directory, and its inode.
+ * Path-independent identifiers of a file: its directory entry and its inode. They resolve the symlinks, hard links and bind
+ * mounts that the known facts reveal.
  */
 export function subjectsOf(path: string, statesAt: StatesAt, links = 0): readonly string[] {
   const states = statesAt(path);
@@ -25,7 +25,7 @@ export function subjectsOf(path: string, statesAt: StatesAt, links = 0): readonl
   return [
     entryOf(path, statesAt, links),
     ...(inode === undefined ? [] : [inode]),
-    ...(target === undefined || links >= mostLinks
+    ...(target === undefined || links >= maxSymlinks
       ? []
       : [`file:${target}`, ...subjectsOf(target, statesAt, links + 1)]),
   ];
@@ -40,16 +40,16 @@ function directoryOf(path: string, statesAt: StatesAt, links: number): string {
   const states = statesAt(path);
   const target = targetOf(path, states);
   const isPlannedLink = target !== undefined && states[0]?.followed?.inode === undefined;
-  if (isPlannedLink && links < mostLinks) return directoryOf(target, statesAt, links + 1);
+  if (isPlannedLink && links < maxSymlinks) return directoryOf(target, statesAt, links + 1);
   return inodeOf(states) ?? entryOf(path, statesAt, links);
 }
 
-function targetOf(path: string, [state]: readonly Identity[]): string | undefined {
+function targetOf(path: string, [state]: readonly FileIdentity[]): string | undefined {
   if (state?.linkTarget === undefined) return undefined;
   return state.realPath ?? posix.resolve(posix.dirname(path), state.linkTarget);
 }
 
-function inodeOf(states: readonly Identity[]): string | undefined {
+function inodeOf(states: readonly FileIdentity[]): string | undefined {
   const stat = states.find(({ followed }) => followed?.inode !== undefined)?.followed;
   return stat && `${stat.device}:${stat.inode}`;
 }

@@ -5,18 +5,17 @@ import type { Answer } from '../../ssh/connection.ts';
 import { type FileStat, octal, typeOfBits } from './file.ts';
 import { parseSums } from './file-digests.ts';
 
-/** One entry in a directory or below it. */
 export interface TreeEntry extends FileStat {
   /** Only for regular files. */
   readonly sha256?: string;
-  /** Only for links, as written in them. */
+  /** The unresolved target, only for symlinks. */
   readonly linkTarget?: string;
 }
 
 /** Everything below a directory, by relative path. The directory itself is `.`. */
 export type Tree = ReadonlyMap<string, TreeEntry>;
 
-/** Entries that cannot be read, and loops of links, are left out. */
+/** Skips unreadable entries and symlink loops. */
 function listing(follow: boolean, size: '%s' | '-'): ShellScript {
   const option = follow ? ['-L'] : [];
   return sh`find ${option} . -exec stat ${option} -c ${`%f %u %g %U %G ${size} %n`} {} + 2>/dev/null`;

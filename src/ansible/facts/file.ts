@@ -8,12 +8,12 @@ import { subjectsOf } from './file-subjects.ts';
 
 type FileType = 'file' | 'directory' | 'link' | 'block' | 'character' | 'fifo' | 'socket';
 
-/** What `stat` says about one file. Size, times and inode are absent if the file is only planned. */
+/** The output of `stat` for one file. Size, times and inode are absent for a file that is only planned. */
 export interface FileStat {
   readonly type: FileType;
   /** Four octal digits, `0644`, with setuid, setgid and sticky bits. */
   readonly mode: string;
-  /** A name, or the number as text if the host has no name for it. */
+  /** A name, or the numeric ID if the host has no name for it. */
   readonly owner: string;
   readonly group: string;
   readonly uid?: number;
@@ -28,7 +28,6 @@ export interface FileStat {
   readonly device?: number;
 }
 
-/** What is at a path. */
 export interface FileState {
   /** The file, directory or link itself; `undefined` if nothing is there. */
   readonly self: FileStat | undefined;
@@ -36,7 +35,7 @@ export interface FileState {
   readonly followed: FileStat | undefined;
   /** The target of a link as written in the link. */
   readonly linkTarget?: string;
-  /** The absolute path after following all links. For a broken link: where its target would be, if that directory exists. */
+  /** The absolute path after resolving all symlinks. For a broken link: the missing target, if its directory exists. */
   readonly realPath?: string;
 }
 
@@ -44,7 +43,7 @@ export const noFile: FileState = { self: undefined, followed: undefined };
 
 export const STAT_FORMAT = '%f %u %g %s %Y %X %Z %h %i %d %U %G';
 
-/** One `stat` for several paths. Each path is on a line of its own, so that it cannot match the end of another path. */
+/** One `stat` call for several paths. Each path is on a separate line, so it cannot match the suffix of another path. */
 const statsOfAll = sh`nl='
 '; stats=; if [ $# -gt 1 ]; then stats=$nl$(stat -c ${`${STAT_FORMAT}\n%n`} -- "$@" 2>/dev/null)$nl; fi`;
 
@@ -60,7 +59,7 @@ elif [ -e "$p" ]; then
   esac
 fi`;
 
-/** A first line `@PATH` if a directory above the path is a symlink: the same path without those. It starts no process. */
+/** If an ancestor directory is a symlink, prints the resolved path as a first line `@PATH`. Uses only shell builtins. */
 const physicalPath = sh`above=\${p%/*}; until [ -d "$above/" ]; do case $above in */*) above=\${above%/*} ;; *) above= ;; esac; done
 back=$PWD; if [ -n "$above" ] && cd -P -- "$above" 2>/dev/null; then
   case $PWD in "$above") ;; *) case $PWD$p in *"$nl"*) ;; *) printf '@%s\\n' "\${PWD%/}\${p#"$above"}" ;; esac ;; esac
@@ -72,7 +71,7 @@ function withoutPhysicalPath(stdout: string): { readonly physical?: string; read
   return { physical, rest: stdout.slice(line.length) };
 }
 
-/** What is at an absolute path. Source: `stat -c`, `readlink`. */
+/** The state of an absolute path. Source: `stat -c`, `readlink`. */
 export function fileAt(path: string): Fact<FileState> {
   return ofMany({
     key: `file:${path}`,
@@ -84,7 +83,7 @@ export function fileAt(path: string): Fact<FileState> {
   });
 }
 
-/** Leaves out what changes without a change to the file: its time of access, and of a directory all that follows its entries. */
+/** Ignores the fields that vary while the file is unchanged: atime, and for a directory also size, times and link count. */
 function sameFile({ stdout, stderr, code }: Answer): Recheck | undefined {
   if (stderr !== '' || stdout.includes('\0')) return undefined;
   const { rest } = withoutPhysicalPath(stdout);
@@ -102,11 +101,14 @@ function sameFile({ stdout, stderr, code }: Answer): Recheck | undefined {
   };
 }
 
-/** Parses the answer of `fileAt`: nothing, one line of `stat`, or for a link four lines (link, target or `broken`, real path, written target). */
+/**
+ * Parses the output of `fileAt`: empty, one `stat` line, or four lines for a symlink (link, target or `broken`, real path, raw
+ * target).
+ */
 export function parseFileState(answer: Answer): FileState {
   if (answer.stdout === '' && answer.code === 0) return noFile;
-  const [own = '', end = '', realPath = '', ...target] = answer.stdout.replace(/\n$/, '').split('\n');
-  const self = parseStat(own, answer);
+  const [firstLine = '', end = '', realPath = '', ...target] = answer.stdout.replace(/\n$/, '').split('\n');
+  const self = parseStat(firstLine, answer);
   if (self.type !== 'link') return { self, followed: self };
   return {
     self,
@@ -155,7 +157,7 @@ export function typeOfBits(bits: number): FileType | undefined {
 export interface Content {
   /** Lower-case hex; `undefined` if there is no regular file at the path that the user may read. */
   readonly sha256: string | undefined;
-  /** The whole text, if it was asked for, has no NUL and at most 256 KiB. Bytes that are not UTF-8 are kept: see `decodeUtf8`. */
+  /** The full text, if requested, free of NUL and at most 256 KiB. Invalid UTF-8 bytes are preserved: see `decodeUtf8`. */
   readonly text?: string;
 }
 
@@ -164,8 +166,8 @@ export const noContent: Content = { sha256: undefined };
 const LARGEST_TEXT_BYTES = 256 * 1024;
 
 /**
- * One `sha256sum` for all regular files, and `sum_of`, which prints the sum of one as `HASH  -`. If the lookup does not give
- * exactly a hash (two paths with the same end, or a path that sha256sum escapes), that file is read again by itself.
+ * Runs one `sha256sum` for all regular files and defines `sum_of`, which prints one file's checksum as `HASH  -`. If the
+ * lookup fails (two paths with the same suffix, or a path that sha256sum escapes), that file is hashed separately.
  */
 const sumsOfAll = sh`nl='
 '; sums=; [ $# -lt 2 ] || sums=$nl$(for p; do shift; if [ -f "$p" ]; then set -- "$@" "$p"; fi; done; [ $# -lt 2 ] || sha256sum -- "$@" 2>/dev/null)$nl
@@ -200,7 +202,7 @@ export function digestOf(path: string): Fact<Content> {
   });
 }
 
-/** Parses the answer of `contentOf`: `HASH  -`, then the bytes. Text with another hash was cut off. */
+/** Parses the output of `contentOf`: `HASH  -`, then the bytes. A hash mismatch means that the text was truncated. */
 export function parseContent(answer: Answer): Content {
   if (answer.stdout === '' && answer.code === 0) return noContent;
   const match = /^([0-9a-f]{64}) [ *]?-?\n?/.exec(answer.stdout);
@@ -242,14 +244,14 @@ export function touchesOfPath(
   ];
 }
 
-/** The names of the unit or init script that a file defines, also as a drop-in. A template stands for all its instances. */
+/** The names of the unit or init script that a file or drop-in defines. A template unit matches all its instances. */
 function unitsAt(path: string): readonly string[] {
   const [, unit] = /\/(?:systemd\/system|init\.d)\/([^/]+?)(?:\.d\/[^/]+)?$/.exec(path) ?? [];
   if (unit === undefined) return [];
   return unit.includes('@.') ? [unit.replace(/@\..*/, '@*')] : [unit, unit.replace(/\.service$/, '')];
 }
 
-/** The folders above a path, nearest first, without `/`. */
+/** The ancestor directories of a path, nearest first, without `/`. */
 export function ancestorsOf(path: string): readonly string[] {
   const parent = posix.dirname(path);
   return parent === path || parent === '/' || parent === '.' ? [] : [parent, ...ancestorsOf(parent)];

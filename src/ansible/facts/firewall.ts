@@ -37,18 +37,17 @@ export function parseUfw(stdout: string) {
   };
 }
 
-/** A rule of ufw on a host. */
 export interface UfwRuleState {
-  /** Whether ufw has it, in whatever form it was written. */
+  /** Whether ufw has the rule, in any equivalent form. */
   readonly exists: boolean;
-  /** Why ufw does not accept it. */
-  readonly fault: string | undefined;
+  /** Why ufw rejects the rule. */
+  readonly error: string | undefined;
 }
 
 /**
- * Whether ufw has a rule. ufw itself compares, because it changes rules that it stores (`10.0.0.5/24` becomes `10.0.0.0/24`, `ssh` becomes
- * 22): with --dry-run it prints what it would store, as lines `### tuple ### allow tcp 22 …`. Source: `ufw --dry-run`, user.rules.
- * @param words the rule, with a comment only if the comment counts
+ * The comparison is left to ufw, because it normalizes rules (`10.0.0.5/24` becomes `10.0.0.0/24`, `ssh` becomes 22). With
+ * --dry-run it prints the normalized rule as `### tuple ### allow tcp 22 …`. Source: `ufw --dry-run`, user.rules.
+ * @param words the rule; include the comment only if it should be compared
  */
 export function ufwRule(words: readonly string[]): Fact<UfwRuleState> {
   return {
@@ -74,23 +73,23 @@ export function parseUfwRule(stdout: string, withComment: boolean): UfwRuleState
   const isAccepted = code.trim() === '0';
   return {
     exists: isAccepted && tuples(desired).every((tuple) => has.has(tuple)),
-    fault: isAccepted || code === '' ? undefined : desired.trim().replace(/^ERROR: /m, ''),
+    error: isAccepted || code === '' ? undefined : desired.trim().replace(/^ERROR: /m, ''),
   };
 }
 
-/** An entry of a zone of firewalld: a service, a port, a rule. */
+/** A service, port or rule in a firewalld zone. */
 export interface FirewalldEntry {
   readonly installed: boolean;
   readonly running: boolean;
-  /** Whether the running firewall has it, or why it does not accept it. */
+  /** Whether the runtime configuration has the entry, or firewalld's error message. */
   readonly inUse: boolean | string;
-  /** Whether it has it after a reload, or why it does not accept it. */
+  /** Whether the permanent configuration has the entry, or firewalld's error message. */
   readonly permanent: boolean | string;
 }
 
 /**
- * Whether a zone of firewalld, or the default zone, has an entry. firewalld itself compares, because it lists entries in its own form: a
- * rich rule has all values in quotes and its parts in a fixed order. Source: `firewall-cmd --query-…`, or firewall-offline-cmd.
+ * Whether a firewalld zone, or the default zone, has an entry. The comparison is left to firewalld, because it normalizes
+ * entries: it quotes and reorders the parts of a rich rule. Source: `firewall-cmd --query-…`, or firewall-offline-cmd.
  * @param option as in `--query-…`: `port=80/tcp`, `rich-rule=rule …`, `masquerade`
  */
 export function firewalldEntry(zone: string | undefined, option: string): Fact<FirewalldEntry> {

@@ -10,7 +10,7 @@ export interface FindQuery {
   readonly depth?: number;
   /** An extended regular expression; a line of the file must begin with a match. */
   readonly contains?: string;
-  /** Also searches behind links to directories. Links are still described as links. */
+  /** Follows symlinks to directories. Symlinks are still reported as links. */
   readonly follow?: boolean;
   readonly withClock?: boolean;
 }
@@ -21,7 +21,7 @@ export interface FoundFile extends FileStat {
 }
 
 export interface FoundFiles {
-  /** The time on the host, to compute ages; 0 unless it was asked for. */
+  /** The host's clock, to compute ages; 0 unless requested. */
   readonly clockS: number;
   /** In the order of Python's `os.walk`. */
   readonly files: readonly FoundFile[];
@@ -58,7 +58,7 @@ export function foundFiles(path: string, query: FindQuery): Fact<FoundFiles | un
   });
 }
 
-/** Directory by directory from the top, and in each the files before the directories. */
+/** Top-down, with the files of each directory before its subdirectories. */
 function inWalkOrder(files: readonly FoundFile[]): readonly FoundFile[] {
   const positions = new Map(files.map(({ name }, index) => [name, index]));
   const rank = ({ name, type }: FoundFile): number =>

@@ -30,7 +30,7 @@ export function parseAddress(line: string): HostAddress[] {
 }
 
 // /sys/class/net/eth0 1500
-export function ofInterface(line: string): readonly [string, string] {
+export function parseInterfaceValue(line: string): readonly [string, string] {
   const [path = '', value = ''] = line.split(' ');
   return [path.slice('/sys/class/net/'.length), value];
 }

@@ -1,20 +1,20 @@
 import { type ShellScript, sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 import type { Answer } from '../../ssh/connection.ts';
-import { ofInterface, parseAddress, parseRoute } from './host-network.ts';
+import { parseAddress, parseInterfaceValue, parseRoute } from './host-network.ts';
 import { detectPackageManager, managerOf } from './package.ts';
-import { rebootSigns } from './reboot-needed.ts';
+import { rebootChecks } from './reboot-needed.ts';
 import { modeOf } from './selinux.ts';
 
-/** Facts about a host. One question returns all that `gather_facts` needs. */
+/** Everything that `gather_facts` needs, from one query. */
 export type HostFacts = ReturnType<typeof parseHostFacts>;
 
 /** Prints `1` if a hierarchy of cgroup v1 is mounted, else `none`. For hosts without cgroup v2. */
 export const cgroupV1OrNone: ShellScript = sh`v=none; for f in /sys/fs/cgroup/*/cgroup.procs; do [ ! -e "$f" ] || v=1; done; echo "$v"`;
 
 /**
- * Source: os-release, uname, /proc, /sys, `ip`, `id`. The shell itself reads files where it can, because starting programs
- * takes most of the time. Clock and free memory are those of the moment of the question.
+ * Source: os-release, uname, /proc, /sys, `ip`, `id`. Files are read with shell builtins where possible, because starting
+ * processes dominates the run time. Clock and free memory are as of the query.
  */
 export const hostFacts: Fact<HostFacts> = {
   key: 'host:facts',
@@ -50,7 +50,7 @@ section container; if [ -r /run/systemd/container ]; then line /run/systemd/cont
 section firewalls; if [ -e /etc/ufw/ufw.conf ] && grep -q '^ENABLED=yes' /etc/ufw/ufw.conf; then echo ufw; fi
 if [ -d /run/systemd/system ]; then for u in firewalld nftables; do if [ -e "/usr/lib/systemd/system/$u.service" ] || [ -e "/lib/systemd/system/$u.service" ]; then if systemctl is-active -q "$u" 2>/dev/null; then echo "$u"; fi; fi; done
 elif command -v rc-service >/dev/null 2>&1; then for u in firewalld nftables; do if [ -e "/etc/init.d/$u" ] && rc-service "$u" status >/dev/null 2>&1; then echo "$u"; fi; done; fi
-section reboot; ${rebootSigns}
+section reboot; ${rebootChecks}
 section user; i=$(id); u=\${i#uid=}; g=\${i#*gid=}; u=\${u%%[!0-9]*}; g=\${g%%[!0-9]*}
 n=\${i%%)*}; n=\${n#uid="$u"}; case $n in '('*) n=\${n#?} ;; *) n=$u ;; esac; echo "$n"; echo "$u"; echo "$g"; echo "$HOME"; echo "$SHELL"
 section env; echo "path $PATH"; echo "sudo \${SUDO_USER-}"
@@ -60,7 +60,7 @@ true`,
   parse: parseHostFacts,
 };
 
-/** Parses the answer of `hostFacts`: sections that begin with `===name`. */
+/** Parses the output of `hostFacts`: sections that begin with `===name`. */
 export function parseHostFacts(answer: Answer) {
   const sections = new Map<string, string>();
   for (const part of answer.stdout.split(/^===/m).slice(1)) {
@@ -112,7 +112,7 @@ export function parseHostFacts(answer: Answer) {
     kernel,
     kernelVersion,
     hostname: nodeName,
-    /** From /etc/hosts, so that no name server is asked; the host name if it is not there. */
+    /** From /etc/hosts, to avoid a DNS lookup. Falls back to the host name. */
     fqdn: fqdnOf(nodeName, read('hosts')),
     init: init === 'systemd' || init === 'openrc' ? init : 'other',
     packageManager: managerOf(read('pkg')),
@@ -132,9 +132,11 @@ export function parseHostFacts(answer: Answer) {
     addresses: rows('addresses').flatMap(parseAddress),
     defaultIpv4: parseRoute(rows('route4')),
     defaultIpv6: parseRoute(rows('route6')),
-    macs: new Map(rows('macs').map(ofInterface)),
+    macs: new Map(rows('macs').map(parseInterfaceValue)),
     /** The MTU by interface, in bytes. */
-    mtus: new Map(rows('mtu').map((line) => [ofInterface(line)[0], Number(ofInterface(line)[1])])),
+    mtus: new Map(
+      rows('mtu').map((line) => [parseInterfaceValue(line)[0], Number(parseInterfaceValue(line)[1])]),
+    ),
     nameServers: rows('dns').map((line) => line.split(/\s+/)[1] ?? ''),
     /** `undefined` if no cgroups are mounted, as on Alpine until its service `cgroups` starts. */
     cgroupVersion: cgroupVersion === 'none' ? undefined : cgroupVersion === '2' ? 2 : 1,
@@ -144,9 +146,8 @@ export function parseHostFacts(answer: Answer) {
     piModel: read('product').startsWith('Raspberry Pi') ? read('product') : '',
     /** `docker`, `lxc`, `wsl` …; empty on physical and virtual machines. */
     container: isWsl ? 'wsl' : (rows('container')[0] ?? ''),
-    /** Firewalls that are active. */
     firewalls: (['ufw', 'firewalld', 'nftables'] as const).filter((name) => rows('firewalls').includes(name)),
-    /** The system asks for a reboot, or another kernel was installed since the last one. */
+    /** The OS requests a reboot, or a new kernel was installed since the last boot. */
     // The kernel of a container belongs to its host.
     rebootPending:
       rows('reboot').includes('asked') || (rows('reboot').length > 0 && rows('container').length === 0),

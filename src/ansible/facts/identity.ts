@@ -8,9 +8,8 @@ export interface Identity {
   readonly uid: number;
   readonly home: string;
   readonly gid?: number;
-  /** The numbers of all groups of the user. */
+  /** The primary and supplementary GIDs. */
   readonly gids?: readonly number[];
-  /** The permission bits that new files lack. */
   readonly umask?: number;
 }
 

@@ -17,7 +17,7 @@ export const iptables: Fact<Iptables> = {
   },
 };
 
-/** Whether this iptables has the bug that adds existing rules again. Versions 1.8.0 to 1.8.4 have it, with nf_tables. */
+/** iptables 1.8.0 to 1.8.4 with nf_tables has a bug that duplicates existing rules. */
 export function repeatsRules(found: Iptables): boolean {
   return found?.flavour === 'nf_tables' && /^1\.8\.[0-4]$/.test(found.version);
 }

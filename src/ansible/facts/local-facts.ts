@@ -5,7 +5,7 @@ import { expansionScript } from './expanded-path.ts';
 
 /** The content of `ansible_local`. */
 export interface LocalFacts {
-  /** By the name of the file without `.fact`. As in Ansible, a file that cannot be read has the error as its value. */
+  /** Keyed by file name without `.fact`. As in Ansible, the value of an unreadable file is the error message. */
   readonly values: Readonly<Record<string, unknown>>;
   readonly errors: readonly string[];
 }
@@ -74,6 +74,6 @@ function parseIni(text: string): Readonly<Record<string, unknown>> | undefined {
   const defaults = sections.get('DEFAULT') ?? [];
   sections.delete('DEFAULT');
   return Object.fromEntries(
-    [...sections].map(([name, own]) => [name, Object.fromEntries([...defaults, ...own])]),
+    [...sections].map(([name, values]) => [name, Object.fromEntries([...defaults, ...values])]),
   );
 }

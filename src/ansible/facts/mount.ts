@@ -33,7 +33,7 @@ function unescaped(word: string): string {
   );
 }
 
-/** A name as fstab writes it. */
+/** Escapes a field for fstab. */
 export function fstabWord(word: string): string {
   return word.replace(
     /[ \t\n\\]/g,

@@ -2,16 +2,16 @@ import { raw, type ShellScript, sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 import { linesOf } from './answer-lines.ts';
 
-/** The process that uses the packages of a host, so that others must wait. */
+/** The package manager lock and the process that holds it. */
 export interface PackageLock {
-  /** `unattended-upgr (process 812)`; `undefined` if no process has the lock, which is then left over from a crash. */
+  /** `unattended-upgr (process 812)`; `undefined` for a stale lock left by a crash. */
   readonly holder: string | undefined;
   readonly file: string;
 }
 
 /**
- * Prints `lock FILE PID NAME` for the first lock that is held. apt, rpm, dnf5 and apk have locks of the kernel, dnf, yum and zypper files
- * with the number of the process, and for pacman the file itself is the lock. Versions: "Other programs" in docs/architecture.md.
+ * Prints `lock FILE PID NAME` for the first lock that is held. apt, rpm, dnf5 and apk use kernel locks; dnf, yum and zypper
+ * use PID files; for pacman the file itself is the lock. Versions: "Other programs" in docs/architecture.md.
  */
 export const heldPackageLock: ShellScript = raw(`( set --
 for f in /var/lib/apt/lists/lock /var/cache/apt/archives/lock /var/lib/dpkg/lock-frontend /var/lib/dpkg/lock \\

@@ -11,11 +11,11 @@ export interface Upgrade {
 }
 
 /**
- * Prints what can be upgraded as `upgrade NAME VERSION`, according to the package lists. `$m` is the program of the package manager. dnf, yum
- * and zypper may download their lists first if these have expired. If the manager fails, its last words follow as `failed …`; if it had to
- * leave out repositories, as `skipped …`. Versions: "Other programs" in docs/architecture.md.
- * @param names only these packages, where the manager can choose. Default: all
- * @param aptWords the upgrade of apt-get that is tried: `upgrade` removes no package
+ * Prints each upgradable package as `upgrade NAME VERSION`, according to the package lists. `$m` is the package manager's
+ * executable. dnf, yum and zypper may first refresh expired lists. On failure, the last lines of output follow as `failed …`;
+ * skipped repositories follow as `skipped …`. Versions: "Other programs" in docs/architecture.md.
+ * @param names only these packages, if the manager supports a filter. Default: all
+ * @param aptWords the apt-get command to simulate; `upgrade` never removes packages
  */
 export function upgradesOf(
   names: readonly string[] = [],
@@ -66,7 +66,7 @@ case $m in
 esac`;
 }
 
-/** Repositories that the package manager left out because of errors, so that there may be more upgrades. */
+/** Repositories that the package manager skipped because of errors. They may contain more upgrades. */
 export function skippedRepositories(stdout: string): readonly string[] {
   return linesOf(stdout, 'skipped');
 }
@@ -79,7 +79,7 @@ export function parseUpgrades(stdout: string): readonly Upgrade[] {
 }
 
 /**
- * @param stdout with the last words of a package manager as `failed …` lines, if it failed
+ * @param stdout contains `failed …` lines if the package manager failed
  * @throws FleetError PACKAGES_UNREADABLE
  */
 export function throwIfFailed(stdout: string, manager: string): void {

@@ -14,28 +14,27 @@ import {
 export const packageManagers = ['apt', 'dnf', 'yum', 'zypper', 'pacman', 'apk'] as const;
 export type PackageManager = (typeof packageManagers)[number];
 
-/** A package manager by the name of its program. */
+/** Maps the name of an executable to its package manager. */
 export function managerOf(program: string): PackageManager | undefined {
   return program === 'apt-get' ? 'apt' : packageManagers.find((name) => name === program);
 }
 
-/** The state of some packages on a host. */
 export interface PackageState {
-  /** `undefined` if the host has none that fleet supports. */
+  /** `undefined` if the host has no supported package manager. */
   readonly manager: PackageManager | undefined;
   /** The installed version by name, for rpm `[epoch:]version-release`. Packages that are not installed are absent. */
   readonly installed: ReadonlyMap<string, string>;
-  /** The newer version that an upgrade would install, by name. Empty unless it was asked for. */
+  /** The newer version that an upgrade would install, by name. Empty unless requested. */
   readonly upgrades: ReadonlyMap<string, string>;
   /** The age of the package lists in seconds, rounded down to minutes; `undefined` if the host has none. */
   readonly listsAgeS: number | undefined;
   /** When the package lists were downloaded, in seconds since 1970. */
   readonly listsUpdatedAt?: number;
-  /** apt: the packages that match the names, also as patterns, and are installed or have left configuration files. */
+  /** apt: the packages that match the names or globs, and are installed or have leftover configuration files. */
   readonly debs?: readonly { readonly name: string; readonly isInstalled: boolean }[];
-  /** Another process that uses the packages now. */
+  /** Set if another process holds the package manager lock. */
   readonly lock?: PackageLock;
-  /** Repositories with errors, which are missing in `upgrades`. */
+  /** Repositories that were skipped because of errors, so `upgrades` may be incomplete. */
   readonly skipped?: readonly string[];
   /** /usr is read-only, so the package manager cannot install anything. */
   readonly nextBootInstaller?: NextBootInstaller;
@@ -57,20 +56,20 @@ for t in $c apt-get dnf yum zypper pacman apk; do
 done`;
 
 /**
- * The installed versions of some packages. `upgrades` also asks for newer versions in the package lists of the host; it
- * is slower, so only for `state: latest`. Source: dpkg-query, rpm, apk, pacman.
+ * The installed versions of some packages. `upgrades` also queries the package lists for newer versions, which is slower, so
+ * use it only for `state: latest`. Source: dpkg-query, rpm, apk, pacman.
  */
 export function packages(
   names: readonly string[],
   manager: PackageManager | undefined,
   upgrades: boolean,
 ): Fact<PackageState> {
-  const asked = [...names].sort();
+  const requested = [...names].sort();
   const choose =
     manager === undefined ? detectPackageManager : sh`m=${manager === 'apt' ? 'apt-get' : manager}`;
-  const newer = upgrades && asked.length > 0 ? upgradesOf(asked) : sh``;
+  const newer = upgrades && requested.length > 0 ? upgradesOf(requested) : sh``;
   return {
-    key: `package:${manager ?? 'any'}${upgrades ? '+' : ''} ${asked.join(' ')}`,
+    key: `package:${manager ?? 'any'}${upgrades ? '+' : ''} ${requested.join(' ')}`,
     sh: sh`${inEnglish}
 ${choose}
 echo "$m"
@@ -83,17 +82,19 @@ case $m in
   pacman) set -- "$s"/*.db; [ -e "$1" ] || s=/nonexistent ;;
 esac
 if [ -e "$s" ]; then t=$(stat -c %Y "$s"); echo "$((t + ($(date +%s) - t) / 60 * 60)) $t"; else echo -; fi
-${asked.length === 0 ? sh`true` : installedOf(asked)}
+${requested.length === 0 ? sh`true` : installedOf(requested)}
 echo =
 ${newer}
 ${detectNextBootInstaller}
 [ -z "$m" ] || ${heldPackageLock}
 true`,
-    parse: (answer) => parsePackages(answer, asked),
+    parse: (answer) => parsePackages(answer, requested),
   };
 }
 
-/** The same question only if a condition is true on the host, because package databases are slow. Other hosts seem to have no package manager. */
+/**
+ * Runs the query only if a shell condition holds, because package databases are slow. Otherwise it reports no package manager.
+ */
 export function packagesWhere(condition: ShellScript, fact: Fact<PackageState>): Fact<PackageState> {
   return {
     ...fact,
@@ -137,7 +138,7 @@ case $m in
 esac`;
 }
 
-export function parsePackages(answer: Answer, asked: readonly string[]): PackageState {
+export function parsePackages(answer: Answer, requested: readonly string[]): PackageState {
   const [first = '', stamp = '', ...rest] = answer.stdout.split('\n');
   const manager = managerOf(first);
   throwIfFailed(answer.stdout, first);
@@ -151,28 +152,28 @@ export function parsePackages(answer: Answer, asked: readonly string[]): Package
       debs.set(name, status === 'installed');
     if (status !== 'installed') continue;
     const provided = provides.split(',').map((entry) => entry.trim().split(' ')[0] ?? '');
-    for (const desired of asked) {
-      const own = desired === name || desired === `${name}:${architecture}`;
-      if (own || (provided.includes(desired) && !installed.has(desired)))
+    for (const desired of requested) {
+      const isExactMatch = desired === name || desired === `${name}:${architecture}`;
+      if (isExactMatch || (provided.includes(desired) && !installed.has(desired)))
         installed.set(desired, plainVersion(desired, version));
     }
   }
-  const about = rest.slice(end + 1).join('\n');
+  const details = rest.slice(end + 1).join('\n');
   const upgrades = new Map(
-    parseUpgrades(about)
+    parseUpgrades(details)
       .filter(({ name, version }) => (installed.get(name) ?? version) !== version && version !== '(none)')
       .map(({ name, version }) => [name, version]),
   );
   const [now, changed] = stamp.split(' ').map(Number);
   const listsAgeS =
     now === undefined || changed === undefined || Number.isNaN(now) ? undefined : Math.max(0, now - changed);
-  const skipped = skippedRepositories(about);
+  const skipped = skippedRepositories(details);
   return {
-    ...{ manager, installed, upgrades, listsAgeS, lock: parsePackageLock(about) },
+    ...{ manager, installed, upgrades, listsAgeS, lock: parsePackageLock(details) },
     listsUpdatedAt: listsAgeS === undefined ? undefined : changed,
     debs: manager === 'apt' ? [...debs].map(([name, isInstalled]) => ({ name, isInstalled })) : undefined,
     skipped: skipped.length > 0 ? skipped : undefined,
-    nextBootInstaller: parseNextBootInstaller(about),
+    nextBootInstaller: parseNextBootInstaller(details),
   };
 }
 
@@ -183,8 +184,8 @@ function plainVersion(name: string, version: string): string {
 }
 
 /**
- * The facts that a package transaction can change. Packages of distributions do not change /usr/local, /root, /home,
- * /etc/rancher and /var/lib/rancher, so a plan can still say what later steps will do there.
+ * The facts that a package transaction can change. Distribution packages do not touch /usr/local, /root, /home, /etc/rancher
+ * or /var/lib/rancher, so a plan can still predict later steps there.
  */
 export const packageEffects: readonly string[] = [
   ...['package:*', 'service:*', 'port:*', 'account:*', 'kernel-module:*', 'sysctl:*', 'swap:*', 'mount:*'],
@@ -194,7 +195,7 @@ export const packageEffects: readonly string[] = [
 
 function systemPaths(): readonly string[] {
   const letters = [...'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-'];
-  // A pattern can only say how a path begins. These are all beginnings except `ra`.
+  // Patterns match only prefixes, so list every prefix except `ra`.
   const notRancher = [
     ...letters.filter((letter) => letter !== 'r'),
     ...letters.filter((letter) => letter !== 'a').map((letter) => `r${letter}`),

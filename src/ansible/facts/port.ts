@@ -16,8 +16,8 @@ function rowOf(port: number, state: string): string {
 const LOCAL = new Set(['127.0.0.1', 'localhost', '::1', '0.0.0.0', '::']);
 
 /**
- * Whether a TCP port is open, as seen from a host. For its own ports the host reads a table of the kernel, without a
- * connection. Source: /proc/net/tcp and tcp6; for other hosts nc, bash's /dev/tcp or curl.
+ * Whether a TCP port is open, as seen from a host. Local ports are looked up in the kernel's socket table, without connecting.
+ * Source: /proc/net/tcp and tcp6; for remote ports nc, bash's /dev/tcp or curl.
  */
 export function tcpPort(address: string, port: number, connectTimeoutS: number): Fact<PortState> {
   return {

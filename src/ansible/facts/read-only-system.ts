@@ -4,7 +4,7 @@ import { linesOf } from './answer-lines.ts';
 /** Installs packages for the next boot of a system whose /usr is read-only: SUSE's MicroOS, or Fedora CoreOS and its relatives. */
 export type NextBootInstaller = 'transactional-update' | 'rpm-ostree';
 
-/** Prints `installer NAME` on such a system. Others may have these programs too. */
+/** Prints `installer NAME` only if /usr is read-only, because other systems may also have these programs. */
 export const detectNextBootInstaller: ShellScript = sh`if [ -w /usr ]; then :
 elif command -v transactional-update > /dev/null 2>&1; then echo installer transactional-update
 elif [ -e /run/ostree-booted ] || command -v rpm-ostree > /dev/null 2>&1; then echo installer rpm-ostree; fi`;

@@ -3,20 +3,20 @@ import { scaled } from '../../core/timeout-factor.ts';
 import type { Fact } from '../../engine/fact.ts';
 import { inEnglish } from './english.ts';
 
-/** Made before fleet upgrades packages. A reboot empties /run. */
+/** Marker file, created before fleet upgrades packages. A reboot empties /run. */
 export const packagesUpgradedMark = '/run/fleet/packages-upgraded';
 
 export const packagesUpgraded = 'fleet has upgraded packages since the last boot';
 
-/** Why a host waits for a reboot; empty if it does not. */
+/** Why a host needs a reboot; empty if it needs none. */
 export type RebootReasons = readonly string[];
 
 /**
- * Prints `asked` if the package manager asks for a reboot, and `kernel` if another kernel was installed since the last one: its modules
- * have replaced those of the running one (Arch, Alpine), or its file is newer than the boot. Packages keep the time of a file's content,
- * so the time of its inode counts. A container has no kernel of its own.
+ * Prints `asked` if the package manager requests a reboot, and `kernel` if a new kernel was installed since the last boot:
+ * either the running kernel's modules are gone (Arch, Alpine), or a kernel image is newer than the boot. Packages preserve
+ * mtime, so ctime is compared. Containers skip the kernel check.
  */
-export const rebootSigns =
+export const rebootChecks =
   raw(`if [ -e /run/reboot-required ] || [ -e /run/reboot-needed ]; then echo asked; fi
 if [ ! -e /run/systemd/container ] && [ ! -e /.dockerenv ]; then
   set -- /lib/modules/*/kernel
@@ -34,7 +34,7 @@ export const rebootReasons: Fact<RebootReasons> = {
   key: 'reboot:reasons',
   sh: sh`${inEnglish}
 [ ! -e ${packagesUpgradedMark} ] || echo upgraded
-${rebootSigns}
+${rebootChecks}
 if command -v needs-restarting > /dev/null 2>&1; then needs-restarting -r 2> /dev/null | sed -n '/^Reboot is required/s/.*/asked/p'
 elif command -v dnf5 > /dev/null 2>&1; then timeout ${scaled(20)} dnf5 -q -C needs-restarting 2> /dev/null | sed -n '/^Reboot is required/s/.*/asked/p'
 elif command -v zypper > /dev/null 2>&1; then zypper --non-interactive -q needs-rebooting > /dev/null 2>&1; [ "$?" != 102 ] || echo asked; fi

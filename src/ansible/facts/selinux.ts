@@ -13,7 +13,7 @@ if [ -r /etc/selinux/config ]; then cat /etc/selinux/config; fi`,
   parse: (answer) => parseSelinux(answer.stdout),
 };
 
-/** The mode by the content of /sys/fs/selinux/enforce. */
+/** Maps the content of /sys/fs/selinux/enforce to a mode. */
 export function modeOf(enforce: string | undefined): SelinuxMode {
   return enforce === '1' ? 'enforcing' : enforce === '0' ? 'permissive' : 'disabled';
 }

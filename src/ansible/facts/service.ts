@@ -4,7 +4,6 @@ import type { Answer } from '../../ssh/connection.ts';
 import { assignmentsOf } from './answer-lines.ts';
 import { inEnglish } from './english.ts';
 
-/** The current state of a service. */
 export type ServiceState = ReturnType<typeof parseService>;
 
 const PROPERTIES: readonly string[] = [
@@ -12,7 +11,7 @@ const PROPERTIES: readonly string[] = [
   ...['ActiveEnterTimestamp', 'ExecMainStartTimestamp', 'FragmentPath', 'DropInPaths'],
 ];
 
-/** For the `status` of a registered result. None of them changes while a unit keeps its state, unlike its counters. */
+/** For the `status` of a registered result. Unlike a unit's counters, these are stable while its state is unchanged. */
 const STATUS_PROPERTIES: readonly string[] = [
   ...[
     'Id',
@@ -30,8 +29,8 @@ const STATUS_PROPERTIES: readonly string[] = [
 ];
 
 /**
- * `has_unit NAME`: whether a unit can exist, judged by files only. Most units that steps ask about do not exist, and
- * `systemctl` is slower than all other questions together. Units that ran have a file in /run/systemd/units.
+ * `has_unit NAME` checks from files alone whether a unit can exist. Most queried units do not exist, and `systemctl` is slower
+ * than all other queries together. Units that have run have a file in /run/systemd/units.
  * @see https://www.freedesktop.org/software/systemd/man/latest/systemd.unit.html#Unit%20File%20Load%20Path
  */
 export const hasUnit: ShellScript = raw(`has_unit() {
@@ -57,7 +56,7 @@ export function service(name: string): Fact<ServiceState> {
 }
 
 /**
- * The same with more properties, and with the enablement as it is on the disk: `systemctl show` reports it as of the last reload.
+ * Like `service`, with more properties and the enablement state on disk; `systemctl show` reports it as of the last reload.
  * Source: also `systemctl is-enabled`.
  */
 export function serviceInDetail(name: string): Fact<ServiceState> {
@@ -89,7 +88,7 @@ else echo none; fi`,
   };
 }
 
-/** Parses the answer of `service`: the name of the init system, then `Key=value` lines. */
+/** Parses the output of `service`: the name of the init system, then `Key=value` lines. */
 export function parseService(answer: Answer) {
   const [manager = '', ...rest] = answer.stdout.split('\n');
   if (manager !== 'systemd' && manager !== 'openrc' && manager !== 'none') {
@@ -116,13 +115,12 @@ export function parseService(answer: Answer) {
     masked: enablement.startsWith('masked') || (load === 'masked' && !values.has('Enablement')),
     /** The unit file changed after systemd loaded it. */
     needsDaemonReload: read('NeedDaemonReload') === 'yes',
-    /** When it last became active, as systemd prints it; empty if never. */
+    /** When the unit last became active, in systemd's format; empty if never. */
     activeSince: read('ActiveEnterTimestamp'),
-    /** When its main process started. */
     mainStartedAt: read('ExecMainStartTimestamp'),
     /** The unit file and its drop-ins, in the order in which systemd reads them. */
     unitFiles: [read('FragmentPath'), ...dropIns].filter((path) => path !== ''),
-    /** All that `systemctl show` was asked for, by the names of systemd. */
+    /** The properties from `systemctl show`, under systemd's names. */
     properties: Object.fromEntries(
       [...values]
         .filter(([name]) => name !== 'Enablement')

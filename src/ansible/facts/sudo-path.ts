@@ -1,10 +1,10 @@
 import { sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 
-/** fleet's own file. Its name sorts late, because sudo uses the last setting. */
+/** fleet's sudoers drop-in. Its name sorts late, because the last setting wins. */
 export const sudoPathFile = '/etc/sudoers.d/zz-fleet-k3s';
 
-/** Where sudo searches for commands, according to all files except fleet's own. */
+/** sudo's `secure_path`, ignoring fleet's drop-in. */
 export interface SudoPath {
   /** `undefined` if there is no sudo or no such setting. sudo then uses the PATH of the user. */
   readonly folders: readonly string[] | undefined;
@@ -12,15 +12,15 @@ export interface SudoPath {
   readonly readsFolder: boolean;
   /** The setting comes after fleet's file, which therefore has no effect. */
   readonly isSetLater: boolean;
-  /** Settings for some users, hosts or commands that replace the general one, and that fleet's file would replace in turn. */
+  /** Per-user, per-host or per-command settings that override the global one, and that fleet's drop-in would override. */
   readonly exceptions: readonly string[];
 }
 
-const ownPlace = '# fleet';
+const dropInMarker = '# fleet';
 
 /**
- * Prints the settings in the order in which sudo reads them. In a directory it skips names that have a dot or end with a tilde.
- * Source: /etc/sudoers and all that it includes. sudo-rs prefers /etc/sudoers-rs; openSUSE has its default in /usr/etc.
+ * Prints the settings in the order in which sudo reads them. In a directory, sudo skips names that contain a dot or end with a
+ * tilde. Source: /etc/sudoers and its includes. sudo-rs prefers /etc/sudoers-rs; openSUSE has its default in /usr/etc.
  * @see https://www.sudo.ws/docs/man/sudoers.man/#Including_other_files_from_within_sudoers
  */
 export const sudoPath: Fact<SudoPath> = {
@@ -43,10 +43,10 @@ directory() {
   [ "$1" != /etc/sudoers.d ] || echo "@includedir $1"
   for file in "$1"/*; do
     case \${file##*/} in *~|*.*) continue ;; esac
-    if [ "$1" = /etc/sudoers.d ] && [ "$file" \\> ${sudoPathFile} ]; then echo ${ownPlace}; fi
+    if [ "$1" = /etc/sudoers.d ] && [ "$file" \\> ${sudoPathFile} ]; then echo ${dropInMarker}; fi
     [ "$file" = ${sudoPathFile} ] || settings "$file" "$2"
   done
-  [ "$1" != /etc/sudoers.d ] || echo ${ownPlace}
+  [ "$1" != /etc/sudoers.d ] || echo ${dropInMarker}
 }
 if [ -f /etc/sudoers-rs ] && sudo --version 2>&1 | grep -q sudo-rs; then main=/etc/sudoers-rs
 elif [ -e /etc/sudoers ]; then main=/etc/sudoers
@@ -68,13 +68,13 @@ export function parseSudoPath(stdout: string): SudoPath {
       : [{ index, scope, text, value: quoted ?? bare?.replaceAll(/\\(.)/g, '$1') }];
   });
   const general = settings.findLast(({ scope }) => scope === undefined);
-  const own = lines.includes(ownPlace) ? lines.indexOf(ownPlace) : lines.length;
+  const dropInIndex = lines.includes(dropInMarker) ? lines.indexOf(dropInMarker) : lines.length;
   return {
     folders: general?.value?.split(':').filter((folder) => folder !== ''),
     readsFolder: /^[@#]includedir/m.test(stdout),
-    isSetLater: general !== undefined && general.index > own,
+    isSetLater: general !== undefined && general.index > dropInIndex,
     exceptions: settings
-      .filter(({ index }) => index > (general?.index ?? own) && index < own)
+      .filter(({ index }) => index > (general?.index ?? dropInIndex) && index < dropInIndex)
       .map(({ scope, text }) => `Defaults${scope} ${text}`),
   };
 }

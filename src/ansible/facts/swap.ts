@@ -15,7 +15,7 @@ const swapServices = [
 export interface SwapArea {
   readonly path: string;
   readonly sizeKiB: number;
-  /** Negative where the kernel has chosen it. */
+  /** Negative if assigned by the kernel. */
   readonly priority: number;
 }
 
@@ -28,20 +28,20 @@ export interface SwapState {
   readonly units: readonly string[];
   /** Units that fleet masked. */
   readonly masked: readonly string[];
-  /** What fleet has taken out of use since the last boot. */
+  /** The swap areas that fleet has disabled since the last boot. */
   readonly stopped: readonly SwapArea[];
 }
 
 /** fleet's list of units that it masked, so that it can unmask them. */
-export const maskedSwapNote = '/var/lib/fleet/swap-masked';
+export const maskedUnitsFile = '/var/lib/fleet/swap-masked';
 
-/** The lines of /proc/swaps before fleet's `swapoff`. In /run, because swap that no file configures also ends with the boot. */
-export const stoppedSwapNote = '/run/swaps-before-fleet';
+/** A copy of /proc/swaps from before fleet's `swapoff`. It is in /run because manually enabled swap also ends at reboot. */
+export const stoppedSwapsFile = '/run/swaps-before-fleet';
 
-/** Keeps a unit from starting that systemd cannot mask, because its file is where the mask would be. */
+/** Disables a unit that cannot be masked, because its unit file is at the path of the mask symlink. */
 export const swapOffDropIn = 'fleet-swap-off.conf';
 
-/** Source: /proc/swaps, /etc/fstab, systemctl show, fleet's own lists. */
+/** Source: /proc/swaps, /etc/fstab, systemctl show, fleet's state files. */
 export const swapState: Fact<SwapState> = {
   key: 'swap:all',
   sh: sh`if [ -r /proc/swaps ]; then while read -r line; do printf '%s\\n' "$line"; done </proc/swaps; fi
@@ -61,9 +61,9 @@ if [ -d /run/systemd/system ]; then
   if makes_swap; then systemctl show --no-pager -p Id,SourcePath,FragmentPath,DropInPaths,UnitFileState '*.swap' ${swapServices} 2>/dev/null; fi
 fi
 echo =
-if [ -e ${maskedSwapNote} ]; then cat ${maskedSwapNote}; fi
+if [ -e ${maskedUnitsFile} ]; then cat ${maskedUnitsFile}; fi
 echo =
-if [ -e ${stoppedSwapNote} ]; then cat ${stoppedSwapNote}; fi
+if [ -e ${stoppedSwapsFile} ]; then cat ${stoppedSwapsFile}; fi
 true`,
   parse: parseSwap,
 };
@@ -73,7 +73,7 @@ export function parseSwap(answer: Answer): SwapState {
   return {
     inUse: swapAreas(active),
     inFstab: fstab.split('\n').filter((line) => isSwapLine(line)),
-    units: units.split(/\n\n+/).flatMap(lastingUnit),
+    units: units.split(/\n\n+/).flatMap(persistentUnit),
     masked: masked.split('\n').filter((line) => line !== ''),
     stopped: swapAreas(stopped),
   };
@@ -100,8 +100,8 @@ export function isSwapLine(line: string): boolean {
 // Id=dev-zram0.swap
 // FragmentPath=/run/systemd/generator/dev-zram0.swap
 // UnitFileState=generated
-/** A unit that enables swap at boot. Units without a file come from a manual `swapon`, and those of fstab are in `inFstab`. */
-function lastingUnit(block: string): readonly string[] {
+/** A unit that enables swap at boot. Units without a file come from a manual `swapon`; fstab entries are in `inFstab`. */
+function persistentUnit(block: string): readonly string[] {
   const read = (key: string) => new RegExp(`^${key}=(.*)$`, 'm').exec(block)?.[1]?.trim() ?? '';
   const id = read('Id');
   const state = read('UnitFileState');

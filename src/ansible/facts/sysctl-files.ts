@@ -4,13 +4,13 @@ import { type Fact, ofMany } from '../../engine/fact.ts';
 import { linesOf } from './answer-lines.ts';
 import { normalSysctlValue, sysctlPath } from './sysctl.ts';
 
-/** The folders of sysctl files. A file hides those with the same name in later folders. */
+/** The sysctl.d directories. A file overrides files of the same name in later directories. */
 const folders = ['/etc', '/run', '/usr/local/lib', '/usr/lib', '/lib'].map((above) => `${above}/sysctl.d`);
 
 /** The file that Ansible writes. systemd itself does not read it. */
 export const sysctlConf = '/etc/sysctl.conf';
 
-/** The link through which most distributions let systemd read it. Debian 13 and Arch do not have it. */
+/** The symlink through which systemd reads /etc/sysctl.conf on most distributions. Debian 13 and Arch lack it. */
 export const sysctlConfLink = '/etc/sysctl.d/99-sysctl.conf';
 
 /** The files that set kernel parameters at boot, in their order: later ones win. Links are listed with their targets too. */
@@ -45,15 +45,15 @@ export function parseSysctlFiles(stdout: string): SysctlFiles {
   }, last);
 }
 
-/** The files with another one in a folder for them, unless one with the same name hides it. */
+/** Inserts a sysctl.d file in load order, unless a file of the same name overrides it. */
 export function withFile(files: SysctlFiles, file: SysctlFile): SysctlFiles {
   const name = posix.basename(file.path);
-  const comesBefore = ({ path }: SysctlFile) => isInFolder(path) && posix.basename(path) < name;
-  if (files.some(({ path }) => isInFolder(path) && posix.basename(path) === name)) return files;
+  const comesBefore = ({ path }: SysctlFile) => isInSysctlDirectory(path) && posix.basename(path) < name;
+  if (files.some(({ path }) => isInSysctlDirectory(path) && posix.basename(path) === name)) return files;
   return files.toSpliced(files.findLastIndex(comesBefore) + 1, 0, file);
 }
 
-function isInFolder(path: string): boolean {
+function isInSysctlDirectory(path: string): boolean {
   return folders.includes(posix.dirname(path));
 }
 
@@ -94,23 +94,25 @@ export function settingIn(line: string): { readonly name: string; readonly value
 
 /** Whether a file sets parameters at boot, or will do so once it exists. */
 export function isReadAtBoot(files: SysctlFiles, file: string): boolean {
-  return asWritten(files, file).some(({ path, target }) => path === file || target === file);
+  return includingFile(files, file).some(({ path, target }) => path === file || target === file);
 }
 
-function asWritten(files: SysctlFiles, file: string): SysctlFiles {
-  return isInFolder(file) && file.endsWith('.conf') ? withFile(files, { path: file, target: file }) : files;
+function includingFile(files: SysctlFiles, file: string): SysctlFiles {
+  return isInSysctlDirectory(file) && file.endsWith('.conf')
+    ? withFile(files, { path: file, target: file })
+    : files;
 }
 
-/** The setting that replaces that of a file later at boot by another value. */
+/** The setting that overrides `file` at boot with a different value, if any. */
 export function laterSetting(
   files: SysctlFiles,
   settings: readonly SysctlSetting[],
   file: string,
   value: string,
 ): SysctlSetting | undefined {
-  const all = asWritten(files, file);
-  const own = all.findLastIndex(({ path, target }) => path === file || target === file);
-  const later = all.slice(own + 1).flatMap(({ path }) => settings.filter((one) => one.path === path));
+  const all = includingFile(files, file);
+  const index = all.findLastIndex(({ path, target }) => path === file || target === file);
+  const later = all.slice(index + 1).flatMap(({ path }) => settings.filter((one) => one.path === path));
   const last = later.at(-1);
   return last?.value === value ? undefined : last;
 }

@@ -18,8 +18,8 @@ export function sysctlInUse(name: string): Fact<string | undefined> {
 }
 
 /**
- * The file of a parameter. The first separator in its name, dot or slash, separates folders. The other one stands for a dot in a
- * folder's name: `net.ipv4.conf.eth0/1.rp_filter`.
+ * The /proc/sys path of a parameter. The first separator in the name, dot or slash, separates directories. The other one means
+ * a literal dot: `net.ipv4.conf.eth0/1.rp_filter`.
  */
 export function sysctlPath(name: string): string {
   const first = /[./]/.exec(name)?.[0];
@@ -27,7 +27,7 @@ export function sysctlPath(name: string): string {
   return `/proc/sys/${path}`;
 }
 
-/** A value with single spaces: the kernel separates numbers with tabs, people with spaces. */
+/** Collapses whitespace: the kernel separates numbers with tabs, and users write spaces. */
 export function normalSysctlValue(value: string): string {
   return value.trim().split(/\s+/).join(' ');
 }

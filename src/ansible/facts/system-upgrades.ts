@@ -9,9 +9,9 @@ import { parseUpgrades, skippedRepositories, throwIfFailed, upgradesOf } from '.
 export interface SystemUpgrades {
   readonly manager: PackageManager | undefined;
   readonly packages: readonly string[];
-  /** Another process that uses the packages now. */
+  /** Set if another process holds the package manager lock. */
   readonly lock?: PackageLock;
-  /** Repositories with errors, whose packages are missing. */
+  /** Repositories that were skipped because of errors, so `packages` may be incomplete. */
   readonly skipped?: readonly string[];
 }
 

@@ -2,11 +2,11 @@ import { sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 
 export interface TimeService {
-  /** The time services that run: `chronyd`, `systemd-timesyncd`. */
+  /** The running time services: `chronyd`, `systemd-timesyncd`. */
   readonly active: readonly string[];
   /** The time services that are installed, running or not. */
   readonly installed: readonly string[];
-  /** The clock is that of another system, because this one is a container or WSL. */
+  /** The host is a container or WSL, so it does not control its clock. */
   readonly guest: boolean;
 }
 

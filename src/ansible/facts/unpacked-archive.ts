@@ -3,21 +3,21 @@ import { type Fact, ofMany } from '../../engine/fact.ts';
 import { linesOf } from './answer-lines.ts';
 
 /**
- * What fleet recorded when it last unpacked an archive into a directory. The record has these lines: the checksum or URL of the
- * archive, a hash of the step's options, Ansible's name for the type of archive, a hash of `membersListing`, and the members.
+ * The record that fleet wrote when it last unpacked an archive into a directory. Its lines: the checksum or URL of the
+ * archive, a hash of the step's options, Ansible's name for the archive type, a hash of `membersListing`, and the members.
  */
 export interface UnpackedArchive {
   readonly record: string;
   readonly version?: string;
   readonly options?: string;
   readonly handler?: string;
-  /** Whether all members still have the type, attributes, size and time that they had then. */
+  /** Whether all members still have the recorded type, attributes, size and mtime. */
   readonly isIntact: boolean;
-  /** Empty unless they were asked for. */
+  /** Empty unless requested. */
   readonly members: readonly string[];
 }
 
-/** Reads names in the working directory, one a line, and describes them. Sizes and times of directories and links are left out. */
+/** Reads relative file names from stdin, one per line, and stats them. Omits the size and mtime of directories and symlinks. */
 export const membersListing: ShellScript = sh`sed 's|^|./|' | tr '\\n' '\\0' | LC_ALL=C xargs -0 stat -c '%f %u %g %s %Y %N' 2>/dev/null | sed -E 's/^([4a]... [0-9]+ [0-9]+) [0-9]+ [0-9]+/\\1/'`;
 
 /**

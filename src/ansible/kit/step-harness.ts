@@ -8,17 +8,17 @@ import { type StepFile, stepKit } from './step-kit.ts';
 
 /** Tests a step without a host. */
 export interface StepHarness {
-  /** The questions of the step for these arguments, with their scripts and parsers. */
+  /** The step's queries for these arguments, with their scripts and parsers. */
   questions(written: unknown, host?: PretendedHost): Readonly<Record<string, AskedQuestion>>;
-  /** The plan of the step for these answers. Arguments are checked as in a playbook. */
+  /** The step's plan for these query results. Arguments are validated as in a playbook. */
   plan(
     written: unknown,
     observed: Readonly<Record<string, unknown>>,
     host?: PretendedHost,
   ): Plan<Record<string, unknown>>;
   /**
-   * Plans again with the answers that the first change promises in `after`.
-   * @throws Error if the second plan is not `unchanged`, because then the step would change the host in every run
+   * Plans again with the query results that the first change predicts in `after`.
+   * @throws Error if the second plan is not `unchanged`, which means that the step is not idempotent
    */
   settles(written: unknown, observed: Readonly<Record<string, unknown>>, host?: PretendedHost): void;
 }
@@ -31,9 +31,9 @@ export interface PretendedHost {
 
 export interface AskedQuestion {
   readonly key: string;
-  /** The shell script; empty for a question to the control node. */
+  /** The shell script; empty for a query on the control node. */
   readonly script: string;
-  /** Parses an answer as fleet does for the step. */
+  /** Parses script output as fleet does for the step. */
   parse(answer: Partial<Answer>): unknown;
 }
 

@@ -25,12 +25,12 @@ export type { ControlFact, Fact, Queries as Questions } from '../../engine/fact.
 export type { AnyStep, Change, Diff, HostView, Plan, Refuse, Step, Unchanged } from '../../engine/step.ts';
 export type { Answer } from '../../ssh/connection.ts';
 
-/** The schema of a step's arguments. Any other argument is an error that names the nearest one. */
+/** An unknown argument is an error that suggests the closest name. */
 function argumentsOf<Properties extends TProperties>(properties: Properties) {
   return Type.Object(properties, { additionalProperties: false });
 }
 
-/** Everything that steps are made of. A step file gets it as an argument, so that it need not know where fleet is installed. */
+/** The building blocks of custom steps. A step file receives them as an argument, so it does not have to import fleet. */
 export const stepKit = {
   defineStep,
   /** The schema of a step's arguments. */
@@ -46,7 +46,7 @@ export const stepKit = {
   dictionary,
   anything,
   optional,
-  /** Questions to the host, to another host, to several hosts, or to the control node. */
+  /** Queries on the current host, another host, several hosts, or the control node. */
   ask,
   askOn,
   askEach,

@@ -6,7 +6,7 @@ import type { PackageArgs } from './package-step.ts';
 import { run } from './run-action.ts';
 
 export interface ObservedMarks {
-  /** The named packages that apt installed only as dependencies. */
+  /** The requested packages that apt has marked as automatically installed. */
   readonly automatic?: readonly string[];
 }
 
@@ -28,7 +28,7 @@ function automaticPackages(names: readonly string[]): Fact<readonly string[]> {
   };
 }
 
-/** A package that a playbook names must survive `autoremove`. As in Ansible, marking it counts as no change. */
+/** A package listed in a playbook must survive `autoremove`. As in Ansible, marking it is not reported as a change. */
 export function withManualMarks<Observed>(
   plan: Plan<Observed>,
   { automatic = [] }: ObservedMarks,

@@ -85,11 +85,9 @@ interface Observed extends ObservedPackage, ObservedMarks {
   readonly deb?: DebFile;
   /** The packages that an upgrade would change, as `apt-get -s` prints them. */
   readonly pending?: readonly string[];
-  /** The packages that `autoremove` would remove. */
   readonly unneeded?: readonly string[];
 }
 
-/** Ansible's `apt`. */
 export const aptStep = defineStep<typeof args, Observed>({
   name: 'apt',
   summary: 'Installs, upgrades or removes Debian packages.',
@@ -159,7 +157,7 @@ function planTarget(observed: Observed, args: AptArgs): Plan<Observed> {
   return withRefresh(plan, observed.packages, args, options);
 }
 
-/** A task without packages. As in Ansible it does one thing: `update_cache`, else `autoclean`, else `autoremove`. */
+/** A task without packages. As in Ansible, only one operation runs: `update_cache`, else `autoclean`, else `autoremove`. */
 function planMaintenance(observed: Observed, args: AptArgs): Plan<Observed> {
   const options = optionsOf(args);
   const cleans = args.autoclean === true || args.autoremove === true;
@@ -197,7 +195,7 @@ function planMaintenance(observed: Observed, args: AptArgs): Plan<Observed> {
   );
 }
 
-/** The result of a transaction that is not needed. Playbooks look for apt's summary in it. */
+/** The result when no transaction is needed. Playbooks search it for apt's summary line. */
 const noTransaction = transactionResult([
   { code: 0, stdout: '0 upgraded, 0 newly installed, 0 to remove\n', stderr: '' },
 ]);

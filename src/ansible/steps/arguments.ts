@@ -11,57 +11,57 @@ import type { Secret } from '../../core/secret.ts';
 
 /** The schema of one argument, with fleet's additions to JSON Schema. */
 export interface ArgumentSchema extends TSchema {
-  /** Its other names in Ansible. */
   readonly aliases?: readonly string[];
   /** A conversion that JSON Schema cannot describe. */
   readonly reading?: 'mode' | 'secret';
 }
 
-/** What an argument may say besides its description. The limits are for numbers. */
-type More = Pick<ArgumentSchema, 'aliases'> & { readonly minimum?: number; readonly maximum?: number };
+/** Optional properties of an argument. `minimum` and `maximum` apply to numbers. */
+type ArgumentOptions = Pick<ArgumentSchema, 'aliases'> & {
+  readonly minimum?: number;
+  readonly maximum?: number;
+};
 
 function kindOf<Value>(schema: object) {
-  return (description: string, more: More = {}): TUnsafe<Value> =>
+  return (description: string, more: ArgumentOptions = {}): TUnsafe<Value> =>
     Type.Unsafe<Value>({ ...schema, description, ...more });
 }
 
-/** Any text. Numbers and booleans become text. */
+/** A string. Numbers and booleans are converted. */
 export const text = kindOf<string>({ type: 'string' });
 
-/** Text that may be a `Secret`. */
+/** A string that may be a `Secret`. */
 export const secretText = kindOf<string | Secret>({ type: 'string', reading: 'secret' });
 
-/** A boolean in any spelling of Ansible. */
+/** A boolean, in any spelling that Ansible accepts. */
 export const flag = kindOf<boolean>({ type: 'boolean' });
 
-/** A whole number, also written as text. */
+/** An integer, or a string that contains one. */
 export const whole = kindOf<number>({ type: 'integer' });
 
-/** A list of texts, or one text that is split at commas. */
+/** A list of strings, or one comma-separated string. */
 export const list = kindOf<readonly string[]>({ type: 'array', items: { type: 'string' } });
 
-/** Any value. */
 export const anything = kindOf<unknown>({});
 
-/** A map from names to values. */
 export const dictionary = kindOf<Readonly<Record<string, unknown>>>({
   type: 'object',
   additionalProperties: true,
 });
 
 /** An absolute path on the host. */
-export function path(description: string, more: More = {}): TUnsafe<string> {
+export function path(description: string, more: ArgumentOptions = {}): TUnsafe<string> {
   return kindOf<string>({ type: 'string', pattern: '^/' })(
     `${description} An absolute path on the host.`,
     more,
   );
 }
 
-/** One of some words. */
+/** A string from a fixed set. */
 export function choice<const Word extends string>(
   words: readonly Word[],
   description: string,
-  more: More = {},
+  more: ArgumentOptions = {},
 ): TUnsafe<Word> {
   return kindOf<Word>({ type: 'string', enum: [...words] })(description, more);
 }
@@ -75,37 +75,35 @@ export function mode(description: string): TUnsafe<string> {
   })(`${description} Octal in quotes ('0644') or symbolic (u=rw,g=r,o=r).`);
 }
 
-/** Marks an argument that is not required. */
 export function optional<Value>(schema: TUnsafe<Value>): TOptional<TUnsafe<Value>> {
   return Type.Optional(schema) as TOptional<TUnsafe<Value>>;
 }
 
-/** The values of arguments that several steps share, none of them required. */
+/** The values of a shared group of arguments, all optional. */
 export type Given<Properties extends TProperties> = {
   readonly [Name in keyof Properties]?: Static<Properties[Name]>;
 };
 
-type Schema<Needed, Properties extends TProperties> = TObject<{
-  [Name in keyof Properties]: Name extends Needed ? Properties[Name] : TOptional<Properties[Name]>;
+type Schema<RequiredName, Properties extends TProperties> = TObject<{
+  [Name in keyof Properties]: Name extends RequiredName ? Properties[Name] : TOptional<Properties[Name]>;
 }>;
 
 /**
- * The schema of a step's arguments. Any other argument is an error that names the nearest one.
- * @param needed the names of those that must be given
- * @param missing sentences about what Ansible's module can do and this step cannot, with what to use instead
+ * The schema of a step's arguments. An unknown argument is an error that suggests the closest name.
+ * @param unsupported documents the features of Ansible's module that this step lacks, and their alternatives
  */
-export function argumentsOf<const Needed extends string, Properties extends TProperties>(
-  needed: readonly (Needed & keyof Properties)[],
+export function argumentsOf<const RequiredName extends string, Properties extends TProperties>(
+  required: readonly (RequiredName & keyof Properties)[],
   properties: Properties,
-  missing?: string,
-): Schema<Needed, Properties> {
-  const names: readonly string[] = needed;
+  unsupported?: string,
+): Schema<RequiredName, Properties> {
+  const names: readonly string[] = required;
   const schemas = Object.entries(properties).map(([name, schema]) => [
     name,
     names.includes(name) ? schema : Type.Optional(schema),
   ]);
   return Type.Object(Object.fromEntries(schemas), {
     additionalProperties: false,
-    description: missing,
-  }) as unknown as Schema<Needed, Properties>;
+    description: unsupported,
+  }) as unknown as Schema<RequiredName, Properties>;
 }

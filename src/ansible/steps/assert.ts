@@ -8,7 +8,6 @@ const args = argumentsOf(['that'], {
   quiet: flag('No effect: the output is always short.'),
 });
 
-/** Ansible's `assert`. */
 export const assertStep = defineStep({
   name: 'assert',
   summary: 'Fails the host if an expression is not true.',
@@ -22,7 +21,7 @@ export const assertStep = defineStep({
   ],
   readsOnly: true,
   look: () => ({}),
-  plan(_seen, args, host) {
+  plan(_observed, args, host) {
     const expressions = Array.isArray(args.that) ? args.that : [args.that];
     for (const expression of expressions) {
       const condition = typeof expression === 'boolean' ? expression : String(expression);

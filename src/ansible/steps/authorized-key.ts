@@ -29,7 +29,6 @@ const args = argumentsOf(
 
 type KeyArgs = Static<typeof args>;
 
-/** ansible.posix's `authorized_key`. */
 export const authorizedKeyStep = defineStep({
   name: 'authorized_key',
   summary: 'Adds or removes authorized SSH keys of a user.',
@@ -45,16 +44,16 @@ export const authorizedKeyStep = defineStep({
       .split('\n')
       .map((line) => line.trim())
       .filter((line) => line !== '' && !line.startsWith('#'));
-    const wrong = given.find((line) => keyOf(line) === undefined);
-    if (wrong !== undefined || given.length === 0)
-      return refuse(`${wrong ?? 'key'} is not a public key`, 'Use the content of a .pub file.');
+    const invalid = given.find((line) => keyOf(line) === undefined);
+    if (invalid !== undefined || given.length === 0)
+      return refuse(`${invalid ?? 'key'} is not a public key`, 'Use the content of a .pub file.');
     const listed =
       args.path ?? (keys.home === undefined ? undefined : posix.join(keys.home, '.ssh/authorized_keys'));
     if (listed === undefined)
       return refuse(`user ${user} does not exist`, `Add it first: user: name=${user}.`);
     const file = keys.target ?? listed;
     const now = keys.text === '' ? [] : keys.text.replace(/\n$/, '').split('\n');
-    const desired = given.map((line) => asWanted(line, args));
+    const desired = given.map((line) => withOverrides(line, args));
     const next =
       state === 'absent'
         ? now.filter((line) => !desired.some((one) => keyOf(one) === keyOf(line)))
@@ -75,15 +74,15 @@ export const authorizedKeyStep = defineStep({
       },
     };
     const parts = new ChangeParts<typeof observed>();
-    const folder = posix.dirname(listed);
+    const directory = posix.dirname(listed);
     if (next.join('\n') !== now.join('\n')) {
       const owner = `${user}:${keys.group}`;
       const make =
         args.manage_dir === false
-          ? sh`mkdir -p -- ${folder}`
-          : sh`{ [ -d ${folder} ] || mkdir -- ${folder}; } && chown ${owner} ${folder} && chmod 0700 ${folder}`;
+          ? sh`mkdir -p -- ${directory}`
+          : sh`{ [ -d ${directory} ] || mkdir -- ${directory}; } && chown ${owner} ${directory} && chmod 0700 ${directory}`;
       if (args.manage_dir !== false || !keys.exists)
-        parts.actions.push(run(`prepare the directory ${folder}`, make));
+        parts.actions.push(run(`prepare the directory ${directory}`, make));
       const content = next.map((line) => `${line}\n`).join('');
       const attributes = { mode: '0600', owner: user };
       parts.add(
@@ -101,7 +100,7 @@ export const authorizedKeyStep = defineStep({
     }
     return parts.plan(unchanged(state === 'absent' ? 'no key is present' : 'all keys are present', result), {
       after: parts.after,
-      touches: ['account:keys *', `file:${file}`, `content:${file}`, `digest:${file}`, `file:${folder}`],
+      touches: ['account:keys *', `file:${file}`, `content:${file}`, `digest:${file}`, `file:${directory}`],
       result: () => result,
     });
   },
@@ -109,13 +108,13 @@ export const authorizedKeyStep = defineStep({
 
 const KEY = /(?:^|\s)((?:sk-)?(?:ssh|ecdsa)-[A-Za-z0-9@.-]+)\s+([A-Za-z0-9+/=]+)/;
 
-/** Type and key of a line, without options and comment. Lines with the same ones are the same key. */
+/** The key type and data, without options and comment. Two lines are the same key if these match. */
 function keyOf(line: string): string | undefined {
   const match = /^\s*#/.test(line) ? null : KEY.exec(line);
   return match === null ? undefined : `${match[1]} ${match[2]}`;
 }
 
-function asWanted(line: string, args: KeyArgs): string {
+function withOverrides(line: string, args: KeyArgs): string {
   const match = KEY.exec(line);
   if (match === null || (args.key_options === undefined && args.comment === undefined)) return line;
   const before = line.slice(0, match.index).trim();

@@ -48,7 +48,7 @@ const stepOnAbsolutePaths = defineStep({
     const desired: Block = {
       begin,
       end,
-      text: isPresent && block !== '' ? `${begin}${ended(block)}${end}` : '',
+      text: isPresent && block !== '' ? `${begin}${withNewline(block)}${end}` : '',
       prepend: isPresent && args.prepend_newline === true,
       append: isPresent && args.append_newline === true,
     };
@@ -69,7 +69,6 @@ const stepOnAbsolutePaths = defineStep({
   },
 });
 
-/** Ansible's `blockinfile`. */
 export const blockinfileStep = withHostPaths(stepOnAbsolutePaths, ['path']);
 
 interface Block {
@@ -78,27 +77,27 @@ interface Block {
   readonly end: string;
   /** With the markers; empty to remove the block. */
   readonly text: string;
-  /** Whether an empty line separates it from the lines before and after it. */
+  /** Whether to add an empty line before or after the block. */
   readonly prepend: boolean;
   readonly append: boolean;
 }
 
-function ended(text: string): string {
+function withNewline(text: string): string {
   return text.endsWith('\n') ? text : `${text}\n`;
 }
 
-/** A text with a block: at its old place, or else at a new one. */
+/** Replaces the existing block in place, or inserts a new one. */
 function withBlock(text: string, block: Block, place: Placement): string {
   const lines: readonly string[] = text.match(/[^\r\n]*(?:\r\n|\r|\n)|[^\r\n]+/g) ?? [];
   const from = lines.lastIndexOf(block.begin);
   const to = lines.lastIndexOf(block.end);
-  const isThere = from >= 0 && to >= 0;
-  const at = isThere ? Math.min(from, to) : newPlace(text, lines, place);
+  const exists = from >= 0 && to >= 0;
+  const at = exists ? Math.min(from, to) : insertIndex(text, lines, place);
   const head = lines.slice(0, at);
-  const tail = lines.slice(isThere ? Math.max(from, to) + 1 : at);
-  const gap = (isWanted: boolean, neighbour = '\n'): string => (isWanted && neighbour !== '\n' ? '\n' : '');
+  const tail = lines.slice(exists ? Math.max(from, to) + 1 : at);
+  const gap = (isEnabled: boolean, neighbour = '\n'): string => (isEnabled && neighbour !== '\n' ? '\n' : '');
   return [
-    head.length === 0 ? '' : ended(head.join('')),
+    head.length === 0 ? '' : withNewline(head.join('')),
     gap(block.prepend, head.at(-1)),
     block.text,
     gap(block.append, tail[0]),
@@ -106,8 +105,12 @@ function withBlock(text: string, block: Block, place: Placement): string {
   ].join('');
 }
 
-/** The index of the line before which a new block goes. A pattern with `(?m)` is searched in the whole text, and its first match counts. */
-function newPlace(text: string, lines: readonly string[], { atStart, before, pattern }: Placement): number {
+/** The line index at which to insert a new block. A `(?m)` pattern is matched against the whole text; the first match wins. */
+function insertIndex(
+  text: string,
+  lines: readonly string[],
+  { atStart, before, pattern }: Placement,
+): number {
   if (pattern === undefined) return atStart === true ? 0 : lines.length;
   let index = -1;
   if (pattern.multiline) {

@@ -3,12 +3,12 @@ import { type Change, change, type Diff, type Plan, type Refuse, type Unchanged 
 
 type Joined = Pick<Change<unknown>, 'verdict' | 'because' | 'actions' | 'diff' | 'after'>;
 
-/** Builds the change of a step that checks several things one after the other and may have to act for each. */
+/** Accumulates the change of a step that checks several conditions, each of which may need actions. */
 export class ChangeParts<Observed> {
   readonly because: string[] = [];
   readonly actions: Action[] = [];
   readonly diff: Diff[] = [];
-  /** What the step's questions will answer after the actions. Pass it to `plan` only if it is complete. */
+  /** The expected query results after the actions. Pass it to `plan` only if it is complete. */
   after: Partial<Observed> = {};
   #refusal: Refuse | undefined;
 
@@ -17,7 +17,7 @@ export class ChangeParts<Observed> {
     this.actions.push(...actions);
   }
 
-  /** Adds all parts of another plan. If that plan is refused, so is the whole one. */
+  /** Merges another plan into this one. If it is a refusal, the combined plan is refused. */
   join(plan: Unchanged | Refuse | Joined, because = plan.because): void {
     if (plan.verdict === 'refuse') this.#refusal ??= plan;
     if (plan.verdict !== 'change') return;
@@ -26,7 +26,7 @@ export class ChangeParts<Observed> {
     this.after = { ...this.after, ...plan.after };
   }
 
-  /** The whole change, or `idle` if nothing was added. */
+  /** The combined change, or `idle` if no action was added. */
   plan(
     idle: Unchanged,
     more: Omit<Change<Observed>, 'verdict' | 'because' | 'actions'> & { readonly subject?: string } = {},

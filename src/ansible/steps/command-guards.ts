@@ -7,7 +7,6 @@ import { type Given, text } from './arguments.ts';
 
 const pathForms = 'The path may be a glob, be relative to chdir, and contain `~` or variables.';
 
-/** The arguments that say whether a command needs to run. */
 export const guardArguments = {
   creates: text(`Does not run if this path exists. ${pathForms}`),
   removes: text(`Runs only if this path exists. ${pathForms}`),
@@ -27,7 +26,7 @@ type GuardName = keyof GuardArgs;
 
 export type ObservedGuard = { readonly [Name in GuardName]?: FileState | PathMatch };
 
-/** The queries for `creates` and `removes`, and for the directory that they are checked in. */
+/** The queries for `creates`, `removes` and their working directory. */
 export function guardQueries({ creates, removes, chdir }: GuardArgs): {
   readonly [Name in GuardName]?: HostQuery<FileState | PathMatch>;
 } {
@@ -46,17 +45,21 @@ export interface GuardMatch {
 }
 
 /**
- * `undefined` if the command must run.
- * @param follow a broken link counts as missing
+ * Returns `undefined` if the command must run.
+ * @param follow treat a broken symlink as missing
  */
-export function matchingGuard(seen: ObservedGuard, args: GuardArgs, follow = false): GuardMatch | undefined {
+export function matchingGuard(
+  observed: ObservedGuard,
+  args: GuardArgs,
+  follow = false,
+): GuardMatch | undefined {
   const pathOf = (name: GuardName): string => {
-    const observed = seen[name];
-    return observed !== undefined && 'exists' in observed ? observed.path : (args[name] ?? '');
+    const state = observed[name];
+    return state !== undefined && 'exists' in state ? state.path : (args[name] ?? '');
   };
-  if (args.creates && exists(seen.creates, follow))
+  if (args.creates && exists(observed.creates, follow))
     return { argument: 'creates', path: pathOf('creates'), state: 'exists' };
-  if (args.removes && !exists(seen.removes, follow))
+  if (args.removes && !exists(observed.removes, follow))
     return { argument: 'removes', path: pathOf('removes'), state: 'does not exist' };
   return undefined;
 }
@@ -67,7 +70,7 @@ export function exists(observed: FileState | PathMatch | undefined, follow: bool
   return (follow ? observed.followed : observed.self) !== undefined;
 }
 
-/** A plain path shares its fact with the steps for files, so that check mode knows what they will create. */
+/** A literal path uses the same fact as the file steps, so check mode sees the files that they will create. */
 function pathFact(pattern: string, chdir: string | undefined): Fact<FileState | PathMatch> {
   const path = pattern.startsWith('/') || chdir === undefined ? pattern : `${chdir}/${pattern}`;
   if (posix.isAbsolute(path) && !/[*?[]|\/$/.test(path) && !hasExpansions(path) && !hasExpansions(pattern))
@@ -77,7 +80,7 @@ function pathFact(pattern: string, chdir: string | undefined): Fact<FileState | 
     sh: lines(
       ...(chdir === undefined ? [] : [expansionScript(chdir), sh`cd -- "$p" 2>/dev/null`]),
       expansionScript(pattern, true),
-      // Without separators the unquoted variable is only expanded as a pattern.
+      // With an empty IFS, the unquoted variable is globbed but not split.
       sh`IFS=; found=no; for f in $p; do if [ -e "$f" ]; then found=yes; break; elif [ -L "$f" ]; then found=link; fi; done`,
       sh`printf '%s %s' "$found" "$p"`,
     ),

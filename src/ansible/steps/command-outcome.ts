@@ -25,7 +25,7 @@ type Result = Readonly<Record<string, unknown>>;
 type Command = string | readonly string[];
 
 /** The plan if `creates` or `removes` make a command unnecessary; `undefined` if it must run. */
-export function guardedAway(
+export function planSkippedCommand(
   observed: ObservedGuard,
   args: GuardArgs,
   command: Command,
@@ -45,7 +45,7 @@ export function guardedAway(
 
 const notStarted: Result = { start: null, end: null, delta: null };
 
-/** Runs a script in every run. What it changes is not known. */
+/** A change that runs a script on every run, with unknown effects. */
 export function runAlways<Observed>(
   what: string,
   script: ShellScript,
@@ -64,7 +64,7 @@ interface Times {
   readonly end: Date;
 }
 
-/** What the scripts print if they cannot start the command. The number is the errno, which Ansible reports as `rc`. */
+/** The scripts' error message when the command cannot start. The number is the errno, which Ansible reports as `rc`. */
 const startError = /^cannot (change to the directory|run) .*(?: of chdir|\(errno \d+\))\n$/;
 
 function commandResult(answer: Answer | undefined, stripEnds: boolean, times: Times | undefined): Result {
@@ -88,30 +88,36 @@ function commandResult(answer: Answer | undefined, stripEnds: boolean, times: Ti
   };
 }
 
-/** Scripts run by `eval`, which keeps them out of argv. dash names it in its errors, where Ansible's results have `/bin/sh`. */
+/** Scripts run through `eval` to keep them out of argv. dash then prefixes errors with `eval:`; Ansible shows `/bin/sh`. */
 function withoutEval(stderr: string): string {
   return stderr.replace(/^sh: (\d+): eval: /gm, '/bin/sh: $1: ');
 }
 
 /** The exit status and the output of a program under Ansible's names. */
 export function outputResult({ code, stdout, stderr }: Answer): Result {
-  return { rc: code, stdout, stdout_lines: linesOf(stdout), stderr, stderr_lines: linesOf(stderr) };
+  return {
+    rc: code,
+    stdout,
+    stdout_lines: pythonSplitLines(stdout),
+    stderr,
+    stderr_lines: pythonSplitLines(stderr),
+  };
 }
 
-/** As Python's `splitlines`. */
-function linesOf(stream: string): readonly string[] {
+/** Like Python's `splitlines`. */
+function pythonSplitLines(stream: string): readonly string[] {
   const all = stream.split(/\r\n|[\n\r\v\f\x1c-\x1e\x85\u2028\u2029]/);
   return all.at(-1) === '' ? all.slice(0, -1) : all;
 }
 
-/** As Python prints them: `2024-01-31 12:00:00.123000` and `0:00:01.500000`. In UTC. */
+/** In UTC and Python's format: `2024-01-31 12:00:00.123000` and `0:00:01.500000`. */
 function timesResult({ start, end }: Times): Result {
   const format = (date: Date): string => date.toISOString().replace('T', ' ').replace('Z', '000');
   const delta = new Date(Math.max(0, end.getTime() - start.getTime()));
   return { start: format(start), end: format(end), delta: format(delta).replace(/^\S+ 0?/, '') };
 }
 
-/** Replaces the shell by a program. With `expands`, `~` and variables in the words are expanded first. */
+/** Runs a program with `exec`. With `expands`, `~` and variables in the arguments are expanded first. */
 export function execScript(words: readonly string[], expands: boolean): ShellScript {
   const setWords =
     expands && words.some(hasExpansions)
@@ -124,7 +130,7 @@ export function execScript(words: readonly string[], expands: boolean): ShellScr
           ),
         ]
       : [sh`set -- ${words}`];
-  // The shell's own statuses, 126 and 127, could also be those of the program.
+  // The shell's exit codes 126 and 127 are ambiguous: the program could return them too.
   return lines(
     ...setWords,
     raw(`fleet_errno=2
@@ -142,15 +148,15 @@ exit "$fleet_errno"`),
   );
 }
 
-/** A script of the user, run by `executable`. */
+/** A user-supplied script, run by `executable`. */
 export function shellScript(script: string, executable = '/bin/sh'): ShellScript {
   if (executable === '/bin/sh' || executable === '') return raw(script);
-  // The script may hold a secret, and every user can read the arguments of `-c`. So the shell reads a file.
+  // The script may contain a secret, and any user can see a `-c` argument, so it is passed as a file.
   return sh`t=$(mktemp) || exit 1\ntrap 'rm -f "$t"' EXIT\nprintf %s ${script} >"$t"\n${executable} "$t"`;
 }
 
-/** A script with its directory and its standard input. The input never appears on a command line. */
-export function surrounded(
+/** Applies `chdir` and `stdin` to a script. The input never appears on a command line. */
+export function withChdirAndStdin(
   script: ShellScript,
   {
     chdir,

@@ -3,7 +3,13 @@ import { splitWords } from '../../core/words.ts';
 import { defineStep, refuse } from '../../engine/step.ts';
 import { argumentsOf, flag, list, secretText, text } from './arguments.ts';
 import { guardQueries } from './command-guards.ts';
-import { commandArguments, execScript, guardedAway, runAlways, surrounded } from './command-outcome.ts';
+import {
+  commandArguments,
+  execScript,
+  planSkippedCommand,
+  runAlways,
+  withChdirAndStdin,
+} from './command-outcome.ts';
 
 const args = argumentsOf([], {
   cmd: secretText('The command with its arguments. It is not run through a shell.', {
@@ -42,7 +48,9 @@ export const commandStep = defineStep({
     if (words.length === 0) return refuse('the command is empty', 'Write the program to run.');
     const shown = args.argv === undefined ? String(args.cmd) : words.join(' ');
     const command = args.cmd instanceof Secret ? shown : words;
-    const script = surrounded(execScript(words, args.expand_argument_vars !== false), args);
-    return guardedAway(observed, args, command) ?? runAlways(shown, script, command, args.strip_empty_ends);
+    const script = withChdirAndStdin(execScript(words, args.expand_argument_vars !== false), args);
+    return (
+      planSkippedCommand(observed, args, command) ?? runAlways(shown, script, command, args.strip_empty_ends)
+    );
   },
 });

@@ -10,8 +10,8 @@ import {
   unsignedArgument,
 } from './package-step.ts';
 
-/** The arguments that the package modules of community.general share, with others. */
-function packageArguments<Properties extends TProperties>(more: Properties, missing: string) {
+/** The arguments common to the community.general package modules, plus `more`. */
+function packageArguments<Properties extends TProperties>(more: Properties, unsupported: string) {
   const shared = {
     name: list("Packages. '*' with state: latest for all packages.", { aliases: ['pkg', 'package'] }),
     state: stateArgument,
@@ -20,7 +20,7 @@ function packageArguments<Properties extends TProperties>(more: Properties, miss
     }),
     extra_args: list('Extra arguments for the package manager.'),
   };
-  return argumentsOf([], { ...shared, ...more }, `Not supported: ${missing}; use \`command\`.`);
+  return argumentsOf([], { ...shared, ...more }, `Not supported: ${unsupported}; use \`command\`.`);
 }
 
 const upgrade = flag('Upgrades all packages.');
@@ -52,7 +52,6 @@ const zypperArgs = packageArguments(
   '`type: pattern` and `state: dist-upgrade`',
 );
 
-/** community.general's `apk`. */
 export const apkStep = defineStep({
   name: 'apk',
   summary: 'Installs, upgrades or removes Alpine packages.',
@@ -70,7 +69,6 @@ export const apkStep = defineStep({
     }),
 });
 
-/** community.general's `pacman`. */
 export const pacmanStep = defineStep({
   name: 'pacman',
   summary: 'Installs, upgrades or removes Arch Linux packages.',
@@ -81,7 +79,6 @@ export const pacmanStep = defineStep({
   plan: (observed, args) => planPackageStep(observed, args, { extraArgs: args.extra_args }),
 });
 
-/** community.general's `zypper`. */
 export const zypperStep = defineStep({
   name: 'zypper',
   summary: 'Installs, upgrades or removes openSUSE and SLES packages.',

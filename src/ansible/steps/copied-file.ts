@@ -8,21 +8,21 @@ import { attributePairs, pathInfo, type Result, resultDiff, withResult } from '.
 import { followedPath, pathIn, stateOf } from './file-state.ts';
 import {
   type DesiredFile,
-  type LandingArgs,
   type LandingSite,
   landFile,
-  landingOf,
   siteQueries,
+  type WriteArgs,
+  writeOptionsOf,
 } from './landed-file.ts';
 
-/** What must be known about the `dest` of `copy` or `template`. */
-export interface CopySite extends LandingSite {
-  /** What is at `dest/NAME`, which is the target if dest is a directory. */
+/** The observed state of the `dest` of `copy` or `template`. */
+export interface CopyTarget extends LandingSite {
+  /** The state of `dest/NAME`, which is the target if dest is a directory. */
   readonly inner?: FileState;
   readonly innerContent?: Content;
 }
 
-interface CopiedArgs extends LandingArgs {
+interface CopiedArgs extends WriteArgs {
   readonly dest: string;
   readonly directory_mode?: string;
   readonly checksum?: string;
@@ -42,11 +42,10 @@ interface CopiedFile {
 }
 
 /**
- * The questions about `dest`.
- * @param name that of the source file
- * @param hidden the text of an existing file stays on the host
+ * @param name the name of the source file
+ * @param hidden fetch only the hash of an existing file, not its text
  */
-export function copyQueries(dest: string, name: string | undefined, hidden: boolean): Queries<CopySite> {
+export function copyQueries(dest: string, name: string | undefined, hidden: boolean): Queries<CopyTarget> {
   if (name === undefined) return siteQueries(dest.replace(/(.)\/+$/, '$1'), hidden);
   const inner = pathIn(dest, name);
   if (dest.endsWith('/')) return siteQueries(inner, hidden);
@@ -57,8 +56,8 @@ export function copyQueries(dest: string, name: string | undefined, hidden: bool
   };
 }
 
-/** Plans one file as Ansible's `copy` writes it, with that module's result. */
-export function planCopiedFile(observed: CopySite, args: CopiedArgs, source: CopiedFile): Plan<CopySite> {
+/** Plans one file with the behaviour and result of Ansible's `copy`. */
+export function planCopiedFile(observed: CopyTarget, args: CopiedArgs, source: CopiedFile): Plan<CopyTarget> {
   const { dest } = args;
   const { name } = source;
   if (name === undefined) return planAt(observed, dest, args, source);
@@ -79,12 +78,17 @@ export function planCopiedFile(observed: CopySite, args: CopiedArgs, source: Cop
   return { ...plan, after: { inner: plan.after?.file, innerContent: plan.after?.content } };
 }
 
-function planAt(site: LandingSite, asked: string, args: CopiedArgs, source: CopiedFile): Plan<LandingSite> {
+function planAt(
+  site: LandingSite,
+  requestedPath: string,
+  args: CopiedArgs,
+  source: CopiedFile,
+): Plan<LandingSite> {
   const { content, path: src } = source;
   const isRemote = isOnHost(source);
   // Ansible replaces a broken link even with `follow`.
   const follow = args.follow === true && site.file.followed !== undefined;
-  const dest = follow ? followedPath(asked, site.file) : asked;
+  const dest = follow ? followedPath(requestedPath, site.file) : requestedPath;
   const described = ({ self, followed }: FileState): FileState => ({
     self: follow ? followed : self,
     followed,
@@ -98,8 +102,8 @@ function planAt(site: LandingSite, asked: string, args: CopiedArgs, source: Copi
   const replacesRemotely = isRemote && now.self !== undefined;
   const { owner, group, directory_mode } = args;
   const plan = landFile(site, {
-    ...landingOf(args),
-    path: asked,
+    ...writeOptionsOf(args),
+    path: requestedPath,
     content,
     follow,
     backupOf: dest,
@@ -117,8 +121,8 @@ function planAt(site: LandingSite, asked: string, args: CopiedArgs, source: Copi
     const details = { checksum, expected_checksum: args.checksum };
     return { ...refuse(because, 'Correct checksum or the source.'), details };
   }
-  const left = after?.file && described(after.file);
-  const expected = writes && left ? withNumbers(left, site, bytes?.length) : left;
+  const planned = after?.file && described(after.file);
+  const expected = writes && planned ? withIdsAndSize(planned, site, bytes?.length) : planned;
   return withResult<LandingSite>(plan, { path: dest, now, expected }, ({ file, backupFile }): Result => {
     const common = { dest, checksum, ...pathInfo(file) };
     if (!writes && !isRemote) {
@@ -140,10 +144,14 @@ function isOnHost({ content }: CopiedFile): boolean {
   return typeof content === 'object' && 'upload' in content && content.upload.from === 'host';
 }
 
-/** Adds the size of a new file and the numbers of its owner and group, as far as known, which saves a `stat` on the host. */
-function withNumbers(file: FileState, { me, parent, file: old }: LandingSite, sizeBytes?: number): FileState {
+/** Adds the size, UID and GID of a new file where they are known, which saves a `stat` on the host. */
+function withIdsAndSize(
+  file: FileState,
+  { me, parent, file: old }: LandingSite,
+  sizeBytes?: number,
+): FileState {
   const { self } = file;
-  // A missing parent may inherit a setgid bit, and with it another group.
+  // A parent that is yet to be created may inherit a setgid bit, and so a different group.
   if (self === undefined || parent.followed === undefined) return file;
   const known = [
     { owner: me.user, group: me.group, uid: me.uid, gid: me.gid },

@@ -3,10 +3,10 @@ import type { ControlFile } from '../facts/control-file.ts';
 import type { Content, FileState } from '../facts/file.ts';
 import type { Tree } from '../facts/file-tree.ts';
 import { argumentsOf, flag, mode, secretText, text } from './arguments.ts';
-import type { CopySite } from './copied-file.ts';
+import type { CopyTarget } from './copied-file.ts';
 import { attributeArguments, missingAttributes } from './file-attributes.ts';
 import { hostPath } from './host-path.ts';
-import { landingArguments } from './landed-file.ts';
+import { writeArguments } from './landed-file.ts';
 
 export const copyArguments = argumentsOf(
   ['dest'],
@@ -18,7 +18,7 @@ export const copyArguments = argumentsOf(
     content: secretText('The content itself, instead of src. A map or list is written as JSON.'),
     ...attributeArguments,
     directory_mode: mode('Permission bits of created directories and of subdirectories in a recursive copy.'),
-    ...landingArguments,
+    ...writeArguments,
     remote_src: flag('src is a file on the host itself.'),
     checksum: text('The SHA-1 that the source must have.'),
     local_follow: flag(
@@ -42,9 +42,9 @@ export interface RemoteSource {
   readonly remoteTree: Tree | undefined;
 }
 
-export interface ObservedCopy extends CopySite, Partial<RemoteSource> {
+export interface ObservedCopy extends CopyTarget, Partial<RemoteSource> {
   readonly source?: ControlFile;
   readonly sourceSha1?: string;
-  /** What is at the place of a copied folder. */
+  /** The current contents of the destination, for a directory copy. */
   readonly tree?: Tree;
 }

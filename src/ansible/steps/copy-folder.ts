@@ -10,11 +10,11 @@ import { directoryScript } from './directory-script.ts';
 import { attributeChange, chown, defaultMode, planAttributeChange } from './file-attributes.ts';
 import { pathInfo, withResult } from './file-result.ts';
 import { pathIn } from './file-state.ts';
-import { type LandedPlan, landFile, landingOf } from './landed-file.ts';
+import { type FileWritePlan, landFile, writeOptionsOf } from './landed-file.ts';
 import { run } from './run-action.ts';
 
-/** Copies a folder of the control node to `root`. Only missing and different files are sent. */
-export function planFolder(
+/** Copies a local directory to `root`. Only missing and changed files are transferred. */
+export function planDirectoryCopy(
   observed: ObservedCopy,
   args: CopyArgs,
   source: Extract<ControlFile, { kind: 'directory' }>,
@@ -40,7 +40,7 @@ export function planFolder(
   }
   const more = parts.because.splice(3).length;
   if (more > 0) parts.because.push(`and ${more} more`);
-  // The tree does not show what is behind a link, so such files are written in every run.
+  // The tree does not descend into symlinks, so files below one are written on every run.
   const isBehindLink = entries.some(
     ({ name, type }) => type === 'directory' && tree?.get(name)?.type === 'link',
   );
@@ -48,7 +48,7 @@ export function planFolder(
     touches: touchesOfPath(root, 'below'),
     imperative: isBehindLink ? true : undefined,
   });
-  // Ansible gives the result of the file if there is exactly one.
+  // If there is exactly one file, Ansible returns that file's result.
   const [only, ...others] = entries.filter(({ file }) => file !== undefined);
   const src = `${source.path}${args.src?.endsWith('/') && !source.path.endsWith('/') ? '/' : ''}`;
   if (only?.file === undefined || others.length > 0)
@@ -63,7 +63,7 @@ function withoutLink(stat: FileStat | undefined): FileState {
   return { self: stat, followed: stat };
 }
 
-/** Links as links, without the entries behind them. */
+/** Keeps symlinks as symlinks and drops the entries below them. */
 function withoutFollowing(entries: readonly ControlEntry[]): readonly ControlEntry[] {
   const links = new Set(entries.flatMap(({ name, linkTarget }) => (linkTarget === undefined ? [] : [name])));
   return entries
@@ -77,7 +77,7 @@ function planFile(
   root: string,
   name: string,
   { path, sha256, bytes, mode }: Extract<ControlFile, { kind: 'file' }>,
-): LandedPlan {
+): FileWritePlan {
   const now = tree?.get(name);
   if (now !== undefined && args.force === false) return unchanged('force is false');
   const parent = tree?.get(posix.dirname(name));
@@ -94,7 +94,7 @@ function planFile(
   const content = bytes ?? { upload: { from: 'file', path, sha256 } as const, sha256 };
   const dest = pathIn(root, name);
   const plan = landFile(site, {
-    ...landingOf(args),
+    ...writeOptionsOf(args),
     path: dest,
     content,
     follow: false,

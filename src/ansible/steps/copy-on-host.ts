@@ -25,8 +25,8 @@ export function remoteSourceQueries(src: string, follow: boolean): Queries<Remot
 }
 
 /**
- * Copies a file or directory from one place on the host to another (`remote_src`).
- * @param root the directory that gets the content of a copied one
+ * Copies a file or directory within the host (`remote_src`).
+ * @param root the destination directory, for a directory copy
  */
 export function planCopyOnHost(
   observed: ObservedCopy,
@@ -81,23 +81,23 @@ function planDirectory(
     return refuse(`${now.self === undefined ? args.dest : root} is not a directory`, 'Remove it first.');
   const mode = args.mode === 'preserve' ? from.get('.')?.mode : args.mode;
   const top = tree?.get('.');
-  const isWhole = isContent ? !hasSlash : !makesDest;
-  const copies = copyScripts(src, from, root, tree, args.local_follow === true, isWhole);
-  const own = top && attributeChange(`${root}/.`, top, { owner, group, mode }, me.umask);
+  const copiesRoot = isContent ? !hasSlash : !makesDest;
+  const copies = copyScripts(src, from, root, tree, args.local_follow === true, copiesRoot);
+  const rootChange = top && attributeChange(`${root}/.`, top, { owner, group, mode }, me.umask);
   const below = treeChange(root, tree, { owner, group }, me.umask);
-  const newMode = isWhole ? from.get('.')?.mode : undefined;
+  const newMode = copiesRoot ? from.get('.')?.mode : undefined;
   const script = lines(
     sh`set -e`,
     ...(top === undefined && hasSlash
       ? [directoryScript(args.dest, { owner, group, mode: args.directory_mode }, me)]
       : []),
     ...(top === undefined ? [sh`mkdir -p -- ${root}`] : []),
-    // BusyBox's cp can keep the times only together with the owner.
+    // BusyBox's cp cannot preserve timestamps without also preserving the owner.
     sh`times=; if cp --version >/dev/null 2>&1; then times=--preserve=timestamps; fi`,
     ...copies,
     ...(top === undefined && newMode !== undefined ? [sh`chmod ${`0${newMode}`} ${root}`] : []),
     ...(top === undefined || copies.length > 0 ? chown(args, `${root}/.`, ['-h', '-R']) : below.scripts),
-    ...(own?.scripts ?? chown(args, dest)),
+    ...(rootChange?.scripts ?? chown(args, dest)),
     ...(top === undefined && mode !== undefined
       ? [sh`chmod ${`0${resolveMode(mode, newMode ?? defaultMode(me, true), true, me.umask)}`} ${dest}`]
       : []),
@@ -107,7 +107,7 @@ function planDirectory(
       ? `${root} does not exist`
       : copies.length > 0
         ? `the content of ${root} differs from ${src}`
-        : below.names.length + (own?.scripts.length ?? 0) > 0
+        : below.names.length + (rootChange?.scripts.length ?? 0) > 0
           ? `attributes in ${root} differ`
           : undefined;
   const plan: Plan<ObservedCopy> =
@@ -115,7 +115,7 @@ function planDirectory(
       ? unchanged(`${root} has all files of ${src}`)
       : change(because, [run(`copy ${src} to ${root}`, script)], {
           touches: touchesOfPath(root, 'below'),
-          // The first run gives the mode to dest, and only the next one to the copy in it. A copy inside of src changes src.
+          // The first run sets the mode of dest; only the second sets the mode of the copy inside. Copying into src changes src.
           imperative: (makesDest && !isContent) || root.startsWith(pathIn(src, '')) ? true : undefined,
         });
   return withResult(plan, subject, ({ file }) => ({
@@ -128,8 +128,9 @@ function planDirectory(
 }
 
 /**
- * Copies missing entries, and overwrites files that differ. Entries of another type stay as they are.
- * @param isWhole a missing root counts as a copied directory: as in Ansible, only files in those keep their times
+ * Copies missing entries and overwrites files that differ. Entries of a different type are left unchanged.
+ * @param copiesRoot treat a missing root as a copied directory: as in Ansible, only files in copied directories keep their
+ * timestamps
  */
 function copyScripts(
   src: string,
@@ -137,7 +138,7 @@ function copyScripts(
   root: string,
   to: Tree | undefined,
   follow: boolean,
-  isWhole: boolean,
+  copiesRoot: boolean,
 ): readonly ShellScript[] {
   return [...from].flatMap(([name, entry]) => {
     if (name === '.') return [];
@@ -152,7 +153,7 @@ function copyScripts(
     if (parents.some((parent) => (to?.get(parent)?.type ?? 'directory') !== 'directory')) return [];
     const comesWithParent = parents.some((parent) => to?.has(parent) !== true);
     // Without -p, cp keeps the permissions but neither the owner nor setuid, setgid and sticky bits.
-    const times = entry.type === 'directory' || (to === undefined && isWhole) ? sh`$times` : sh``;
+    const times = entry.type === 'directory' || (to === undefined && copiesRoot) ? sh`$times` : sh``;
     const copy = sh`(umask 0; cp -R ${times} ${follow ? '-L' : '-P'} -- ${source} ${target})`;
     const setsMode = !entry.mode.startsWith('0') || entry.type === 'directory';
     return [...(comesWithParent ? [] : [copy]), ...(setsMode ? [chmod] : [])];

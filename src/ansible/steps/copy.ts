@@ -7,7 +7,7 @@ import { touchesOfPath } from '../facts/file.ts';
 import { treeOf } from '../facts/file-tree.ts';
 import { copyQueries, planCopiedFile } from './copied-file.ts';
 import { type CopyArgs, copyArguments, type ObservedCopy } from './copy-arguments.ts';
-import { planFolder } from './copy-folder.ts';
+import { planDirectoryCopy } from './copy-folder.ts';
 import { planCopyOnHost, remoteSourceQueries } from './copy-on-host.ts';
 import { pathIn } from './file-state.ts';
 import { withHostPaths } from './host-path.ts';
@@ -33,7 +33,6 @@ const stepOnAbsolutePaths = defineStep<typeof copyArguments, ObservedCopy>({
   plan: planCopy,
 });
 
-/** Ansible's `copy`. */
 export const copyStep = withHostPaths(stepOnAbsolutePaths, (given) =>
   given.remote_src === true ? ['dest', 'src'] : ['dest'],
 );
@@ -45,7 +44,7 @@ function queriesOf(args: CopyArgs, host: HostView): Queries<ObservedCopy> {
   if (!src) return copyQueries(dest, undefined, isHidden);
   const site = {
     ...copyQueries(dest, src.endsWith('/') ? undefined : basename(src), isHidden),
-    tree: ask(treeOf(folderRoot(src, dest))),
+    tree: ask(treeOf(directoryRoot(src, dest))),
   };
   if (args.remote_src === true) return { ...site, ...remoteSourceQueries(src, args.local_follow === true) };
   return {
@@ -63,10 +62,10 @@ function planCopy(observed: ObservedCopy, args: CopyArgs, host: HostView): Plan<
     return planCopiedFile(observed, args, { content, mode: '0600' });
   }
   if (!src) return refuse('neither src nor content is given', 'Add one of them.');
-  if (args.remote_src === true) return planCopyOnHost(observed, args, src, folderRoot(src, dest));
+  if (args.remote_src === true) return planCopyOnHost(observed, args, src, directoryRoot(src, dest));
   const { source } = observed;
   if (source === undefined || source.kind === 'missing') return missingSource(src, source);
-  if (source.kind === 'directory') return planFolder(observed, args, source, folderRoot(src, dest));
+  if (source.kind === 'directory') return planDirectoryCopy(observed, args, source, directoryRoot(src, dest));
   const { path, sha256, bytes, mode } = source;
   const opened = args.decrypt === false ? undefined : openedVault(bytes, host);
   return planCopiedFile(observed, args, {
@@ -78,7 +77,7 @@ function planCopy(observed: ObservedCopy, args: CopyArgs, host: HostView): Plan<
   });
 }
 
-/** The directory that gets the content of a copied one. */
-function folderRoot(src: string, dest: string): string {
+/** The destination directory of a directory copy. */
+function directoryRoot(src: string, dest: string): string {
   return src.endsWith('/') ? dest.replace(/(.)\/+$/, '$1') : pathIn(dest, basename(src));
 }

@@ -37,7 +37,6 @@ type Job = Static<typeof args>;
 
 type Observed = Partial<LandingSite> & { readonly crontab?: string };
 
-/** Ansible's `cron`. */
 export const cronStep = defineStep<typeof args, Observed>({
   name: 'cron',
   summary: 'Adds, updates or removes a cron job.',
@@ -79,13 +78,13 @@ export const cronStep = defineStep<typeof args, Observed>({
           result: () => ({ cron_file, state: 'absent' }),
         });
       }
-      const landing = landFile(observed as LandingSite, {
+      const writePlan = landFile(observed as LandingSite, {
         path,
         content: next,
         newMode: '0644',
         makeParents: true,
       }) as Plan<Observed>;
-      return landing.verdict === 'change' ? { ...landing, result: () => result } : landing;
+      return writePlan.verdict === 'change' ? { ...writePlan, result: () => result } : writePlan;
     }
     const script = sh`printf %s ${next} | crontab ${user === undefined ? [] : ['-u', user]} -`;
     return change(
@@ -95,7 +94,7 @@ export const cronStep = defineStep<typeof args, Observed>({
         diff: [{ subject: `crontab ${user ?? ''}`.trim(), before, after: next }],
         after: { crontab: next },
         result: () => result,
-        // The crontab of the step's own user has two keys: with and without its name.
+        // The current user's crontab has two fact keys: with and without the user name.
         touches: ['cron:*'],
       },
     );
@@ -106,7 +105,7 @@ function fileOf(name: string): string {
   return name.startsWith('/') ? name : `/etc/cron.d/${name}`;
 }
 
-/** As in Ansible, the line before a job is this text and its name. */
+/** Ansible's marker: the line before each job is this prefix and the job name. */
 const marker = '#Ansible: ';
 
 function namesIn(crontab: string): { readonly jobs: readonly string[]; readonly envs: readonly string[] } {
@@ -121,7 +120,7 @@ function scheduleFields({ minute, hour, day, month, weekday }: Job): readonly st
   return [minute, hour, day, month, weekday].map((field) => field ?? '*');
 }
 
-/** A crontab with or without one job or variable. cron skips a last line without a line break, so that is added too. */
+/** Adds or removes one job or variable. Also adds a final newline, because cron ignores a last line without one. */
 export function withJob(text: string, job: Job, user: string | undefined): string {
   const lines = text === '' ? [] : text.replace(/\r?\n$/, '').split(/\r?\n/);
   const edited = job.env === true ? withVariable(lines, job) : withCommand(lines, job, user);
@@ -147,7 +146,7 @@ function withCommand(lines: readonly string[], job: Job, user: string | undefine
     return lines.flatMap((line, index) =>
       line === heading ? desired : lines[index - 1] === heading ? [] : [line],
     );
-  // The same job without a name is adopted.
+  // An identical job without a marker is adopted.
   const unnamed = lines.findIndex(
     (line, index) => line === entry && lines[index - 1]?.startsWith(marker) !== true,
   );

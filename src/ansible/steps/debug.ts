@@ -10,7 +10,7 @@ const args = argumentsOf([], {
   verbosity: whole('With 1 the message needs -v; higher values show nothing.', { minimum: 0 }),
 });
 
-/** Ansible's `debug`. The engine shows `msg`, or the only other key of the result. */
+/** The engine prints `msg`, or else the only other key of the result. */
 export const debugStep = defineStep({
   name: 'debug',
   summary: 'Shows a message or a value. Changes nothing.',
@@ -22,7 +22,7 @@ export const debugStep = defineStep({
   ],
   readsOnly: true,
   look: () => ({}),
-  plan(_seen, args, host) {
+  plan(_observed, args, host) {
     if (args.msg !== undefined && args.var !== undefined)
       return refuse('msg and var are both given', 'Keep one of them.');
     if ((args.verbosity ?? 0) > Number(host.vars.raw('ansible_verbosity') ?? 0))

@@ -18,7 +18,7 @@ export function directoryScript(path: string, desired: DesiredAttributes, me: Id
   );
 }
 
-/** The keys of the facts about parents that may have been created. The outermost one (/etc, /var) exists on every host. */
+/** The fact keys of the parents that may have been created. The top-level one (/etc, /var) exists on every host. */
 export function touchesOfParents(path: string): readonly string[] {
   return ancestorsOf(path)
     .slice(0, -1)

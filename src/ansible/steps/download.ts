@@ -13,7 +13,6 @@ import { ignoredArgument } from './ignored-argument.ts';
 import { runToEnd } from './run-action.ts';
 import { type StagedFile, stagedScript } from './staged-file.ts';
 
-/** A checksum that a download must have. */
 export interface DesiredSum {
   readonly algorithm: ChecksumAlgorithm;
   readonly hex: string;
@@ -25,7 +24,7 @@ interface Download extends Request, Omit<StagedFile, 'path'> {
   readonly sum?: DesiredSum;
 }
 
-/** How a host asks a web server for a file. */
+/** The HTTP request that the host sends for a download. */
 export interface Request {
   readonly url: string;
   readonly agent?: string;
@@ -42,8 +41,8 @@ export interface Request {
 export const withoutProxies = sh`unset http_proxy https_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY`;
 
 /**
- * Downloads with curl or wget, checks the sum, and replaces the target. curl reads headers and passwords from its stdin.
- * wget could take them only as arguments, which every user of the host can see, so it is not used for them.
+ * Downloads with curl or wget, verifies the checksum, and replaces the target. Headers and passwords need curl, which reads
+ * them from stdin; wget takes them only as arguments, which any user on the host can see.
  */
 export function downloadScript(download: Download): ShellScript {
   const { sum, connectTimeoutS = 10, insecure, agent } = download;
@@ -56,7 +55,7 @@ export function downloadScript(download: Download): ShellScript {
     sh`  ${curlScript(download)} -fsS --retry 2 -o "$t" -- "$u"`,
     sh`elif command -v wget >/dev/null 2>&1; then`,
     curlConfig(download) === ''
-      ? // GNU wget says nothing at all with -q, and too much without.
+      ? // GNU wget prints no error with -q, and is too verbose without it.
         sh`  ${byWget} -q -t 3 -O "$t" -- "$u" || { c=$?; ${byWget} -t 1 -O /dev/null -- "$u" 2>&1 | tail -n 2 >&2; exit "$c"; }`
       : sh`  echo 'headers and passwords need curl on the host: wget would show them to every user' >&2; exit 1`,
     sh`else echo 'the host has neither curl nor wget' >&2; exit 127; fi`,
@@ -71,12 +70,12 @@ export function downloadScript(download: Download): ShellScript {
 
 function curlConfig({ headers = [], user }: Request): string {
   return [
-    ...headers.map((header) => `header = ${curlWord(header)}`),
-    ...(user === undefined ? [] : [`user = ${curlWord(user)}`]),
+    ...headers.map((header) => `header = ${curlQuote(header)}`),
+    ...(user === undefined ? [] : [`user = ${curlQuote(user)}`]),
   ].join('\n');
 }
 
-/** curl with the options of a request, but without the address. */
+/** The curl command for a request, without the URL. */
 function curlScript(request: Request): ShellScript {
   const { connectTimeoutS = 10, insecure, agent } = request;
   const options = [...(insecure ? ['-k'] : []), ...(agent === undefined ? [] : ['-A', agent])];
@@ -84,8 +83,8 @@ function curlScript(request: Request): ShellScript {
 }
 
 /**
- * Whether a web server says that its file is no newer than one on the host (304 for If-Modified-Since). Also true if the host
- * cannot ask, for lack of curl. Source: curl on the host.
+ * Whether the server returns 304 to If-Modified-Since for a file on the host. Also true if curl is missing. Source: curl on
+ * the host.
  */
 export function isNotModified(request: Request, path: string): Fact<boolean> {
   const since = sh`"If-Modified-Since: $(LC_ALL=C date -u -r "$p" '+%a, %d %b %Y %H:%M:%S GMT')"`;
@@ -101,32 +100,31 @@ ${curlScript(request)} -s -H ${since} --max-time ${scaled(20)} --max-filesize 1 
   });
 }
 
-/** A download or the like. Only root can start the jobs that survive a lost connection. */
+/** A long-running action such as a download. Only root can start jobs that survive a lost connection. */
 export function longRun(me: Identity, what: string, script: ShellScript): Run {
   return { ...runToEnd(what, script), survives: me.uid === 0 ? true : undefined };
 }
 
-/** A value in the syntax of curl's configuration. */
-export function curlWord(value: string): string {
+/** Quotes a value for a curl config file. */
+export function curlQuote(value: string): string {
   return `"${value.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n').replaceAll('\r', '\\r').replaceAll('\t', '\\t')}"`;
 }
 
-/** Headers as they are sent, vaulted values included. */
+/** Header lines, with secrets revealed. */
 export function headerLines(headers: Readonly<Record<string, unknown>> | undefined): readonly string[] {
   return Object.entries(headers ?? {}).map(([name, value]) => `${name}: ${revealedText(value)}`);
 }
 
-/** The text of any value that goes to a server. */
 export function revealedText(value: unknown): string {
   return value instanceof Secret ? value.reveal() : String(value);
 }
 
-/** The file name in an address, by which lists of checksums name it. */
-export function nameInAddress(address: string): string {
+/** The file name of a URL, as it appears in checksum files. */
+export function fileNameInUrl(address: string): string {
   return posix.basename(URL.canParse(address) ? new URL(address).pathname : address);
 }
 
-/** A `checksum` argument: `ALGORITHM:HEX`, or `ALGORITHM:URL` of a list of checksums. A text is the error. */
+/** Parses `ALGORITHM:HEX`, or `ALGORITHM:URL` of a checksum file. Returns a string on error. */
 export function checksumArgument(
   written: string | undefined,
 ):
@@ -144,18 +142,18 @@ export function checksumArgument(
     : `checksum ${written} is not a hexadecimal number`;
 }
 
-/** Asks for the checksum in a published list, if the argument names one. */
-export function publishedQuery(
+/** Queries the checksum file, if the argument is a URL. */
+export function checksumFileQuery(
   checksum: string | undefined,
   address: string,
 ): { readonly published?: HostQuery<string | undefined> } {
   const sum = checksumArgument(checksum);
   return typeof sum === 'object' && sum.url !== undefined
-    ? { published: ask(publishedSum(sum.url, nameInAddress(address))) }
+    ? { published: ask(publishedSum(sum.url, fileNameInUrl(address))) }
     : {};
 }
 
-/** The checksum that a download must have; `undefined` if none was asked for. */
+/** The expected checksum of a download; `undefined` if none was specified. */
 export function desiredSum(
   checksum: string | undefined,
   address: string,
@@ -167,7 +165,7 @@ export function desiredSum(
   const hex = sum.hex ?? published;
   return hex === undefined
     ? refuse(
-        `the checksum file at ${sum.url} has no entry for ${nameInAddress(address)}`,
+        `the checksum file at ${sum.url} has no entry for ${fileNameInUrl(address)}`,
         'Check both URLs, or give the checksum itself.',
       )
     : { algorithm: sum.algorithm, hex };

@@ -10,38 +10,35 @@ import { ignoredArgument } from './ignored-argument.ts';
 import {
   type LandingSite,
   landFile,
-  landingArguments,
-  landingOf,
   newFile,
   siteQueries,
+  writeArguments,
+  writeOptionsOf,
 } from './landed-file.ts';
 import { run } from './run-action.ts';
 
-/** The file to edit. */
 export const editedPath = hostPath('The file.', { aliases: ['dest', 'destfile', 'name'] });
 
-/** The other arguments of steps that edit a text file. */
 export const editArguments = {
   ...attributeArguments,
-  backup: landingArguments.backup,
-  validate: landingArguments.validate,
+  backup: writeArguments.backup,
+  validate: writeArguments.validate,
 };
 
 type EditArgs = Given<typeof editArguments> & { readonly path: string };
 
-/** The questions of a step that edits a file. Its text is needed, even if other users may not read it. */
 export function editQueries(args: EditArgs) {
   return siteQueries(args.path);
 }
 
-/** The new text of a file, and what the result says about the edit. */
+/** The new text of a file, and the result fields that describe the edit. */
 export interface Edit {
   readonly text: string;
   readonly msg: string;
   readonly result?: Result;
 }
 
-/** How the modules that edit files differ. */
+/** The behaviour that differs between `lineinfile`, `blockinfile` and `replace`. */
 interface Editor {
   /** A missing file is edited as an empty text. */
   readonly create: boolean;
@@ -52,7 +49,7 @@ interface Editor {
   readonly result: (backupFile: string | undefined, diff: readonly Result[]) => Result;
 }
 
-/** The refusal for a file whose text is unknown. An edit would take it for an empty one, and overwrite it. */
+/** Refuses a file whose text could not be read. An edit would treat it as empty and overwrite it. */
 export function unreadable(
   { file: { followed }, content }: Pick<LandingSite, 'file' | 'content'>,
   path: string,
@@ -65,10 +62,7 @@ export function unreadable(
     : refuse(`${path} is not a text file of at most 256 KiB`, fix);
 }
 
-/**
- * Plans an edit of a text file. The edit gets the text and returns the new one. A missing file is refused, or with
- * `create` edited as an empty text.
- */
+/** Plans an edit of a text file. A missing file is refused, or treated as empty with `create`. */
 export function editFile(
   observed: LandingSite,
   args: EditArgs,
@@ -94,18 +88,18 @@ export function editFile(
     return refuse(error.message, 'Correct the reference to a group (\\1) in the new text.');
   }
   const plan = landFile(observed, {
-    ...landingOf(args),
+    ...writeOptionsOf(args),
     path: args.path,
     content: after,
     newMode: defaultMode(observed.me),
     follow: true,
     makeParents: create,
   });
-  // Some edits change their own result again (`replace: a` by `aa`). They run every time and are not verified.
+  // Some edits are not idempotent (replacing `a` with `aa`). They run every time and are not verified.
   return plan.verdict === 'change' && edit(after) !== after ? { ...plan, imperative: true } : plan;
 }
 
-/** Plans an edit with the result of Ansible's module. */
+/** Plans an edit and adds the result fields of Ansible's module. */
 export function planEdit(observed: LandingSite, args: EditArgs, editor: Editor): Plan<LandingSite> {
   const { path } = args;
   const { self, followed } = observed.file;
@@ -118,16 +112,16 @@ export function planEdit(observed: LandingSite, args: EditArgs, editor: Editor):
   const content = staysMissing ? unchanged(`${path} does not exist, and there is nothing to add`) : edited;
   const { me } = observed;
   const before = self ?? newFile(observed, defaultMode(me));
-  const mended = attributeChange(path, before, staysMissing ? {} : args, me.umask);
+  const correction = attributeChange(path, before, staysMissing ? {} : args, me.umask);
   const plan = link ? withLinkAttributes(content, observed, args) : content;
-  const attributes = mended.scripts.length > 0 ? ['ownership, perms or SE linux context changed'] : [];
+  const attributes = correction.scripts.length > 0 ? ['ownership, perms or SE linux context changed'] : [];
   const msg = [edit.msg, ...attributes].filter((part) => part !== '').join(' and ');
   const headers = (part: string): Result => ({
     before_header: `${path} (${part})`,
     after_header: `${path} (${part})`,
   });
-  const pairs = attributes.length === 0 ? {} : attributePairs(before, mended.after);
-  // As in Ansible without --diff, the result has no text of the file.
+  const pairs = attributes.length === 0 ? {} : attributePairs(before, correction.after);
+  // As in Ansible without --diff, the result omits the file's text.
   const diff = [
     { before: '', after: '', ...headers('content') },
     { ...resultDiff({}, pairs), ...headers('file attributes') },
@@ -139,7 +133,7 @@ export function planEdit(observed: LandingSite, args: EditArgs, editor: Editor):
   }));
 }
 
-/** Ansible edits the target of a link, but gives owner and group to the link itself, and the mode to neither. */
+/** Ansible edits the target of a symlink, but sets owner and group on the link itself and ignores the mode. */
 function withLinkAttributes(
   plan: Plan<LandingSite>,
   observed: LandingSite,
@@ -166,7 +160,6 @@ function withLinkAttributes(
   return { ...plan, actions: [...plan.actions, action], after: { ...plan.after, file }, warning };
 }
 
-/** The lines of a text, and how they end. */
 export function splitLines(text: string): { readonly lines: string[]; readonly ending: string } {
   const ending = text.includes('\r\n') ? '\r\n' : '\n';
   const lines = text.split(/\r?\n/);
@@ -174,7 +167,7 @@ export function splitLines(text: string): { readonly lines: string[]; readonly e
   return { lines, ending };
 }
 
-/** A text of these lines. The last one ends like the others. */
+/** Ends every line with `ending`, including the last. */
 export function joinLines(lines: readonly string[], ending: string): string {
   return lines.length === 0 ? '' : `${lines.join(ending)}${ending}`;
 }

@@ -5,7 +5,6 @@ const args = argumentsOf([], {
   msg: text('The error message. Default: failed as requested from task.'),
 });
 
-/** Ansible's `fail`. */
 export const failStep = defineStep({
   name: 'fail',
   summary: 'Fails the host with a message.',
@@ -14,7 +13,7 @@ export const failStep = defineStep({
   examples: [`- fail: msg="this play is for servers only"\n  when: "'server' not in group_names"`],
   readsOnly: true,
   look: () => ({}),
-  plan: (_seen, args) => ({
+  plan: (_observed, args) => ({
     ...refuse(
       args.msg ?? 'failed as requested from task',
       'The playbook stops here on purpose. See the `when` of this task.',

@@ -56,7 +56,7 @@ const stepOnAbsolutePaths = defineStep({
       md5sum: observed.md5 ?? null,
       checksum_sha256: sha256,
     };
-    // The place of the copy of `~/file` is not known before the host has expanded the path.
+    // The local path for `~/file` is unknown until the host has expanded it.
     const local =
       observed.target.kind !== 'missing' && observed.target.path === target ? observed.target : undefined;
     if (local?.kind === 'directory')
@@ -75,7 +75,7 @@ const stepOnAbsolutePaths = defineStep({
           sha256,
         },
       ],
-      // The engine verifies the copy. A second look would fail for files that change all the time, such as logs.
+      // The engine verifies the copy. A convergence check would fail for files that change constantly, such as logs.
       {
         imperative: true,
         touches: [],
@@ -85,7 +85,6 @@ const stepOnAbsolutePaths = defineStep({
   },
 });
 
-/** Ansible's `fetch`. */
 export const fetchStep = withHostPaths(stepOnAbsolutePaths, ['src']);
 
 function targetOf({ src, dest, flat }: Static<typeof args>, host: HostView): string {

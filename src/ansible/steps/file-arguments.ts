@@ -48,6 +48,6 @@ export interface ObservedFile {
   readonly followedTree?: Tree;
   /** `src` of a link. */
   readonly source?: FileState;
-  /** What has the name of `src` in `path`: the place of a hard link if `path` is a directory. */
+  /** `path/NAME`, where NAME is the base name of `src`: the location of a hard link if `path` is a directory. */
   readonly inner?: FileState;
 }

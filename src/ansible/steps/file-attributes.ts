@@ -5,9 +5,9 @@ import type { Identity } from '../facts/identity.ts';
 import { flag, mode, text } from './arguments.ts';
 import { run } from './run-action.ts';
 
-const USUAL_UMASK = 0o022;
+const DEFAULT_UMASK = 0o022;
 
-/** The arguments of every step that makes a file. */
+/** The arguments of every step that creates a file. */
 export const attributeArguments = {
   mode: mode('Permission bits.'),
   owner: text('Name or UID of the owner.'),
@@ -17,11 +17,10 @@ export const attributeArguments = {
   ),
 };
 
-/** What these steps lack of Ansible's modules. */
 export const missingAttributes =
   'Not supported: `attributes`, `seuser`, `serole`, `setype` and `selevel`; use `command: chattr …` or `command: restorecon …`.';
 
-/** The attributes that a file should have. Absent ones stay as they are. */
+/** Attributes that are not set are left unchanged. */
 export interface DesiredAttributes {
   readonly mode?: string;
   readonly owner?: string;
@@ -33,11 +32,11 @@ export interface AttributeChange {
   readonly because: readonly string[];
   readonly scripts: readonly ShellScript[];
   readonly after: FileStat;
-  /** True for a symbolic mode that changes its own result (`u=g,g=o`). */
+  /** True for a symbolic mode that is not idempotent (`u=g,g=o`). */
   readonly repeats: boolean;
 }
 
-/** Compares attributes. `scripts` is empty if none differ. Of a link, its own attributes are changed, not its target's. */
+/** Compares attributes; `scripts` is empty if none differ. For a symlink, the scripts change the link, not its target. */
 export function attributeChange(
   path: string,
   now: FileStat,
@@ -54,16 +53,16 @@ export function attributeChange(
   const scripts = [...chown({ owner, group }, path, isLink ? ['-h'] : [])];
   const resolved = (from: string): string =>
     desired.mode === undefined || isLink ? from : resolveMode(desired.mode, from, isDirectory, umask);
-  const left = scripts.length === 0 || isDirectory ? now.mode : modeAfterChown(now.mode);
-  const mode = resolved(left);
-  if (mode !== left) scripts.push(sh`chmod ${exactMode(mode, left, isDirectory)} ${path}`);
+  const baseMode = scripts.length === 0 || isDirectory ? now.mode : modeAfterChown(now.mode);
+  const mode = resolved(baseMode);
+  if (mode !== baseMode) scripts.push(sh`chmod ${exactMode(mode, baseMode, isDirectory)} ${path}`);
   if (mode !== now.mode) because.push(`mode ${now.mode} → ${mode}`);
   const after = {
     ...now,
     mode,
     owner: owner ?? now.owner,
     group: group ?? now.group,
-    // The number of a new owner is not known before the change.
+    // The ID of a new owner is unknown before the change.
     uid: owner === undefined ? now.uid : undefined,
     gid: group === undefined ? now.gid : undefined,
   };
@@ -77,11 +76,11 @@ export function modeAfterChown(mode: string): string {
 }
 
 /** The mode that the user's umask gives a new file or directory. */
-export function defaultMode({ umask = USUAL_UMASK }: Identity, isDirectory = false): string {
+export function defaultMode({ umask = DEFAULT_UMASK }: Identity, isDirectory = false): string {
   return octal((isDirectory ? 0o777 : 0o666) & ~umask);
 }
 
-/** The plan that corrects only attributes; unchanged for the reason `idle` if none differ. */
+/** A plan that changes only attributes. `idle` is the reason reported if none differ. */
 export function planAttributeChange<Observed>(
   path: string,
   { because, scripts, repeats }: AttributeChange,
@@ -99,7 +98,7 @@ export function planAttributeChange<Observed>(
   });
 }
 
-/** Sets owner and group, as far as they are given. */
+/** Sets the owner and group, if given. */
 export function chown(
   { owner, group }: DesiredAttributes,
   paths: string | readonly string[] | ShellScript,
@@ -109,13 +108,15 @@ export function chown(
   return [sh`chown ${[...options, `${owner ?? ''}${group === undefined ? '' : `:${group}`}`]} ${paths}`];
 }
 
-/** The argument with which chmod sets exactly this mode: given only four digits, GNU chmod keeps a directory's setuid and setgid bits. */
+/**
+ * The chmod argument that sets exactly this mode. With only four digits, GNU chmod keeps a directory's setuid and setgid bits.
+ */
 export function exactMode(mode: string, now: string, isDirectory: boolean): string {
   const lost = Number.parseInt(now, 8) & ~Number.parseInt(mode, 8);
   return isDirectory && (lost & 0o6000) !== 0 ? `0${mode}` : mode;
 }
 
-/** Whether an owner or group is the wanted one, by name or by number. True if none is wanted. */
+/** Compares an owner or group by name or ID. True if none is desired. */
 function sameOwner(desired: string | undefined, name: string, id: number | undefined): boolean {
   return desired === undefined || desired === name || (/^\d+$/.test(desired) && Number(desired) === id);
 }
@@ -124,7 +125,12 @@ function sameOwner(desired: string | undefined, name: string, id: number | undef
  * A mode as four octal digits. Symbolic text (`u=rwX,g+r,o-w`) is applied to the current mode as Ansible does it: unlike in GNU
  * chmod, `=` also clears the setgid bit of a directory.
  */
-export function resolveMode(desired: string, now: string, isDirectory: boolean, umask = USUAL_UMASK): string {
+export function resolveMode(
+  desired: string,
+  now: string,
+  isDirectory: boolean,
+  umask = DEFAULT_UMASK,
+): string {
   if (/^[0-7]+$/.test(desired)) return desired.slice(-4).padStart(4, '0');
   let bits = Number.parseInt(now, 8);
   for (const clause of desired.split(',')) {
@@ -152,7 +158,7 @@ const SPECIAL = {
   o: { letter: 't', bit: 0o1000 },
 } as const;
 
-/** The bits that permission letters stand for in one class. */
+/** The mode bits that permission letters select for one class (user, group or other). */
 function namedBits(
   name: Class,
   permissions: string,

@@ -8,11 +8,11 @@ import { attributePairs, pathInfo, type Result, resultDiff, withResult } from '.
 import { followedPath, withStat } from './file-state.ts';
 import { run } from './run-action.ts';
 
-/** What one state of the `file` step does besides setting attributes and times. */
+/** The work for one `state` of the `file` step, apart from setting attributes and timestamps. */
 export interface FileChange {
-  /** The keys that name the file in the result. */
+  /** The result keys that identify the file. */
   readonly names: { readonly path: string } | { readonly dest: string; readonly src?: string | null };
-  /** What changes in the `diff` of the result, besides attributes. */
+  /** Before and after values for the result's `diff`, apart from attributes. */
   readonly pairs: Readonly<Record<string, readonly [before: unknown, after: unknown]>>;
   /** The reason if nothing changes. */
   readonly idle?: string;
@@ -22,7 +22,7 @@ export interface FileChange {
     readonly what: string;
     readonly script: ShellScript;
     readonly danger?: Run['danger'];
-    /** What is at the path then. Default: the same as before. */
+    /** The state of the path after the script. Default: unchanged. */
     readonly leaves?: FileState;
     /** The script sets the attributes too. */
     readonly setsAttributes?: true;
@@ -30,7 +30,7 @@ export interface FileChange {
   readonly more?: Pick<Change<ObservedFile>, 'diff' | 'touches' | 'imperative' | 'warning'>;
 }
 
-/** Plans the work of a state, then the attributes and times of the path or, with `follow`, of a link's target. */
+/** Plans `work`, then the attributes and timestamps of the path or, with `follow`, of the symlink's target. */
 export function planFileChange(
   observed: ObservedFile,
   args: FileArgs,
@@ -41,18 +41,18 @@ export function planFileChange(
   const file = work?.leaves ?? observed.file;
   const target = follow ? file.followed : file.self;
   const targetPath = follow ? followedPath(path, file) : path;
-  const mended = target && attributeChange(targetPath, target, args, observed.me.umask);
-  const own = work?.setsAttributes === true ? undefined : mended;
+  const correction = target && attributeChange(targetPath, target, args, observed.me.umask);
+  const pending = work?.setsAttributes === true ? undefined : correction;
   const times = file.followed === undefined ? undefined : timeOptions(args);
   const scripts = [
     ...(work === undefined ? [] : [work.script]),
-    ...(own?.scripts ?? []),
+    ...(pending?.scripts ?? []),
     ...(times === undefined ? [] : [sh`touch -c ${times} -- ${path}`]),
   ];
-  const differences = own?.because.join(', ') ?? '';
+  const differences = pending?.because.join(', ') ?? '';
   const because = work?.because ?? (differences && `${path}: ${differences}`);
   const what = work?.what ?? (differences === '' ? `touch ${path}` : `set ${differences} of ${path}`);
-  const after = mended === undefined ? file : withStat(file, mended.after, follow);
+  const after = correction === undefined ? file : withStat(file, correction.after, follow);
   const action = { ...run(what, lines(sh`set -e`, ...scripts)), danger: work?.danger };
   const plan: Plan<ObservedFile> =
     scripts.length === 0
@@ -61,7 +61,7 @@ export function planFileChange(
           after: { file: after },
           touches: touchesOfPath(targetPath, work === undefined ? 'attributes' : 'alone'),
           ...more,
-          imperative: times !== undefined || mended?.repeats === true ? true : more?.imperative,
+          imperative: times !== undefined || correction?.repeats === true ? true : more?.imperative,
         });
   const named = 'path' in names ? names.path : names.dest;
   const described = (state: FileState): FileState =>
@@ -76,15 +76,15 @@ export function planFileChange(
 
 /** The options of `touch`; `undefined` if both times are preserved. */
 function timeOptions({ state, access_time, modification_time }: FileArgs): readonly string[] | undefined {
-  const usual = state === 'touch' ? 'now' : 'preserve';
+  const defaultTime = state === 'touch' ? 'now' : 'preserve';
   const options = [
-    ...((access_time ?? usual) === 'now' ? ['-a'] : []),
-    ...((modification_time ?? usual) === 'now' ? ['-m'] : []),
+    ...((access_time ?? defaultTime) === 'now' ? ['-a'] : []),
+    ...((modification_time ?? defaultTime) === 'now' ? ['-m'] : []),
   ];
   return options.length === 0 ? undefined : options;
 }
 
-/** A file, directory or link as the user of the step creates it. */
+/** The attributes of a file, directory or link newly created by the step's user. */
 export function created(type: FileStat['type'], mode: string, { me }: ObservedFile): FileStat {
   return { type, mode, owner: me.user, group: me.group, uid: me.uid, gid: me.gid };
 }

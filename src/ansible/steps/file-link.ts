@@ -8,7 +8,7 @@ import { created, planFileChange } from './file-change.ts';
 import { followedPath, pathIn, stateOf } from './file-state.ts';
 import { ignoredArgument } from './ignored-argument.ts';
 
-const FORCE_IT = 'Remove it first, or set force: true to replace it.';
+const FORCE_FIX = 'Remove it first, or set force: true to replace it.';
 
 export function planLink(observed: ObservedFile, args: FileArgs): Plan<ObservedFile> {
   const { path, force = false, follow = true } = args;
@@ -23,7 +23,7 @@ export function planLink(observed: ObservedFile, args: FileArgs): Plan<ObservedF
     );
   }
   if (self !== undefined && self.type !== 'link' && !force) {
-    return refuse(`${path} is a ${self.type}, not a link`, FORCE_IT);
+    return refuse(`${path} is a ${self.type}, not a link`, FORCE_FIX);
   }
   const setsAttributes = [args.mode, args.owner, args.group].some((value) => value !== undefined);
   const warning =
@@ -44,7 +44,7 @@ export function planLink(observed: ObservedFile, args: FileArgs): Plan<ObservedF
   const script = lines(
     ...(self?.type === 'directory' ? [sh`rmdir -- ${path}`] : []),
     linkScript(sh`ln -s -- ${src}`, path, observed.file),
-    // In a setgid directory a new link does not have the group of its user.
+    // In a setgid directory, a new link gets the directory's group instead of the user's.
     ...(follow ? [] : chown(args, path, ['-h'])),
   );
   return planFileChange(observed, args, {
@@ -88,15 +88,15 @@ export function planHardLink(observed: ObservedFile, args: FileArgs): Plan<Obser
   const source = observed.source ?? noFile;
   if (source.followed === undefined) return refuse(`${src} does not exist`, 'Create it first.');
   const isSame = isSameFile(self, source.followed) || isSameFile(self, source.self);
-  // Ansible leaves a symbolic link to src as it is, and asks for force before it looks at a file with a single name.
+  // Ansible keeps a symlink to src, and requires force for a file with one link before it compares inodes.
   if (linkTarget === src || (isSame && (state !== 'file' || force))) {
     return planFileChange(observed, args, { ...common, idle: `${path} is the same file as ${src}` });
   }
   const other = `${path} is ${isSame ? 'not a hard link' : 'a different file'}`;
   if (state === 'directory') return refuse(`${path} is a directory`, 'Remove it first, with state: absent.');
-  if (state !== 'absent' && state !== 'link' && !force) return refuse(other, FORCE_IT);
+  if (state !== 'absent' && state !== 'link' && !force) return refuse(other, FORCE_FIX);
   const follows = follow && self === undefined;
-  // Ansible looks for such a target in its working directory, and fails.
+  // Ansible resolves a relative target against its working directory, and fails.
   if (follows && source.linkTarget?.startsWith('/') === false)
     return refuse(`${src} is a relative symbolic link`, 'Set src to its target, or set follow: false.');
   const from = follows ? followedPath(targetPath(src, path), source) : targetPath(src, path);
@@ -114,7 +114,7 @@ export function planHardLink(observed: ObservedFile, args: FileArgs): Plan<Obser
   });
 }
 
-/** Runs `ln` for a path. What is there already is replaced by a rename. */
+/** Runs `ln` for a path. An existing file is replaced by a rename. */
 function linkScript(ln: ShellScript, path: string, { self, followed }: FileState): ShellScript {
   if (self === undefined || self.type === 'directory') return sh`${ln} ${path}`;
   const temporary = pathIn(posix.dirname(path), `.${posix.basename(path)}.fleet-link`);
@@ -123,7 +123,7 @@ function linkScript(ln: ShellScript, path: string, { self, followed }: FileState
     sh`${ln} ${temporary}`,
     // `mv` would move the new link into the directory that the old one points to.
     ...(followed?.type === 'directory' ? [sh`rm -f -- ${path}`] : []),
-    // GNU mv refuses if the new link leads to the file that it replaces.
+    // GNU mv fails if the new link points to the file that it replaces.
     sh`mv -f -- ${temporary} ${path} || { rm -f -- ${path} && mv -f -- ${temporary} ${path}; } || { rm -f -- ${temporary}; exit 1; }`,
   );
 }
@@ -132,12 +132,12 @@ function isSameFile(one: FileStat | undefined, other: FileStat | undefined): boo
   return one?.inode !== undefined && one.inode === other?.inode && one.device === other.device;
 }
 
-/** The content of a file is lost with it, but a link has none. */
+/** Replacing a file loses data; replacing a symlink does not. */
 function replaced(self: FileStat | undefined): 'removes' | 'none' {
   return self === undefined || self.type === 'link' ? 'none' : 'removes';
 }
 
-/** The path of a link's target. A relative target starts at the directory of the link. */
+/** A relative target is resolved against the directory of the link. */
 export function targetPath(target: string, linkPath: string): string {
   return /^[/~$]/.test(target) ? target : pathIn(posix.dirname(linkPath), target);
 }

@@ -10,20 +10,20 @@ import { run } from './run-action.ts';
 
 export type Result = Readonly<Record<string, unknown>>;
 
-/** What a step has left behind. */
+/** The state after a step has run. */
 export interface FileOutcome {
   readonly file: FileState;
   readonly backupFile?: string;
-  /** The output of all its actions. */
+  /** The combined stdout of the step's actions. */
   readonly stdout: string;
 }
 
 /** The file that a result describes. */
 export interface ResultSubject {
   readonly path: string;
-  /** Its state if the step changes nothing. */
+  /** The state if the step changes nothing. */
   readonly now: FileState;
-  /** Its state after the change. Unless that has the size and the numbers of owner and group, the host is asked. */
+  /** The state after the change. If it lacks the size, UID or GID, `stat` runs on the host. */
   readonly expected?: FileState;
 }
 
@@ -78,19 +78,19 @@ function printedState(answer: Answer): FileState {
   return { self, followed: self?.type === 'link' ? target : self };
 }
 
-/** The keys that Ansible adds to each result with a `path` or `dest`, unless the path leads nowhere. */
+/** The keys that Ansible adds to every result with a `path` or `dest`, unless the path is missing or a broken symlink. */
 export function pathInfo({ self, followed }: FileState): Result {
   if (self === undefined || followed === undefined) return {};
   const { uid, gid, owner, group, sizeBytes: size } = self;
   return { uid, gid, owner, group, mode: resultMode(self.mode), state: stateOf(self), size };
 }
 
-/** `0644`, but `02755`. */
+/** Ansible's format: `0644`, or `02755` with special bits. */
 function resultMode(mode: string): string {
   return mode.startsWith('0') ? mode : `0${mode}`;
 }
 
-/** The `diff` of Ansible's results: the values that differ, and those in `common` on both sides. */
+/** The `diff` of an Ansible result: the values that differ, plus `common` on both sides. */
 export function resultDiff(
   common: Result,
   pairs: Readonly<Record<string, readonly [before: unknown, after: unknown]>>,

@@ -46,7 +46,6 @@ const stepOnAbsolutePaths = defineStep<typeof fileArguments, ObservedFile>({
   plan: planFile,
 });
 
-/** Ansible's `file`: directories, links, attributes, removal. */
 export const fileStep = withHostPaths(stepOnAbsolutePaths, ['path'], ['src']);
 
 const directoryArgs = argumentsOf(['path'], { path: pathArgument, ...directoryArguments }, missingAttributes);
@@ -173,17 +172,17 @@ function planTouch(observed: ObservedFile, args: FileArgs): Plan<ObservedFile> {
   if (self !== undefined) {
     return refuse(`${path} is a broken link to ${linkTarget}`, 'Remove the link, or touch its target.');
   }
-  const made = created('file', defaultMode(observed.me), observed);
+  const newStat = created('file', defaultMode(observed.me), observed);
   const script = lines(
     sh`: >> ${path}`,
     ...chown(args, path).map((command) => sh`${command} || { rm -f -- ${path}; exit 1; }`),
     ...(args.mode === undefined
       ? []
-      : [sh`chmod ${resolveMode(args.mode, made.mode, false, observed.me.umask)} ${path}`]),
+      : [sh`chmod ${resolveMode(args.mode, newStat.mode, false, observed.me.umask)} ${path}`]),
   );
   const work = { because: `${path} does not exist`, what: `create ${path}`, script, danger: 'none' } as const;
   return planFileChange(observed, args, {
     ...common,
-    work: { ...work, leaves: { self: made, followed: made }, setsAttributes: true },
+    work: { ...work, leaves: { self: newStat, followed: newStat }, setsAttributes: true },
   });
 }

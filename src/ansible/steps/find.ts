@@ -54,14 +54,16 @@ const stepOnAbsolutePaths = defineStep<typeof args, Readonly<Record<string, Foun
   plan(observed, args) {
     const patterns = (args.patterns ?? []).map((one) => namePattern(one, args.use_regex === true));
     const excludes = (args.excludes ?? []).map((one) => namePattern(one, args.use_regex === true));
-    const wrong = [...patterns, ...excludes].find((one) => typeof one === 'string');
-    if (wrong !== undefined) return refuse(String(wrong), 'Correct the pattern.');
+    const invalid = [...patterns, ...excludes].find((one) => typeof one === 'string');
+    if (invalid !== undefined) return refuse(String(invalid), 'Correct the pattern.');
     const age =
-      args.age === undefined ? undefined : amount(args.age, { s: 1, m: 60, h: 3600, d: 86_400, w: 604_800 });
+      args.age === undefined
+        ? undefined
+        : parseQuantity(args.age, { s: 1, m: 60, h: 3600, d: 86_400, w: 604_800 });
     const size =
       args.size === undefined
         ? undefined
-        : amount(args.size, { b: 1, k: 1024, m: 1024 ** 2, g: 1024 ** 3, t: 1024 ** 4 });
+        : parseQuantity(args.size, { b: 1, k: 1024, m: 1024 ** 2, g: 1024 ** 3, t: 1024 ** 4 });
     if (Number.isNaN(age))
       return refuse(`age ${args.age} is not a valid duration`, 'Write 2w, 3d, 12h, 30m or 10s.');
     if (Number.isNaN(size)) return refuse(`size ${args.size} is not a valid size`, 'Write 10m, 1g or 512k.');
@@ -71,7 +73,7 @@ const stepOnAbsolutePaths = defineStep<typeof args, Readonly<Record<string, Foun
       args.age_stamp ?? 'mtime'
     ] as 'modifiedAtS';
     const type = args.file_type ?? 'file';
-    const isWanted = (file: FoundFile, { clockS, containing }: FoundFiles): boolean => {
+    const isMatch = (file: FoundFile, { clockS, containing }: FoundFiles): boolean => {
       const name = posix.basename(file.name);
       return (
         (type === 'any' || type === file.type) &&
@@ -79,15 +81,15 @@ const stepOnAbsolutePaths = defineStep<typeof args, Readonly<Record<string, Foun
         (args.hidden === true || !name.startsWith('.')) &&
         (patterns.length === 0 || matches(patterns, name)) &&
         !matches(excludes, name) &&
-        beyond(age, clockS - (file[stamp] ?? 0)) &&
-        (file.type !== 'file' || beyond(size, file.sizeBytes ?? 0)) &&
+        meetsThreshold(age, clockS - (file[stamp] ?? 0)) &&
+        (file.type !== 'file' || meetsThreshold(size, file.sizeBytes ?? 0)) &&
         (type !== 'file' || args.contains === undefined || containing.has(file.name))
       );
     };
     const searches = args.paths.map((path, index) => ({ path, found: observed[index] }));
     const files = searches
       .flatMap(({ path, found }) =>
-        (found?.files.filter((file) => isWanted(file, found)) ?? []).map((file) => ({
+        (found?.files.filter((file) => isMatch(file, found)) ?? []).map((file) => ({
           path: posix.join(path, file.name),
           pw_name: '',
           gr_name: '',
@@ -118,17 +120,16 @@ const stepOnAbsolutePaths = defineStep<typeof args, Readonly<Record<string, Foun
   },
 });
 
-/** Ansible's `find`. */
 export const findStep = withHostPaths(stepOnAbsolutePaths, ['paths']);
 
-/** A test for names. A text is the error in the pattern. */
+/** Returns a matcher for file names, or an error message if the pattern is invalid. */
 function namePattern(written: string, isRegex: boolean): ((name: string) => boolean) | string {
   if (!isRegex) return globMatcher(written);
   const pattern = pythonPattern(`^(?:${written})`);
   return typeof pattern === 'string' ? pattern : (name) => pattern.test(name);
 }
 
-/** A Python pattern in the syntax of grep -E, because not every host has grep -P. */
+/** Translates a Python regular expression for grep -E, because not every host has grep -P. */
 function extendedPattern(written: string): string {
   return written
     .replaceAll('(?:', '(')
@@ -137,7 +138,7 @@ function extendedPattern(written: string): string {
     .replaceAll('\\w', '[[:alnum:]_]');
 }
 
-function amount(written: string, units: Readonly<Record<string, number>>): number {
+function parseQuantity(written: string, units: Readonly<Record<string, number>>): number {
   const match = /^(-?\d+)([a-z])?$/i.exec(written.trim());
   const unit = match?.[2]?.toLowerCase();
   return match === null
@@ -145,7 +146,7 @@ function amount(written: string, units: Readonly<Record<string, number>>): numbe
     : Number(match[1]) * (unit === undefined ? 1 : (units[unit] ?? Number.NaN));
 }
 
-function beyond(limit: number | undefined, value: number): boolean {
+function meetsThreshold(limit: number | undefined, value: number): boolean {
   if (limit === undefined) return true;
   return limit >= 0 ? value >= limit : value <= -limit;
 }

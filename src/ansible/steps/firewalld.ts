@@ -31,7 +31,6 @@ const args = argumentsOf(
 
 type ZoneArgs = Static<typeof args>;
 
-/** ansible.posix's `firewalld`. */
 export const firewalldStep = defineStep({
   name: 'firewalld',
   summary: 'Adds or removes a service, port, source, interface or rule in a firewalld zone.',
@@ -40,9 +39,9 @@ export const firewalldStep = defineStep({
   look: (args) => ({ entry: ask(firewalldEntry(args.zone, optionOf(args) ?? 'masquerade')) }),
   plan(observed, args) {
     const { entry } = observed;
-    const isWanted = args.state === 'enabled' || args.state === 'present';
+    const shouldExist = args.state === 'enabled' || args.state === 'present';
     if (!entry.installed) {
-      return isWanted
+      return shouldExist
         ? refuse('firewalld is not installed', 'Install it first, or skip this step for this host.')
         : unchanged('firewalld is not installed');
     }
@@ -57,30 +56,30 @@ export const firewalldStep = defineStep({
     if (problem !== undefined)
       return refuse(`firewalld does not accept ${name}: ${problem}`, 'Correct the entry or the zone.');
     const inZone = args.zone === undefined ? [] : [`--zone=${args.zone}`];
-    const words = [...inZone, `--${isWanted ? 'add' : 'remove'}-${option}`];
-    const what = `${isWanted ? 'add' : 'remove'} ${name}`;
-    const state = isWanted ? 'missing' : 'present';
+    const words = [...inZone, `--${shouldExist ? 'add' : 'remove'}-${option}`];
+    const what = `${shouldExist ? 'add' : 'remove'} ${name}`;
+    const state = shouldExist ? 'missing' : 'present';
     const parts = new ChangeParts<typeof observed>();
     let after = entry;
-    if (isPermanent && entry.permanent !== isWanted) {
+    if (isPermanent && entry.permanent !== shouldExist) {
       const script = entry.running
         ? sh`firewall-cmd -q --permanent ${words}`
         : sh`firewall-offline-cmd ${words}`;
       parts.add(`${name} is ${state} in the permanent configuration`, run(`${what} permanently`, script));
-      after = { ...after, permanent: isWanted };
+      after = { ...after, permanent: shouldExist };
     }
-    if (isImmediate && entry.inUse !== isWanted) {
+    if (isImmediate && entry.inUse !== shouldExist) {
       parts.add(`${name} is ${state}`, run(what, sh`firewall-cmd -q ${words}`));
-      after = { ...after, inUse: isWanted };
+      after = { ...after, inUse: shouldExist };
     }
-    return parts.plan(unchanged(`${name} is ${isWanted ? 'present' : 'missing'}`), {
+    return parts.plan(unchanged(`${name} is ${shouldExist ? 'present' : 'missing'}`), {
       after: { entry: after },
       touches: ['firewall:*'],
     });
   },
 });
 
-/** The entry as `--add-…`, `--remove-…` and `--query-…` take it. Versions: "Other programs" in docs/architecture.md. */
+/** The suffix of `--add-…`, `--remove-…` and `--query-…`. Versions: "Other programs" in docs/architecture.md. */
 function optionOf(args: ZoneArgs): string | undefined {
   for (const kind of ['service', 'port', 'source', 'interface', 'protocol'] as const) {
     const value = args[kind];

@@ -12,13 +12,13 @@ import { argumentsOf, dictionary, flag, secretText, text, whole } from './argume
 import {
   basicAuthWarning,
   checksumArgument,
+  checksumFileQuery,
   desiredSum,
   downloadScript,
+  fileNameInUrl,
   headerLines,
   isNotModified,
   longRun,
-  nameInAddress,
-  publishedQuery,
   type Request,
 } from './download.ts';
 import {
@@ -32,7 +32,7 @@ import { pathInfo, type Result, withResult } from './file-result.ts';
 import { pathIn } from './file-state.ts';
 import { hostPath, withHostPaths } from './host-path.ts';
 import { ignoredArgument } from './ignored-argument.ts';
-import { landedAttributes, landingArguments } from './landed-file.ts';
+import { finalAttributes, writeArguments } from './landed-file.ts';
 
 const args = argumentsOf(
   ['url', 'dest'],
@@ -45,7 +45,7 @@ const args = argumentsOf(
     force: flag(
       'Without a checksum: downloads the file in every run. Default false: only if the server has a newer one.',
     ),
-    backup: landingArguments.backup,
+    backup: writeArguments.backup,
     ...attributeArguments,
     headers: dictionary('Headers of the request.'),
     url_username: text('User name for the server.', { aliases: ['username'] }),
@@ -68,7 +68,7 @@ interface Observed {
   readonly parent?: FileState;
   readonly file: FileState;
   readonly checksum?: string;
-  /** The same for the file of the URL's name in dest, which is the target if dest is a directory. */
+  /** The state of `dest/NAME`, with NAME from the URL. It is the target if dest is a directory. */
   readonly inner?: FileState;
   readonly innerChecksum?: string;
   readonly published?: string;
@@ -93,13 +93,13 @@ const stepOnAbsolutePaths = defineStep<typeof args, Observed>({
   },
 });
 
-/** Ansible's `get_url`. The host downloads the file itself. */
+/** The host downloads the file itself. */
 export const getUrlStep = withHostPaths(stepOnAbsolutePaths, ['dest']);
 
 function queriesOf(args: UrlArgs): Queries<Observed> {
   const { dest, url } = args;
   const sum = checksumArgument(args.checksum);
-  const asksServer = sum === undefined && args.force !== true && /^https?:/i.test(url);
+  const checksIfModified = sum === undefined && args.force !== true && /^https?:/i.test(url);
   return {
     me: ask(identity),
     parent: ask(fileAt(posix.dirname(dest))),
@@ -111,8 +111,8 @@ function queriesOf(args: UrlArgs): Queries<Observed> {
           innerChecksum: ask(checksumOf(innerPath(args), sum.algorithm)),
         }
       : {}),
-    ...(asksServer ? { isNotModified: ask(isNotModified(requestOf(args), dest)) } : {}),
-    ...publishedQuery(args.checksum, url),
+    ...(checksIfModified ? { isNotModified: ask(isNotModified(requestOf(args), dest)) } : {}),
+    ...checksumFileQuery(args.checksum, url),
   };
 }
 
@@ -121,23 +121,23 @@ function planDownload(observed: Observed, args: UrlArgs): Plan<Observed> {
   const { url } = args;
   const sum = desiredSum(args.checksum, url, observed.published);
   if (sum !== undefined && 'verdict' in sum) return sum;
-  const isInto = observed.file.followed?.type === 'directory';
-  const dest = isInto ? innerPath(args) : args.dest;
-  const file = (isInto ? observed.inner : observed.file) ?? noFile;
-  const parent = (isInto ? observed.file : observed.parent) ?? noFile;
+  const isDirectoryDest = observed.file.followed?.type === 'directory';
+  const dest = isDirectoryDest ? innerPath(args) : args.dest;
+  const file = (isDirectoryDest ? observed.inner : observed.file) ?? noFile;
+  const parent = (isDirectoryDest ? observed.file : observed.parent) ?? noFile;
   const now = file.followed;
   if (now?.type === 'directory') return refuse(`${dest} is a directory`, 'Give the path of a file.');
   if (dest.endsWith('/')) return refuse(`${dest} does not exist`, 'Create the directory first.');
-  const mended = file.self && attributeChange(dest, file.self, args, me.umask);
+  const correction = file.self && attributeChange(dest, file.self, args, me.umask);
   const subject = { path: dest, now: file };
   const common = { dest, url, elapsed: 0, checksum_src: null, checksum_dest: null };
-  const isRight =
+  const isCurrent =
     sum === undefined
-      ? args.force !== true && !isInto && observed.isNotModified !== false
-      : (isInto ? observed.innerChecksum : observed.checksum) === sum.hex;
-  if (now?.type === 'file' && mended !== undefined && isRight) {
+      ? args.force !== true && !isDirectoryDest && observed.isNotModified !== false
+      : (isDirectoryDest ? observed.innerChecksum : observed.checksum) === sum.hex;
+  if (now?.type === 'file' && correction !== undefined && isCurrent) {
     const idle = sum === undefined ? `${dest} exists` : `${dest} has the expected checksum`;
-    const plan = planAttributeChange<Observed>(dest, mended, idle, {}, { touches: touchesOfPath(dest) });
+    const plan = planAttributeChange<Observed>(dest, correction, idle, {}, { touches: touchesOfPath(dest) });
     const exists = `file already exists${plan.verdict === 'change' ? ' but file attributes changed' : ''}`;
     const response =
       sum === undefined ? { msg: 'HTTP Error 304: Not Modified', status_code: 304 } : { msg: exists };
@@ -145,14 +145,14 @@ function planDownload(observed: Observed, args: UrlArgs): Plan<Observed> {
   }
   const script = downloadScript({
     ...requestOf(args),
-    ...landedAttributes({ me, parent }, { ...args, newMode: defaultMode(me) }, now),
+    ...finalAttributes({ me, parent }, { ...args, newMode: defaultMode(me) }, now),
     target: dest,
     sum,
     backup: args.backup,
     unsafeWrites: args.unsafe_writes,
     unless: {
       test: sh`new=$(sha1sum < "$t"); old=; [ ! -f ${dest} ] || old=$(sha1sum < ${dest}); [ "$new" = "$old" ]`,
-      instead: mended?.scripts ?? [],
+      instead: correction?.scripts ?? [],
     },
   });
   const sums = sh`echo "new $new"; echo "old $old"; echo "md5 $(md5sum < ${dest} 2>/dev/null)"`;
@@ -170,14 +170,14 @@ function planDownload(observed: Observed, args: UrlArgs): Plan<Observed> {
     touches: touchesOfPath(dest),
   });
   return withResult(plan, subject, ({ file, stdout, backupFile }): Result => {
-    const [fresh, old, md5] = ['new', 'old', 'md5'].map(
+    const [downloaded, old, md5] = ['new', 'old', 'md5'].map(
       (word) => linesOf(stdout, word)[0]?.split(' ')[0] || null,
     );
     return {
       ...common,
       ...pathInfo(file),
-      changed: fresh === null || fresh !== old || (mended?.scripts.length ?? 0) > 0,
-      checksum_src: fresh,
+      changed: downloaded === null || downloaded !== old || (correction?.scripts.length ?? 0) > 0,
+      checksum_src: downloaded,
       checksum_dest: old,
       md5sum: md5,
       status_code: 200,
@@ -209,5 +209,5 @@ function warningOf(args: UrlArgs): Notice | undefined {
 }
 
 function innerPath({ url, dest }: UrlArgs): string {
-  return pathIn(dest, (URL.canParse(url) && nameInAddress(url)) || 'index.html');
+  return pathIn(dest, (URL.canParse(url) && fileNameInUrl(url)) || 'index.html');
 }

@@ -15,7 +15,6 @@ const args = argumentsOf(['name'], {
   force: flag('With state: absent, removes the group even if it is the primary group of a user.'),
 });
 
-/** Ansible's `group`. */
 export const groupStep = defineStep({
   name: 'group',
   summary: 'Creates or removes a group.',

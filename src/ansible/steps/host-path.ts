@@ -22,10 +22,10 @@ export function hostPath(
 type Arguments = Readonly<Record<string, unknown>>;
 
 /**
- * Lets a step take paths with `~`, `~user` and environment variables, and relative paths. Only the host can expand them, so
- * `look` gets them as written, and each fact about one (`ofMany.about`) expands it first. `plan` gets absolute paths.
- * @param names arguments that hold a path or a list of paths, or a function that chooses them
- * @param linkTargets arguments that are expanded too, but stay relative
+ * Adds support for `~`, `~user`, environment variables and relative paths to a step. Only the host can expand them, so `look`
+ * gets the paths as written and each fact expands its own path (`ofMany.about`). `plan` gets absolute paths.
+ * @param names arguments that hold a path or a list of paths, or a function that selects them
+ * @param linkTargets arguments that are also expanded, but stay relative
  */
 export function withHostPaths<Args extends TSchema, Observed>(
   step: Step<Args, Observed>,
@@ -47,11 +47,11 @@ export function withHostPaths<Args extends TSchema, Observed>(
       const queries = step.look(args, host);
       const paths = unresolved(args as Arguments);
       if (paths.length === 0) return queries;
-      const asked = Object.entries(queries as Queries<Arguments>).map(([name, query]) => [
+      const expandingQueries = Object.entries(queries as Queries<Arguments>).map(([name, query]) => [
         name,
         query?.of === 'host' ? { ...query, fact: expanding(query.fact) } : query,
       ]);
-      return Object.fromEntries([...asked, ...paths.map(({ fact }) => [fact.key, ask(fact)])]);
+      return Object.fromEntries([...expandingQueries, ...paths.map(({ fact }) => [fact.key, ask(fact)])]);
     },
     plan(observed, args, host) {
       const expanded: Record<string, unknown> = { ...(args as Arguments) };
@@ -72,7 +72,7 @@ export function withHostPaths<Args extends TSchema, Observed>(
   };
 }
 
-/** Keys of facts about an expanded path and its parents, spelled as later tasks ask for them. */
+/** Rewrites the fact keys of an expanded path and its parents to the unexpanded form that later tasks query. */
 function asWritten(keys: readonly string[], written: string, expanded: string): readonly string[] {
   const parents = ancestorsOf(expanded);
   return [written, ...ancestorsOf(written)].flatMap((path, index) => {
@@ -88,7 +88,7 @@ function isResolved(path: string): boolean {
 function expanding({ ofMany, ...fact }: Fact<unknown>): Fact<unknown> {
   if (ofMany === undefined || isResolved(ofMany.about)) return { ...fact, ofMany };
   const { about, before = sh``, each } = ofMany;
-  // A recheck with a script of its own would read the path as it is written.
+  // A recheck with a separate script would read the unexpanded path.
   const recheck: Fact<unknown>['recheck'] = (answer) => {
     const found = fact.recheck?.(answer);
     return found?.sh === undefined ? found : undefined;

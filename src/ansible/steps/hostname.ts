@@ -10,7 +10,6 @@ const args = argumentsOf(['name'], {
   use: anything('Ignored: fleet uses hostnamectl if the host has it, else /etc/hostname.'),
 });
 
-/** Ansible's `hostname`. */
 export const hostnameStep = defineStep({
   name: 'hostname',
   setsFacts: true,
@@ -29,7 +28,7 @@ export const hostnameStep = defineStep({
     }
     const { inUse, onDisk, hasHostnamectl } = observed.name;
     const [short, ...domain] = desired.split('.');
-    // A name without a domain does not tell the FQDN, which may come from /etc/hosts or DNS.
+    // A short name does not determine the FQDN, which may come from /etc/hosts or DNS.
     const qualified =
       domain.length > 0 || inUse !== desired
         ? { ansible_fqdn: desired, ansible_domain: domain.join('.') }

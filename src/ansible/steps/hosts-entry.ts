@@ -24,7 +24,7 @@ export const hostsEntryStep = defineStep({
     ),
 });
 
-/** /etc/hosts with or without the names at this address. All other lines stay as they are. */
+/** Adds or removes the names for this address in /etc/hosts. Other lines are unchanged. */
 export function withEntry(
   text: string,
   address: string,
@@ -32,14 +32,14 @@ export function withEntry(
   isPresent: boolean,
 ): string {
   const { lines, ending } = splitLines(text);
-  let isThere = false;
+  let exists = false;
   const kept = lines.flatMap((line) => {
     const [entry = '', ...comment] = line.split('#');
     const [lineAddress = '', ...lineNames] = entry.trim().split(/\s+/);
     if (lineAddress === '' || !lineNames.some((name) => names.includes(name))) return [line];
     const sameFamily = lineAddress.includes(':') === address.includes(':');
     if (lineAddress === address && isPresent && names.every((name) => lineNames.includes(name))) {
-      isThere = true;
+      exists = true;
       return [line];
     }
     if (!sameFamily || (!isPresent && lineAddress !== address)) return [line];
@@ -47,7 +47,7 @@ export function withEntry(
     if (others.length === 0) return [];
     return [`${lineAddress} ${others.join(' ')}${comment.length === 0 ? '' : ` #${comment.join('#')}`}`];
   });
-  if (isPresent && !isThere) kept.push(`${address} ${names.join(' ')}`);
-  const made = joinLines(kept, ending);
-  return made === joinLines(lines, ending) ? text : made;
+  if (isPresent && !exists) kept.push(`${address} ${names.join(' ')}`);
+  const edited = joinLines(kept, ending);
+  return edited === joinLines(lines, ending) ? text : edited;
 }

@@ -1,6 +1,5 @@
 import type { Notice } from '../../engine/step.ts';
 
-/** The warning for an argument that has no effect. */
 export function ignoredArgument(name: string, reason: string): Notice {
   return {
     code: 'ARGUMENT_IGNORED',

@@ -1,7 +1,7 @@
 import { pythonPattern } from '../jinja/regex.ts';
 import { flag, text } from './arguments.ts';
 
-/** The arguments that `lineinfile` and `blockinfile` share: where new lines go. */
+/** The insert position arguments of `lineinfile` and `blockinfile`. */
 export const insertArguments = {
   insertafter: text(
     'New lines go after the last match of this regular expression, or to the end (EOF, default).',
@@ -10,14 +10,14 @@ export const insertArguments = {
   create: flag('Creates the file if it does not exist.'),
 };
 
-/** Where new lines go. Without a pattern, or if no line matches it: to the end. */
+/** Where to insert new lines. Without a pattern or a match, they are appended. */
 export interface Placement {
   readonly atStart?: boolean;
   readonly before?: boolean;
   readonly pattern?: RegExp;
 }
 
-/** Reads the arguments. A text is the error in them. */
+/** Returns an error message if the arguments are invalid. */
 export function placement(args: { insertafter?: string; insertbefore?: string }): Placement | string {
   const { insertafter, insertbefore } = args;
   if (insertafter !== undefined && insertbefore !== undefined)

@@ -23,7 +23,7 @@ const args = argumentsOf(['name'], {
 
 interface Observed extends LandingSite {
   readonly module: KernelModuleState;
-  /** The file with the parameters for the next boot, if there are any. */
+  /** The modprobe.d file with the module's parameters, if there are any. */
   readonly options?: FileState;
   readonly optionsText?: Content;
   readonly optionsParent?: FileState;
@@ -63,8 +63,8 @@ function moduleStep(name: string, isPersistent: boolean, summary: string) {
         parts.after = { module: 'available' };
       }
       if (persistent === 'present' && observed.module !== 'built-in') {
-        const landing = landFile(observed, { path: file, content: `${module}\n`, makeParents: true });
-        parts.join(landing, 'not loaded at boot');
+        const writePlan = landFile(observed, { path: file, content: `${module}\n`, makeParents: true });
+        parts.join(writePlan, 'not loaded at boot');
         const { options, optionsText, optionsParent } = observed;
         if (options !== undefined && optionsText !== undefined && optionsParent !== undefined) {
           const place = { file: options, content: optionsText, parent: optionsParent, me: observed.me };

@@ -37,7 +37,7 @@ import { followedPath, withStat } from './file-state.ts';
 import { run } from './run-action.ts';
 import { stagedScript } from './staged-file.ts';
 
-/** What must be known about a path before a file can be put there. */
+/** The observed state needed to plan writing a file to a path. */
 export interface LandingSite {
   readonly file: FileState;
   readonly content: Content;
@@ -45,13 +45,11 @@ export interface LandingSite {
   readonly me: Identity;
 }
 
-/** A source that is on the host already. */
 interface RemoteFile {
   readonly from: 'host';
   readonly path: string;
 }
 
-/** The file that a path should hold. */
 export interface DesiredFile extends DesiredAttributes {
   readonly path: string;
   readonly content:
@@ -61,7 +59,7 @@ export interface DesiredFile extends DesiredAttributes {
     | { readonly upload: UploadSource | RemoteFile; readonly sha256: string };
   /** The mode of a new file if `mode` is not given. Default 0644. */
   readonly newMode?: string;
-  /** `false`: new content gets the owner, group and mode of a new file, not those of the file that it replaces. */
+  /** `false`: use the owner, group and mode of a new file instead of inheriting them from the replaced file. */
   readonly keepsAttributes?: boolean;
   /** Writes to the target of a link instead of replacing the link. A missing target needs `makeParents`. */
   readonly follow?: boolean;
@@ -69,42 +67,41 @@ export interface DesiredFile extends DesiredAttributes {
   /** The path that the backup is named after. Default: `path`, even if that is a link. */
   readonly backupOf?: string;
   readonly unsafeWrites?: boolean;
-  /** `false`: an existing file stays as it is. */
+  /** `false`: leave an existing file unchanged. */
   readonly overwrite?: boolean;
   /** A command as in Ansible, with `%s` for the temporary file. */
   readonly validate?: string;
-  /** Never shows the text in the diff, whatever the mode is. */
+  /** Omits the text from the diff, regardless of the mode. */
   readonly confidential?: boolean;
-  /** Creates missing parent directories first, with these attributes or else those of any new directory. */
+  /** Creates missing parent directories first, with these attributes or the defaults. */
   readonly makeParents?: boolean | DesiredAttributes;
 }
 
-/** The arguments of `copy` and `template` that say how a file is written. */
-export const landingArguments = {
+/** The arguments of `copy` and `template` that control how the file is written. */
+export const writeArguments = {
   backup: flag('Keeps a timestamped backup of the old file in the same directory.'),
   force: flag('If false, an existing file stays as it is. Default true.'),
   follow: flag('If dest is a link, writes to its target instead of replacing the link.'),
   validate: text('A command that validates the new file before it is put in place; %s is its path.'),
 };
 
-export type LandingArgs = Given<typeof attributeArguments> & Given<typeof landingArguments>;
+export type WriteArgs = Given<typeof attributeArguments> & Given<typeof writeArguments>;
 
-/** The settings in those arguments and in `attributeArguments`. */
-export function landingOf(args: LandingArgs): Partial<DesiredFile> {
+export function writeOptionsOf(args: WriteArgs): Partial<DesiredFile> {
   const { mode, owner, group, backup, force, follow, validate, unsafe_writes: unsafeWrites } = args;
   return { mode, owner, group, backup, overwrite: force, follow, validate, unsafeWrites };
 }
 
-export type LandedPlan =
+export type FileWritePlan =
   | Unchanged
   | Refuse
   | Change<{ file: FileState; content: Content; parent?: FileState }>;
 
 /**
- * Plans that a path holds some content with some attributes. Different content is written whole, with its final owner
- * and mode from the start. If only attributes differ, only they are changed.
+ * Plans a file's content and attributes. Changed content is written in full, with its final owner and mode from the start. If
+ * only attributes differ, the file is not rewritten.
  */
-export function landFile(site: LandingSite, desired: DesiredFile): LandedPlan {
+export function landFile(site: LandingSite, desired: DesiredFile): FileWritePlan {
   const { file } = site;
   const { makeParents = false, validate } = desired;
   const followLink = desired.follow === true && file.self?.type === 'link';
@@ -119,12 +116,12 @@ export function landFile(site: LandingSite, desired: DesiredFile): LandedPlan {
   if (file.followed?.type === 'directory') {
     return refuse(`${path} is a directory`, `Give the path of a file in it, or remove the directory first.`);
   }
-  const folder = posix.dirname(path);
-  const makesFolder = file.self === undefined && site.parent.followed?.type !== 'directory';
-  if (makesFolder && makeParents === false) {
+  const directory = posix.dirname(path);
+  const createsParent = file.self === undefined && site.parent.followed?.type !== 'directory';
+  if (createsParent && makeParents === false) {
     return refuse(
-      `the directory ${folder} does not exist`,
-      `Add a step before it: file: path=${folder} state=directory.`,
+      `the directory ${directory} does not exist`,
+      `Add a step before it: file: path=${directory} state=directory.`,
     );
   }
   const sha256 = sha256OfDesired(desired.content);
@@ -134,14 +131,14 @@ export function landFile(site: LandingSite, desired: DesiredFile): LandedPlan {
     return unchanged(`${path} exists and force is false`, facts);
   }
   if (old !== undefined && site.content.sha256 === sha256) {
-    const mended = attributeChange(path, old, desired, site.me.umask);
+    const correction = attributeChange(path, old, desired, site.me.umask);
     return planAttributeChange(
       path,
-      mended,
+      correction,
       `${path} is up to date`,
-      { ...facts, mode: mended.after.mode },
+      { ...facts, mode: correction.after.mode },
       {
-        after: { file: withStat(file, mended.after, followLink), content: site.content },
+        after: { file: withStat(file, correction.after, followLink), content: site.content },
         touches: touchesOfPath(path, 'attributes'),
       },
     );
@@ -149,48 +146,38 @@ export function landFile(site: LandingSite, desired: DesiredFile): LandedPlan {
   if (validate !== undefined && validate !== '' && !validate.includes('%s')) {
     return refuse(`validate must contain %s: ${validate}`, 'Write %s where the command takes the file.');
   }
-  const attributes = landedAttributes(site, desired, old);
+  const attributes = finalAttributes(site, desired, old);
   const text = textOf(desired.content);
-  const observed = text ?? shownText(desired.content);
-  const diff = diffOf(path, now, site.content, observed, attributes.mode, desired.confidential === true);
-  const landing = landingAction(
-    desired,
-    path,
-    attributes,
-    site.me,
-    makesFolder && desired.group === undefined,
-  );
+  const diffText = text ?? maskedText(desired.content);
+  const diff = diffOf(path, now, site.content, diffText, attributes.mode, desired.confidential === true);
+  const write = writeAction(desired, path, attributes, site.me, createsParent && desired.group === undefined);
   const parents =
     typeof makeParents === 'object'
-      ? directoryScript(folder, makeParents, site.me)
-      : sh`mkdir -p -- ${folder}`;
-  const first = makesFolder
-    ? run(`make ${folder}`, parents)
+      ? directoryScript(directory, makeParents, site.me)
+      : sh`mkdir -p -- ${directory}`;
+  const first = createsParent
+    ? run(`make ${directory}`, parents)
     : desired.backup === true && file.followed !== undefined
       ? run(`back up ${desired.path}`, backupScript(desired.backupOf ?? desired.path))
       : undefined;
   const isUnreadable = site.me.uid !== 0 && (Number.parseInt(attributes.mode, 8) & 0o400) === 0;
-  const landed = { type: 'file', ...attributes } as const;
-  const isUnverifiable = isUnreadable || attributeChange(path, landed, desired, site.me.umask).repeats;
-  return change(
-    reasonFor(path, now, site.content, diff),
-    first === undefined ? [landing] : [first, landing],
-    {
-      diff: diff === undefined ? undefined : [diff],
-      replaces: site.content.sha256,
-      touches: [
-        ...touchesOfPath(path),
-        ...(makesFolder ? [`file:${folder}`, ...touchesOfParents(folder)] : []),
-      ],
-      ...(isUnverifiable ? { imperative: true } : {}),
-      result: () => ({ ...facts, dest: path, ...attributes }),
-      after: {
-        file: followLink ? { ...file, followed: landed } : { self: landed, followed: landed },
-        content: { sha256, text },
-        ...(makesFolder ? { parent: newDirectory(site.me, makeParents) } : {}),
-      },
+  const newStat = { type: 'file', ...attributes } as const;
+  const isUnverifiable = isUnreadable || attributeChange(path, newStat, desired, site.me.umask).repeats;
+  return change(reasonFor(path, now, site.content, diff), first === undefined ? [write] : [first, write], {
+    diff: diff === undefined ? undefined : [diff],
+    replaces: site.content.sha256,
+    touches: [
+      ...touchesOfPath(path),
+      ...(createsParent ? [`file:${directory}`, ...touchesOfParents(directory)] : []),
+    ],
+    ...(isUnverifiable ? { imperative: true } : {}),
+    result: () => ({ ...facts, dest: path, ...attributes }),
+    after: {
+      file: followLink ? { ...file, followed: newStat } : { self: newStat, followed: newStat },
+      content: { sha256, text },
+      ...(createsParent ? { parent: newDirectory(site.me, makeParents) } : {}),
     },
-  );
+  });
 }
 
 function newDirectory(me: Identity, desired: boolean | DesiredAttributes): FileState {
@@ -199,39 +186,39 @@ function newDirectory(me: Identity, desired: boolean | DesiredAttributes): FileS
   return { self: after, followed: after };
 }
 
-/** A file as the user creates it: in a setgid directory it has the group of the directory. */
+/** The attributes of a newly created file. In a setgid directory it inherits the directory's group. */
 export function newFile({ me, parent }: Pick<LandingSite, 'me' | 'parent'>, mode: string): FileStat {
   const { group, gid } = /^[2367]/.test(parent.followed?.mode ?? '') ? (parent.followed ?? me) : me;
   return { type: 'file', mode, owner: me.user, uid: me.uid, group, gid };
 }
 
-/** The owner, group and mode of new content: those asked for, else those of the old file, else those of a new one. */
-export function landedAttributes(
+/** The owner, group and mode for new content. Precedence: requested, existing file, defaults. */
+export function finalAttributes(
   { me, parent }: Pick<LandingSite, 'me' | 'parent'>,
   desired: DesiredAttributes & Pick<DesiredFile, 'newMode' | 'keepsAttributes'>,
   old: FileStat | undefined,
 ): Required<DesiredAttributes> {
-  const fresh = newFile({ me, parent }, desired.newMode ?? '0644');
+  const defaults = newFile({ me, parent }, desired.newMode ?? '0644');
   const base =
     old === undefined || desired.keepsAttributes === false
-      ? fresh
-      : mayChownTo(me, old, fresh)
+      ? defaults
+      : mayChownTo(me, old, defaults)
         ? old
-        : // As in Ansible, the file of another user is replaced by a private one.
+        : // As in Ansible, another user's file is replaced with a private one.
           { mode: '0600', owner: me.user, group: me.group };
   const { owner = base.owner, group = base.group } = desired;
   const { after } = attributeChange('', { ...base, type: 'file' }, desired, me.umask);
   return { mode: after.mode, owner, group };
 }
 
-/** Only root can give a file to another user, or to a group that is not the user's own. */
-function mayChownTo(me: Identity, { uid = me.uid, gid }: FileStat, fresh: FileStat): boolean {
-  const isOwnGroup = gid === undefined || gid === fresh.gid || (me.gids?.includes(gid) ?? true);
-  return me.uid === 0 || (uid === me.uid && isOwnGroup);
+/** Only root can chown a file to another user, or to a group that the user is not a member of. */
+function mayChownTo(me: Identity, { uid = me.uid, gid }: FileStat, defaults: FileStat): boolean {
+  const isGroupMember = gid === undefined || gid === defaults.gid || (me.gids?.includes(gid) ?? true);
+  return me.uid === 0 || (uid === me.uid && isGroupMember);
 }
 
-function landingAction(
-  { content, validate: command, unsafeWrites, path: askedPath }: DesiredFile,
+function writeAction(
+  { content, validate: command, unsafeWrites, path: requestedPath }: DesiredFile,
   path: string,
   attributes: Required<DesiredAttributes>,
   me: Identity,
@@ -245,7 +232,7 @@ function landingAction(
   }
   const source = content.upload;
   if (source.from !== 'host') {
-    const summedFor = [contentOf(askedPath), digestOf(askedPath)];
+    const summedFor = [contentOf(requestedPath), digestOf(requestedPath)];
     return { kind: 'upload', source, path, ...attributes, validate, summedFor };
   }
   const script = stagedScript(
@@ -256,7 +243,7 @@ function landingAction(
   return run(`copy ${source.path} to ${path}`, script);
 }
 
-/** `visudo -cf %s` with the temporary file's path for `%s`. The command comes from the playbook and is not quoted. */
+/** Substitutes the temporary file for `%s`, as in `visudo -cf %s`. The command comes from the playbook and is not quoted. */
 function validateScript(command: string, temporaryPath: ShellScript): ShellScript {
   return raw(command.replace(/%[%s]/g, (found) => (found === '%%' ? '%' : temporaryPath.text)));
 }
@@ -273,7 +260,7 @@ function reasonFor(
   return diff === undefined ? `the content of ${path} differs (not shown)` : `the content of ${path} differs`;
 }
 
-/** Shows text only if every user of the host may read it, before and after. */
+/** Shows the text only if the file is world-readable both before and after. */
 function diffOf(
   path: string,
   now: FileStat | undefined,
@@ -288,12 +275,11 @@ function diffOf(
   return { subject: path, before: content.text, after: text };
 }
 
-/** Whether every user of the host may read a file of this mode. */
 export function worldReadable(mode: string): boolean {
   return (Number.parseInt(mode, 8) & 0o004) !== 0;
 }
 
-/** Whether a wanted mode keeps other users from reading the file. Its text then stays on the host. */
+/** Whether a desired mode denies other users read access. The text of such a file is never fetched from the host. */
 export function isPrivateMode(mode: string | undefined): boolean {
   return mode !== undefined && /^[0-7]+$/.test(mode) && !worldReadable(mode);
 }
@@ -304,8 +290,8 @@ function sha256OfDesired(content: DesiredFile['content']): string {
   return sha256Of(content);
 }
 
-/** The text of a file with secrets in it, without them. */
-function shownText(content: DesiredFile['content']): string | undefined {
+/** The text with its secrets masked. */
+function maskedText(content: DesiredFile['content']): string | undefined {
   return content instanceof Secret && content.isPartial ? String(content) : undefined;
 }
 
@@ -317,7 +303,7 @@ function textOf(content: DesiredFile['content']): string | undefined {
   return text.includes('\0') || !Buffer.from(text, 'utf8').equals(Buffer.from(content)) ? undefined : text;
 }
 
-/** The questions about a place for a file. `hidden`: the text of an existing file stays on the host. */
+/** With `hidden`, only the hash of an existing file is fetched, not its text. */
 export function siteQueries(path: string, hidden = false) {
   return {
     file: ask(fileAt(path)),

@@ -58,8 +58,12 @@ const stepOnAbsolutePaths = defineStep({
         return refuse('neither line nor regexp is given', 'Add the line to remove.');
       if (observed.file.followed === undefined)
         return unchanged(`${path} does not exist`, { msg: 'file not present' });
-      const goes = matches ?? ((one: string) => bare(one) === line);
-      return planEdit(observed, args, { create: false, edit: (text) => withoutLines(text, goes), result });
+      const shouldRemove = matches ?? ((one: string) => withoutEnding(one) === line);
+      return planEdit(observed, args, {
+        create: false,
+        edit: (text) => withoutLines(text, shouldRemove),
+        result,
+      });
     }
     if (line === undefined) return refuse('line is missing', 'Add the line.');
     if (args.backrefs === true && args.regexp === undefined)
@@ -69,7 +73,6 @@ const stepOnAbsolutePaths = defineStep({
   },
 });
 
-/** Ansible's `lineinfile`. */
 export const lineinfileStep = withHostPaths(stepOnAbsolutePaths, ['path']);
 
 type Matches = (line: string) => RegExpExecArray | boolean | null;
@@ -81,23 +84,23 @@ function matcher({ regexp, search_string }: LineArgs): Matches | string | undefi
   return typeof pattern === 'string' ? pattern : (line) => pattern.exec(line);
 }
 
-/** Patterns see each line with its ending, so `$` does not match before the `\r` of a CRLF file. */
+/** Patterns match against each line with its ending, so `$` does not match before the `\r` of a CRLF file. */
 function linesWithEndings(text: string): readonly string[] {
   return text.match(/[^\n]*\n|[^\n]+/g) ?? [];
 }
 
-function bare(line: string): string {
+function withoutEnding(line: string): string {
   return line.replace(/[\r\n]+$/, '');
 }
 
-function withoutLines(text: string, goes: Matches): Edit {
+function withoutLines(text: string, shouldRemove: Matches): Edit {
   const lines = linesWithEndings(text);
-  const kept = lines.filter((one) => !goes(one));
+  const kept = lines.filter((one) => !shouldRemove(one));
   const found = lines.length - kept.length;
   return { text: kept.join(''), msg: found === 0 ? '' : `${found} line(s) removed`, result: { found } };
 }
 
-/** A text with a line in it: it replaces the line that matches, or is inserted. */
+/** Replaces the matching line, or inserts the line. */
 function withLine(
   text: string,
   line: string,
@@ -108,10 +111,10 @@ function withLine(
   const lines = linesWithEndings(text);
   const indexOf = (test: (one: string) => unknown): number =>
     firstmatch ? lines.findIndex(test) : lines.findLastIndex(test);
-  const isLine = (one: string | undefined): boolean => one !== undefined && bare(one) === line;
+  const isLine = (one: string | undefined): boolean => one !== undefined && withoutEnding(one) === line;
   const anchor = indexOf((one) => !isLine(one) && pattern?.test(one));
   const matched = indexOf(matches);
-  // With firstmatch, Ansible stops looking for the line itself at the anchor.
+  // With firstmatch, Ansible searches for an identical line only up to the anchor.
   const searched = firstmatch && anchor >= 0 ? lines.slice(0, anchor) : lines;
   const found = matched >= 0 ? matched : searched.findLastIndex(isLine);
   if (found >= 0) {

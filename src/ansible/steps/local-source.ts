@@ -2,7 +2,7 @@ import type { Secret } from '../../core/secret.ts';
 import { type HostView, type Refuse, refuse } from '../../engine/step.ts';
 import type { ControlFile } from '../facts/control-file.ts';
 
-/** The text of a local file that ansible-vault encrypted; `undefined` for any other file. */
+/** Decrypts a local ansible-vault file; `undefined` for any other file. */
 export function openedVault(bytes: Buffer | undefined, host: HostView): Secret | undefined {
   return bytes !== undefined && isVault(bytes) ? host.decrypt?.(bytes.toString('utf8')) : undefined;
 }
@@ -11,7 +11,6 @@ export function isVault(bytes: Buffer | undefined): boolean {
   return bytes?.subarray(0, 15).toString('latin1') === '$ANSIBLE_VAULT;';
 }
 
-/** The refusal for a local file that is in none of the searched folders. */
 export function missingSource(name: string, source: ControlFile | undefined): Refuse {
   const searched = source?.kind === 'missing' ? source.searched : [];
   return refuse(

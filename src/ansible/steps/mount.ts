@@ -27,7 +27,6 @@ const args = argumentsOf(['path', 'state'], {
   opts_no_log: anything('Ignored: use no_log on the task to hide the options.'),
 });
 
-/** ansible.posix's `mount`. */
 export const mountStep = defineStep({
   name: 'mount',
   summary: 'Mounts or unmounts a filesystem, and manages its fstab entry.',
@@ -111,7 +110,7 @@ export const mountStep = defineStep({
   },
 });
 
-/** An fstab with this entry for a mount point, or without any. */
+/** Sets the fstab entry of a mount point, or removes it if `entry` is undefined. */
 export function withMount(text: string, target: string, entry: string | undefined): string {
   const { lines, ending } = splitLines(text);
   const at = lines.findIndex((line) => parseMounts(line)[0]?.target === target);

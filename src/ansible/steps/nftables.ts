@@ -15,7 +15,7 @@ const args = argumentsOf(['content'], {
   ),
 });
 
-/** A file of nftables rules. It is checked before it replaces the old one, and loaded after a change. */
+/** The ruleset is validated before it replaces the old file, and loaded after a change. */
 export const nftablesStep = defineStep({
   name: 'nftables',
   summary: 'Writes an nftables ruleset and loads it, now and at boot.',
@@ -47,7 +47,7 @@ export const nftablesStep = defineStep({
   },
 });
 
-/** A table as nft lists it: a name alone is of the family ip. */
+/** The table name as nft lists it. The default family is ip. */
 function listedTable(table: string): string {
   const words = table.trim().split(/\s+/);
   return words.length === 1 ? `ip ${words[0]}` : words.join(' ');

@@ -23,7 +23,7 @@ import {
 import { waitForPackages } from './package-wait.ts';
 import { runToEnd } from './run-action.ts';
 
-/** Packages and their wanted state, for any package manager. */
+/** Packages and their desired state, for any package manager. */
 export interface DesiredPackages extends PackageOptions {
   readonly names: readonly string[];
   readonly state: 'present' | 'latest' | 'absent';
@@ -33,7 +33,7 @@ export interface DesiredPackages extends PackageOptions {
   readonly areListsFresh?: boolean;
 }
 
-/** A package as a playbook names it: `nginx`, `nginx=1.22*`, `libc6:amd64`. */
+/** A package as written in a playbook: `nginx`, `nginx=1.22*`, `libc6:amd64`. */
 interface PackageName {
   readonly name: string;
   /** A version or a pattern. */
@@ -42,13 +42,12 @@ interface PackageName {
 
 /** Splits `name=version`. Other comparisons (`name>=version`) are passed on to the package manager as they are. */
 export function packageName(written: string): PackageName {
-  // The address of a package file may have a `=` too.
+  // The path or URL of a package file may also contain `=`.
   if (/^\/|:\/\//.test(written)) return { name: written.trim() };
   const [, name, version] = /^([^=<>]+?)\s*=\s*(.+)$/.exec(written) ?? [];
   return name === undefined ? { name: written.trim() } : { name: name.trim(), version: version?.trim() };
 }
 
-/** The refusal for a host whose package manager fleet does not support. */
 export const unknownManager = refuse(
   'the host has no supported package manager',
   'fleet supports apt, dnf, yum, zypper, pacman and apk. Use command for others.',
@@ -56,7 +55,6 @@ export const unknownManager = refuse(
 
 type PackagePlan = Plan<{ packages: PackageState }>;
 
-/** Plans that packages are installed, up to date or removed. */
 export function planPackages(
   observed: { readonly packages: PackageState },
   desired: DesiredPackages,
@@ -64,53 +62,53 @@ export function planPackages(
   const state = observed.packages;
   const { manager, installed, upgrades, listsAgeS } = state;
   if (manager === undefined) return unknownManager;
-  const asked = desired.names.map(packageName);
+  const requested = desired.names.map(packageName);
   const oldLists = `the package lists are ${listsAgeS === undefined ? 'missing' : `${ageText(listsAgeS)} old`}`;
-  // Images of systems come without package lists, and apt and pacman then know no package.
+  // OS images ship without package lists, and apt and pacman cannot find any package without them.
   const isStale =
     desired.areListsFresh !== true &&
     (listsAgeS === undefined
       ? manager === 'apt' || manager === 'pacman'
       : listsAgeS > (desired.refreshOlderThanS ?? Infinity));
   const refresh = refreshLists(manager, desired);
-  if (asked.length === 0) {
+  if (requested.length === 0) {
     return isStale && desired.refreshOlderThanS !== undefined
       ? packageChange(observed, desired, oldLists, [refresh], { result: () => ({ cache_updated: true }) })
       : unchanged('the package lists are recent enough', { cache_updated: false });
   }
-  if (desired.state === 'absent') return planAbsent(observed, manager, asked, desired);
+  if (desired.state === 'absent') return planAbsent(observed, manager, requested, desired);
 
   const latest = desired.state === 'latest';
-  const missing = asked.filter((one) => !installed.has(one.name));
-  const otherVersion = asked.filter(({ name, version }) => {
+  const missing = requested.filter((one) => !installed.has(one.name));
+  const otherVersion = requested.filter(({ name, version }) => {
     const has = installed.get(name);
     return has !== undefined && version !== undefined && !matchesVersion(has, version);
   });
-  const outdated = asked.filter((one) => latest && one.version === undefined && upgrades.has(one.name));
-  const concerned = [...new Set([...missing, ...otherVersion, ...outdated])];
+  const outdated = requested.filter((one) => latest && one.version === undefined && upgrades.has(one.name));
+  const affected = [...new Set([...missing, ...otherVersion, ...outdated])];
   // Old lists do not show whether there is a newer version.
-  const isUnsure = latest && isStale;
-  if (concerned.length === 0 && !isUnsure) {
+  const mayBeOutdated = latest && isStale;
+  if (affected.length === 0 && !mayBeOutdated) {
     if (state.skipped !== undefined)
-      return unchangedBut(`${areNames(asked)} installed`, repositoriesSkipped(state.skipped));
-    return unchanged(`${areNames(asked)} installed`, { packages: Object.fromEntries(installed) });
+      return unchangedBut(`${namesWithVerb(requested)} installed`, repositoriesSkipped(state.skipped));
+    return unchanged(`${namesWithVerb(requested)} installed`, { packages: Object.fromEntries(installed) });
   }
   const reasons = [
-    ...(missing.length > 0 ? [`${areNames(missing)} not installed`] : []),
+    ...(missing.length > 0 ? [`${namesWithVerb(missing)} not installed`] : []),
     ...otherVersion.map((one) => `${one.name} is ${installed.get(one.name)}, not ${one.version}`),
     ...outdated.map(({ name }) => `${name} ${installed.get(name)} can be upgraded to ${upgrades.get(name)}`),
-    ...(concerned.length === 0 ? [oldLists] : []),
+    ...(affected.length === 0 ? [oldLists] : []),
   ];
-  if (state.nextBootInstaller !== undefined && concerned.length > 0) {
-    const specs = concerned.map((one) => specOf(one, manager));
+  if (state.nextBootInstaller !== undefined && affected.length > 0) {
+    const specs = affected.map((one) => specOf(one, manager));
     return refuse(
       `${reasons.join('; ')}, and /usr is read-only`,
       `On the host, ${installByHand(state.nextBootInstaller, specs)}.`,
     );
   }
-  const install = installAction(manager, concerned.length === 0 ? asked : concerned, desired);
+  const install = installAction(manager, affected.length === 0 ? requested : affected, desired);
   return packageChange(observed, desired, reasons.join('; '), isStale ? [refresh, install] : [install], {
-    diff: concerned.map(({ name, version }) => ({
+    diff: affected.map(({ name, version }) => ({
       subject: `package ${name}`,
       before: installed.get(name),
       after: version ?? upgrades.get(name) ?? 'installed',
@@ -128,7 +126,7 @@ export function installAction(
   return runToEnd(`install ${specs.join(' ')}`, script, transactionMinutes(desired));
 }
 
-/** What `register` keeps of the last action, which runs the package manager. */
+/** The registered result of the last action, which runs the package manager. */
 export function transactionResult(
   answers: readonly (Answer | undefined)[],
 ): Readonly<Record<string, unknown>> {
@@ -138,7 +136,7 @@ export function transactionResult(
   return answer.code === 0 ? { ...output, msg: answer.stdout } : { ...output, rc, changed: false };
 }
 
-/** The packages that a name stands for and that can be removed. For apt a name may be a pattern, and is never a virtual package. */
+/** The removable packages that match a name. For apt, the name may be a glob and never matches a virtual package. */
 function removable(
   { installed, debs }: PackageState,
   { name, version }: PackageName,
@@ -154,19 +152,19 @@ function removable(
 function planAbsent(
   observed: { readonly packages: PackageState },
   manager: PackageManager,
-  asked: readonly PackageName[],
+  requested: readonly PackageName[],
   desired: DesiredPackages,
 ): PackagePlan {
   const { installed } = observed.packages;
   const names = [
-    ...new Set(asked.flatMap((one) => removable(observed.packages, one, desired.purge === true))),
+    ...new Set(requested.flatMap((one) => removable(observed.packages, one, desired.purge === true))),
   ];
-  if (names.length === 0) return unchanged(`${areNames(asked)} not installed`);
+  if (names.length === 0) return unchanged(`${namesWithVerb(requested)} not installed`);
   const script = removeScript(manager, names, desired);
   return packageChange(
     observed,
     desired,
-    `${areNames(names.map((name) => ({ name })))} installed`,
+    `${namesWithVerb(names.map((name) => ({ name })))} installed`,
     [runToEnd(`remove ${names.join(' ')}`, script, transactionMinutes(desired))],
     {
       diff: names.map((name) => ({
@@ -189,7 +187,6 @@ function packageChange(
   return change(because, [first, ...rest], { touches: packageEffects, result: transactionResult, ...more });
 }
 
-/** The warning that there may be upgrades in repositories that the package manager left out. */
 export function repositoriesSkipped(repositories: readonly string[]): Notice {
   return {
     code: 'REPOSITORIES_SKIPPED',
@@ -199,7 +196,7 @@ export function repositoriesSkipped(repositories: readonly string[]): Notice {
 }
 
 /** `curl, jq are`. */
-function areNames(packages: readonly PackageName[]): string {
+function namesWithVerb(packages: readonly PackageName[]): string {
   return `${packages.map((one) => one.name).join(', ')} ${packages.length === 1 ? 'is' : 'are'}`;
 }
 
@@ -207,10 +204,7 @@ function ageText(seconds: number): string {
   return seconds < 7200 ? `${Math.round(seconds / 60)} minutes` : `${Math.round(seconds / 3600)} hours`;
 }
 
-/**
- * Whether an installed version is the wanted one. The wanted version may be a pattern (`1.22*`), and may omit the epoch and the
- * release.
- */
+/** The desired version may be a glob (`1.22*`), and may omit the epoch and the release. */
 export function matchesVersion(installed: string, desired: string): boolean {
   const pattern = wildcardRegExp(desired);
   const withoutEpoch = installed.replace(/^\d+:/, '');

@@ -22,8 +22,8 @@ export function needsRefresh(
 }
 
 /**
- * Puts the download of the package lists before a plan if the arguments ask for it, and adds Ansible's keys about it to the result.
- * @param isAlone true if the step has nothing else to do: only then new lists count as a change
+ * Prepends a refresh of the package lists if the arguments request one, and adds Ansible's cache keys to the result.
+ * @param isAlone the step does nothing else; only then does a refresh count as a change
  */
 export function withRefresh<Observed>(
   plan: Plan<Observed>,
@@ -46,8 +46,8 @@ export function withRefresh<Observed>(
   }
   const refresh = refreshLists(manager, options);
   const before: readonly Action[] = [...waitForPackages(state.lock, options), refresh];
-  const own = plan.verdict === 'change' ? plan.actions : [];
-  const [first = refresh, ...rest] = [...before, ...own];
+  const planned = plan.verdict === 'change' ? plan.actions : [];
+  const [first = refresh, ...rest] = [...before, ...planned];
   // Ansible's modules for dnf, yum and zypper never report new lists as a change.
   const countsAlone = isAlone && ['apt', 'apk', 'pacman'].includes(manager);
   const changes = plan.verdict === 'change' && plan.changesNothing !== true;

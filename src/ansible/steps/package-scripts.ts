@@ -6,11 +6,11 @@ import type { PackageManager } from '../facts/package.ts';
 import { heldPackageLock } from '../facts/package-lock.ts';
 import { runToEnd } from './run-action.ts';
 
-/** Options of package managers. Each manager uses those that it has. */
+/** Each package manager ignores the options that it does not support. */
 export interface PackageOptions {
   /** apt: also removes configuration files. */
   readonly purge?: boolean;
-  /** Also removes packages that only the removed ones needed. */
+  /** Also removes dependencies that are no longer needed. */
   readonly autoremove?: boolean;
   readonly installRecommends?: boolean;
   readonly allowDowngrade?: boolean;
@@ -19,22 +19,22 @@ export interface PackageOptions {
   readonly enableRepo?: readonly string[];
   readonly disableRepo?: readonly string[];
   readonly extraArgs?: readonly string[];
-  /** Arguments that the package manager refuses for a removal. */
+  /** Arguments that the package manager rejects for a removal. */
   readonly installArgs?: readonly string[];
-  /** apt: options of dpkg without their dashes. Default: those that keep changed configuration files. */
+  /** apt: dpkg options without the leading dashes. By default, modified configuration files are kept. */
   readonly dpkgOptions?: readonly string[];
-  /** How long to wait for another process that uses the packages. Default: `usualLockTimeoutS`. */
+  /** How long to wait for the package manager lock. Default: `defaultLockTimeoutS`. */
   readonly lockTimeoutS?: number;
 }
 
 /** A new machine can install updates for minutes after its first boot. */
-export const usualLockTimeoutS = 600;
+export const defaultLockTimeoutS = 600;
 
 /**
- * `patient SECONDS COMMAND…` runs a package manager, and runs it again as long as it fails because another process has its lock. Options
- * of the managers do not suffice: that of apt is not for the lock on the package lists, and pacman has none.
+ * `patient SECONDS COMMAND…` retries a package manager while another process holds its lock. The built-in timeouts are not
+ * enough: apt's does not cover the lock on the package lists, and pacman has none.
  */
-const patient: ShellScript = lines(
+const lockRetryFunction: ShellScript = lines(
   inEnglish,
   raw(`patient() {
   until=$(($(date +%s) + $1)); shift
@@ -51,28 +51,27 @@ const patient: ShellScript = lines(
 }`),
 );
 
-/** Runs a package manager that may have to wait for another process. */
-export function patiently(
+export function withLockRetry(
   command: ShellScript,
-  { lockTimeoutS = usualLockTimeoutS }: PackageOptions = {},
+  { lockTimeoutS = defaultLockTimeoutS }: PackageOptions = {},
 ): ShellScript {
-  return lines(patient, sh`patient ${scaled(lockTimeoutS)} ${command}`);
+  return lines(lockRetryFunction, sh`patient ${scaled(lockTimeoutS)} ${command}`);
 }
 
-/** Waits until no other process uses the packages, for programs that would wait without limit, such as rpm. */
-export const untilPackagesAreFree: ShellScript = sh`until=$(($(date +%s) + ${scaled(usualLockTimeoutS)}))
+/** Waits for the package manager lock, for programs such as rpm that would block forever. */
+export const untilPackagesAreFree: ShellScript = sh`until=$(($(date +%s) + ${scaled(defaultLockTimeoutS)}))
 while held=$( ${heldPackageLock} ); [ -n "$held" ]; do
-  if [ "$(date +%s)" -ge "$until" ]; then echo "waited ${scaled(usualLockTimeoutS)} s for another process: $held" >&2; exit 1; fi
+  if [ "$(date +%s)" -ge "$until" ]; then echo "waited ${scaled(defaultLockTimeoutS)} s for another process: $held" >&2; exit 1; fi
   sleep 2
 done`;
 
-/** Runs apt-get without questions. Configuration files that the administrator changed are kept. */
+/** Runs apt-get non-interactively. Modified configuration files are kept. */
 export function aptGet(options: PackageOptions, ...words: readonly string[]): ShellScript {
   const settings = [
     ...(options.dpkgOptions ?? ['force-confdef', 'force-confold']).map(
       (option) => `Dpkg::Options::=--${option}`,
     ),
-    `DPkg::Lock::Timeout=${scaled(options.lockTimeoutS ?? usualLockTimeoutS)}`,
+    `DPkg::Lock::Timeout=${scaled(options.lockTimeoutS ?? defaultLockTimeoutS)}`,
     ...(options.installRecommends === undefined
       ? []
       : [`APT::Install-Recommends=${options.installRecommends}`]),
@@ -85,7 +84,7 @@ export function aptGet(options: PackageOptions, ...words: readonly string[]): Sh
   ];
   return lines(
     sh`export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1`,
-    patiently(
+    withLockRetry(
       sh`apt-get -y -q ${[...settings.flatMap((setting) => ['-o', setting]), ...flags, ...words]}`,
       options,
     ),
@@ -93,7 +92,8 @@ export function aptGet(options: PackageOptions, ...words: readonly string[]): Sh
 }
 
 /**
- * Runs dnf or yum. Options follow the command, because dnf5 accepts most only there. By default they would wait for a lock without limit.
+ * Options follow the subcommand, because dnf5 accepts most of them only there. Without `exit_on_lock`, dnf and yum wait for a
+ * lock forever.
  * @see https://dnf5.readthedocs.io/en/latest/changes_from_dnf4.7.html
  */
 export function dnf(
@@ -102,10 +102,13 @@ export function dnf(
   words: readonly string[] = [],
   options: PackageOptions = {},
 ): ShellScript {
-  return patiently(sh`${[manager, '-y', '-q', command, '--setopt=exit_on_lock=True', ...words]}`, options);
+  return withLockRetry(
+    sh`${[manager, '-y', '-q', command, '--setopt=exit_on_lock=True', ...words]}`,
+    options,
+  );
 }
 
-/** The options that every command of dnf takes. */
+/** The options that all dnf subcommands accept. */
 function dnfFlags(options: PackageOptions): readonly string[] {
   return [
     ...(options.noGpgCheck === true ? ['--nogpgcheck'] : []),
@@ -121,23 +124,23 @@ export function dnfUpgradeFlags(options: PackageOptions): readonly string[] {
   return [...dnfFlags(options), ...(options.installArgs ?? []).filter((flag) => flag !== '--skip-broken')];
 }
 
-/** Runs zypper. 102 and 103 mean success with a reboot or restart due, 106 that a repository was skipped. */
+/** Exit codes 102 and 103 mean success with a reboot or restart pending; 106 means that a repository was skipped. */
 export function zypper(words: readonly string[], options: PackageOptions = {}): ShellScript {
   return lines(
-    patiently(sh`${['zypper', '--non-interactive', '-q', ...words]} && c=0 || c=$?`, options),
+    withLockRetry(sh`${['zypper', '--non-interactive', '-q', ...words]} && c=0 || c=$?`, options),
     sh`case $c in 0|100|101|102|103|106) ;; *) exit "$c" ;; esac`,
   );
 }
 
-/** Minutes for a package transaction, besides the wait for other processes. */
+/** The timeout of a package transaction, including the wait for the lock. */
 export function transactionMinutes(
-  { lockTimeoutS = usualLockTimeoutS }: PackageOptions,
+  { lockTimeoutS = defaultLockTimeoutS }: PackageOptions,
   minutes = 30,
 ): number {
   return minutes + Math.ceil(lockTimeoutS / 60);
 }
 
-/** With apt it prints `updated` or `unchanged`, and the time. */
+/** With apt, the script prints `updated` or `unchanged`, and a timestamp. */
 export function refreshLists(manager: PackageManager, options: PackageOptions): Run {
   return runToEnd(
     'download the package lists',
@@ -156,7 +159,7 @@ function refreshScript(manager: PackageManager, options: PackageOptions): ShellS
         // Without a network apt-get keeps the old lists and reports success.
         sh`if grep -q '^Err' "$lists" && ! grep -qE '^(Hit|Get)' "$lists"; then cat "$lists" >&2; exit 1; fi`,
         sh`if [ "$before" = "$(mtimes)" ]; then echo "unchanged $(date +%s)"; else echo "updated $(date +%s)"; fi`,
-        // Debian creates this file only with update-notifier, and the lists themselves keep an old time if they are unchanged.
+        // Debian creates this file only with update-notifier, and unchanged lists keep their old mtime.
         sh`mkdir -p /var/lib/apt/periodic && touch /var/lib/apt/periodic/update-success-stamp`,
       );
     case 'dnf':
@@ -170,9 +173,9 @@ function refreshScript(manager: PackageManager, options: PackageOptions): ShellS
     case 'zypper':
       return zypper([...(options.noGpgCheck === true ? ['--no-gpg-checks'] : []), 'refresh'], options);
     case 'pacman':
-      return patiently(sh`pacman -Sy --noconfirm`, options);
+      return withLockRetry(sh`pacman -Sy --noconfirm`, options);
     case 'apk':
-      return patiently(sh`apk update -q && touch /var/cache/apk`, options);
+      return withLockRetry(sh`apk update -q && touch /var/cache/apk`, options);
   }
 }
 
@@ -226,10 +229,10 @@ export function installScript(
     case 'pacman': {
       const names = packages.map((name) => name.replace(/=.*$/, ''));
       const words = ['-S', '--noconfirm', '--needed', ...extraArgs, ...names];
-      return patiently(sh`pacman ${words}`, options);
+      return withLockRetry(sh`pacman ${words}`, options);
     }
     case 'apk':
-      return patiently(
+      return withLockRetry(
         sh`apk ${['add', '-q', ...(latest ? ['-u'] : []), ...extraArgs, ...packages]}`,
         options,
       );
@@ -263,11 +266,11 @@ export function removeScript(
     case 'zypper':
       return zypper(['remove', ...(autoremove ? ['--clean-deps'] : []), ...extraArgs, ...packages], options);
     case 'pacman':
-      return patiently(
+      return withLockRetry(
         sh`pacman ${autoremove ? '-Rs' : '-R'} --noconfirm ${[...extraArgs, ...packages]}`,
         options,
       );
     case 'apk':
-      return patiently(sh`apk del -q ${[...extraArgs, ...packages]}`, options);
+      return withLockRetry(sh`apk del -q ${[...extraArgs, ...packages]}`, options);
   }
 }

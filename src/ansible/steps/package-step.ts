@@ -12,11 +12,10 @@ import {
   unknownManager,
 } from './package-change.ts';
 import { type CacheArgs, needsRefresh, withRefresh } from './package-refresh.ts';
-import { type PackageOptions, usualLockTimeoutS } from './package-scripts.ts';
+import { defaultLockTimeoutS, type PackageOptions } from './package-scripts.ts';
 import { planUnpredictable } from './package-unpredictable.ts';
 import { planUpgradeAll, upgradeAction, upgradeAllScript } from './upgrade-all.ts';
 
-/** The `state` of all package steps. */
 export const packageStates = ['present', 'installed', 'latest', 'absent', 'removed'] as const;
 export const stateArgument = choice(
   packageStates,
@@ -30,7 +29,7 @@ export const unsignedArgument = flag(
 );
 
 export const lockTimeoutArgument = whole(
-  `How long to wait for the package manager lock, in seconds. Default ${usualLockTimeoutS}.`,
+  `How long to wait for the package manager lock, in seconds. Default ${defaultLockTimeoutS}.`,
   { minimum: 0 },
 );
 
@@ -46,12 +45,11 @@ export interface ObservedPackage {
   readonly upgrades?: SystemUpgrades;
 }
 
-/** Whether a step is about all packages: `name: '*'` with `state: latest`, or `upgrade: true`. */
+/** Whether a task targets all packages: `name: '*'` with `state: latest`, or `upgrade: true`. */
 export function isEverything({ name, state, upgrade }: PackageArgs): boolean {
   return upgrade === true || (state === 'latest' && name?.includes('*') === true);
 }
 
-/** Asks for the packages in `name`. */
 export function packagesQuery(
   args: PackageArgs,
   manager: PackageManager | undefined,
@@ -83,7 +81,7 @@ export function planPackageStep<Observed extends ObservedPackage>(
   )
     return refuse('there is nothing to do', 'Add name or update_cache.');
   const refreshes = needsRefresh(observed.packages, args);
-  // The facts know the upgrades in the present lists, and without the options of the task.
+  // The facts reflect the current package lists and ignore the task's options.
   const hasUnknownUpgrades = refreshes || choosesVersions(manager, options);
   const unpredictable = (transaction: Run): Plan<Observed> =>
     planUnpredictable(

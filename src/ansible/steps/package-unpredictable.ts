@@ -18,7 +18,7 @@ const listings: Readonly<Record<PackageManager, ShellScript>> = {
 
 const noChange = 'No package has changed.\n';
 
-/** A transaction whose effect only the package manager knows. It counts as a change if the installed packages differ afterwards. */
+/** A transaction whose effect cannot be predicted. It counts as a change if the installed packages differ afterwards. */
 export function planUnpredictable<Observed>(
   { manager = 'apt', lock }: PackageState,
   options: PackageOptions,

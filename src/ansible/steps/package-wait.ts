@@ -1,19 +1,19 @@
 import { type Wait, waitUntil } from '../../engine/action.ts';
 import { type PackageLock, packageLock } from '../facts/package-lock.ts';
-import { type PackageOptions, usualLockTimeoutS } from './package-scripts.ts';
+import { defaultLockTimeoutS, type PackageOptions } from './package-scripts.ts';
 
-/** Waits for the process that uses the packages of the host, if there is one: updates after the first boot, cloud-init, another administrator. */
+/** Waits for the holder of the package manager lock, if any: first-boot updates, cloud-init, another administrator. */
 export function waitForPackages(
   lock: PackageLock | undefined,
-  { lockTimeoutS = usualLockTimeoutS }: PackageOptions = {},
+  { lockTimeoutS = defaultLockTimeoutS }: PackageOptions = {},
 ): readonly Wait[] {
   if (lock === undefined) return [];
   return [
     waitUntil({
       what: `${lock.holder ?? 'another process'} to finish with the packages`,
       fact: packageLock,
-      holds: (now) => now === undefined || heldText(now),
-      // Between the two questions the process of a lock can end, so the first answer does not count.
+      holds: (now) => now === undefined || lockDescription(now),
+      // The lock holder can exit between the two queries, so the first result is ignored.
       hopeless: (now, first) =>
         now !== first && now !== undefined && now.holder === undefined
           ? `${now.file} is left over from a crash: remove it if no package manager is running`
@@ -24,6 +24,6 @@ export function waitForPackages(
   ];
 }
 
-function heldText({ holder, file }: PackageLock): string {
+function lockDescription({ holder, file }: PackageLock): string {
   return `${holder ?? 'an unknown process'} holds ${file}`;
 }

@@ -17,7 +17,6 @@ const args = argumentsOf(['name'], {
   }),
 });
 
-/** Ansible's `package`, for all package managers that fleet supports. */
 export const packageStep = defineStep({
   name: 'package',
   summary: 'Installs, upgrades or removes packages with the package manager of the host.',

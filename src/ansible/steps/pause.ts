@@ -11,7 +11,7 @@ const args = argumentsOf([], {
   echo: flag('Ignored: fleet does not prompt during a run.'),
 });
 
-/** Ansible's `pause`, without its prompt. */
+/** Ansible's `pause`, without interactive prompts. */
 export const pauseStep = defineStep({
   name: 'pause',
   summary: 'Waits for some time. To wait for an event, use wait_for.',
@@ -19,7 +19,7 @@ export const pauseStep = defineStep({
   examples: [`- pause: seconds=5`],
   readsOnly: true,
   look: () => ({}),
-  plan(_seen, args) {
+  plan(_observed, args) {
     const seconds = Number(args.seconds ?? 0) + 60 * Number(args.minutes ?? 0);
     if (!Number.isFinite(seconds) || seconds < 0)
       return refuse('the pause duration is not a valid number', 'Write for instance seconds: 5.');

@@ -7,7 +7,6 @@ const args = argumentsOf([], {
   data: text('The value to return. Default pong.'),
 });
 
-/** Ansible's `ping`. */
 export const pingStep = defineStep({
   name: 'ping',
   summary: 'Checks that the host is reachable and the user can log in.',

@@ -8,7 +8,7 @@ const args = argumentsOf(['cmd'], {
   executable: text('The shell to use instead of /bin/sh, for instance /bin/bash.'),
 });
 
-/** Ansible's `raw`. No step of fleet needs Python on the host, so it differs from `shell` only in its arguments. */
+/** No fleet step needs Python on the host, so `raw` differs from `shell` only in its arguments. */
 export const rawStep = defineStep({
   name: 'raw',
   summary: 'Runs a shell script every time.',
@@ -16,6 +16,6 @@ export const rawStep = defineStep({
   freeForm: 'cmd',
   examples: [`- raw: uptime`],
   look: () => ({}),
-  plan: (_seen, { cmd, executable }) =>
+  plan: (_observed, { cmd, executable }) =>
     runAlways(String(cmd), shellScript(reveal(cmd), executable), String(cmd), false),
 });

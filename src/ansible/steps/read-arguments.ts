@@ -30,17 +30,14 @@ interface ObjectSchema {
 }
 
 /**
- * Converts and validates the arguments of a step after templates are filled in. `null`, `undefined` and Ansible's `omit`
- * count as missing.
+ * Converts and validates a step's arguments after templating. `null`, `undefined` and Ansible's `omit` count as missing.
  * @throws FleetError or FleetErrors with all errors: UNKNOWN_ARGUMENT, INVALID_ARGUMENT, MISSING_ARGUMENT
  */
 export function readArguments<Args>(step: AnyStep, written: unknown, where?: Place): Args {
   return readAll(step, written, where, false) as Args;
 }
 
-/**
- * The errors in arguments before templates are filled in. Values with templates are not checked.
- */
+/** Validates arguments before templating. Values that contain templates are skipped. */
 export function checkArguments(step: AnyStep, written: unknown): readonly FleetError[] {
   try {
     readAll(step, written, undefined, true);
@@ -119,13 +116,13 @@ function readAll(step: AnyStep, written: unknown, where: Place | undefined, unte
       property === undefined ? value : readValue(property, isFloat ? toText(new WholeFloat(value)) : value);
   }
 
-  const judged = Object.fromEntries(
+  const validated = Object.fromEntries(
     Object.entries(read).map(([name, value]) => [
       name,
       templated.has(name) ? undecided : withSecretsAs(value, () => 'secret'),
     ]),
   );
-  for (const error of problemsBy(step.args as object, judged)) {
+  for (const error of problemsBy(step.args as object, validated)) {
     const name = error.instancePath.split('/')[1];
     if (name !== undefined && templated.has(name)) continue;
     if (error.keyword === 'required') {
@@ -139,7 +136,7 @@ function readAll(step: AnyStep, written: unknown, where: Place | undefined, unte
     } else {
       problem(
         'INVALID_ARGUMENT',
-        `${name ?? 'its arguments'} ${complaint(error, secret.has(name ?? '') || isSecretName(name ?? ''))}`,
+        `${name ?? 'its arguments'} ${violationText(error, secret.has(name ?? '') || isSecretName(name ?? ''))}`,
         hintOf(schema, name),
         writtenAs.get(name ?? ''),
       );
@@ -161,7 +158,7 @@ function nearestName({ properties }: ObjectSchema, key: string): string | undefi
   );
 }
 
-function complaint(error: ErrorObject, isSecret: boolean): string {
+function violationText(error: ErrorObject, isSecret: boolean): string {
   const shown = isSecret ? 'a secret' : describe(error.data);
   const params = error.params as Record<string, unknown>;
   switch (error.keyword) {
@@ -222,23 +219,23 @@ function readValue(schema: ArgumentSchema, value: unknown): unknown {
   return value;
 }
 
-/** The permissions that people use, without setuid, setgid and sticky bits. */
-const USUAL_MODES: ReadonlySet<string> = new Set(
+/** Commonly used modes, without setuid, setgid and sticky bits. */
+const COMMON_MODES: ReadonlySet<string> = new Set(
   '000 400 440 444 500 511 550 555 600 610 640 644 660 664 666 700 701 710 711 750 751 755 770 771 774 775 777'.split(
     ' ',
   ),
 );
 
 /**
- * The octal text of a mode. YAML 1.1 reads an unquoted 0644 as 420, and an unquoted 644 as 644, which Ansible takes for
- * 01204. A number that is a usual mode in one of the two readings has that one; other numbers up to 0777 are read as in
- * Ansible, and the schema refuses the rest.
+ * Normalizes a mode to octal digits. YAML 1.1 parses an unquoted 0644 as 420, and an unquoted 644 as decimal, which Ansible
+ * treats as 01204. If either interpretation is a common mode, that one is used. Other numbers up to 0777 are read as in
+ * Ansible, and the schema rejects the rest.
  */
 function readMode(value: unknown): unknown {
   if (typeof value === 'number' && Number.isInteger(value) && value >= 0) {
     const readings = [value.toString(8), String(value)].map((digits) => digits.padStart(4, '0'));
-    const usual = readings.find((mode) => mode.length === 4 && USUAL_MODES.has(mode.slice(1)));
-    return usual ?? (value <= 0o777 ? readings[0] : `${value} (unclear without quotes)`);
+    const common = readings.find((mode) => mode.length === 4 && COMMON_MODES.has(mode.slice(1)));
+    return common ?? (value <= 0o777 ? readings[0] : `${value} (unclear without quotes)`);
   }
   if (typeof value !== 'string') return value;
   const trimmed = value.trim().replace(/^0o/, '0');
@@ -254,8 +251,8 @@ function isOmitted(value: unknown): boolean {
 const COMMAND_OPTION = /^(?:creates|removes|chdir|executable|warn|stdin|stdin_add_newline|strip_empty_ends)$/;
 
 /**
- * Arguments written as one text, as Ansible splits them: `uptime chdir=/tmp` for a command, `name=k3s state=restarted` or
- * `/etc/motd` for other steps. `rest` is the text that belongs to no argument.
+ * Splits free-form arguments as Ansible does: `uptime chdir=/tmp` for a command, `name=k3s state=restarted` or `/etc/motd` for
+ * other steps. `rest` is the text that belongs to no argument.
  */
 export function readFreeForm(step: AnyStep, written: string): FreeForm {
   const { freeForm } = step;

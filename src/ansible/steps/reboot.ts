@@ -25,14 +25,13 @@ const args = argumentsOf([], {
   reboot_command: anything('Ignored: the init system reboots the host.'),
 });
 
-/** Ansible's `reboot`. */
 export const rebootStep = defineStep({
   name: 'reboot',
   summary: 'Reboots the host and waits until it is reachable again.',
   args,
   examples: [`- reboot: reboot_timeout=300\n  when: cmdline.changed`],
   look: () => ({}),
-  plan(_seen, args) {
+  plan(_observed, args) {
     const { msg: because = 'a reboot is requested', test_command: test } = args;
     const deadlineMs = (args.reboot_timeout ?? 600) * 1000;
     const pause = (seconds = 0): readonly Action[] =>

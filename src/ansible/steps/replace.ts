@@ -59,7 +59,6 @@ const stepOnAbsolutePaths = defineStep({
   },
 });
 
-/** Ansible's `replace`. */
 export const replaceStep = withHostPaths(stepOnAbsolutePaths, ['path']);
 
 function replaced(
@@ -72,12 +71,12 @@ function replaced(
   const [start, end] = range;
   const section = text.slice(start, end);
   const matches = [...section.matchAll(pattern)];
-  let made = text.slice(0, start);
+  let edited = text.slice(0, start);
   let done = 0;
   for (const match of matches) {
-    made += `${section.slice(done, match.index)}${expandReplacement(replacement, match)}`;
+    edited += `${section.slice(done, match.index)}${expandReplacement(replacement, match)}`;
     done = match.index + match[0].length;
   }
-  made += text.slice(start + done);
-  return { text: made, msg: made === text ? '' : `${matches.length} replacements made` };
+  edited += text.slice(start + done);
+  return { text: edited, msg: edited === text ? '' : `${matches.length} replacements made` };
 }

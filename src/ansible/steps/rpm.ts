@@ -82,27 +82,25 @@ function rpmStep(name: 'dnf' | 'yum', aliases?: readonly string[]) {
   });
 }
 
-function optionsOf(asked: Static<typeof args>): readonly string[] {
+function optionsOf(given: Static<typeof args>): readonly string[] {
   return [
-    ...(asked.exclude === undefined ? [] : [`--exclude=${asked.exclude.join(',')}`]),
-    ...(asked.disable_excludes === undefined ? [] : disableExcludes(asked.disable_excludes)),
-    ...(asked.nobest === true ? ['--nobest'] : []),
-    ...(asked.cacheonly === true ? ['--cacheonly'] : []),
-    ...(asked.releasever === undefined ? [] : [`--releasever=${asked.releasever}`]),
-    ...(asked.conf_file === undefined ? [] : [`--config=${asked.conf_file}`]),
-    ...(asked.enable_plugin ?? []).map((plugin) => `--enableplugin=${plugin}`),
-    ...(asked.disable_plugin ?? []).map((plugin) => `--disableplugin=${plugin}`),
-    ...(asked.sslverify === false ? ['--setopt=sslverify=0'] : []),
+    ...(given.exclude === undefined ? [] : [`--exclude=${given.exclude.join(',')}`]),
+    ...(given.disable_excludes === undefined ? [] : disableExcludes(given.disable_excludes)),
+    ...(given.nobest === true ? ['--nobest'] : []),
+    ...(given.cacheonly === true ? ['--cacheonly'] : []),
+    ...(given.releasever === undefined ? [] : [`--releasever=${given.releasever}`]),
+    ...(given.conf_file === undefined ? [] : [`--config=${given.conf_file}`]),
+    ...(given.enable_plugin ?? []).map((plugin) => `--enableplugin=${plugin}`),
+    ...(given.disable_plugin ?? []).map((plugin) => `--disableplugin=${plugin}`),
+    ...(given.sslverify === false ? ['--setopt=sslverify=0'] : []),
   ];
 }
 
-/** dnf5 has only the setting, not the option, and calls all repositories `*`. */
+/** dnf5 has only the `--setopt` form, and uses `*` for all repositories. */
 function disableExcludes(which: string): readonly string[] {
   return [`--setopt=disable_excludes=${which === 'all' ? 'all,*' : which}`];
 }
 
-/** Ansible's `dnf`. */
 export const dnfStep = rpmStep('dnf', ['dnf5']);
 
-/** Ansible's `yum`. */
 export const yumStep = rpmStep('yum');

@@ -6,7 +6,7 @@ import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { controlFile } from '../facts/control-file.ts';
 import { argumentsOf, text } from './arguments.ts';
 import { guardArguments, guardQueries, matchingGuard } from './command-guards.ts';
-import { commandArguments, runAlways, surrounded } from './command-outcome.ts';
+import { commandArguments, runAlways, withChdirAndStdin } from './command-outcome.ts';
 import { missingSource } from './local-source.ts';
 
 const args = argumentsOf(['cmd'], {
@@ -16,7 +16,6 @@ const args = argumentsOf(['cmd'], {
   ...guardArguments,
 });
 
-/** Ansible's `script`. */
 export const scriptStep = defineStep({
   name: 'script',
   summary: 'Copies a local script to the host, runs it and removes it.',
@@ -39,7 +38,7 @@ export const scriptStep = defineStep({
     }
     const [first, second] = splitLine(args.cmd, 'python')?.words ?? [];
     const name = first?.text ?? '';
-    // As in Ansible, the shell of the host reads the arguments: they may have variables, patterns and redirections.
+    // As in Ansible, the remote shell parses the arguments, so they may contain variables, globs and redirections.
     const words = raw(second === undefined ? '' : args.cmd.slice(second.at));
     const { source } = observed;
     if (source.kind === 'missing') return missingSource(name, source);
@@ -54,7 +53,7 @@ export const scriptStep = defineStep({
       sh`t=$(mktemp) || exit 1`,
       sh`trap 'rm -f "$t"' EXIT`,
       sh`printf %s ${content} >"$t" && chmod 700 "$t" || exit 1`,
-      surrounded(sh`${program} "$t" ${words}`, { chdir: args.chdir }),
+      withChdirAndStdin(sh`${program} "$t" ${words}`, { chdir: args.chdir }),
     );
     return runAlways(args.cmd, script, args.cmd);
   },

@@ -19,7 +19,6 @@ const args = argumentsOf([], {
 
 const CONFIG = '/etc/selinux/config';
 
-/** ansible.posix's `selinux`. */
 export const selinuxStep = defineStep({
   name: 'selinux',
   summary: 'Sets SELinux to enforcing, permissive or disabled, persistently.',
@@ -43,8 +42,8 @@ export const selinuxStep = defineStep({
     const parts = new ChangeParts<typeof observed>();
     const text = withConfig(before, desired, args.policy);
     if (text !== before) {
-      const landing = landFile(observed, { path: CONFIG, content: text, follow: true });
-      parts.join(landing, `${CONFIG} sets ${onDisk ?? 'no mode'}`);
+      const writePlan = landFile(observed, { path: CONFIG, content: text, follow: true });
+      parts.join(writePlan, `${CONFIG} sets ${onDisk ?? 'no mode'}`);
     }
     if (inUse !== 'disabled' && desired !== 'disabled' && inUse !== desired) {
       const script = sh`setenforce ${desired === 'enforcing' ? 1 : 0}`;
@@ -64,8 +63,8 @@ export const selinuxStep = defineStep({
 });
 
 function withConfig(text: string, mode: string, policy: string | undefined): string {
-  const moded = /^SELINUX=/m.test(text)
+  const withMode = /^SELINUX=/m.test(text)
     ? text.replace(/^SELINUX=.*$/m, `SELINUX=${mode}`)
     : `${text.replace(/\n*$/, '\n')}SELINUX=${mode}\n`;
-  return policy === undefined ? moded : moded.replace(/^SELINUXTYPE=.*$/m, `SELINUXTYPE=${policy}`);
+  return policy === undefined ? withMode : withMode.replace(/^SELINUXTYPE=.*$/m, `SELINUXTYPE=${policy}`);
 }

@@ -15,13 +15,12 @@ export const serviceArguments = {
   enabled: flag('Whether the service starts at boot.'),
 };
 
-/** The wanted state of a service. */
 export interface DesiredService {
   readonly name: string;
   readonly state?: 'started' | 'stopped' | 'restarted' | 'reloaded';
   readonly enabled?: boolean;
   readonly masked?: boolean;
-  /** Commands of systemctl that run first, in every run. */
+  /** systemctl commands that run first, on every run. */
   readonly reloads?: readonly Reload[];
   /** For systemctl: `--no-block`, `--force`. */
   readonly flags?: readonly string[];
@@ -32,14 +31,14 @@ export type Reload = 'daemon-reload' | 'daemon-reexec';
 
 type Observed = { service: ServiceState };
 
-/** Plans the state of a service. `restarted` and `reloaded` act in every run. */
+/** `restarted` and `reloaded` act on every run. */
 export function planService({ service }: Readonly<Observed>, desired: DesiredService): Plan<Observed> {
   const { name, state, enabled, masked, reloads = [], flags = [] } = desired;
   const refusal = refusalOf(service, desired);
   if (refusal !== undefined) return refusal;
   const parts = new ChangeParts<Observed>();
   for (const verb of reloads) parts.add(`${verb} is requested`, reloadAction(verb));
-  // A reload makes units appear and disappear.
+  // A reload can add and remove units.
   if (reloads.length > 0) parts.actions.push(run(`look up ${name}`, lookUpScript(desired)));
   const preparations = parts.actions.length;
 
@@ -82,7 +81,7 @@ export function planService({ service }: Readonly<Observed>, desired: DesiredSer
 
   const changes = parts.actions.length > preparations;
   const isRepeated = state === 'restarted' || state === 'reloaded';
-  // As in Ansible, it is enough that the command succeeds: a oneshot service is inactive again after its start.
+  // As in Ansible, only the command must succeed: a oneshot service is inactive again after it has run.
   const isUnverifiable =
     verb === 'start' || (setsEnablement && !['enabled', 'disabled'].includes(service.enablement));
   return parts.plan(unchanged(`${name} is ${describe(service)}`, resultOf(desired, service)), {
@@ -151,7 +150,7 @@ function controlVerb(
   return state === 'reloaded' ? 'reload' : undefined;
 }
 
-/** As Ansible judges the answer of `systemctl is-enabled`. */
+/** Interprets the output of `systemctl is-enabled` as Ansible does. */
 function isEnabled({ enablement }: ServiceState): boolean {
   return ['enabled', 'static', 'generated', 'transient'].includes(enablement);
 }

@@ -15,7 +15,6 @@ const args = argumentsOf(['name'], {
   arguments: anything('Ignored by systemd and OpenRC.', { aliases: ['args'] }),
 });
 
-/** Ansible's `service`, for systemd and OpenRC. */
 export const serviceStep = defineStep({
   name: 'service',
   aliases: ['openrc'],

@@ -11,24 +11,24 @@ const args = Type.Object(
   { additionalProperties: true, description: 'Names and values of the variables to set on this host.' },
 );
 
-/** Lists the facts for which None becomes ''. No variable can have this name. */
+/** Key for the names of the facts in which None becomes ''. It is not a valid variable name, so it cannot collide. */
 const RENDERED = 'rendered facts';
 
-/** The arguments of a task as written, with a note of those whose template gives '' in place of None. */
+/** Adds the names of the arguments whose templates render None as ''. */
 export function withRenderedNames(written: unknown): unknown {
   if (typeof written !== 'object' || written === null) return written;
   const names = Object.entries(written).flatMap(([name, value]) => (isRenderedEmpty(value) ? name : []));
   return names.length === 0 ? written : keepingFloats(written, { ...written, [RENDERED]: names });
 }
 
-/** As in Ansible 2.18, four words become booleans. Text that looks like a list or dict is still text when it is read. */
+/** As in Ansible 2.18, true, false, yes and no become booleans. A string that looks like a list or dict stays a string. */
 function asFact(value: unknown): unknown {
   if (typeof value !== 'string') return value;
   if (/^(?:true|false|yes|no)$/i.test(value)) return truthOf(value);
   return /^[[{]/.test(value) ? new UnsafeText(value) : value;
 }
 
-/** Ansible's `set_fact`. The engine adds `ansible_facts` of the result to the variables of the host. */
+/** The engine merges the result's `ansible_facts` into the host's variables. */
 export const setFactStep = defineStep({
   name: 'set_fact',
   setsFacts: true,
@@ -37,7 +37,7 @@ export const setFactStep = defineStep({
   examples: [`- set_fact:\n    k3s_node_ip: "{{ ansible_default_ipv4.address }}"`],
   readsOnly: true,
   look: () => ({}),
-  plan(_seen, args, host) {
+  plan(_observed, args, host) {
     const { cacheable, [RENDERED]: rendered = [], ...given } = args as Record<string, unknown>;
     const facts = keepingFloats(
       args,
@@ -48,10 +48,10 @@ export const setFactStep = defineStep({
         ]),
       ),
     );
-    const wrong = Object.keys(facts).find((name) => !/^[A-Za-z_]\w*$/.test(name));
-    if (wrong !== undefined)
+    const invalid = Object.keys(facts).find((name) => !/^[A-Za-z_]\w*$/.test(name));
+    if (invalid !== undefined)
       return refuse(
-        `${wrong} is not a valid variable name`,
+        `${invalid} is not a valid variable name`,
         'Use letters, digits and underscores. It must not begin with a digit.',
       );
     if (Object.keys(facts).length === 0)

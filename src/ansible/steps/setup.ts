@@ -13,7 +13,6 @@ const args = argumentsOf([], {
   fact_path: text('The directory whose files `*.fact` become ansible_local. Default /etc/ansible/facts.d.'),
 });
 
-/** Ansible's `setup`. */
 export const setupStep = defineStep({
   name: 'setup',
   setsFacts: true,

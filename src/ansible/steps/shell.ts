@@ -4,7 +4,13 @@ import { dangerOfScript } from '../../engine/approval/detect-dangers.ts';
 import { type Change, defineStep } from '../../engine/step.ts';
 import { argumentsOf, secretText, text } from './arguments.ts';
 import { guardQueries } from './command-guards.ts';
-import { commandArguments, guardedAway, runAlways, shellScript, surrounded } from './command-outcome.ts';
+import {
+  commandArguments,
+  planSkippedCommand,
+  runAlways,
+  shellScript,
+  withChdirAndStdin,
+} from './command-outcome.ts';
 
 const args = argumentsOf(['cmd'], {
   cmd: secretText('The shell script.', { aliases: ['_raw_params'] }),
@@ -12,7 +18,6 @@ const args = argumentsOf(['cmd'], {
   ...commandArguments,
 });
 
-/** Ansible's `shell`. */
 export const shellStep = defineStep({
   name: 'shell',
   summary: 'Runs a shell script every time, unless creates or removes show that it is not needed.',
@@ -28,15 +33,15 @@ export const shellStep = defineStep({
     const shown = String(args.cmd);
     const always = runAlways<typeof observed>(
       firstLine(shown),
-      surrounded(shellScript(reveal(args.cmd), args.executable), args),
+      withChdirAndStdin(shellScript(reveal(args.cmd), args.executable), args),
       shown,
       args.strip_empty_ends,
     );
-    return guardedAway(observed, args, shown) ?? withDangers(always, shown);
+    return planSkippedCommand(observed, args, shown) ?? withDangers(always, shown);
   },
 });
 
-/** Of a script with several lines, a plan shows the first. Those that delete or interrupt something are told too. */
+/** A plan shows only the first line of a script, so destructive or disruptive later lines are reported separately. */
 function withDangers<Observed>(change: Change<Observed>, shown: string): Change<Observed> {
   const dangers = shown
     .trim()

@@ -37,5 +37,4 @@ const stepOnAbsolutePaths = defineStep({
   },
 });
 
-/** Ansible's `slurp`. */
 export const slurpStep = withHostPaths(stepOnAbsolutePaths, ['src']);

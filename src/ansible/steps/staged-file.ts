@@ -3,11 +3,11 @@ import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Write } from '../../engine/action.ts';
 import { backupScript, replaceScript } from '../../engine/actions/action-script.ts';
 
-/** A file that the host itself fills, by a copy or a download. */
+/** A file whose content is produced on the host, by a copy or a download. */
 export interface StagedFile extends Omit<Write, 'kind' | 'content' | 'validate'> {
-  /** Checks `"$t"`. If it fails, nothing is replaced. */
+  /** Validates `"$t"`. If it fails, the file is not replaced. */
   readonly validate?: ShellScript;
-  /** If `test` holds once `"$t"` is filled, the file is not replaced, and `instead` runs. */
+  /** If `test` succeeds after `"$t"` is written, `instead` runs and the file is not replaced. */
   readonly unless?: { readonly test: ShellScript; readonly instead: readonly ShellScript[] };
 }
 

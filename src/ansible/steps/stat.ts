@@ -71,12 +71,11 @@ const stepOnAbsolutePaths = defineStep({
   },
 });
 
-/** Ansible's `stat`. */
 export const statStep = withHostPaths(stepOnAbsolutePaths, ['path']);
 
 const PERMISSIONS = ['rusr', 'wusr', 'xusr', 'rgrp', 'wgrp', 'xgrp', 'roth', 'woth', 'xoth'];
 
-/** What `register` keeps of a file, under Ansible's names. */
+/** The attributes of a file under Ansible's result keys. */
 export function fileResult(file: FileStat): Readonly<Record<string, unknown>> {
   const bits = Number.parseInt(file.mode, 8);
   return {
@@ -92,7 +91,7 @@ export function fileResult(file: FileStat): Readonly<Record<string, unknown>> {
     isgid: (bits & 0o2000) !== 0,
     uid: file.uid,
     gid: file.gid,
-    // A number without a name has no name in the result.
+    // An ID without a name has no name key in the result.
     ...(file.owner === String(file.uid) ? {} : { pw_name: file.owner }),
     ...(file.group === String(file.gid) ? {} : { gr_name: file.group }),
     size: file.sizeBytes,

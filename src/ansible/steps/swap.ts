@@ -7,9 +7,9 @@ import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type FileState, fileAt } from '../facts/file.ts';
 import {
   isSwapLine,
-  maskedSwapNote,
+  maskedUnitsFile,
   type SwapState,
-  stoppedSwapNote,
+  stoppedSwapsFile,
   swapOffDropIn,
   swapState,
 } from '../facts/swap.ts';
@@ -72,7 +72,7 @@ function planOff(observed: Observed, isPersistent: boolean): Plan<Observed> {
   if (inUse.length > 0) {
     const script = lines(
       sh`set -e`,
-      sh`cat /proc/swaps >>${stoppedSwapNote}`,
+      sh`cat /proc/swaps >>${stoppedSwapsFile}`,
       ...inUse.map((one) => sh`swapoff -- ${one.path}`),
     );
     parts.add(
@@ -81,18 +81,18 @@ function planOff(observed: Observed, isPersistent: boolean): Plan<Observed> {
     );
   }
   if (isPersistent && swap.inFstab.length > 0) {
-    landFstab(observed, parts, commentedOut(observed.content.text ?? ''), 'enables swap at boot');
+    writeFstab(observed, parts, commentedOut(observed.content.text ?? ''), 'enables swap at boot');
   }
   if (isPersistent && units.length > 0) {
     const script = lines(
       sh`set -e`,
-      sh`mkdir -p ${posix.dirname(maskedSwapNote)}`,
-      sh`printf '%s\\n' ${masked} >${maskedSwapNote}`,
+      sh`mkdir -p ${posix.dirname(maskedUnitsFile)}`,
+      sh`printf '%s\\n' ${masked} >${maskedUnitsFile}`,
       sh`for unit in ${units}; do
   file=/etc/systemd/system/$unit
   if [ -e "$file" ]; then
     mkdir -p "$file.d"
-    printf '[Unit]\\nConditionPathExists=!%s\\n' ${maskedSwapNote} >"$file.d/"${swapOffDropIn}
+    printf '[Unit]\\nConditionPathExists=!%s\\n' ${maskedUnitsFile} >"$file.d/"${swapOffDropIn}
     systemctl daemon-reload
   else systemctl mask -q -- "$unit"; fi
 done`,
@@ -107,36 +107,41 @@ done`,
   });
 }
 
-function landFstab(observed: Observed, parts: ChangeParts<Observed>, content: string, because: string): void {
+function writeFstab(
+  observed: Observed,
+  parts: ChangeParts<Observed>,
+  content: string,
+  because: string,
+): void {
   parts.join(
     unreadable(observed, FSTAB) ?? landFile(observed, { path: FSTAB, content, follow: true }),
     `${FSTAB} ${because}`,
   );
 }
 
-/** Undoes what `off` did: the marked lines in fstab, and the units and swap areas in fleet's notes. */
+/** Reverts `off`: the marked fstab lines, and the units and swap areas in fleet's state files. */
 function planRestored(observed: Observed): Plan<Observed> {
   const parts = new ChangeParts<Observed>();
   const { text } = observed.content;
   const restored = text
     ?.split('\n')
-    .map((line) => (line.startsWith(MARK) ? line.slice(MARK.length) : line))
+    .map((line) => (line.startsWith(MARKER) ? line.slice(MARKER.length) : line))
     .join('\n');
   if (restored !== undefined && restored !== text) {
-    landFstab(observed, parts, restored, 'has swap lines that fleet disabled');
+    writeFstab(observed, parts, restored, 'has swap lines that fleet disabled');
   }
   const { masked, stopped } = observed.swap;
   if (masked.length > 0) parts.add(`fleet masked ${masked.join(', ')}`, unmask(masked));
   const paths = [...new Set(stopped.map(({ path }) => path))];
   if (paths.length > 0) parts.add(`fleet disabled ${paths.join(', ')}`);
   if (parts.because.length > 0) {
-    const directory = posix.dirname(maskedSwapNote);
+    const directory = posix.dirname(maskedUnitsFile);
     parts.actions.push(
-      switchOn(observed.swap),
+      enableSwap(observed.swap),
       // Last, so that the next run completes an interrupted one.
       ...[
-        ...(masked.length > 0 ? [maskedSwapNote] : []),
-        ...(stopped.length > 0 ? [stoppedSwapNote] : []),
+        ...(masked.length > 0 ? [maskedUnitsFile] : []),
+        ...(stopped.length > 0 ? [stoppedSwapsFile] : []),
       ].map((path): Action => ({ kind: 'remove', path, danger: 'none' })),
       run(`remove ${directory} if it is empty`, sh`rmdir ${directory} 2>/dev/null; true`),
     );
@@ -157,8 +162,8 @@ systemctl daemon-reload`;
   return run(`unmask ${units.join(' ')}`, script);
 }
 
-/** No failure is an error: a swap file may have been deleted since, and a swap area may be in use again already. */
-function switchOn({ masked, stopped }: SwapState): Action {
+/** Failures are ignored: a swap file may have been deleted, or a swap area may already be in use. */
+function enableSwap({ masked, stopped }: SwapState): Action {
   const script = lines(
     // A service still counts as active after `swapoff`.
     ...masked.map((unit) => {
@@ -174,13 +179,13 @@ function switchOn({ masked, stopped }: SwapState): Action {
   return run('swapon -a', script);
 }
 
-const MARK = '# swap is off (fleet): ';
+const MARKER = '# swap is off (fleet): ';
 
-/** An fstab whose swap lines are comments, with a mark by which `restored` finds them. */
+/** Comments out the swap lines, with a marker that `restored` searches for. */
 export function commentedOut(fstab: string): string {
   return fstab
     .split('\n')
-    .map((line) => (isSwapLine(line) ? `${MARK}${line}` : line))
+    .map((line) => (isSwapLine(line) ? `${MARKER}${line}` : line))
     .join('\n');
 }
 
@@ -214,7 +219,7 @@ function planOn(observed: Observed, args: SwapArgs): Plan<Observed> {
   if (args.persistent !== false && !swap.inFstab.some((one) => one.trim().split(/\s+/)[0] === target)) {
     const text = observed.content.text ?? '';
     const next = `${text}${text === '' || text.endsWith('\n') ? '' : '\n'}${target} none swap sw 0 0\n`;
-    landFstab(observed, parts, next, `has no entry for ${target}`);
+    writeFstab(observed, parts, next, `has no entry for ${target}`);
   }
   return parts.plan(unchanged(`${target} is in use`), {
     touches: ['file:/etc/fstab', 'content:/etc/fstab', 'mount:*'],

@@ -34,7 +34,6 @@ const args = argumentsOf(['name'], {
   if_present: flag('If the kernel does not have the parameter, does nothing.'),
 });
 
-/** Ansible's `sysctl`. */
 export const sysctlStep = defineStep({
   name: 'sysctl',
   summary: 'Sets a kernel parameter, persistently.',
@@ -66,8 +65,8 @@ export const sysctlStep = defineStep({
     const text = withSetting(before, name, isPresent ? value : undefined);
     const parts = new ChangeParts<typeof observed>();
     if (text !== before) {
-      const landing = landFile(observed, { path: file, content: text, follow: true });
-      parts.join(landing, isPresent ? `not set to ${value} in ${file}` : `still set in ${file}`);
+      const writePlan = landFile(observed, { path: file, content: text, follow: true });
+      parts.join(writePlan, isPresent ? `not set to ${value} in ${file}` : `still set in ${file}`);
     }
     const isLinked = isPresent && file === sysctlConf && !isReadAtBoot(observed.files, file);
     if (isLinked && !observed.files.some(({ path }) => path === sysctlConfLink)) {
@@ -101,7 +100,7 @@ export const sysctlStep = defineStep({
   },
 });
 
-/** Why the value will not last. */
+/** Warns if the value will not survive a reboot. */
 function warningOf(
   { files, settings }: { readonly files: SysctlFiles; readonly settings: readonly SysctlSetting[] },
   name: string,
@@ -124,7 +123,7 @@ function warningOf(
       };
 }
 
-/** A sysctl file that sets a parameter to this value, or not at all. If several lines set it, only the last one is kept. */
+/** Sets a parameter in a sysctl file, or removes it if `value` is undefined. Of duplicate lines, only the last is kept. */
 export function withSetting(content: string, name: string, value: string | undefined): string {
   const all = content === '' ? [] : content.replace(/\n$/, '').split('\n');
   const values = all.map((line) => {

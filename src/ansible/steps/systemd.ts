@@ -23,7 +23,6 @@ const args = argumentsOf(
   'Not supported: `scope: user` and `scope: global`; use `command: systemctl --user …`.',
 );
 
-/** Ansible's `systemd` and `systemd_service`. */
 export const systemdStep = defineStep<typeof args, { service?: ServiceState }>({
   name: 'systemd',
   aliases: ['systemd_service'],

@@ -14,7 +14,7 @@ import { argumentsOf, flag, text } from './arguments.ts';
 import { copyQueries, planCopiedFile } from './copied-file.ts';
 import { attributeArguments, missingAttributes } from './file-attributes.ts';
 import { hostPath, withHostPaths } from './host-path.ts';
-import { isPrivateMode, landingArguments } from './landed-file.ts';
+import { isPrivateMode, writeArguments } from './landed-file.ts';
 import { missingSource, openedVault } from './local-source.ts';
 
 const args = argumentsOf(
@@ -23,7 +23,7 @@ const args = argumentsOf(
     src: text('A Jinja template on the control node, looked up next to the playbook and in templates/.'),
     dest: hostPath('The path of the rendered file. In a directory, the file gets the name of src.'),
     ...attributeArguments,
-    ...landingArguments,
+    ...writeArguments,
     trim_blocks: flag('Removes the newline after {% … %}. Default true.'),
     lstrip_blocks: flag('Removes spaces before {% … %} at the start of a line. Default false.'),
     output_encoding: text(`The encoding of the written file: ${ENCODING_NAMES}. Default utf-8.`),
@@ -32,7 +32,7 @@ const args = argumentsOf(
   `Not supported: \`variable_start_string\` and the other delimiters; \`{% raw %}\` keeps braces as they are. ${missingAttributes}`,
 );
 
-/** Ansible's `template`. The control node renders it. */
+/** The template is rendered on the control node. */
 export const templateStep = withHostPaths(
   defineStep({
     name: 'template',
@@ -85,7 +85,7 @@ function withEnding(text: string | Secret, ending: string): string | Secret {
   return text instanceof Secret ? new Secret(changed, { parts: text.parts }) : changed;
 }
 
-/** The text itself if its bytes are those of UTF-8, so that a diff can show it. */
+/** Returns the string unchanged if the encoding yields the same bytes as UTF-8, so that a diff can show it. */
 function encoded(text: string | Secret, encoding: string): string | Secret | Uint8Array | TemplateError {
   try {
     const bytes = encodeText(reveal(text), encoding);

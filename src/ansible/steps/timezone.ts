@@ -10,7 +10,6 @@ const args = argumentsOf(['name'], {
   hwclock: choice(['UTC', 'local'], 'Ignored: the hardware clock does not change.', { aliases: ['rtc'] }),
 });
 
-/** community.general's `timezone`. */
 export const timezoneStep = defineStep({
   name: 'timezone',
   summary: 'Sets the time zone of the host.',

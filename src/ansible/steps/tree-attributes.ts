@@ -16,8 +16,8 @@ export interface TreeChange {
 }
 
 /**
- * Compares the attributes of everything below `root`. Entries that are right are not touched, because chown clears setuid bits.
- * @param follow the tree describes the targets of links, and these are changed
+ * Compares the attributes of everything below `root`. Matching entries are skipped, because chown clears setuid bits.
+ * @param follow the tree describes symlink targets, and the targets are changed
  */
 export function treeChange(
   root: string,
@@ -46,16 +46,16 @@ export function treeChange(
     const chmod = sh`${find} ${type} -perm ${from} -exec chmod ${exactMode(after.mode, from, isDirectory)} {} +`;
     chmods.set(chmod.text, chmod);
   }
-  const right = [
+  const ownerTest = [
     ...(owner === undefined ? [] : ['-user', owner]),
     ...(group === undefined ? [] : ['-group', group]),
   ];
-  // Given a link, BusyBox's chown gives its target the link's own group.
+  // Given a symlink, BusyBox's chown sets the target's group to the link's group.
   const commands = follow
     ? chown(desired, sh`"$(readlink -f -- "$f")"`).map((one) => sh`sh -c ${`for f; do ${one}; done`} sh {} +`)
     : chown(desired, sh`{} +`, ['-h']);
-  const owners = commands.map((command) => sh`${find} ! '(' ${right} ')' -exec ${command}`);
+  const owners = commands.map((command) => sh`${find} ! '(' ${ownerTest} ')' -exec ${command}`);
   const scripts = [...(chowns ? owners : []), ...chmods.values()];
-  // find fails for a loop of links. The check after the actions finds real failures.
+  // find fails on a symlink loop. The convergence check catches real failures.
   return { names, scripts: follow ? scripts.map((script) => sh`${script} || true`) : scripts, repeats };
 }

@@ -54,7 +54,6 @@ interface Observed {
   readonly rule?: UfwRuleState;
 }
 
-/** community.general's `ufw`. */
 export const ufwStep = defineStep<typeof args, Observed>({
   name: 'ufw',
   summary: 'Manages ufw rules and default policies, and enables or disables ufw.',
@@ -72,8 +71,8 @@ export const ufwStep = defineStep<typeof args, Observed>({
         ? unchanged('ufw is not installed')
         : refuse('ufw is not installed', 'Install it first: package: name=ufw.');
     }
-    if (observed.rule?.fault !== undefined)
-      return refuse(`ufw does not accept the rule: ${observed.rule.fault}`, 'Correct its arguments.');
+    if (observed.rule?.error !== undefined)
+      return refuse(`ufw does not accept the rule: ${observed.rule.error}`, 'Correct its arguments.');
     const parts = new ChangeParts<Observed>();
     const act = (because: string, ...words: readonly string[]) =>
       parts.add(because, run(`ufw ${words.join(' ')}`, sh`ufw ${words}`));
@@ -116,7 +115,7 @@ function option(word: string, value: string | number | undefined): readonly stri
   return value === undefined ? [] : [word, String(value)];
 }
 
-/** The words that add the rule; `undefined` if the step is not about one. */
+/** The ufw arguments that add the rule; `undefined` if the task has no rule. */
 function ruleOf(args: RuleArgs): readonly string[] | undefined {
   if (args.rule === undefined) return undefined;
   return [
@@ -126,14 +125,14 @@ function ruleOf(args: RuleArgs): readonly string[] | undefined {
   ];
 }
 
-/** A direction as ufw names it for default policies, and its policy. */
+/** ufw's name for a direction, and the default policy for that direction. */
 function defaultPolicy(ufw: UfwState, direction = 'in'): readonly [direction: string, policy: string] {
   if (direction === 'routed') return ['routed', ufw.defaultRouted];
   return direction.startsWith('out') ? ['outgoing', ufw.defaultOutgoing] : ['incoming', ufw.defaultIncoming];
 }
 
-/** The words between the action of a rule and its addresses: `in on eth0 out on eth1 log`. */
-function passageWords(args: RuleArgs): {
+/** The arguments between a rule's action and its addresses: `in on eth0 out on eth1 log`. */
+function interfaceWords(args: RuleArgs): {
   readonly direction?: 'in' | 'out';
   readonly words: readonly string[];
 } {
@@ -149,7 +148,7 @@ function passageWords(args: RuleArgs): {
 
 /** The long form, which ufw accepts for every rule. */
 function ruleWords(args: RuleArgs, rule: string): readonly string[] {
-  const { direction, words } = passageWords(args);
+  const { direction, words } = interfaceWords(args);
   const start = [rule, ...(direction === undefined ? [] : [direction]), ...words];
   if (args.name !== undefined)
     return args.from_ip === undefined

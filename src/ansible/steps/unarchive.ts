@@ -8,7 +8,7 @@ import { type ControlFile, controlFile } from '../facts/control-file.ts';
 import { type Content, digestOf, type FileState, fileAt, sha256Of, touchesOfPath } from '../facts/file.ts';
 import { type Identity, identity } from '../facts/identity.ts';
 import { type UnpackedArchive, unpackedArchive } from '../facts/unpacked-archive.ts';
-import { type DesiredSum, desiredSum, downloadScript, longRun, publishedQuery } from './download.ts';
+import { checksumFileQuery, type DesiredSum, desiredSum, downloadScript, longRun } from './download.ts';
 import { pathInfo, withResult } from './file-result.ts';
 import { pathIn } from './file-state.ts';
 import { withHostPaths } from './host-path.ts';
@@ -22,7 +22,7 @@ interface Observed {
   readonly creates?: FileState;
   readonly source?: ControlFile;
   readonly remote?: Content;
-  /** The checksum in the published list; `undefined` if the list could not be read. */
+  /** The checksum from the checksum file; `undefined` if that file could not be read. */
   readonly published?: string;
   readonly unpacked: UnpackedArchive;
   readonly me: Identity;
@@ -48,8 +48,8 @@ const stepOnAbsolutePaths = defineStep<typeof unarchiveArguments, Observed>({
       unpacked: ask(unpackedArchive(args.dest, recordPath(args), args.list_files === true)),
       me: ask(identity),
       ...(creates === undefined ? {} : { creates: ask(fileAt(creates)) }),
-      ...(isAddress(src)
-        ? publishedQuery(args.checksum, src)
+      ...(isUrl(src)
+        ? checksumFileQuery(args.checksum, src)
         : isOnHost(args)
           ? { remote: ask(digestOf(src)) }
           : { source: askControl(controlFile(src, host.searchPath, 'files')) }),
@@ -57,10 +57,10 @@ const stepOnAbsolutePaths = defineStep<typeof unarchiveArguments, Observed>({
   },
   plan(observed, args): Plan<Observed> {
     const { src, dest } = args;
-    if (isAddress(src) && !isOnHost(args)) return refuse('src is a URL', 'Add remote_src: true.');
+    if (isUrl(src) && !isOnHost(args)) return refuse('src is a URL', 'Add remote_src: true.');
     const sum = desiredSum(args.checksum, src, observed.published);
     if (sum !== undefined && 'verdict' in sum) return sum;
-    if (sum !== undefined && !isAddress(src))
+    if (sum !== undefined && !isUrl(src))
       return refuse(
         `checksum is only for URLs, and ${src} is a file`,
         'Remove checksum, or check the file with stat and assert.',
@@ -79,7 +79,7 @@ const stepOnAbsolutePaths = defineStep<typeof unarchiveArguments, Observed>({
       return refuse(`${source.path} is a directory`, 'Use copy for directories.');
     if (source !== undefined && isVault(source.bytes))
       return refuse(`${source.path} is encrypted by ansible-vault`, 'Decrypt the archive first.');
-    const version = isAddress(src)
+    const version = isUrl(src)
       ? sum === undefined
         ? src
         : `${sum.algorithm}:${sum.hex}`
@@ -104,9 +104,9 @@ const stepOnAbsolutePaths = defineStep<typeof unarchiveArguments, Observed>({
             {
               after: { unpacked: { ...unpacked, version, options, isIntact: true } },
               touches: touchesOfPath(dest, 'below'),
-              // Other users cannot write the record, so their archives are compared in every run.
+              // Only root can write the record, so for other users the archive is compared on every run.
               imperative: observed.me.uid === 0 ? undefined : true,
-              warning: isAddress(src) && sum === undefined ? unverified(src) : undefined,
+              warning: isUrl(src) && sum === undefined ? unverified(src) : undefined,
             },
           );
     const acts = plan.verdict === 'change';
@@ -116,16 +116,15 @@ const stepOnAbsolutePaths = defineStep<typeof unarchiveArguments, Observed>({
       ...pathInfo(file),
       handler: acts ? linesOf(stdout, 'handler')[0] : unpacked.handler,
       ...(args.list_files === true ? { files: acts ? linesOf(stdout, 'member') : unpacked.members } : {}),
-      // Without a record, only the host can tell that all files were in place.
+      // Without a record, only the script's output shows whether any file changed.
       ...(stdout === '' ? {} : { changed: linesOf(stdout, 'changed').length > 0 }),
     }));
   },
 });
 
-/** Ansible's `unarchive`. */
 export const unarchiveStep = withHostPaths(stepOnAbsolutePaths, (given) => [
   ...['dest', 'creates'],
-  ...(isOnHost(given) && !isAddress(String(given.src)) ? ['src'] : []),
+  ...(isOnHost(given) && !isUrl(String(given.src)) ? ['src'] : []),
 ]);
 
 function unpackActions(
@@ -137,8 +136,8 @@ function unpackActions(
   const what = `unpack ${basename(src)} into ${dest}`;
   const unpack = (archive: string): ShellScript =>
     unpackScript(args, archive, me.uid === 0 ? { record, ...recorded } : undefined);
-  if (source?.kind !== 'file' && !isAddress(src)) return [longRun(me, what, unpack(src))];
-  // dest is the only directory that another user than root is sure to be able to write.
+  if (source?.kind !== 'file' && !isUrl(src)) return [longRun(me, what, unpack(src))];
+  // dest is the only directory that a non-root user is sure to have write access to.
   const path = me.uid === 0 ? `${record}.archive` : pathIn(dest, `.fleet-${posix.basename(record)}.archive`);
   const staged = { path, mode: '0600', owner: me.user, group: me.group };
   const insecure = args.validate_certs === false;
@@ -163,7 +162,7 @@ function unverified(address: string): Notice {
   };
 }
 
-function isAddress(src: string): boolean {
+function isUrl(src: string): boolean {
   return /^(https?|ftp):\/\//.test(src);
 }
 

@@ -6,7 +6,7 @@ import { serviceInDetail } from '../facts/service.ts';
 import { argumentsOf, choice, path, secretText, text } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
 import { attributeArguments } from './file-attributes.ts';
-import { isPrivateMode, landFile, landingOf, siteQueries } from './landed-file.ts';
+import { isPrivateMode, landFile, siteQueries, writeOptionsOf } from './landed-file.ts';
 import { run } from './run-action.ts';
 import { planService, reloadAction, serviceArguments } from './service-change.ts';
 
@@ -60,14 +60,14 @@ export const unitStep = defineStep({
       return parts.plan(unchanged(''), { touches });
     }
     if (args.content === undefined) return refuse('content is missing', 'Add the text of the unit file.');
-    const landing = landFile(observed, {
-      ...landingOf(args),
+    const writePlan = landFile(observed, {
+      ...writeOptionsOf(args),
       path: file,
       content: args.content,
       makeParents: true,
     });
-    parts.join(landing);
-    if (landing.verdict === 'change') parts.actions.push(reload);
+    parts.join(writePlan);
+    if (writePlan.verdict === 'change') parts.actions.push(reload);
     else if (observed.service.needsDaemonReload)
       parts.add('the unit file changed since the last daemon-reload', reload);
     const state = args.state === 'started' || args.state === 'stopped' ? args.state : undefined;
@@ -80,7 +80,7 @@ export const unitStep = defineStep({
       );
     }
     return parts.plan(unchanged(`${file} is up to date, and systemd has read it`), {
-      after: landing.verdict === 'change' ? landing.after : undefined,
+      after: writePlan.verdict === 'change' ? writePlan.after : undefined,
       touches,
     });
   },

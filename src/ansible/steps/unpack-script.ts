@@ -23,7 +23,7 @@ export function unpackScript(
   return lines(
     sh`set -e`,
     sh`cd ${args.dest}`,
-    // The name of an archive says nothing reliable, and BusyBox's tar does not detect the compression.
+    // The file extension is unreliable, and BusyBox's tar does not detect the compression.
     sh`handler=TarArchive
 case $(od -An -tx1 -N3 ${archive} | tr -d ' ') in
   504b*) handler=ZipArchive ;; 1f8b*) z=-z handler=TgzArchive ;; 425a68) z=-j ;; fd377a) z=-J ;; 28b52f) z=--zstd ;; *) z= ;;
@@ -69,7 +69,7 @@ function tarFunctions(args: UnpackArgs, archive: string): ShellScript {
   const excluded = exclude.map((name) => `--exclude=${name.replace(/\/+$/, '')}`);
   const selection = sh`$z -f ${archive} ${excluded} ${extra} ${include}`;
   const newer = args.keep_newer === true ? ['--keep-newer-files'] : [];
-  // Only root's tar restores owners. Attributes that the task sets are not those of the archive.
+  // tar restores owners only as root. Attributes that the task overrides are not compared with the archive.
   const differences = [
     'Mod time differs|Symlink differs|Contents differ|Size differs|No such file',
     ...(args.mode === undefined ? ['Mode differs'] : []),
@@ -90,7 +90,7 @@ function tarFunctions(args: UnpackArgs, archive: string): ShellScript {
   );
 }
 
-/** As in Ansible, attributes go to the members and their top directories, not to what else is in dest. */
+/** As in Ansible, attributes apply to the archive's members and their top-level directories, not to other files in dest. */
 function attributeScripts(args: UnpackArgs): readonly ShellScript[] {
   const targets = sh`{ members; members | cut -s -d / -f 1; } | sed 's|/$||' | sort -u`;
   // The fifth digit makes GNU chmod clear the setgid bit of a directory.
@@ -108,7 +108,7 @@ function attributeScripts(args: UnpackArgs): readonly ShellScript[] {
   ];
 }
 
-/** A filter from lines to names for `xargs -0`, which keeps those for which a test of `$name` holds. */
+/** Filters lines by a test of `$name`, and NUL-separates them for `xargs -0`. */
 function existing(test: ShellScript): ShellScript {
   return sh`while IFS= read -r name; do if ${test}; then printf './%s\\n' "$name"; fi; done | tr '\\n' '\\0'`;
 }

@@ -9,8 +9,8 @@ import {
   dnf,
   dnfUpgradeFlags,
   type PackageOptions,
-  patiently,
   transactionMinutes,
+  withLockRetry,
   zypper,
 } from './package-scripts.ts';
 import { waitForPackages } from './package-wait.ts';
@@ -34,18 +34,17 @@ else
 ${zypper(['update', '--auto-agree-with-licenses', ...extraArgs])}
 fi`;
     case 'pacman':
-      return patiently(sh`pacman ${['-Su', '--noconfirm', ...extraArgs]}`);
+      return withLockRetry(sh`pacman ${['-Su', '--noconfirm', ...extraArgs]}`);
     case 'apk':
-      return patiently(sh`apk ${['upgrade', '-q', ...extraArgs]}`);
+      return withLockRetry(sh`apk ${['upgrade', '-q', ...extraArgs]}`);
   }
 }
 
-/** The same without options. */
 export const upgradeAllScripts = Object.fromEntries(
   packageManagers.map((manager) => [manager, upgradeAllScript(manager)]),
 ) as Readonly<Record<PackageManager, ShellScript>>;
 
-/** Plans an upgrade of all packages. It does not reboot; the step `system_upgrade` does. */
+/** Does not reboot; the `system_upgrade` step does. */
 export function planUpgradeAll<Observed>({
   manager,
   packages,
@@ -62,7 +61,7 @@ export function planUpgradeAll<Observed>({
 
 export const allUpToDate = unchanged('all packages are up to date');
 
-/** The change that upgrades these packages, the only ones that can be upgraded. */
+/** `packages` must list every upgradable package. */
 export function upgradeChange<Observed>(
   packages: readonly string[],
   script: ShellScript,

@@ -17,8 +17,8 @@ import {
   whole,
 } from './arguments.ts';
 import { guardArguments, guardQueries } from './command-guards.ts';
-import { guardedAway } from './command-outcome.ts';
-import { basicAuthWarning, curlWord, headerLines, revealedText, withoutProxies } from './download.ts';
+import { planSkippedCommand } from './command-outcome.ts';
+import { basicAuthWarning, curlQuote, headerLines, revealedText, withoutProxies } from './download.ts';
 import { run } from './run-action.ts';
 
 const args = argumentsOf(
@@ -55,7 +55,7 @@ const args = argumentsOf(
 
 type UriArgs = Static<typeof args>;
 
-/** Ansible's `uri`. The host sends the request, with curl. */
+/** The host sends the request, with curl. */
 export const uriStep = defineStep({
   name: 'uri',
   summary: 'Sends an HTTP request from the host. As in Ansible, it is never reported as a change.',
@@ -65,8 +65,8 @@ export const uriStep = defineStep({
   ],
   look: (args) => guardQueries(args),
   plan(observed, args) {
-    const away = guardedAway(observed, args, args.url);
-    if (away !== undefined) return away;
+    const skipped = planSkippedCommand(observed, args, args.url);
+    if (skipped !== undefined) return skipped;
     const method = (args.method ?? 'GET').toUpperCase();
     if (!/^[A-Z]+$/.test(method))
       return refuse(`${method} is not an HTTP method`, 'Write GET, POST, PUT, PATCH, DELETE or HEAD.');
@@ -76,7 +76,7 @@ export const uriStep = defineStep({
     const script = lines(
       ...(args.use_proxy === false ? [withoutProxies] : []),
       sh`command -v curl >/dev/null 2>&1 || { echo 'the host has no curl' >&2; exit 127; }`,
-      // Headers and bodies can hold tokens, and every user can read arguments. So curl reads everything from its stdin.
+      // Headers and bodies can contain tokens, and any user can see arguments, so curl reads the request from stdin.
       sh`o=$(printf '%s\\n' ${curlConfig(args, method)} | curl -sS -i --max-time ${scaled(timeout)} -K - -w '\\n%{time_total}\\n%{http_code}') || { c=$?; printf '%s' "$o"; exit "$c"; }`,
       sh`printf '%s' "$o"`,
       sh`case $(printf '%s' "$o" | tail -n 1) in ${codePattern(codes)}) ;; *) printf 'the server answered %s, expected %s\\n' "$(printf '%s' "$o" | tail -n 1)" ${codes.join(', ')} >&2; exit 22 ;; esac`,
@@ -101,7 +101,7 @@ export const uriStep = defineStep({
   },
 });
 
-/** The request in the syntax of curl's configuration. */
+/** The request as a curl config file. */
 function curlConfig(args: UriArgs, method: string): string {
   const { url_username: user, url_password: password = '', follow_redirects: follow = 'safe' } = args;
   const body = bodyOf(args);
@@ -131,7 +131,7 @@ function curlConfig(args: UriArgs, method: string): string {
       ? ['compressed']
       : []),
     ...(args.validate_certs === false ? ['insecure'] : []),
-    ...settings.flatMap(([name, value]) => (value === undefined ? [] : [`${name} = ${curlWord(value)}`])),
+    ...settings.flatMap(([name, value]) => (value === undefined ? [] : [`${name} = ${curlQuote(value)}`])),
   ].join('\n');
 }
 
@@ -156,16 +156,16 @@ function bodyOf({ body, body_format }: UriArgs): { readonly text?: string; reado
   return { text: reveal(jsonOf(body)), type: 'application/json' };
 }
 
-/** The result of a request, from curl's output: headers, body, a line with the seconds that it took, and one with the status. */
-export function responseOf(stdout: string, asked: string): Readonly<Record<string, unknown>> {
+/** Parses curl's output: headers, body, a line with the elapsed seconds, and a line with the status code. */
+export function responseOf(stdout: string, requestUrl: string): Readonly<Record<string, unknown>> {
   const trailer = /\n(\d*)[.,\d]*\n(\d+)$/.exec(stdout);
   const status = Number(trailer?.[2]) || -1;
   let rest = stdout.slice(0, trailer?.index ?? 0);
-  let url = asked;
+  let url = requestUrl;
   let reason = '';
   const cookies: Record<string, string> = {};
   let headers: Record<string, string> = {};
-  // Redirects and `100 Continue` add headers of their own. The last ones count.
+  // Redirects and `100 Continue` each add a header block. The last block wins.
   while (/^HTTP\/[\d.]+ \d{3}/.test(rest)) {
     const split = /\r?\n\r?\n/.exec(rest);
     const head = split === null ? rest : rest.slice(0, split.index);
@@ -199,7 +199,7 @@ export function responseOf(stdout: string, asked: string): Readonly<Record<strin
     ...(status >= 300 ? { body: rest } : {}),
     ...(json === undefined ? {} : { json }),
     url,
-    redirected: url !== asked,
+    redirected: url !== requestUrl,
     elapsed: Number(trailer?.[1] ?? 0),
     cookies,
     cookies_string: Object.entries(cookies)

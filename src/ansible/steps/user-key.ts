@@ -2,7 +2,7 @@ import { reveal } from '../../core/secret.ts';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import { flag, type Given, secretText, text, whole } from './arguments.ts';
 
-/** The arguments of `user` for an SSH key of the user. */
+/** The `user` arguments for generating an SSH key. */
 export const keyArguments = {
   generate_ssh_key: flag('Creates an SSH key for the user, unless there is one.'),
   ssh_key_file: text('The key file, absolute or relative to the home directory. Default .ssh/id_TYPE.'),
@@ -19,8 +19,8 @@ export function keyFileOf({ ssh_key_file, ssh_key_type = 'rsa' }: KeyArgs): stri
 }
 
 /**
- * Creates the key as its user, so that it never belongs to another one. ssh-keygen reads the passphrase through SSH_ASKPASS,
- * because every user of the host can see arguments.
+ * Runs ssh-keygen as the user, so the key never has another owner. The passphrase is passed through SSH_ASKPASS, because any
+ * user on the host can see arguments.
  */
 export function keyScript(args: KeyArgs): ShellScript {
   const words = [
@@ -45,7 +45,7 @@ export function keyScript(args: KeyArgs): ShellScript {
   return sh`printf '%s\\n' ${passphrase} | su -s /bin/sh ${args.name} -c ${make.text}`;
 }
 
-/** What `register` keeps of a new key, from the output of `keyScript`. */
+/** The registered result for a new key, from the output of `keyScript`. */
 export function keyResult(stdout = ''): Readonly<Record<string, string>> {
   const match = /^ssh_key_file=(.*)\n(.*)\n(.*)/m.exec(stdout);
   if (match === null) return {};

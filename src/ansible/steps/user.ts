@@ -59,7 +59,7 @@ interface Observed {
   readonly key?: UserKey;
 }
 
-/** What check mode cannot predict after a change of a user: the account files, and all in these homes. */
+/** The facts that check mode cannot predict after a user changes: the account files and everything in these home directories. */
 function touchesOf(...homes: readonly (string | undefined)[]): readonly string[] {
   const prefixes = ['/var/mail', ...homes.filter((home) => home !== undefined)];
   return [
@@ -68,7 +68,6 @@ function touchesOf(...homes: readonly (string | undefined)[]): readonly string[]
   ];
 }
 
-/** Ansible's `user`. */
 export const userStep = defineStep<typeof args, Observed>({
   name: 'user',
   summary: 'Creates, updates or removes a user account.',
@@ -210,7 +209,7 @@ function printEntry(name: string): ShellScript {
   return sh`printf 'entry %s\\n' "$(${passwdLine(name)})"`;
 }
 
-/** The account after a script that ends with `printEntry`. */
+/** Parses the account from the output of a script that ends with `printEntry`. */
 function scriptResult(answer: Answer | undefined): Result {
   const [entry] = linesOf(answer?.stdout ?? '', 'entry');
   if (entry === undefined) return answer?.code ? { changed: false } : keyResult(answer?.stdout);
@@ -244,12 +243,12 @@ function homeScript({ name, skeleton = '/etc/skel' }: UserArgs, home: string): S
 fi`;
 }
 
-/** The options of a program that changes what differs, with the reasons. */
+/** Collects command-line options for the values that differ, with the reasons. */
 class Differences {
   readonly options: string[] = [];
   readonly because: string[] = [];
 
-  /** Adds an option if a value is not the wanted one. A negative number stands for none. */
+  /** Adds an option if the current value differs from the desired one. A negative number means none. */
   add(what: string, now: Value, desired: Value, flag: string, ...more: readonly string[]): void {
     if (desired === undefined || now === desired) return;
     const shown = (value: Value): string =>
@@ -272,14 +271,14 @@ function agingOptions(args: UserArgs, now?: User['aging']): Differences {
   return differences;
 }
 
-/** Compares hashes of the hash: the hash itself never leaves the host. A locked account has a `!` before it. */
+/** Compares SHA-256 digests, so the password hash never leaves the host. A locked account's hash starts with `!`. */
 function hasPassword(now: User, password: string): boolean {
   return ['', '!', '!!'].some(
     (lock) => sha256Of(`${lock}${password.replace(/^!+/, '')}`) === now.passwordSha256,
   );
 }
 
-// printf is a builtin and chpasswd reads its stdin, so the hash is in the arguments of no process.
+// printf is a builtin and chpasswd reads stdin, so the hash never appears in process arguments.
 function passwordScript({ name, password_lock }: UserArgs, hash: string): ShellScript {
   return sh`printf '%s:%s\\n' ${name} ${password_lock === true ? `!${hash}` : hash} | chpasswd -e`;
 }

@@ -13,7 +13,7 @@ const args = argumentsOf([], {
   connect_timeout: anything('Ignored: the settings of the connection are used.'),
 });
 
-/** Ansible's `wait_for_connection`. Without a delay, an answer to its question is the proof. */
+/** Without a delay, a successful query already proves that the host is reachable. */
 export const waitForConnectionStep = defineStep({
   name: 'wait_for_connection',
   summary: 'Waits until the host is reachable.',
@@ -23,7 +23,7 @@ export const waitForConnectionStep = defineStep({
   look: () => ({ me: attempt(identity) }),
   plan(observed, { delay, timeout = 600, sleep = 1 }) {
     const { me } = observed;
-    // Waiting does not correct an inventory.
+    // Waiting cannot fix an inventory error.
     if (me instanceof FleetError && me.blame === 'usage') throw me;
     if (!delay && !(me instanceof FleetError)) return unchanged(`reachable as ${me.user}`, { elapsed: 0 });
     const wait = waitUntil({

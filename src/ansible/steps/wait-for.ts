@@ -54,8 +54,8 @@ const step = defineStep<typeof args, Observed>({
   look(args) {
     if (args.port !== undefined) {
       if (args.state === 'drained') return { connections: ask(connectionsOn(args.port)) };
-      return readsGreeting(args)
-        ? { greeting: ask(greetingFact(args, args.port)) }
+      return readsBanner(args)
+        ? { greeting: ask(bannerFact(args, args.port)) }
         : { port: ask(portFact(args, args.port)) };
     }
     if (args.path === undefined) return {};
@@ -74,7 +74,7 @@ const step = defineStep<typeof args, Observed>({
         search_regex: args.search_regex ?? null,
         elapsed: 0,
       },
-      ...(observed.file === undefined || isGone(args) ? {} : pathInfo(observed.file)),
+      ...(observed.file === undefined || waitsForAbsence(args) ? {} : pathInfo(observed.file)),
       ...matchResult(args, observed.content?.text),
     };
     if (state === 'drained' && port === undefined)
@@ -93,7 +93,7 @@ const step = defineStep<typeof args, Observed>({
     if (typeof wait === 'string') return refuse(wait, 'Correct search_regex.');
     if (
       observed.port === 'unknown' ||
-      (port !== undefined && readsGreeting(args) && observed.greeting === undefined)
+      (port !== undefined && readsBanner(args) && observed.greeting === undefined)
     ) {
       return refuse(
         'the host has no program to probe a remote port',
@@ -107,7 +107,7 @@ const step = defineStep<typeof args, Observed>({
     const pause: Action = { kind: 'pause', durationMs: delay * 1000 };
     const because = holds === true ? `waits ${delay} s first` : `waits for ${wait.what}: ${holds}`;
     const plan = waits<Observed>(because, delay === 0 ? [wait] : [pause, wait], result);
-    if (path === undefined || isGone(args) || args.search_regex?.includes('(') !== true) return plan;
+    if (path === undefined || waitsForAbsence(args) || args.search_regex?.includes('(') !== true) return plan;
     const content = contentOf(path);
     return {
       ...plan,
@@ -120,7 +120,6 @@ const step = defineStep<typeof args, Observed>({
   },
 });
 
-/** Ansible's `wait_for`. */
 export const waitForStep = withHostPaths(step, ['path']);
 
 function matchResult(
@@ -137,11 +136,11 @@ function matchResult(
   };
 }
 
-function readsGreeting(args: WaitArgs): boolean {
-  return args.search_regex !== undefined && !isGone(args) && args.state !== 'drained';
+function readsBanner(args: WaitArgs): boolean {
+  return args.search_regex !== undefined && !waitsForAbsence(args) && args.state !== 'drained';
 }
 
-function greetingFact({ host = '127.0.0.1', connect_timeout = 5 }: WaitArgs, port: number) {
+function bannerFact({ host = '127.0.0.1', connect_timeout = 5 }: WaitArgs, port: number) {
   return greetingOf(host, port, connect_timeout);
 }
 
@@ -153,7 +152,7 @@ function portFact({ host = '127.0.0.1', connect_timeout = 5 }: WaitArgs, port: n
   return tcpPort(host, port, connect_timeout);
 }
 
-function isGone({ state }: WaitArgs): boolean {
+function waitsForAbsence({ state }: WaitArgs): boolean {
   return state === 'stopped' || state === 'absent';
 }
 
@@ -166,19 +165,19 @@ function portWait(args: WaitArgs, port: number) {
       holds: (count) => count === 0 || `${count} connections are open`,
     });
   }
-  if (readsGreeting(args)) {
+  if (readsBanner(args)) {
     const pattern = pythonPattern(args.search_regex ?? '', 'm');
     if (typeof pattern === 'string') return pattern;
     return waitUntil({
       ...times(args),
       what: args.msg ?? `port ${args.host ?? '127.0.0.1'}:${port} to send ${args.search_regex}`,
-      fact: greetingFact(args, port),
+      fact: bannerFact(args, port),
       holds: (text = '') =>
         (text !== '' && pattern.test(text)) ||
         (text === '' ? 'no data received' : 'the response does not match'),
     });
   }
-  const desired = isGone(args) ? 'closed' : 'open';
+  const desired = waitsForAbsence(args) ? 'closed' : 'open';
   return waitUntil({
     ...times(args),
     what: args.msg ?? `port ${args.host ?? '127.0.0.1'}:${port} to be ${desired}`,
@@ -188,7 +187,7 @@ function portWait(args: WaitArgs, port: number) {
 }
 
 function fileWait(args: WaitArgs, path: string) {
-  const gone = isGone(args);
+  const gone = waitsForAbsence(args);
   const { search_regex: source } = args;
   if (source === undefined) {
     return waitUntil({

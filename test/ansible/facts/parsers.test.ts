@@ -293,7 +293,7 @@ describe('a rule of ufw', () => {
     parseUfwRule(`${stored}=\n${after}=${code}\n`, withComment);
 
   test('exists if ufw would store nothing new', () => {
-    expect(judged('Skipping adding existing rule\n')).toEqual({ exists: true, fault: undefined });
+    expect(judged('Skipping adding existing rule\n')).toEqual({ exists: true, error: undefined });
     expect(judged(stored.replace(' comment=776879', ''))).toMatchObject({ exists: true });
     expect(judged(stored.replace('tcp 22', 'tcp 23'))).toMatchObject({ exists: false });
   });
@@ -303,11 +303,11 @@ describe('a rule of ufw', () => {
   });
 
   test('is not accepted', () => {
-    expect(judged('ERROR: Bad port\n', 1)).toEqual({ exists: false, fault: 'Bad port' });
+    expect(judged('ERROR: Bad port\n', 1)).toEqual({ exists: false, error: 'Bad port' });
   });
 
   test('without ufw', () => {
-    expect(parseUfwRule('', false)).toEqual({ exists: false, fault: undefined });
+    expect(parseUfwRule('', false)).toEqual({ exists: false, error: undefined });
   });
 });
 
