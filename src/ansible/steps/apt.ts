@@ -2,7 +2,6 @@ import { posix } from 'node:path';
 import type { Static } from '@sinclair/typebox';
 import { sh } from '../../core/shell.ts';
 import { commaParts } from '../../core/words.ts';
-import type { Action } from '../../engine/action.ts';
 import { ask, type Fact } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { inEnglish } from '../facts/english.ts';
@@ -260,7 +259,7 @@ function planUpgrade(observed: Observed, args: AptArgs, options: PackageOptions)
       'the new package lists may have newer versions',
       upgradeAction(script),
     );
-  if (pending.length > 0) return upgradeChange(pending, script, ...waitForPackages(packages.lock, options));
+  if (pending.length > 0) return upgradeChange(pending, script, packages.lock, options);
   if (unneeded.length === 0) return { ...allUpToDate, result: noTransaction };
   return planUnpredictable(
     packages,
@@ -281,10 +280,9 @@ function planDeb({ deb, packages }: Observed, file: string, options: PackageOpti
     );
   const script = aptGet(options, 'install', file);
   const install = runToEnd(`install ${posix.basename(file)}`, script, transactionMinutes(options));
-  const [first = install, ...rest]: readonly Action[] = [...waitForPackages(packages.lock, options), install];
   return change(
     installedVersion === undefined ? `${name} is not installed` : `${name} is ${installedVersion}`,
-    [first, ...rest],
+    [...waitForPackages(packages.lock, options), install],
     {
       touches: 'everything',
       result: transactionResult,

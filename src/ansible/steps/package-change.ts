@@ -1,5 +1,5 @@
 import { globMatcher, wildcardRegExp } from '../../core/glob.ts';
-import type { Action, Run } from '../../engine/action.ts';
+import type { Run } from '../../engine/action.ts';
 import {
   type Change,
   change,
@@ -183,8 +183,11 @@ function packageChange(
   runs: readonly [Run, ...Run[]],
   more: Pick<Change<{ packages: PackageState }>, 'diff' | 'result'>,
 ): PackagePlan {
-  const [first = runs[0], ...rest]: readonly Action[] = [...waitForPackages(lock, options), ...runs];
-  return change(because, [first, ...rest], { touches: packageEffects, result: transactionResult, ...more });
+  return change(because, [...waitForPackages(lock, options), ...runs], {
+    touches: packageEffects,
+    result: transactionResult,
+    ...more,
+  });
 }
 
 export function repositoriesSkipped(repositories: readonly string[]): Notice {

@@ -1,4 +1,3 @@
-import type { Action } from '../../engine/action.ts';
 import { change, type Plan } from '../../engine/step.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import type { PackageState } from '../facts/package.ts';
@@ -44,16 +43,14 @@ export function withRefresh<Observed>(
       ? { ...plan, result: (answers) => ({ ...cache, ...resultOf(answers) }) }
       : { ...plan, result: { ...cache, ...plan.result } };
   }
-  const refresh = refreshLists(manager, options);
-  const before: readonly Action[] = [...waitForPackages(state.lock, options), refresh];
+  const before = [...waitForPackages(state.lock, options), refreshLists(manager, options)] as const;
   const planned = plan.verdict === 'change' ? plan.actions : [];
-  const [first = refresh, ...rest] = [...before, ...planned];
   // Ansible's modules for dnf, yum and zypper never report new lists as a change.
   const countsAlone = isAlone && ['apt', 'apk', 'pacman'].includes(manager);
   const changes = plan.verdict === 'change' && plan.changesNothing !== true;
   const refreshed = change<Observed>(
     'update_cache requests a refresh of the package lists',
-    [first, ...rest],
+    [...before, ...planned],
     {
       warning: plan.warning,
     },

@@ -1,5 +1,5 @@
 import { type ShellScript, sh } from '../../core/shell.ts';
-import type { Action, Run } from '../../engine/action.ts';
+import type { Run } from '../../engine/action.ts';
 import { type Change, change } from '../../engine/step.ts';
 import type { PackageManager, PackageState } from '../facts/package.ts';
 import { transactionResult } from './package-change.ts';
@@ -31,9 +31,7 @@ export function planUnpredictable<Observed>(
 ${transaction.script}
 ) || exit
 [ "$before" != ${digest} ] || printf %s ${noChange}`;
-  const compared: Run = { ...transaction, script };
-  const [first = compared, ...rest]: readonly Action[] = [...waitForPackages(lock, options), compared];
-  return change(because, [first, ...rest], {
+  return change(because, [...waitForPackages(lock, options), { ...transaction, script }], {
     imperative: true,
     after: {},
     touches: 'everything',

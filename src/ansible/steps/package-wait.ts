@@ -6,7 +6,7 @@ import { defaultLockTimeoutS, type PackageOptions } from './package-scripts.ts';
 export function waitForPackages(
   lock: PackageLock | undefined,
   { lockTimeoutS = defaultLockTimeoutS }: PackageOptions = {},
-): readonly Wait[] {
+): readonly [] | readonly [Wait] {
   if (lock === undefined) return [];
   return [
     waitUntil({

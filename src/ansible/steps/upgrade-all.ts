@@ -1,7 +1,8 @@
 import { type ShellScript, sh } from '../../core/shell.ts';
-import type { Action, Run } from '../../engine/action.ts';
+import type { Run } from '../../engine/action.ts';
 import { type Change, change, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
 import { type PackageManager, packageManagers } from '../facts/package.ts';
+import type { PackageLock } from '../facts/package-lock.ts';
 import type { SystemUpgrades } from '../facts/system-upgrades.ts';
 import { repositoriesSkipped, transactionResult, unknownManager } from './package-change.ts';
 import {
@@ -52,8 +53,7 @@ export function planUpgradeAll<Observed>({
   skipped,
 }: SystemUpgrades): Plan<Observed> {
   if (manager === undefined) return unknownManager;
-  if (packages.length > 0)
-    return upgradeChange(packages, upgradeAllScript(manager), ...waitForPackages(lock));
+  if (packages.length > 0) return upgradeChange(packages, upgradeAllScript(manager), lock);
   return skipped === undefined
     ? allUpToDate
     : unchangedBut(allUpToDate.because, repositoriesSkipped(skipped));
@@ -65,13 +65,12 @@ export const allUpToDate = unchanged('all packages are up to date');
 export function upgradeChange<Observed>(
   packages: readonly string[],
   script: ShellScript,
-  ...before: Action[]
+  lock: PackageLock | undefined,
+  options?: PackageOptions,
 ): Change<Observed> {
-  const upgrade = upgradeAction(script);
-  const [first = upgrade, ...rest]: readonly Action[] = [...before, upgrade];
   return change(
     `${packages.length} packages can be upgraded, including ${packages[0]?.split(' ')[0]}`,
-    [first, ...rest],
+    [...waitForPackages(lock, options), upgradeAction(script)],
     {
       touches: 'everything',
       result: transactionResult,
