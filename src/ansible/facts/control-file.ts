@@ -6,6 +6,7 @@ import { expandHome, permissionsOf } from '../../core/local-system.ts';
 import { beginOf } from '../../core/readable.ts';
 import type { ControlFact } from '../../engine/fact.ts';
 import { localFile } from '../../engine/transfer/local-file.ts';
+import { sha256Of } from './file.ts';
 
 /** A file or directory on the control node. */
 export type ControlFile =
@@ -81,7 +82,7 @@ async function readControlFile(path: string): Promise<Extract<ControlFile, { kin
   const attributes = { path, sizeBytes: size, mode: await permissionsOf(mode, () => beginOf(path)) };
   if (size <= MAX_IN_MEMORY_BYTES) {
     const bytes = await readFile(path);
-    return { kind: 'file', ...attributes, sha256: createHash('sha256').update(bytes).digest('hex'), bytes };
+    return { kind: 'file', ...attributes, sha256: sha256Of(bytes), bytes };
   }
   return { kind: 'file', ...attributes, sha256: (await localFile(path)).sha256 };
 }

@@ -67,8 +67,9 @@ esac`;
 }
 
 /** Repositories that the package manager skipped because of errors. They may contain more upgrades. */
-export function skippedRepositories(stdout: string): readonly string[] {
-  return linesOf(stdout, 'skipped');
+export function skippedRepositories(stdout: string): readonly string[] | undefined {
+  const skipped = linesOf(stdout, 'skipped');
+  return skipped.length > 0 ? skipped : undefined;
 }
 
 export function parseUpgrades(stdout: string): readonly Upgrade[] {

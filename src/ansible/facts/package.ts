@@ -167,12 +167,11 @@ export function parsePackages(answer: Answer, requested: readonly string[]): Pac
   const [now, changed] = stamp.split(' ').map(Number);
   const listsAgeS =
     now === undefined || changed === undefined || Number.isNaN(now) ? undefined : Math.max(0, now - changed);
-  const skipped = skippedRepositories(details);
   return {
     ...{ manager, installed, upgrades, listsAgeS, lock: parsePackageLock(details) },
     listsUpdatedAt: listsAgeS === undefined ? undefined : changed,
     debs: manager === 'apt' ? [...debs].map(([name, isInstalled]) => ({ name, isInstalled })) : undefined,
-    skipped: skipped.length > 0 ? skipped : undefined,
+    skipped: skippedRepositories(details),
     nextBootInstaller: parseNextBootInstaller(details),
   };
 }

@@ -27,12 +27,11 @@ true`,
   parse: ({ stdout }) => {
     const [first = ''] = stdout.split('\n');
     throwIfFailed(stdout, first);
-    const skipped = skippedRepositories(stdout);
     return {
       manager: managerOf(first),
       packages: parseUpgrades(stdout).map(({ name }) => name),
       lock: parsePackageLock(stdout),
-      skipped: skipped.length > 0 ? skipped : undefined,
+      skipped: skippedRepositories(stdout),
     };
   },
 };

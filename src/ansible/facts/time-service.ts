@@ -1,5 +1,6 @@
 import { sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
+import { linesOf } from './answer-lines.ts';
 
 export interface TimeService {
   /** The running time services: `chronyd`, `systemd-timesyncd`. */
@@ -24,9 +25,9 @@ export const timeService: Fact<TimeService> = {
 done
 if [ -e /run/systemd/container ] || [ -e /.dockerenv ]; then echo guest; fi
 read -r kernel </proc/sys/kernel/osrelease; case $kernel in *icrosoft*) echo guest ;; esac; true`,
-  parse: ({ stdout }) => {
-    const named = (word: string) =>
-      [...stdout.matchAll(new RegExp(`^${word} (\\S+)$`, 'gm'))].map(([, name = '']) => name);
-    return { active: named('active'), installed: named('installed'), guest: /^guest$/m.test(stdout) };
-  },
+  parse: ({ stdout }) => ({
+    active: linesOf(stdout, 'active'),
+    installed: linesOf(stdout, 'installed'),
+    guest: /^guest$/m.test(stdout),
+  }),
 };

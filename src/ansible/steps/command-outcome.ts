@@ -10,6 +10,7 @@ import {
   matchingGuard,
   type ObservedGuard,
 } from './command-guards.ts';
+import type { Result } from './file-result.ts';
 import { run } from './run-action.ts';
 
 /** The arguments that `command` and `shell` share. */
@@ -21,7 +22,6 @@ export const commandArguments = {
   strip_empty_ends: flag('Removes line breaks at the end of the output. Default true.'),
 };
 
-type Result = Readonly<Record<string, unknown>>;
 type Command = string | readonly string[];
 
 /** The plan if `creates` or `removes` make a command unnecessary; `undefined` if it must run. */

@@ -4,7 +4,7 @@ import { ask } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { crontab } from '../facts/account.ts';
 import { argumentsOf, choice, flag, text } from './arguments.ts';
-import { unreadable } from './edited-file.ts';
+import { splitLines, unreadable } from './edited-file.ts';
 import { type LandingSite, landFile, siteQueries } from './landed-file.ts';
 import { run } from './run-action.ts';
 
@@ -122,7 +122,7 @@ function scheduleFields({ minute, hour, day, month, weekday }: Job): readonly st
 
 /** Adds or removes one job or variable. Also adds a final newline, because cron ignores a last line without one. */
 export function withJob(text: string, job: Job, user: string | undefined): string {
-  const lines = text === '' ? [] : text.replace(/\r?\n$/, '').split(/\r?\n/);
+  const { lines } = splitLines(text);
   const edited = job.env === true ? withVariable(lines, job) : withCommand(lines, job, user);
   if (edited.join('\n') === lines.join('\n') && /(?:^|\n)$/.test(text)) return text;
   return edited.length === 0 ? '' : `${edited.join('\n').replace(/\n+$/, '')}\n`;

@@ -1,3 +1,4 @@
+import { orElse } from '../../core/or-else.ts';
 import { Secret } from '../../core/secret.ts';
 import { withFloats } from '../../core/whole-float.ts';
 import { jsonText } from '../../core/whole-number.ts';
@@ -46,12 +47,8 @@ export const debugStep = defineStep({
 });
 
 function valueOfExpression(expression: string, template: (text: string) => unknown): unknown {
-  try {
-    const value = template(`{{ ${expression} }}`);
-    return value === undefined ? 'VARIABLE IS NOT DEFINED!' : value;
-  } catch {
-    return 'VARIABLE IS NOT DEFINED!';
-  }
+  const value = orElse(() => template(`{{ ${expression} }}`), undefined);
+  return value === undefined ? 'VARIABLE IS NOT DEFINED!' : value;
 }
 
 function shown(value: unknown): string {

@@ -2,10 +2,11 @@ import type { Static } from '@sinclair/typebox';
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { expandReplacement, pythonPattern } from '../jinja/regex.ts';
 import { argumentsOf, choice, flag, text } from './arguments.ts';
-import { type Edit, editArguments, editedPath, editQueries, planEdit } from './edited-file.ts';
+import { type Edit, editArguments, editedPath, planEdit } from './edited-file.ts';
 import { missingAttributes } from './file-attributes.ts';
 import { withHostPaths } from './host-path.ts';
 import { insertArguments, type Placement, placement } from './insert-place.ts';
+import { siteQueries } from './landed-file.ts';
 
 const args = argumentsOf(
   ['path'],
@@ -41,7 +42,7 @@ const stepOnAbsolutePaths = defineStep({
     `- lineinfile: path=/etc/hosts regexp='\\sold-name$' state=absent`,
   ],
   alters: ['file', 'content'],
-  look: (args) => editQueries(args),
+  look: (args) => siteQueries(args.path),
   plan(observed, args) {
     const { path, line } = args;
     if (args.regexp !== undefined && args.search_string !== undefined) {

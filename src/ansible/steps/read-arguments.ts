@@ -7,6 +7,7 @@ import { isSecretName } from '../../core/secret-places.ts';
 import { truthOf } from '../../core/truth.ts';
 import { withFloats } from '../../core/whole-float.ts';
 import { jsonText } from '../../core/whole-number.ts';
+import { commaParts } from '../../core/words.ts';
 import type { AnyStep } from '../../engine/step.ts';
 import { type FreeForm, parseFreeForm } from '../jinja/free-form.ts';
 import { dumpJson } from '../jinja/json.ts';
@@ -212,8 +213,7 @@ function readValue(schema: ArgumentSchema, value: unknown): unknown {
     return typeof value === 'string' && /^\s*-?\d+(\.\d+)?\s*$/.test(value) ? Number(value) : value;
   }
   if (schema.type === 'array') {
-    const words = typeof value === 'string' ? value.split(',').map((item) => item.trim()) : undefined;
-    const items = words?.filter((item) => item !== '') ?? [value].flat();
+    const items = typeof value === 'string' ? commaParts(value) : [value].flat();
     return items.map((item: unknown) => readValue((schema.items ?? {}) as ArgumentSchema, item));
   }
   return value;

@@ -1,10 +1,11 @@
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { expandReplacement, pythonPattern } from '../jinja/regex.ts';
 import { argumentsOf, text } from './arguments.ts';
-import { type Edit, editArguments, editedPath, editQueries, planEdit } from './edited-file.ts';
+import { type Edit, editArguments, editedPath, planEdit } from './edited-file.ts';
 import { missingAttributes } from './file-attributes.ts';
 import { withHostPaths } from './host-path.ts';
 import { ignoredArgument } from './ignored-argument.ts';
+import { siteQueries } from './landed-file.ts';
 
 const args = argumentsOf(
   ['path', 'regexp'],
@@ -28,7 +29,7 @@ const stepOnAbsolutePaths = defineStep({
   args,
   examples: [`- replace:\n    path: /etc/fstab\n    regexp: '^([^#].*\\sswap\\s.*)$'\n    replace: '# \\1'`],
   alters: ['file', 'content'],
-  look: (args) => editQueries(args),
+  look: (args) => siteQueries(args.path),
   plan(observed, args) {
     const pattern = pythonPattern(args.regexp, 'gm');
     const { after = '', before = '' } = args;

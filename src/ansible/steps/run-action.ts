@@ -10,3 +10,8 @@ export function run(what: string, script: ShellScript): Run {
 export function runToEnd(what: string, script: ShellScript, deadlineMinutes = 30): Run {
   return { kind: 'run', what, script, survives: true, deadlineMs: deadlineMinutes * 60_000 };
 }
+
+/** A command-line option with its value; nothing if there is no value. */
+export function option(name: string, value: string | number | undefined): readonly string[] {
+  return value === undefined ? [] : [name, String(value)];
+}

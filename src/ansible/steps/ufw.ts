@@ -5,7 +5,7 @@ import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type UfwRuleState, type UfwState, ufwRule, ufwState } from '../facts/firewall.ts';
 import { argumentsOf, choice, flag, text, whole } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
-import { run } from './run-action.ts';
+import { option, run } from './run-action.ts';
 
 const args = argumentsOf(
   [],
@@ -111,10 +111,6 @@ export const ufwStep = defineStep<typeof args, Observed>({
   },
 });
 
-function option(word: string, value: string | number | undefined): readonly string[] {
-  return value === undefined ? [] : [word, String(value)];
-}
-
 /** The ufw arguments that add the rule; `undefined` if the task has no rule. */
 function ruleOf(args: RuleArgs): readonly string[] | undefined {
   if (args.rule === undefined) return undefined;
@@ -131,25 +127,20 @@ function defaultPolicy(ufw: UfwState, direction = 'in'): readonly [direction: st
   return direction.startsWith('out') ? ['outgoing', ufw.defaultOutgoing] : ['incoming', ufw.defaultIncoming];
 }
 
-/** The arguments between a rule's action and its addresses: `in on eth0 out on eth1 log`. */
-function interfaceWords(args: RuleArgs): {
-  readonly direction?: 'in' | 'out';
-  readonly words: readonly string[];
-} {
+/** The direction and interfaces of a rule: `in on eth0 out on eth1`. */
+function interfaceWords(args: RuleArgs): readonly string[] {
   const direction =
     args.direction === undefined ? undefined : args.direction.startsWith('out') ? 'out' : 'in';
-  const log = args.log === true ? ['log'] : [];
   const on = (way: string, name: string | undefined) => (name === undefined ? [] : [way, 'on', name]);
   const interfaces = [...on('in', args.interface_in), ...on('out', args.interface_out)];
-  if (interfaces.length > 0) return { words: [...interfaces, ...log] };
-  if (args.interface !== undefined) return { words: [direction ?? 'in', 'on', args.interface, ...log] };
-  return { direction, words: log };
+  if (interfaces.length > 0) return interfaces;
+  if (args.interface !== undefined) return on(direction ?? 'in', args.interface);
+  return direction === undefined ? [] : [direction];
 }
 
 /** The long form, which ufw accepts for every rule. */
 function ruleWords(args: RuleArgs, rule: string): readonly string[] {
-  const { direction, words } = interfaceWords(args);
-  const start = [rule, ...(direction === undefined ? [] : [direction]), ...words];
+  const start = [rule, ...interfaceWords(args), ...(args.log === true ? ['log'] : [])];
   if (args.name !== undefined)
     return args.from_ip === undefined
       ? [...start, args.name]

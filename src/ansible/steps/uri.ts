@@ -1,4 +1,5 @@
 import type { Static } from '@sinclair/typebox';
+import { orElse } from '../../core/or-else.ts';
 import { jsonOf, reveal, Secret } from '../../core/secret.ts';
 import { lines, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
@@ -186,12 +187,7 @@ export function responseOf(stdout: string, requestUrl: string): Readonly<Record<
     if (headers.location !== undefined && URL.canParse(headers.location, url))
       headers.location = new URL(headers.location, url).href;
   }
-  let json: unknown;
-  try {
-    json = /json/.test(headers.content_type ?? '') ? readJson(rest) : undefined;
-  } catch {
-    json = undefined;
-  }
+  const json = /json/.test(headers.content_type ?? '') ? orElse(() => readJson(rest), undefined) : undefined;
   return {
     ...headers,
     status,

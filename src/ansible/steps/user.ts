@@ -9,8 +9,9 @@ import { linesOf } from '../facts/answer-lines.ts';
 import { sha256Of } from '../facts/file.ts';
 import { anything, argumentsOf, choice, flag, list, path, secretText, text, whole } from './arguments.ts';
 import { outputResult } from './command-outcome.ts';
+import type { Result } from './file-result.ts';
 import { ignoredArgument } from './ignored-argument.ts';
-import { run } from './run-action.ts';
+import { option, run } from './run-action.ts';
 import { keyArguments, keyFileOf, keyResult, keyScript } from './user-key.ts';
 
 const args = argumentsOf(
@@ -195,8 +196,6 @@ function planExisting(
   );
 }
 
-type Result = Readonly<Record<string, unknown>>;
-
 function argumentsResult({ name, groups }: UserArgs): Result {
   return {
     name,
@@ -290,8 +289,6 @@ function ignoresExpiry({ system, expires }: UserArgs): boolean {
 function addScript(args: UserArgs, password: string | undefined): ShellScript {
   const { name, uid, group, groups = [], shell, home, comment } = args;
   const aging = agingOptions(ignoresExpiry(args) ? { ...args, expires: undefined } : args).options;
-  const option = (flag: string, value: string | number | undefined): string[] =>
-    value === undefined ? [] : [flag, String(value)];
   const useradd = [
     ...(args.system === true ? ['-r'] : []),
     ...option('-u', uid),
