@@ -101,7 +101,6 @@ export function parseService(answer: Answer) {
   const read = (key: string) => values.get(key) ?? '';
   const load = read('LoadState');
   const enablement = values.get('Enablement') ?? read('UnitFileState');
-  const dropIns = read('DropInPaths').split(' ');
   return {
     /** `none`: systemd does not run and OpenRC is not installed, as in most containers. */
     manager,
@@ -115,11 +114,6 @@ export function parseService(answer: Answer) {
     masked: enablement.startsWith('masked') || (load === 'masked' && !values.has('Enablement')),
     /** The unit file changed after systemd loaded it. */
     needsDaemonReload: read('NeedDaemonReload') === 'yes',
-    /** When the unit last became active, in systemd's format; empty if never. */
-    activeSince: read('ActiveEnterTimestamp'),
-    mainStartedAt: read('ExecMainStartTimestamp'),
-    /** The unit file and its drop-ins, in the order in which systemd reads them. */
-    unitFiles: [read('FragmentPath'), ...dropIns].filter((path) => path !== ''),
     /** The properties from `systemctl show`, under systemd's names. */
     properties: Object.fromEntries(
       [...values]

@@ -109,14 +109,13 @@ DropInPaths=/etc/systemd/system/ssh.service.d/a.conf /run/systemd/system/ssh.ser
       enablement: 'enabled',
       masked: false,
       needsDaemonReload: true,
-      properties: expect.objectContaining({ SubState: 'running' }),
-      activeSince: 'Fri 2026-11-20 20:56:25 UTC',
-      mainStartedAt: 'Fri 2026-11-20 20:56:25 UTC',
-      unitFiles: [
-        '/lib/systemd/system/ssh.service',
-        '/etc/systemd/system/ssh.service.d/a.conf',
-        '/run/systemd/system/ssh.service.d/b.conf',
-      ],
+      properties: expect.objectContaining({
+        SubState: 'running',
+        ActiveEnterTimestamp: 'Fri 2026-11-20 20:56:25 UTC',
+        ExecMainStartTimestamp: 'Fri 2026-11-20 20:56:25 UTC',
+        FragmentPath: '/lib/systemd/system/ssh.service',
+        DropInPaths: '/etc/systemd/system/ssh.service.d/a.conf /run/systemd/system/ssh.service.d/b.conf',
+      }),
     });
   });
 
