@@ -7,7 +7,7 @@ import { touchesOfPath } from '../facts/file.ts';
 import { treeOf } from '../facts/file-tree.ts';
 import { copyQueries, planCopiedFile } from './copied-file.ts';
 import { type CopyArgs, copyArguments, type ObservedCopy } from './copy-arguments.ts';
-import { planDirectoryCopy } from './copy-folder.ts';
+import { planDirectoryCopy } from './copy-directory.ts';
 import { planCopyOnHost, remoteSourceQueries } from './copy-on-host.ts';
 import { pathIn } from './file-state.ts';
 import { withHostPaths } from './host-path.ts';
