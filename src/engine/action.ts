@@ -4,24 +4,24 @@ import type { ShellScript } from '../core/shell.ts';
 import type { DangerKind } from './approval/danger.ts';
 import type { ControlFact, Fact } from './fact.ts';
 
-/** All that can be done to a host. */
+/** The closed set of operations on a host. */
 export type Action = Run | Write | Remove | Upload | Wait | Reboot | Save | Collect | Pause;
 
 /** Runs a script as the step's user. A non-zero exit fails the step unless `anyExit`. */
 export interface Run {
   readonly kind: 'run';
-  /** What it does, as `fleet plan` shows it: `restart k3s`. Never contains a secret. */
+  /** The description, as `fleet plan` shows it: `restart k3s`. Never contains a secret. */
   readonly what: string;
   readonly script: ShellScript;
-  /** Another host to run it on, such as a server of the cluster. Default: the step's own. */
+  /** Another host to run it on, such as a server of the cluster. Default: the step's host. */
   readonly host?: string;
   /** Default: the step's deadline. */
   readonly deadlineMs?: number;
-  /** An exit status other than 0 is no failure. */
+  /** A non-zero exit status is not a failure. */
   readonly anyExit?: true;
   /**
-   * The script first checks what its step has seen, and ends with `changedMeanwhile` if that is no longer so. Then nothing has failed: the
-   * step looks again and decides anew. For all that deletes.
+   * The script first verifies the facts that its step observed, and exits with `changedMeanwhile` if they have changed. That is not a
+   * failure: the step queries and plans again. Use it for every deletion.
    */
   readonly checksFirst?: true;
   /**
@@ -30,8 +30,8 @@ export interface Run {
    */
   readonly survives?: true;
   /**
-   * What a person must know of before agreeing to it. `none` is for scripts that only delete what fleet or k3s made for themselves.
-   * Default: `removes` if a word in the script says so.
+   * The danger to show before approval. `none` is for scripts that only delete internal files of fleet or k3s. Default: detected from the
+   * commands in the script.
    */
   readonly danger?: DangerKind | 'none';
 }
@@ -43,7 +43,7 @@ export const changedMeanwhile = 75;
 export interface Write {
   readonly kind: 'write';
   readonly path: string;
-  /** The content, or a question to the control node that is asked only if the file is written (an install script to fetch). */
+  /** The content, or a fact of the control node that is read only if the file is written (an install script to fetch). */
   readonly content: string | Secret | Uint8Array | { readonly fact: ControlFact<string> };
   /** Octal text, `0644`. */
   readonly mode: string;
@@ -51,9 +51,9 @@ export interface Write {
   readonly group: string;
   /** The file keeps the group that its directory gives it (setgid) instead of `group`. For a directory that does not exist yet. */
   readonly inheritsGroup?: boolean;
-  /** `owner` and `group` are those of the step's user, which a new file mostly has without a `chown`. */
+  /** `owner` and `group` are those of the step's user, which a new file usually has without a `chown`. */
   readonly isUsersOwn?: true;
-  /** Overwrites the file in place if it cannot be replaced, as a bind mount cannot. */
+  /** Overwrites the file in place if it cannot be replaced, such as a bind mount. */
   readonly unsafeWrites?: boolean;
   /** Keeps the old file beside it as `PATH.NUMBER.YYYY-MM-DD@HH:MM:SS~`. */
   readonly backup?: boolean;
@@ -61,19 +61,18 @@ export interface Write {
   readonly validate?: (temporaryPath: string) => ShellScript;
 }
 
-/** Removes a file, a link or (with `recursive`) a folder. A path that does not exist is no failure. */
+/** Removes a file, a link or (with `recursive`) a directory. A missing path is not a failure. */
 export interface Remove {
   readonly kind: 'remove';
   readonly path: string;
   readonly recursive?: true;
-  /** `none` for what fleet made for itself. Default: `removes`. */
+  /** `none` for fleet's internal files. Default: `removes`. */
   readonly danger?: 'none';
 }
 
-/** Where the content of an upload comes from. */
 export type UploadSource =
   | { readonly from: 'file'; readonly path: string; readonly sha256?: string }
-  /** Downloaded into the control node's cache, and verified against the published sums. */
+  /** Downloaded into the control node's cache, and verified against the published checksums. */
   | {
       readonly from: 'release';
       readonly url: string;
@@ -81,8 +80,8 @@ export type UploadSource =
     };
 
 /**
- * Sends a large file over a channel of its own. It arrives beside its place, its sha256 is verified there, and it is renamed.
- * After a lost connection sending continues at the same byte.
+ * Sends a large file over a separate channel. It is staged beside its destination, verified by sha256 and renamed. After a lost
+ * connection the upload resumes at the same byte.
  */
 export interface Upload {
   readonly kind: 'upload';
@@ -95,15 +94,15 @@ export interface Upload {
   readonly validate?: (stagedPath: string) => ShellScript;
   readonly pace?: UploadPace;
   /**
-   * Facts that ask for the sum of this file, in the form of `sha256sum`. The upload answers them, so that the host reads a large
-   * file once.
+   * Facts that query this file's checksum, in `sha256sum` format. The upload supplies their value, so that the host reads a large file
+   * only once.
    */
   readonly summedFor?: readonly Fact<unknown>[];
-  /** Set if other hosts get the same file: they can pass it on to each other. */
+  /** Set if other hosts get the same file: they can fetch it from each other. */
   readonly spread?: UploadSpread;
 }
 
-/** What hosts need to pass a file on. */
+/** Settings for peer-to-peer distribution of a file. */
 interface UploadSpread {
   /** The address at which other hosts reach this one. For a name, the address that ssh reached is used. */
   readonly address: string;
@@ -119,39 +118,39 @@ export interface UploadPace {
   readonly bytesPerSecond?: number;
 }
 
-/** Asks a fact repeatedly until a condition holds. */
+/** Polls a fact until a condition is met. */
 export interface Wait {
   readonly kind: 'wait';
-  /** What it waits for, as shown while waiting and in the error: `agent1 to be Ready`. */
+  /** The awaited condition, as shown while waiting and in the error: `agent1 to be Ready`. */
   readonly what: string;
   readonly fact: Fact<unknown>;
-  /** The host to ask. Default: the step's own. */
+  /** The host to query. Default: the step's host. */
   readonly host?: string;
-  /** Returns `true`, or why the condition does not hold yet, for the error after the deadline. */
+  /** Returns `true`, or why the condition is not met yet, for the error after the deadline. */
   readonly holds: (value: unknown) => true | string;
-  /** Returns a reason if waiting longer is pointless. `first` is the first answer of this wait. */
+  /** Returns a reason if waiting longer is pointless. `first` is the result of the first poll. */
   readonly hopeless?: (value: unknown, first: unknown) => string | undefined;
   readonly deadlineMs: number;
-  /** Default: 500, or more if the answers take long. */
+  /** Default: 500, or more if the queries are slow. */
   readonly everyMs?: number;
-  /** Whether the host itself is waited for. Other waits end when it has been out of reach for two minutes. */
+  /** Whether the host itself is waited for. Other waits end when it has been unreachable for two minutes. */
   readonly awaitsHost?: true;
-  /** Whether the condition may hold by now. For a costly `fact`: while this answers `false`, that is asked only every few seconds. */
+  /** A cheap probe for a costly `fact`: while the probe yields `false`, `fact` is queried only every few seconds. */
   readonly glance?: Fact<boolean>;
-  /** Another fact whose answer is in the last one, so that the host is not asked for it again. For a wait that ends its change. */
+  /** Derives another fact from the last poll, to save a query. For a wait that is the last action of its change. */
   readonly tells?: { readonly fact: Fact<unknown>; readonly from: (value: unknown) => unknown } | undefined;
-  /** Asked when the wait fails, to explain why: the last lines of a journal. */
+  /** Queried when the wait fails, to explain why: the last lines of a journal. */
   readonly evidence?: Fact<string>;
   /**
-   * For a state that does not end by itself, such as a failed job: the script that has it tried again. Asked after each answer for which
-   * the condition does not hold.
+   * For a state that does not recover by itself, such as a failed job: returns a script that triggers a retry. Called after each poll
+   * that does not meet the condition.
    */
   readonly retry?: (value: unknown) => ShellScript | undefined;
-  /** The error when the wait fails, instead of the usual one. */
+  /** The error when the wait fails, instead of the default one. */
   readonly fault?: (reason: string) => Pick<Problem, 'code' | 'message' | 'fix'>;
 }
 
-/** Reboots the host and waits until it answers with a new boot id. */
+/** Reboots the host and waits until it responds with a new boot id. */
 export interface Reboot {
   readonly kind: 'reboot';
   readonly because: string;
@@ -179,7 +178,7 @@ export interface Collect {
   /** On the control node. */
   readonly path: string;
   readonly mode: string;
-  /** Seen on the host before. */
+  /** As observed on the host when the change was planned. */
   readonly sizeBytes: number;
   readonly sha256: string;
 }

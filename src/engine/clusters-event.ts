@@ -1,14 +1,14 @@
 import { type Static, Type } from '@sinclair/typebox';
-import { durationMs, event, fault } from './event-parts.ts';
+import { durationMs, errorSchema, event } from './event-parts.ts';
 
 /**
- * The events of a command over several clusters (`--all`). Between the begin and the end of a cluster come the events of its run, each
- * with the field `cluster`.
+ * The events of a command over several clusters (`--all`). Between `cluster-started` and `cluster-finished` come the events of its run,
+ * each with the field `cluster`.
  */
 
 const cluster = Type.String({ description: 'Name of the cluster.' });
 
-/** How a cluster can be when a command over several has ended. */
+/** The final states of a cluster in a command over several clusters. */
 const clusterEnds = ['well', 'changed', 'postponed', 'failed'] as const;
 
 export const clustersEventSchemas = [
@@ -28,7 +28,7 @@ export const clustersEventSchemas = [
   }),
   event('clusters-started', 'A command over several clusters begins.', {
     command: Type.String({ description: 'The fleet command, without its arguments.' }),
-    clusters: Type.Array(Type.String(), { description: 'Their names, in the order of work.' }),
+    clusters: Type.Array(Type.String(), { description: 'Cluster names, in processing order.' }),
   }),
   event('cluster-started', 'Work on a cluster begins.', { cluster }),
   event('cluster-finished', 'Work on a cluster has ended, or it was left out.', {
@@ -42,21 +42,23 @@ export const clustersEventSchemas = [
     ),
     inventory: Type.String({ description: 'Its inventory, as `-i` names it.' }),
     labels: Type.Record(Type.String(), Type.String()),
-    versions: Type.Array(Type.String(), { description: 'The k3s that its nodes run, newest first.' }),
+    versions: Type.Array(Type.String(), {
+      description: 'The k3s versions that its nodes run, newest first.',
+    }),
     nodes: Type.Optional(Type.Object({ ready: Type.Integer(), all: Type.Integer() })),
     drift: Type.Optional(Type.Integer({ description: 'How many steps `fleet up` would change.' })),
-    error: Type.Optional(fault),
+    error: Type.Optional(errorSchema),
     durationMs,
   }),
-  event('clusters-paused', 'No cluster is begun until a pause is over.', {
-    after: Type.String({ description: 'What it comes after.' }),
+  event('clusters-paused', 'No further cluster is started until the pause ends.', {
+    after: Type.String({ description: 'The clusters that the pause follows.' }),
     until: Type.Optional(
-      Type.String({ format: 'date-time', description: 'Absent if somebody must answer a question.' }),
+      Type.String({ format: 'date-time', description: 'Absent if the pause needs a confirmation.' }),
     ),
   }),
-  event('clusters-stopping', 'No other cluster is begun; those in work are finished.', {
+  event('clusters-stopping', 'No further cluster is started; those in progress are completed.', {
     rule: Type.Optional(
-      Type.String({ description: 'The rule for stopping that holds. Absent after Ctrl-C.' }),
+      Type.String({ description: 'The stop rule that was triggered. Absent after Ctrl-C.' }),
     ),
   }),
   event('clusters-finished', 'The last event of a command over several clusters.', {
@@ -64,14 +66,14 @@ export const clustersEventSchemas = [
       [Type.Literal('done'), Type.Literal('failed'), Type.Literal('stopped'), Type.Literal('interrupted')],
       {
         description:
-          '`failed`: all were tried, and some failed. `stopped`: some were not begun, because of the rule for stopping or a pause. `interrupted`: Ctrl-C.',
+          '`failed`: all were tried, and some failed. `stopped`: some were not started, because of the stop rule or a pause. `interrupted`: Ctrl-C.',
       },
     ),
     well: Type.Integer(),
     changed: Type.Integer(),
     postponed: Type.Integer(),
     failed: Type.Integer(),
-    left: Type.Integer({ description: 'How many were not begun, or not finished.' }),
+    left: Type.Integer({ description: 'Number of clusters that were not started, or not finished.' }),
     durationMs,
   }),
 ] as const;

@@ -1,7 +1,7 @@
 import type { Problem } from '../core/errors.ts';
 import type { StampedEvent } from './event.ts';
 
-/** The fields of a fault that are shown, which are also those in events. */
+/** The fields of an error that are shown and appear in events. */
 export type ShownProblem = Omit<Problem, 'blame'>;
 
 /** The error that an event reports, if it counts as a failure of the run: one that is rescued does not. */

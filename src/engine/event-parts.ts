@@ -2,7 +2,7 @@ import { type TProperties, Type } from '@sinclair/typebox';
 import { Secret } from '../core/secret.ts';
 import { jsonText } from '../core/whole-number.ts';
 
-/** What the schemas of events are made of. */
+/** Building blocks of the event schemas. */
 
 export const host = Type.String({ description: 'Inventory name of the host.' });
 export const names = Type.Array(Type.String());
@@ -16,10 +16,10 @@ const place = Type.Object(
     line: Type.Optional(position),
     column: Type.Optional(position),
   },
-  { description: 'A place in a file; line and column count from 1.' },
+  { description: 'A position in a file; line and column count from 1.' },
 );
 
-export const fault = Type.Object(
+export const errorSchema = Type.Object(
   {
     code: Type.String({ description: 'Stable identifier, see docs/reference/errors.md.' }),
     message: Type.String(),
@@ -28,7 +28,7 @@ export const fault = Type.Object(
     step: Type.Optional(Type.String()),
     where: Type.Optional(place),
   },
-  { description: 'What went wrong, where, and what to do next.' },
+  { description: 'An error, with its location and a suggested fix.' },
 );
 
 /** The schema of a kind of event. */
@@ -43,7 +43,7 @@ export function event<Kind extends string, Properties extends TProperties>(
   );
 }
 
-/** Any value as one line of an event. */
+/** Formats any value as text for an event. */
 export function textOf(value: unknown): string {
   return typeof value === 'string' || value instanceof Secret
     ? String(value)

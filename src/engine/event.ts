@@ -2,7 +2,7 @@ import { type Static, type TObject, type TProperties, Type } from '@sinclair/typ
 import type { Origin } from '../core/secret.ts';
 import { dangerKinds } from './approval/danger.ts';
 import { clustersEventSchemas } from './clusters-event.ts';
-import { durationMs, event, fault, host, names, position } from './event-parts.ts';
+import { durationMs, errorSchema, event, host, names, position } from './event-parts.ts';
 
 /**
  * The events of a run. Terminal, logs and journal show nothing else. Programs may rely on kinds, codes and data, but not on
@@ -13,8 +13,8 @@ const mode = Type.Union([Type.Literal('plan'), Type.Literal('apply')]);
 
 const diff = Type.Object({
   subject: Type.String({ description: 'What is compared, e.g. a path.' }),
-  before: Type.Optional(Type.String({ description: 'Absent where there was nothing.' })),
-  after: Type.Optional(Type.String({ description: 'Absent where nothing is left.' })),
+  before: Type.Optional(Type.String({ description: 'Absent if the subject did not exist.' })),
+  after: Type.Optional(Type.String({ description: 'Absent if the subject is removed.' })),
 });
 
 const task = {
@@ -31,17 +31,16 @@ const dangers = Type.Optional(
       kind: Type.Union(dangerKinds.map((kind) => Type.Literal(kind))),
       what: Type.String(),
       cluster: Type.Optional(
-        Type.Literal(true, { description: 'It happens to the cluster, not only to the host of the task.' }),
+        Type.Literal(true, { description: 'The danger affects the cluster, not only the host of the task.' }),
       ),
     }),
     {
       description:
-        'What it deletes, interrupts or downgrades, or that it begins a new cluster: the lines with `!`.',
+        'Deletions, interruptions, downgrades and the creation of a new cluster: the plan lines marked with `!`.',
     },
   ),
 );
 
-/** How one task ended on one host. */
 const taskStatuses = ['unchanged', 'changed', 'would-change', 'skipped', 'failed', 'failed-ignored'] as const;
 export type TaskStatus = (typeof taskStatuses)[number];
 
@@ -57,7 +56,7 @@ export const eventSchemas = [
   }),
   event('host-connected', 'fleet has logged in to a host.', { host, durationMs }),
   event('host-lost', 'A connection broke; fleet tries to reconnect.', { host, reason: Type.String() }),
-  event('look-finished', 'All questions that could be asked at once were asked, in one trip per host.', {
+  event('look-finished', 'The initial facts were gathered, in one round trip per host.', {
     hosts: Type.Integer(),
     facts: Type.Integer(),
     durationMs,
@@ -82,26 +81,30 @@ export const eventSchemas = [
         Type.Object({
           number: position,
           wave: Type.String({
-            description: 'What is done, in a word: `bootstrap`, `join`, `restart`, `upgrade` …',
+            description: 'The kind of wave: `bootstrap`, `join`, `restart`, `upgrade` …',
           }),
           hosts: names,
           because: Type.String(),
-          awaits: Type.Array(Type.String(), { description: 'What must hold before the next wave.' }),
-          disruption: Type.String({ description: 'What users of the cluster may notice.' }),
+          awaits: Type.Array(Type.String(), {
+            description: 'Conditions that must be met before the next wave.',
+          }),
+          disruption: Type.String({ description: 'Possible impact on users of the cluster.' }),
           what: Type.Optional(
-            Type.String({ description: 'What is done: `restart k3s`. Equal for waves that do the same.' }),
+            Type.String({
+              description: 'The operation: `restart k3s`. Equal for waves with the same operation.',
+            }),
           ),
-          role: Type.Optional(Type.String({ description: 'Of its hosts: `server` or `agent`.' })),
+          role: Type.Optional(Type.String({ description: 'The role of its hosts: `server` or `agent`.' })),
           interrupts: Type.Optional(
             Type.String({
-              description: 'What users will notice. Equal for waves of which they notice the same.',
+              description: 'Certain impact on users. Equal for waves with the same impact.',
             }),
           ),
           dangers,
         }),
         {
           description:
-            'In order. After each wave the rest is planned again, and a change of it is a new event.',
+            'In order. The remaining waves are planned again after each wave; if they change, a new event follows.',
         },
       ),
       leftOut: Type.Array(Type.Object({ host, because: Type.String() }), {
@@ -114,25 +117,25 @@ export const eventSchemas = [
   ),
   event('wave-started', 'The next hosts of a play with `strategy: rolling` begin.', {
     play: Type.String(),
-    wave: Type.String({ description: 'What is done, in a word.' }),
+    wave: Type.String({ description: 'The kind of wave.' }),
     hosts: names,
     because: Type.String(),
     dangers,
     number: position,
     of: position,
   }),
-  event('wave-waiting', 'Something must hold before the next wave, and does not yet.', {
+  event('wave-waiting', 'A condition for the next wave is not met yet.', {
     play: Type.String(),
-    number: Type.Integer({ minimum: 1, description: 'The wave before.' }),
-    host: Type.String({ description: 'The host that is asked.' }),
-    what: Type.String({ description: 'What is waited for.' }),
-    reason: Type.String({ description: 'Why it does not hold yet.' }),
-    deadlineMs: Type.Number({ description: 'When it gives up, from the start of the wait.' }),
+    number: Type.Integer({ minimum: 1, description: 'Number of the previous wave.' }),
+    host: Type.String({ description: 'The host that the condition is about.' }),
+    what: Type.String({ description: 'The awaited condition.' }),
+    reason: Type.String({ description: 'Why the condition is not met yet.' }),
+    deadlineMs: Type.Number({ description: 'Timeout, counted from the start of the wait.' }),
   }),
   event('wave-paused', 'The rollout pauses after a wave, as `pause_after` says.', {
     play: Type.String(),
-    number: Type.Integer({ minimum: 1, description: 'The wave before.' }),
-    after: Type.String({ description: 'What it comes after: `the servers`.' }),
+    number: Type.Integer({ minimum: 1, description: 'Number of the previous wave.' }),
+    after: Type.String({ description: 'The hosts that the pause follows: `the servers`.' }),
     durationMs: Type.Optional(
       Type.Number({
         description: 'Milliseconds until the rollout continues by itself. Absent if it does not.',
@@ -146,11 +149,11 @@ export const eventSchemas = [
   }),
   event('task-waiting', 'A task waits for something.', {
     ...task,
-    what: Type.String({ description: 'What it waits for.' }),
-    reason: Type.String({ description: 'Why it does not hold yet.' }),
-    deadlineMs: Type.Number({ description: 'When it gives up, from the start of the wait.' }),
+    what: Type.String({ description: 'The awaited condition.' }),
+    reason: Type.String({ description: 'Why the condition is not met yet.' }),
+    deadlineMs: Type.Number({ description: 'Timeout, counted from the start of the wait.' }),
   }),
-  event('task-progress', 'How far a long task is.', {
+  event('task-progress', 'Progress of a long task.', {
     ...task,
     text: Type.String(),
     done: Type.Optional(Type.Number()),
@@ -162,7 +165,7 @@ export const eventSchemas = [
     status: Type.Union(taskStatuses.map((status) => Type.Literal(status))),
     because: Type.String(),
     diff: Type.Optional(Type.Array(diff)),
-    actions: Type.Optional(Type.Array(Type.String(), { description: 'What is done, in order.' })),
+    actions: Type.Optional(Type.Array(Type.String(), { description: 'The actions, in order.' })),
     dangers,
     knownAfterApply: Type.Optional(
       Type.Boolean({
@@ -171,27 +174,27 @@ export const eventSchemas = [
     ),
     output: Type.Optional(
       Type.String({
-        description: 'What a command printed. If it is long, a note replaces its end.',
+        description: 'Output of a command. Long output is truncated, with a note.',
       }),
     ),
     digest: Type.Optional(
       Type.String({
         description:
-          'Only if plans are compared: identifies what is done, with the secrets in it, which it does not tell.',
+          'Only if plans are compared: a digest of the change. It covers secrets without revealing them.',
       }),
     ),
     rescued: Type.Optional(
       Type.Boolean({ description: 'It failed inside of a block whose `rescue` runs next.' }),
     ),
-    error: Type.Optional(fault),
+    error: Type.Optional(errorSchema),
     durationMs,
   }),
   event('message', 'A message of a playbook (`debug`).', { ...task, text: Type.String() }),
-  event('warning', 'A warning. The run continues.', { ...fault.properties }),
-  event('host-failed', 'A host leaves the run; no later task runs on it.', { host, error: fault }),
-  event('run-failed', 'An error that belongs to no single host.', { error: fault }),
-  event('interrupted', 'Ctrl-C: running actions are completed, and no other is begun.', {
-    running: Type.Array(Type.String({ description: '`host: task`, still at work.' })),
+  event('warning', 'A warning. The run continues.', { ...errorSchema.properties }),
+  event('host-failed', 'A host leaves the run; no later task runs on it.', { host, error: errorSchema }),
+  event('run-failed', 'An error that belongs to no single host.', { error: errorSchema }),
+  event('interrupted', 'Ctrl-C: running actions are completed, and no new one is started.', {
+    running: Type.Array(Type.String({ description: '`host: task`, still running.' })),
   }),
   event('run-finished', 'The last event of every run.', {
     status: Type.Union([
@@ -211,7 +214,7 @@ export const eventSchemas = [
         ignored: Type.Integer(),
         roundTrips: Type.Integer({ description: 'Batches sent to the host after connecting.' }),
       }),
-      { description: 'Per host: how many tasks ended how.' },
+      { description: 'Task counts by status, for each host.' },
     ),
     durationMs,
   }),
@@ -228,7 +231,7 @@ const origins: Readonly<Record<Exclude<Origin, 'name'>, readonly string[]>> = {
   own: ['fix', 'text', 'what', 'item', 'actions', 'awaits', 'running'],
 };
 
-/** Where the texts of a field come from, to find secrets in them. Fields that are not listed hold names. */
+/** The origin of a field's text, which decides how secrets are detected in it. Fields that are not listed hold names. */
 export function originOf(field: string): Origin {
   const found = Object.entries(origins).find(([, fields]) => fields.includes(field));
   return (found?.[0] as Origin | undefined) ?? 'name';

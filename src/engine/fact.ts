@@ -3,24 +3,24 @@ import { type AskedOfMany, alone, type ShellScript } from '../core/shell.ts';
 import type { Answer } from '../ssh/connection.ts';
 
 /**
- * A small read-only question to a host, with the parser of its answer. Facts with the same key ask the same, so a trip has each
- * only once. Keys are `family:subject` (`file:/etc/hosts`, `service:k3s`), so that check mode can name those that a change touches.
+ * A small read-only query on a host, with the parser for its output. Facts with the same key are the same query, which runs once per
+ * round trip. Keys are `family:subject` (`file:/etc/hosts`, `service:k3s`), so that check mode can name the facts that a change touches.
  */
 export interface Fact<Value> {
   readonly key: string;
   /** POSIX sh for dash, bash and BusyBox ash. Changes nothing; reads no stdin; ends quickly. */
   readonly sh: ShellScript;
-  /** For a question that is asked about many things: alike ones of a trip share one program. `sh` asks this one alone. */
+  /** For a query that runs for many subjects: those of one kind in a round trip share a process. `sh` runs this query alone. */
   readonly ofMany?: AskedOfMany;
-  /** Throws only for an answer that cannot be read. That a tool is missing, or has nothing to say, are values. */
+  /** Throws only for output that cannot be parsed. A missing tool or empty output is a regular value. */
   readonly parse: (answer: Answer) => Value;
   /**
-   * True for facts that change by themselves or by actions on other hosts. They are asked again after any action on any host.
-   * `'cluster'` if it takes more than files on a host, such as for a node's readiness: after a step that only writes files, the answer
-   * stays good for some seconds.
+   * True for facts that change by themselves or through actions on other hosts. They are queried again after any action on any host.
+   * `'cluster'` for facts that writing files cannot change, such as a node's readiness: they stay valid for some seconds after a step
+   * that only writes files.
    */
   readonly volatile?: true | 'cluster';
-  /** How a guard finds out whether an answer still holds. Default, and for `undefined`: `sh` must print exactly the same again. */
+  /** How a guard finds out whether a result is still valid. Default, and for `undefined`: `sh` must print exactly the same again. */
   readonly recheck?: (answer: Answer) => Recheck | undefined;
   /**
    * For check mode: names for the things that the fact is about, which are equal for facts that reach one thing by different paths.
@@ -33,9 +33,9 @@ export interface Fact<Value> {
 
 /** A script, and what it prints as long as a fact is unchanged. */
 export interface Recheck {
-  /** Must neither exit nor exec. Default: the fact's own. */
+  /** Must neither exit nor exec. Default: the fact's `sh`. */
   readonly sh?: ShellScript;
-  /** The output of both streams. Any text may stand between two parts. */
+  /** The output of both streams. Any text may appear between two parts. */
   readonly expected: readonly string[];
   readonly code: number;
 }
@@ -47,17 +47,17 @@ export function touches(patterns: readonly string[], key: string): boolean {
   );
 }
 
-/** Makes a fact that is asked together with others of its kind. */
+/** Makes a fact that is queried together with others of its kind. */
 export function ofMany<Value>(fact: Omit<Fact<Value>, 'sh'> & { readonly ofMany: AskedOfMany }): Fact<Value> {
   return { ...fact, sh: alone(fact.ofMany) };
 }
 
-/** The same for facts that can share a program. */
+/** A key that is equal for facts that can share a process. */
 export function kindOf({ ofMany, key }: Fact<unknown>): string {
   return ofMany === undefined ? key : `${ofMany.before?.text}\n${ofMany.each.text}`;
 }
 
-/** A read-only question to the control node: a local file, the newest release of a channel. */
+/** A read-only query on the control node: a local file, the latest version of a channel. */
 export interface ControlFact<Value> {
   readonly key: string;
   readonly read: () => Promise<Value>;
@@ -68,34 +68,34 @@ export interface ControlFact<Value> {
   readonly lasts?: 'run' | 'until-local-action';
 }
 
-/** A question of a step to its own host, another host, several hosts or the control node. */
+/** A step's query on its host, another host, several hosts or the control node. */
 type Query<Value> = HostQuery<Value> | AttemptedQuery<Value> | EachQuery<Value> | ControlQuery<Value>;
 
 export interface HostQuery<Value> {
   readonly of: 'host';
   readonly fact: Fact<Value>;
-  /** Inventory name. Default: the step's own host. */
+  /** Inventory name. Default: the step's host. */
   readonly host?: string;
-  /** The step only reads it, whatever its `alters` says. For queries that many steps share. */
+  /** The step never alters this fact, regardless of its `alters`. For queries that many steps share. */
   readonly isContext?: true;
 }
 
-/** A question whose answer may be the reason why there is none. */
+/** A query that yields the error instead of failing the step. */
 export interface AttemptedQuery<Value> {
   readonly of: 'attempt';
   readonly fact: Fact<unknown>;
-  /** Never set: it gives the answer its type. */
+  /** Never set: it only carries the result type. */
   readonly valueType?: (value: Value) => void;
 }
 
 export interface EachQuery<Value> {
   readonly of: 'each';
-  /** The fact for a host, where hosts are asked different ones: about files in a folder that differs, for example. */
+  /** The fact for a host, if it varies by host, for example with the data directory. */
   readonly factFor?: (host: string) => Fact<unknown>;
-  /** The fact for all hosts, or that of the first one. */
+  /** The fact for all hosts, or for the first host if `factFor` is set. */
   readonly fact: Fact<unknown>;
   readonly hosts: readonly string[];
-  /** Never set: it gives the answer its type, a map from host name to value. */
+  /** Never set: it only carries the result type, a map from host name to value. */
   readonly valueType?: (value: Value) => void;
 }
 
@@ -113,23 +113,23 @@ interface Correction<Value> {
 
 export type Queries<Observed> = { readonly [Name in keyof Observed]: Query<Observed[Name]> };
 
-/** Asks the step's own host. */
+/** Queries the step's host. */
 export function ask<Value>(fact: Fact<Value>): HostQuery<Value> {
   return { of: 'host', fact };
 }
 
-/** Asks the step's own host, which may be out of reach. A run does not fail at its first look because of such a host. */
+/** Queries the step's host, which may be unreachable. Such a host does not fail the run when the initial facts are gathered. */
 export function attempt<Value>(fact: Fact<Value>): AttemptedQuery<Value | FleetError> {
   return { of: 'attempt', fact };
 }
 
-/** Asks another host of the inventory. The step fails if that host does not answer. */
+/** Queries another inventory host. The step fails if that host is unreachable. */
 export function askOn<Value>(host: string, fact: Fact<Value>): HostQuery<Value> {
   return { of: 'host', host, fact };
 }
 
 /**
- * Asks several hosts. A host that does not answer is `undefined` in the map, and the step decides what that means.
+ * Queries several hosts. An unreachable host is `undefined` in the map, and the step decides what that means.
  * @param fact the same for all, or made for each host
  */
 export function askEach<Value>(
@@ -141,7 +141,7 @@ export function askEach<Value>(
     : { of: 'each', fact, hosts };
 }
 
-/** The fact that a question asks of one of its hosts. */
+/** The fact that a query reads on one of its hosts. */
 export function factAsked(
   query: HostQuery<unknown> | AttemptedQuery<unknown> | EachQuery<unknown>,
   host: string,
@@ -149,7 +149,7 @@ export function factAsked(
   return (query.of === 'each' ? query.factFor?.(host) : undefined) ?? query.fact;
 }
 
-/** The hosts that a question is asked of. `own` is the host that the step works on. */
+/** The hosts that a query runs on. `own` is the host that the step works on. */
 export function hostsAsked(
   query: HostQuery<unknown> | AttemptedQuery<unknown> | EachQuery<unknown>,
   own: string,
@@ -162,7 +162,7 @@ export function askControl<Value>(fact: ControlFact<Value>): ControlQuery<Value>
   return { of: 'control', fact };
 }
 
-/** Asks the control node, and corrects its answer by a fact of some hosts. The step gets only the corrected value. */
+/** Queries the control node, and corrects the result with a fact of some hosts. The step gets only the corrected value. */
 export function askCorrected<Value, OfHost>(
   fact: ControlFact<Value>,
   [hosts, ofHost]: readonly [hosts: readonly string[], fact: Fact<OfHost>],
@@ -176,7 +176,7 @@ type AnyQueries = Queries<Record<string, unknown>>;
 
 const correctionName = (name: string): string => `${name} (correction)`;
 
-/** The questions of a step, and those of their corrections. */
+/** The queries of a step, plus the queries of their corrections. */
 export function withCorrections(queries: AnyQueries): AnyQueries {
   const more = Object.entries(queries).flatMap(([name, asked]) =>
     asked.of === 'control' && asked.correction ? [[correctionName(name), asked.correction.question]] : [],
@@ -184,7 +184,7 @@ export function withCorrections(queries: AnyQueries): AnyQueries {
   return more.length === 0 ? queries : { ...queries, ...Object.fromEntries(more) };
 }
 
-/** The answers to `withCorrections`, as the step takes them. */
+/** Applies the corrections to the results of `withCorrections`. */
 export function correctedAnswers(
   queries: AnyQueries,
   answers: Record<string, unknown>,

@@ -1,8 +1,8 @@
 import type { FleetError, Place } from '../core/errors.ts';
 
 /**
- * The variables of one host, with Ansible's precedence applied. Templates are filled in when a value is read, so unused ones may
- * be wrong.
+ * The variables of one host, with Ansible's precedence applied. Templates are rendered when a value is read, so errors in unused ones do
+ * not matter.
  */
 export interface Variables {
   /** All names, sorted. */
@@ -18,22 +18,22 @@ export interface Variables {
    */
   get(name: string): unknown;
   /**
-   * The values of a variable at every level that sets it (group, host, play, `-e` …), the weakest first. For the few lists that
-   * add up.
+   * The values of a variable at every level that sets it (group, host, play, `-e` …), lowest precedence first. For the few lists that are
+   * merged across levels.
    * @throws FleetError as `get` does
    */
   levels(name: string): readonly unknown[];
   /**
-   * Adds stronger variables (play vars, registered results, loop items). Templates in them see all variables.
-   * @param outranksExtra they are stronger than `-e` too
+   * Adds variables with higher precedence (play vars, registered results, loop items). Templates in them see all variables.
+   * @param outranksExtra they override `-e` too
    */
   with(more: Readonly<Record<string, unknown>>, where?: Place, outranksExtra?: boolean): Variables;
   /**
    * The same variables for a step that takes them as they are written: only values from a vault are `Secret`s, and integers beyond 2^53
-   * are texts.
+   * are strings.
    */
   asWritten?(): Variables;
-  /** Fills in the templates in any value. As in Ansible, a string that is one expression keeps the type of its result. */
+  /** Renders the templates in any value. As in Ansible, a string that is one expression keeps the type of its result. */
   template(value: unknown, where?: Place): unknown;
   /** Tests a Jinja expression without braces (`when`, `until`, `changed_when`). */
   test(expression: string | boolean, where?: Place): boolean;
@@ -55,14 +55,14 @@ export interface Group {
   readonly ownHosts: readonly string[];
   readonly children: readonly string[];
   readonly parents: readonly string[];
-  /** The groups under which its own hosts are written. More than one is usually a mistake. */
+  /** The groups under which the inventory lists this group's direct hosts. More than one is usually a mistake. */
   readonly writtenBelow: readonly string[];
   readonly where?: Place;
 }
 
 /** A whole inventory. It does not change during a run. */
 export interface Fleet {
-  /** The files, folders or host lists that it was read from, as the user named them. */
+  /** The files, directories or host lists that the inventory was read from, as the user named them. */
   readonly sources: readonly string[];
   /** In inventory order. */
   readonly hosts: ReadonlyMap<string, Host>;

@@ -7,7 +7,7 @@ import type { StampedEvent } from './event.ts';
 import { clusterInRunId } from './run-id.ts';
 
 /** How many journals are kept of each cluster, and of all runs without a cluster together. */
-const keptOfEach = 50;
+const journalsPerCluster = 50;
 
 /** The events of a run on disk, one JSON object in each line: `FOLDER/RUN.jsonl`. Past runs are shown again from it. */
 export interface Journal {
@@ -31,23 +31,23 @@ export function openJournal(folder: string, runId: string, onLost: (error: Error
   };
 }
 
-/** Another process may have removed it already. One that belongs to another user stays: the new journal matters more. */
+/** Another process may have removed the file already. A file that belongs to another user stays: the new journal matters more. */
 function remove(path: string): void {
   try {
     rmSync(path, { force: true });
   } catch {}
 }
 
-/** What has to go from a folder before the next journal of each cluster is written. */
+/** The journals to delete from a directory before the next journal of each cluster is written. */
 interface Surplus {
   readonly byCluster: ReadonlyMap<string, readonly string[]>;
-  /** Of releases that did not name the cluster: they go when there are as many newer ones, of whatever cluster. */
+  /** Journals from fleet versions that did not record the cluster. They are deleted once there are enough newer ones, of any cluster. */
   readonly unnamed: readonly string[];
-  /** The clusters that have used it. */
+  /** The clusters whose surplus was already deleted. */
   readonly used: Set<string>;
 }
 
-/** A folder with 2,000 clusters has 100,000 journals, so a run over many clusters reads it only once. */
+/** A directory with 2,000 clusters has 100,000 journals, so a run over many clusters reads it only once. */
 const surplusIn = new Map<string, Surplus>();
 
 function outdated(folder: string, cluster: string): readonly string[] {
@@ -69,7 +69,7 @@ function readSurplus(folder: string): Surplus {
     const cluster = clusterInRunId(name.slice(0, -'.jsonl'.length));
     if (cluster !== undefined) kept(byCluster, cluster, () => []).push(name);
   }
-  const older = (all: readonly string[]): readonly string[] => all.slice(0, -(keptOfEach - 1));
+  const older = (all: readonly string[]): readonly string[] => all.slice(0, -(journalsPerCluster - 1));
   return {
     byCluster: new Map(
       [...byCluster]

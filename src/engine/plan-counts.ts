@@ -11,7 +11,7 @@ export interface PlanCounts {
   readonly failed: number;
 }
 
-/** How many changes a plan is sure of, by host. */
+/** The number of changes by host, without those that are only known after apply. */
 export function changesByHost(events: readonly StampedEvent[]): ReadonlyMap<string, number> {
   const counts = new Map<string, number>();
   for (const event of events)
@@ -27,7 +27,6 @@ function isDecidedChange(event: StampedEvent): event is TaskEnd {
   return isChange(event) && event.knownAfterApply !== true;
 }
 
-/** Counts the changes, unchanged tasks and failures of a plan. */
 export function countPlan(events: readonly StampedEvent[]): PlanCounts {
   const ends = events.filter((event) => event.kind === 'task-finished');
   const changes = ends.filter(isChange);

@@ -8,7 +8,7 @@ export interface Condition {
   readonly where?: Place;
 }
 
-/** What tasks and includes have in common. Their templates are not filled in yet. */
+/** Fields shared by tasks and includes. Their templates are not rendered yet. */
 interface Written {
   readonly name: string;
   readonly where?: Place;
@@ -16,22 +16,21 @@ interface Written {
   readonly tags: readonly string[];
   readonly vars: Readonly<Record<string, unknown>>;
   readonly loop?: Loop;
-  /** Defaults of its role: the weakest variables of all. */
+  /** Defaults of the task's role: the lowest precedence. */
   readonly defaults?: Readonly<Record<string, unknown>>;
-  /** Parameters of its role and of the includes around it: stronger than registered results and facts, as in Ansible. */
+  /** Parameters of the role and of enclosing includes. As in Ansible, they override registered results and facts. */
   readonly params?: Readonly<Record<string, unknown>>;
-  /** What `meta: end_role` ends. */
+  /** The role that `meta: end_role` ends. */
   readonly role?: RoleRun;
-  /** The loop variables of the includes around it: stronger than registered results and facts. */
+  /** Loop variables of enclosing includes. They override registered results and facts. */
   readonly loopVars?: Readonly<Record<string, unknown>>;
   readonly args?: unknown;
-  /** For `ansible_failed_task`: its name without the role's, empty if it has none, and its step as written. */
+  /** For `ansible_failed_task`: the name without the role prefix (empty if unnamed), and the step as written. */
   readonly declared?: { readonly name: string; readonly action: string };
   /** A failure on one host ends the run for all. */
   readonly anyErrorsFatal?: boolean;
 }
 
-/** A task as the playbook has it. */
 export interface Task extends Written {
   readonly kind: 'task';
   readonly step: AnyStep;
@@ -47,11 +46,11 @@ export interface Task extends Written {
   /** Other names that notify a handler. */
   readonly listen: readonly string[];
   readonly runOnce: boolean;
-  /** The host to act on instead, with the variables of this one. */
+  /** The host to run on instead, with the variables of the original host. */
   readonly delegateTo?: string;
-  /** Facts that it sets belong to the host in `delegateTo`. */
+  /** Facts that the task sets belong to the host in `delegateTo`. */
   readonly delegateFacts?: boolean;
-  /** Default: as the inventory says. */
+  /** Default: the inventory's settings. */
   readonly become?: TaskBecome;
   readonly environment: Readonly<Record<string, unknown>>;
   readonly noLog: boolean;
@@ -61,16 +60,16 @@ export interface Task extends Written {
   readonly searchPath: readonly string[];
   /** For `meta:` tasks. Their `step` does nothing. */
   readonly meta?: MetaAction;
-  /** The `flush_handlers` between two sections of a play, which is not written in it. */
+  /** The implicit `flush_handlers` between two sections of a play. */
   readonly isImplicit?: true;
   readonly diff?: boolean;
   /** How many hosts run it at the same time. */
   readonly throttle?: number;
   readonly templated?: TemplatedSettings;
-  /** The task in the included file, which all hosts share: `run_once` and `throttle` count by it. */
+  /** The task in the included file, shared by all hosts. `run_once` and `throttle` use it as their key. */
   readonly origin?: Task;
-  /** The task as written, if the templates of its keywords are filled in here. */
-  readonly unsettled?: Task;
+  /** The original task, if this one is a copy with its keyword templates rendered. */
+  readonly unrendered?: Task;
   /** The text of the template files that it renders, as far as they are known before the run. */
   readonly templateSources?: readonly string[];
 }
@@ -80,26 +79,28 @@ export interface RoleRun {
   readonly name: string;
 }
 
-/** The variables of a role, and its defaults. */
 export interface RoleVariables {
   readonly vars: Readonly<Record<string, unknown>>;
   readonly defaults: Readonly<Record<string, unknown>>;
 }
 
-export type MetaAction =
-  | 'flush_handlers'
-  | 'end_play'
-  | 'end_host'
-  | 'end_batch'
-  | 'end_role'
-  | 'clear_host_errors'
-  | 'clear_facts'
-  | 'noop'
-  | 'reset_connection';
+export const metaActions = [
+  'flush_handlers',
+  'end_play',
+  'end_host',
+  'end_batch',
+  'end_role',
+  'clear_host_errors',
+  'clear_facts',
+  'noop',
+  'reset_connection',
+] as const;
+
+export type MetaAction = (typeof metaActions)[number];
 
 /**
- * Settings that are written as templates (`ignore_errors: "{{ ansible_check_mode }}"`). They replace the constants of the same
- * name in the task, unless they give `omit`. Until then `noLog` is true there, and all others are as inherited.
+ * Keywords that are written as templates (`ignore_errors: "{{ ansible_check_mode }}"`). Once rendered, they replace the task's constants
+ * of the same name, unless they yield `omit`. Until then `noLog` is true, and the others keep their inherited values.
  */
 export interface TemplatedSettings {
   readonly become?: string;
@@ -115,7 +116,7 @@ export interface TemplatedSettings {
   readonly delaySeconds?: string;
   readonly deadlineSeconds?: string;
   readonly throttle?: string;
-  /** Mappings, or templates that give one. Later ones are stronger. */
+  /** Mappings, or templates that yield one. Later entries override earlier ones. */
   readonly environment?: readonly (string | Readonly<Record<string, unknown>>)[];
 }
 
@@ -123,7 +124,7 @@ export interface TaskBecome {
   readonly enabled: boolean;
   readonly method?: string;
   readonly user?: string;
-  /** Variables that the play or task sets. They are stronger than the inventory's. */
+  /** Variables that the play or task sets. They override the inventory's.. */
   readonly variables?: {
     readonly ansible_become?: boolean;
     readonly ansible_become_user?: string;
@@ -145,7 +146,7 @@ export interface Loop {
   readonly extended?: boolean;
   /** Leaves `allitems` out of `ansible_loop`. */
   readonly omitsAllItems?: boolean;
-  /** The loop ends after an item for which all of these hold. */
+  /** The loop ends after an item for which all of these conditions are true. */
   readonly breakWhen?: readonly Condition[];
   /** The keys of `loop_control` that are written as templates. */
   readonly templated?: Readonly<Record<string, string>>;
@@ -190,8 +191,7 @@ export interface Play {
   readonly handlers: readonly Task[];
   readonly vars: Readonly<Record<string, unknown>>;
   /**
-   * Reads `vars_files`, whose names may be templates. They are stronger than `vars`. Names that need facts are skipped until
-   * there are facts.
+   * Reads `vars_files`, whose names may be templates. They override `vars`. Names that need facts are skipped until there are facts.
    * @throws FleetError for a file that does not exist
    */
   readonly varsFiles?: (scope: Variables, hasFacts: boolean) => Readonly<Record<string, unknown>>;
@@ -203,7 +203,7 @@ export interface Play {
   readonly maxFailPercentage?: number;
   /** At least one task has `ignore_unreachable`. */
   readonly ignoresUnreachable?: true;
-  /** Defaults of all its roles: the weakest variables of all. */
+  /** Defaults of all roles in the play: the lowest precedence. */
   readonly defaults?: Readonly<Record<string, unknown>>;
   /** `rolling`: the state of the cluster decides which hosts are next. */
   readonly strategy?: 'linear' | 'free' | 'rolling';

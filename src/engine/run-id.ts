@@ -3,8 +3,8 @@ import { createHash, randomBytes } from 'node:crypto';
 const form = /^\d{8}-\d{6}-[0-9a-f]{6}(?:-(.+))?$/;
 
 /**
- * Sorts by time and ends with the cluster: `20261120-203700-1f3a5c-shop-1`. The journal of the run is called like this.
- * @param cluster a name that no other cluster has whose journals are in the same folder; absent for runs without a cluster
+ * Sorts by time and ends with the cluster: `20261120-203700-1f3a5c-shop-1`. It is also the file name of the run's journal.
+ * @param cluster unique among the clusters that share a journal directory; absent for runs without a cluster
  */
 export function newRunId(cluster?: string, now = new Date()): string {
   const digits = now.toISOString().replaceAll(/[-:]/g, '').replace('T', '-').slice(0, 15);

@@ -10,27 +10,27 @@ import type { CheckArgs } from './step.ts';
 export interface RunOptions {
   /** The fleet command, for the journal: `up`. */
   readonly command: string;
-  /** The cluster, for the identifier of the run: no other cluster whose journals are in the same folder may have this name. */
+  /** The cluster, for the identifier of the run: unique among the clusters that share a journal directory. */
   readonly cluster?: string;
   readonly fleet: Fleet;
   readonly plays: readonly Play[];
-  /** Opens connections and says as whom tasks run. */
+  /** Opens connections and chooses the user that tasks run as. */
   readonly open: OpenConnection;
   readonly checkArgs: CheckArgs;
   readonly emit: (event: StampedEvent) => void;
   readonly redactor: Redactor;
-  /** Fires once for Ctrl-C: running tasks are completed, and no other is begun. */
+  /** Fires once for Ctrl-C: running tasks are completed, and no new one is started. */
   readonly signal: AbortSignal;
   readonly forks?: number;
   readonly extraVars?: Readonly<Record<string, unknown>>;
   /**
-   * Hosts that the tasks of others ask about, such as the servers of a cluster. All of them that answer are locked before the first
-   * change, so that runs that reach one in common see each other.
+   * Hosts that the tasks of other hosts query, such as the servers of a cluster. All reachable ones are locked before the first change,
+   * so that two runs with a common leader exclude each other.
    */
   readonly leaders?: readonly string[];
   /** Marks each planned change with a digest, so that plans can be compared. */
   readonly digests?: KeyedDigests;
-  /** Opens vault text that a step finds on the control node. */
+  /** Decrypts vault text that a step finds on the control node. */
   readonly decrypt?: (ciphertext: string) => Secret;
   /** Decides which hosts are next in plays with `strategy: rolling`. */
   readonly waves?: WaveSource;
@@ -38,7 +38,7 @@ export interface RunOptions {
   readonly mayBeDown?: readonly string[];
   /** `--step`: called before each task, once for all hosts. */
   readonly confirmTask?: (name: string) => Promise<boolean>;
-  /** Asks whether a paused rollout continues. Absent if nobody can be asked. */
+  /** Asks whether a paused rollout continues. Absent in a non-interactive run. */
   readonly confirmPause?: (query: string) => Promise<boolean>;
   /** Runs each task alone, on facts queried for that task. Slow: the reference that every optimization must agree with. */
   readonly oneByOne?: true;

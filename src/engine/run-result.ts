@@ -26,15 +26,15 @@ export function resultOf(
   return { status: signal.aborted ? 'interrupted' : status, changed, failed };
 }
 
-/** How the tasks ended, by host. Hosts outside of the plays are listed only if something was done there. */
+/** Task counts by host. Hosts outside the plays are listed only if something was done there. */
 export function hostCounts(
   states: ReadonlyMap<string, HostState>,
   isInPlays: (host: string) => boolean,
   roundTripsOf: (host: string) => number,
 ): EventOf<'run-finished'>['hosts'] {
   const shown = [...states].filter(([host, { failed, counts }]) => {
-    const isWorthIt = failed !== undefined || Object.values(counts).some((count) => count > 0);
-    return host !== '' && (isInPlays(host) || isWorthIt);
+    const hasActivity = failed !== undefined || Object.values(counts).some((count) => count > 0);
+    return host !== '' && (isInPlays(host) || hasActivity);
   });
   return Object.fromEntries(
     shown.map(([host, { counts }]) => [host, { ...counts, roundTrips: roundTripsOf(host) }]),

@@ -4,13 +4,13 @@ import { kept } from '../core/once-per.ts';
 import { secretsIn } from '../core/secret.ts';
 import type { Approval } from './approval/approval.ts';
 import { type EmitEvent, type Event, originOf, type StampedEvent } from './event.ts';
-import { FirstLook } from './facts/first-look.ts';
+import { InitialFacts } from './facts/first-look.ts';
 import type { Host } from './fleet.ts';
-import { ControlAnswers } from './hosts/control-answers.ts';
+import { ControlFacts } from './hosts/control-answers.ts';
 import { Locks } from './hosts/lock.ts';
 import { Sessions } from './hosts/sessions.ts';
 import type { Play } from './play.ts';
-import { type Foreseen, Rolling } from './rolling/rolling.ts';
+import { type EarlyPreviews, Rolling } from './rolling/rolling.ts';
 import { type HostState, newHostState, type RunContext } from './run-context.ts';
 import { newRunId } from './run-id.ts';
 import type { RunOptions } from './run-options.ts';
@@ -19,41 +19,30 @@ import { runBatch } from './tasks/batch-run.ts';
 import { batchesOf, endsTheRun } from './tasks/batches.ts';
 import { mayChange } from './tasks/entries.ts';
 
-export type { RunResult } from './run-result.ts';
-
-/** Hosts worked on at the same time unless `--forks` says otherwise. ssh/ limits connections by itself. */
+/** Hosts worked on at the same time unless `--forks` says otherwise. ssh/ has a separate limit on connections. */
 const defaultForks = 100;
-
-/** One run over a fleet. Several calls share what was seen, as long as it is fresh. */
-export interface Run {
-  readonly id: string;
-  /** Decides everything and changes nothing. */
-  plan(): Promise<RunResult>;
-  /** @param approval of a plan: the run stops before a danger that is not in it */
-  apply(approval?: Approval): Promise<RunResult>;
-  close(): Promise<void>;
-}
 
 /** Prepares a run. Nothing is connected to before `plan` or `apply`. */
 export function openRun(options: RunOptions): Run {
-  return new FleetRun(options);
+  return new Run(options);
 }
 
-class FleetRun implements Run {
+/** One run over a fleet. `plan` and `apply` share facts as long as they are fresh. */
+export class Run {
   readonly id: string;
   readonly #sessions: Sessions;
-  readonly #firstLook: FirstLook;
-  readonly #control: ControlAnswers;
+  readonly #initialFacts: InitialFacts;
+  readonly #control: ControlFacts;
   readonly #locks: Locks;
   readonly #emit: EmitEvent;
   #sequence = 0;
   readonly #running = new Set<string>();
-  /** Previews of later rolling plays, with the tick of the clock: any action on any host makes them worthless. */
-  readonly #foreseen = new Map<Play, { readonly previews: Foreseen; readonly tick: number }>();
+  /** Previews of later rolling plays, with their clock tick: any action on any host invalidates them. */
+  readonly #earlyPreviews = new Map<Play, { readonly previews: EarlyPreviews; readonly tick: number }>();
 
   constructor(private readonly options: RunOptions) {
     this.id = newRunId(options.cluster);
-    // Every host at work listens to it; Node warns from eleven on.
+    // Every active host adds a listener; Node warns above ten.
     setMaxListeners(0, options.signal);
     this.#emit = (event: Event) => {
       this.#sequence += 1;
@@ -63,17 +52,19 @@ class FleetRun implements Run {
     const onAbort = (): void => this.#emit({ kind: 'interrupted', running: [...this.#running] });
     options.signal.addEventListener('abort', onAbort, { once: true });
     this.#sessions = new Sessions(options.open, this.#emit);
-    this.#control = new ControlAnswers(this.#sessions.clock);
+    this.#control = new ControlFacts(this.#sessions.clock);
     this.#locks = new Locks(this.id, () =>
       (options.leaders ?? []).map((host) => this.#sessions.of(host, { enabled: true })),
     );
-    this.#firstLook = new FirstLook(this.#sessions, options);
+    this.#initialFacts = new InitialFacts(this.#sessions, options);
   }
 
+  /** Decides everything and changes nothing. */
   plan(): Promise<RunResult> {
     return this.#run('plan');
   }
 
+  /** @param approval of a plan: the run stops before a danger that the plan did not list */
   apply(approval?: Approval): Promise<RunResult> {
     return this.#run('apply', approval);
   }
@@ -93,17 +84,17 @@ class FleetRun implements Run {
       hosts: hosts.size,
     });
     try {
-      await this.#firstLook.take(context);
+      await this.#initialFacts.take(context);
       await this.#plays(context);
     } catch (thrown) {
       const [error] = asFleetErrors(thrown);
       this.#emit({ kind: 'run-failed', error: error.toFault() });
       states.set('', { ...newHostState(), failed: error });
     } finally {
-      if (mode === 'plan') this.#sessions.endForesight();
+      if (mode === 'plan') this.#sessions.clearPredictions();
       else await this.#locks.release();
     }
-    const isLeftOut = (host: string): boolean => this.#firstLook.isLeftOut(host);
+    const isLeftOut = (host: string): boolean => this.#initialFacts.isLeftOut(host);
     const result = resultOf(states, isLeftOut, mode, this.options.signal);
     this.#emit({
       kind: 'run-finished',
@@ -118,7 +109,7 @@ class FleetRun implements Run {
     return result;
   }
 
-  /** Before the first play that may change anything, the later rolling plays are asked whether they will be refused. */
+  /** Before the first play that may change anything, checks whether the planner would refuse a later rolling play. */
   async #plays(context: RunContext): Promise<void> {
     const { plays } = this.options;
     let isAsked = context.mode === 'plan';
@@ -126,29 +117,29 @@ class FleetRun implements Run {
       if (!isAsked && play.strategy !== 'rolling' && mayChange(play)) {
         isAsked = true;
         for (const later of plays.slice(index + 1)) {
-          if (this.#hasLostAll(context, later)) return;
+          if (this.#haveAllFailed(context, later)) return;
           if (later.strategy !== 'rolling' || later.hosts.length === 0 || context.signal.aborted) continue;
           const tick = context.clock.now;
-          this.#foreseen.set(later, { previews: await this.#rolling(context, later).foresee(), tick });
+          this.#earlyPreviews.set(later, { previews: await this.#rolling(context, later).foresee(), tick });
         }
       }
       if (!(await this.#play(context, play))) return;
     }
   }
 
-  /** All hosts of a rolling play have failed and said why. The planner would refuse for the same reason. */
-  #hasLostAll(context: RunContext, play: Play): boolean {
+  /** Whether all hosts of a rolling play have failed and reported why. The planner would only repeat that reason. */
+  #haveAllFailed(context: RunContext, play: Play): boolean {
     const { strategy, hosts } = play;
     if (this.options.waves?.continuesWithout?.(play) === true) return false;
     const isLost = ({ name }: Host): boolean =>
-      context.stateOf(name).failed !== undefined && !this.#firstLook.isLeftOut(name);
+      context.stateOf(name).failed !== undefined && !this.#initialFacts.isLeftOut(name);
     return strategy === 'rolling' && hosts.length > 0 && hosts.every(isLost);
   }
 
   #rolling(context: RunContext, play: Play): Rolling {
     const source = this.options.waves ?? noWaves(play);
-    const { askedAt } = this.#firstLook;
-    const foreseen = this.#foreseen.get(play);
+    const { askedAt } = this.#initialFacts;
+    const foreseen = this.#earlyPreviews.get(play);
     const previews = foreseen?.tick === context.clock.now ? foreseen.previews : undefined;
     return new Rolling(context, play, source, this.#sessions, this.#forks, askedAt, previews);
   }
@@ -175,7 +166,7 @@ class FleetRun implements Run {
       fleet,
       emit: this.#emit,
       checkArgs: (step, args, where) => {
-        // Secrets of the playbook, or typed for it, are in no inventory.
+        // Secrets from the playbook or a prompt are not in the inventory.
         for (const secret of secretsIn(args)) redactor.add(secret);
         return this.options.checkArgs(step, args, where);
       },
@@ -186,8 +177,8 @@ class FleetRun implements Run {
       signal,
       beforeChange: (session) => this.#locks.acquire(session),
       clock: this.#sessions.clock,
-      foresightOf: (host) => this.#sessions.foresightOf(host),
-      isControlNode: (host) => this.#firstLook.isControlNode(host),
+      predictionsOf: (host) => this.#sessions.predictionsOf(host),
+      isControlNode: (host) => this.#initialFacts.isControlNode(host),
       oneByOne: this.options.oneByOne,
       afterReboot: (host) => this.#locks.takeAgain(host),
       running: this.#running,
@@ -208,7 +199,7 @@ class FleetRun implements Run {
   async #play(context: RunContext, play: Play): Promise<boolean> {
     const alive = play.hosts.filter((host) => context.stateOf(host.name).failed === undefined);
     if (play.hosts.length === 0) return true;
-    // Without an event: a play that is not begun must not look like one with nothing to change.
+    // Without an event: a play that never started must not look like one with nothing to change.
     if (context.signal.aborted) return false;
     this.#emit({
       kind: 'play-started',
@@ -217,7 +208,7 @@ class FleetRun implements Run {
       mode: context.mode,
     });
     if (alive.length < play.hosts.length && play.anyErrorsFatal) return false;
-    if (this.#hasLostAll(context, play)) return false;
+    if (this.#haveAllFailed(context, play)) return false;
     if (play.strategy === 'rolling') return this.#rolling(context, play).run();
     const batches = batchesOf(alive, play.serial);
     for (const [index, batch] of batches.entries()) {
@@ -248,7 +239,7 @@ class FleetRun implements Run {
 function noWaves(play: Play): never {
   throw usageError({
     code: 'NO_WAVES',
-    message: `the play ${play.name} has strategy: rolling, and there is no cluster whose state decides which hosts are next`,
+    message: `the play ${play.name} has strategy: rolling, which needs an inventory with a k3s cluster`,
     fix: 'Use an inventory with a cluster, or serial: 1.',
     where: play.where,
   });

@@ -6,7 +6,7 @@ import { jsonText } from '../core/whole-number.ts';
 import { commaParts } from '../core/words.ts';
 import type { Host } from './fleet.ts';
 
-/** Reads variables of a host as the types that fleet works with. @throws FleetError VARIABLE_TYPE, from every method */
+/** Reads variables of a host as typed values. @throws FleetError VARIABLE_TYPE, from every method */
 export class SettingValues {
   constructor(readonly host: Host) {}
 
@@ -17,7 +17,7 @@ export class SettingValues {
     const plain = value instanceof Secret ? value.reveal() : value;
     if (typeof plain === 'string') return plain === '' ? undefined : plain;
     if (['number', 'bigint', 'boolean'].includes(typeof plain)) return String(plain);
-    throw this.#wrong(name, 'text', value);
+    throw this.#typeError(name, 'text', value);
   }
 
   secret(name: string): Secret | undefined {
@@ -35,13 +35,13 @@ export class SettingValues {
   /** Arguments of a command line, as text or a list. An item may be a flag with its value. */
   args(name: string): string | undefined {
     const value = this.host.vars.get(name);
-    return Array.isArray(value) ? this.#texts(name, value)?.join(' ') : this.text(name);
+    return Array.isArray(value) ? this.#strings(name, value)?.join(' ') : this.text(name);
   }
 
   number(name: string): number | undefined {
     const text = this.text(name);
     if (text === undefined) return undefined;
-    if (!/^\s*\d+\s*$/.test(text)) throw this.#wrong(name, 'a whole number');
+    if (!/^\s*\d+\s*$/.test(text)) throw this.#typeError(name, 'a whole number');
     return Number(text);
   }
 
@@ -49,15 +49,15 @@ export class SettingValues {
     const text = this.text(name);
     const truth = truthOf(text);
     if (text === undefined || truth !== undefined) return truth;
-    throw this.#wrong(name, 'yes or no');
+    throw this.#typeError(name, 'yes or no');
   }
 
-  /** A list, or a text with commas. */
+  /** A list, or a comma-separated string. */
   list(name: string): readonly string[] | undefined {
-    return this.#texts(name, this.host.vars.get(name));
+    return this.#strings(name, this.host.vars.get(name));
   }
 
-  #texts(name: string, value: unknown): readonly string[] | undefined {
+  #strings(name: string, value: unknown): readonly string[] | undefined {
     if (value === undefined || value === null || value === '') return undefined;
     if (!Array.isArray(value)) return commaParts(this.#itemText(name, value));
     return value.map((item: unknown) => this.#itemText(name, item));
@@ -67,7 +67,7 @@ export class SettingValues {
     const value = this.host.vars.get(name);
     if (value === undefined || value === null || value === '') return undefined;
     if (typeof value !== 'object' || Array.isArray(value) || value instanceof Secret) {
-      throw this.#wrong(name, 'a dict', value);
+      throw this.#typeError(name, 'a dict', value);
     }
     return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, this.#itemText(name, item)]));
   }
@@ -76,7 +76,7 @@ export class SettingValues {
     const text = this.text(name);
     if (text === undefined) return undefined;
     const found = choices.find((choice) => choice === text);
-    if (found === undefined) throw this.#wrong(name, `one of ${choices.join(', ')}`);
+    if (found === undefined) throw this.#typeError(name, `one of ${choices.join(', ')}`);
     return found;
   }
 
@@ -84,11 +84,11 @@ export class SettingValues {
     if (item instanceof Secret) return item.reveal();
     if (item === null) return '';
     if (typeof item === 'object' || item === undefined)
-      throw this.#wrong(name, 'made of single values', item);
+      throw this.#typeError(name, 'made of single values', item);
     return String(item);
   }
 
-  #wrong(name: string, desired: string, value = this.host.vars.get(name)): Error {
+  #typeError(name: string, expected: string, value = this.host.vars.get(name)): Error {
     const where = this.host.vars.where(name);
     const kind = Array.isArray(value)
       ? 'a list'
@@ -97,8 +97,8 @@ export class SettingValues {
         : jsonText(value);
     return usageError({
       code: 'VARIABLE_TYPE',
-      message: `"${name}" must be ${desired}, not ${kind}`,
-      fix: `Correct it; \`fleet explain ${name}\` says what it takes.`,
+      message: `"${name}" must be ${expected}, not ${kind}`,
+      fix: `Correct the value; \`fleet explain ${name}\` lists the valid ones.`,
       host: this.host.name,
       where,
     });

@@ -7,13 +7,13 @@ import type { Danger } from './approval/danger.ts';
 import type { Queries } from './fact.ts';
 import type { Fleet, Host, Variables } from './fleet.ts';
 
-/** What a step knows of its host without asking it. */
+/** The inventory data of a host that a step can read without a query. */
 export interface HostView {
   readonly name: string;
   readonly groups: readonly string[];
   readonly vars: Variables;
   readonly fleet: Fleet;
-  /** The folders in which local files are searched, in this order: the playbook's, then its `files/` or `templates/`. */
+  /** The directories in which local files are searched, in this order: the playbook's, then its `files/` or `templates/`. */
   readonly searchPath: readonly string[];
   /** Decrypts text of ansible-vault that the step finds on the control node. Absent outside of a run. */
   readonly decrypt?: (ciphertext: string) => Secret;
@@ -32,13 +32,13 @@ export interface Diff {
   readonly after: string | undefined;
 }
 
-/** What a step decides for one host. Check mode shows it, and a run does exactly this. */
+/** A step's decision for one host. Check mode shows it, and a run does exactly this. */
 export type Plan<Observed> = Unchanged | Change<Observed> | Refuse;
 
 export interface Unchanged {
   readonly verdict: 'unchanged';
   readonly because: string;
-  /** What `register` keeps besides `changed: false`. */
+  /** Fields of the registered result besides `changed: false`. */
   readonly result?: Readonly<Record<string, unknown>>;
   readonly warning?: Notice;
 }
@@ -58,8 +58,8 @@ export interface Change<Observed> {
   readonly replaces?: string;
   readonly actions: readonly [Action, ...Action[]];
   /**
-   * What the step's own questions will answer after the actions. In check mode later steps see these values. Answers that are
-   * missing here stay as they were, unless `touches` names them. Without `after`, all of them count as "known after apply".
+   * The predicted results of the step's queries after the actions. In check mode later steps see these values. Results that are not
+   * listed keep their value, unless `touches` lists them. Without `after`, all of them count as "known after apply".
    */
   readonly after?: Partial<Observed>;
   /**
@@ -68,14 +68,14 @@ export interface Change<Observed> {
    */
   readonly touches?: readonly string[] | 'everything';
   readonly warning?: Notice;
-  /** What a person must know of before agreeing, and the actions do not tell. */
+  /** Dangers to show before approval, besides those detected in the actions. */
   readonly dangers?: readonly Danger[];
   /** True if the actions only read or wait (`uri`, `pause`): they do not count as a change. */
   readonly changesNothing?: true;
-  /** True for a step that acts whenever it runs (`command`, `reboot`). Its facts are not asked again to check the result. */
+  /** True for a step that acts whenever it runs (`command`, `reboot`). Its facts are not queried again to check the result. */
   readonly imperative?: true;
   /**
-   * Makes what `register` keeps from the answers of the actions, in order. Actions that are no script have none.
+   * Builds the registered result from the output of the actions, in order. Actions that are not scripts have no output.
    * @param times by the clock of the control node
    */
   readonly result?: (
@@ -88,21 +88,21 @@ export interface Refuse {
   readonly verdict: 'refuse';
   readonly because: string;
   readonly fix: string;
-  /** What the error is called. Default: `REFUSED`. */
+  /** The error code. Default: `REFUSED`. */
   readonly code?: string;
   /** The step that failed, if this one only reports it. */
   readonly origin?: Pick<Problem, 'step' | 'where'>;
-  /** What `register` keeps besides the message. */
+  /** Fields of the registered result besides the message. */
   readonly details?: Readonly<Record<string, unknown>>;
 }
 
-/** One promise about a host. */
+/** The equivalent of an Ansible module: ensures one piece of desired state on a host. */
 export interface Step<Args extends TSchema, Observed> {
   /** As a playbook writes it. */
   readonly name: string;
   /** Other names that Ansible has for it. `ansible.builtin.` is accepted for all steps. */
   readonly aliases?: readonly string[];
-  /** One sentence that says what is true on a host after it. */
+  /** One sentence that describes the state of a host after the step. */
   readonly summary: string;
   /** Used for validation, editor help and the docs page. Every property needs a description. */
   readonly args: Args;
@@ -110,26 +110,26 @@ export interface Step<Args extends TSchema, Observed> {
   readonly freeForm?: string;
   /** Complete YAML for the docs page. A test parses each. */
   readonly examples: readonly [string, ...string[]];
-  /** True for a step that never changes anything, not even if check mode cannot know its answer yet. */
+  /** True for a step that never changes anything, even if check mode cannot predict its result. */
   readonly readsOnly?: true;
-  /** True if its actions only write files: what they alter shows when a service is started or restarted. */
+  /** True if its actions only write files: they take effect when a service is started or restarted. */
   readonly onlyFiles?: true;
   /** True if its result can have `ansible_facts`, which the templates of the next task may read. */
   readonly setsFacts?: true;
   /** True if it can write files on the control node, which the templates of the next task may read. */
   readonly writesLocally?: true;
-  /** True for steps that users wrote: they get variables and arguments as `Variables.asWritten` says. */
+  /** True for custom steps: they get variables and arguments in the form of `Variables.asWritten`. */
   readonly takesWritten?: true;
   /**
-   * The answers of its own host that its change can alter. Default: all. If check mode cannot decide the step yet, or
-   * its change has no `after`, only these count as "known after apply".
+   * The queries on the step's host whose results its change can alter. Default: all. If check mode cannot decide the step yet, or its
+   * change has no `after`, only these count as "known after apply".
    */
   readonly alters?: readonly (keyof Observed & string)[];
   /** If check mode cannot decide the step yet: the `touches` of any change that it may make. */
   mayTouch?(args: Static<Args>): readonly string[];
   /**
-   * If check mode cannot decide the step yet: what its questions will answer after it in any case.
-   * @param known the answers that are known already
+   * If check mode cannot decide the step yet: the query results that are guaranteed after it.
+   * @param known the results that are known already
    */
   outcome?(known: Partial<Observed>, args: Static<Args>, host: HostView): Partial<Observed>;
   look(args: Static<Args>, host: HostView): Queries<Observed>;

@@ -1,10 +1,10 @@
 import type { Place } from '../core/errors.ts';
 import type { SourceText } from '../core/source-text.ts';
 
-/** The value of a variable as written, and its place. */
+/** The value of a variable as written, and its position in the source. */
 export interface WrittenValue {
   readonly value: unknown;
-  /** Whether it is a number such as `1.0`. Templates print it so. */
+  /** Whether it is a number such as `1.0`. Templates print it with the fraction. */
   readonly isWholeFloat?: boolean;
   readonly source?: SourceText;
   readonly offset?: number;

@@ -1,6 +1,7 @@
 import { portablePath } from '../../core/local-system.ts';
 import type { Fleet, Variables } from '../../engine/fleet.ts';
 import type { Play, Task } from '../../engine/play.ts';
+import { allEntries } from '../../engine/tasks/entries.ts';
 import { CONNECTION_KEYWORDS } from '../inventory/implied-connection.ts';
 import { type Context, newPlay, report, type Settings } from './context.ts';
 import { checkNotified, handlersOf } from './handlers.ts';
@@ -10,38 +11,31 @@ import { hostsOf } from './play-hosts.ts';
 import { patternOf } from './play-pattern.ts';
 import { maxFailPercentageOf, nameOf, playFlag, serialOf, strategyOf } from './play-settings.ts';
 import { compileRoles, roleNamesOf } from './roles.ts';
-import { inherit, readWords, templateNow, textOf, varsOf, type Words } from './settings.ts';
-import { allEntries } from './start-at.ts';
+import { inherit, readKeywords, templateNow, textOf, varsOf, type Words } from './settings.ts';
 import { isSelected } from './tags.ts';
 import { compileEntries, gatheringTask, implicitFlush } from './tasks.ts';
 import { checkVariables } from './used-variables.ts';
 import { VarsFiles } from './vars-files.ts';
-import { type PromptQuestion, promptedVars } from './vars-prompt.ts';
+import { type PromptSources, promptedVars } from './vars-prompt.ts';
 
 /** The value of `ansible_version`: many playbooks check it first. */
-const likeAnsible = { string: '2.18.19', full: '2.18.19', major: 2, minor: 18, revision: 19 };
+const ansibleVersion = { string: '2.18.19', full: '2.18.19', major: 2, minor: 18, revision: 19 };
 
-/** What the command line says about the plays of a playbook. */
+/** The command-line options that affect the plays of a playbook. */
 export interface PlayOptions {
   readonly fleet: Fleet;
   readonly extraVars?: Readonly<Record<string, unknown>>;
   readonly tags?: readonly string[];
   readonly skipTags?: readonly string[];
-  /** The names of the only hosts that plays may choose. */
+  /** `--limit`: the only hosts that plays may select. */
   readonly limit?: ReadonlySet<string>;
   /** Variables that describe the command line: `ansible_limit`, `ansible_diff_mode` … */
   readonly commandLine?: Readonly<Record<string, unknown>>;
-  /** For `order: shuffle`: a number from 0 to 1. */
-  readonly random?: () => number;
 }
 
-interface Given extends PlayOptions {
+interface Given extends PlayOptions, PromptSources {
   /** The variables that are known without a host and without the play. */
   readonly scope: Variables;
-  /** The answers to `vars_prompt`. */
-  readonly answers: Readonly<Record<string, unknown>>;
-  /** Collects the questions that have no answer yet. */
-  readonly questions: PromptQuestion[] | undefined;
 }
 
 /** A play, with details for listings and logs. */
@@ -55,24 +49,20 @@ export interface CompiledPlay extends Play {
 
 /** Compiles one play, with its own handlers and the variables of its own roles. */
 export function compilePlay(outer: Context, node: Located, given: Given): CompiledPlay {
-  const words = readWords(outer, node, playKeywords, 'play');
+  const words = readKeywords(outer, node, playKeywords, 'play');
   const { folder } = outer.play;
   const { extraVars = {} } = given;
-  const asked = promptedVars(outer, words, {
-    extraVars,
-    answers: given.answers,
-    questions: given.questions,
-  });
+  const prompted = promptedVars(outer, words, given);
   const own = {
     playbook_dir: portablePath(folder),
-    ansible_version: likeAnsible,
+    ansible_version: ansibleVersion,
     ansible_run_tags: given.tags?.length ? given.tags : ['all'],
     ansible_skip_tags: given.skipTags ?? [],
     ...given.commandLine,
     [CONNECTION_KEYWORDS]: connectionKeywords(words, given),
     ...varsOf(outer, words),
     ...outer.inherited.vars,
-    ...asked,
+    ...prompted,
   };
   const scoped = given.scope.with(own).with(extraVars);
   const files = VarsFiles.of({ ...outer, scope: scoped }, words.get('vars_files')?.node);
@@ -84,15 +74,15 @@ export function compilePlay(outer: Context, node: Located, given: Given): Compil
   files.check(hosts.map((host) => host.vars.with(vars)));
   const name = nameOf(at, words) ?? pattern?.text ?? '';
   const play = newPlay(folder);
-  const usual = scope.raw('ansible_connection') ?? own[CONNECTION_KEYWORDS].ansible_connection;
+  const defaultConnection = scope.raw('ansible_connection') ?? own[CONNECTION_KEYWORDS].ansible_connection;
   play.hasLocalHost =
-    usual === 'local' || hosts.some((host) => host.vars.raw('ansible_connection') === 'local');
-  const said = inherit({ ...at, play }, words);
-  // Variables of roles override the play's, so tasks do not inherit the play's.
+    defaultConnection === 'local' || hosts.some((host) => host.vars.raw('ansible_connection') === 'local');
+  const inherited = inherit({ ...at, play }, words);
+  // Variables of roles override the play's, so tasks do not inherit the play's variables.
   const context: Context = {
     ...outer,
     play,
-    inherited: { ...said, vars: {} },
+    inherited: { ...inherited, vars: {} },
     scope,
   };
   const tasks = sectionsOf(context, words);
@@ -101,14 +91,14 @@ export function compilePlay(outer: Context, node: Located, given: Given): Compil
   checkVariables(context, hosts, { vars: { ...vars, ...files.guessed }, extraVars });
   const gathers =
     (playFlag(at, words, 'gather_facts') ?? true) &&
-    isSelected(['always', ...said.tags], outer.compilation.selection);
+    isSelected(['always', ...inherited.tags], outer.compilation.selection);
   const gathering = gathers ? gatheringTask(context, textOf(words, 'fact_path')) : undefined;
   const remoteUser = words.get('remote_user')?.node;
   return {
     name,
     where: node.place,
     pattern: pattern?.text ?? '',
-    tags: said.tags,
+    tags: inherited.tags,
     hosts,
     fleet: given.fleet,
     tasks: gathering === undefined ? tasks : [gathering, ...tasks],
@@ -116,11 +106,11 @@ export function compilePlay(outer: Context, node: Located, given: Given): Compil
     vars: { ...vars, ...context.play.roleVars, ...roleNamesOf(context) },
     ...files.late(context.play.roleVars),
     serial: serialOf(at, words),
-    anyErrorsFatal: said.settings.anyErrorsFatal === true,
+    anyErrorsFatal: inherited.settings.anyErrorsFatal === true,
     maxFailPercentage: maxFailPercentageOf(at, words),
     ignoresUnreachable:
-      forgives(said.settings) ||
-      allEntries(tasks).some((entry) => entry.kind === 'task' && forgives(entry)) ||
+      ignoresUnreachableHosts(inherited.settings) ||
+      allEntries(tasks).some((entry) => entry.kind === 'task' && ignoresUnreachableHosts(entry)) ||
       undefined,
     defaults: context.play.roleDefaults,
     strategy: strategyOf(context, words),
@@ -132,7 +122,7 @@ export function compilePlay(outer: Context, node: Located, given: Given): Compil
   };
 }
 
-/** What the play and the flags say about connections, for hosts whose variables say nothing. */
+/** Connection settings from the play and the flags, for hosts whose variables do not set them. */
 function connectionKeywords(words: Words, { commandLine }: Given): Readonly<Record<string, unknown>> {
   const own = { ansible_connection: textOf(words, 'connection'), ansible_user: textOf(words, 'remote_user') };
   const flags = commandLine?.[CONNECTION_KEYWORDS] as object | undefined;
@@ -165,8 +155,8 @@ function sectionsOf(context: Context, words: Words): Play['tasks'] {
   ];
 }
 
-/** Whether an unreachable host may continue, perhaps by a template. */
-function forgives({
+/** Whether `ignore_unreachable` is set, or may be set by a template. */
+function ignoresUnreachableHosts({
   ignoreUnreachable,
   templated,
 }: Pick<Settings, 'ignoreUnreachable'> & Pick<Task, 'templated'>): boolean {

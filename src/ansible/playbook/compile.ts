@@ -1,4 +1,5 @@
 import { dirname, resolve } from 'node:path';
+import type { Dict } from '../../core/dict.ts';
 import { FleetErrors, type Place, type Problem } from '../../core/errors.ts';
 import { meant } from '../../core/nearest.ts';
 import type { Secret } from '../../core/secret.ts';
@@ -9,9 +10,9 @@ import {
   attempt,
   type Compilation,
   type Context,
-  deepestInclude,
   type Inherited,
-  mostTasks,
+  maxIncludeDepth,
+  maxTasks,
   newPlay,
   nothingInherited,
   refuse,
@@ -21,7 +22,7 @@ import {
 import { locate, PlaybookFiles } from './files.ts';
 import { importKeywords } from './keywords.ts';
 import { entryOf, type Located } from './located.ts';
-import { conditionsOf, inherit, readWords, templateNow } from './settings.ts';
+import { inherit, readKeywords, templateNow } from './settings.ts';
 import { shown } from './shown.ts';
 import { startingAt } from './start-at.ts';
 import { type StepLibrary, withPlaybookSteps } from './step-library.ts';
@@ -32,17 +33,17 @@ export interface CompileOptions extends PlayOptions {
   /** Variables for names of hosts, files, roles and tags. Default: the fleet's variables without a host. */
   readonly scope?: Variables;
   readonly steps: StepLibrary;
-  /** The user for tasks without `become` of their own or around them: `-b`, `--become-user`. */
+  /** The default for tasks that neither set nor inherit `become`: `-b`, `--become-user`. */
   readonly become?: TaskBecome;
   /** Name (or shell pattern) of the first task to run. */
   readonly startAt?: string;
-  /** The value of `playbook_dir`, and where files are searched last. Default: the folder of the playbook. */
+  /** The value of `playbook_dir`, and where files are searched last. Default: the playbook directory. */
   readonly playbookFolder?: string;
-  /** More folders to search for roles. */
+  /** More directories to search for roles. */
   readonly rolesPath?: readonly string[];
-  /** The inventory with the variables beside a playbook that is imported from another folder. Default: the same for all. */
+  /** The inventory with the variables beside a playbook that is imported from another directory. Default: the same for all. */
   readonly fleetBeside?: (folder: string) => Promise<Fleet>;
-  /** Asks on the terminal. Without it, a question that -e does not answer is an error. */
+  /** Prompts on the terminal. Without it, a prompted variable that -e does not set is an error. */
   readonly prompt?: (query: PromptQuestion) => Promise<string | Secret>;
   /** Decrypts vault text. */
   readonly decrypt?: (ciphertext: string, where: Place) => unknown;
@@ -52,7 +53,7 @@ export interface CompileOptions extends PlayOptions {
 /**
  * Turns a playbook into plays, and finds all errors that can be found without a connection.
  *
- * @throws FleetError or FleetErrors with PLAYBOOK_… codes and places
+ * @throws FleetError or FleetErrors with PLAYBOOK_… codes and source positions
  */
 export async function compilePlaybook(path: string, given: CompileOptions): Promise<readonly CompiledPlay[]> {
   // The playbook may be compiled several times, with one set of warnings.
@@ -63,30 +64,28 @@ export async function compilePlaybook(path: string, given: CompileOptions): Prom
   const options = { ...given, onWarning };
   const file = resolve(path);
   const fleets = new Map([[dirname(file), given.fleet]]);
-  const compiled = async (answers: Values, willAsk: boolean): Promise<Compiler> => {
+  const compiled = async (answers: Dict, willAsk: boolean): Promise<Compiler> => {
     for (;;) {
       const compiler = new Compiler(options, fleets, answers, willAsk);
       compiler.compile(file);
       if (compiler.missingFleets.size === 0 || given.fleetBeside === undefined) return compiler.checked();
-      // Names of hosts and files may depend on the variables that are missing, so all is compiled again.
+      // Names of hosts and files may depend on the variables that are missing, so the playbook is compiled again.
       for (const folder of compiler.missingFleets) fleets.set(folder, await given.fleetBeside(folder));
     }
   };
   const answers: Record<string, unknown> = {};
   if (given.prompt !== undefined) {
-    // Errors are reported before any question is asked.
-    const rehearsed = await compiled({}, true);
-    for (const query of rehearsed.questions) answers[query.name] = await given.prompt(query);
-    if (rehearsed.questions.length === 0) return rehearsed.plays;
+    // Errors are reported before the first prompt.
+    const prechecked = await compiled({}, true);
+    for (const query of prechecked.questions) answers[query.name] = await given.prompt(query);
+    if (prechecked.questions.length === 0) return prechecked.plays;
   }
   return (await compiled(answers, false)).plays;
 }
 
-type Values = Readonly<Record<string, unknown>>;
-
 class Compiler {
   readonly questions: PromptQuestion[] = [];
-  /** Folders of imported playbooks whose variables were not read yet. */
+  /** Directories of imported playbooks whose variables were not read yet. */
   readonly missingFleets = new Set<string>();
   plays: readonly CompiledPlay[] = [];
   readonly #compilation: Compilation;
@@ -96,7 +95,7 @@ class Compiler {
   constructor(
     private readonly options: CompileOptions,
     private readonly fleets: ReadonlyMap<string, Fleet>,
-    private readonly answers: Values,
+    private readonly answers: Dict,
     private readonly willAsk: boolean,
   ) {
     const yamlOptions = { decrypt: options.decrypt };
@@ -108,7 +107,7 @@ class Compiler {
       rolesPath: options.rolesPath ?? [],
       errors: [],
       warn: (warning) => this.#warnings.push(warning),
-      budget: { left: mostTasks },
+      budget: { left: maxTasks },
       earlier: { writesControlNode: false, variables: new Set() },
     };
     this.#scope = (options.scope ?? options.fleet.vars).with(options.extraVars ?? {});
@@ -144,7 +143,7 @@ class Compiler {
       chain,
       inherited,
       handlers: false,
-      rehearsal: false,
+      isPrecheck: false,
     };
   }
 
@@ -221,7 +220,7 @@ class Compiler {
   }
 
   #import(context: Context, node: Located, key: string, target: Located): readonly CompiledPlay[] {
-    const words = readWords(context, node, importKeywords, 'playbook import', (other) => other === key);
+    const words = readKeywords(context, node, importKeywords, 'playbook import', (other) => other === key);
     if (typeof target.value !== 'string' || target.value.trim() === '') {
       return refuse(context, {
         code: 'PLAYBOOK_VALUE',
@@ -230,17 +229,14 @@ class Compiler {
         where: target.place,
       });
     }
-    const inherited = {
-      ...inherit(context, words),
-      when: [...context.inherited.when, ...(conditionsOf(context, words, 'when') ?? [])],
-    };
+    const inherited = inherit(context, words);
     const name = templateNow({ ...context, inherited }, target.value.trim(), target.place);
     if (name === undefined) return [];
     const file = attempt(context, target.place, () =>
       locate(String(name), [dirname(context.file)], target.place),
     );
     if (file === undefined) return [];
-    if (context.chain.includes(file) || context.chain.length >= deepestInclude) {
+    if (context.chain.includes(file) || context.chain.length >= maxIncludeDepth) {
       return refuse(context, {
         code: 'PLAYBOOK_INCLUDE_LOOP',
         message: `playbooks import each other in a loop: ${[...context.chain.slice(Math.max(0, context.chain.indexOf(file))), file].join(' → ')}`,
@@ -260,9 +256,9 @@ function looksLikeTask(node: Located): boolean {
 
 /** Whether an error or warning is new: several includes of one file find the same ones. */
 function isNewProblem(): (problem: Problem) => boolean {
-  const observed = new Set<string>();
+  const visited = new Set<string>();
   return ({ code, message, where }) => {
     const id = JSON.stringify([code, message, where]);
-    return !observed.has(id) && observed.add(id) !== undefined;
+    return !visited.has(id) && visited.add(id) !== undefined;
   };
 }

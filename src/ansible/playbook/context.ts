@@ -6,10 +6,7 @@ import type { PlaybookFiles } from './files.ts';
 import type { StepLibrary } from './step-library.ts';
 import type { TagSelection } from './tags.ts';
 
-/**
- * Settings that plays, blocks and tasks give to everything inside them, the nearest winning. A `Template` is a value that
- * each host's variables decide.
- */
+/** Settings that plays, blocks and tasks pass down; the innermost wins. A `Template` is a value that is rendered per host. */
 export interface Settings<Template = string> {
   readonly become?: boolean | Template;
   readonly becomeUser?: string;
@@ -26,7 +23,7 @@ export interface Settings<Template = string> {
   readonly throttle?: number | Template;
   readonly deadlineSeconds?: number | Template;
   readonly notify?: readonly string[];
-  /** The inherited constants that templates replace. They count if a template gives `omit`. */
+  /** The inherited constants that templates replace. They apply if a template yields `omit`. */
   readonly ifOmitted?: Settings<never>;
 }
 
@@ -70,16 +67,16 @@ export interface RoleScope {
   readonly path: string;
 }
 
-/** A named handler before duplicates are sorted out. */
+/** A named handler before duplicates are resolved. */
 export interface HandlerDraft {
   readonly task: Task;
-  /** The name without the role's. */
+  /** The name without the role prefix. */
   readonly bareName: string;
 }
 
-/** What is collected while the tasks of one play are compiled. */
+/** State collected while the tasks of one play are compiled. */
 export interface PlayState {
-  /** The folder of the playbook, the last one to be searched. */
+  /** The playbook directory, which is searched last. */
   readonly folder: string;
   readonly handlers: HandlerDraft[];
   readonly roleDefaults: Record<string, unknown>;
@@ -97,7 +94,7 @@ export interface PlayState {
   handlersOpen: boolean;
   /** Whether one of its hosts is the control node. */
   hasLocalHost: boolean;
-  /** The variables that its templates name, by the variables around those templates. */
+  /** The variables that the play's templates reference, grouped by the scope of those templates. */
   readonly used: Map<Inherited, { readonly context: Context; readonly names: Set<string> }>;
   /** The variables of the files that `include_vars` names without a template. */
   readonly includedVars: Record<string, unknown>;
@@ -131,9 +128,9 @@ export function newPlay(folder: string): PlayState {
   };
 }
 
-/** What all plays of a compilation share. */
+/** State shared by all plays of a compilation. */
 export interface Compilation {
-  /** Compiles a file of tasks. Tasks include roles and files, which have tasks again. */
+  /** Compiles a file of tasks. A callback, because tasks, roles and includes are mutually recursive. */
   readonly compileFile: (context: Context, path: string, namedAt: Place | undefined) => readonly Entry[];
   readonly files: PlaybookFiles;
   readonly steps: StepLibrary;
@@ -143,38 +140,38 @@ export interface Compilation {
   readonly warn: (warning: Problem) => void;
   /** Limits the number of tasks, so that nested includes cannot fill the memory. */
   readonly budget: { left: number };
-  /** What the tasks that were compiled so far may do. */
+  /** Possible effects of the tasks compiled so far. */
   readonly earlier: { writesControlNode: boolean; readonly variables: Set<string> };
 }
 
-/** The surroundings of the part that is being compiled. */
+/** The context of the playbook node that is being compiled. */
 export interface Context {
   readonly compilation: Compilation;
   readonly play: PlayState;
   /** The variables that are known without a host: extra vars, play vars, groups. */
   readonly scope: Variables;
   readonly file: string;
-  /** The files that include each other down to this one, the playbook first. */
+  /** The include chain down to this file, the playbook first. */
   readonly chain: readonly string[];
   readonly role?: RoleScope;
   readonly inherited: Inherited;
   /** Whether handlers are compiled: they are chosen by name, not by tags. */
   readonly handlers: boolean;
-  /** Whether this only looks for errors before the run; a recursive include then ends without an error. */
-  readonly rehearsal: boolean;
+  /** Whether this pass only checks for errors before the run; a recursive include then ends without an error. */
+  readonly isPrecheck: boolean;
 }
 
 /** Deeper includes are a mistake, or a loop that depends on variables. */
-export const deepestInclude = 40;
-export const mostTasks = 50_000;
+export const maxIncludeDepth = 40;
+export const maxTasks = 50_000;
 
-/** Adds an error of the playbook; compiling continues without the part that has it. */
+/** Records a playbook error; compilation continues without the invalid part. */
 export function report(context: Context, problem: Omit<Problem, 'blame'>): undefined {
   context.compilation.errors.push(new FleetError({ ...problem, blame: 'usage' }));
   return undefined;
 }
 
-/** The same for a part that would have plays or tasks: it has none. */
+/** Like `report`, but returns an empty list of plays or tasks. */
 export function refuse(context: Context, problem: Omit<Problem, 'blame'>): never[] {
   return report(context, problem) ?? [];
 }
@@ -197,17 +194,17 @@ export function warnWithoutEffect(
 
 /** Reports includes that are nested too deeply. */
 export function isTooDeep(context: Context, path: string, where: Place): boolean {
-  if (context.chain.length < deepestInclude) return false;
+  if (context.chain.length < maxIncludeDepth) return false;
   report(context, {
     code: 'PLAYBOOK_INCLUDE_TOO_DEEP',
-    message: `includes are nested more than ${deepestInclude} deep: … → ${[...context.chain.slice(-3), path].join(' → ')}`,
-    fix: "An include that leads back to itself needs a 'when' that ends it.",
+    message: `includes are nested more than ${maxIncludeDepth} deep: … → ${[...context.chain.slice(-3), path].join(' → ')}`,
+    fix: "A recursive include needs a 'when' that ends the recursion.",
     where,
   });
   return true;
 }
 
-/** Runs `act` and adds the error that it throws, with this place if it has none; compiling continues. */
+/** Runs `act` and records the error that it throws, at `where` if it has no position; compilation continues. */
 export function attempt<Value>(
   context: Context,
   where: Place | undefined,
@@ -246,7 +243,7 @@ export function attemptUnlessCreated<Value>(
   });
 }
 
-/** The folders to search for a step's local files, nearest first. */
+/** The directories to search for a step's local files, nearest first. */
 export function searchPathOf(context: Context, subfolder: string): readonly string[] {
   const bases = [
     ...(context.role === undefined ? [] : [context.role.path]),
@@ -256,7 +253,7 @@ export function searchPathOf(context: Context, subfolder: string): readonly stri
   return [...new Set(bases.flatMap((base) => [`${base}/${subfolder}`, base]))];
 }
 
-/** The folders to search for a file of tasks, nearest first. */
+/** The directories to search for a task file, nearest first. */
 export function taskFolders(context: Context): readonly string[] {
   return [
     dirname(context.file),

@@ -12,7 +12,7 @@ import {
   emptyPlay,
   type Inherited,
   isTooDeep,
-  mostTasks,
+  maxTasks,
   refuse,
   report,
   taskFolders,
@@ -22,7 +22,7 @@ import { guessedValues } from './guessed-values.ts';
 import { inheritedKeywords } from './keywords.ts';
 import { roleFilesIn } from './role-files.ts';
 import { compileRole, roleHandlersOf } from './roles.ts';
-import { conditionsOf, inherit, namesOf, readWords, textOf, varsOf, type Words } from './settings.ts';
+import { conditionsOf, inherit, namesOf, readKeywords, textOf, varsOf, type Words } from './settings.ts';
 import { shown } from './shown.ts';
 import type { FoundStep } from './step-of.ts';
 import { isSelected } from './tags.ts';
@@ -40,7 +40,7 @@ export interface Inclusion {
   readonly inlineVars: Readonly<Record<string, unknown>>;
 }
 
-/** Compiles `include_tasks` or `include_role`, which each host reads when it comes to it. */
+/** Compiles `include_tasks` or `include_role`, which each host loads when it reaches the include. */
 export function compileDynamic(
   context: Context,
   inclusion: Inclusion,
@@ -52,7 +52,7 @@ export function compileDynamic(
   const isPublic = truthOf(args.public) === true;
   const above = context.inherited;
   const applied = appliedBy(context, inclusion);
-  // As in Ansible, tags, conditions and settings of the include are not for its tasks, but its variables are.
+  // As in Ansible, tags, conditions and settings of the include do not apply to its tasks, but its variables do.
   const inner: Context = {
     ...context,
     inherited: {
@@ -65,7 +65,7 @@ export function compileDynamic(
 
   const isChosen = isSelected(inherited.tags, context.compilation.selection);
   const isTemplated = hasTemplate(name) || (isRole && hasTemplate(args.handlers_from));
-  if (isChosen) rehearse(inner, inclusion, loop);
+  if (isChosen) precheck(inner, inclusion, loop);
   if (isTemplated) context.play.handlersOpen = true;
   else if (isRole) roleHandlersOf(inner, name, roleFilesIn(args), found.where);
   if (!isChosen) return [];
@@ -109,16 +109,15 @@ function entriesOf(
       vars: {},
     });
   }
-  const path = (context.rehearsal ? attemptUnlessCreated : attempt)(context, where, () =>
+  const path = (context.isPrecheck ? attemptUnlessCreated : attempt)(context, where, () =>
     locate(name, taskFolders(context), where),
   );
   if (path === undefined || isTooDeep(context, path, where)) return [];
-  // These are read without the variables of a host, so a file that includes itself would never end.
-  if ((context.rehearsal || context.handlers) && context.chain.includes(path)) return [];
+  // Here includes are loaded without the variables of a host, so a file that includes itself would never end.
+  if ((context.isPrecheck || context.handlers) && context.chain.includes(path)) return [];
   return context.compilation.compileFile(context, path, where);
 }
 
-/** The contents of an include. */
 interface Loaded {
   readonly entries: readonly Entry[];
   readonly handlers: readonly Task[];
@@ -150,8 +149,8 @@ function compiled(context: Context, inclusion: Inclusion, target: string, scope:
     notified: [],
     used: new Map(),
   };
-  const compilation = { ...context.compilation, errors, budget: { left: mostTasks } };
-  const entries = entriesOf({ ...context, scope, play, rehearsal: false, compilation }, inclusion, target);
+  const compilation = { ...context.compilation, errors, budget: { left: maxTasks } };
+  const entries = entriesOf({ ...context, scope, play, isPrecheck: false, compilation }, inclusion, target);
   FleetErrors.throwIfAny(errors);
   return {
     entries,
@@ -166,7 +165,7 @@ function appliedBy(context: Context, { args, found }: Inclusion): Inherited {
   if (apply === undefined || apply === null) return context.inherited;
   const node = found.nodeOf?.('apply');
   if (node?.entries !== undefined)
-    return inherit(context, readWords(context, node, inheritedKeywords, 'block'));
+    return inherit(context, readKeywords(context, node, inheritedKeywords, 'block'));
   report(context, {
     code: 'PLAYBOOK_VALUE',
     message: `'apply' must be a mapping of task keywords, not ${shown(apply)}`,
@@ -177,9 +176,9 @@ function appliedBy(context: Context, { args, found }: Inclusion): Inherited {
 }
 
 /** Compiles an include only to find its errors before the run. */
-function rehearse(context: Context, inclusion: Inclusion, loop: Loop | undefined): void {
+function precheck(context: Context, inclusion: Inclusion, loop: Loop | undefined): void {
   const play = { ...context.play, ...emptyPlay(), rolesDone: new Set(context.play.rolesDone) };
-  const inner = { ...context, rehearsal: true, play };
+  const inner = { ...context, isPrecheck: true, play };
   if (!hasTemplate(inclusion.name)) {
     entriesOf(inner, inclusion, inclusion.name);
     return;

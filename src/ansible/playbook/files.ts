@@ -11,10 +11,10 @@ import { entriesOf, isFile } from '../inventory/control-machine.ts';
 import { isVaultText } from '../inventory/vault.ts';
 import { type Located, type ReadYamlOptions, readYaml } from './located.ts';
 
-/** For files of variables. A wrong path, such as one of an image, must not fill the memory. */
+/** Large enough for variable files. A wrong path, such as one of an image, must not fill the memory. */
 const largestBytes = 64 * 1024 * 1024;
 
-/** File systems round the time of a change, so a second change within this time may leave it as it is. */
+/** File systems round timestamps, so a second change within this interval may leave the ctime unchanged. */
 const COARSEST_CLOCK_MS = 2000;
 
 interface Read {
@@ -45,7 +45,7 @@ export class PlaybookFiles {
     return read.located;
   }
 
-  /** Runs `act`. `isCurrent` says later whether the files that it read are still the same. */
+  /** Runs `act`. `isCurrent` checks later whether the files that it read are still the same. */
   watching<Value>(act: () => Value): { readonly value: Value; readonly isCurrent: () => boolean } {
     const used = new Map<string, Located>();
     this.#onRead = (path, located) => used.set(path, located);
@@ -90,7 +90,7 @@ function versionOf(path: string): string | undefined {
   return Date.now() - ctimeMs < COARSEST_CLOCK_MS ? undefined : `${dev} ${ino} ${size} ${ctimeMs}`;
 }
 
-/** Names the cause of an error in a line with a character that only looks like syntax. */
+/** Adds a hint to errors in lines with a look-alike character. */
 function explaining<Answer>(source: SourceText, read: () => Answer): Answer {
   try {
     return read();
@@ -112,7 +112,7 @@ function readText(path: string, namedAt: Place | undefined): string {
     if (size > largestBytes) {
       throw usage(
         'PLAYBOOK_TOO_LARGE',
-        `${path} has ${size} bytes; the most is ${largestBytes}`,
+        `${path} has ${size} bytes; the limit is ${largestBytes}`,
         'Split it.',
         where,
       );
@@ -123,11 +123,11 @@ function readText(path: string, namedAt: Place | undefined): string {
     if (error instanceof FleetError) throw error;
     const code = (error as NodeJS.ErrnoException).code;
     if (code === 'ENOENT' || code === 'ENOTDIR') throw missing(path, [], where);
-    const isNoText = error instanceof NotText;
+    const isBinary = error instanceof NotText;
     throw usage(
       'PLAYBOOK_FILE_UNREADABLE',
-      `${path} cannot be read: ${isNoText ? `it is ${error.message}` : whyFailed(error)}`,
-      isNoText ? error.fix : 'Check its permissions.',
+      `${path} cannot be read: ${isBinary ? `it is ${error.message}` : whyFailed(error)}`,
+      isBinary ? error.fix : 'Check its permissions.',
       where,
     );
   } finally {
@@ -136,8 +136,8 @@ function readText(path: string, namedAt: Place | undefined): string {
 }
 
 /**
- * The absolute path of a file, from the first folder that has it.
- * @throws FleetError PLAYBOOK_FILE_MISSING with the folders and the most similar name in them
+ * The absolute path of a file, from the first directory that has it.
+ * @throws FleetError PLAYBOOK_FILE_MISSING with the directories and the most similar name in them
  */
 export function locate(name: string, folders: readonly string[], where: Place | undefined): string {
   const candidates = isAbsolute(name) ? [name] : [...new Set(folders.map((folder) => resolve(folder, name)))];
@@ -175,7 +175,7 @@ function usage(code: string, message: string, fix: string, where: Place | undefi
   return usageError({ code, message, fix, where });
 }
 
-/** What fleet does instead of the playbooks of k3s-ansible, whose collection is `k3s.orchestration`. */
+/** The fleet commands that replace the playbooks of k3s-ansible, whose collection is `k3s.orchestration`. */
 const commands: Readonly<Record<string, string>> = {
   site: 'fleet up',
   upgrade: 'fleet upgrade',
@@ -183,7 +183,7 @@ const commands: Readonly<Record<string, string>> = {
   reboot: 'fleet reboot',
 };
 
-/** What to do about a playbook that is named as in Ansible's collections (`namespace.collection.playbook`); `undefined` for other names. */
+/** The `fix` for a playbook that is named as in Ansible's collections (`namespace.collection.playbook`); `undefined` for other names. */
 export function insteadOfCollection(name: string): string | undefined {
   const [, collection, playbook = ''] = /^(\w+\.\w+)\.(\w+)$/.exec(name) ?? [];
   if (collection === undefined || /^(?:ya?ml|json)$/.test(playbook)) return undefined;

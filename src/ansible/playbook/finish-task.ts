@@ -79,7 +79,7 @@ export function finishTask(
     throttle: constants.throttle || undefined,
     templated: unlessEmpty(templates),
     params: unlessEmpty(inherited.params),
-    // A handler runs even if the role that brought it has ended.
+    // A handler runs even if the role that defined it has ended.
     role: context.handlers ? undefined : context.role,
   };
   const { earlier } = context.compilation;
@@ -104,13 +104,13 @@ export function finishTask(
   return isSelected(inherited.tags, context.compilation.selection) ? [task] : [];
 }
 
-/** The folder of a playbook or role in which a step looks for its local files. */
+/** The subdirectory of a playbook or role in which a step looks for its local files. */
 export function subfolderOf(step: AnyStep): string {
   if (step.name === 'template') return 'templates';
   return step.name === 'include_vars' ? 'vars' : 'files';
 }
 
-/** Separates the settings that are known from those that each host's variables decide. */
+/** Separates constant settings from templates, which are rendered per host. */
 function separated(settings: Settings): {
   readonly constants: Settings<never>;
   readonly templates: { -readonly [Name in keyof TemplatedSettings]: TemplatedSettings[Name] };
@@ -134,7 +134,7 @@ function unlessEmpty<Value extends object>(value: Value): Value | undefined {
   return Object.keys(value).length === 0 ? undefined : value;
 }
 
-/** `undefined` if only the inventory says whether and how to become another user. */
+/** `undefined` if only the inventory sets whether and how to become another user. */
 function becomeOf(
   { become, becomeUser, becomeMethod }: Settings<never>,
   templates: TemplatedSettings,
@@ -142,7 +142,7 @@ function becomeOf(
   const isTemplated = templates.become !== undefined;
   if (become === undefined && !isTemplated && becomeUser === undefined)
     return becomeMethod === undefined ? undefined : { enabled: false, method: becomeMethod };
-  // `become_user` without `become` counts as `become: true`, because running as another user could do harm.
+  // `become_user` without `become` counts as `become: true`, because running as a different user than the named one could do harm.
   return { enabled: become ?? !isTemplated, method: becomeMethod, user: becomeUser };
 }
 

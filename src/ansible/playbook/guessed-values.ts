@@ -1,4 +1,4 @@
-import { FleetError } from '../../core/errors.ts';
+import { ifReadable } from '../../core/or-else.ts';
 import type { Variables } from '../../engine/fleet.ts';
 import type { Loop } from '../../engine/play.ts';
 import { itemsOf } from '../../engine/tasks/loop.ts';
@@ -12,14 +12,12 @@ export function guessedValues(
 ): readonly string[] {
   const defaults = Object.entries(inherited.defaults).filter(([name]) => !scope.has(name));
   const known = scope.with({ ...Object.fromEntries(defaults), ...allVars(inherited), ...inherited.params });
-  try {
+  const values = ifReadable(() => {
     const passes: readonly Variables[] =
       loop === undefined
         ? [known]
         : itemsOf(loop, known).map((item) => known.with({ [loop.variable]: item }));
     return passes.map((pass) => String(pass.template(written)));
-  } catch (error) {
-    if (error instanceof FleetError) return [];
-    throw error;
-  }
+  });
+  return values ?? [];
 }

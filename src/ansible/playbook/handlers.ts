@@ -14,7 +14,7 @@ export function handlersOf(context: Context): readonly Task[] {
       const listen = task.name === bareName ? task.listen : [...new Set([bareName, ...task.listen])];
       return [{ ...task, listen }];
     }
-    // Only the other one is notified by the plain name; the other names stay.
+    // The plain name notifies only the winning handler; this one keeps its role-prefixed name and its `listen` topics.
     if (task.name === bareName && task.listen.length === 0) return [];
     return [task.name === bareName ? { ...task, name: `${bareName} (overridden)` } : task];
   });

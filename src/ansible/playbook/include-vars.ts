@@ -1,5 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { extname, isAbsolute, join, resolve } from 'node:path';
+import type { Static } from '@sinclair/typebox';
+import type { Dict } from '../../core/dict.ts';
 import { type FleetError, usageError } from '../../core/errors.ts';
 import { withFloats } from '../../core/whole-float.ts';
 import { jsonText } from '../../core/whole-number.ts';
@@ -12,22 +14,23 @@ import { argumentsOf, list, text, whole } from '../steps/arguments.ts';
 import { locate, PlaybookFiles } from './files.ts';
 import type { ReadYamlOptions } from './located.ts';
 
-type Values = Readonly<Record<string, unknown>>;
+const includeVarsArgs = argumentsOf([], {
+  file: text('A YAML or JSON file of variables.'),
+  dir: text('A folder of such files, read in the order of their names.'),
+  name: text('Puts the variables into a mapping of this name.'),
+  depth: whole('How many directory levels are read; 0 means no limit.', { minimum: 0 }),
+  extensions: list('File name extensions to read. Default: yaml, yml, json.'),
+  ignore_files: list('Regular expressions for the ends of file names to leave out.'),
+});
+type IncludeVarsArgs = Static<typeof includeVarsArgs>;
 
-/** Reads variables from files of the control node. Templates in them are filled in when they are used. */
+/** Reads variables from files of the control node. Templates in them are rendered when they are used. */
 export function includeVarsStep(options: ReadYamlOptions = {}): AnyStep {
   return defineStep({
     name: 'include_vars',
     setsFacts: true,
     summary: 'Reads variables from a file, for the tasks that follow.',
-    args: argumentsOf([], {
-      file: text('A YAML or JSON file of variables.'),
-      dir: text('A folder of such files, read in the order of their names.'),
-      name: text('Puts the variables into a mapping of this name.'),
-      depth: whole('How deep folders are read; 0 is all the way.', { minimum: 0 }),
-      extensions: list('File name extensions that count. Default: yaml, yml, json.'),
-      ignore_files: list('Regular expressions for the ends of file names to leave out.'),
-    }),
+    args: includeVarsArgs,
     freeForm: 'file',
     examples: [
       '- include_vars: "{{ ansible_distribution }}.yml"',
@@ -35,7 +38,7 @@ export function includeVarsStep(options: ReadYamlOptions = {}): AnyStep {
     ],
     readsOnly: true,
     look: (args, host: HostView) => ({
-      values: askControl<Values>({
+      values: askControl<Dict>({
         key: `vars:${jsonText([args, host.searchPath])}`,
         read: async () => readVariables(args, host.searchPath, new PlaybookFiles(options)),
       }),
@@ -47,30 +50,21 @@ export function includeVarsStep(options: ReadYamlOptions = {}): AnyStep {
   }) as AnyStep;
 }
 
-/** The arguments of `include_vars`. */
-interface IncludeVarsArgs {
-  readonly file?: string;
-  readonly dir?: string;
-  readonly depth?: number;
-  readonly extensions?: readonly string[];
-  readonly ignore_files?: readonly string[];
-}
-
 /** @throws FleetError for a missing file, or one without a mapping of variables */
-function readVariables(args: IncludeVarsArgs, folders: readonly string[], files: PlaybookFiles): Values {
+function readVariables(args: IncludeVarsArgs, folders: readonly string[], files: PlaybookFiles): Dict {
   if (args.dir !== undefined) {
     const { dir } = args;
     const folder = (isAbsolute(dir) ? [dir] : folders.map((base) => resolve(base, dir))).find(isFolder);
-    if (folder === undefined) throw fault('PLAYBOOK_FILE_MISSING', `no folder '${dir}'`);
+    if (folder === undefined) throw invalidArguments('PLAYBOOK_FILE_MISSING', `no folder '${dir}'`);
     const parts = filesUnder(folder, args, 1).map((path) => variablesOfFile(path, files));
-    return Object.assign({}, ...parts) as Values;
+    return Object.assign({}, ...parts) as Dict;
   }
-  if (args.file === undefined) throw fault('PLAYBOOK_ARGS', "include_vars needs 'file' or 'dir'");
+  if (args.file === undefined) throw invalidArguments('PLAYBOOK_ARGS', "include_vars needs 'file' or 'dir'");
   return variablesOfFile(locate(args.file, folders, undefined), files);
 }
 
 /** The variables of a file; an empty file has none. */
-export function variablesOfFile(path: string, files: PlaybookFiles): Values {
+export function variablesOfFile(path: string, files: PlaybookFiles): Dict {
   const located = files.yaml(path);
   if (located.value === null) return {};
   if (located.entries === undefined) {
@@ -81,7 +75,7 @@ export function variablesOfFile(path: string, files: PlaybookFiles): Values {
       where: located.place,
     });
   }
-  return withFloats(files.isEncrypted(path) ? secretly(located.value) : located.value) as Values;
+  return withFloats(files.isEncrypted(path) ? secretly(located.value) : located.value) as Dict;
 }
 
 function filesUnder(folder: string, args: IncludeVarsArgs, level: number): readonly string[] {
@@ -99,6 +93,6 @@ function filesUnder(folder: string, args: IncludeVarsArgs, level: number): reado
   return [...here, ...below.flatMap((path) => filesUnder(path, args, level + 1))];
 }
 
-function fault(code: string, message: string): FleetError {
+function invalidArguments(code: string, message: string): FleetError {
   return usageError({ code, message, fix: 'Correct the name.' });
 }

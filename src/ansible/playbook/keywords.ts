@@ -1,7 +1,7 @@
 import { type TSchema, Type } from '@sinclair/typebox';
 import type { Settings } from './context.ts';
 
-/** What a keyword's value is read as. */
+/** The type that a keyword's value is parsed into. */
 type Kind = 'flag' | 'number' | 'text' | 'names';
 
 /** A keyword of playbooks. Its check, its setting, the JSON Schema and the docs are made from this. */
@@ -12,7 +12,7 @@ export interface Keyword {
   readonly description: string;
   /** For a keyword that is accepted and has no effect: what to do instead. */
   readonly ignored?: string;
-  /** The setting that it gives to everything inside. */
+  /** The setting that nested tasks inherit from this keyword. */
   readonly setting?: keyof Settings;
   readonly kind?: Kind;
 }
@@ -90,7 +90,7 @@ const tasks = (description: string): Keyword => keyword(list, 'a list of tasks',
 const sharedKeywords: Keywords = {
   name: keyword(Type.Union([text, Type.Null()]), 'text', 'The title, shown while it runs.'),
   vars: variables('Variables for everything inside.'),
-  tags: tags('Words that --tags and --skip-tags choose by.'),
+  tags: tags('Tags for --tags and --skip-tags.'),
   become: flag('Whether to act as another user, by default root.', 'become'),
   become_user: word('a user name', 'The user to act as.', 'becomeUser'),
   become_method: word("'sudo', 'doas' or 'su'", 'How to become that user.', 'becomeMethod'),
@@ -124,7 +124,6 @@ const sharedKeywords: Keywords = {
   debugger: nothing("Ansible's interactive debugger.", 'Use --step or --start-at, or a `debug` step.'),
 };
 
-/** Keywords of a play. */
 export const playKeywords: Keywords = {
   ...sharedKeywords,
   hosts: keyword(names, 'a host pattern or a list of them', 'The hosts of the play.'),
@@ -145,12 +144,12 @@ export const playKeywords: Keywords = {
       Type.Array(Type.Union([Type.String(), Type.Array(Type.String())])),
     ]),
     'a list of file names',
-    'Files of variables. A list in the list means the first that exists.',
+    'Variable files. From a nested list, the first file that exists is used.',
   ),
   vars_prompt: keyword(
     Type.Union([Type.Null(), Type.Array(mapping)]),
-    'a list of questions',
-    'Variables that are asked for when the run begins.',
+    'a list of prompts',
+    'Variables to prompt for when the run begins.',
   ),
   gather_facts: flag('Whether ansible_facts are read first. Default: true.'),
   gather_subset: nothing('The facts to gather.', 'All facts take one round trip.'),
@@ -193,7 +192,7 @@ export const importKeywords: Keywords = {
   when: conditions('A condition on all its tasks.'),
 };
 
-/** Keywords that a block gives to its tasks. */
+/** Keywords that tasks inherit from a block. */
 export const inheritedKeywords: Keywords = {
   // Before `connection: local`, which is the same setting.
   delegate_to: word('a host name', 'Another host to act on, with this host’s variables.', 'delegateTo'),
@@ -216,7 +215,7 @@ export const blockKeywords: Keywords = {
   ...inheritedKeywords,
   block: tasks('Tasks, in the order in which they run.'),
   rescue: tasks('Run when a task of the block failed; the host then continues.'),
-  always: tasks('Run in any case.'),
+  always: tasks('Run whether or not a task of the block failed.'),
 };
 
 const anyStep = (description: string): Keyword =>
@@ -229,13 +228,13 @@ const anyStep = (description: string): Keyword =>
 /** Keywords of a task, besides the name of its step. */
 export const taskKeywords: Keywords = {
   ...inheritedKeywords,
-  listen: keyword(names, 'a word or a list of them', 'More names of a handler.'),
-  action: anyStep('The step in another form.'),
+  listen: keyword(names, 'a word or a list of them', 'Additional names that notify this handler.'),
+  action: anyStep('The step and its arguments, as an alternative to using its name as a key.'),
   local_action: anyStep('A step on the control node.'),
   args: keyword(
     Type.Union([Type.Null(), template, mapping]),
     'a mapping of arguments',
-    "More of the step's arguments.",
+    'Additional arguments for the step.',
   ),
   loop: keyword(
     Type.Union([template, Type.Array(Type.Unknown())]),
@@ -252,14 +251,7 @@ export const taskKeywords: Keywords = {
           Type.String({ description: 'Name of a variable that holds its number, from 0.' }),
         ),
         label: Type.Optional(Type.Unknown({ description: 'The text shown for an item.' })),
-        pause: Type.Optional(
-          Type.Union(
-            [Type.Number({ minimum: 0 }), Type.String({ pattern: '^\\s*\\d+(?:\\.\\d+)?\\s*$' }), template],
-            {
-              description: 'Seconds between items.',
-            },
-          ),
-        ),
+        pause: Type.Optional(Type.Union(amount.anyOf, { description: 'Seconds between items.' })),
         break_when: Type.Optional(condition),
         extended: Type.Optional(truth),
         extended_allitems: Type.Optional(truth),
@@ -269,7 +261,7 @@ export const taskKeywords: Keywords = {
     'a mapping with loop_var, index_var, label, pause, break_when or extended',
     'How the loop names and shows its items.',
   ),
-  until: conditions('Runs again until it holds.'),
+  until: conditions('Retries the task until the condition is true.'),
   retries: number('a number', 'How many times to try again. Default: 3.'),
   delay: number('a number of seconds', 'Seconds between tries. Default: 5.'),
   register: keyword(
@@ -280,7 +272,7 @@ export const taskKeywords: Keywords = {
   changed_when: conditions('When the result counts as changed.'),
   failed_when: conditions('When the result counts as failed.'),
   async: number('a number of seconds', 'The same as `timeout`.', 'deadlineSeconds'),
-  poll: nothing('How often Ansible looks.', 'fleet waits for the step.'),
+  poll: nothing('The polling interval for async tasks in Ansible.', 'fleet waits for the step.'),
 };
 
 /** The `with_…` loops, each with what it loops over. */

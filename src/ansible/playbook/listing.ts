@@ -1,6 +1,7 @@
 import type { Place } from '../../core/errors.ts';
+import type { DynamicInclude, Task } from '../../engine/play.ts';
+import { allEntries } from '../../engine/tasks/entries.ts';
 import type { CompiledPlay } from './compile-play.ts';
-import { allEntries } from './start-at.ts';
 
 /** One play in --list-steps, --list-tags and --list-hosts. */
 export interface PlayListing {
@@ -24,10 +25,10 @@ interface StepListing {
   readonly where?: Place;
 }
 
-/** Lists plays as compiled, without what tags, --start-at and --limit exclude. No host is connected to. */
+/** Lists plays as compiled, after tags, --start-at and --limit were applied. No host is connected to. */
 export function listingOf(plays: readonly CompiledPlay[]): readonly PlayListing[] {
   return plays.map((play) => {
-    // Entries without a place are not in the playbook: the handlers that run between the sections of a play.
+    // Entries without a position are implicit, such as the handler flush between the sections of a play.
     const entries = allEntries(play.tasks).filter((entry) => entry.where !== undefined);
     const tags = new Set([...play.tags, ...entries.flatMap((entry) => entry.tags)]);
     return {
@@ -35,20 +36,17 @@ export function listingOf(plays: readonly CompiledPlay[]): readonly PlayListing[
       pattern: play.pattern,
       hosts: play.hosts.map((host) => host.name),
       tags: play.tags,
-      steps: entries.map((entry) => listed(entry, entry.kind === 'task' ? entry.step.name : 'include')),
-      handlers: play.handlers.map((handler) => listed(handler, handler.step.name)),
+      steps: entries.map(listed),
+      handlers: play.handlers.map(listed),
       allTags: [...tags].sort(),
     };
   });
 }
 
-function listed(
-  entry: { readonly name: string; readonly tags: readonly string[]; readonly where?: Place },
-  step: string,
-): StepListing {
+function listed(entry: Task | DynamicInclude): StepListing {
   return {
     name: entry.name,
-    step,
+    step: entry.kind === 'task' ? entry.step.name : 'include',
     tags: [...entry.tags].sort(),
     where: entry.where,
   };

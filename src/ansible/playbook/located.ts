@@ -3,7 +3,7 @@ import { SourceText } from '../../core/source-text.ts';
 import { WholeFloat, withFloats } from '../../core/whole-float.ts';
 import { readYamlDocument } from '../jinja/yaml-document.ts';
 
-/** A YAML value with its place. */
+/** A YAML value with its source position. */
 export interface Located {
   /** Plain data. Never changed. */
   readonly value: unknown;
@@ -12,7 +12,7 @@ export interface Located {
   readonly entries?: readonly LocatedEntry[];
   /** The items of a list; `undefined` for anything else. */
   readonly items?: readonly Located[];
-  /** Whether it is a number such as `1.0`, which Python prints so. */
+  /** Whether it is a number such as `1.0`, which Python prints with the fraction. */
   readonly isWholeFloat?: boolean;
 }
 
@@ -23,11 +23,11 @@ export interface LocatedEntry {
 }
 
 export interface ReadYamlOptions {
-  /** Opens a `!vault` value. Without it such a value is an error. */
+  /** Decrypts a `!vault` value. Without it such a value is an error. */
   readonly decrypt?: ((ciphertext: string, where: Place) => unknown) | undefined;
 }
 
-/** How the reader's errors are called in playbooks, where a key that is written twice is an error as well. */
+/** The playbook error codes for the YAML reader's errors. In a playbook a duplicate key is an error as well. */
 const asInPlaybooks: Readonly<Record<string, Partial<Problem>>> = {
   YAML_SYNTAX: { code: 'PLAYBOOK_YAML' },
   YAML_VALUE: { code: 'PLAYBOOK_YAML' },
@@ -42,7 +42,7 @@ const asInPlaybooks: Readonly<Record<string, Partial<Problem>>> = {
 };
 
 /**
- * Reads one YAML document as Ansible does, with the place of every value.
+ * Reads one YAML document as Ansible does, with the position of every value.
  * @throws FleetError for the first error
  */
 export function readYaml(text: string, file: string, { decrypt }: ReadYamlOptions = {}): Located {
@@ -85,12 +85,11 @@ export function typedValue({ value, isWholeFloat }: Located): unknown {
   return isWholeFloat === true ? new WholeFloat(Number(value)) : withFloats(value);
 }
 
-/** The entry of a mapping with this key. */
 export function entryOf(node: Located, key: string): LocatedEntry | undefined {
   return node.entries?.find((entry) => entry.key === key);
 }
 
-/** The place at the end of a path of keys and indexes, or of the last part of the path that exists. */
+/** The position at the end of a path of keys and indexes, or of the last part of the path that exists. */
 export function placeAlong(node: Located, path: readonly (string | number)[]): Place {
   let current = node;
   for (const part of path) {

@@ -37,7 +37,7 @@ export function expansionOf(
     const terms: readonly unknown[] = Array.isArray(value) ? value : isNothing ? [] : [value];
     try {
       const items = lookup(terms);
-      if (items.length > MOST_ITEMS) throw wrong(`has ${items.length} items; the most is ${MOST_ITEMS}`);
+      if (items.length > MOST_ITEMS) throw wrong(`has ${items.length} items; the limit is ${MOST_ITEMS}`);
       return items;
     } catch (error) {
       throw error instanceof TemplateError ? wrong(error.message) : error;

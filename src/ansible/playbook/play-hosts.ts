@@ -3,15 +3,12 @@ import type { Fleet, Host, Variables } from '../../engine/fleet.ts';
 import { hostsOfTerms, type PatternTerm } from '../inventory/host-selection.ts';
 import type { Context } from './context.ts';
 import type { PlayPattern } from './play-pattern.ts';
-import { templateNow, type Words, wordValue } from './settings.ts';
+import { keywordValue, templateNow, type Words } from './settings.ts';
 
-/** How the hosts of a play are chosen. */
 export interface HostChoice {
   readonly fleet: Fleet;
-  /** The names of the only hosts that may be chosen. */
+  /** `--limit`: the only hosts that may be selected. */
   readonly limit?: ReadonlySet<string>;
-  /** For `order: shuffle`: a number from 0 to 1. */
-  readonly random?: () => number;
   /** The variables of a `localhost` that is not in the inventory. */
   readonly scope: Variables;
 }
@@ -27,8 +24,8 @@ export function hostsOf(
   const where = words.get('hosts')?.node.place ?? { file: context.file };
   let hosts = selected(context, pattern, where, choice);
   if (limit !== undefined) hosts = hosts.filter((host) => limit.has(host.name));
-  const order = String(templateNow(context, wordValue(words, 'order'), where) ?? 'inventory');
-  if (order === 'shuffle') return shuffled(hosts, choice.random ?? Math.random);
+  const order = String(templateNow(context, keywordValue(words, 'order'), where) ?? 'inventory');
+  if (order === 'shuffle') return shuffled(hosts);
   if (!/^(?:reverse_inventory|(?:reverse_)?sorted)$/.test(order)) return hosts;
   const names = [...fleet.hosts.keys()];
   if (order.endsWith('sorted')) names.sort();
@@ -53,11 +50,11 @@ function selected(
     return [{ name: local, groups: [], vars: scope.with(vars) }];
   }
   const known = terms.filter((term) => isKnown(context, term, where, fleet));
-  const isNobody =
+  const matchesNothing =
     terms.length === 0 ||
     terms.some((term) => term.operator === '&' && !known.includes(term)) ||
-    (terms.some(isChoosing) && !known.some(isChoosing));
-  return isNobody ? [] : hostsOfTerms(fleet, known);
+    (terms.some(addsHosts) && !known.some(addsHosts));
+  return matchesNothing ? [] : hostsOfTerms(fleet, known);
 }
 
 /** Whether a term names a host or group. Warns if not. */
@@ -77,11 +74,11 @@ function isKnown(context: Context, term: PatternTerm, where: Place, fleet: Fleet
 }
 
 /** Whether a term adds hosts instead of removing some. */
-function isChoosing({ operator }: PatternTerm): boolean {
+function addsHosts({ operator }: PatternTerm): boolean {
   return operator === '';
 }
 
-function shuffled(hosts: readonly Host[], random: () => number): readonly Host[] {
+function shuffled(hosts: readonly Host[]): readonly Host[] {
   const left = [...hosts];
-  return hosts.flatMap(() => left.splice(Math.floor(random() * left.length), 1));
+  return hosts.flatMap(() => left.splice(Math.floor(Math.random() * left.length), 1));
 }

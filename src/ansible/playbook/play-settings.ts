@@ -7,7 +7,7 @@ import { type Context, refuse, report } from './context.ts';
 import { flagOf, templateNow, textOf, type Words } from './settings.ts';
 import { shown } from './shown.ts';
 
-/** The strategy of a play. Other plugins of Ansible are read as `free` or `linear`. */
+/** The strategy of a play. Other Ansible strategy plugins are read as `free` or `linear`. */
 export function strategyOf(context: Context, words: Words): NonNullable<Play['strategy']> {
   const node = words.get('strategy')?.node;
   const strategy = String((node && templateNow(context, node.value, node.place)) ?? 'linear');
@@ -30,7 +30,7 @@ export function nameOf(context: Context, words: Words): string | undefined {
   return orElse(() => String(context.scope.template(name)), name);
 }
 
-/** A boolean of the play itself, its template filled in. */
+/** A boolean keyword of the play, with its template rendered. */
 export function playFlag(context: Context, words: Words, key: string): boolean | undefined {
   const flag = flagOf(words, key);
   if (flag === undefined || typeof flag === 'boolean') return flag;

@@ -20,7 +20,7 @@ export function roleFilesIn(
   return { tasks: from('tasks'), vars: from('vars'), defaults: from('defaults'), handlers: from('handlers') };
 }
 
-/** The variables of `defaults/` or `vars/`: a file, or a folder `main/` of files read in order. */
+/** The variables of `defaults/` or `vars/`: a file, or a directory `main/` of files read in order. */
 export function variablesOfRole(
   context: Context,
   role: RoleScope,
@@ -36,9 +36,9 @@ export function variablesOfRole(
   return Object.assign({}, ...read) as Readonly<Record<string, unknown>>;
 }
 
-/** The files of variables in a folder and its subfolders, in the order of their names. */
+/** The variable files in a directory, recursively, in the order of their names. */
 function variableFilesIn(folder: string, depth = 0): readonly string[] {
-  // A link may lead back to a folder above it.
+  // A symlink may form a loop.
   if (depth > 20) return [];
   return entriesOf(folder)
     .toSorted()
@@ -55,17 +55,17 @@ export function partOf(role: RoleScope, part: string, from: string): string | un
   return [`${base}.yml`, `${base}.yaml`, `${base}.json`, base].find(isFile);
 }
 
-export function reportMissingTasks(context: Context, role: RoleScope, desired: string, where: Place): void {
+export function reportMissingTasks(context: Context, role: RoleScope, fileName: string, where: Place): void {
   const names = entriesOf(join(role.path, 'tasks')).filter((name) => /\.ya?ml$/.test(name));
   report(context, {
     code: 'PLAYBOOK_FILE_MISSING',
-    message: `role '${role.name}' has no tasks '${desired}'`,
-    fix: meant(desired, names, `It has ${names.join(', ') || 'no tasks at all'}.`),
+    message: `role '${role.name}' has no tasks '${fileName}'`,
+    fix: meant(fileName, names, `It has ${names.join(', ') || 'no tasks at all'}.`),
     where,
   });
 }
 
-/** The role in the first folder that has it. */
+/** The role in the first directory that has it. */
 export function findRole(context: Context, name: string, where: Place): RoleScope | undefined {
   const folders = roleFolders(context);
   const candidates = isAbsolute(name) ? [name] : folders.map((folder) => resolve(folder, name));
@@ -92,7 +92,7 @@ function roleFolders(context: Context): readonly string[] {
   ];
 }
 
-/** What `meta/main.yml` says. */
+/** Reads the role's `meta/main.yml`. */
 export function metaOf(
   context: Context,
   role: RoleScope,

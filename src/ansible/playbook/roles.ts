@@ -15,21 +15,21 @@ import {
   roleFilesIn,
   variablesOfRole,
 } from './role-files.ts';
-import { inherit, readWords, templateNow, textIn, variablesIn, varsOf } from './settings.ts';
+import { inherit, readKeywords, templateNow, textIn, variablesIn, varsOf } from './settings.ts';
 import { shown } from './shown.ts';
 
-/** Which role, and which of its files. */
+/** One use of a role: its name, entry files and variables. */
 export interface RoleRequest {
   readonly name: string;
   readonly where: Place;
   readonly from: RoleFiles;
   /** Whether the whole play sees its variables and defaults. */
   readonly isPublic: boolean;
-  /** Whether `include_role` reads it during the run. */
+  /** Whether `include_role` loads the role during the run. */
   readonly isDynamic: boolean;
   /** Whether it runs only once with the same parameters: under `roles:` and as a dependency. */
   readonly once: boolean;
-  /** The `vars` beside its name. They override the variables of the role itself, and stay inside of it. */
+  /** The `vars` beside the role's name. They override the role's variables, and are scoped to the role. */
   readonly vars: Readonly<Record<string, unknown>>;
   /** Parameters written beside its name, as in old playbooks. */
   readonly params?: Readonly<Record<string, unknown>>;
@@ -55,7 +55,7 @@ function compileRoleEntry(context: Context, node: Located): readonly Entry[] {
       where: node.place,
     });
   }
-  const words = readWords(context, node, inheritedKeywords, 'role', () => true);
+  const words = readKeywords(context, node, inheritedKeywords, 'role', () => true);
   // In old playbooks any other key is a parameter of the role.
   const params = (node.entries ?? []).filter(
     ({ key }) => !Object.hasOwn(inheritedKeywords, key) && !ROLE_OPTION.test(key),
@@ -93,7 +93,7 @@ export function compileRole(context: Context, request: RoleRequest): readonly En
   if (isTooDeep(context, role.path, request.where)) return [];
   const marker = `role ${role.path} ${request.from.tasks}`;
   if (context.chain.includes(marker)) {
-    if (request.isDynamic && context.rehearsal) return [];
+    if (request.isDynamic && context.isPrecheck) return [];
     // Only a dynamic include may include itself, because its `when` can end that.
     if (!request.isDynamic) {
       return refuse(context, {
@@ -204,7 +204,7 @@ function withRoleVariables(context: Context, role: RoleScope, request: RoleReque
   };
 }
 
-/** The names or paths of the roles around a role. */
+/** The names or paths of a role's parent roles. */
 function parents({ roleVars }: Inherited, name: string): readonly unknown[] {
   return [roleVars[name] ?? []].flat();
 }

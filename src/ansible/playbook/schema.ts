@@ -7,7 +7,7 @@ import {
   playKeywords,
   taskKeywords,
 } from './keywords.ts';
-import type { Directive } from './step-of.ts';
+import { directiveDescriptions } from './step-of.ts';
 
 type Schema = Readonly<Record<string, unknown>>;
 
@@ -71,10 +71,10 @@ const nested = new Set([
 
 /**
  * The JSON Schema of playbooks with these steps, for editors, made from the tables that the compiler checks with.
- * schemas/playbook.schema.json has all of fleet's own steps.
+ * schemas/playbook.schema.json has all built-in steps.
  *
- * Each name of a step refers to one definition. Nothing is written beside a `$ref`, because draft 7, the best supported one,
- * ignores it. A task may have other keys: a user's own step, or the long name of one in another collection.
+ * Each name of a step refers to one definition. Nothing is written beside a `$ref`, because draft 7, the best supported one, ignores it.
+ * A task may have other keys: a custom step, or the long name of one in another collection.
  */
 export function playbookJsonSchema(steps: readonly AnyStep[]): object {
   return {
@@ -99,7 +99,7 @@ export function playbookJsonSchema(steps: readonly AnyStep[]): object {
       entry: {
         // An entry that is still being typed is not a mapping yet: it is checked as a task.
         if: { type: 'object', required: ['block'] },
-        // biome-ignore lint/suspicious/noThenProperty: JSON Schema calls it so.
+        // biome-ignore lint/suspicious/noThenProperty: `then` is a JSON Schema keyword.
         then: { $ref: '#/definitions/block' },
         else: { $ref: '#/definitions/task' },
       },
@@ -130,16 +130,6 @@ function propertiesOf(keywords: Keywords): Schema {
   );
 }
 
-const directives: Readonly<Record<Directive, string>> = {
-  include_tasks: 'Tasks of another file, read when the run comes to it.',
-  import_tasks: 'Tasks of another file, as if they were written here.',
-  include: 'The same as include_tasks.',
-  import: 'The same as import_tasks.',
-  include_role: 'A role, read when the run comes to it.',
-  import_role: 'A role, as if its tasks were written here.',
-  meta: 'Controls the run itself: flush_handlers, end_play, end_host …',
-};
-
 function taskSchema(steps: readonly AnyStep[]): Schema {
   return {
     type: 'object',
@@ -149,7 +139,7 @@ function taskSchema(steps: readonly AnyStep[]): Schema {
       ...propertiesOf(taskKeywords),
       ...Object.fromEntries(Object.entries(loopForms).map(([name, description]) => [name, { description }])),
       ...Object.fromEntries(
-        Object.entries(directives).flatMap(([name, description]) =>
+        Object.entries(directiveDescriptions).flatMap(([name, description]) =>
           asInAnsible(name).map((each) => [each, { type: ['string', 'object', 'null'], description }]),
         ),
       ),
@@ -173,7 +163,7 @@ function definitionOf(step: AnyStep): string {
   return `step-${step.name}`;
 }
 
-/** The arguments of a step under all their names. They may also be one text, or missing. */
+/** The arguments of a step under all their names. They may also be one string, or missing. */
 function stepSchema(step: AnyStep): Schema {
   const args = step.args as {
     readonly properties?: Readonly<Record<string, Argument>>;
@@ -203,7 +193,7 @@ function stepSchema(step: AnyStep): Schema {
   };
 }
 
-/** Ansible's own name for the text of a free form. */
+/** Ansible's internal name for a free-form argument. */
 const freeFormName = '_raw_params';
 
 function anyOfThem(names: readonly string[]): Schema {

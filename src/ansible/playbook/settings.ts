@@ -25,7 +25,7 @@ import { tagList } from './tags.ts';
 export type Words = ReadonlyMap<string, LocatedEntry>;
 
 /** Checks a mapping against a table of keywords. `isOther` accepts more keys, which are ignored here. */
-export function readWords(
+export function readKeywords(
   context: Context,
   node: Located,
   keywords: Keywords,
@@ -40,7 +40,11 @@ export function readWords(
       report(context, {
         code: 'PLAYBOOK_KEY_UNKNOWN',
         message: `a ${kind} has no key '${entry.key}'`,
-        fix: meant(entry.key, Object.keys(keywords), `docs/compatibility.md says what a ${kind} can have.`),
+        fix: meant(
+          entry.key,
+          Object.keys(keywords),
+          `docs/compatibility.md lists the keywords of a ${kind}.`,
+        ),
         where: entry.keyPlace,
       });
       continue;
@@ -67,31 +71,31 @@ export function readWords(
 }
 
 /** The value of a keyword; `undefined` if it is missing, null or not valid. */
-export function wordValue(words: Words, key: string): unknown {
+export function keywordValue(words: Words, key: string): unknown {
   return words.get(key)?.node.value ?? undefined;
 }
 
 /** The value as text, also of a number or boolean. */
 export function textOf(words: Words, key: string): string | undefined {
-  const value = wordValue(words, key);
+  const value = keywordValue(words, key);
   return value === undefined ? undefined : String(value);
 }
 
 /** A boolean, or the template of one. */
 export function flagOf(words: Words, key: string): boolean | string | undefined {
-  return truthOf(wordValue(words, key)) ?? textOf(words, key);
+  return truthOf(keywordValue(words, key)) ?? textOf(words, key);
 }
 
 /** A number, or the template of one. */
 export function numberOf(words: Words, key: string): number | string | undefined {
-  const value = wordValue(words, key);
+  const value = keywordValue(words, key);
   if (value === undefined) return undefined;
   return hasTemplate(value) ? String(value) : Number(value);
 }
 
-/** A list of texts from one text or a list of them. */
+/** A list of strings, from one string or a list. */
 export function namesOf(words: Words, key: string): readonly string[] {
-  return [wordValue(words, key) ?? []].flat().map(String);
+  return [keywordValue(words, key) ?? []].flat().map(String);
 }
 
 /** The conditions of `when`, `until` and others, without a pair of braces around the whole. */
@@ -154,7 +158,7 @@ export function variablesIn(context: Context, node: Located): Readonly<Record<st
   );
 }
 
-/** Tags of a play, block, task or role. Templates in them are filled in without a host. */
+/** Tags of a play, block, task or role. Templates in them are rendered without a host. */
 export function tagsOf(context: Context, words: Words): readonly string[] {
   const entry = words.get('tags');
   if (entry === undefined) return [];
@@ -163,7 +167,7 @@ export function tagsOf(context: Context, words: Words): readonly string[] {
   return tagList(templateNow(context, value, place) ?? []);
 }
 
-/** Fills in a template that must be known without a host: names of files, hosts, tags. Reports an error if it is not. */
+/** Renders a template that must be known without a host: names of files, hosts, tags. Reports an error if it is not. */
 export function templateNow(context: Context, value: unknown, where: Place): unknown {
   if (!hasTemplate(value)) return value;
   try {
@@ -172,7 +176,7 @@ export function templateNow(context: Context, value: unknown, where: Place): unk
     return report(context, {
       code: 'PLAYBOOK_NOT_KNOWN_YET',
       message: `this must be known before the run begins: ${whyFailed(error)}`,
-      fix: 'Use variables of the play or -e; what a host decides needs include_tasks, include_role or include_vars.',
+      fix: 'Use play variables or -e; a value that depends on the host needs include_tasks, include_role or include_vars.',
       where,
     });
   }
@@ -244,7 +248,7 @@ function mergeDefaults(
       const own = (value.entries === undefined ? {} : value.value) as Readonly<Record<string, unknown>>;
       const name = findStep(context.compilation.steps, key)?.name;
       if (name === undefined) {
-        warnWithoutEffect(context, `'module_defaults' for '${key}'`, 'Name the steps themselves.', keyPlace);
+        warnWithoutEffect(context, `'module_defaults' for '${key}'`, 'List each step by name.', keyPlace);
         continue;
       }
       merged[name] = { ...(Object.hasOwn(merged, name) ? merged[name] : {}), ...own };

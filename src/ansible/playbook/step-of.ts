@@ -13,9 +13,9 @@ import { findStep, shortStepName } from './step-library.ts';
 
 /** Common modules of Ansible that fleet does not have, with what to use instead. */
 const missingModules: Readonly<Record<string, string>> = {
-  add_host: 'Write the host into the inventory: it cannot change during a run.',
+  add_host: 'Add the host to the inventory, which cannot change during a run.',
   group_by: 'Use `when` with a fact, or a group in the inventory.',
-  async_status: 'Steps are waited for; use `timeout`.',
+  async_status: 'fleet always waits for a step; use `timeout`.',
   pip: "Use 'command: pip install …' with `creates`.",
   git: "Use 'command: git …' with `creates`, or get_url of an archive.",
   helm: "Use 'command: helm …' on a server, or a HelmChart manifest in extra_manifests.",
@@ -40,17 +40,18 @@ const missingModules: Readonly<Record<string, string>> = {
   locale_gen: "Use 'lineinfile' on /etc/locale.gen and 'command: locale-gen'.",
 };
 
-/** Keywords in the place of a step that the compiler itself handles. */
-export const directives = [
-  'include',
-  'import',
-  'include_tasks',
-  'import_tasks',
-  'include_role',
-  'import_role',
-  'meta',
-] as const;
-export type Directive = (typeof directives)[number];
+/** Keywords that are written like a step and that the compiler itself handles. */
+export const directiveDescriptions = {
+  include: 'The same as include_tasks.',
+  import: 'The same as import_tasks.',
+  include_tasks: 'Tasks of another file, read when the run comes to it.',
+  import_tasks: 'Tasks of another file, as if they were written here.',
+  include_role: 'A role, read when the run comes to it.',
+  import_role: 'A role, as if its tasks were written here.',
+  meta: 'Controls the run itself: flush_handlers, end_play, end_host …',
+} as const;
+export type Directive = keyof typeof directiveDescriptions;
+export const directives = Object.keys(directiveDescriptions) as readonly Directive[];
 
 /** The step of a task, in whatever form it is written, with its arguments by name. */
 export interface FoundStep {
@@ -64,7 +65,7 @@ export interface FoundStep {
   readonly step?: AnyStep;
   readonly args: unknown;
   readonly where: Place;
-  /** The place of an argument, or of the step if none is given. */
+  /** The position of an argument, or of the step if none is given. */
   readonly placeOf: (argument: string | undefined) => Place | undefined;
   /** An argument as it is written. */
   readonly nodeOf?: (argument: string) => Located | undefined;
@@ -72,7 +73,7 @@ export interface FoundStep {
   readonly local: boolean;
 }
 
-/** Finds the one step of a task. Reports errors, and returns `undefined` then. */
+/** Finds the one step of a task. Returns `undefined` after reporting an error. */
 export function stepOf(context: Context, node: Located): FoundStep | undefined {
   const { steps } = context.compilation;
   const found: { entry: LocatedEntry; name: string }[] = [];
@@ -92,7 +93,7 @@ export function stepOf(context: Context, node: Located): FoundStep | undefined {
     const step = first === undefined ? undefined : findStep(steps, first.name);
     isMisplaced = reportUnknown(context, entry, known, first, step) || isMisplaced;
   }
-  // Misplaced arguments were reported; that they are missing below the step would be a second error.
+  // Misindented arguments were reported already; do not also report them as missing.
   if (isMisplaced) return undefined;
   if (first === undefined) {
     if (unknown.length === 0) {
@@ -127,7 +128,7 @@ function directiveNamed(name: string): Directive | undefined {
   return directives.find((directive) => directive === short);
 }
 
-/** Whether the compiler handles a name. A step of the library with that name comes first. */
+/** Whether the compiler handles a name. A library step with that name takes precedence. */
 function isDirective(context: Context, name: string): boolean {
   return (
     directiveNamed(name) !== undefined &&
@@ -270,7 +271,7 @@ function argumentsOf(
     if (rest === '') return pairs;
     return report(context, {
       code: 'PLAYBOOK_ARGS',
-      message: `'${name}' takes arguments by name; '${rest.split(/\s/, 1)[0] ?? rest}' has none`,
+      message: `'${name}' takes arguments by name; '${rest.split(/\s/, 1)[0] ?? rest}' has no name`,
       fix: `Write '${name}: key=value …', or one argument per line below it.`,
       where,
     });
@@ -288,7 +289,7 @@ function argumentsOf(
   });
 }
 
-/** Merges the step's arguments: its own override `args:`, which override `module_defaults`. */
+/** Merges the step's arguments: inline ones override `args:`, which override `module_defaults`. */
 function merged(
   context: Context,
   own: unknown,
@@ -305,7 +306,7 @@ function merged(
     if (empty && extra !== undefined) return extra.value;
     return report(context, {
       code: 'PLAYBOOK_ARGS',
-      message: 'arguments that are one template cannot be joined with others',
+      message: 'arguments given as a single template cannot be merged with other arguments',
       fix: 'Write all arguments by name, each with its own template.',
       where: entry.keyPlace,
     });

@@ -22,7 +22,7 @@ export function checkExpression(context: Context, expression: string, where: Pla
 }
 
 /**
- * The same for the templates in a value, and for the template files that they name. Nothing is evaluated.
+ * Like `checkExpression`, for the templates in a value, and for the template files that they name. Nothing is evaluated.
  * @param variable the name of the variable that has the value
  * @returns the text of those files
  */
@@ -53,7 +53,7 @@ function checkValue(
     const line = (quotable('', text) ?? '').trim().replace(/\s+/g, ' ');
     return `in '${line.length > 80 ? `${line.slice(0, 77)}…` : line}'`;
   };
-  // The message about invalid Jinja quotes it, and the value of a variable may be a password with braces.
+  // A Jinja syntax error quotes the template, and the value of a variable may be a password with braces.
   const found = checked(context, read, shown, () => where, variable === undefined);
   return found === undefined ? [] : checkNamedFiles(context, found, undefined, new Set());
 }
@@ -65,11 +65,11 @@ function checkValue(
 export function checkTemplateFile(
   context: Context,
   path: string,
-  observed = new Set<string>(),
+  visited = new Set<string>(),
   includer?: { readonly file: TemplateFile | undefined; readonly locals: ReadonlySet<string> },
 ): readonly string[] {
-  if (observed.has(path)) return [];
-  observed.add(path);
+  if (visited.has(path)) return [];
+  visited.add(path);
   const file = readable(path, context);
   if (file === undefined) return [];
   const placeAt = (offset = 0): Place => new SourceText(path, file.text).place(offset);
@@ -82,7 +82,7 @@ export function checkTemplateFile(
   );
   return [
     file.text,
-    ...(found === undefined ? [] : checkNamedFiles(context, found, includer?.file ?? file, observed)),
+    ...(found === undefined ? [] : checkNamedFiles(context, found, includer?.file ?? file, visited)),
   ];
 }
 
@@ -91,7 +91,7 @@ function readable(path: string, context: Context): TemplateFile | undefined {
     const text = plainText(path);
     return isVaultText(text) ? undefined : new TemplateFile(path, text, searchPathOf(context, 'templates'));
   } catch (error) {
-    // The task reports it.
+    // The task reports the error when it runs.
     if (error instanceof TemplateError) return undefined;
     throw error;
   }
@@ -101,7 +101,7 @@ function checkNamedFiles(
   context: Context,
   found: Inspection,
   file: TemplateFile | undefined,
-  observed: Set<string>,
+  visited: Set<string>,
 ): readonly string[] {
   if (found.included.length + found.lookedUp.length === 0) return [];
   const searchPath = searchPathOf(context, 'templates');
@@ -110,12 +110,12 @@ function checkNamedFiles(
   );
   const lookedUp = found.lookedUp.flatMap((name) => placesOf(name, searchPath).find(isFile) ?? []);
   return [
-    ...included.flatMap((path) => checkTemplateFile(context, path, observed, { file, locals: found.locals })),
-    ...lookedUp.flatMap((path) => checkTemplateFile(context, path, observed)),
+    ...included.flatMap((path) => checkTemplateFile(context, path, visited, { file, locals: found.locals })),
+    ...lookedUp.flatMap((path) => checkTemplateFile(context, path, visited)),
   ];
 }
 
-/** Reports what is wrong with a template, and notes the variables that it names. */
+/** Reports the errors in a template, and records the variables that it references. */
 function checked(
   context: Context,
   read: () => Inspection,
@@ -126,7 +126,7 @@ function checked(
   try {
     const found = read();
     for (const { message, unknown, at } of found.unsupported) {
-      const usual = 'docs/compatibility.md says what templates can use.';
+      const usual = 'docs/compatibility.md lists the supported template features.';
       report(context, {
         code: 'PLAYBOOK_TEMPLATE',
         message: `${message}, ${shown()}`,

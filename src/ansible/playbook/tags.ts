@@ -14,17 +14,17 @@ export function isSelected(tags: readonly string[], selection: TagSelection): bo
   const skip = new Set(selection.skip);
   const untagged = tags.length === 0;
   const own = new Set(untagged ? ['untagged'] : tags);
-  const meets = (names: ReadonlySet<string>): boolean => [...own].some((tag) => names.has(tag));
+  const intersects = (names: ReadonlySet<string>): boolean => [...own].some((tag) => names.has(tag));
 
-  const desired =
+  const isIncluded =
     own.has('always') ||
     (only.has('all') && !own.has('never')) ||
-    meets(only) ||
+    intersects(only) ||
     (only.has('tagged') && !untagged && !own.has('never'));
-  if (!desired) return false;
+  if (!isIncluded) return false;
 
   if (skip.has('all')) return own.has('always') && !skip.has('always');
-  if (meets(skip)) return false;
+  if (intersects(skip)) return false;
   return !(skip.has('tagged') && !untagged);
 }
 

@@ -1,6 +1,13 @@
 import type { Place } from '../../core/errors.ts';
 import { meant } from '../../core/nearest.ts';
-import type { Block, Entry, Loop, MetaAction, Task } from '../../engine/play.ts';
+import {
+  type Block,
+  type Entry,
+  type Loop,
+  type MetaAction,
+  metaActions,
+  type Task,
+} from '../../engine/play.ts';
 import { type AnyStep, defineStep, unchanged } from '../../engine/step.ts';
 import { candidatesFor } from '../facts/control-file.ts';
 import { isFile } from '../inventory/control-machine.ts';
@@ -13,7 +20,7 @@ import {
   attemptUnlessCreated,
   type Context,
   type Inherited,
-  mostTasks,
+  maxTasks,
   refuse,
   report,
   searchPathOf,
@@ -24,25 +31,12 @@ import { guessedValues } from './guessed-values.ts';
 import { compileDirective } from './includes.ts';
 import { blockKeywords, taskKeywords } from './keywords.ts';
 import { entryOf, type Located } from './located.ts';
-import { inherit, readWords, tagsOf, textOf, type Words } from './settings.ts';
+import { inherit, readKeywords, tagsOf, textOf, type Words } from './settings.ts';
 import { shown } from './shown.ts';
 import { findStep } from './step-library.ts';
 import { type FoundStep, stepOf } from './step-of.ts';
 import { checkExpression, checkTemplateFile, checkTemplates } from './syntax.ts';
 import { loopOf } from './task-loop.ts';
-
-/** The actions of `meta:`. */
-const metaActions = [
-  'flush_handlers',
-  'end_play',
-  'end_host',
-  'end_batch',
-  'end_role',
-  'clear_host_errors',
-  'clear_facts',
-  'noop',
-  'reset_connection',
-] as const;
 
 /** The step of a `meta` task. It does nothing: the engine reads `Task.meta`. */
 const metaStep = defineStep({
@@ -72,7 +66,6 @@ export function compileEntries(context: Context, node: Located | undefined): rea
   return node.items.flatMap((item) => compileEntry(context, item));
 }
 
-/** Compiles a file of tasks. */
 export function compileFile(context: Context, path: string, namedAt: Place | undefined): readonly Entry[] {
   const node = attempt(context, undefined, () => context.compilation.files.yaml(path, namedAt));
   if (node === undefined) return [];
@@ -80,7 +73,7 @@ export function compileFile(context: Context, path: string, namedAt: Place | und
     return refuse(context, {
       code: 'PLAYBOOK_NOT_TASKS',
       message: `${path} is a playbook, not a file of tasks`,
-      fix: "Name it with 'import_playbook' beside the plays.",
+      fix: "Import it with 'import_playbook' at the level of the plays.",
       where: namedAt ?? node.place,
     });
   }
@@ -94,7 +87,7 @@ function compileEntry(context: Context, node: Located): readonly Entry[] {
     if (budget.left === 0) {
       report(context, {
         code: 'PLAYBOOK_TOO_LARGE',
-        message: `the playbook has more than ${mostTasks} tasks with its includes`,
+        message: `the playbook has more than ${maxTasks} tasks with its includes`,
         fix: 'Look for files that include each other many times.',
         where: node.place,
       });
@@ -118,7 +111,7 @@ function compileEntry(context: Context, node: Located): readonly Entry[] {
 }
 
 function compileBlock(context: Context, node: Located): readonly Entry[] {
-  const words = readWords(context, node, blockKeywords, 'block');
+  const words = readKeywords(context, node, blockKeywords, 'block');
   if (entryOf(node, 'block') === undefined) {
     return refuse(context, {
       code: 'PLAYBOOK_BLOCK',
@@ -147,7 +140,7 @@ function compileBlock(context: Context, node: Located): readonly Entry[] {
 
 function compileTask(context: Context, node: Located): readonly Entry[] {
   const found = stepOf(withDefaults(context, node), node);
-  const words = readWords(context, node, taskKeywords, 'task', () => true);
+  const words = readKeywords(context, node, taskKeywords, 'task', () => true);
   const inherited = inherit(context, words);
   const loop = loopOf({ ...context, inherited }, node, words, found);
   if (found === undefined) return [];
@@ -166,7 +159,7 @@ function compileTask(context: Context, node: Located): readonly Entry[] {
     ...(step.name === 'template' ? checkTemplateStep(inner, found, loop) : []),
   ];
   warnOfIgnored(context, step, found);
-  if (step.name === 'include_vars') rehearseVars(context, found);
+  if (step.name === 'include_vars') precheckVars(context, found);
   const templateSources = sources.length === 0 ? undefined : sources;
   return finishTask(context, words, inherited, { ...found, templateSources }, step, loop);
 }
@@ -204,7 +197,7 @@ function warnOfIgnored(context: Context, step: AnyStep, found: FoundStep): void 
   }
 }
 
-/** Adds the `module_defaults` of the task itself. */
+/** Adds the `module_defaults` that the task itself sets. */
 function withDefaults(context: Context, node: Located): Context {
   const own = entryOf(node, 'module_defaults');
   if (own === undefined) return context;
@@ -226,7 +219,7 @@ function compileMeta(
     return refuse(context, {
       code: 'PLAYBOOK_META',
       message: "'meta: refresh_inventory' is not supported: the inventory is read once, at the start",
-      fix: 'Put the tasks after it into a playbook of their own, and run that next.',
+      fix: 'Move the tasks after it into a separate playbook, and run that next.',
       where,
     });
   }
@@ -251,8 +244,8 @@ function compileMeta(
   return finishTask(context, words, inherited, named, metaStep, undefined, action);
 }
 
-/** A task that is not in the playbook, and so has no place. */
-function ownTask(
+/** An implicit task, which has no position in the playbook. */
+function implicitTask(
   context: Context,
   inherited: Partial<Inherited>,
   found: Pick<FoundStep, 'name' | 'args'>,
@@ -273,14 +266,14 @@ function ownTask(
   return rest;
 }
 
-/** The handlers that run between the sections of a play, as a `meta` task. */
+/** The implicit `meta: flush_handlers` between the sections of a play. */
 export function implicitFlush(context: Context): Task {
   const action = 'flush_handlers';
   const compilation = { ...context.compilation, selection: { only: [], skip: [] } };
   const inherited = { tags: ['always'], when: [], settings: {} };
   const found = { name: action, args: { action } };
   return {
-    ...(ownTask({ ...context, compilation }, inherited, found, metaStep, action) as Task),
+    ...(implicitTask({ ...context, compilation }, inherited, found, metaStep, action) as Task),
     isImplicit: true,
   };
 }
@@ -291,7 +284,7 @@ export function gatheringTask(context: Context, factPath: string | undefined): T
   const inherited = { tags: ['always', ...context.inherited.tags], when: [] };
   return (
     step &&
-    ownTask(
+    implicitTask(
       context,
       inherited,
       { name: 'Gather facts', args: factPath === undefined ? {} : { fact_path: factPath } },
@@ -300,7 +293,7 @@ export function gatheringTask(context: Context, factPath: string | undefined): T
   );
 }
 
-function rehearseVars(context: Context, found: FoundStep): void {
+function precheckVars(context: Context, found: FoundStep): void {
   const { file, dir } = found.args as { file?: unknown; dir?: unknown };
   if (typeof file !== 'string' || dir !== undefined || hasTemplate(file)) return;
   attemptUnlessCreated(context, found.placeOf('file'), () => {
@@ -322,13 +315,13 @@ function checkTemplateStep(context: Context, found: FoundStep, loop: Loop | unde
     report(context, {
       code: 'INVALID_ARGUMENT',
       message,
-      fix: 'Name one of these.',
+      fix: 'Use one of the listed encodings.',
       where: found.placeOf('output_encoding'),
     });
   if (typeof src !== 'string') return [];
-  const observed = new Set<string>();
+  const visited = new Set<string>();
   const searchPath = searchPathOf(context, 'templates');
   return (hasTemplate(src) ? guessedValues(context, src, loop) : [src])
     .flatMap((name) => candidatesFor(name, searchPath, 'templates').find(isFile) ?? [])
-    .flatMap((path) => checkTemplateFile(context, path, observed));
+    .flatMap((path) => checkTemplateFile(context, path, visited));
 }

@@ -1,10 +1,9 @@
+import type { Dict } from '../../core/dict.ts';
 import { kept } from '../../core/once-per.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { MAGIC_NAMES } from '../inventory/magic-names.ts';
 import { allVars, type Context } from './context.ts';
 import { checkTemplates } from './syntax.ts';
-
-type Values = Readonly<Record<string, unknown>>;
 
 /**
  * Checks the templates of the variables that a play reads, directly or through other variables. Only the value that wins is
@@ -13,9 +12,9 @@ type Values = Readonly<Record<string, unknown>>;
 export function checkVariables(
   { play, compilation }: Context,
   hosts: readonly Host[],
-  { vars, extraVars }: { readonly vars: Values; readonly extraVars: Values },
+  { vars, extraVars }: { readonly vars: Dict; readonly extraVars: Dict },
 ): void {
-  /** By name, the values that the inventory has, each with one of its hosts. `undefined` stands for a host without one. */
+  /** For each variable, its distinct inventory values, each with one host that has it. The key `undefined` means that a host does not set it. */
   const ofInventory = new Map<string, ReadonlyMap<unknown, Host>>();
   // Checking a value adds the names that it reads to the set that is being iterated.
   for (const { context, names } of play.used.values()) {

@@ -29,13 +29,13 @@ export async function userSteps<Kit>(playbookFolder: string, kit: Kit): Promise<
   return found;
 }
 
-/** A step with its place. */
+/** A custom step with its position in the source. */
 export interface UserStep {
   readonly step: AnyStep;
   readonly where: Place;
 }
 
-/** The library with a user's own steps. @throws FleetErrors for a name that exists already */
+/** The library with custom steps added. @throws FleetErrors for a name that exists already */
 export function withUserSteps(library: StepLibrary, own: readonly UserStep[]): StepLibrary {
   if (own.length === 0) return library;
   const byName = new Map<string, AnyStep>();
@@ -61,7 +61,7 @@ async function stepsOf<Kit>(file: string, kit: Kit): Promise<readonly UserStep[]
   if (typeof module.steps !== 'function') {
     throw wrong(
       placeOf(file, text, /export\b.*\bsteps\b/),
-      "it exports no function 'steps'",
+      "the file exports no function 'steps'",
       'Write: export const steps = ({ defineStep }) => [defineStep({ … })];',
     );
   }
@@ -86,7 +86,7 @@ async function stepsOf<Kit>(file: string, kit: Kit): Promise<readonly UserStep[]
   return found;
 }
 
-/** The step, which may be of a class, with variables and arguments as they are written. */
+/** Sets `takesWritten` without copying the step, which may be a class instance. */
 function asWritten(step: AnyStep): AnyStep {
   return Object.create(step, { takesWritten: { value: true } }) as AnyStep;
 }
@@ -96,7 +96,7 @@ function nameOf(step: unknown): string | undefined {
   return typeof name === 'string' && /^[a-z][a-z0-9_]*$/.test(name) ? name : undefined;
 }
 
-/** Why a value is not a valid step, with what to do. */
+/** The problems of an invalid step, each with its fix. */
 function problemsOf(value: unknown): readonly (readonly [string, string])[] {
   if (typeof value !== 'object' || value === null)
     return [['is not an object', 'Make it with defineStep({ … }).']];
@@ -127,7 +127,7 @@ function problemsOf(value: unknown): readonly (readonly [string, string])[] {
   return problems;
 }
 
-/** The place of the first match, or the start of the file. */
+/** The position of the first match, or the start of the file. */
 function placeOf(file: string, text: string, pattern: RegExp): Place {
   return new SourceText(file, text).place(Math.max(0, text.search(pattern)));
 }

@@ -1,4 +1,5 @@
 import { dirname } from 'node:path';
+import type { Dict } from '../../core/dict.ts';
 import { ifReadable } from '../../core/or-else.ts';
 import type { Variables } from '../../engine/fleet.ts';
 import type { Play } from '../../engine/play.ts';
@@ -8,14 +9,12 @@ import { locate } from './files.ts';
 import { variablesOfFile } from './include-vars.ts';
 import type { Located } from './located.ts';
 
-type Values = Readonly<Record<string, unknown>>;
-
-/** The `vars_files` of a play. Of a list in the list, the first file that exists counts; later files override earlier ones. */
+/** The `vars_files` of a play. From a nested list, the first file that exists is used; later files override earlier ones. */
 export class VarsFiles {
   /** The variables of the files before the first one whose name depends on the host. */
-  readonly fixed: Values;
-  /** Variables of later files, if their names are known without a host: for names of hosts, roles and files. */
-  readonly guessed: Values;
+  readonly fixed: Dict;
+  /** Variables of later files, if their names are known without a host. Used to render host patterns, role names and file names. */
+  readonly guessed: Dict;
   readonly #late: readonly Located[];
 
   private constructor(
@@ -51,13 +50,13 @@ export class VarsFiles {
     }
   }
 
-  /** The variables that depend on the host or, if a task may change the files, all. Variables of roles override them. */
-  late(roleVars: Values): Pick<Play, 'varsFiles'> {
+  /** The variables that depend on the host or, if a task may change the files, all variables. Variables of roles override them. */
+  late(roleVars: Dict): Pick<Play, 'varsFiles'> {
     const items = this.context.compilation.earlier.writesControlNode ? this.items : this.#late;
     if (items.length === 0) return {};
     return {
       varsFiles: (scope, hasFacts) => {
-        let values: Values = {};
+        let values: Dict = {};
         for (const item of items) {
           const inner = scope.with(values);
           const names = hasFacts ? this.#names(item, inner) : ifReadable(() => this.#names(item, inner));
@@ -68,7 +67,7 @@ export class VarsFiles {
     };
   }
 
-  #read(item: Located, scope: Variables): Values {
+  #read(item: Located, scope: Variables): Dict {
     return this.#first(item, this.#names(item, scope));
   }
 
@@ -76,7 +75,7 @@ export class VarsFiles {
     return (item.items ?? [item]).map(({ value, place }) => String(scope.template(value, place)));
   }
 
-  #first(item: Located, names: readonly string[]): Values {
+  #first(item: Located, names: readonly string[]): Dict {
     const { file, compilation } = this.context;
     const folders = [`${dirname(file)}/vars`, dirname(file)];
     for (const name of names.slice(0, -1)) {
@@ -87,6 +86,6 @@ export class VarsFiles {
   }
 }
 
-function merged(values: readonly Values[]): Values {
-  return Object.assign({}, ...values) as Values;
+function merged(values: readonly Dict[]): Dict {
+  return Object.assign({}, ...values) as Dict;
 }

@@ -4,31 +4,31 @@ import { type Context, report } from './context.ts';
 import { entryOf, typedValue } from './located.ts';
 import { textIn, type Words } from './settings.ts';
 
-/** A question that `vars_prompt` asks. */
+/** One entry of `vars_prompt`. */
 export interface PromptQuestion {
   readonly name: string;
   readonly text: string;
   /** Whether typed text stays hidden. */
   readonly isPrivate: boolean;
   readonly byDefault?: string;
-  /** Whether it is asked twice. */
+  /** Whether the value must be entered twice. */
   readonly confirm: boolean;
 }
 
-/** The answers to questions. */
-export interface Answering {
-  /** The variables of -e, which are not asked for. */
-  readonly extraVars: Readonly<Record<string, unknown>>;
+/** The sources of values for `vars_prompt`. */
+export interface PromptSources {
+  /** The variables of -e, which are not prompted for. */
+  readonly extraVars?: Readonly<Record<string, unknown>>;
   readonly answers: Readonly<Record<string, unknown>>;
-  /** Collects the questions, each name once. Without it, an unanswered question is an error. */
-  readonly questions?: PromptQuestion[];
+  /** Collects the prompts, each name once. Without it, a prompt without a value is an error. */
+  readonly questions?: PromptQuestion[] | undefined;
 }
 
 /** The variables of a play's `vars_prompt`. */
 export function promptedVars(
   context: Context,
   words: Words,
-  { extraVars, answers: given, questions }: Answering,
+  { extraVars = {}, answers: given, questions }: PromptSources,
 ): Readonly<Record<string, unknown>> {
   const answers: [string, unknown][] = [];
   for (const node of words.get('vars_prompt')?.node.items ?? []) {
@@ -36,7 +36,7 @@ export function promptedVars(
     if (name === undefined) {
       report(context, {
         code: 'PLAYBOOK_PROMPT',
-        message: "a question of 'vars_prompt' needs the 'name' of its variable",
+        message: "an entry of 'vars_prompt' needs the 'name' of its variable",
         fix: "Write '- name: VARIABLE' and 'prompt: …' below it.",
         where: node.place,
       });
@@ -73,7 +73,7 @@ export function promptedVars(
     else {
       report(context, {
         code: 'PLAYBOOK_PROMPT',
-        message: `'${name}' must be asked for, and there is no terminal`,
+        message: `'${name}' needs a prompt, but there is no terminal`,
         fix: `Give it with -e ${name}=…, or run on a terminal.`,
         where: node.place,
       });

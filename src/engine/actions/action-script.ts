@@ -8,7 +8,7 @@ import type { Action, Remove, Run, Write } from '../action.ts';
 /** Where jobs that outlive a connection keep their script and output. Only root can read it, and a reboot empties it. */
 export const jobsFolder = '/run/fleet/jobs';
 
-/** In the same folder, because a rename is atomic only within one filesystem. */
+/** In the same directory, because a rename is atomic only within one filesystem. */
 function temporaryBeside(path: string): string {
   const slash = path.lastIndexOf('/');
   return `${path.slice(0, slash + 1)}.fleet-${randomBytes(6).toString('hex')}~`;
@@ -18,7 +18,7 @@ function temporaryBeside(path: string): string {
  * Removes the temporary file however the script ends. A shell runs no EXIT trap when a signal ends it, and it gets SIGPIPE or SIGHUP
  * when its connection is gone.
  */
-const removedAtEnd: ShellScript = raw(`trap 'rm -f -- "$temporary"' EXIT; trap 'exit 1' HUP INT PIPE TERM`);
+const cleanupTrap: ShellScript = raw(`trap 'rm -f -- "$temporary"' EXIT; trap 'exit 1' HUP INT PIPE TERM`);
 
 /** The actions that are one script each on the step's own host. */
 export type ScriptedAction = (Run & { readonly host?: undefined }) | Write | Remove;
@@ -34,7 +34,7 @@ export function isScripted(action: Action): action is ScriptedAction {
 /**
  * The script that performs an action.
  * @param environment exported to the script of a `run`
- * @param job identifies a `run` that survives: the same job sent again after a lost connection joins the one at work
+ * @param job identifies a `run` that survives: the same job sent again after a lost connection attaches to the running one
  */
 export function scriptOf(
   action: Run | Write | Remove,
@@ -59,7 +59,7 @@ function exportsOf(environment: Readonly<Record<string, string>>): ShellScript[]
 
 function variableName(name: string): string {
   if (!/^[A-Za-z_][A-Za-z0-9_]*$/.test(name))
-    throw new RangeError(`${JSON.stringify(name)} is no name for an environment variable`);
+    throw new RangeError(`${JSON.stringify(name)} is not a valid environment variable name`);
   return name;
 }
 
@@ -71,7 +71,7 @@ function writeScript(action: Write): ShellScript {
   const temporary = temporaryBeside(action.path);
   const chown = sh`chown ${action.inheritsGroup === true ? action.owner : `${action.owner}:${action.group}`} ${temporary}`;
   return lines(
-    sh`umask 077; set -e; temporary=${temporary}; ${removedAtEnd}`,
+    sh`umask 077; set -e; temporary=${temporary}; ${cleanupTrap}`,
     sh`: > ${temporary}`,
     action.isUsersOwn === true ? sh`[ -O ${temporary} ] && [ -G ${temporary} ] || ${chown}` : chown,
     fillScript(action.content, temporary),
@@ -83,7 +83,7 @@ function writeScript(action: Write): ShellScript {
 )`,
         ]),
     ...(action.backup === true ? [backupScript(action.path)] : []),
-    // In old releases BusyBox's sync takes no operand: then everything is flushed.
+    // In old versions BusyBox's sync takes no operand: then everything is flushed.
     sh`sync ${temporary} 2>/dev/null || sync`,
     replaceScript(sh`${temporary}`, action.path, action.unsafeWrites),
     sh`trap - EXIT`,
@@ -110,20 +110,20 @@ fi`;
 
 function fillScript(content: Write['content'], path: string): ShellScript {
   if (typeof content === 'object' && 'fact' in content)
-    throw new RangeError(`${content.fact.key} was never asked`);
+    throw new RangeError(`${content.fact.key} was never queried`);
   const bytes = content instanceof Uint8Array ? Buffer.from(content) : bytesOf(reveal(content));
   if (isUtf8(bytes) && !bytes.includes(0)) return sh`printf %s ${bytes.toString('utf8')} > ${path}`;
   return sh`printf %s ${bytes.toString('base64')} | base64 -d > ${path}`;
 }
 
 /**
- * Starts a script that outlives the connection, or joins it if it already runs, and waits for its end. Its output is kept in files
- * until it has been read: by the last caller, because the shell of a lost connection may still wait. Not every `sleep` takes
+ * Starts a script that outlives the connection, or attaches to it if it is already running, and waits for its end. Its output is kept in
+ * files until the latest caller has read it, because the shell of a lost connection may still be waiting. Not every `sleep` accepts
  * fractions of a second.
  */
 function jobScript(job: string, script: ShellScript): ShellScript {
   const folder = `${jobsFolder}/${job}`;
-  // The umask holds only for the job's own files: the script runs with the host's.
+  // The umask applies only to the job's files: the script runs with the host's umask.
   return sh`if [ ! -d ${folder} ]; then
   (umask 077; mkdir -p ${folder} && printf '%s\n' ${script.text} > ${folder}/script && : > ${folder}/stdout && : > ${folder}/stderr) || exit 1
   setsid sh -c ${`cd / && sh ${folder}/script > ${folder}/stdout 2> ${folder}/stderr < /dev/null; echo $? > ${folder}/code.part; mv ${folder}/code.part ${folder}/code`} > /dev/null 2>&1 < /dev/null &

@@ -40,13 +40,13 @@ export function commandFailed(action: Run | Write | Remove, answer: Answer): Fle
   if (action.kind === 'run' && action.checksFirst === true && answer.code === changedMeanwhile)
     return new FleetError({
       code: 'CHANGED_MEANWHILE',
-      message: `${what}: it has changed since fleet looked, again and again${tail}`,
-      fix: 'Something else changes it too. Run the same command again when that has ended.',
+      message: `${what}: the target kept changing after fleet checked it${tail}`,
+      fix: 'Another process is changing it too. Run the same command again when that process has finished.',
     });
   const advice = timeoutWords.test(tail) ? ` ${slowHostAdvice}` : '';
   return new FleetError({
     code: 'COMMAND_FAILED',
     message: `${what} failed with exit status ${answer.code}${tail}`,
-    fix: `Mend what the message names, then run the same command again: it continues where it stopped.${advice}`,
+    fix: `Fix the reported problem, then run the same command again: it continues where it stopped.${advice}`,
   });
 }

@@ -11,10 +11,10 @@ import type { Decider } from '../tasks/decide.ts';
 import type { TaskReport } from '../tasks/report.ts';
 import { type Outcome, type PendingChange, perform } from './perform.ts';
 
-/** How often a change is decided anew after the connection broke in its middle, or something else has changed what it saw. */
+/** How often a change is planned again after a lost connection or a concurrent modification. */
 const repairAttempts = 3;
 
-/** Has the changes of one host performed, and looks again at each: its step must have nothing left to change. */
+/** Applies the changes of one host and verifies each: afterwards its step must have nothing left to change. */
 export class Applier {
   constructor(
     private readonly context: RunContext,
@@ -26,7 +26,7 @@ export class Applier {
 
   /**
    * Makes changes in order.
-   * @returns the outcomes of the first changes: those after one that fails, and from one whose guard fails, are not begun
+   * @returns the outcomes of the changes that were started: execution stops after a failed change, and before a failed guard
    */
   async apply(
     changes: readonly PendingChange[],
@@ -34,7 +34,7 @@ export class Applier {
   ): Promise<readonly Outcome[]> {
     const outcomes: Outcome[] = [];
     for (const [index, outcome] of (await this.#send(changes, queries)).entries())
-      outcomes.push({ ...outcome, error: await this.#faultOf(changes[index] as PendingChange, outcome) });
+      outcomes.push({ ...outcome, error: await this.#errorOf(changes[index] as PendingChange, outcome) });
     return outcomes;
   }
 
@@ -51,13 +51,13 @@ export class Applier {
     if (stop === 0) {
       // A change that was predicted from outdated facts is decided again first.
       if (first.guards.some(({ fact, known }) => session.facts.get(fact.key, this.host) !== known)) return [];
-      return [{ answers: [], seen: new Map(), error: notPlanned(this.#unapproved(first)) }];
+      return [{ answers: [], observed: new Map(), error: notPlanned(this.#unapproved(first)) }];
     }
     try {
       // A host that is waited for cannot be locked yet.
       if (changes.some(({ change }) => change.changesNothing !== true)) await context.beforeChange(session);
     } catch (thrown) {
-      return [{ answers: [], seen: new Map(), error: asHostError(thrown, this.host) }];
+      return [{ answers: [], observed: new Map(), error: asHostError(thrown, this.host) }];
     }
     const hosts = [
       this.host,
@@ -67,42 +67,42 @@ export class Applier {
     return this.forks(() => perform(changes, queries, { context, session, hosts, decider, report }));
   }
 
-  /** A rescue is in no plan, and must be free to undo what has failed. */
+  /** A `rescue` is not part of the plan, and must be free to undo a failed change. */
   #unapproved({ ready, change }: PendingChange): readonly Danger[] {
     if (this.context.unapproved === undefined || ready.scope.has('ansible_failed_result')) return [];
     return this.report.unapproved(ready, change);
   }
 
-  async #faultOf(pending: PendingChange, outcome: Outcome): Promise<FleetError | undefined> {
+  async #errorOf(pending: PendingChange, outcome: Outcome): Promise<FleetError | undefined> {
     const { error } = outcome;
     if (pending.change.imperative === true) return error;
     if (error === undefined) return this.#notConverged(pending, outcome);
-    return isDecidedAnew(error) ? this.#repaired(pending, error) : error;
+    return isDecidedAnew(error) ? this.#retryChange(pending, error) : error;
   }
 
-  async #notConverged({ ready }: PendingChange, { seen }: Outcome): Promise<FleetError | undefined> {
+  async #notConverged({ ready }: PendingChange, { observed }: Outcome): Promise<FleetError | undefined> {
     try {
-      const { plan: again } = await this.decider.decide(ready, { seen });
+      const { plan: again } = await this.decider.decide(ready, { observed });
       if (again.verdict === 'unchanged') return undefined;
       return new FleetError({
         code: 'NOT_CONVERGED',
         message: `its actions succeeded, but there is still something to change: ${again.because}`,
-        fix: 'Something else on the host undoes it, or it has no effect there. Look at what the message names.',
+        fix: 'Another process on the host reverts the change, or the change has no effect there. Check the reported difference.',
       });
     } catch (thrown) {
       return asHostError(thrown, this.host);
     }
   }
 
-  /** Looks at what is done and does the rest. Returns the error if that fails too. */
-  async #repaired(pending: PendingChange, lost: FleetError): Promise<FleetError | undefined> {
+  /** Queries the current state and applies the rest of the change. Returns the error if that fails too. */
+  async #retryChange(pending: PendingChange, lost: FleetError): Promise<FleetError | undefined> {
     const { ready } = pending;
     const session: HostSession = this.decider.sessionFor(ready);
     let error: FleetError | undefined = lost;
     for (let attempt = 0; attempt < repairAttempts && error !== undefined; attempt += 1) {
       try {
         if (isConnectionLost(error)) await session.reconnect();
-        this.decider.forgetSeen(ready);
+        this.decider.forgetFacts(ready);
         const { plan: change } = await this.decider.decide(ready);
         if (change.verdict === 'unchanged') return undefined;
         if (change.verdict === 'refuse') return error;

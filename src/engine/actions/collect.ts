@@ -5,13 +5,13 @@ import { sh } from '../../core/shell.ts';
 import type { Collect } from '../action.ts';
 import type { HostSession } from '../hosts/host-session.ts';
 import { resumed } from '../hosts/resume.ts';
-import { nowAndThen, slowestBytesPerMs } from '../transfer/upload.ts';
+import { slowestBytesPerMs, throttledProgress } from '../transfer/upload.ts';
 import { writeWhole } from './save.ts';
 
 /**
- * Copies a file of the host to the control node over a channel of its own, never whole in memory, and compares its sha256. After a
- * lost connection it continues at the same byte. A file that grows meanwhile, such as a log, arrives as it was at some moment.
- * @throws FleetError FETCH_FAILED with the host's own words, FETCH_DAMAGED if other bytes arrived than the host has, FILE_UNWRITABLE
+ * Copies a file of the host to the control node as a stream on a separate channel, and verifies its sha256. After a lost connection it
+ * resumes at the same byte. A file that grows meanwhile, such as a log, arrives as it was at some moment.
+ * @throws FleetError FETCH_FAILED with the host's stderr, FETCH_DAMAGED on a checksum mismatch, FILE_UNWRITABLE
  */
 export async function collectFile(
   session: Pick<HostSession, 'host' | 'runBeside' | 'reconnect'>,
@@ -20,7 +20,7 @@ export async function collectFile(
   onProgress: (arrivedBytes: number) => void,
 ): Promise<void> {
   const options = { deadlineMs: deadlineMs + sizeBytes / slowestBytesPerMs };
-  const report = nowAndThen(sizeBytes, onProgress);
+  const report = throttledProgress(sizeBytes, onProgress);
   const hash = createHash('sha256');
   let arrived = 0;
   await writeWhole(path, mode, async (file) => {
@@ -52,9 +52,9 @@ export async function collectFile(
     if (there.stdout.startsWith(sum)) return;
     throw new FleetError({
       code: 'FETCH_DAMAGED',
-      message: `${source} arrived damaged: its sha256 is ${there.stdout.slice(0, 64)}, arrived is ${sum}`,
+      message: `${source} arrived damaged: expected sha256 ${there.stdout.slice(0, 64)}, got ${sum}`,
       host: session.host,
-      fix: 'Run again when nobody writes to the file.',
+      fix: 'Run again when no process is writing to the file.',
     });
   });
 }

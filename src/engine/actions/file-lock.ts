@@ -6,15 +6,14 @@ import { whyFailed } from '../../core/system-failure.ts';
 import { isDead, machine } from '../hosts/lock.ts';
 
 /** Editing a file takes some milliseconds, or seconds if it is large. */
-const patienceMs = 10_000;
-/** For all programs that are faster, together. */
-const patienceInAllMs = 600_000;
+const timeoutMs = 10_000;
+/** The total timeout, while other programs keep winning the lock. */
+const totalTimeoutMs = 600_000;
 const everyMs = 50;
 
 /**
- * Does something while no other program edits the files. The lock is a file `PATH.lock`, which kubectl, kind and others make too before
- * they change a kubeconfig.
- * Source: `lockFile` in tools/clientcmd of client-go.
+ * Runs `work` while no other program edits the files. The lock is a file `PATH.lock`, which kubectl, kind and others also create before
+ * they change a kubeconfig. Source: `lockFile` in tools/clientcmd of client-go.
  * @throws FleetError FILE_LOCKED
  */
 export async function withFileLock<Value>(
@@ -39,29 +38,29 @@ async function make(lock: string): Promise<void> {
   for (; ; await sleep(everyMs)) {
     try {
       const file = await open(lock, 'wx', 0o600);
-      // The lock holds without it, too. It only shows later runs that this one was killed.
+      // The lock works without this text, which only lets later runs detect that this process was killed.
       await file.writeFile(`fleet, process ${process.pid} of ${machine()},\n`).catch(() => {});
       await file.close();
       return;
     } catch (cause) {
       const where = { file: lock.replace(/\.lock$/, '') };
-      const isThere = (cause as NodeJS.ErrnoException).code === 'EEXIST';
-      if (!isThere && !(isInUse(cause) && Date.now() < begin + patienceMs))
+      const exists = (cause as NodeJS.ErrnoException).code === 'EEXIST';
+      if (!exists && !(isInUse(cause) && Date.now() < begin + timeoutMs))
         throw usageError({
           code: 'FILE_UNWRITABLE',
-          message: `cannot make ${lock}: ${whyFailed(cause)}`,
+          message: `cannot create ${lock}: ${whyFailed(cause)}`,
           where,
-          fix: 'Check that the folder may be written to and has space.',
+          fix: 'Check that the directory is writable and that the disk has free space.',
           cause,
         });
-      if (isThere && (await removeDead(lock))) continue;
+      if (exists && (await removeDead(lock))) continue;
       const now = await idOf(lock);
-      if (now !== holder) until = Date.now() + patienceMs;
+      if (now !== holder) until = Date.now() + timeoutMs;
       holder = now;
-      if (Date.now() < Math.min(until, begin + patienceInAllMs)) continue;
+      if (Date.now() < Math.min(until, begin + totalTimeoutMs)) continue;
       throw usageError({
         code: 'FILE_LOCKED',
-        message: `another program has been changing the file for ${Math.round((Date.now() - begin) / 1000)} s: ${lock} is there`,
+        message: `another program has been changing the file for ${Math.round((Date.now() - begin) / 1000)} s: ${lock} exists`,
         where,
         fix: `If no kubectl, kind or fleet is running, one was interrupted: rm ${lock}`,
         cause,
@@ -70,23 +69,23 @@ async function make(lock: string): Promise<void> {
   }
 }
 
-/** Removes the lock of a fleet that was killed. It is moved aside first, because another run may have replaced it meanwhile. */
+/** Removes the lock of a killed fleet process. It is moved aside first, because another run may have replaced it meanwhile. */
 async function removeDead(lock: string): Promise<boolean> {
-  const isOfDead = async (path: string): Promise<boolean> =>
+  const hasDeadOwner = async (path: string): Promise<boolean> =>
     isDead(await readFile(path, 'utf8').catch(() => ''));
-  if (!(await isOfDead(lock))) return false;
+  if (!(await hasDeadOwner(lock))) return false;
   const aside = `${lock}.${process.pid}`;
   try {
     await rename(lock, aside);
   } catch {
     return false;
   }
-  if (await isOfDead(aside)) await rm(aside, { force: true });
+  if (await hasDeadOwner(aside)) await rm(aside, { force: true });
   else await rename(aside, lock);
   return true;
 }
 
-/** Tells the lock of one program from that of the next; empty if it is gone by now. */
+/** Distinguishes one holder's lock file from the next; empty if the file is gone. */
 async function idOf(lock: string): Promise<string> {
   try {
     const { ino, ctimeNs } = await stat(lock, { bigint: true });

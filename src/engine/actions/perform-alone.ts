@@ -1,12 +1,11 @@
 import { FleetError } from '../../core/errors.ts';
 import { scaled } from '../../core/timeout-factor.ts';
-import type { Action, Upload } from '../action.ts';
+import type { Action, Run, Upload } from '../action.ts';
 import { controlNode } from '../facts/action-clock.ts';
 import type { Known } from '../facts/fact-store.ts';
 import type { HostSession } from '../hosts/host-session.ts';
-import { reportIfSlow } from '../hosts/slow-script.ts';
 import { fetchText, fetchVerified, sumIn } from '../http/download.ts';
-import { retryPatienceMs } from '../http/web-retry.ts';
+import { retryTimeoutMs } from '../http/web-retry.ts';
 import type { RunContext } from '../run-context.ts';
 import type { Decider } from '../tasks/decide.ts';
 import type { ReadyTask } from '../tasks/prepare.ts';
@@ -18,26 +17,26 @@ import { commandFailed } from './action-text.ts';
 import { collectFile } from './collect.ts';
 import { rebootHost } from './reboot.ts';
 import { saveFile } from './save.ts';
-import { keepAnswer, pause, waitUntilHolds } from './wait.ts';
+import { pause, storeWaitResult, waitUntilHolds } from './wait.ts';
 
-export interface Performing {
+export interface PerformContext {
   readonly context: RunContext;
   readonly session: HostSession;
-  /** The hosts whose facts an action outdates. The first is the host whose tasks these are. */
+  /** The hosts whose facts an action outdates. The first is the host that owns the tasks. */
   readonly hosts: readonly [string, ...string[]];
   readonly decider: Decider;
   readonly report: TaskReport;
 }
 
 /**
- * Performs an action that is more than a script on the step's own host, in a round trip of its own.
- * @param observed takes the facts that the action has found out on the way
+ * Performs an action that needs a separate round trip: anything but a script on the step's host.
+ * @param observed receives the facts that the action learns as a side effect
  */
 export async function performAlone(
   action: Exclude<Action, ScriptedAction>,
   ready: ReadyTask,
   deadlineMs: number,
-  { context, session, report, hosts }: Performing,
+  { context, session, report, hosts }: PerformContext,
   observed: Map<string, Known>,
 ): Promise<void> {
   const { signal } = context;
@@ -56,7 +55,7 @@ export async function performAlone(
       const file = await sourceFile(
         action,
         (text, done, total) => report.progress(ready, text, done, total),
-        (reason) => report.waiting(ready, 'a download', reason, retryPatienceMs),
+        (reason) => report.waiting(ready, 'a download', reason, retryTimeoutMs),
       );
       await acting(
         uploadFile(session, action, file, deadlineMs, (sent) =>
@@ -68,14 +67,14 @@ export async function performAlone(
       return;
     }
     case 'wait': {
-      const asked = sessionOf(action.host);
+      const target = sessionOf(action.host);
       const known = await acting(
-        waitUntilHolds(action, asked, signal, (reason) =>
+        waitUntilHolds(action, target, signal, (reason) =>
           report.waiting(ready, action.what, reason, scaled(action.deadlineMs)),
         ),
       );
-      const told = keepAnswer(action, known, asked);
-      if (told !== undefined && asked === session) observed.set(...told);
+      const derived = storeWaitResult(action, known, target);
+      if (derived !== undefined && target === session) observed.set(...derived);
       return;
     }
     case 'reboot':
@@ -108,7 +107,7 @@ export async function performAlone(
         other.host,
       );
       if (answer?.code !== 0 && action.anyExit !== true)
-        throw commandFailed(action, answer ?? { stdout: '', stderr: 'it gave no answer', code: 1 });
+        throw commandFailed(action, answer ?? { stdout: '', stderr: 'no response from the host', code: 1 });
     }
   }
 }
@@ -134,7 +133,19 @@ async function sourceFile(
   if (source.sha256 === undefined || file.sha256 === source.sha256) return file;
   throw new FleetError({
     code: 'FILE_CHANGED',
-    message: `${source.path} has sha256 ${file.sha256}, planned was ${source.sha256}`,
+    message: `${source.path} changed since the plan: expected sha256 ${source.sha256}, got ${file.sha256}`,
     fix: 'The file changed while fleet ran, or is damaged: run again.',
   });
+}
+
+/** A script that runs longer is reported, so that a run never waits without output. */
+const slowAfterMs = 5_000;
+
+/** Reports a script as a wait if it has not ended after some seconds. @returns a function to call when the script has ended */
+export function reportIfSlow(report: TaskReport, ready: ReadyTask, run: Run, deadlineMs: number): () => void {
+  const timer = setTimeout(
+    () => report.waiting(ready, `"${run.what}" to end`, 'it is still running', scaled(deadlineMs)),
+    slowAfterMs,
+  );
+  return () => clearTimeout(timer);
 }

@@ -9,48 +9,46 @@ import type { Stamp } from '../facts/action-clock.ts';
 import type { Known } from '../facts/fact-store.ts';
 import { type Guard, guardScript } from '../facts/guard.ts';
 import { asHostError } from '../hosts/host-error.ts';
-import { alikeTogether, isConnectionLost, queryItem } from '../hosts/host-session.ts';
-import { reportIfSlow } from '../hosts/slow-script.ts';
+import { isConnectionLost, queryItem, sortedByKind } from '../hosts/host-session.ts';
 import type { AnyChange } from '../step.ts';
 import type { ReadyTask } from '../tasks/prepare.ts';
 import { isScripted, type ScriptedAction, scriptOf } from './action-script.ts';
 import { commandFailed } from './action-text.ts';
-import { type Performing, performAlone } from './perform-alone.ts';
+import { type PerformContext, performAlone, reportIfSlow } from './perform-alone.ts';
 
 /** A ready task with the change that its step decided, from then until the change is made. */
 export interface PendingChange {
   readonly ready: ReadyTask;
   readonly change: AnyChange;
-  /** Differs for all changes of a run, and stays the same when one is sent again after a lost connection. */
+  /** Unique within a run, and stable when the change is sent again after a lost connection. */
   readonly identity: string;
-  /** The change is made only if these facts still hold. */
+  /** The change is made only if these facts are unchanged. */
   readonly guards: readonly Guard[];
 }
 
-/** How a change ended. */
 export interface Outcome {
   readonly answers: readonly (Answer | undefined)[];
-  /** What its step's questions answered right after its actions, by key. */
-  readonly seen: ReadonlyMap<string, Known>;
+  /** The step's facts right after its actions, by key. */
+  readonly observed: ReadonlyMap<string, Known>;
   readonly error?: FleetError;
   /** When its last script ended, in ms since the epoch. */
   readonly endedAt?: number;
 }
 
 const defaultDeadlineMs = 600_000;
-const lookDeadlineMs = 30_000;
+const queryDeadlineMs = 30_000;
 
-/** A change that is being made, and what the host answered so far. */
-interface Begun {
+/** A change that is being made, with the script results so far. */
+interface ChangeInProgress {
   readonly pending: PendingChange;
   readonly answers: (Answer | undefined)[];
-  readonly seen: Map<string, Known>;
+  readonly observed: Map<string, Known>;
   isStarted: boolean;
   endedAt?: number;
 }
 
 /** A script of the next round trip. */
-type Script = { readonly of: Begun } & (
+type Script = { readonly of: ChangeInProgress } & (
   | { readonly kind: 'guard'; readonly onPassed: () => void }
   | { readonly kind: 'query'; readonly fact: Fact<unknown>; readonly isLast: boolean }
   | ActionScript
@@ -68,75 +66,76 @@ interface ActionScript {
  * Performs changes in order, in as few round trips as possible: neighbouring scripts share one, with the guard before each change and the
  * queries that verify it.
  * @param queries facts for later tasks, queried after the last change
- * @returns the outcomes up to the first failure. A change whose guard fails is not begun: it and all after it have none
+ * @returns the outcomes up to the first failure. A change whose guard fails is not started: neither it nor a later one has an outcome
  */
 export async function perform(
   changes: readonly PendingChange[],
   queries: readonly Fact<unknown>[],
-  performing: Performing,
+  performContext: PerformContext,
 ): Promise<readonly Outcome[]> {
-  return new Performance(performing).run(changes, queries);
+  return new BatchExecution(performContext).run(changes, queries);
 }
 
-class Performance {
-  #trip: Script[] = [];
-  /** Without an error, the change was not begun. */
-  #stop: { readonly of: Begun; readonly error?: FleetError } | undefined;
+class BatchExecution {
+  #nextScripts: Script[] = [];
+  /** Without an error, the change was not started. */
+  #stop: { readonly of: ChangeInProgress; readonly error?: FleetError } | undefined;
 
-  constructor(private readonly performing: Performing) {}
+  constructor(private readonly performContext: PerformContext) {}
 
   async run(
     changes: readonly PendingChange[],
     queries: readonly Fact<unknown>[],
   ): Promise<readonly Outcome[]> {
-    const all = changes.map((pending): Begun => {
+    const all = changes.map((pending): ChangeInProgress => {
       const answers = pending.change.actions.map(() => undefined);
-      return { pending, answers, seen: new Map(), isStarted: false };
+      return { pending, answers, observed: new Map(), isStarted: false };
     });
-    let last: Begun | undefined;
+    let last: ChangeInProgress | undefined;
     for (const one of all) {
       if (this.#stop !== undefined) break;
-      this.#between(last, one);
+      this.#addChecksBetween(last, one);
       await this.#change(one);
       last = one;
     }
     if (last !== undefined) {
       const facts = new Map([...this.#unverified(last), ...queries].map((fact) => [fact.key, fact]));
-      for (const fact of alikeTogether([...facts.values()], (each) => each))
-        if (!last.seen.has(fact.key)) this.#trip.push({ kind: 'query', of: last, fact, isLast: true });
+      for (const fact of sortedByKind([...facts.values()], (each) => each))
+        if (!last.observed.has(fact.key))
+          this.#nextScripts.push({ kind: 'query', of: last, fact, isLast: true });
     }
     await this.#send();
     const stop = this.#stop;
     const ended = stop === undefined ? all : all.slice(0, all.indexOf(stop.of) + (stop.error ? 1 : 0));
     return ended.map((one) => ({
       answers: one.answers,
-      seen: one.seen,
+      observed: one.observed,
       endedAt: one.endedAt,
       error: one === stop?.of ? stop.error : undefined,
     }));
   }
 
   /** The facts that must be queried after a change, to see that it has converged. */
-  #unverified({ pending: { ready, change }, seen }: Begun): readonly Fact<unknown>[] {
+  #unverified({ pending: { ready, change }, observed }: ChangeInProgress): readonly Fact<unknown>[] {
     if (change.imperative === true) return [];
-    return this.performing.decider.ownFacts(ready).filter(({ key }) => !seen.has(key));
+    return this.performContext.decider.ownFacts(ready).filter(({ key }) => !observed.has(key));
   }
 
   /** Adds the queries after one change and the guard before the next. A fact that both need runs once, in the guard. */
-  #between(last: Begun | undefined, next: Begun): void {
+  #addChecksBetween(last: ChangeInProgress | undefined, next: ChangeInProgress): void {
     const { guards } = next.pending;
     if (last !== undefined) {
       for (const fact of this.#unverified(last))
         if (!guards.some((guard) => guard.fact.key === fact.key))
-          this.#trip.push({ kind: 'query', of: last, fact, isLast: false });
+          this.#nextScripts.push({ kind: 'query', of: last, fact, isLast: false });
     }
     const onPassed = (): void => {
-      for (const { fact, known } of guards) last?.seen.set(fact.key, known);
+      for (const { fact, known } of guards) last?.observed.set(fact.key, known);
     };
-    if (guards.length > 0) this.#trip.push({ kind: 'guard', of: next, onPassed });
+    if (guards.length > 0) this.#nextScripts.push({ kind: 'guard', of: next, onPassed });
   }
 
-  async #change(one: Begun): Promise<void> {
+  async #change(one: ChangeInProgress): Promise<void> {
     const { ready, change } = one.pending;
     let actions: readonly Action[];
     let environment: Readonly<Record<string, string>>;
@@ -150,31 +149,33 @@ class Performance {
     }
     for (const [index, action] of actions.entries()) {
       if (isScripted(action)) {
-        this.#trip.push({ of: one, ...this.#actionScript(one, action, index, environment) });
+        this.#nextScripts.push({ of: one, ...this.#actionScript(one, action, index, environment) });
         continue;
       }
       await this.#send();
       if (this.#stop !== undefined) return;
       this.#start(one);
-      await performAlone(action, ready, deadlineOf(ready), this.performing, one.seen).catch((thrown) =>
-        this.#fail(one, thrown),
+      await performAlone(action, ready, deadlineOf(ready), this.performContext, one.observed).catch(
+        (thrown) => this.#fail(one, thrown),
       );
       if (this.#stop !== undefined) return;
     }
   }
 
-  /** Fills in a content that only the control node knows. */
+  /** Resolves file content that comes from a fact of the control node. */
   async #withContent(action: Action): Promise<Action> {
     if (action.kind !== 'write' || typeof action.content !== 'object' || !('fact' in action.content))
       return action;
     const { fact } = action.content;
-    const known = (await this.performing.context.control.ask([fact], this.performing.hosts[0])).get(fact.key);
+    const known = (await this.performContext.context.control.ask([fact], this.performContext.hosts[0])).get(
+      fact.key,
+    );
     if (known !== undefined && 'error' in known) throw known.error;
     return { ...action, content: String(known?.value) };
   }
 
   #actionScript(
-    one: Begun,
+    one: ChangeInProgress,
     action: ScriptedAction,
     index: number,
     environment: Readonly<Record<string, string>>,
@@ -198,18 +199,18 @@ class Performance {
 
   /** Sends the scripts that were gathered, unless the batch has stopped. */
   async #send(): Promise<void> {
-    const scripts = this.#trip;
-    this.#trip = [];
+    const scripts = this.#nextScripts;
+    this.#nextScripts = [];
     if (scripts.length === 0 || this.#stop !== undefined) return;
-    await this.performing.session.closeShellsOfOtherUsers();
-    await this.performing.session.inTurn(() => this.#roundTrip(this.#withoutNeedlessGuard(scripts)));
+    await this.performContext.session.closeShellsOfOtherUsers();
+    await this.performContext.session.inTurn(() => this.#roundTrip(this.#withoutNeedlessGuard(scripts)));
   }
 
   /** A guard that comes first need not run if no action has outdated its facts. */
   #withoutNeedlessGuard(scripts: readonly Script[]): readonly Script[] {
     const [first, ...rest] = scripts;
     if (first?.kind !== 'guard') return scripts;
-    const { session, hosts } = this.performing;
+    const { session, hosts } = this.performContext;
     if (first.of.pending.guards.some(({ fact, known }) => session.facts.get(fact.key, hosts[0]) !== known))
       return scripts;
     first.onPassed();
@@ -219,9 +220,9 @@ class Performance {
   async #roundTrip(scripts: readonly Script[]): Promise<void> {
     const [first] = scripts;
     if (first === undefined) return;
-    const { session } = this.performing;
+    const { session } = this.performContext;
     const sent = session.clock.stamp();
-    const acted: Begun[] = [];
+    const acted: ChangeInProgress[] = [];
     /** The facts that were queried after the last action. */
     let latest: [Fact<unknown>, Known][] = [];
     let answered = 0;
@@ -231,7 +232,7 @@ class Performance {
       latest = [];
       this.#start(script.of);
       const { ready } = script.of.pending;
-      return script.run && reportIfSlow(this.performing.report, ready, script.run, script.deadlineMs);
+      return script.run && reportIfSlow(this.performContext.report, ready, script.run, script.deadlineMs);
     };
     let ended = begin(first);
     const onAnswer = (index: number, answer: Answer): void => {
@@ -242,7 +243,7 @@ class Performance {
       else if (script.kind === 'query') {
         const known = session.learn(script.fact, answer, sent);
         latest.push([script.fact, known]);
-        if (this.#stop === undefined) script.of.seen.set(script.fact.key, known);
+        if (this.#stop === undefined) script.of.observed.set(script.fact.key, known);
       } else if (answer.code === 0) script.onPassed();
       else this.#stop ??= { of: script.of };
       ended = begin(scripts[index + 1]);
@@ -254,7 +255,7 @@ class Performance {
       // Actions whose start was not reported may have run too.
       acted.push(...scripts.slice(answered).map(({ of }) => of));
       latest = [];
-      this.#brokeOff(scripts.slice(answered), scripts.at(-1) ?? first, thrown);
+      this.#onRoundTripError(scripts.slice(answered), scripts.at(-1) ?? first, thrown);
     } finally {
       ended?.();
       if (acted.length > 0) {
@@ -264,9 +265,9 @@ class Performance {
     }
   }
 
-  /** Moves the clock. @returns the stamp for facts that were queried after these actions, in the same round trip */
-  #recordActions(acted: readonly Begun[], sent: Stamp): Stamp {
-    const { session, hosts } = this.performing;
+  /** Advances the clock. @returns the stamp for facts that were queried after these actions, in the same round trip */
+  #recordActions(acted: readonly ChangeInProgress[], sent: Stamp): Stamp {
+    const { session, hosts } = this.performContext;
     const { clock } = session;
     const wasAloneOnHost = clock.lastActionOn(session.host) <= sent.ownHost;
     const wasAlone = clock.now === sent.allHosts;
@@ -281,27 +282,27 @@ class Performance {
   }
 
   /** Finds the change that a broken round trip belongs to. */
-  #brokeOff(unanswered: readonly Script[], last: Script, thrown: unknown): void {
+  #onRoundTripError(unanswered: readonly Script[], last: Script, thrown: unknown): void {
     const script = unanswered.find(({ kind }) => kind !== 'query') ?? last;
     const { of } = script;
-    // Whether it was made, fresh facts will show. A command leaves none, and must not run twice.
+    // Fresh facts will show whether the change was made. A command has no such facts, and must not run twice.
     if (script.kind === 'guard' && isConnectionLost(thrown) && of.pending.change.imperative !== true)
       this.#stop ??= { of };
     else this.#fail(of, thrown);
   }
 
-  #start(one: Begun): void {
+  #start(one: ChangeInProgress): void {
     if (one.isStarted) return;
     one.isStarted = true;
     const { ready, change } = one.pending;
-    const { report } = this.performing;
+    const { report } = this.performContext;
     if (change.warning !== undefined) report.warning(ready, change.warning);
     ready.startedAt = Date.now();
     report.started(ready, change);
   }
 
-  #fail(of: Begun, thrown: unknown): void {
-    this.#stop ??= { of, error: asHostError(thrown, this.performing.session.host) };
+  #fail(of: ChangeInProgress, thrown: unknown): void {
+    this.#stop ??= { of, error: asHostError(thrown, this.performContext.session.host) };
   }
 }
 
@@ -314,7 +315,7 @@ function itemOf(script: Script): Item {
 
 function deadlineOfScript(script: Script): number {
   if (script.kind === 'action') return script.deadlineMs;
-  return lookDeadlineMs * (script.kind === 'guard' ? script.of.pending.guards.length : 1);
+  return queryDeadlineMs * (script.kind === 'guard' ? script.of.pending.guards.length : 1);
 }
 
 function deadlineOf({ task }: ReadyTask): number {

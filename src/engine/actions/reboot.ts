@@ -22,16 +22,16 @@ const rebootScript = raw(
   `( sleep 1; systemctl reboot 2>/dev/null || /sbin/reboot || reboot ) > /dev/null 2>&1 < /dev/null &`,
 );
 
-const askEveryMs = 1_000;
+const pollEveryMs = 1_000;
 
-/** Reboots a host and waits until it answers from another boot. @throws FleetError REBOOT_TIMED_OUT */
+/** Reboots a host and waits until it responds with a new boot id. @throws FleetError REBOOT_TIMED_OUT */
 export async function rebootHost(session: HostSession, reboot: Reboot, signal: AbortSignal): Promise<void> {
   const before = await identity(session);
   await session.batch([{ script: rebootScript, mustSucceed: true }], { deadlineMs: 30_000 });
   const deadline = Date.now() + scaled(reboot.deadlineMs);
   let why = '';
   for (;;) {
-    await pause(askEveryMs, signal);
+    await pause(pollEveryMs, signal);
     why = 'it has not gone down';
     const now = await identity(session).catch((thrown) => {
       why = whyFailed(thrown);
@@ -44,7 +44,7 @@ export async function rebootHost(session: HostSession, reboot: Reboot, signal: A
         code: 'REBOOT_TIMED_OUT',
         message: `the host did not come back within ${Math.round(scaled(reboot.deadlineMs) / 1000)} s of its reboot: ${why}`,
         host: session.host,
-        fix: `Look at its console; when it is up, run the same command again. ${slowHostAdvice}`,
+        fix: `Check its console; when the host is up, run the same command again. ${slowHostAdvice}`,
       });
     }
   }

@@ -30,17 +30,17 @@ export async function saveFile({ path, mode, content, backup }: Save): Promise<v
   makeFolder(dirname(path), 0o700);
   const target = await linkTarget(path);
   await withFileLock([path, target], async () => {
-    const text = reveal(content(await textNow(target)));
+    const text = reveal(content(await currentText(target)));
     await writeWhole(path, mode, (file) => file.writeFile(text), { backup, keepsAccess: true });
   });
 }
 
-async function textNow(path: string): Promise<Secret | undefined> {
-  const there = await ifThere(readFile(path));
+async function currentText(path: string): Promise<Secret | undefined> {
+  const there = await unlessMissing(readFile(path));
   return there && new Secret(decodeWhole(there));
 }
 
-async function ifThere<Value>(answer: Promise<Value>): Promise<Value | undefined> {
+async function unlessMissing<Value>(answer: Promise<Value>): Promise<Value | undefined> {
   return answer.catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return undefined;
     throw error;
@@ -55,8 +55,8 @@ interface Kept {
 }
 
 /**
- * Writes a file of the control node so that it is there whole or not at all: a temporary file beside it, with its final mode, is
- * filled, flushed and renamed. Of a link, the target is written. Missing folders are made with mode 0700.
+ * Writes a file on the control node atomically: a temporary file beside it, with its final mode, is filled, flushed and renamed. Symlinks
+ * are followed. Missing directories are created with mode 0700.
  * @throws FleetError FILE_UNWRITABLE, or whatever FleetError `fill` throws
  */
 export async function writeWhole(
@@ -70,7 +70,7 @@ export async function writeWhole(
   let isOpen = false;
   try {
     makeFolder(dirname(target), 0o700);
-    const old = await ifThere(stat(target));
+    const old = await unlessMissing(stat(target));
     // A rename would replace a file that its owner has made read-only.
     if (old !== undefined) await access(target, constants.W_OK);
     if (old !== undefined && backup) await copyFile(target, `${path}.bak`);
@@ -79,7 +79,7 @@ export async function writeWhole(
     try {
       if (old !== undefined && keepsAccess) {
         if (old.uid !== process.getuid?.() || old.gid !== process.getgid?.())
-          // Only root may give a file away.
+          // Only root may change the owner.
           await file.chown(old.uid, old.gid).catch(() => {});
         await file.chmod(old.mode & 0o777);
       }
@@ -90,14 +90,14 @@ export async function writeWhole(
     }
     await putInPlace(temporary, target);
   } catch (cause) {
-    // Fails too if the folder could not be made.
+    // Fails too if the directory could not be created.
     await rm(temporary, { force: true }).catch(() => {});
     if (isOpen && cause instanceof FleetError) throw cause;
     throw usageError({
       code: 'FILE_UNWRITABLE',
       message: `cannot write ${path}${target === path ? '' : `, a link to ${target}`}: ${whyFailed(cause)}`,
       where: { file: path },
-      fix: 'Check that the file and its folder may be written to, and that there is space.',
+      fix: 'Check that the file and its directory are writable, and that the disk has free space.',
       cause,
     });
   }
@@ -114,32 +114,32 @@ async function putInPlace(temporary: string, target: string): Promise<void> {
   }
 }
 
-/** As many as Linux follows. */
-const mostLinks = 40;
+/** The same limit as in Linux. */
+const maxLinks = 40;
 
 /**
- * The file that a path leads to, through symbolic links. The file itself may be missing, like that of a link that was made first.
- * @throws FleetError LINK_BROKEN if links lead in a circle or into a folder that is missing
+ * Resolves the symlinks of a path. The target itself may be missing, if the link was created first.
+ * @throws FleetError LINK_BROKEN for a symlink loop, or a link into a missing directory
  */
 async function linkTarget(path: string): Promise<string> {
   let at = path;
-  for (let links = 0; links <= mostLinks; links += 1) {
+  for (let links = 0; links <= maxLinks; links += 1) {
     const link = await readlink(at).catch(() => undefined);
     if (link === undefined) return at;
-    // `..` in a link starts at the real folder, which another link may hide.
+    // `..` in a link is relative to the real directory, which another link may hide.
     at = resolve(await realpath(dirname(at)), link);
     const folder = dirname(at);
     if (!existsSync(folder))
       throw usageError({
         code: 'LINK_BROKEN',
-        message: `${path} is a link to ${at}, and there is no folder ${folder}`,
+        message: `${path} is a link to ${at}, but the directory ${folder} does not exist`,
         where: { file: path },
-        fix: `Mount or make that folder, or remove the link: rm ${path}`,
+        fix: `Mount or create that directory, or remove the link: rm ${path}`,
       });
   }
   throw usageError({
     code: 'LINK_BROKEN',
-    message: `${path} is a link that leads in a circle`,
+    message: `${path} is part of a symlink loop`,
     where: { file: path },
     fix: `Remove it: rm ${path}`,
   });

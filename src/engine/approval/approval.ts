@@ -9,7 +9,7 @@ interface DangerSource {
   readonly host: string;
 }
 
-/** The dangers that a plan has named. A run that was approved for that plan stops before any other. */
+/** The dangers that a plan has listed. A run that was approved for that plan stops before any other. */
 export class Approval {
   readonly #named = new Set<string>();
 
@@ -42,7 +42,7 @@ function keyOf({ kind, what, cluster }: Danger, source?: DangerSource): string {
   return JSON.stringify([kind, what, cluster === true ? undefined : source?.host]);
 }
 
-/** Stands for all dangers of one kind of a task. */
+/** A key that matches all of a task's dangers of one kind. */
 function keyOfTask({ kind }: Danger, { play, task, host }: DangerSource): string {
   return JSON.stringify([kind, play, task, host]);
 }

@@ -7,8 +7,8 @@ import type { AnyChange } from '../step.ts';
 import type { NamedTask } from '../tasks/prepare.ts';
 
 /**
- * Identifies what a change does to its host, with the secrets in it: two plans with equal digests do the same. Reasons, scripts and paths
- * of the control node do not count, because they differ without a difference for the host.
+ * A digest of a change's effect on its host, secrets included: two plans with equal digests make the same changes. Reasons, scripts and
+ * paths of the control node do not count, because they can vary without affecting the host.
  * @returns `undefined` for a change that only writes files of the control node
  */
 export function changeDigest(

@@ -1,9 +1,10 @@
+import { escapeRegExp } from '../../core/glob.ts';
 import { groupBy } from '../../core/grouping.ts';
 import { allHosts } from '../../core/host-names.ts';
 import { capitalized, oneLine } from '../../core/wording.ts';
 import { type Danger, type DangerKind, dangerKinds } from './danger.ts';
 
-/** A line with `!`, as plain text. */
+/** A plan line marked with `!`, as plain text. */
 export interface ShownDanger {
   readonly kind: DangerKind | 'leaves out';
   readonly text: string;
@@ -14,7 +15,7 @@ export interface HostDanger extends Danger {
 }
 
 /** Replaces the host in a text that names it, so that the same danger of several hosts becomes one line. */
-const OWN_NAME = '\0';
+const HOST_PLACEHOLDER = '\0';
 
 /** One line for each danger, with all its hosts. */
 export function groupDangers(dangers: readonly HostDanger[]): readonly ShownDanger[] {
@@ -24,13 +25,12 @@ export function groupDangers(dangers: readonly HostDanger[]): readonly ShownDang
     .map(([first, ...more]) => {
       const { kind, what, cluster } = first;
       const hosts = allHosts([...new Set([first, ...more].map(({ host }) => host))]);
-      const isSaid = cluster === true || what.includes(OWN_NAME);
-      const text = isSaid ? what.replaceAll(OWN_NAME, () => hosts) : `${what} on ${hosts}`;
+      const namesTarget = cluster === true || what.includes(HOST_PLACEHOLDER);
+      const text = namesTarget ? what.replaceAll(HOST_PLACEHOLDER, () => hosts) : `${what} on ${hosts}`;
       return { kind, text };
     });
 }
 
 function withoutName(what: string, host: string): string {
-  const name = host.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
-  return what.replace(new RegExp(`(?<=^|\\s)${name}(?=$|[\\s,;:)])`, 'g'), OWN_NAME);
+  return what.replace(new RegExp(`(?<=^|\\s)${escapeRegExp(host)}(?=$|[\\s,;:)])`, 'g'), HOST_PLACEHOLDER);
 }

@@ -1,6 +1,6 @@
 /**
- * What a person must know of before agreeing to a change. `removes`: files, packages, nodes or objects are gone afterwards. `interrupts`:
- * something that runs is stopped or moved. `downgrades`: an older release replaces a newer one. `creates`: a new, empty cluster begins.
+ * The dangers that are shown before a change is approved. `removes`: files, packages, nodes or objects are gone afterwards. `interrupts`:
+ * something that runs is stopped or moved. `downgrades`: an older version replaces a newer one. `creates`: a new, empty cluster begins.
  */
 export const dangerKinds = ['removes', 'interrupts', 'downgrades', 'creates'] as const;
 export type DangerKind = (typeof dangerKinds)[number];
@@ -9,7 +9,7 @@ export interface Danger {
   readonly kind: DangerKind;
   /** As a plan shows it, in the words of its actions: `remove /srv/data and all below it`. */
   readonly what: string;
-  /** It happens to the cluster, not only to the host of the task. */
+  /** The danger affects the cluster, not only the host of the task. */
   readonly cluster?: true;
 }
 

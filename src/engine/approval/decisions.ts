@@ -1,7 +1,7 @@
 import { kept } from '../../core/once-per.ts';
 import type { StampedEvent } from '../event.ts';
 
-/** What a plan decides for one task on one host. Texts that only explain it are left out. */
+/** A plan's decision for one task on one host, without explanatory text. */
 export interface Decision {
   readonly host: string;
   readonly play: string;
@@ -12,15 +12,11 @@ export interface Decision {
 }
 
 /** How a decision differs between two plans: only the second has it, only the first has it, or the task does something else. */
-export interface Difference {
+export interface Difference extends Omit<Decision, 'digest'> {
   readonly kind: 'new' | 'gone' | 'other';
-  readonly host: string;
-  readonly play: string;
-  readonly task: string;
-  readonly item?: string;
 }
 
-/** The decisions in the events of a plan that was made with digests. What only concerns files of the control node is no part of them. */
+/** The decisions in the events of a plan that was made with digests. Changes that only write files on the control node are excluded. */
 export function decisionsOf(events: readonly StampedEvent[]): readonly Decision[] {
   return events.flatMap((event) => {
     if (event.kind !== 'task-finished' || event.status !== 'would-change') return [];

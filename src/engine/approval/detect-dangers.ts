@@ -32,18 +32,18 @@ const removal =
 const interruption =
   /(?:^|[\s;&|({/])(?:reboot|shutdown|poweroff|halt|systemctl stop|kubectl drain)(?=\s|$)|\bservice \S+ stop\b/;
 
-/** A step that does not say what its script does to the user's data is judged by the words in it, so that no deletion is silent. */
+/** If a step declares no danger for its script, it is detected from the commands, so that no deletion goes unreported. */
 export function dangerOfScript(script: string): DangerKind | 'none' {
-  const text = withoutOwnFiles(script);
+  const text = withoutTempFileCleanup(script);
   if (removal.test(text)) return 'removes';
   return interruption.test(text) ? 'interrupts' : 'none';
 }
 
 /**
- * What a task may do that a plan cannot decide yet.
- * @param presumed its change on the facts as they are now, if it has one
+ * The possible dangers of a task that a plan cannot decide yet.
+ * @param presumed the task's change on the current facts, if it has one
  */
-export function dangersInDoubt(task: string, args: unknown, presumed?: AnyChange): readonly Danger[] {
+export function possibleDangers(task: string, args: unknown, presumed?: AnyChange): readonly Danger[] {
   const known = presumed === undefined ? [] : dangersOf(presumed);
   if (known.some(({ kind }) => kind === 'removes')) return known;
   const words = wordsIn(args).join('\n');
@@ -51,7 +51,7 @@ export function dangersInDoubt(task: string, args: unknown, presumed?: AnyChange
   return [...known, { kind: 'removes', what: `${task}${undecidedRemoval}` }];
 }
 
-/** All texts in the arguments, and the names of the flags that are set. */
+/** All strings in the arguments, and the names of the flags that are set. */
 function wordsIn(args: unknown): readonly string[] {
   if (typeof args === 'string') return [args];
   if (args instanceof Secret) return [args.reveal()];
@@ -60,8 +60,8 @@ function wordsIn(args: unknown): readonly string[] {
   return Object.entries(args).flatMap(([name, value]) => (value === true ? [name] : wordsIn(value)));
 }
 
-/** Without the deletion of files that the script made for itself: in a trap, or by the name that mktemp gave. */
-function withoutOwnFiles(script: string): string {
+/** Strips the cleanup of the script's temporary files: in a trap, or by a name from mktemp. */
+function withoutTempFileCleanup(script: string): string {
   const made = [...script.matchAll(/\b(\w+)=\$\(mktemp\b/g)].map(([, name]) => `rm -f "$${name}"`);
   return made.reduce(
     (text, one) => text.replaceAll(one, ''),

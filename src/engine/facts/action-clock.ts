@@ -6,12 +6,12 @@ export interface Stamp {
   readonly allHosts: number;
 }
 
-/** Stands for the control node where a host name is expected. No inventory can have this name. */
+/** Placeholder host name for the control node. No inventory host can have this name. */
 export const controlNode = '';
 
 /**
- * Counts the finished actions of a run, and says which facts they have outdated. It does not ask what an action did: any action outdates
- * all facts of its host, and all facts that later tasks of that host read elsewhere.
+ * Counts the finished actions of a run, to detect outdated facts. The kind of action does not matter: any action outdates all facts of
+ * its host, and all facts of other hosts that later tasks of that host read.
  */
 export class ActionClock {
   #now = 0;
@@ -29,7 +29,7 @@ export class ActionClock {
 
   /**
    * Records the end of an action.
-   * @param hosts the host whose task it was, and those that it acted on
+   * @param hosts the host that owns the task, and the hosts that the action ran on
    * @param onlyFiles see `Step.onlyFiles`
    */
   acted(hosts: readonly string[], onlyFiles = false): void {

@@ -16,7 +16,7 @@ interface Entry {
   readonly atMs: number;
 }
 
-/** How long a fact about the cluster is used while files are written. */
+/** How long a cluster fact stays valid while actions only write files. */
 const clusterForMs = 5000;
 
 /** The facts of one host, as one user. Outdated ones are kept too: a change may be predicted from them, if a guard checks them. */

@@ -14,51 +14,51 @@ import { lookAhead } from './look-ahead.ts';
 /** A run uses the facts of the plan before it only if they are newer than this. */
 const freshForMs = 30_000;
 
-type Looked = Pick<RunOptions, 'plays' | 'waves' | 'leaders' | 'mayBeDown' | 'open'>;
+type InitialFactsOptions = Pick<RunOptions, 'plays' | 'waves' | 'leaders' | 'mayBeDown' | 'open'>;
 
-/** The first look at all hosts: one trip per host, with every question that can be asked before the first task. */
-export class FirstLook {
-  /** When the hosts were last looked at, in ms since the epoch. */
+/** Gathers the initial facts: one round trip per host, with every query that is known before the first task. */
+export class InitialFacts {
+  /** When the facts were last gathered, in ms since the epoch. */
   askedAt = 0;
-  /** The clock at the last look: after any action the next run must look again. */
+  /** The clock tick at that time: after any action the facts must be gathered again. */
   #tick: number | undefined;
-  /** Hosts that have shown that they are other machines than the control node. */
-  readonly #elsewhere = new Set<string>();
+  /** Hosts that are known not to be the control node. */
+  readonly #remoteHosts = new Set<string>();
   /** Hosts without a connection, and why. */
   readonly #unreached = new Map<string, unknown>();
-  readonly #asked = new Set<HostSession>();
+  readonly #queried = new Set<HostSession>();
 
   constructor(
     private readonly sessions: Sessions,
-    private readonly what: Looked,
+    private readonly what: InitialFactsOptions,
   ) {}
 
-  /** In doubt, as for a host that was not reached yet, the answer is yes. */
+  /** True if unknown, such as for a host that was not reached yet. */
   isControlNode(host: string): boolean {
-    return this.what.open.isControlNode !== undefined && !this.#elsewhere.has(host);
+    return this.what.open.isControlNode !== undefined && !this.#remoteHosts.has(host);
   }
 
-  /** Whether the run continues without a host. Only a failed connection is forgiven, not an error on a host that was reached. */
+  /** Whether the run continues without a host. Only a failed connection is tolerated, not an error on a host that was reached. */
   isLeftOut(host: string): boolean {
     return this.#unreached.has(host) && this.what.mayBeDown?.includes(host) === true;
   }
 
-  /** Looks at all hosts, unless a plan did so a moment ago. Hosts that cannot be reached have failed. */
+  /** Queries all hosts, unless a plan did so a moment ago. Unreachable hosts are marked as failed. */
   async take(context: RunContext): Promise<void> {
     if (this.#tick === context.clock.now && Date.now() - this.askedAt < freshForMs) {
       for (const [host, error] of this.#unreached) this.#unreachable(context, host, error);
     } else {
-      await this.#look(context);
+      await this.#gather(context);
       if (context.signal.aborted) return;
     }
     if (context.mode === 'apply') await this.#awaitOldJobs(context);
   }
 
-  async #look(context: RunContext): Promise<void> {
+  async #gather(context: RunContext): Promise<void> {
     const startedAt = Date.now();
     this.sessions.forgetAll();
     this.#unreached.clear();
-    this.#asked.clear();
+    this.#queried.clear();
     const { plays, waves, leaders } = this.what;
     const worked = new Set(
       plays.filter(worksOnItsHosts).flatMap((play) => play.hosts.map(({ name }) => name)),
@@ -71,10 +71,10 @@ export class FirstLook {
       facts: readonly Fact<unknown>[],
       isAwaited: boolean,
     ): Promise<void> => {
-      // A plan asks this too, because a run right after it uses the same answers. It comes first: if no job is at work by then, all later
-      // answers are of a finished state.
-      const all = this.#asked.has(session) ? facts : [unfinishedJobs, ...facts];
-      this.#asked.add(session);
+      // A plan runs this query too, because an apply right after it reuses the results. It goes first: if no job is running by then, all
+      // later results show a finished state.
+      const all = this.#queried.has(session) ? facts : [unfinishedJobs, ...facts];
+      this.#queried.add(session);
       queries += all.length;
       await (connecting.get(session.host) ?? session.connect()).catch((error) => {
         if (isAwaited) return;
@@ -85,26 +85,27 @@ export class FirstLook {
       const probe = this.what.open.isControlNode?.(session.host) ?? true;
       if (probe === true) return void (await session.ask(all));
       const known = (await session.ask([...all, probe])).get(probe.key);
-      if (known !== undefined && 'value' in known && known.value === false) this.#elsewhere.add(session.host);
+      if (known !== undefined && 'value' in known && known.value === false)
+        this.#remoteHosts.add(session.host);
     };
     const answers: Promise<unknown>[] = [];
-    for await (const inquiry of lookAhead(plays, context, waves, leaders))
+    for await (const group of lookAhead(plays, context, waves, leaders))
       answers.push(
-        inquiry.of === 'host'
-          ? ask(inquiry.session, inquiry.facts, inquiry.isAwaited)
-          : context.control.ask(inquiry.facts),
+        group.of === 'host'
+          ? ask(group.session, group.facts, group.isAwaited)
+          : context.control.ask(group.facts),
       );
-    const asked = new Set([...this.#asked].map(({ host }) => host));
+    const asked = new Set([...this.#queried].map(({ host }) => host));
     for (const name of worked)
       if (!asked.has(name)) answers.push(ask(this.sessions.of(name, undefined), [], false));
-    // After Ctrl-C slow answers are not waited for, because nothing on the hosts is at work yet.
+    // After Ctrl-C slow queries are abandoned, because nothing is changing the hosts yet.
     await Promise.race([Promise.all(answers), aborted(context.signal)]);
     if (context.signal.aborted) return;
     this.#tick = context.clock.now;
     this.askedAt = Date.now();
     context.emit({
       kind: 'look-finished',
-      hosts: this.#asked.size,
+      hosts: this.#queried.size,
       facts: queries,
       durationMs: Date.now() - startedAt,
     });
@@ -112,7 +113,7 @@ export class FirstLook {
 
   #unreachable(context: RunContext, host: string, thrown: unknown): void {
     // With `ignore_unreachable` each task decides itself.
-    if (!this.#mayBeLost(host)) this.#fail(context, host, thrown);
+    if (!this.#ignoresUnreachable(host)) this.#fail(context, host, thrown);
   }
 
   #fail(context: RunContext, host: string, thrown: unknown): void {
@@ -132,7 +133,7 @@ export class FirstLook {
     } else context.emit({ kind: 'host-failed', host, error: error.toFault() });
   }
 
-  #mayBeLost(host: string): boolean {
+  #ignoresUnreachable(host: string): boolean {
     return this.what.plays.some(
       ({ ignoresUnreachable, hosts }) =>
         ignoresUnreachable === true && hosts.some(({ name }) => name === host),
@@ -141,7 +142,7 @@ export class FirstLook {
 
   async #awaitOldJobs(context: RunContext): Promise<void> {
     await Promise.all(
-      [...this.#asked].map(async (session) => {
+      [...this.#queried].map(async (session) => {
         const known = session.facts.last(unfinishedJobs.key);
         if (known === undefined || 'error' in known || known.value === 0) return;
         // If the lock is taken, the run that the job belongs to is still alive.
@@ -172,7 +173,7 @@ function aborted(signal: AbortSignal): Promise<void> {
   });
 }
 
-/** How many jobs of interrupted runs are still at work. */
+/** How many jobs of interrupted runs are still running. */
 const unfinishedJobs: Fact<number> = {
   key: 'fleet:jobs',
   sh: raw(
@@ -187,10 +188,10 @@ const removeFinishedJobs = raw(
   `for pid in ${jobsFolder}/*/pid; do [ -e "$pid" ] || continue; kill -0 "$(cat "$pid")" 2>/dev/null && [ ! -f "\${pid%/pid}/code" ] || rm -rf "\${pid%/pid}"; done`,
 );
 
-/** In the middle of an installation a host would answer with half of its state. */
+/** In the middle of an installation a host would report an inconsistent state. */
 const waitForUnfinishedJobs = waitUntil({
   what: 'the job of an earlier, interrupted run to end',
   fact: unfinishedJobs,
-  holds: (count) => count === 0 || `${count} still at work in ${jobsFolder}`,
+  holds: (count) => count === 0 || `${count} still running in ${jobsFolder}`,
   deadlineMs: 900_000,
 });

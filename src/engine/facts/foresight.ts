@@ -7,12 +7,12 @@ export interface FactNames {
   readonly physicalKey: string;
   /** See `Fact.subjects`. */
   readonly subjects: readonly string[];
-  /** Whose view it is: another user may see something else. */
+  /** The user that the fact was queried as: another user may get a different result. */
   readonly user: object;
 }
 
-/** What check mode expects of one host after the changes that it has planned so far. */
-export class Foresight {
+/** The predicted facts of one host in check mode, after the changes planned so far. */
+export class PredictedFacts {
   #values = new Map<string, { readonly value: unknown; readonly names: FactNames }>();
   #unknown: readonly string[] = [];
   /** For each subject, the key of the fact through which it was last changed. */
@@ -41,7 +41,7 @@ export class Foresight {
 
   /**
    * The facts in the `touches` of a change are known only after apply.
-   * @param own the facts of its step, which show where its paths lead
+   * @param own the facts of the change's step, which show how its paths resolve
    */
   touch(patterns: readonly string[], own: readonly FactNames[]): void {
     this.#forget([...patterns, ...own.flatMap((names) => physicalPatterns(patterns, names))]);

@@ -13,7 +13,7 @@ export interface Guard {
   readonly recheck: Recheck;
 }
 
-/** In characters. To send back more than this takes longer than a round trip. */
+/** In characters. Sending more than this to the host takes longer than a round trip. */
 const longestExpected = 65_536;
 
 /** `undefined` for a fact that cannot be compared on the host. */
@@ -30,9 +30,9 @@ function sameOutput({ stdout, stderr, code }: Answer): Recheck {
   return { expected: [`${stdout}${stderr}`], code };
 }
 
-/** Ends with `changedMeanwhile` unless all facts print what they are expected to. Alike facts share their programs, as in a query. */
+/** Exits with `changedMeanwhile` unless all facts print their expected output. Facts of one kind share a process, as in a query. */
 export function guardScript(guards: readonly Guard[]): ShellScript {
-  // No output can contain it, so that a wildcard cannot reach into the output of another fact.
+  // No output can contain the separator, so a wildcard cannot reach into the output of another fact.
   const separator = randomBytes(8).toString('hex');
   const ended = sh`echo ${separator}"$?"`;
   const kinds = groupBy(guards, ({ fact, recheck }) => recheck.sh?.text ?? kindOf(fact));

@@ -12,29 +12,29 @@ import { prepare } from '../tasks/prepare.ts';
 import { playScope, playVariables, taskScope } from '../tasks/scope.ts';
 import { firstUnmet, provisionalTask } from '../tasks/task-keywords.ts';
 
-/** Questions to ask before the first task runs. */
-export type Inquiry =
+/** Queries to run before the first task. */
+export type QueryGroup =
   | {
       readonly of: 'host';
       readonly session: HostSession;
       readonly facts: readonly Fact<unknown>[];
-      /** The host may be down: its first task that needs it waits for it. */
+      /** The host may be down: the first task that needs the host waits for it. */
       readonly isAwaited: boolean;
     }
   | { readonly of: 'control'; readonly facts: readonly ControlFact<unknown>[] };
 
 /**
- * Gathers the questions of all tasks of all plays, as far as variables alone can tell them. Tasks that need an earlier result, or
- * fail, are skipped here and ask when their turn comes. The questions to a host are returned as soon as its own tasks are done,
- * so that the first hosts answer while those of the last are still gathered.
- * @param leaders hosts that the tasks of others ask about. They come last, so that one trip has all questions to them
+ * Collects the queries of all tasks in all plays, as far as variables alone determine them. Tasks that fail or need an earlier result are
+ * skipped, and query when their turn comes. Each host's queries are yielded as soon as they are complete, so that the first hosts respond
+ * while the queries for the last are still being collected.
+ * @param leaders hosts that the tasks of other hosts query. They come last, so that one round trip carries all their queries
  */
 export async function* lookAhead(
   plays: readonly Play[],
   context: RunContext,
   waves?: WaveSource,
   leaders: readonly string[] = [],
-): AsyncGenerator<Inquiry> {
+): AsyncGenerator<QueryGroup> {
   const known = new Map<HostSession, Set<string>>();
   const waiting = new Map<HostSession, Fact<unknown>[]>();
   const control = new Map<string, ControlFact<unknown>>();
@@ -49,8 +49,8 @@ export async function* lookAhead(
   const want = (written: Task, host: Host, scope: Variables): void => {
     if (written.delegateTo !== undefined || firstUnmet(written.when, scope) !== undefined) return;
     const task = provisionalTask(written, scope, host);
-    const { questions } = prepare({ task, name: task.name }, host, context, scope);
-    const aboutHost = Object.values(questions).filter(
+    const { stepQueries } = prepare({ task, name: task.name }, host, context, scope);
+    const aboutHost = Object.values(stepQueries).filter(
       (asked) => asked.of !== 'control' && hostsAsked(asked, host.name).includes(host.name),
     );
     if (!awaited.has(host.name) && (aboutHost.length > 0 || task.step.readsOnly !== true))
@@ -58,8 +58,8 @@ export async function* lookAhead(
         host.name,
         aboutHost.some(({ of }) => of === 'attempt'),
       );
-    // Unlike `Decider`, this makes no object for each question and host: some steps ask all hosts from every host.
-    for (const asked of Object.values(questions)) {
+    // Unlike `Decider`, this allocates no object per query and host: some steps query all hosts from every host.
+    for (const asked of Object.values(stepQueries)) {
       if (asked.of === 'control') control.set(asked.fact.key, asked.fact);
       else
         for (const name of hostsAsked(asked, host.name))
@@ -71,12 +71,12 @@ export async function* lookAhead(
       for (const inner of [...entry.tasks, ...entry.always]) walk(inner, play, host, base);
       return;
     }
-    passedOver(() => {
+    ignoringErrors(() => {
       const scope = taskScope(context, base, play.defaults, host, entry);
       for (const pass of passesOf(entry, scope)) {
-        passedOver(() => {
+        ignoringErrors(() => {
           if (entry.kind === 'task') {
-            // The first host runs it for all; if that one fails, the next asks when its turn comes.
+            // The first host runs it for all; if that one fails, the next host queries when its turn comes.
             if (!entry.runOnce || play.hosts[0]?.name === host.name) want(entry, host, pass);
           } else if (firstUnmet(entry.when, pass) === undefined) {
             for (const inner of entry.load(pass)) walk(withVars(inner, entry.vars), play, host, pass);
@@ -100,7 +100,7 @@ export async function* lookAhead(
   for (const host of [...hosts.filter((each) => !isLeader(each)), ...hosts.filter(isLeader)]) {
     for (const { play, names, variables } of ofPlays) {
       if (!names.has(host.name)) continue;
-      passedOver(() => {
+      ignoringErrors(() => {
         const base = playScope(context, play, host, variables);
         for (const entry of play.tasks) walk(entry, play, host, base);
       });
@@ -119,7 +119,7 @@ export async function* lookAhead(
     yield { of: 'host', session, facts, isAwaited: awaited.get(session.host) === true };
 }
 
-function passedOver(attempt: () => void): void {
+function ignoringErrors(attempt: () => void): void {
   try {
     attempt();
   } catch {

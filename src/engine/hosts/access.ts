@@ -15,10 +15,7 @@ import { connectionSettingsOf } from './connection-settings.ts';
 import type { OpenConnection } from './sessions.ts';
 
 export interface AccessOptions extends PoolOptions, ResolveOptions {
-  /**
-   * Settings that are weaker than a host's variables, as in Ansible: `remote_user`, `-u`, `--private-key`, passwords that were
-   * asked for.
-   */
+  /** Settings that host variables override, as in Ansible: `remote_user`, `-u`, `--private-key`, prompted passwords. */
   readonly defaults?: (host: string) => ConnectionDefaults;
   readonly signal?: AbortSignal;
 }
@@ -35,7 +32,7 @@ export type ConnectionDefaults = Pick<
 /** How the hosts of an inventory are reached. As in Ansible, `localhost` need not be in it. */
 export function accessTo(fleet: Fleet, options: AccessOptions): OpenConnection & { close(): Promise<void> } {
   const pool = new ConnectionPool(options);
-  // Shared, because hosts with the same settings in it share the answer of one ssh.
+  // Shared, because hosts with the same settings in it share the output of one ssh call.
   const resolving: ResolveOptions = { ...options, sshConfig: options.sshConfig ?? new SshConfigFile() };
   const settings = new Map<string, ConnectionSettings>();
   const settingsOf = (name: string): ConnectionSettings =>
@@ -64,7 +61,7 @@ function readSettings(fleet: Fleet, name: string): ConnectionSettings {
   });
 }
 
-/** As in Ansible, variables are stronger than the `become` of a play or task. */
+/** As in Ansible, variables override the `become` of a play or task. */
 function becomeFor(own: ConnectionSettings, task: TaskBecome | undefined): Become | undefined {
   const settings = { ...own, ...task?.variables };
   const enabled = settings.ansible_become ?? task?.enabled ?? false;

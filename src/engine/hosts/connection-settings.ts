@@ -2,7 +2,7 @@ import type { ConnectionSettings } from '../../ssh/read-settings.ts';
 import type { Host } from '../fleet.ts';
 import { SettingValues } from '../setting-values.ts';
 
-/** Settings with several names, the strongest first. Ansible uses the last one in its own list that is set. */
+/** Settings with several names, highest precedence first. Ansible uses the last one in its own list that is set. */
 const NAMES: Readonly<Record<string, readonly string[]>> = {
   ansible_host: ['ansible_ssh_host', 'ansible_host'],
   ansible_port: ['ansible_ssh_port', 'ansible_port'],
@@ -32,7 +32,7 @@ const TEXTS = [
 const SECRETS = ['ansible_password', 'ansible_become_password'];
 
 /**
- * How the inventory says to reach a host, with one name for each setting.
+ * The connection settings of a host from the inventory, with one name for each setting.
  * @throws FleetError if a variable has the wrong type or its template fails
  */
 export function connectionSettingsOf(host: Pick<Host, 'name' | 'vars'>): ConnectionSettings {

@@ -4,7 +4,7 @@ import { type ActionClock, controlNode, type Stamp } from '../facts/action-clock
 import type { Known } from '../facts/fact-store.ts';
 
 /** The facts of the control node. Actions on hosts outdate them too, because a host may share a directory with it. */
-export class ControlAnswers {
+export class ControlFacts {
   readonly #entries = new Map<string, { readonly stamp: Stamp; readonly known: Promise<Known> }>();
 
   constructor(private readonly clock: ActionClock) {}

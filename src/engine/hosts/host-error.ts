@@ -11,7 +11,7 @@ const connectionProblems: ReadonlySet<string> = new Set([
   'AUTH_FAILED',
 ]);
 
-/** Whether an error means that this host does not answer. */
+/** Whether an error means that this host is unreachable. */
 export function isOutOfReach(error: FleetError, host: string): boolean {
   return connectionProblems.has(error.code) && (error.host === undefined || error.host === host);
 }

@@ -19,7 +19,7 @@ import type { ActionClock, Stamp } from '../facts/action-clock.ts';
 import { FactStore, type Known } from '../facts/fact-store.ts';
 import { asHostError } from './host-error.ts';
 
-const lookDeadlineMs = 120_000;
+const queryDeadlineMs = 120_000;
 
 const reconnectForMs = 60_000;
 const reconnectEveryMs = 1_000;
@@ -30,8 +30,8 @@ interface Asking {
 }
 
 /**
- * The connection to one host as one user: an open shell, and the facts that are known. Questions that come during a trip wait and
- * share the next one.
+ * The connection to one host as one user: an open shell, and the facts that are known. Queries that arrive during a round trip share the
+ * next one.
  */
 export class HostSession {
   readonly facts: FactStore;
@@ -45,39 +45,31 @@ export class HostSession {
   #shell: Promise<Shell> | undefined;
   #runningBatches = 0;
   #waiting = new Map<string, Asking>();
-  #asking: Promise<void> | undefined;
-  readonly #open: () => Promise<Connection>;
-  /** For waits: lets the next question connect to a host that could not be reached before. */
+  #inFlight: Promise<void> | undefined;
+  /** For waits: lets the next query connect to a host that could not be reached before. */
   readonly tryAgain: () => void;
-  /** The other sessions with the same host. */
-  readonly #siblings: () => readonly HostSession[];
-  readonly #become: Become | undefined;
-  readonly #onLost: (reason: string) => void;
 
   constructor(
     readonly host: string,
-    options: {
+    private readonly options: {
       /** Opens, or shares, the connection. Called again after a loss. */
       readonly open: () => Promise<Connection>;
       readonly tryAgain: () => void;
       readonly become: Become | undefined;
+      /** The other sessions with the same host. */
       readonly siblings?: () => readonly HostSession[];
       readonly clock: ActionClock;
       readonly onLost: (reason: string) => void;
     },
   ) {
-    this.#open = options.open;
     this.tryAgain = options.tryAgain;
-    this.#become = options.become;
-    this.#siblings = options.siblings ?? (() => []);
-    this.#onLost = options.onLost;
     this.clock = options.clock;
     this.facts = new FactStore(options.clock, host);
   }
 
   /**
-   * Returns facts by key, asking in one trip those that are not known. Callers must use the returned answers: an action on
-   * another host may outdate them at any moment. After a lost connection the questions are repeated once.
+   * Returns facts by key, and queries the missing ones in one round trip. Callers must use the returned values, not the store: an action
+   * on another host may outdate them at any moment. After a lost connection the queries are retried once.
    * @param reader the host whose task needs them
    */
   async ask(facts: readonly Fact<unknown>[], reader = this.host): Promise<ReadonlyMap<string, Known>> {
@@ -90,7 +82,7 @@ export class HostSession {
         asking.push(answer.then((now) => void answers.set(fact.key, now)));
       } else answers.set(fact.key, known);
     }
-    if (this.#waiting.size > 0) this.#asking ??= this.#askWaiting();
+    if (this.#waiting.size > 0) this.#inFlight ??= this.#sendWaiting();
     await Promise.all(asking);
     return answers;
   }
@@ -101,28 +93,28 @@ export class HostSession {
     else asking.settle.push(settle);
   }
 
-  async #askWaiting(): Promise<void> {
-    // All questions of this turn of the event loop share the trip.
+  async #sendWaiting(): Promise<void> {
+    // All queries from this turn of the event loop share the round trip.
     await Promise.resolve();
     while (this.#waiting.size > 0) {
-      const askings = alikeTogether([...this.#waiting.values()], ({ fact }) => fact);
+      const askings = sortedByKind([...this.#waiting.values()], ({ fact }) => fact);
       this.#waiting = new Map();
-      const known = await this.#askOnce(askings.map(({ fact }) => fact));
+      const known = await this.#query(askings.map(({ fact }) => fact));
       askings.forEach((asking, index) => {
-        const answer = known[index] ?? { error: this.#noAnswer(asking.fact.key) };
+        const answer = known[index] ?? { error: this.#noResultError(asking.fact.key) };
         for (const settle of asking.settle) settle(answer);
       });
     }
-    // Not only when the promise settles: a question that comes before that would never be sent.
-    this.#asking = undefined;
+    // Reset here, not when the promise settles: a query that arrives in between would never be sent.
+    this.#inFlight = undefined;
   }
 
-  async #askOnce(facts: readonly Fact<unknown>[]): Promise<Known[]> {
+  async #query(facts: readonly Fact<unknown>[]): Promise<Known[]> {
     // Taken before sending: an action that ends meanwhile may have come after the query.
     const stamp = this.clock.stamp();
     try {
-      const answers = await this.#mended(() =>
-        this.batch(facts.map(queryItem), { deadlineMs: lookDeadlineMs, gathered: true }),
+      const answers = await this.#withReconnect(() =>
+        this.batch(facts.map(queryItem), { deadlineMs: queryDeadlineMs, gathered: true }),
       );
       return facts.map((fact, index) => this.learn(fact, answers[index], stamp));
     } catch (thrown) {
@@ -134,7 +126,7 @@ export class HostSession {
     }
   }
 
-  async #mended<Result>(attempt: () => Promise<Result>): Promise<Result> {
+  async #withReconnect<Result>(attempt: () => Promise<Result>): Promise<Result> {
     try {
       return await attempt();
     } catch (thrown) {
@@ -144,7 +136,7 @@ export class HostSession {
     }
   }
 
-  /** Parses an answer and stores it. */
+  /** Parses the output of a query and stores the fact. */
   learn(fact: Fact<unknown>, answer: Answer | undefined, stamp?: Stamp): Known {
     const known = { ...this.#parse(fact, answer), answer };
     this.facts.set(fact, known, stamp);
@@ -152,7 +144,7 @@ export class HostSession {
   }
 
   #parse(fact: Fact<unknown>, answer: Answer | undefined): Known {
-    if (answer === undefined) return { error: this.#noAnswer(fact.key) };
+    if (answer === undefined) return { error: this.#noResultError(fact.key) };
     try {
       return { value: fact.parse(answer) };
     } catch (thrown) {
@@ -161,23 +153,23 @@ export class HostSession {
       return {
         error: new FleetError({
           code: 'FACT_UNREADABLE',
-          message: `the answer to ${fact.key} makes no sense: ${reason}`,
+          message: `cannot parse the output of the query ${fact.key}: ${reason}`,
           host: this.host,
-          fix: `See what the host answers: fleet facts --limit ${quote(this.host)} --output json`,
+          fix: `Inspect the host's facts: fleet facts --limit ${quote(this.host)} --output json`,
         }),
       };
     }
   }
 
-  #noAnswer(key: string): FleetError {
+  #noResultError(key: string): FleetError {
     return new FleetError({
       code: 'FACT_UNREADABLE',
-      message: `the host gave no answer to ${key}`,
+      message: `the host returned no result for the query ${key}`,
       host: this.host,
     });
   }
 
-  /** One trip on the open shell. @throws FleetError as `Shell.batch` does */
+  /** One round trip on the open shell. @throws FleetError as `Shell.batch` does */
   async batch(
     items: readonly Item[],
     options: Omit<BatchOptions, 'signal'>,
@@ -197,47 +189,49 @@ export class HostSession {
    * shell would keep its old groups, and usermod and userdel refuse a user who has a process.
    */
   async closeShellsOfOtherUsers(): Promise<void> {
-    await Promise.allSettled(this.#siblings().map((session) => session.#closeUnprivilegedShell()));
+    const siblings = this.options.siblings?.() ?? [];
+    await Promise.allSettled(siblings.map((session) => session.#closeUnprivilegedShell()));
   }
 
   async #closeUnprivilegedShell(): Promise<void> {
     const shell = this.#shell;
-    if (shell === undefined || this.#runningBatches > 0 || (this.#become?.user ?? 'root') === 'root') return;
+    if (shell === undefined || this.#runningBatches > 0 || (this.options.become?.user ?? 'root') === 'root')
+      return;
     this.#shell = undefined;
     await (await shell).close();
   }
 
-  /** Runs a script on a channel of its own, while the open shell is used for others. */
+  /** Runs a script on a separate channel, so that the open shell stays available. */
   async runBeside(script: ShellScript, options: Omit<RunOptions, 'become'>): Promise<Answer> {
     const connection = await this.connect();
     this.roundTrips += 1;
     return connection.run(script, {
       ...options,
-      ...(this.#become === undefined ? {} : { become: this.#become }),
+      ...(this.options.become === undefined ? {} : { become: this.options.become }),
     });
   }
 
   connect(): Promise<Connection> {
-    this.#connection ??= this.#watched().catch((error) => {
+    this.#connection ??= this.#openAndWatch().catch((error) => {
       this.#connection = undefined;
       throw error;
     });
     return this.#connection;
   }
 
-  async #watched(): Promise<Connection> {
-    const connection = await this.#open();
+  async #openAndWatch(): Promise<Connection> {
+    const connection = await this.options.open();
     void connection.closed.then((reason) => {
       this.#connection = undefined;
       this.#shell = undefined;
-      if (reason !== undefined) this.#onLost(reason.message);
+      if (reason !== undefined) this.options.onLost(reason.message);
     });
     return connection;
   }
 
   #openShell(): Promise<Shell> {
     this.#shell ??= this.connect()
-      .then((connection) => connection.openShell(this.#become))
+      .then((connection) => connection.openShell(this.options.become))
       .catch((error) => {
         this.#shell = undefined;
         throw error;
@@ -275,8 +269,8 @@ export function queryItem({ sh: script, ofMany }: Fact<unknown>): Item {
   return ofMany === undefined ? { script } : { script, ofMany };
 }
 
-/** Sorts queries of the same kind next to each other, so that they share a program. */
-export function alikeTogether<Query>(
+/** Sorts queries of the same kind next to each other, so that they share a process. */
+export function sortedByKind<Query>(
   queries: readonly Query[],
   factOf: (query: Query) => Fact<unknown>,
 ): readonly Query[] {

@@ -15,8 +15,8 @@ export const lockFolder = '/run/fleet/lock';
 const beatEveryMs = 15_000;
 /** Without a heartbeat for this long, a lock belongs to a run that crashed, and is taken over. */
 export const staleAfterSeconds = 90;
-/** A run that gives way needs a trip to each leader, which may be far away. */
-const givesWayWithinMs = 10_000;
+/** A run that yields needs a round trip to each leader, which may be far away. */
+const yieldTimeoutMs = 10_000;
 const heldByAnother = 75;
 
 /**
@@ -31,7 +31,7 @@ export class Locks {
   #leadersTaken: Promise<void> | undefined;
   /** Ends the attempts to lock the leaders. */
   #attempts = new AbortController();
-  #heart: NodeJS.Timeout | undefined;
+  #heartbeat: NodeJS.Timeout | undefined;
 
   /** @param leaders in the order in which they are tried */
   constructor(
@@ -41,7 +41,7 @@ export class Locks {
     this.#owner = `${userName()}@${hostname()}, process ${process.pid} of ${machine()}, run ${runId}`;
   }
 
-  /** Takes the locks of all leaders that answer, then that of the host. @throws FleetError LOCKED that names the holder */
+  /** Takes the locks of all reachable leaders, then the lock of the host. @throws FleetError LOCKED that names the holder */
   async acquire(session: HostSession): Promise<void> {
     this.#leadersTaken ??= this.#takeLeaders();
     await this.#leadersTaken;
@@ -49,8 +49,8 @@ export class Locks {
   }
 
   /**
-   * The first leader decides between runs that all reach it, and the others are locked side by side. Runs that begin with different
-   * leaders could each find a lock of the other, so the younger run gives way.
+   * Between runs that all reach the first leader, its lock decides; the other leaders are locked in parallel. Runs that start with
+   * different leaders could deadlock, so the newer run yields.
    */
   async #takeLeaders(): Promise<void> {
     const { signal } = this.#attempts;
@@ -70,7 +70,7 @@ export class Locks {
       try {
         await this.#acquire(leader, signal);
       } catch (error) {
-        // One that cannot be locked for another reason is like one that is down.
+        // A leader that cannot be locked for another reason is treated as down.
         if (!isLocked(error)) return;
         this.#attempts.abort();
         throw error;
@@ -82,39 +82,39 @@ export class Locks {
     throw lost.reason;
   }
 
-  /** Once per run, unless the connection was lost. @param patience until when a younger run may give way */
-  #acquire(session: HostSession, patience?: AbortSignal): Promise<void> {
+  /** Once per run, unless the connection was lost. @param yieldSignal ends the wait for a newer run to yield */
+  #acquire(session: HostSession, yieldSignal?: AbortSignal): Promise<void> {
     this.#touched.add(session);
     return kept(this.#taken, session, () =>
-      this.#take(session, patience).catch((error) => {
+      this.#take(session, yieldSignal).catch((error) => {
         if (isConnectionLost(error)) this.#taken.delete(session);
         throw error;
       }),
     );
   }
 
-  /** Takes the lock of a host again after its reboot, which ended it. @throws FleetError LOCKED if another run was faster */
+  /** Reacquires the lock of a host after a reboot has cleared it. @throws FleetError LOCKED if another run was faster */
   async takeAgain(host: string): Promise<void> {
     const sessions = [...this.#taken.keys()].filter((session) => session.host === host);
     for (const session of sessions) this.#taken.delete(session);
     await Promise.all(sessions.map((session) => this.#acquire(session)));
   }
 
-  async #take(session: HostSession, patience?: AbortSignal): Promise<void> {
-    for (const until = Date.now() + scaled(givesWayWithinMs); ; await sleep(200)) {
+  async #take(session: HostSession, yieldSignal?: AbortSignal): Promise<void> {
+    for (const until = Date.now() + scaled(yieldTimeoutMs); ; await sleep(200)) {
       const holder = await this.#attempt(session);
       if (holder === undefined) break;
-      // Without an owner it is being taken or released at this moment.
-      const mayGiveWay = holder === '' || (patience !== undefined && this.runId < runIdOf(holder));
-      if (mayGiveWay && patience?.aborted !== true && Date.now() < until) continue;
+      // Without an owner the lock is being taken or released at this moment.
+      const mayYield = holder === '' || (yieldSignal !== undefined && this.runId < runIdOf(holder));
+      if (mayYield && yieldSignal?.aborted !== true && Date.now() < until) continue;
       throw new FleetError({
         code: 'LOCKED',
-        message: `another run is at work on ${session.host}: ${visible(holder)}`,
+        message: `another run holds the lock on ${session.host}: ${visible(holder)}`,
         host: session.host,
         fix: `Wait until it has ended. The lock of a run that crashed expires after ${staleAfterSeconds} s.`,
       });
     }
-    this.#heart ??= setInterval(() => void this.#beat(), beatEveryMs).unref();
+    this.#heartbeat ??= setInterval(() => void this.#beat(), beatEveryMs).unref();
   }
 
   /** @returns the owner if another run has the lock */
@@ -151,8 +151,8 @@ export class Locks {
   }
 
   async #releaseAll(): Promise<void> {
-    clearInterval(this.#heart);
-    this.#heart = undefined;
+    clearInterval(this.#heartbeat);
+    this.#heartbeat = undefined;
     const sessions = [...this.#touched];
     this.#touched.clear();
     this.#taken.clear();
@@ -164,7 +164,7 @@ export class Locks {
   }
 }
 
-/** Names this boot of this machine and its process namespace: a process number means nothing outside of them. */
+/** Names this boot of this machine and its process namespace: a PID is meaningless outside them. */
 export function machine(): string {
   try {
     const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
@@ -204,8 +204,8 @@ export function isDead(owner: string): boolean {
 }
 
 /**
- * Users other than root cannot change what another run changes, and work without a lock. `mkdir` is atomic everywhere. A stale
- * lock is moved aside first, so that only one of two runs takes it over.
+ * Non-root users work without a lock, because they cannot conflict with another run's changes. `mkdir` is atomic everywhere. A stale lock
+ * is moved aside first, so that only one of two runs takes it over.
  * @param dead the owner whose lock may be taken over although its heartbeat is recent; empty for none
  */
 function takeScript(owner: string, dead: string): ShellScript {

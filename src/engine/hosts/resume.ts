@@ -1,11 +1,11 @@
 import { retry } from '../../core/retry.ts';
 import { type HostSession, isConnectionLost } from './host-session.ts';
 
-/** How often in a row a connection may break without another byte having arrived. */
-const fruitlessAttempts = 3;
+/** How many consecutive times a connection may break without progress. */
+const maxFailedAttempts = 3;
 
 /**
- * Repeats a transfer after each lost connection, as long as it gets further.
+ * Resumes a transfer after each lost connection, as long as it makes progress.
  * @param arrived how many bytes the receiver is known to have
  */
 export async function resumed(
@@ -14,12 +14,12 @@ export async function resumed(
   arrived: () => number,
 ): Promise<void> {
   let most = arrived();
-  let fruitless = 0;
+  let failedAttempts = 0;
   return retry(attempt, async (thrown) => {
     if (!isConnectionLost(thrown)) throw thrown;
-    fruitless = arrived() > most ? 0 : fruitless + 1;
+    failedAttempts = arrived() > most ? 0 : failedAttempts + 1;
     most = Math.max(most, arrived());
-    if (fruitless >= fruitlessAttempts) throw thrown;
+    if (failedAttempts >= maxFailedAttempts) throw thrown;
     await session.reconnect();
     return 0;
   });

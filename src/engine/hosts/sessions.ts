@@ -5,7 +5,7 @@ import { REFUSED_FOR_MS } from '../../ssh/faults.ts';
 import type { EmitEvent } from '../event.ts';
 import type { Fact } from '../fact.ts';
 import { ActionClock } from '../facts/action-clock.ts';
-import { Foresight } from '../facts/foresight.ts';
+import { PredictedFacts } from '../facts/foresight.ts';
 import type { Host } from '../fleet.ts';
 import type { TaskBecome } from '../play.ts';
 import { HostSession } from './host-session.ts';
@@ -16,19 +16,19 @@ export interface OpenConnection {
   connect(host: string): Promise<Connection>;
   /** The user that a task runs as; `undefined` for the login user. */
   becomeOf(host: string, task: TaskBecome | undefined): Become | undefined;
-  /** Whether a host is the control node itself, or the fact that says so. Default: none is. */
+  /** Whether a host is the control node itself, or a fact that detects this. Default: none is. */
   isControlNode?(host: string): true | Fact<boolean>;
 }
 
 /** All sessions of a run: one connection per host, one session per host and user. */
 export class Sessions {
   readonly clock = new ActionClock();
-  readonly #foresights = new Map<string, Foresight>();
+  readonly #predictions = new Map<string, PredictedFacts>();
   readonly #sessions = new Map<string, HostSession>();
-  /** The same sessions by the `become` of a task, because they are looked up for every question. */
-  readonly #ofTasks = new Map<TaskBecome | undefined, Map<string, HostSession>>();
+  /** The same sessions by the `become` of a task, because they are looked up for every query. */
+  readonly #byBecome = new Map<TaskBecome | undefined, Map<string, HostSession>>();
   readonly #connections = new Map<string, Promise<Connection>>();
-  /** Hosts that did not answer the first attempt, and why. Each further attempt could take as long as the connect timeout. */
+  /** Hosts that were unreachable at the first attempt, and why. Each further attempt could take as long as the connect timeout. */
   readonly #unreached = new Map<string, unknown>();
   readonly #reached = new Set<string>();
   /** Hosts that refused the login a moment ago. A host that is booting may not let users in yet. */
@@ -42,14 +42,11 @@ export class Sessions {
   }
 
   of(host: Host['name'], task: TaskBecome | undefined): HostSession {
-    const ofTask = this.#ofTasks.get(task) ?? new Map<string, HostSession>();
-    this.#ofTasks.set(task, ofTask);
-    const session = ofTask.get(host) ?? this.#made(host, task);
-    ofTask.set(host, session);
-    return session;
+    const ofTask = kept(this.#byBecome, task, () => new Map());
+    return kept(ofTask, host, () => this.#create(host, task));
   }
 
-  #made(host: Host['name'], task: TaskBecome | undefined): HostSession {
+  #create(host: Host['name'], task: TaskBecome | undefined): HostSession {
     const become = this.#open.becomeOf(host, task);
     const identity = `${host}\0${become?.method ?? ''}\0${become?.user ?? ''}`;
     const known = this.#sessions.get(identity);
@@ -67,7 +64,10 @@ export class Sessions {
     return session;
   }
 
-  /** All sessions with a host share one connection. A host that was never reached is not tried again before the next look. */
+  /**
+   * All sessions with a host share one connection. A host that was never reached is not tried again until the initial facts are gathered
+   * again.
+   */
   async connect(host: string): Promise<Connection> {
     if (this.#unreached.has(host)) throw this.#unreached.get(host);
     const known = this.#connections.get(host);
@@ -106,22 +106,22 @@ export class Sessions {
     for (const session of this.#sessions.values()) session.facts.forget('everything');
   }
 
-  foresightOf(host: string): Foresight {
-    return kept(this.#foresights, host, () => new Foresight());
+  predictionsOf(host: string): PredictedFacts {
+    return kept(this.#predictions, host, () => new PredictedFacts());
   }
 
-  /** Forgets what `act` foresees on any host. Facts that it asks stay known. */
-  async withoutTrace<Result>(act: () => Promise<Result>): Promise<Result> {
-    const before = new Map([...this.#foresights.values()].map((one) => [one, one.checkpoint()]));
+  /** Discards the predictions that `act` makes on any host. Facts that it queries stay cached. */
+  async discardingPredictions<Result>(act: () => Promise<Result>): Promise<Result> {
+    const before = new Map([...this.#predictions.values()].map((one) => [one, one.checkpoint()]));
     try {
       return await act();
     } finally {
-      for (const one of this.#foresights.values()) (before.get(one) ?? (() => one.clear()))();
+      for (const one of this.#predictions.values()) (before.get(one) ?? (() => one.clear()))();
     }
   }
 
-  endForesight(): void {
-    this.#foresights.clear();
+  clearPredictions(): void {
+    this.#predictions.clear();
   }
 
   async close(): Promise<void> {

@@ -8,7 +8,7 @@ import { replaceFile } from '../../core/local-system.ts';
 import { makeFolder } from '../../core/make-folder.ts';
 import { kept } from '../../core/once-per.ts';
 import { localFile } from '../transfer/local-file.ts';
-import { partOf, Web } from './web.ts';
+import { type OnProgress, partOf, Web } from './web.ts';
 import type { WebOptions } from './web-retry.ts';
 
 const options: WebOptions = {
@@ -17,16 +17,16 @@ const options: WebOptions = {
   fileMode: 0o600,
   fix: 'Check the address, the network and HTTPS_PROXY; or set artifact_url to a mirror, or airgap_dir to a folder.',
 };
-const silent = new Web(options);
-const webTelling = (onRetry: WebOptions['onRetry']): Web =>
-  onRetry === undefined ? silent : new Web({ ...options, onRetry });
+const defaultWeb = new Web(options);
+const webWith = (onRetry: WebOptions['onRetry']): Web =>
+  onRetry === undefined ? defaultWeb : new Web({ ...options, onRetry });
 
 /**
- * Fetches a small text, such as a list of sums, a channel or an install script.
+ * Fetches a small text, such as a checksum file, a channel or an install script.
  * @throws FleetError DOWNLOAD_FAILED, DOWNLOAD_TOO_LARGE
  */
 export async function fetchText(url: string, onRetry?: (text: string) => void): Promise<string> {
-  return webTelling(onRetry).text(url);
+  return webWith(onRetry).text(url);
 }
 
 /**
@@ -36,13 +36,13 @@ export async function fetchText(url: string, onRetry?: (text: string) => void): 
 export async function fetchVerified(
   url: string,
   sha256: string,
-  onProgress: (doneBytes: number, totalBytes: number | undefined) => void = () => {},
+  onProgress: OnProgress = () => {},
   onRetry?: (text: string) => void,
 ): Promise<string> {
   const path = join(cacheFolder(), 'sha256', sha256);
   // Several hosts may need the same file at once: they share one download.
   return kept(fetching, path, () =>
-    fetchInto(webTelling(onRetry), path, url, sha256, onProgress).finally(() => fetching.delete(path)),
+    fetchInto(webWith(onRetry), path, url, sha256, onProgress).finally(() => fetching.delete(path)),
   );
 }
 
@@ -53,7 +53,7 @@ async function fetchInto(
   path: string,
   url: string,
   sha256: string,
-  onProgress: (doneBytes: number, totalBytes: number | undefined) => void,
+  onProgress: OnProgress,
 ): Promise<string> {
   if (existsSync(path) && (await localFile(path)).sha256 === sha256) return path;
   makeFolder(dirname(path), 0o700);
@@ -69,7 +69,7 @@ async function fetchInto(
 }
 
 /**
- * The sha256 that a list of sums (`sha256sum-amd64.txt`: `<hex>  <name>` a line) gives for a file.
+ * The sha256 of a file, from a checksum file (`sha256sum-amd64.txt`: `<hex>  <name>` on each line).
  * @throws FleetError SUM_MISSING
  */
 export function sumIn(list: string, name: string, url: string): string {
@@ -79,7 +79,7 @@ export function sumIn(list: string, name: string, url: string): string {
   }
   throw new FleetError({
     code: 'SUM_MISSING',
-    message: `${url} holds no sha256 for ${name}`,
+    message: `${url} lists no sha256 for ${name}`,
     fix: 'Check that the version was published for this architecture.',
   });
 }

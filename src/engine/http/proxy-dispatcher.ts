@@ -8,9 +8,12 @@ interface Connecting {
 }
 
 /** Sends each request, and each one that a redirect leads to, directly or through the proxy that the environment names for it. */
-export async function dispatcherByEnvironment(silenceMs: number, connect: Connecting): Promise<Dispatcher> {
+export async function dispatcherByEnvironment(
+  idleTimeoutMs: number,
+  connect: Connecting,
+): Promise<Dispatcher> {
   const undici = await import('./undici.ts');
-  const patience = { headersTimeout: silenceMs, bodyTimeout: silenceMs };
+  const timeouts = { headersTimeout: idleTimeoutMs, bodyTimeout: idleTimeoutMs };
   const tunnels = new Map<string, ProxyAgent>();
   const tunnelOf = ({ origin, authorization }: WebProxy): ProxyAgent =>
     kept(
@@ -18,14 +21,14 @@ export async function dispatcherByEnvironment(silenceMs: number, connect: Connec
       `${origin} ${authorization}`,
       () =>
         new undici.ProxyAgent({
-          ...patience,
+          ...timeouts,
           uri: origin,
           token: authorization,
           requestTls: connect,
           proxyTls: connect,
         }),
     );
-  return new undici.Agent({ ...patience, connect }).compose((dispatch) => (request, handler) => {
+  return new undici.Agent({ ...timeouts, connect }).compose((dispatch) => (request, handler) => {
     const target = new URL(String(request.origin));
     const proxy = proxyFor(target);
     if (proxy === undefined) return dispatch(request, handler);

@@ -12,18 +12,18 @@ export interface WebProxy {
   readonly port: number;
   /** The value of `proxy-authorization`, if its address has a user. */
   readonly authorization: string | undefined;
-  /** The variable that names it. */
+  /** The environment variable that sets this proxy. */
   readonly variable: string;
 }
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** The ports of curl for proxies without one. */
-const usualPorts = { http: 1080, https: 443 } as const;
+/** curl's default proxy ports. */
+const defaultPorts = { http: 1080, https: 443 } as const;
 
 /**
- * The proxy that curl would use for an address; `undefined` if it would connect directly. Besides, HTTP_PROXY is read in upper case too:
- * curl ignores it only because web servers set it from a header of the client.
+ * The proxy that curl would use for an address; `undefined` if it would connect directly. Unlike curl, this also reads HTTP_PROXY in
+ * upper case: curl ignores it only because web servers set it from a request header.
  * @throws FleetError PROXY_ADDRESS
  * @see https://curl.se/docs/manpage.html#ENVIRONMENT
  */
@@ -32,16 +32,16 @@ export function proxyFor(
   environment: Environment = process.env,
 ): WebProxy | undefined {
   const own = `${protocol.slice(0, -1)}_proxy`;
-  // curl takes an empty variable for one that is not set.
+  // curl treats an empty variable as unset.
   const variable = [own, own.toUpperCase(), 'all_proxy', 'ALL_PROXY'].find((name) => environment[name]);
   const address = variable === undefined ? undefined : environment[variable];
   if (variable === undefined || address === undefined) return undefined;
-  const spared = environment.no_proxy || environment.NO_PROXY || '';
-  return isSpared(hostname, spared) ? undefined : proxyIn(address, variable);
+  const noProxy = environment.no_proxy || environment.NO_PROXY || '';
+  return matchesNoProxy(hostname, noProxy) ? undefined : proxyIn(address, variable);
 }
 
 /**
- * An entry of NO_PROXY that means a host but does not spare it, because curl takes it literally: `mirror.lan:8080`, `[::1]`, `*.lan`.
+ * An entry of NO_PROXY that is meant to match a host but does not, because curl takes it literally: `mirror.lan:8080`, `[::1]`, `*.lan`.
  * @returns the entry, and how to write it
  */
 export function misreadEntry(
@@ -60,11 +60,11 @@ export function misreadEntry(
             .replace(/^\[(.*)\]$/, '$1'),
         ] as const,
     )
-    .find(([entry, better]) => entry !== better && isSpared(hostname, better));
+    .find(([entry, better]) => entry !== better && matchesNoProxy(hostname, better));
 }
 
-/** Whether a host is in a list like that of NO_PROXY. */
-function isSpared(hostname: string, list: string): boolean {
+/** Whether a host matches a list in the format of NO_PROXY. */
+function matchesNoProxy(hostname: string, list: string): boolean {
   if (list === '*') return true;
   const host = hostname.replace(/^\[|\]$/g, '');
   const name = dotless(host);
@@ -100,18 +100,18 @@ function proxyIn(address: string, variable: string): WebProxy {
     // Without the value: it may contain a password.
     throw usageError({
       code: 'PROXY_ADDRESS',
-      message: `${variable} holds no address of a proxy`,
+      message: `${variable} is not a valid proxy URL`,
       fix: 'Write it like http://proxy.example.org:3128, with %40, %2F and %23 for @, / and # in a password, or unset it.',
     });
   }
   if (kind !== 'http' && kind !== 'https') {
     throw usageError({
       code: 'PROXY_ADDRESS',
-      message: `${variable} names a ${kind} proxy, and fleet speaks only to HTTP proxies`,
+      message: `${variable} names a ${kind} proxy, but fleet supports only HTTP proxies`,
       fix: 'Set http_proxy and https_proxy to an HTTP proxy, or name hosts that need none in NO_PROXY.',
     });
   }
-  const number = port === undefined ? usualPorts[kind] : Number(port);
+  const number = port === undefined ? defaultPorts[kind] : Number(port);
   return {
     origin: `${kind}://${host}:${number}`,
     host: `${host}:${number}`,
@@ -128,7 +128,7 @@ function basic(user: string): string {
   return `Basic ${Buffer.from(`${unescaped(name)}:${unescaped(password)}`, 'latin1').toString('base64')}`;
 }
 
-/** The bytes of a text with percent signs, one a character. A percent sign that escapes nothing stays. */
+/** Percent-decodes a string into one character per byte. A percent sign that escapes nothing stays. */
 function unescaped(text: string): string {
   return Buffer.from(text)
     .toString('latin1')

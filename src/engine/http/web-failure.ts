@@ -1,7 +1,7 @@
 import { FleetError } from '../../core/errors.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 
-/** A response that is no success. */
+/** A response with an error status. */
 export class HttpStatusError extends Error {
   constructor(
     readonly status: number,
@@ -13,25 +13,26 @@ export class HttpStatusError extends Error {
 }
 
 /** A response that ended before its last byte. */
-export class CutShort extends Error {
+export class TruncatedResponse extends Error {
   readonly code = 'ECONNRESET';
 }
 
 /** Why a request failed, and whether the same one may succeed later. */
 interface WebFailure {
   readonly reason: string;
-  readonly mayPass: boolean;
-  /** One of fleet's own deadlines has passed. */
+  readonly isTransient: boolean;
+  /** One of fleet's timeouts has expired. */
   readonly isTimeout?: boolean;
 }
 
 const timeouts = ['UND_ERR_BODY_TIMEOUT', 'UND_ERR_CONNECT_TIMEOUT', 'UND_ERR_HEADERS_TIMEOUT'];
 
 /**
- * Failures of networks and busy servers. All others stay: unknown names and schemes, certificates that are not trusted, full disks.
+ * Transient failures of networks and busy servers. All others are permanent: unknown host names and schemes, untrusted certificates, full
+ * disks.
  * @see https://github.com/nodejs/undici/blob/v7.x/docs/docs/api/Errors.md
  */
-const passing = new Set([
+const transientCodes = new Set([
   'EAI_AGAIN',
   'ECONNABORTED',
   'ECONNREFUSED',
@@ -50,14 +51,15 @@ export function webFailureOf(error: unknown): WebFailure {
   // fetch wraps every cause in a TypeError, sometimes twice.
   const inner = innermost(error);
   if (inner instanceof FleetError) throw inner;
-  if (inner instanceof HttpStatusError) return { reason: inner.message, mayPass: mayPass(inner.status) };
+  if (inner instanceof HttpStatusError)
+    return { reason: inner.message, isTransient: isTransient(inner.status) };
   const refused = /^Proxy response \((\d+)\)/.exec(inner instanceof Error ? inner.message : '');
   if (refused !== null)
-    return { reason: `the proxy answered ${refused[1]}`, mayPass: mayPass(Number(refused[1])) };
+    return { reason: `the proxy answered ${refused[1]}`, isTransient: isTransient(Number(refused[1])) };
   const code = inner instanceof Error && 'code' in inner ? String(inner.code) : '';
   return {
-    reason: inner instanceof CutShort ? inner.message : whyFailed(inner),
-    mayPass: passing.has(code),
+    reason: inner instanceof TruncatedResponse ? inner.message : whyFailed(inner),
+    isTransient: transientCodes.has(code),
     isTimeout: timeouts.includes(code) || (inner instanceof Error && inner.name === 'TimeoutError'),
   };
 }
@@ -68,6 +70,6 @@ function innermost(error: unknown): unknown {
     : error;
 }
 
-function mayPass(status: number): boolean {
+function isTransient(status: number): boolean {
   return status >= 500 || status === 429 || status === 408;
 }

@@ -6,37 +6,37 @@ import { slowHostAdvice } from '../../core/timeout-factor.ts';
 import { misreadEntry, proxyFor } from './proxy.ts';
 import { HttpStatusError, webFailureOf } from './web-failure.ts';
 
-/** How to identify to a server. */
+/** Credentials for a server. */
 export interface Access {
-  /** Sent to this server, and to none that it redirects to. */
+  /** Sent only to this server, not to the target of a redirect. */
   headers(): Promise<Readonly<Record<string, string>>>;
-  /** The server has answered 401 with this challenge. @returns whether `headers` has something new to try */
+  /** Called with the challenge of a 401 response. @returns whether `headers` has something new to try */
   challenged(challenge: string): Promise<boolean>;
 }
 
 export interface WebOptions {
-  /** PEM files with authorities to trust besides the usual ones, for mirrors with their own. */
+  /** PEM files with CAs to trust besides the default ones, for mirrors with a private CA. */
   readonly caFiles?: readonly string[];
-  /** Attempts in a row without another byte. Default 6. */
+  /** Consecutive attempts without progress. Default 6. */
   readonly attempts?: number;
   /** The first pause after a failure; each one after it is twice as long. Default 500. */
   readonly firstPauseMs?: number;
   /** For each attempt as a whole. Default: none, as long as bytes keep coming. */
   readonly deadlineMs?: number;
-  /** The permissions of files that it writes. Default 0644. */
+  /** The mode of downloaded files. Default 0644. */
   readonly fileMode?: number;
-  /** What to do if a server cannot be reached. */
+  /** The `fix` of the error if a server cannot be reached. */
   readonly fix?: string;
   /** Called before each retry, with the reason and the delay. */
   readonly onRetry?: (text: string) => void;
 }
 
 const longestPauseMs = 120_000;
-/** How long a request is repeated without another byte. */
-export const retryPatienceMs = 5 * 60_000;
+/** How long a request is retried without progress. */
+export const retryTimeoutMs = 5 * 60_000;
 
-/** What a request can do to make its next attempt better. */
-interface Repeated {
+/** Hooks that a request can use between attempts. */
+interface RetryHooks {
   readonly access?: Access;
   /** How many bytes have arrived: as long as they grow, attempts do not run out. */
   readonly progress?: () => Promise<number>;
@@ -46,8 +46,8 @@ interface Repeated {
   readonly isPlain?: boolean;
 }
 
-/** Repeats a request after failures that may pass, waiting as long as the server asks for. @throws FleetError DOWNLOAD_FAILED */
-export async function repeated<Result>(
+/** Retries a request after transient failures, honouring `Retry-After`. @throws FleetError DOWNLOAD_FAILED */
+export async function withRetries<Result>(
   url: string,
   options: WebOptions,
   attempt: () => Promise<Result>,
@@ -56,42 +56,42 @@ export async function repeated<Result>(
     progress = async () => 0,
     repair = async () => false,
     isPlain = access === undefined,
-  }: Repeated = {},
+  }: RetryHooks = {},
 ): Promise<Result> {
   const { attempts = 6, firstPauseMs = 500, onRetry = () => {} } = options;
   let furthest = await progress();
-  let hasProven = false;
+  let hasAuthenticated = false;
   let since = Date.now();
-  let fruitless = 0;
+  let failedAttempts = 0;
   return retry(attempt, async (cause) => {
-    const { reason, mayPass } = webFailureOf(cause);
+    const { reason, isTransient } = webFailureOf(cause);
     const { status, headers } = cause instanceof HttpStatusError ? cause : {};
-    if (status === 401 && access !== undefined && !hasProven) {
-      hasProven = await access.challenged(headers?.get('www-authenticate') ?? '');
-      if (hasProven) return 0;
+    if (status === 401 && access !== undefined && !hasAuthenticated) {
+      hasAuthenticated = await access.challenged(headers?.get('www-authenticate') ?? '');
+      if (hasAuthenticated) return 0;
     }
     if (status !== undefined && (await repair(status))) {
       furthest = 0;
-      if (fruitless === 0) {
-        fruitless = 1;
+      if (failedAttempts === 0) {
+        failedAttempts = 1;
         return 0;
       }
     }
     const now = await progress();
     if (now > furthest) {
-      fruitless = 0;
+      failedAttempts = 0;
       since = Date.now();
       // A token may expire during a large download.
-      hasProven = false;
+      hasAuthenticated = false;
     }
-    fruitless += 1;
+    failedAttempts += 1;
     furthest = Math.max(furthest, now);
     const asked = secondsOf(headers?.get('retry-after')) * 1000;
-    const own = firstPauseMs * 2 ** (fruitless - 1);
+    const own = firstPauseMs * 2 ** (failedAttempts - 1);
     const pauseMs = Math.min(longestPauseMs, Math.max(asked, own));
-    const isTooLate = Date.now() + pauseMs - since > retryPatienceMs;
-    if (!mayPass || fruitless >= attempts || isTooLate) {
-      const tried = fruitless === 1 ? reason : `${reason} (${fruitless} attempts)`;
+    const isTooLate = Date.now() + pauseMs - since > retryTimeoutMs;
+    if (!isTransient || failedAttempts >= attempts || isTooLate) {
+      const tried = failedAttempts === 1 ? reason : `${reason} (${failedAttempts} attempts)`;
       throw failed(url, tried, cause, options, isPlain);
     }
     onRetry(`${placeOf(url)}: ${reason}; the next attempt is in ${Math.ceil(pauseMs / 1000)} s`);
@@ -99,7 +99,7 @@ export async function repeated<Result>(
   });
 }
 
-/** `retry-after` is a number of seconds or a date. Anything else asks for nothing. */
+/** `retry-after` is a number of seconds or a date. Anything else counts as 0. */
 function secondsOf(header: string | null | undefined): number {
   if (header == null) return 0;
   const seconds = /^\d+$/.test(header.trim()) ? Number(header) : (Date.parse(header) - Date.now()) / 1000;

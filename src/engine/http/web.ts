@@ -7,11 +7,11 @@ import { readNamedFile } from '../../core/readable.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { sha256Of } from '../transfer/local-file.ts';
 import { dispatcherByEnvironment } from './proxy-dispatcher.ts';
-import { CutShort, HttpStatusError } from './web-failure.ts';
-import { type Access, repeated, shownAddress, type WebOptions } from './web-retry.ts';
+import { HttpStatusError, TruncatedResponse } from './web-failure.ts';
+import { type Access, shownAddress, type WebOptions, withRetries } from './web-retry.ts';
 
 /** How long a server may send nothing. A large file may take as long as its bytes keep coming. */
-const silenceMs = 60_000;
+const idleTimeoutMs = 60_000;
 const largestTextBytes = 4 * 1024 * 1024;
 
 export interface Answer {
@@ -25,13 +25,13 @@ export interface Asking {
   readonly access?: Access;
   /** Sent as a form, by POST. */
   readonly form?: Readonly<Record<string, string>>;
-  /** A longer answer is refused. Default 4 MiB. */
+  /** A larger response is rejected. Default 4 MiB. */
   readonly largestBytes?: number;
 }
 
-type OnProgress = (doneBytes: number, totalBytes: number | undefined) => void;
+export type OnProgress = (doneBytes: number, totalBytes: number | undefined) => void;
 
-/** The only HTTP client. It uses the proxies that curl would use, repeats what failed, and resumes large files. */
+/** The only HTTP client. It uses the proxies that curl would use, retries failed requests, and resumes large files. */
 export class Web {
   readonly #options: WebOptions;
   #dispatcher: Promise<Dispatcher> | undefined;
@@ -66,16 +66,16 @@ export class Web {
       const type = response.headers.get('content-type') ?? '';
       return { bytes: Buffer.concat(chunks), mediaType: type.split(';')[0]?.trim().toLowerCase() ?? '' };
     };
-    return repeated(url, this.#options, attempt, {
+    return withRetries(url, this.#options, attempt, {
       access,
       isPlain: access === undefined && form === undefined,
     });
   }
 
   /**
-   * Fetches a file with a known sha256. Until it is complete, its bytes are in `partOf(path)`, where the next attempt, or the next
-   * call, continues.
-   * @throws FleetError DOWNLOAD_FAILED, or DOWNLOAD_DAMAGED if the sum differs; nothing unverified is ever at `path`
+   * Fetches a file with a known sha256. Until it is complete, its bytes are in `partOf(path)`, where the next attempt, or the next call,
+   * continues.
+   * @throws FleetError DOWNLOAD_FAILED, or DOWNLOAD_DAMAGED on a checksum mismatch; nothing unverified is ever at `path`
    */
   async file(
     url: string,
@@ -91,12 +91,12 @@ export class Web {
       const got = await sha256Of(part);
       if (got === sha256) return replaceFile(part, path);
       await rm(part, { force: true });
-      // The mirror may have changed the file between two attempts: once more from the beginning.
+      // The mirror may have changed the file between two attempts: retry once from the start.
       if (resumed && !isSecond) continue;
       throw new FleetError({
         code: 'DOWNLOAD_DAMAGED',
-        message: `${shownAddress(url)} has sha256 ${got}, published is ${sha256}`,
-        fix: 'Nothing of it was used. Check the mirror or proxy it came through.',
+        message: `${shownAddress(url)} has sha256 ${got}, but the published checksum is ${sha256}`,
+        fix: 'The download was discarded. Check the mirror or proxy it came through.',
       });
     }
   }
@@ -128,16 +128,17 @@ export class Web {
           onProgress(at, total);
         }
         await handle.sync();
-        if (total !== undefined && at < total) throw new CutShort(`it ended after ${at} of ${total} bytes`);
+        if (total !== undefined && at < total)
+          throw new TruncatedResponse(`it ended after ${at} of ${total} bytes`);
       } finally {
         await handle.close();
       }
     };
-    await repeated(url, this.#options, attempt, {
+    await withRetries(url, this.#options, attempt, {
       access,
       progress: () => sizeOf(part),
       repair: async (status) => {
-        // The server has no bytes after these: the file is complete, or is another one by now.
+        // The server has no bytes after these: the file is complete, or has been replaced.
         if (status === 416) await rm(part, { force: true });
         return status === 416;
       },
@@ -152,7 +153,7 @@ export class Web {
     form?: Readonly<Record<string, string>>,
   ): Promise<Response> {
     refusePassword(url);
-    // Loaded only for a download: at the start it would cost every command 40 ms.
+    // Loaded only for a download: at startup it would cost every command 40 ms.
     const { fetch } = await import('./undici.ts');
     this.#dispatcher ??= this.#open();
     const { deadlineMs } = this.#options;
@@ -172,16 +173,16 @@ export class Web {
   async #open(): Promise<Dispatcher> {
     const { caFiles = [] } = this.#options;
     const tls = caFiles.length === 0 ? {} : { ca: await trusted(caFiles) };
-    return dispatcherByEnvironment(scaled(silenceMs), { timeout: scaled(15_000), ...tls });
+    return dispatcherByEnvironment(scaled(idleTimeoutMs), { timeout: scaled(15_000), ...tls });
   }
 }
 
-/** The name of an incomplete download. Airgap folders are read without names that begin with a dot. */
+/** The name of an incomplete download. Dotfiles are ignored when an airgap directory is read. */
 export function partOf(path: string): string {
   return join(dirname(path), `.${basename(path)}.part`);
 }
 
-/** Lists of bundles and messages contain the addresses of files. */
+/** URLs end up in bundle manifests and in messages. */
 function refusePassword(url: string): void {
   const { username = '', password = '', host = '' } = URL.canParse(url) ? new URL(url) : {};
   if (username === '' && password === '') return;

@@ -1,11 +1,11 @@
 import { FleetError } from '../../core/errors.ts';
 import { scaled } from '../../core/timeout-factor.ts';
-import { keepAnswer, pause, waitUntilHolds } from '../actions/wait.ts';
+import { pause, storeWaitResult, waitUntilHolds } from '../actions/wait.ts';
 import { asHostError } from '../hosts/host-error.ts';
 import type { RunContext } from '../run-context.ts';
 import type { RolloutWave, WaveGate, WavePause } from './waves.ts';
 
-/** Questions of a rollout are asked as root. */
+/** The queries of a rollout run as root. */
 export const asRoot = { enabled: true } as const;
 
 /** The previous wave, as events describe it. */
@@ -14,18 +14,18 @@ interface WaveName {
   readonly number: number;
 }
 
-/** Waits for what must hold after a wave, then pauses if it asks for that. @throws FleetError PAUSED */
+/** Waits for the gates of a wave, then pauses if the wave has a pause. @throws FleetError PAUSED */
 export async function afterWave(context: RunContext, wave: RolloutWave, name: WaveName): Promise<void> {
   const gates = wave.gates().filter(({ host }) => context.stateOf(host).failed === undefined);
   const waited = await Promise.all(gates.map((gate) => passGate(context, gate, name)));
-  // The answer for one gate may be older than the moment when another opened.
+  // The result for one gate may predate the opening of another.
   if (waited.includes(true)) context.clock.acted(wave.hosts);
-  const isWell = wave.hosts.every((host) => context.stateOf(host).failed === undefined);
-  if (wave.pause !== undefined && isWell && !context.signal.aborted)
+  const isHealthy = wave.hosts.every((host) => context.stateOf(host).failed === undefined);
+  if (wave.pause !== undefined && isHealthy && !context.signal.aborted)
     await pauseRollout(context, wave.pause, name);
 }
 
-/** A host whose gate does not open has failed. @returns whether it was closed at first */
+/** A host whose gate does not open is marked as failed. @returns whether the gate was closed at first */
 async function passGate(
   context: RunContext,
   { host, wait, askedOn }: WaveGate,
@@ -34,7 +34,7 @@ async function passGate(
   const { what } = wait;
   const deadlineMs = scaled(wait.deadlineMs);
   const session = context.sessionOf(askedOn, asRoot);
-  // The step of a single host may have waited for the same, and nothing was done on any host since.
+  // The step of a single host may have waited for the same condition, and nothing was done on any host since.
   const known = session.facts.get(wait.fact.key);
   if (known !== undefined && 'value' in known && wait.holds(known.value) === true) return false;
   let wasClosed = false;
@@ -43,7 +43,7 @@ async function passGate(
       wasClosed = true;
       context.emit({ kind: 'wave-waiting', ...name, host, what, reason, deadlineMs });
     });
-    keepAnswer(wait, opened, session);
+    storeWaitResult(wait, opened, session);
   } catch (thrown) {
     if (context.signal.aborted) return wasClosed;
     const error = asHostError(thrown, host);
@@ -61,10 +61,10 @@ async function pauseRollout(
   const isAsked = asks && context.confirmPause !== undefined;
   context.emit({ kind: 'wave-paused', ...name, after, durationMs: isAsked ? undefined : durationMs });
   if (!isAsked && durationMs !== undefined) return pause(durationMs, context.signal).catch(() => {});
-  if (isAsked && (await context.confirmPause?.(`Paused after ${after}. Go on?`))) return;
+  if (isAsked && (await context.confirmPause?.(`Paused after ${after}. Continue?`))) return;
   throw new FleetError({
     code: 'PAUSED',
-    message: `the rollout pauses after ${after}${isAsked ? '' : ', and nobody can be asked whether to continue'}`,
-    fix: 'Check that all is well, then run the same command again: it continues with the nodes that are left.',
+    message: `the rollout pauses after ${after}${isAsked ? '' : ', and there is no terminal to confirm that it may continue'}`,
+    fix: 'Check that the cluster is healthy, then run the same command again: it continues with the nodes that are left.',
   });
 }

@@ -13,7 +13,7 @@ export interface Preview extends PreviewedHost {
   readonly state: HostState;
 }
 
-/** Takes one host through a play without any change, event or trace. */
+/** Dry-runs a play on one host, without changes, events or side effects. */
 export async function preview(
   context: RunContext,
   sessions: Sessions,
@@ -39,7 +39,7 @@ export async function preview(
     knownStates: () => new Map([...context.knownStates(), [host.name, state]]),
     onIntent: (intent) => void intents.push(intent),
   };
-  await sessions.withoutTrace(() => new HostRun(trial, play, host, [host], newShared([])).run());
+  await sessions.discardingPredictions(() => new HostRun(trial, play, host, [host], newShared([])).run());
   const { failed: error } = state;
   if (error === undefined) return { host, intents, events, state };
   const failing = events.find((event) => event.kind === 'task-finished' && event.status === 'failed');

@@ -1,7 +1,7 @@
 import { FleetError } from '../../core/errors.ts';
 import { notPlanned } from '../approval/approval.ts';
 import type { Known } from '../facts/fact-store.ts';
-import { type Inquiry, lookAhead } from '../facts/look-ahead.ts';
+import { lookAhead, type QueryGroup } from '../facts/look-ahead.ts';
 import type { Host } from '../fleet.ts';
 import { isOutOfReach } from '../hosts/host-error.ts';
 import type { Sessions } from '../hosts/sessions.ts';
@@ -12,25 +12,25 @@ import { afterWave, asRoot } from './after-wave.ts';
 import { type Preview, preview, replay } from './preview.ts';
 import type { Outlook, Rollout, RolloutWave, WaveSource } from './waves.ts';
 
-/** Between waves, facts that are older are asked again: somebody else may have changed the hosts. */
+/** Between waves, older facts are queried again: somebody else may have changed the hosts. */
 const freshForMs = 30_000;
 
-/** After so many waves in a row without anything to do the run ends: the state of a host keeps changing. */
-const mostIdleWaves = 5;
+/** The run ends after this many consecutive waves without work: the state of a host keeps changing. */
+const maxIdleWaves = 5;
 
 /** Previews of a play whose turn has not come, with the variables that each host had then. */
-export type Foreseen = ReadonlyMap<
+export type EarlyPreviews = ReadonlyMap<
   string,
   { readonly preview: Preview; readonly variables: Readonly<Record<string, unknown>> }
 >;
 
 /**
- * A play with `strategy: rolling`. It previews what each host has left to do, lets the source decide which hosts are next, takes
- * them through the play, waits for their gates, and looks again, until nothing is left to do.
+ * A play with `strategy: rolling`. It previews each host's pending changes, lets the source choose the next hosts, runs the play on them,
+ * waits for their gates, and repeats until no changes remain.
  */
 export class Rolling {
   readonly #remaining: Map<string, Host>;
-  readonly #begun: readonly string[];
+  readonly #initialHosts: readonly string[];
   #announced = '';
   #number = 0;
   /** Waves in a row without anything to do. */
@@ -42,22 +42,22 @@ export class Rolling {
     private readonly source: WaveSource,
     private readonly sessions: Sessions,
     private readonly forks: number,
-    /** When the hosts were last looked at, in ms since the epoch. */
+    /** When the facts were last gathered, in ms since the epoch. */
     private lookedAt: number,
-    /** What `foresee` returned earlier, if nothing was done on any host since. */
-    private foreseen: Foreseen = new Map(),
+    /** The previews from `foresee`, if nothing was done on any host since. */
+    private foreseen: EarlyPreviews = new Map(),
   ) {
     const alive = play.hosts.filter(({ name }) => context.stateOf(name).failed === undefined);
-    this.#begun = alive.map(({ name }) => name);
+    this.#initialHosts = alive.map(({ name }) => name);
     this.#remaining = new Map(alive.map((host) => [host.name, host]));
   }
 
   /**
-   * Asks the source before an earlier play changes anything, so that a refusal comes before any change. Reasons that preparing
-   * the hosts may remove, and errors of single hosts, wait for the play's own turn.
+   * Asks the source before an earlier play changes anything, so that a refusal comes before any change. Causes that an earlier play may
+   * remove, and errors of single hosts, are deferred until this play starts.
    * @throws FleetError why the rollout is refused
    */
-  async foresee(): Promise<Foreseen> {
+  async foresee(): Promise<EarlyPreviews> {
     const previews = await this.#previews();
     if (this.context.signal.aborted) return new Map();
     const decided = await this.source.next(this.#outlook(previews));
@@ -75,7 +75,7 @@ export class Rolling {
   async run(): Promise<boolean> {
     for (;;) {
       if (this.context.signal.aborted) return false;
-      await this.#look();
+      await this.#refreshFacts();
       const previews = await this.#previews();
       if (this.context.signal.aborted) return false;
       const decided = await this.source.next(this.#outlook(previews));
@@ -88,7 +88,7 @@ export class Rolling {
       this.#announce(decided);
       if (this.context.mode === 'plan') return this.#plan(decided, previews);
       const [wave] = decided.waves;
-      if (wave === undefined) return this.#rest(previews);
+      if (wave === undefined) return this.#finishRemaining(previews);
       if (wave.held !== undefined) throw wave.held;
       const unapproved = this.context.unapproved?.(wave.dangers ?? []) ?? [];
       if (unapproved.length > 0) throw notPlanned(unapproved);
@@ -97,36 +97,38 @@ export class Rolling {
   }
 
   /** Queries the facts of the remaining hosts again: after any action, and after some time. */
-  async #look(): Promise<void> {
+  async #refreshFacts(): Promise<void> {
     this.context.clock.barrier();
-    const left = { ...this.play, hosts: this.#left() };
-    const inquiries: Inquiry[] = [];
-    for await (const inquiry of lookAhead([left], this.context, this.source)) inquiries.push(inquiry);
+    const left = { ...this.play, hosts: this.#remainingHosts() };
+    const queryGroups: QueryGroup[] = [];
+    for await (const group of lookAhead([left], this.context, this.source)) queryGroups.push(group);
     if (this.context.mode === 'apply' && Date.now() - this.lookedAt > freshForMs) {
-      for (const inquiry of inquiries) if (inquiry.of === 'host') inquiry.session.facts.forget('everything');
+      for (const group of queryGroups) if (group.of === 'host') group.session.facts.forget('everything');
       this.lookedAt = Date.now();
       this.foreseen = new Map();
     }
     await Promise.all(
-      inquiries.map(async (inquiry) => {
-        if (inquiry.of === 'control') await this.context.control.ask(inquiry.facts);
-        else if (this.context.stateOf(inquiry.session.host).failed === undefined)
-          await inquiry.session.ask(inquiry.facts);
+      queryGroups.map(async (group) => {
+        if (group.of === 'control') await this.context.control.ask(group.facts);
+        else if (this.context.stateOf(group.session.host).failed === undefined)
+          await group.session.ask(group.facts);
       }),
     );
   }
 
-  /** One after the other, so that no preview sees what another one foresees. Their facts are known by now. */
+  /** One after the other, so that no preview sees the predictions of another. Their facts are known by now. */
   async #previews(): Promise<readonly Preview[]> {
     const previews: Preview[] = [];
-    for (const host of this.#left())
-      previews.push(this.#foreseenOf(host) ?? (await preview(this.context, this.sessions, this.play, host)));
+    for (const host of this.#remainingHosts())
+      previews.push(
+        this.#earlyPreviewOf(host) ?? (await preview(this.context, this.sessions, this.play, host)),
+      );
     this.foreseen = new Map();
     return previews;
   }
 
   /** The earlier preview of a host, if its variables are still the same. */
-  #foreseenOf({ name }: Host): Preview | undefined {
+  #earlyPreviewOf({ name }: Host): Preview | undefined {
     const known = this.foreseen.get(name);
     if (known === undefined) return undefined;
     const now = this.context.stateOf(name).variables;
@@ -142,14 +144,14 @@ export class Rolling {
     return {
       play: this.play,
       previews,
-      failed: this.#begun.filter((name) => context.stateOf(name).failed !== undefined),
+      failed: this.#initialHosts.filter((name) => context.stateOf(name).failed !== undefined),
       ask: async (host, fact) => {
         const { failed } = context.stateOf(host);
         // A host that could not be reached is not tried a second time.
-        if (failed !== undefined && (!this.#begun.includes(host) || isOutOfReach(failed, host)))
+        if (failed !== undefined && (!this.#initialHosts.includes(host) || isOutOfReach(failed, host)))
           return undefined;
         return valueIn(
-          context.foresightOf(host).get(fact.key) ??
+          context.predictionsOf(host).get(fact.key) ??
             (await context.sessionOf(host, asRoot).ask([fact])).get(fact.key),
         );
       },
@@ -157,7 +159,7 @@ export class Rolling {
     };
   }
 
-  #left(): readonly Host[] {
+  #remainingHosts(): readonly Host[] {
     return [...this.#remaining.values()];
   }
 
@@ -200,17 +202,17 @@ export class Rolling {
     this.#announced = JSON.stringify(hosts.slice(1));
   }
 
-  /** In check mode: all waves in order, each seeing what those before it would leave. */
+  /** In check mode: all waves in order, each on the predicted facts after the earlier ones. */
   async #plan({ waves }: Rollout, previews: readonly Preview[]): Promise<boolean> {
     for (const { held } of waves)
       if (held !== undefined) this.context.emit({ kind: 'warning', ...held.toFault() });
-    for (const wave of waves) await this.#through(this.#taken(wave));
-    return this.#rest(previews);
+    for (const wave of waves) await this.#runHosts(this.#takeHosts(wave));
+    return this.#finishRemaining(previews);
   }
 
   async #wave(wave: RolloutWave, left: number): Promise<boolean> {
     const { context, play } = this;
-    const hosts = this.#taken(wave);
+    const hosts = this.#takeHosts(wave);
     this.#number += 1;
     const number = this.#number;
     context.emit({
@@ -223,26 +225,26 @@ export class Rolling {
       number,
       of: number + left - 1,
     });
-    if (!(await this.#through(hosts)) || context.signal.aborted) return false;
+    if (!(await this.#runHosts(hosts)) || context.signal.aborted) return false;
     await afterWave(context, wave, { play: play.name, number });
     return true;
   }
 
   /** The hosts of a wave that have not gone through the play yet. For the others only the gates are waited for again. */
-  #taken(wave: RolloutWave): readonly Host[] {
+  #takeHosts(wave: RolloutWave): readonly Host[] {
     const hosts = wave.hosts.flatMap((name) => this.#remaining.get(name) ?? []);
     for (const { name } of hosts) this.#remaining.delete(name);
     this.#idle = hosts.length === 0 ? this.#idle + 1 : 0;
-    if (this.#idle <= mostIdleWaves) return hosts;
+    if (this.#idle <= maxIdleWaves) return hosts;
     throw new FleetError({
       code: 'NOT_SETTLED',
-      message: `${wave.hosts.join(', ')}: nothing is left to do, but this keeps coming back: ${wave.because}`,
-      fix: 'Look at what keeps changing there, then run the same command again: it continues where it stopped.',
+      message: `${wave.hosts.join(', ')}: no changes remain, but the planner keeps scheduling these hosts: ${wave.because}`,
+      fix: 'Check why their state keeps changing, then run the same command again: it continues where it stopped.',
     });
   }
 
-  /** @returns whether the play's own limits let the run continue. What a failure means for other hosts, the source decides */
-  async #through(hosts: readonly Host[]): Promise<boolean> {
+  /** @returns whether the play's failure limits let the run continue. The source decides how a failure affects other hosts */
+  async #runHosts(hosts: readonly Host[]): Promise<boolean> {
     const { play, context } = this;
     const { fatal, ended } = await runBatch(context, play, hosts, this.forks);
     if (ended === 'play') this.#remaining.clear();
@@ -250,19 +252,19 @@ export class Rolling {
   }
 
   /** No wave is left. The preview of a host with nothing to do is its run; hosts that only wait go through the play now. */
-  async #rest(previews: readonly Preview[]): Promise<boolean> {
+  async #finishRemaining(previews: readonly Preview[]): Promise<boolean> {
     const left = previews.filter(({ host }) => this.#remaining.has(host.name));
     const forgotten = left.filter(({ intents }) => intents.some(({ changes }) => changes));
     if (forgotten.length > 0) {
       throw new FleetError({
         code: 'INTERNAL',
-        message: `no wave has ${forgotten.map(({ host }) => host.name).join(', ')}, where something is to be done`,
+        message: `hosts with pending changes are in no wave: ${forgotten.map(({ host }) => host.name).join(', ')}`,
         blame: 'fleet',
       });
     }
     const waiting = left.filter(({ intents, error }) => intents.length > 0 && error === undefined);
     for (const one of left) if (!waiting.includes(one)) replay(this.context, one);
-    return waiting.length === 0 || this.#through(waiting.map(({ host }) => host));
+    return waiting.length === 0 || this.#runHosts(waiting.map(({ host }) => host));
   }
 }
 

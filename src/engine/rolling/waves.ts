@@ -15,11 +15,11 @@ export interface Intent {
   readonly changes: boolean;
 }
 
-/** What a host's own tasks would do if they ran now, as far as that can be told. */
+/** What a host's tasks would do if they ran now, as far as that can be predicted. */
 export interface PreviewedHost {
   readonly host: Host;
   readonly intents: readonly Intent[];
-  /** Why they would fail. */
+  /** Why the tasks would fail. */
   readonly error?: FleetError;
   /** The step of the first task that would fail for good. `error` may come from a later one, in a `rescue`. */
   readonly failsIn?: string;
@@ -27,58 +27,58 @@ export interface PreviewedHost {
 
 /** Hosts that are worked on at the same time. */
 export interface Wave {
-  /** What is done to them, in a word: `join`. */
+  /** The kind of operation: `join`. */
   readonly kind: string;
   /** Inventory names. */
   readonly hosts: readonly string[];
   readonly because: string;
-  /** What users may notice, as shown in a plan: `server-2's API is away for some seconds`. */
+  /** The possible impact on users, as shown in a plan: `server-2's API is away for some seconds`. */
   readonly disruption: string;
 }
 
-/** How a short plan tells waves that do the same in one sentence. */
+/** The fields with which a short plan summarises similar waves in one sentence. */
 export interface WaveWords {
   /** `upgrade k3s v1.35.6+k3s1 → v1.36.3+k3s1` */
   readonly what?: string;
-  /** Of all its hosts: `server`. */
+  /** The role of all hosts in the wave: `server`. */
   readonly role?: string;
-  /** What users notice for certain. */
+  /** The certain impact on users. */
   readonly interrupts?: string;
-  /** The dangers that none of its tasks names. */
+  /** The dangers that none of the wave's tasks reports. */
   readonly dangers?: readonly Danger[];
 }
 
 /** A wave with all that the engine needs to carry it out. */
 export interface RolloutWave extends Wave, WaveWords {
-  /** What must hold before the next wave, as shown in a plan. */
+  /** The conditions for the next wave, as shown in a plan. */
   readonly awaits: readonly string[];
   readonly gates: () => readonly WaveGate[];
-  /** The rollout pauses after it. */
+  /** A pause after the wave. */
   readonly pause?: WavePause;
-  /** Why it must not begin now: the run ends before it. */
+  /** Why the wave must not start now: the run ends before it. */
   readonly held?: FleetError;
 }
 
 /** A pause between two waves. */
 export interface WavePause {
-  /** What it comes after, as shown in a plan: `the servers`. */
+  /** The hosts that the pause follows, as shown in a plan: `the servers`. */
   readonly after: string;
-  /** Somebody is asked whether to continue, if anybody can be asked. */
+  /** Whether to prompt for confirmation, if the run is interactive. */
   readonly asks: boolean;
-  /** How long it lasts if nobody is asked. If `undefined`, the run ends there. */
+  /** The length of the pause without a prompt. If `undefined`, the run ends there. */
   readonly durationMs: number | undefined;
 }
 
-/** What must hold on a host before the next wave. */
+/** A condition that a host must meet before the next wave. */
 export interface WaveGate {
-  /** Has failed if the wait times out. */
+  /** Marked as failed if the wait times out. */
   readonly host: string;
   readonly wait: Wait;
-  /** The host that answers: the same, or a server that speaks for the cluster. */
+  /** The host to query: `host` itself, or a server for the state of the cluster. */
   readonly askedOn: string;
 }
 
-/** What is left to do. Only the first wave is carried out; then the source is asked again. */
+/** The remaining waves. Only the first wave is carried out; then the source is asked again. */
 export interface Rollout {
   readonly verdict: 'waves';
   readonly waves: readonly RolloutWave[];
@@ -94,27 +94,27 @@ export interface Rollout {
 export interface Stop {
   readonly verdict: 'stop';
   readonly failed: readonly string[];
-  /** Why, if the errors of the failed hosts do not say it. */
+  /** The reason, unless the errors of the failed hosts explain it. */
   readonly error?: FleetError;
-  /** Preparing the hosts may remove the reason, so it only counts at the play's own turn. */
+  /** An earlier play may remove the cause, so the stop only applies when this play starts. */
   readonly mayPass?: boolean;
 }
 
-/** What a source of waves decides from. */
+/** The input from which a `WaveSource` plans. */
 export interface Outlook {
   readonly play: Play;
   /** Hosts that may still be worked on. */
   readonly previews: readonly PreviewedHost[];
   /** Hosts that failed since the play began. */
   readonly failed: readonly string[];
-  /** Asks a host, unless the answer is known. `undefined` if it does not answer, or if the answer cannot be read. */
+  /** Queries a host, unless the fact is cached. `undefined` if the host is unreachable, or the output cannot be parsed. */
   ask<Value>(host: string, fact: Fact<Value>): Promise<Value | undefined>;
   control<Value>(fact: ControlFact<Value>): Promise<Value | undefined>;
 }
 
 /** Decides which hosts are next in a play with `strategy: rolling`, from the state of all of them. */
 export interface WaveSource {
-  /** The facts that `next` will ask for, by host, so that they are asked in the same trip as all others. */
+  /** The facts that `next` will need, by host, so that they are queried in the same round trip as all others. */
   look(play: Play): ReadonlyMap<string, readonly Fact<unknown>[]>;
   next(outlook: Outlook): Promise<Rollout | Stop>;
   /** Whether the run continues if all hosts of this play failed before it. Default: it ends before its first change. */

@@ -5,12 +5,12 @@ import type { BatchShared, RunContext } from '../run-context.ts';
 import { HostRun } from './host-run.ts';
 import { Barrier, meets } from './meeting.ts';
 
-export function newShared(meeting: Iterable<string>, forks = 1): BatchShared {
+export function newShared(barrier: Iterable<string>, forks = 1): BatchShared {
   return {
     once: new Map(),
     throttles: new Map(),
-    wanted: new Map(),
-    meeting: new Barrier(meeting),
+    decisions: new Map(),
+    barrier: new Barrier(barrier),
     forks: pLimit(forks),
     ended: false,
     fatal: false,
@@ -18,7 +18,7 @@ export function newShared(meeting: Iterable<string>, forks = 1): BatchShared {
   };
 }
 
-/** Takes the hosts of a batch through a play. */
+/** Runs a play on the hosts of a batch. */
 export async function runBatch(
   context: RunContext,
   play: Play,

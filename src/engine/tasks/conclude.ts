@@ -15,37 +15,37 @@ import type { Registered } from './register.ts';
 import { type Ending, hiddenText, type TaskReport } from './report.ts';
 import { firstUnmet } from './task-keywords.ts';
 
-/** Instead of a result: `until` asks for another attempt. */
+/** Returned instead of a result when `until` requires another attempt. */
 export const again = Symbol('again');
 
-/** What the tasks of a host need of its way through the play. */
-export interface HostWay {
+/** Callbacks from the tasks of a host into its run of the play. */
+export interface PlayCallbacks {
   /** The variables of a task at this point of the play. */
   readonly scopeOf: (task: Task) => Variables;
   /** Whether a `rescue` follows if a task fails now. */
   readonly isGuarded: () => boolean;
-  /** Called for every task that changed something, or would: handlers wait for it. */
+  /** Called for every task that changed something, or would, to notify its handlers. */
   readonly onChanged: (task: Task, scope: Variables) => void;
 }
 
-/** Errors that say nothing about the step: it did not run, or not to its end. */
-const neverJudged =
+/** Errors that `failed_when` cannot override: the step did not run, or did not finish. */
+const notOverridable =
   /^(?:INTERRUPTED|INTERNAL|LOCKED|LOCK_FAILED|COMMAND_TIMED_OUT|COMMAND_ABORTED|BECOME_\w+|SHELL_\w+)$/;
 
-/** Ends tasks: judges a result by `until`, `changed_when` and `failed_when`, and reports it. */
+/** Finishes tasks: evaluates `until`, `changed_when` and `failed_when` on a result, and reports it. */
 export class Conclusions {
   constructor(
     private readonly context: RunContext,
     private readonly host: string,
     private readonly report: TaskReport,
     private readonly registered: Registered,
-    private readonly way: HostWay,
+    private readonly callbacks: PlayCallbacks,
   ) {}
 
-  /** In check mode: what the task will do is not known yet. It counts as a change, unless its step never makes one. */
+  /** In check mode: the task cannot be predicted yet. It counts as a change, unless its step never makes one. */
   inDoubt(named: NamedTask, scope: Variables, because: string, presumed?: AnyChange): void {
     const changes = named.task.step.readsOnly !== true;
-    this.#foreseen(named, scope, changes, because, { knownAfterApply: true, presumed });
+    this.#reportPredicted(named, scope, changes, because, { knownAfterApply: true, presumed });
   }
 
   /** In check mode: the task would make this change. */
@@ -53,10 +53,16 @@ export class Conclusions {
     const changes =
       change.changesNothing !== true &&
       ready.task.changedWhen?.some(({ expression }) => expression === false) !== true;
-    this.#foreseen(ready, ready.scope, changes, change.because, { change });
+    this.#reportPredicted(ready, ready.scope, changes, change.because, { change });
   }
 
-  #foreseen(named: NamedTask, scope: Variables, changes: boolean, because: string, ending: Ending): void {
+  #reportPredicted(
+    named: NamedTask,
+    scope: Variables,
+    changes: boolean,
+    because: string,
+    ending: Ending,
+  ): void {
     this.context.onIntent?.({ step: named.task.step.name, changes });
     this.#finished(named, scope, changes ? 'would-change' : 'unchanged', because, ending);
   }
@@ -71,17 +77,17 @@ export class Conclusions {
     const { task, loopItem } = named;
     const changes = status !== 'unchanged';
     if (loopItem !== undefined) loopItem.pass.mayNotify({ task, scope, changes });
-    else if (changes) this.way.onChanged(task, scope);
+    else if (changes) this.callbacks.onChanged(task, scope);
     this.report.finished(named, status, because, ending);
   }
 
-  /** `check_mode: true`: shows the change without making it. One that only running it would tell is skipped, as in Ansible. */
+  /** `check_mode: true`: shows the change without making it. Tasks that cannot be predicted are skipped, as in Ansible. */
   onlyShown(ready: ReadyTask, change: AnyChange): TaskResult {
     if (change.imperative === true && change.after === undefined) {
-      this.report.finished(ready, 'skipped', 'check_mode holds, and only doing it would tell');
+      this.report.finished(ready, 'skipped', 'check_mode is true, and the result cannot be predicted');
       return { changed: false, skipped: true, msg: 'Command would have run if not in check mode' };
     }
-    const result = judged(ready, { changed: change.changesNothing !== true });
+    const result = withConditionsApplied(ready, { changed: change.changesNothing !== true });
     const status = result.changed === true ? 'would-change' : 'unchanged';
     this.#finished(ready, ready.scope, status, change.because, { change });
     return result;
@@ -98,7 +104,7 @@ export class Conclusions {
     return this.stepFailed(ready, error, result, { change });
   }
 
-  /** The step refused, or its change failed. As in Ansible, `failed_when` and `until` have the last word. */
+  /** The step refused, or its change failed. As in Ansible, `failed_when` and `until` can override the failure. */
   stepFailed(
     ready: ReadyTask,
     error: FleetError,
@@ -106,13 +112,13 @@ export class Conclusions {
     ending: Ending = {},
   ): TaskResult | typeof again {
     const failure = { msg: error.message, changed: false, ...result, failed: true };
-    if (!isOutOfReach(error, this.host) && !neverJudged.test(error.code))
+    if (!isOutOfReach(error, this.host) && !notOverridable.test(error.code))
       return this.#conclude(ready, failure, error.message, ending, error);
-    if (error.code !== 'INTERRUPTED' && wantsAnother(ready, failure)) return again;
+    if (error.code !== 'INTERRUPTED' && shouldRetry(ready, failure)) return again;
     return this.failed(ready, error, failure, ending);
   }
 
-  /** There is a result: the task's own conditions say whether it is a change, a failure or a reason to try again. */
+  /** Evaluates the task's conditions on a result: it may be a change, a failure or a reason to retry. */
   settled(
     ready: ReadyTask,
     result: TaskResult,
@@ -120,7 +126,7 @@ export class Conclusions {
     ending: Ending = {},
   ): TaskResult | typeof again {
     if (result.skipped !== true) return this.#conclude(ready, result, because, ending, undefined);
-    // As in Ansible, a task that its step skips, such as by `creates`, is not judged.
+    // As in Ansible, a task that its step skips, such as by `creates`, has no conditions evaluated.
     this.report.finished(ready, 'skipped', because);
     return result;
   }
@@ -134,19 +140,19 @@ export class Conclusions {
   ): TaskResult | typeof again {
     const { task, scope, attempt } = ready;
     const counted = untilOf(task) === undefined ? result : { ...result, attempts: attempt };
-    let judgement: TaskResult;
+    let evaluated: TaskResult;
     let problem: FleetError | undefined;
     try {
-      judgement = judged(ready, counted);
-      if (wantsAnother(ready, judgement)) return again;
+      evaluated = withConditionsApplied(ready, counted);
+      if (shouldRetry(ready, evaluated)) return again;
       const cause = task.failedWhen === undefined ? error : undefined;
-      if (isRefusedByUntil(ready, judgement)) {
-        problem = cause ?? untilInVain(ready);
-        judgement = { ...judgement, failed: true, attempts: attemptsOf(ready) };
-      } else if (judgement.failed === true) problem = cause ?? failedByCondition(judgement);
+      if (failsUntil(ready, evaluated)) {
+        problem = cause ?? retriesExhausted(ready);
+        evaluated = { ...evaluated, failed: true, attempts: attemptsOf(ready) };
+      } else if (evaluated.failed === true) problem = cause ?? failedByCondition(evaluated);
     } catch (thrown) {
       // The result of a failure may lack the fields that the conditions read.
-      if (error !== undefined && wantsAnother(ready, counted)) return again;
+      if (error !== undefined && shouldRetry(ready, counted)) return again;
       const isExplained = error !== undefined && task.failedWhen === undefined;
       return this.failed(
         ready,
@@ -155,19 +161,19 @@ export class Conclusions {
         ending,
       );
     }
-    if (problem !== undefined) return this.failed(ready, problem, judgement, ending);
-    const { changed, msg, stdout } = judgement;
+    if (problem !== undefined) return this.failed(ready, problem, evaluated, ending);
+    const { changed, msg, stdout } = evaluated;
     if (task.step.name === 'debug' && msg !== undefined) this.report.message(ready, msg);
-    const said = typeof stdout === 'string' && stdout !== '' ? shortened(stdout) : undefined;
-    const output = said && isSecretName(task.register ?? '') ? MASK : said;
+    const printed = typeof stdout === 'string' && stdout !== '' ? shortened(stdout) : undefined;
+    const output = printed && isSecretName(task.register ?? '') ? MASK : printed;
     this.#finished(ready, scope, changed === true ? 'changed' : 'unchanged', because, { ...ending, output });
-    return withGivenHidden(judgement, ready.secrets);
+    return withGivenHidden(evaluated, ready.secrets);
   }
 
   /** @throws TaskFailed unless the task's failures are ignored */
   failed(named: NamedTask, error: FleetError, result: TaskResult = {}, ending: Ending = {}): TaskResult {
     const { task } = named;
-    // The output of a command is part of what `no_log` hides.
+    // `no_log` also hides the output of a command.
     const shown = task.noLog ? new FleetError({ ...error.toFault(), message: hiddenText }) : error;
     const placed = shown.within({ host: this.host, step: task.step.name, where: task.where });
     const failed = withGivenHidden(
@@ -177,7 +183,7 @@ export class Conclusions {
     const isLost = isOutOfReach(placed, this.host);
     const isInterrupted = error.code === 'INTERRUPTED';
     const ignored = isLost ? task.ignoreUnreachable === true : task.ignoreErrors && !isInterrupted;
-    const isRescued = this.way.isGuarded() && !ignored && !isLost && !isInterrupted;
+    const isRescued = this.callbacks.isGuarded() && !ignored && !isLost && !isInterrupted;
     this.report.finished(named, ignored ? 'failed-ignored' : 'failed', placed.message, {
       ...ending,
       error: placed,
@@ -185,7 +191,7 @@ export class Conclusions {
     });
     if (ignored) return isLost ? { changed: false, unreachable: true, msg: error.message } : failed;
     if (task.loop === undefined) {
-      // A rescue may read it.
+      // A `rescue` may read the registered result.
       this.registered.arrived(task);
       this.registered.set(task, failed);
     }
@@ -194,17 +200,17 @@ export class Conclusions {
 }
 
 /** A result with `changed_when` and `failed_when` applied. Both may read the registered variable or the result's own fields. */
-function judged(ready: ReadyTask, result: TaskResult): TaskResult {
+function withConditionsApplied(ready: ReadyTask, result: TaskResult): TaskResult {
   const { task, scope } = ready;
-  let judgement: TaskResult = { failed: false, ...result };
+  let evaluated: TaskResult = { failed: false, ...result };
   const holds = (conditions: Task['changedWhen']): boolean =>
-    firstUnmet(conditions ?? [], withResult(task, scope.with(asData(judgement)), judgement)) === undefined;
-  if (task.changedWhen !== undefined) judgement = { ...judgement, changed: holds(task.changedWhen) };
+    firstUnmet(conditions ?? [], withResult(task, scope.with(asData(evaluated)), evaluated)) === undefined;
+  if (task.changedWhen !== undefined) evaluated = { ...evaluated, changed: holds(task.changedWhen) };
   if (task.failedWhen !== undefined) {
     const failed = holds(task.failedWhen);
-    judgement = { ...judgement, failed, failed_when_result: failed };
+    evaluated = { ...evaluated, failed, failed_when_result: failed };
   }
-  return judgement;
+  return evaluated;
 }
 
 /** As in Ansible, `retries: 0` turns `until` off. */
@@ -212,12 +218,12 @@ function untilOf({ until }: Task): Task['until'] {
   return until !== undefined && until.retries > 0 ? until : undefined;
 }
 
-/** Whether `until` asks for another attempt. */
-function wantsAnother(ready: ReadyTask, result: TaskResult): boolean {
+/** Whether `until` requires another attempt. */
+function shouldRetry(ready: ReadyTask, result: TaskResult): boolean {
   const until = untilOf(ready.task);
   if (until === undefined || ready.attempt > until.retries) return false;
   try {
-    return isRefusedByUntil(ready, result);
+    return failsUntil(ready, result);
   } catch (thrown) {
     // The result of a failure may lack the fields that the conditions read.
     if (result.failed === true) return true;
@@ -225,8 +231,8 @@ function wantsAnother(ready: ReadyTask, result: TaskResult): boolean {
   }
 }
 
-/** Whether a result does not fulfil `until`. Without conditions `until` asks for success. */
-function isRefusedByUntil({ task, scope }: ReadyTask, result: TaskResult): boolean {
+/** Whether a result does not satisfy `until`. Without conditions `until` requires success. */
+function failsUntil({ task, scope }: ReadyTask, result: TaskResult): boolean {
   const conditions = untilOf(task)?.conditions;
   if (conditions === undefined) return false;
   if (conditions.length === 0) return result.failed === true;
@@ -237,12 +243,12 @@ function withResult(task: Task, scope: Variables, result: TaskResult): Variables
   return task.register === undefined ? scope : scope.with({ [task.register]: asData(result) });
 }
 
-function untilInVain({ task, attempt }: ReadyTask): FleetError {
-  const desired = task.until?.conditions.map(({ expression }) => String(expression)).join(' and ') ?? '';
+function retriesExhausted({ task, attempt }: ReadyTask): FleetError {
+  const condition = task.until?.conditions.map(({ expression }) => String(expression)).join(' and ') ?? '';
   return new FleetError({
     code: 'UNTIL_IN_VAIN',
-    message: `after ${attempt} attempts this does not hold: ${desired === '' ? 'success' : desired}`,
-    fix: 'Raise retries or delay, or look at why it does not hold.',
+    message: `after ${attempt} attempts the until condition is still not met: ${condition === '' ? 'success' : condition}`,
+    fix: 'Raise retries or delay, or check why the condition is not met.',
   });
 }
 
@@ -252,8 +258,8 @@ function failedByCondition(result: TaskResult): FleetError {
   );
   return new FleetError({
     code: 'FAILED_WHEN',
-    message: `failed_when holds${output === undefined ? '' : `: ${String(output)}`}`,
-    fix: 'See failed_when in the playbook for what it takes as a failure.',
+    message: `failed_when is true${output === undefined ? '' : `: ${String(output)}`}`,
+    fix: 'Check the failed_when condition of the task.',
   });
 }
 
@@ -265,7 +271,7 @@ function attemptsOf({ task, attempt }: ReadyTask): number {
 /** How many characters of a command's output an event carries; the registered result has all of them. */
 const shownOutput = 16_000;
 
-/** Cuts between words: nobody would recognise the first half of a secret. */
+/** Truncates between words, because the redactor would not recognise half a secret. */
 function shortened(output: string): string {
   if (output.length <= shownOutput) return output;
   const shown = output.slice(0, shownOutput).replace(/\S{1,1000}$/, '');

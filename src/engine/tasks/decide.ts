@@ -9,7 +9,7 @@ import {
   type Queries,
 } from '../fact.ts';
 import type { Known } from '../facts/fact-store.ts';
-import type { FactNames, Foresight } from '../facts/foresight.ts';
+import type { FactNames, PredictedFacts } from '../facts/foresight.ts';
 import { type Guard, guardOf } from '../facts/guard.ts';
 import type { Host } from '../fleet.ts';
 import type { HostSession } from '../hosts/host-session.ts';
@@ -25,99 +25,102 @@ export interface Decision<Verdict extends AnyPlan = AnyPlan> {
   readonly guards: () => { readonly guards: readonly Guard[]; readonly isWhole: boolean };
 }
 
-/** One fact that a step asks a host for. */
-interface AskedFact {
-  /** The step's own name for the answer. */
-  readonly question: string;
+/** One fact that a step queries on one host. */
+interface QueriedFact {
+  /** The key of the query in the result of the step's `look`. */
+  readonly queryName: string;
   readonly fact: Fact<unknown>;
   readonly session: HostSession;
-  /** Asked by `askEach`: a host that does not answer is `undefined`, not an error. */
+  /** From `askEach`: an unreachable host yields `undefined`, not an error. */
   readonly optional: boolean;
   /** Whether the step's change can alter it. */
   readonly isAlterable: boolean;
-  /** What check mode expects of the host. Absent for a task that really runs. */
-  readonly foresight: Foresight | undefined;
+  /** The predicted facts of the host in check mode. Absent for a task that really runs. */
+  readonly predictions: PredictedFacts | undefined;
 }
 
-/** Lets steps decide for one host: asks for the facts they need, on whichever host has them, and hands over the answers. */
+/** Plans the steps of one host: queries the facts that they need, on any host, and passes the results to `plan`. */
 export class Decider {
-  readonly #asked = new WeakMap<ReadyTask, readonly AskedFact[]>();
+  readonly #queriedFacts = new WeakMap<ReadyTask, readonly QueriedFact[]>();
 
   constructor(
     private readonly context: RunContext,
     private readonly host: Host,
   ) {}
 
-  /** The session that a task acts through: the host's own, or that of the host in `delegate_to`. */
+  /** The session that a task acts through: to the task's host, or to the host in `delegate_to`. */
   sessionFor({ task, scope }: ReadyTask): HostSession {
     const host =
       task.delegateTo === undefined ? this.host.name : String(scope.template(task.delegateTo, task.where));
     return this.context.sessionOf(host, task.become);
   }
 
-  #askedBy(ready: ReadyTask): readonly AskedFact[] {
-    return kept(this.#asked, ready, () => {
+  #factsOf(ready: ReadyTask): readonly QueriedFact[] {
+    return kept(this.#queriedFacts, ready, () => {
       const own = this.sessionFor(ready).host;
       const isPlanned = isOnlyPlanned(this.context, ready.task);
-      return Object.entries(ready.questions).flatMap(([question, asked]) => {
+      return Object.entries(ready.stepQueries).flatMap(([queryName, asked]) => {
         if (asked.of === 'control') return [];
         return hostsAsked(asked, own).map((host) => ({
-          question,
+          queryName,
           fact: factAsked(asked, host),
           session: this.context.sessionOf(host, ready.task.become),
           optional: asked.of === 'each',
-          isAlterable: !('isContext' in asked) && ready.task.step.alters?.includes(question) !== false,
-          foresight: isPlanned ? this.context.foresightOf(host) : undefined,
+          isAlterable: !('isContext' in asked) && ready.task.step.alters?.includes(queryName) !== false,
+          predictions: isPlanned ? this.context.predictionsOf(host) : undefined,
         }));
       });
     });
   }
 
-  /** The facts that a step asks of the host that it acts on. */
+  /** The facts that a step queries on the host that it acts on. */
   ownFacts(ready: ReadyTask): readonly Fact<unknown>[] {
     const own = this.sessionFor(ready);
-    return this.#askedBy(ready).flatMap(({ session, fact }) => (session === own ? [fact] : []));
+    return this.#factsOf(ready).flatMap(({ session, fact }) => (session === own ? [fact] : []));
   }
 
-  /** The keys of the facts that a change says it alters: those in `after` (without it, all that the step asks), and in `touches`. */
+  /** The keys of the facts that a change declares as altered: those in `after` (without it, all of the step's facts), and in `touches`. */
   keysAlteredBy(ready: ReadyTask, { after, touches, imperative }: AnyChange): readonly string[] {
-    const own = this.#askedBy(ready).filter(({ question, isAlterable }) =>
-      after === undefined ? imperative !== true && isAlterable : question in after,
+    const own = this.#factsOf(ready).filter(({ queryName, isAlterable }) =>
+      after === undefined ? imperative !== true && isAlterable : queryName in after,
     );
     return [...own.map(({ fact }) => fact.key), ...(Array.isArray(touches) ? touches : [])];
   }
 
   /** Whether the step can decide without a round trip. */
   hasCurrentFacts(ready: ReadyTask): boolean {
-    return this.#askedBy(ready).every((asked) => this.#current(asked) !== undefined);
+    return this.#factsOf(ready).every((asked) => this.#current(asked) !== undefined);
   }
 
-  #current({ foresight, session, fact }: AskedFact): Known | undefined {
-    return foresight?.get(fact.key) ?? session.facts.get(fact.key, this.host.name);
+  #current({ predictions, session, fact }: QueriedFact): Known | undefined {
+    return predictions?.get(fact.key) ?? session.facts.get(fact.key, this.host.name);
   }
 
   /**
    * Queries the facts that are not current, in one round trip per host, and lets the step decide.
-   * @param seen facts that were queried right after the step's change, which later changes may have outdated
+   * @param observed facts that were queried right after the step's change, which later changes may have outdated
    * @param queries facts of later tasks, to query in the same round trip
    */
   async decide(
     ready: ReadyTask,
-    { seen, queries = [] }: { seen?: ReadonlyMap<string, Known>; queries?: readonly Fact<unknown>[] } = {},
+    {
+      observed,
+      queries = [],
+    }: { observed?: ReadonlyMap<string, Known>; queries?: readonly Fact<unknown>[] } = {},
   ): Promise<Decision> {
     const own = this.sessionFor(ready);
     const known = new Map<string, Map<string, Known>>();
     const knownOf = ({ host }: HostSession): Map<string, Known> => kept(known, host, () => new Map());
-    const desired = new Map<HostSession, Fact<unknown>[]>(queries.length > 0 ? [[own, [...queries]]] : []);
-    for (const asked of this.#askedBy(ready)) {
+    const missing = new Map<HostSession, Fact<unknown>[]>(queries.length > 0 ? [[own, [...queries]]] : []);
+    for (const asked of this.#factsOf(ready)) {
       const { session, fact } = asked;
-      const given = (session === own ? seen?.get(fact.key) : undefined) ?? this.#current(asked);
-      if (given === undefined) kept(desired, session, () => []).push(fact);
+      const given = (session === own ? observed?.get(fact.key) : undefined) ?? this.#current(asked);
+      if (given === undefined) kept(missing, session, () => []).push(fact);
       else knownOf(session).set(fact.key, given);
     }
     const [control] = await Promise.all([
-      this.context.control.ask(controlFactsOf(ready.questions), this.host.name),
-      ...[...desired].map(async ([session, facts]) => {
+      this.context.control.ask(controlFactsOf(ready.stepQueries), this.host.name),
+      ...[...missing].map(async ([session, facts]) => {
         for (const [key, answer] of await session.ask(facts, this.host.name))
           knownOf(session).set(key, answer);
       }),
@@ -125,11 +128,11 @@ export class Decider {
     return this.#decision(ready, control, (host, key) => known.get(host)?.get(key));
   }
 
-  /** What the step decides if no fact has changed since it was last queried; `undefined` if one never was, or the step fails on them. */
+  /** The step's decision on the last known facts; `undefined` if a fact was never queried, or if the step throws. */
   async predict(ready: ReadyTask): Promise<Decision | undefined> {
-    const control = await this.context.control.ask(controlFactsOf(ready.questions), this.host.name);
+    const control = await this.context.control.ask(controlFactsOf(ready.stepQueries), this.host.name);
     const last = new Map<string, Map<string, Known>>();
-    for (const { session, fact } of this.#askedBy(ready)) {
+    for (const { session, fact } of this.#factsOf(ready)) {
       const known = session.facts.last(fact.key);
       if (known === undefined) return undefined;
       kept(last, session.host, () => new Map()).set(fact.key, known);
@@ -148,12 +151,12 @@ export class Decider {
     knownOf: (host: string, key: string) => Known | undefined,
   ): Decision {
     const own = this.sessionFor(ready);
-    const { questions, task, args, view } = ready;
-    const answers = correctedAnswers(questions, answersTo(questions, control, own.host, knownOf));
+    const { stepQueries, task, args, view } = ready;
+    const answers = correctedAnswers(stepQueries, answersTo(stepQueries, control, own.host, knownOf));
     return {
       plan: task.step.plan(answers, args, view),
       guards: () => {
-        const asked = this.#askedBy(ready);
+        const asked = this.#factsOf(ready);
         const guards = asked.flatMap(({ session, fact }) =>
           session === own ? (guardOf(fact, knownOf(own.host, fact.key)) ?? []) : [],
         );
@@ -163,34 +166,34 @@ export class Decider {
     };
   }
 
-  /** After a batch has stopped before these guards: nothing more is predicted from their facts. */
+  /** Forgets the facts of these guards after a batch has stopped before them, so that no more predictions use them. */
   distrust(ready: ReadyTask, guards: readonly Guard[]): void {
     const { facts } = this.sessionFor(ready);
     facts.forget(guards.flatMap(({ fact, known }) => (facts.last(fact.key) === known ? [fact.key] : [])));
   }
 
-  /** After a wait: the hosts may have changed by themselves, so everything is asked again. */
-  forgetSeen(ready: ReadyTask): void {
+  /** After a wait: the hosts may have changed by themselves, so all facts are queried again. */
+  forgetFacts(ready: ReadyTask): void {
     this.context.control.forget(
-      controlFactsOf(ready.questions).flatMap(({ key, lasts }) => (lasts === 'run' ? [] : [key])),
+      controlFactsOf(ready.stepQueries).flatMap(({ key, lasts }) => (lasts === 'run' ? [] : [key])),
     );
     this.sessionFor(ready).facts.forget('everything');
-    for (const { session } of this.#askedBy(ready)) session.facts.forget('everything');
+    for (const { session } of this.#factsOf(ready)) session.facts.forget('everything');
   }
 
-  /** In check mode: whether one of the answers is only known once an earlier change has been made. */
-  isUnforeseeable(ready: ReadyTask): boolean {
-    return this.#askedBy(ready).some((asked) => this.#isUnforeseeable(asked));
+  /** In check mode: whether one of the step's facts is only known once an earlier change has been made. */
+  isUnpredictable(ready: ReadyTask): boolean {
+    return this.#factsOf(ready).some((asked) => this.#isUnpredictable(asked));
   }
 
-  #isUnforeseeable(asked: AskedFact): boolean {
-    return asked.foresight?.isEmpty === false && asked.foresight.isUnknown(this.#namesOf(asked));
+  #isUnpredictable(asked: QueriedFact): boolean {
+    return asked.predictions?.isEmpty === false && asked.predictions.isUnknown(this.#namesOf(asked));
   }
 
-  #namesOf({ session, fact }: AskedFact): FactNames {
-    const foresight = this.context.foresightOf(session.host);
+  #namesOf({ session, fact }: QueriedFact): FactNames {
+    const predictions = this.context.predictionsOf(session.host);
     const valuesOf = (key: string): readonly unknown[] =>
-      [foresight.get(key), session.facts.last(key)].flatMap((known) =>
+      [predictions.get(key), session.facts.last(key)].flatMap((known) =>
         known !== undefined && 'value' in known ? [known.value] : [],
       );
     const { key } = fact;
@@ -200,46 +203,46 @@ export class Decider {
   }
 
   /**
-   * In check mode: lets later steps see what a change would leave. If the step could not decide (`change` is `undefined`), all
-   * that it can alter is unknown from then on, except what its `outcome` gives.
+   * In check mode: records the predicted facts after a change, for later steps. If the step could not decide (`change` is `undefined`),
+   * all facts that it can alter become unknown, except those in its `outcome`.
    */
   foresee(ready: ReadyTask, change: AnyChange | undefined): void {
     const own = this.sessionFor(ready);
     const after = change === undefined ? this.#outcomeOf(ready) : change.after;
-    const all = this.#askedBy(ready).map((asked) => ({ ...asked, names: this.#namesOf(asked) }));
+    const all = this.#factsOf(ready).map((asked) => ({ ...asked, names: this.#namesOf(asked) }));
     const touches = change === undefined ? ready.task.step.mayTouch?.(ready.args) : change.touches;
     if (Array.isArray(touches))
-      this.context.foresightOf(own.host).touch(
+      this.context.predictionsOf(own.host).touch(
         touches,
         all.map(({ names }) => names),
       );
-    for (const { session, question, optional, isAlterable, names } of all) {
-      const foresight = this.context.foresightOf(session.host);
-      if (after !== undefined && question in after) {
-        const value = after[question];
-        foresight.set(names, optional && value instanceof Map ? value.get(session.host) : value);
+    for (const { session, queryName, optional, isAlterable, names } of all) {
+      const predictions = this.context.predictionsOf(session.host);
+      if (after !== undefined && queryName in after) {
+        const value = after[queryName];
+        predictions.set(names, optional && value instanceof Map ? value.get(session.host) : value);
         continue;
       }
-      // With `after`, an answer that it does not name stays as it was seen, unless `touches` names it.
+      // With `after`, a fact that is not listed keeps its observed value, unless `touches` lists it.
       const isAltered =
         change === undefined || (change.after === undefined && change.imperative !== true && !optional);
       if (!isAltered || !isAlterable || session !== own) continue;
-      foresight.setUnknown(names);
+      predictions.setUnknown(names);
     }
   }
 
-  /** What a step that cannot decide yet says its questions will answer in any case. */
+  /** The facts that a step guarantees even though it cannot be planned yet. */
   #outcomeOf(ready: ReadyTask): Record<string, unknown> {
-    const { questions, task, args, view } = ready;
+    const { stepQueries, task, args, view } = ready;
     if (task.step.outcome === undefined) return {};
     const known = new Map<string, Known>();
     const unknown = new Set<string>();
-    for (const asked of this.#askedBy(ready)) {
-      const answer = this.#isUnforeseeable(asked) ? undefined : this.#current(asked);
-      if (answer === undefined || !(asked.optional || 'value' in answer)) unknown.add(asked.question);
+    for (const asked of this.#factsOf(ready)) {
+      const answer = this.#isUnpredictable(asked) ? undefined : this.#current(asked);
+      if (answer === undefined || !(asked.optional || 'value' in answer)) unknown.add(asked.queryName);
       else known.set(`${asked.session.host}\0${asked.fact.key}`, answer);
     }
-    const answered = Object.entries(questions).filter(
+    const answered = Object.entries(stepQueries).filter(
       ([name, { of }]) => of !== 'control' && !unknown.has(name),
     );
     const answers = answersTo(
@@ -261,7 +264,7 @@ function controlFactsOf(queries: Queries<Record<string, unknown>>): ControlFact<
   return Object.values(queries).flatMap((asked) => (asked.of === 'control' ? [asked.fact] : []));
 }
 
-/** The answers as a step's `plan` takes them. @throws the FleetError of a fact that could not be read */
+/** The query results in the form that a step's `plan` takes. @throws the FleetError of a fact that could not be read */
 function answersTo(
   queries: Queries<Record<string, unknown>>,
   control: ReadonlyMap<string, Known>,
@@ -270,7 +273,7 @@ function answersTo(
 ): Record<string, unknown> {
   const valueIn = (known: Known | undefined, key: string): unknown => {
     if (known === undefined)
-      throw new FleetError({ code: 'INTERNAL', message: `${key} was never asked`, blame: 'fleet' });
+      throw new FleetError({ code: 'INTERNAL', message: `${key} was never queried`, blame: 'fleet' });
     if ('error' in known) throw known.error;
     return known.value;
   };

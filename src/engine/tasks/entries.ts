@@ -1,6 +1,6 @@
 import type { Block, Entry, Play, Task } from '../play.ts';
 
-/** An entry with variables laid under its own: what an include passes to everything in its file. */
+/** Adds the variables that an include passes to the entries of its file. The entry's variables take precedence. */
 export function withVars(entry: Entry, vars: Task['vars'], loopVars?: Task['vars']): Entry {
   if (entry.kind === 'task')
     return { ...entry, vars: { ...vars, ...entry.vars }, loopVars, origin: entry.origin ?? entry };
@@ -9,21 +9,27 @@ export function withVars(entry: Entry, vars: Task['vars'], loopVars?: Task['vars
   return { ...entry, tasks: inner(entry.tasks), rescue: inner(entry.rescue), always: inner(entry.always) };
 }
 
-/** Whether a condition holds for any task or include, also inside of blocks. */
-export function someEntry(entries: readonly Entry[], is: (entry: Exclude<Entry, Block>) => boolean): boolean {
-  return entries.some((entry) =>
-    entry.kind === 'block' ? someEntry([...entry.tasks, ...entry.rescue, ...entry.always], is) : is(entry),
+/** Every task and include in order, also those inside blocks. */
+export function allEntries(entries: readonly Entry[]): readonly Exclude<Entry, Block>[] {
+  return entries.flatMap((entry) =>
+    entry.kind === 'block'
+      ? [...allEntries(entry.tasks), ...allEntries(entry.rescue), ...allEntries(entry.always)]
+      : [entry],
   );
 }
 
-/** Whether a play may change a host. What an include brings is not known yet, so it counts as a change. */
+export function someEntry(entries: readonly Entry[], is: (entry: Exclude<Entry, Block>) => boolean): boolean {
+  return allEntries(entries).some(is);
+}
+
+/** Whether a play may change a host. The tasks of an include are not known yet, so it counts as a change. */
 export function mayChange({ tasks, handlers }: Play): boolean {
   return someEntry([...tasks, ...handlers], (entry) =>
     entry.kind === 'include' ? true : entry.meta === undefined && entry.step.readsOnly !== true,
   );
 }
 
-/** Whether a play needs connections to its hosts. With `connection: local` all is done elsewhere, perhaps before the hosts exist. */
+/** Whether a play needs connections to its hosts. With `connection: local` all tasks run elsewhere, perhaps before the hosts exist. */
 export function worksOnItsHosts({ tasks, handlers }: Play): boolean {
   return someEntry(
     [...tasks, ...handlers],

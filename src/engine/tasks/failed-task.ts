@@ -16,13 +16,13 @@ export class TaskFailed extends Error {
     super(error.message);
   }
 
-  /** For a host that takes over the failure of another (`run_once`): nothing of its own failed. */
+  /** For a host that shares another host's `run_once` failure: it does not count as a failed task there. */
   elsewhere(): TaskFailed {
     return new TaskFailed(this.error, this.task, this.result, 0);
   }
 }
 
-/** The variables in which a `rescue` finds the failure. @param scope the variables of the task that failed */
+/** The variables that describe the failure to a `rescue`. @param scope the variables of the task that failed */
 export function failureVariables(
   { task, result, error }: TaskFailed,
   scope: Variables,
@@ -31,7 +31,7 @@ export function failureVariables(
     try {
       return scope.template(written);
     } catch (thrown) {
-      // This template may be the reason of the failure.
+      // This template may be the cause of the failure.
       if (thrown instanceof FleetError) return written;
       throw thrown;
     }

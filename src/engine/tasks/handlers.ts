@@ -15,7 +15,7 @@ export class Handlers {
     this.#all = [...handlers];
   }
 
-  /** Handlers that came with a role. */
+  /** Adds the handlers of an included role. */
   add(handlers: readonly Task[]): void {
     this.#all.push(...handlers);
   }

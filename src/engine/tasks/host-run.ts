@@ -9,7 +9,7 @@ import { failureVariables, TaskFailed } from './failed-task.ts';
 import { Handlers } from './handlers.ts';
 import { HostTasks } from './host-tasks.ts';
 import { includedPasses } from './loop.ts';
-import { actsElsewhere, isMeeting, mayBeFatal, meets, type Position } from './meeting.ts';
+import { actsElsewhere, mayBeFatal, meets, needsBarrier, type Position } from './meeting.ts';
 import { templatedName } from './prepare.ts';
 import { playScope, playVariables, taskScope } from './scope.ts';
 import { SharedTasks } from './shared-tasks.ts';
@@ -25,9 +25,9 @@ class FailedElsewhere extends Error {}
 /** The moments of a task or block at which hosts can wait, as the last index of a `Position`. */
 const moment = { before: -2, during: -1, after: Number.MAX_SAFE_INTEGER } as const;
 
-/** One host's way through a play: blocks, includes, handlers and `meta`. */
+/** Runs a play on one host: blocks, includes, handlers and `meta`. */
 export class HostRun {
-  /** The play's variables on this host, with the facts and the number of failed hosts that they were made with. */
+  /** The play's variables on this host, with the facts and the number of failed hosts at the time they were computed. */
   #latest:
     | {
         readonly facts: HostState['facts'];
@@ -41,14 +41,14 @@ export class HostRun {
   /** After `meta: end_host`. */
   #isDone = false;
   /** In an `always`, or in forced handlers. */
-  #isCleaning = false;
+  #isInCleanup = false;
   /** In the `rescue` of a preview, which must do nothing. */
-  #isIdle = false;
+  #isPreviewRescue = false;
   /** The number of blocks with a `rescue` around the current task. */
-  #guards = 0;
+  #rescueDepth = 0;
   readonly #state: HostState;
   readonly #tasks: HostTasks;
-  readonly #together: SharedTasks;
+  readonly #sharedTasks: SharedTasks;
   readonly #handlers: Handlers;
   readonly #endedRoles = new Set<RoleRun>();
 
@@ -67,12 +67,12 @@ export class HostRun {
       host,
       {
         scopeOf: (task) => this.#scopeOf(task),
-        isGuarded: () => this.#guards > 0,
+        isGuarded: () => this.#rescueDepth > 0,
         onChanged: (task, scope) => this.#handlers.notify(task, scope),
       },
       shared.forks,
     );
-    this.#together = new SharedTasks(host.name, shared, this.#tasks);
+    this.#sharedTasks = new SharedTasks(host.name, shared, this.#tasks);
   }
 
   #scopeOf(task: Task | DynamicInclude): Variables {
@@ -96,14 +96,16 @@ export class HostRun {
       };
     }
     const { vars, defaults } = this.#published;
-    const base = this.#latest.scope.with(this.#isIdle ? { ...vars, ansible_check_mode: true } : vars);
+    const base = this.#latest.scope.with(
+      this.#isPreviewRescue ? { ...vars, ansible_check_mode: true } : vars,
+    );
     return taskScope(this.context, base, { ...this.play.defaults, ...defaults }, this.host, task);
   }
 
   /** Runs the tasks, then the handlers that they notified. A failure is reported and kept in the host's state. */
   async run(): Promise<void> {
     const end = [this.play.tasks.length];
-    this.shared.meeting.join(this.host.name);
+    this.shared.barrier.join(this.host.name);
     try {
       await this.#entries(this.play.tasks, []);
       await this.#endSection(end);
@@ -111,14 +113,14 @@ export class HostRun {
       if (thrown instanceof HostDone) return;
       if (!(thrown instanceof FailedElsewhere)) this.#fail(thrown);
       if (this.play.forceHandlers === true) {
-        this.#isCleaning = true;
-        // One of them may fail too.
+        this.#isInCleanup = true;
+        // A handler may fail too.
         await this.#runHandlers(end).catch((later) => {
           if (later instanceof TaskFailed && this.#state.failed === undefined) this.#fail(later);
         });
       }
     } finally {
-      this.shared.meeting.leave(this.host.name);
+      this.shared.barrier.leave(this.host.name);
     }
   }
 
@@ -170,14 +172,14 @@ export class HostRun {
   async #block(block: Block, at: Position): Promise<void> {
     if (block.rescue.length === 0 && block.always.length === 0) return this.#entries(block.tasks, at);
     await this.#tasks.flush();
-    const guards = this.#guards;
+    const guards = this.#rescueDepth;
     try {
-      if (block.rescue.length > 0) this.#guards += 1;
+      if (block.rescue.length > 0) this.#rescueDepth += 1;
       await this.#section(block.tasks, [...at, 0]);
-      this.#guards = guards;
+      this.#rescueDepth = guards;
     } catch (thrown) {
-      this.#remember(thrown);
-      this.#guards = guards;
+      this.#setFailureVariables(thrown);
+      this.#rescueDepth = guards;
       if (block.rescue.length === 0 || !this.#isRescuable(thrown)) throw thrown;
       if (thrown instanceof TaskFailed) {
         this.#state.counts.failed -= thrown.times;
@@ -208,52 +210,52 @@ export class HostRun {
 
   /** Waits until all hosts have done the same. @throws FailedElsewhere if one of them failed with `any_errors_fatal` */
   async #inLockstep(at: Position, act: () => Promise<void>): Promise<void> {
-    const { meeting } = this.shared;
+    const { barrier } = this.shared;
     const end = [...at, moment.after];
     try {
       await act();
       await this.#tasks.flush();
     } catch (thrown) {
       if (thrown instanceof FailedElsewhere || (thrown instanceof TaskFailed && this.#isFatal(thrown)))
-        meeting.fail(end);
+        barrier.fail(end);
       throw thrown;
     }
     // A rollout must not roll back healthy nodes, and check mode shows every host to its end.
     if (this.play.strategy === 'rolling' || this.context.mode === 'plan') return;
     await this.#gather(end);
-    if (meeting.hasFailed(end) && !this.context.signal.aborted) throw new FailedElsewhere();
+    if (barrier.hasFailed(end) && !this.context.signal.aborted) throw new FailedElsewhere();
   }
 
   /** Runs even if another host's failure stops the play. */
   async #always(entries: readonly Entry[], at: Position): Promise<void> {
-    const wasCleaning = this.#isCleaning;
-    this.#isCleaning = true;
+    const wasCleaning = this.#isInCleanup;
+    this.#isInCleanup = true;
     try {
       await this.#section(entries, at);
     } finally {
-      this.#isCleaning = wasCleaning;
+      this.#isInCleanup = wasCleaning;
     }
   }
 
   /** As in Ansible, the variables about a failure are set only if a `rescue` follows. */
-  #remember(thrown: unknown): void {
-    if (thrown instanceof TaskFailed && this.#guards > 0)
+  #setFailureVariables(thrown: unknown): void {
+    if (thrown instanceof TaskFailed && this.#rescueDepth > 0)
       Object.assign(this.#state.variables, failureVariables(thrown, this.#scopeOf(thrown.task)));
   }
 
   async #rescue(entries: readonly Entry[], at: Position, failed: unknown): Promise<void> {
-    const wasIdle = this.#isIdle;
-    // In a preview nothing was done, so there is nothing to put back.
-    this.#isIdle = this.context.onIntent !== undefined;
+    const wasIdle = this.#isPreviewRescue;
+    // In a preview nothing was done, so there is nothing to roll back.
+    this.#isPreviewRescue = this.context.onIntent !== undefined;
     try {
       await this.#section(entries, at);
     } catch (thrown) {
-      this.#remember(thrown);
-      // If the rescue cannot reach the host, the failure before it explains more.
+      this.#setFailureVariables(thrown);
+      // If the rescue cannot reach the host, the original failure is the more useful error.
       const isLost = thrown instanceof TaskFailed && isOutOfReach(thrown.error, this.host.name);
       throw isLost && failed instanceof TaskFailed ? failed : thrown;
     } finally {
-      this.#isIdle = wasIdle;
+      this.#isPreviewRescue = wasIdle;
     }
   }
 
@@ -261,20 +263,21 @@ export class HostRun {
     if (include.role !== undefined && this.#endedRoles.has(include.role)) return;
     await this.#tasks.flush();
     const before = this.#scopeOf(include);
-    if (this.#canMeet() && (this.#isControlNode() || readsOthers(include, before))) await this.#meet(at);
+    if (this.#canWaitForOthers() && (this.#isControlNode() || readsOthers(include, before)))
+      await this.#waitForOthers(at);
     const scope = this.#scopeOf(include);
-    if (this.context.mode === 'plan' && readsAny(include, this.#awaitedBy(include, scope), scope)) {
+    if (this.context.mode === 'plan' && readsAny(include, this.#pendingResults(include, scope), scope)) {
       this.context.onIntent?.({ step: 'include', changes: true });
-      this.#tasks.report.included(include, 'would-change', 'it depends on what an earlier task will answer');
+      this.#tasks.report.included(include, 'would-change', 'it depends on the result of an earlier task');
       return;
     }
-    for (const { index, variables } of this.#reading(include, () => includedPasses(include, scope))) {
+    for (const { index, variables } of this.#loadOrFail(include, () => includedPasses(include, scope))) {
       const pass = scope.with(variables);
       // `meta: end_role` ends a role only for the current item of the loop.
       this.#endedRoles.clear();
-      const entries = this.#reading(include, () => include.load(pass));
-      this.#publish(this.#reading(include, () => include.published?.(pass)));
-      this.#handlers.add(this.#reading(include, () => include.loadHandlers?.(pass) ?? []));
+      const entries = this.#loadOrFail(include, () => include.load(pass));
+      this.#publish(this.#loadOrFail(include, () => include.published?.(pass)));
+      this.#handlers.add(this.#loadOrFail(include, () => include.loadHandlers?.(pass) ?? []));
       const loopVars = { ...include.loopVars, ...variables };
       await this.#entries(
         entries.map((entry) => withVars(entry, include.vars, loopVars)),
@@ -290,7 +293,7 @@ export class HostRun {
   }
 
   /** An include that cannot be read fails as a task does, so that a block can rescue it. */
-  #reading<Result>(include: DynamicInclude, read: () => Result): Result {
+  #loadOrFail<Result>(include: DynamicInclude, read: () => Result): Result {
     try {
       return read();
     } catch (thrown) {
@@ -304,9 +307,12 @@ export class HostRun {
     const { confirmTask, mode } = this.context;
     let scope = this.#scopeOf(written);
     if (this.context.signal.aborted) throw interrupted(templatedName(written, scope));
-    this.#mustGoOn();
-    if (this.#canMeet() && (isMeeting(this.play, written, scope) || this.#readsSharedFiles(written, scope))) {
-      await this.#meet(at);
+    this.#throwIfPlayEnded();
+    if (
+      this.#canWaitForOthers() &&
+      (needsBarrier(this.play, written, scope) || this.#readsSharedFiles(written, scope))
+    ) {
+      await this.#waitForOthers(at);
       scope = this.#scopeOf(written);
     }
     if (written.role !== undefined && this.#endedRoles.has(written.role)) return;
@@ -314,9 +320,9 @@ export class HostRun {
       await this.#tasks.flush();
       scope = this.#scopeOf(written);
       const name = templatedName(written, scope);
-      if (!(await this.#together.isWanted(written, () => confirmTask(name)))) return;
+      if (!(await this.#sharedTasks.isConfirmed(written, () => confirmTask(name)))) return;
     }
-    if (mode === 'plan' && readsAny(written, this.#awaitedBy(written, scope), scope))
+    if (mode === 'plan' && readsAny(written, this.#pendingResults(written, scope), scope))
       return this.#tasks.inDoubt(written, scope);
     const task = provisionalTask(written, scope, this.host);
     if (task.meta !== undefined) return this.#meta(task, scope, at);
@@ -324,9 +330,11 @@ export class HostRun {
     if (task.runOnce || task.throttle !== undefined) await this.#tasks.flush();
     const run = (): Promise<void> =>
       task.runOnce
-        ? this.#together.runOnce(written, task, scope, [...at, moment.during], () => this.#mustGoOn())
-        : this.#together.run(written, task, scope);
-    const isShared = task.anyErrorsFatal === true || (actsElsewhere(written) && this.#canMeet());
+        ? this.#sharedTasks.runOnce(written, task, scope, [...at, moment.during], () =>
+            this.#throwIfPlayEnded(),
+          )
+        : this.#sharedTasks.run(written, task, scope);
+    const isShared = task.anyErrorsFatal === true || (actsElsewhere(written) && this.#canWaitForOthers());
     await (isShared ? this.#inLockstep(at, run) : run());
     if (task.runOnce) this.context.clock.barrier();
   }
@@ -342,35 +350,35 @@ export class HostRun {
   }
 
   /** Waiting for a host that `--forks` holds back would never end. A host that failed has only its forced handlers left. */
-  #canMeet(): boolean {
-    return this.#state.failed === undefined && (meets(this.play) || this.shared.meeting.isComplete);
+  #canWaitForOthers(): boolean {
+    return this.#state.failed === undefined && (meets(this.play) || this.shared.barrier.isComplete);
   }
 
   /** Waits for the other hosts before a task. @throws HostDone if the play has ended meanwhile */
-  async #meet(at: Position): Promise<void> {
+  async #waitForOthers(at: Position): Promise<void> {
     await this.#tasks.flush();
     await this.#gather([...at, moment.before]);
-    this.#mustGoOn();
+    this.#throwIfPlayEnded();
   }
 
   async #gather(position: Position): Promise<void> {
-    await this.shared.meeting.gather(position);
+    await this.shared.barrier.gather(position);
     this.context.clock.barrier();
   }
 
   /** @throws HostDone if the play has ended for all hosts */
-  #mustGoOn(): void {
+  #throwIfPlayEnded(): void {
     // In check mode all hosts continue, to show everything that is wrong. A host that failed has only its forced handlers left.
     const isStopped =
       this.shared.fatal &&
       this.context.mode === 'apply' &&
       this.#state.failed === undefined &&
-      !this.#isCleaning;
+      !this.#isInCleanup;
     if (this.shared.ended !== false || isStopped) throw new HostDone();
   }
 
-  /** The names of results that are not there yet: this host's and, for a task that reads `hostvars`, all hosts'. */
-  #awaitedBy(task: Task | DynamicInclude, scope: Variables): ReadonlySet<string> {
+  /** The names of pending results: this host's and, for a task that reads `hostvars`, those of all hosts. */
+  #pendingResults(task: Task | DynamicInclude, scope: Variables): ReadonlySet<string> {
     if (!readsOthers(task, scope)) return this.#state.awaited;
     return new Set([...this.context.knownStates().values()].flatMap(({ awaited }) => [...awaited]));
   }
@@ -379,7 +387,7 @@ export class HostRun {
     const holds = (): boolean => firstUnmet(task.when, scope) === undefined;
     if (task.meta === 'end_play' || task.meta === 'end_batch') {
       await this.#tasks.flush();
-      if (await this.#together.holdsOnFirstHost(task.unsettled ?? task, [...at, moment.during], holds))
+      if (await this.#sharedTasks.holdsOnFirstHost(task.unrendered ?? task, [...at, moment.during], holds))
         this.shared.ended = task.meta === 'end_play' ? 'play' : 'batch';
       // Hosts whose includes do not have this task end too.
       await this.#gather([...at, moment.after]);

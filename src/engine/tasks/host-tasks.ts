@@ -7,7 +7,7 @@ import { asHostError } from '../hosts/host-error.ts';
 import type { Loop, Play, Task } from '../play.ts';
 import type { RunContext, TaskResult } from '../run-context.ts';
 import type { AnyChange } from '../step.ts';
-import { again, Conclusions, type HostWay } from './conclude.ts';
+import { again, Conclusions, type PlayCallbacks } from './conclude.ts';
 import { Decider, isOnlyPlanned } from './decide.ts';
 import { TaskFailed } from './failed-task.ts';
 import {
@@ -24,11 +24,11 @@ import {
 import { type NamedTask, prepare, type ReadyTask, templatedName } from './prepare.ts';
 import { Registered } from './register.ts';
 import { TaskReport } from './report.ts';
-import { firstUnmet, settledTask } from './task-keywords.ts';
+import { firstUnmet, renderedTask } from './task-keywords.ts';
 import { isDeferrable, type TaskEnd, TaskQueue } from './task-queue.ts';
 import { readsOutside } from './task-reads.ts';
 
-/** Instead of a result that is not there yet: the task is queued or, in check mode, its change is never made. */
+/** Returned instead of a result if the task is queued or, in check mode, its change is never made. */
 export const pending = Symbol('pending');
 
 /** The tasks of one host: each is prepared, queued with its neighbours, concluded and registered. */
@@ -45,13 +45,13 @@ export class HostTasks {
     private readonly context: RunContext,
     private readonly play: Play,
     private readonly host: Host,
-    private readonly way: HostWay,
+    private readonly callbacks: PlayCallbacks,
     forks: LimitFunction,
   ) {
     const state = context.stateOf(host.name);
     this.report = new TaskReport(context, play, host.name, state);
     this.registered = new Registered(context, state);
-    this.#conclusions = new Conclusions(context, host.name, this.report, this.registered, way);
+    this.#conclusions = new Conclusions(context, host.name, this.report, this.registered, callbacks);
     this.#decider = new Decider(context, host);
     const applier = new Applier(context, host.name, this.#decider, this.report, forks);
     this.#queue = new TaskQueue(host.name, this.#decider, applier, context.signal);
@@ -65,7 +65,7 @@ export class HostTasks {
   /** In check mode: the task depends on the result of a change that is not made. */
   inDoubt(task: Task, scope: Variables): void {
     const named = { task, name: templatedName(task, scope) };
-    this.#conclusions.inDoubt(named, scope, 'it depends on what an earlier task will answer');
+    this.#conclusions.inDoubt(named, scope, 'it depends on the result of an earlier task');
     this.registered.expect(task);
   }
 
@@ -74,7 +74,7 @@ export class HostTasks {
     this.#number += 1;
     await this.#flushBefore(task, scope);
     if (task.loop !== undefined) return this.#loop(task, task.loop, scope);
-    const result = await this.#one(task, scope);
+    const result = await this.#runWithRetries(task, scope);
     return result === pending ? pending : this.registered.keep(task, result, scope);
   }
 
@@ -116,11 +116,11 @@ export class HostTasks {
       const item = { pass, index, value };
       if (index > 0) await this.#flushBefore(task, inner);
       try {
-        const result = await this.#one(task, inner, item);
+        const result = await this.#runWithRetries(task, inner, item);
         if (result !== pending) {
           pass.ended(item, result);
           // The next item sees the facts that this one set.
-          if (this.registered.takeFacts(task, result, inner)) latest = this.way.scopeOf(task);
+          if (this.registered.takeFacts(task, result, inner)) latest = this.callbacks.scopeOf(task);
         }
       } catch (thrown) {
         pass.failed(item, thrown);
@@ -133,15 +133,15 @@ export class HostTasks {
     const report = (): void => {
       this.registered.keep(task, pass.result, scope);
       pass.throwIfFailed();
-      for (const notifier of pass.notifiers) this.way.onChanged(notifier.task, notifier.scope);
+      for (const notifier of pass.notifiers) this.callbacks.onChanged(notifier.task, notifier.scope);
     };
     this.#queue.addReport({ report, fails: () => pass.hasFailed });
     if (task.register !== undefined) await this.flush();
     return this.#queue.isEmpty && !this.registered.isExpected(task) ? pass.result : pending;
   }
 
-  /** Runs a task, or one item of its loop, until its `until` holds. */
-  async #one(task: Task, scope: Variables, item?: LoopItem): Promise<TaskResult | typeof pending> {
+  /** Runs a task, or one item of its loop, until its `until` condition is true. */
+  async #runWithRetries(task: Task, scope: Variables, item?: LoopItem): Promise<TaskResult | typeof pending> {
     const startedAt = Date.now();
     for (let attempt = 1; ; attempt += 1) {
       const result = await this.#attempt({ task, name: task.name, startedAt }, scope, attempt, item);
@@ -151,7 +151,7 @@ export class HostTasks {
         this.context.onIntent({ step: task.step.name, changes: false });
         return pending;
       }
-      await pause(settledTask(task, scope, this.host).until?.delayMs ?? 0, this.context.signal);
+      await pause(renderedTask(task, scope, this.host).until?.delayMs ?? 0, this.context.signal);
     }
   }
 
@@ -168,15 +168,15 @@ export class HostTasks {
       named = { ...written, name: templatedName(task, scope), item: label };
       const unmet = firstUnmet(task.when, scope);
       if (unmet !== undefined) {
-        await this.#skip(named, `this does not hold: ${unmet}`, item !== undefined);
+        await this.#skip(named, `condition is false: ${unmet}`, item !== undefined);
         return skippedBy(unmet);
       }
-      named = { ...named, task: settledTask(task, scope, this.host) };
+      named = { ...named, task: renderedTask(task, scope, this.host) };
       if (!isDeferrable(named.task)) await this.flush();
       const ready = prepare(named, this.host, this.context, scope, attempt, item);
       const hasWaited = attempt > 1 || (task.loop?.pauseMs ?? 0) > 0;
       if ((hasWaited && this.context.mode === 'apply') || this.context.oneByOne)
-        this.#decider.forgetSeen(ready);
+        this.#decider.forgetFacts(ready);
       const isShown = isOnlyPlanned(this.context, ready.task) || ready.task.checkMode === true;
       return await (isShown ? this.#planned(ready) : this.#queued(ready));
     } catch (thrown) {
@@ -189,9 +189,9 @@ export class HostTasks {
   /** Decides a task and shows its change without making it. */
   async #planned(ready: ReadyTask): Promise<TaskResult | typeof pending | typeof again> {
     const { task, scope } = ready;
-    if (this.#decider.isUnforeseeable(ready)) {
-      const because = 'it depends on what is only known after an earlier change';
-      this.#conclusions.inDoubt(ready, scope, because, await this.#presumed(ready));
+    if (this.#decider.isUnpredictable(ready)) {
+      const because = 'it depends on facts that are only known after an earlier change';
+      this.#conclusions.inDoubt(ready, scope, because, await this.#presumedChange(ready));
       if (task.step.readsOnly !== true) this.#decider.foresee(ready, undefined);
       return pending;
     }
@@ -204,10 +204,10 @@ export class HostTasks {
     return pending;
   }
 
-  /** The change of a task that check mode cannot decide yet, if the earlier changes leave its facts as they are. Only its dangers are shown. */
-  async #presumed(ready: ReadyTask): Promise<AnyChange | undefined> {
+  /** For a task that check mode cannot decide yet: its change on the current facts. Only the dangers of this change are shown. */
+  async #presumedChange(ready: ReadyTask): Promise<AnyChange | undefined> {
     if (ready.task.step.readsOnly === true || this.context.onIntent !== undefined) return undefined;
-    // An error on these facts says nothing about the task's own turn.
+    // The task may still succeed on the facts after the earlier changes.
     const decision = await this.#decider.decide(ready).catch(() => undefined);
     return decision?.plan.verdict === 'change' ? decision.plan : undefined;
   }

@@ -9,17 +9,17 @@ import { isOutOfReach } from '../hosts/host-error.ts';
 import type { DynamicInclude, Loop, Task } from '../play.ts';
 import type { TaskResult } from '../run-context.ts';
 import { TaskFailed } from './failed-task.ts';
-import { firstUnmet, settledLoop } from './task-keywords.ts';
+import { firstUnmet, renderedLoop } from './task-keywords.ts';
 import { conditionReads, readsAny } from './task-reads.ts';
 
-/** The items of a loop, templated. @throws FleetError LOOP_NOT_A_LIST, or what its `with_…` form says of the value */
+/** The items of a loop, templated. @throws FleetError LOOP_NOT_A_LIST, or the error of its `with_…` form */
 export function itemsOf(loop: Loop, scope: Variables): readonly unknown[] {
   const items = scope.template(loop.over);
   if (loop.expand !== undefined) return loop.expand(withFloats(items));
   if (Array.isArray(items)) return withFloats(items) as readonly unknown[];
   throw usageError({
     code: 'LOOP_NOT_A_LIST',
-    message: `loop needs a list, this is ${jsonText(items) ?? 'undefined'}`,
+    message: `loop needs a list, not ${jsonText(items) ?? 'undefined'}`,
     fix: 'Give a list; for a mapping use "{{ name | dict2items }}".',
   });
 }
@@ -29,7 +29,7 @@ export function passesOf(entry: Task | DynamicInclude, scope: Variables): readon
   return variablesByItem(entry, scope).map((variables) => scope.with(variables));
 }
 
-/** The items for which the conditions of an include hold. As in Ansible, all are tested before the first task runs. */
+/** The items for which the conditions of an include are true. As in Ansible, all are tested before the first task runs. */
 export function includedPasses(
   include: DynamicInclude,
   scope: Variables,
@@ -48,13 +48,13 @@ export function includedPasses(
 
 /** The condition that guards a list which does not exist, as in `when: users is defined`. */
 function unmetWithoutItem({ when }: Task | DynamicInclude, scope: Variables): string | undefined {
-  // The error of the list explains more.
+  // If the condition fails too, the error of the list is the more useful one.
   return orElse(() => firstUnmet(when, scope), undefined);
 }
 
 function variablesByItem(entry: Task | DynamicInclude, scope: Variables): readonly TaskResult[] {
   if (entry.loop === undefined) return [{}];
-  const loop = settledLoop(entry.loop, scope);
+  const loop = renderedLoop(entry.loop, scope);
   const items = itemsOf(loop, scope);
   return items.map((_, index) => itemVariables(loop, items, index));
 }
@@ -64,7 +64,7 @@ export function loopScope(loop: Loop, scope: Variables, items: readonly unknown[
   return scope.with(itemVariables(loop, items, index), undefined, true);
 }
 
-/** The variables that say which item of a loop it is. A registered result has them too. */
+/** The variables that identify a loop item. A registered result has them too. */
 function itemVariables(loop: Loop, items: readonly unknown[], index: number): TaskResult {
   const { variable, indexVariable } = loop;
   return {
@@ -91,7 +91,7 @@ function position({ omitsAllItems }: Loop, items: readonly unknown[], index: num
   };
 }
 
-/** The items of a task's loop or, if its conditions exclude all of them, the reason and what `register` keeps. */
+/** The items of a task's loop or, if its conditions exclude all of them, the reason and the result to register. */
 export function itemsToRun(
   task: Task,
   loop: Loop,
@@ -103,14 +103,14 @@ export function itemsToRun(
   } catch (thrown) {
     const unmet = unmetWithoutItem(task, scope);
     if (unmet === undefined) throw thrown;
-    return { because: `this does not hold: ${unmet}`, skipped: skippedBy(unmet) };
+    return { because: `condition is false: ${unmet}`, skipped: skippedBy(unmet) };
   }
   if (items.length === 0) return { because: emptyLoop.skipped_reason, skipped: emptyLoop };
   const names = [loop.variable, loop.indexVariable ?? [], 'ansible_loop'].flat();
   const unmet = conditionReads(task, new Set(names), scope) ? undefined : firstUnmet(task.when, scope);
   if (unmet === undefined) return { items };
   const results = items.map((_, index) => ({ ...skippedBy(unmet), ...itemVariables(loop, items, index) }));
-  return { because: `this does not hold: ${unmet}`, skipped: loopResult(results) };
+  return { because: `condition is false: ${unmet}`, skipped: loopResult(results) };
 }
 
 /** Whether each item of a loop needs the result of the one before it. */
@@ -136,7 +136,7 @@ export function breaks({ breakWhen }: Loop, scope: Variables): boolean {
   return breakWhen !== undefined && firstUnmet(breakWhen, scope) === undefined;
 }
 
-/** An item as events show it. */
+/** The label of an item in events. */
 export function labelOf({ loop, where }: Task, scope: Variables, item: unknown): string {
   return textOf(loop?.label === undefined ? item : scope.template(loop.label, where)).slice(0, 120);
 }
@@ -150,7 +150,7 @@ export interface LoopItem {
 
 /** One run of a loop on a host, with the results of its items so far. */
 export class LoopPass {
-  /** By index; results that are not there yet are missing. */
+  /** By index; pending results are missing. */
   readonly #results: TaskResult[] = [];
   readonly #failures: TaskFailed[] = [];
   readonly #notifiers: Notifier[] = [];
@@ -164,7 +164,6 @@ export class LoopPass {
     private readonly items: readonly unknown[],
   ) {}
 
-  /** The result of an item, once it is there. */
   resultOf(index: number): TaskResult | undefined {
     return this.#results[index];
   }
@@ -173,7 +172,7 @@ export class LoopPass {
     this.#results[index] = { ...result, ...itemVariables(this.loop, this.items, index) };
   }
 
-  /** As in Ansible, the other items still run, and the loop fails at its end. @throws what ends the host at once */
+  /** As in Ansible, the other items still run, and the loop fails at its end. @throws errors that end the host's run at once */
   failed(item: LoopItem, thrown: unknown): void {
     const isOfTheItem =
       thrown instanceof TaskFailed &&
@@ -185,7 +184,7 @@ export class LoopPass {
     this.ended(item, thrown.result);
   }
 
-  /** Keeps an item that has neither failed nor been skipped, until the end of the loop. */
+  /** Records an item that neither failed nor was skipped, to notify its handlers when the loop ends. */
   mayNotify(notifier: Notifier): void {
     if (this.task.notify.length > 0) this.#notifiers.push(notifier);
   }
@@ -219,10 +218,10 @@ interface Notifier {
 }
 
 function writtenOf(task: Task | DynamicInclude): Task | DynamicInclude {
-  return task.kind === 'task' ? (task.unsettled ?? task) : task;
+  return task.kind === 'task' ? (task.unrendered ?? task) : task;
 }
 
-/** What `register` keeps of a loop without items. */
+/** The registered result of a loop without items. */
 const emptyLoop = {
   changed: false,
   skipped: true,
@@ -230,7 +229,7 @@ const emptyLoop = {
   results: [],
 };
 
-/** What `register` keeps of a task whose condition does not hold. */
+/** The registered result of a task whose condition is false. */
 export function skippedBy(condition: string): TaskResult {
   return {
     changed: false,
@@ -240,7 +239,6 @@ export function skippedBy(condition: string): TaskResult {
   };
 }
 
-/** What `register` keeps of a loop. */
 function loopResult(items: readonly TaskResult[]): TaskResult {
   const results = items.filter((result) => result !== undefined);
   const isSkipped = results.length > 0 && results.every((result) => result.skipped === true);

@@ -21,8 +21,8 @@ export class Barrier {
   readonly #active: Set<string>;
   readonly #queued: Set<string>;
   #waiting: Waiting[] = [];
-  /** Hosts that came to a `run_once` before the host that runs it. */
-  readonly #behind = new Map<string, Waiting & { readonly isBegun: () => boolean }>();
+  /** Hosts that reached a `run_once` before the host that runs it. */
+  readonly #awaitingRunOnce = new Map<string, Waiting & { readonly isBegun: () => boolean }>();
   readonly #failedAt = new Set<string>();
 
   constructor(hosts: Iterable<string>) {
@@ -55,12 +55,14 @@ export class Barrier {
   }
 
   /**
-   * Waits until this host may run a `run_once` task, or another one has begun it. As in Ansible it is the turn of the first host
-   * in the batch that is left. If that one is past the task, the next one runs it.
+   * Waits until this host may run a `run_once` task, or another one has begun it. As in Ansible, the first remaining host of the batch
+   * runs it. If that host is already past the task, the next one does.
    */
   async turn(host: string, position: Position, isBegun: () => boolean): Promise<void> {
     if (!this.#active.has(host)) return;
-    const released = new Promise<void>((release) => this.#behind.set(host, { position, isBegun, release }));
+    const released = new Promise<void>((release) =>
+      this.#awaitingRunOnce.set(host, { position, isBegun, release }),
+    );
     this.#check();
     await released;
   }
@@ -77,12 +79,15 @@ export class Barrier {
 
   #check(): void {
     const [first] = this.#active;
-    for (const [host, { isBegun }] of [...this.#behind]) if (host === first || isBegun()) this.#release(host);
-    if (this.#waiting.length + this.#behind.size < this.#active.size) return;
-    const [earliest] = [...this.#waiting, ...this.#behind.values()].map((one) => one.position).sort(compare);
+    for (const [host, { isBegun }] of [...this.#awaitingRunOnce])
+      if (host === first || isBegun()) this.#release(host);
+    if (this.#waiting.length + this.#awaitingRunOnce.size < this.#active.size) return;
+    const [earliest] = [...this.#waiting, ...this.#awaitingRunOnce.values()]
+      .map((one) => one.position)
+      .sort(compare);
     const isEarliest = (one: Waiting | undefined): boolean =>
       one !== undefined && compare(one.position, earliest ?? []) === 0;
-    const next = [...this.#active].find((host) => isEarliest(this.#behind.get(host)));
+    const next = [...this.#active].find((host) => isEarliest(this.#awaitingRunOnce.get(host)));
     if (next !== undefined) {
       this.#release(next);
       return;
@@ -93,8 +98,8 @@ export class Barrier {
   }
 
   #release(host: string): void {
-    const one = this.#behind.get(host);
-    this.#behind.delete(host);
+    const one = this.#awaitingRunOnce.get(host);
+    this.#awaitingRunOnce.delete(host);
     one?.release();
   }
 }
@@ -105,8 +110,8 @@ function compare(a: Position, b: Position): number {
 }
 
 /**
- * Whether the hosts of a play may wait for each other, and must therefore all be at work at the same time. What an include brings is
- * not known yet.
+ * Whether the hosts of a play may wait for each other, and must therefore all run at the same time. An include counts, because its tasks
+ * are not known yet.
  */
 export const meets = oncePer((play: Play): boolean => {
   const scope = play.hosts[0]?.vars.with({ ...play.defaults, ...play.vars });
@@ -114,7 +119,7 @@ export const meets = oncePer((play: Play): boolean => {
     [...play.tasks, ...play.handlers],
     (entry) =>
       entry.kind === 'include' ||
-      (scope !== undefined && isMeeting(play, entry, scope.with({ ...entry.vars, ...entry.params }))),
+      (scope !== undefined && needsBarrier(play, entry, scope.with({ ...entry.vars, ...entry.params }))),
   );
 });
 
@@ -129,10 +134,10 @@ export function mayBeFatal(entries: readonly Entry[]): boolean {
 }
 
 /**
- * Whether hosts wait for each other before this task: it reads what others found out, works on a machine that they use or for all of
- * them, or the failure of one host must stop the others before they are far ahead.
+ * Whether hosts wait for each other before this task: it reads other hosts' results, is delegated or runs once for all hosts, or the
+ * failure of one host must stop the others before they are far ahead.
  */
-export function isMeeting(play: Play, task: Task, scope: Variables): boolean {
+export function needsBarrier(play: Play, task: Task, scope: Variables): boolean {
   return (
     play.anyErrorsFatal ||
     play.maxFailPercentage !== undefined ||

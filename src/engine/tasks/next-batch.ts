@@ -13,19 +13,19 @@ export interface PredictedChange {
   readonly change: AnyChange;
   /** The verdicts of the tasks between the previous change and this one. */
   readonly unchangedBefore: readonly Unchanged[];
-  /** The facts of those tasks and of its own. If they hold on the host just before the change, all these verdicts are right. */
+  /** The facts of those tasks and of this one. If they are unchanged just before the change, all these verdicts are right. */
   readonly guards: readonly Guard[];
 }
 
-/** What one round trip does for the first tasks of a queue. */
+/** The changes and queries of one round trip, for the first tasks of a queue. */
 export interface NextBatch {
   readonly changes: readonly PredictedChange[];
   /** Facts of the tasks after the last change, to query in the same round trip. */
   readonly queries: readonly Fact<unknown>[];
 }
 
-/** Guards run one by one, while alike queries share a program: above this many before one change, another round trip is quicker. */
-const mostGuards = 24;
+/** Guards run one by one, while queries of one kind share a process: with more guards than this before a change, another round trip is quicker. */
+const maxGuards = 24;
 
 /**
  * Predicts the verdicts of queued tasks, as far as a guard can check them on the host.
@@ -34,14 +34,14 @@ const mostGuards = 24;
 export async function nextBatch(
   queue: readonly ReadyTask[],
   decider: Decider,
-  mostChanges: number,
+  maxChanges: number,
   first?: Decision<AnyChange>,
 ): Promise<NextBatch> {
   const changes: PredictedChange[] = [];
   const queries = new Map<string, Fact<unknown>>();
   const guards = new Map<string, Guard>();
   let unchangedBefore: Unchanged[] = [];
-  /** Keys that the changes so far are known to alter. Only a hint, which spares a guard that would fail. */
+  /** Keys that the changes so far are known to alter. Only a hint, which avoids a guard that would fail. */
   const altered: string[] = [];
   let session: HostSession | undefined;
   /** Whether guards cover all tasks so far. After that, only the queries for the tasks up to the next change are collected. */
@@ -71,8 +71,8 @@ export async function nextBatch(
       unchangedBefore.push(plan);
       continue;
     }
-    const isLong = unchangedBefore.length > 0 && guards.size > mostGuards;
-    if (!isOpen || isLong || changes.length >= mostChanges) break;
+    const isLong = unchangedBefore.length > 0 && guards.size > maxGuards;
+    if (!isOpen || isLong || changes.length >= maxChanges) break;
     changes.push({ index, change: plan, unchangedBefore, guards: [...guards.values()] });
     altered.push(...decider.keysAlteredBy(ready, plan));
     unchangedBefore = [];

@@ -1,3 +1,4 @@
+import { oncePer } from '../../core/once-per.ts';
 import { orElse } from '../../core/or-else.ts';
 import { type Secret, secretsIn } from '../../core/secret.ts';
 import { withFloats } from '../../core/whole-float.ts';
@@ -8,15 +9,15 @@ import type { RunContext } from '../run-context.ts';
 import type { HostView } from '../step.ts';
 import type { LoopItem } from './loop.ts';
 
-/** What events say of a task on a host. */
+/** The fields that identify a task on a host in events. */
 export interface NamedTask {
   readonly task: Task;
-  /** With its templates filled in. */
+  /** With its templates rendered. */
   readonly name: string;
-  /** The label of the loop item that it is done for. */
+  /** The label of the current loop item. */
   readonly item?: string;
   readonly loopItem?: LoopItem;
-  /** The secrets in its arguments. What the task prints may repeat them, however short or common they are. */
+  /** The secrets in its arguments. The task's output may repeat them, however short or common they are. */
   readonly secrets?: readonly Secret[];
   /** In ms since the epoch. */
   startedAt?: number;
@@ -26,14 +27,14 @@ export interface NamedTask {
 export interface ReadyTask extends NamedTask {
   readonly args: unknown;
   readonly view: HostView;
-  readonly questions: Queries<Record<string, unknown>>;
+  readonly stepQueries: Queries<Record<string, unknown>>;
   readonly scope: Variables;
-  /** Counts from 1; `until` asks for more than one. */
+  /** Counts from 1; `until` may cause further attempts. */
   readonly attempt: number;
 }
 
 /** Steps whose arguments become variables or text, where `1.0` is not 1. */
-const handsOn: ReadonlySet<string> = new Set(['set_fact', 'debug']);
+const keepsFloats: ReadonlySet<string> = new Set(['set_fact', 'debug']);
 
 /** Templates and checks the arguments of a task, and asks its step which facts it needs. No I/O. */
 export function prepare(
@@ -47,7 +48,7 @@ export function prepare(
   const { step, args: written, where, searchPath } = named.task;
   const vars = step.takesWritten ? (scope.asWritten?.() ?? scope) : scope;
   const templated = vars.template(written, where);
-  const given = handsOn.has(step.name) ? withFloats(templated) : templated;
+  const given = keepsFloats.has(step.name) ? withFloats(templated) : templated;
   const secrets = secretsIn(given);
   const args = context.checkArgs(step, given, where);
   const { fleet, decrypt } = context;
@@ -64,36 +65,30 @@ export function prepare(
     secrets,
     args,
     view,
-    questions: withCorrections(step.look(args, view)),
+    stepQueries: withCorrections(step.look(args, view)),
     scope,
     attempt,
     loopItem,
   };
 }
 
-const written = new WeakMap<Fleet, Fleet>();
-
 /** The fleet with the variables of all hosts as they are written. */
-function fleetAsWritten(fleet: Fleet): Fleet {
-  const known = written.get(fleet);
-  if (known !== undefined) return known;
+const fleetAsWritten = oncePer((fleet: Fleet): Fleet => {
   const hosts = new Map([...fleet.hosts].map(([name, host]) => [name, hostAsWritten(host)]));
-  const made: Fleet = {
+  return {
     ...fleet,
     hosts,
     vars: fleet.vars.asWritten?.() ?? fleet.vars,
     select: (pattern) => fleet.select(pattern).map((host) => hosts.get(host.name) ?? host),
     hostvars: (variablesOf) => fleet.hostvars(variablesOf),
   };
-  written.set(fleet, made);
-  return made;
-}
+});
 
 function hostAsWritten(host: Host): Host {
   return { ...host, vars: host.vars.asWritten?.() ?? host.vars };
 }
 
-/** The name of a task with its templates filled in, or as written if that fails: a name must not stop the work. */
+/** The name of a task with its templates rendered, or as written if that fails: a name must not fail the task. */
 export function templatedName(task: Task, scope: Variables): string {
   if (!task.name.includes('{')) return task.name;
   return orElse(() => String(scope.template(task.name, task.where)), task.name);

@@ -3,14 +3,14 @@ import type { Variables } from '../fleet.ts';
 import type { Task } from '../play.ts';
 import type { HostState, RunContext, TaskResult } from '../run-context.ts';
 
-/** What the tasks of a host leave for later ones: registered results, and facts. */
+/** Stores the registered results and facts of a host for its later tasks. */
 export class Registered {
   constructor(
     private readonly context: RunContext,
     private readonly state: HostState,
   ) {}
 
-  /** The result comes later, once the pending change is made; in check mode never. */
+  /** Marks the result as pending until the change is made, which never happens in check mode. */
   expect({ register, step, args }: Task): void {
     if (register !== undefined) this.state.awaited.add(register);
     if (step.name === 'set_fact') for (const name of Object.keys(args ?? {})) this.state.awaited.add(name);
@@ -46,7 +46,7 @@ export class Registered {
       task.delegateFacts === true && task.delegateTo !== undefined
         ? this.context.stateOf(String(scope.template(task.delegateTo, task.where)))
         : this.state;
-    // Only the values of a file of variables are templates. All others were answered by a host, or templated already.
+    // Only values from a variables file are templates. All others came from a host, or are already rendered.
     if (task.step.name === 'include_vars') Object.assign(state.included, facts);
     else if (task.step.name === 'set_fact') Object.assign(state.variables, asData(facts));
     else state.facts = withStepFacts(state.facts, asData(facts));

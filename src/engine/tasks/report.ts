@@ -4,7 +4,7 @@ import { type Origin, withHiddenParts } from '../../core/secret.ts';
 import { describeAction } from '../actions/action-text.ts';
 import { changeDigest } from '../approval/change-digest.ts';
 import type { Danger } from '../approval/danger.ts';
-import { dangersInDoubt, dangersOf } from '../approval/detect-dangers.ts';
+import { dangersOf, possibleDangers } from '../approval/detect-dangers.ts';
 import type { TaskStatus } from '../event.ts';
 import { textOf } from '../event-parts.ts';
 import type { DynamicInclude, Play } from '../play.ts';
@@ -12,12 +12,12 @@ import type { HostState, RunContext } from '../run-context.ts';
 import type { AnyChange, Diff, Notice } from '../step.ts';
 import type { NamedTask } from './prepare.ts';
 
-/** What the last event of a task carries besides its status. */
+/** The fields of a `task-finished` event besides its status. */
 export interface Ending {
   readonly change?: AnyChange;
   readonly error?: FleetError;
   readonly knownAfterApply?: true;
-  /** With `knownAfterApply`: its change on the facts as they are now. */
+  /** With `knownAfterApply`: the change that the task would make on the current facts. */
   readonly presumed?: AnyChange | undefined;
   readonly output?: string;
   readonly rescued?: true;
@@ -32,10 +32,10 @@ const counters = {
   'failed-ignored': 'ignored',
 } as const;
 
-/** Replaces all that `no_log` hides. */
+/** Placeholder for text that `no_log` hides. */
 export const hiddenText = 'hidden by no_log';
 
-/** Sends the events of one host's tasks, and counts how they ended. With `no_log` they say only that something happened. */
+/** Sends the events of one host's tasks, and counts how they ended. With `no_log` the events carry no details. */
 export class TaskReport {
   constructor(
     private readonly context: RunContext,
@@ -68,7 +68,7 @@ export class TaskReport {
     });
   }
 
-  /** The dangers of a change that the approved plan of the run did not name. */
+  /** The dangers of a change that the approved plan of the run did not list. */
   unapproved(named: NamedTask, change: AnyChange): readonly Danger[] {
     return this.context.unapproved?.(shownDangers({ change }, named) ?? [], this.#names(named)) ?? [];
   }
@@ -137,7 +137,7 @@ export class TaskReport {
   }
 }
 
-/** Also for tasks that count as no change, because `changed_when` may say so of a command that deletes. */
+/** Includes tasks that count as unchanged, because `changed_when: false` may be set on a command that deletes. */
 function shownDangers(
   { change, knownAfterApply, presumed }: Ending,
   { args, name, task, secrets = [] }: NamedTask & { readonly args?: unknown },
@@ -147,7 +147,7 @@ function shownDangers(
     change !== undefined
       ? dangersOf(change)
       : inDoubt
-        ? dangersInDoubt(name, args ?? task.args, presumed)
+        ? possibleDangers(name, args ?? task.args, presumed)
         : [];
   return dangers.length === 0
     ? undefined
@@ -157,7 +157,7 @@ function shownDangers(
       }));
 }
 
-/** The file of a host may hold secrets that the inventory does not know, such as the last password. */
+/** A file on a host may contain secrets that the inventory does not know, such as the previous password. */
 function shownDiff({ subject, before, after }: Diff, hide: (text: string, origin: Origin) => string) {
   // The lone surrogates of `decodeUtf8` become U+FFFD: not every reader of JSON accepts them.
   const shown = (text: string | undefined): string | undefined =>

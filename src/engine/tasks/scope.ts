@@ -15,7 +15,7 @@ export function taskScope(
   task: Pick<Task, 'vars' | 'defaults' | 'params' | 'loopVars'>,
 ): Variables {
   const { included, variables } = context.stateOf(host.name);
-  // The defaults of the task's own role are stronger than those of others.
+  // The defaults of the task's role override those of other roles.
   return withDefaults(base, { ...defaults, ...task.defaults })
     .with(task.vars)
     .with({ ...included, ...variables, ...task.loopVars, ...task.params, ...context.extraVars });
@@ -23,7 +23,7 @@ export function taskScope(
 
 const hostvarsByFleet = oncePer((_context: RunContext) => new Map<Fleet, unknown>());
 
-/** `hostvars` with what each host has registered or found out. */
+/** `hostvars` with each host's registered results and facts. */
 function hostvarsOf(context: RunContext, fleet: Fleet): unknown {
   return kept(hostvarsByFleet(context), fleet, () =>
     fleet.hostvars((name) => {
@@ -39,13 +39,13 @@ function withFacts(vars: Variables, found: Readonly<Record<string, unknown>>): V
   return vars.with(vars.has('ansible_facts') ? found : { ansible_facts: {}, ...found });
 }
 
-/** Adds weaker variables. */
+/** Adds variables with lower precedence. */
 function withDefaults(scope: Variables, defaults: Readonly<Record<string, unknown>>): Variables {
   const missing = Object.entries(defaults).filter(([name]) => !scope.has(name));
   return missing.length === 0 ? scope : scope.with(Object.fromEntries(missing));
 }
 
-/** A play's variables, with Ansible's own about the play. */
+/** A play's variables, plus Ansible's magic variables about the play. */
 export function playVariables(
   context: RunContext,
   play: Play,

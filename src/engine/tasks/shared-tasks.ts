@@ -7,11 +7,11 @@ import { TaskFailed } from './failed-task.ts';
 import { type HostTasks, pending } from './host-tasks.ts';
 import type { Position } from './meeting.ts';
 
-/** What a host does together with the others of its batch: `run_once`, `throttle` and the questions of `--step`. */
+/** Coordinates a host with the others of its batch, for `run_once`, `throttle` and the prompts of `--step`. */
 export class SharedTasks {
-  /** How often this host came to a task: an include may bring the same one several times. */
-  readonly #runs = new Map<Task, number>();
-  readonly #questions = new Map<Task, number>();
+  /** How often this host has reached a task: an include may run the same task several times. */
+  readonly #runOnceVisits = new Map<Task, number>();
+  readonly #decisionVisits = new Map<Task, number>();
 
   constructor(
     private readonly host: string,
@@ -19,20 +19,20 @@ export class SharedTasks {
     private readonly tasks: HostTasks,
   ) {}
 
-  /** `--step`: whether a task is wanted, asked once for all hosts. */
-  isWanted(written: Task, confirm: () => Promise<boolean>): Promise<boolean> {
-    const { answers, visit } = visitOf(written, this.shared.wanted, this.#questions);
-    answers[visit] ??= confirm();
-    return answers[visit];
+  /** `--step`: whether to run a task, confirmed once for all hosts. */
+  isConfirmed(written: Task, confirm: () => Promise<boolean>): Promise<boolean> {
+    const { results, visit } = visitOf(written, this.shared.decisions, this.#decisionVisits);
+    results[visit] ??= confirm();
+    return results[visit];
   }
 
   /** As in Ansible, the condition of `meta: end_play` and `end_batch` is tested on the first host only. */
   async holdsOnFirstHost(written: Task, position: Position, holds: () => boolean): Promise<boolean> {
-    const { answers, visit } = visitOf(written, this.shared.wanted, this.#questions);
-    await this.shared.meeting.turn(this.host, position, () => answers[visit] !== undefined);
-    answers[visit] ??= Promise.resolve(holds());
-    this.shared.meeting.begun();
-    return answers[visit];
+    const { results, visit } = visitOf(written, this.shared.decisions, this.#decisionVisits);
+    await this.shared.barrier.turn(this.host, position, () => results[visit] !== undefined);
+    results[visit] ??= Promise.resolve(holds());
+    this.shared.barrier.begun();
+    return results[visit];
   }
 
   /** Runs a task, with at most `throttle` hosts at the same time. */
@@ -46,18 +46,18 @@ export class SharedTasks {
     await limit(() => this.tasks.run(task, scope));
   }
 
-  /** One host runs the task, and the others take over its result, or its failure. */
+  /** One host runs the task, and the others share its result, or its failure. */
   async runOnce(
     written: Task,
     task: Task,
     scope: Variables,
     position: Position,
-    mustGoOn: () => void,
+    throwIfPlayEnded: () => void,
   ): Promise<void> {
-    const { answers, visit } = visitOf(written, this.shared.once, this.#runs);
-    await this.shared.meeting.turn(this.host, position, () => answers[visit] !== undefined);
-    mustGoOn();
-    const begun = answers[visit];
+    const { results, visit } = visitOf(written, this.shared.once, this.#runOnceVisits);
+    await this.shared.barrier.turn(this.host, position, () => results[visit] !== undefined);
+    throwIfPlayEnded();
+    const begun = results[visit];
     if (begun !== undefined) {
       const result = await begun.catch((thrown) => {
         throw thrown instanceof TaskFailed ? thrown.elsewhere() : thrown;
@@ -67,22 +67,22 @@ export class SharedTasks {
       return;
     }
     const running = this.tasks.run(task, scope).then((result) => (result === pending ? undefined : result));
-    answers[visit] = running;
-    this.shared.meeting.begun();
-    // Without another host that waits for it, Node would take a failure for an unhandled one.
+    results[visit] = running;
+    this.shared.barrier.begun();
+    // Otherwise Node would report an unhandled rejection if no other host awaits the result.
     running.catch(() => {});
     await running;
   }
 }
 
-/** What was answered for all hosts, and which time it is, from 0, that this host comes to the task. */
+/** The results that all hosts share for a task, and the index of this host's visit to it, from 0. */
 function visitOf<Answer>(
   written: Task,
   shared: Map<Task, Answer[]>,
   visits: Map<Task, number>,
-): { readonly answers: Answer[]; readonly visit: number } {
+): { readonly results: Answer[]; readonly visit: number } {
   const origin = written.origin ?? written;
   const visit = visits.get(origin) ?? 0;
   visits.set(origin, visit + 1);
-  return { answers: kept(shared, origin, () => []), visit };
+  return { results: kept(shared, origin, () => []), visit };
 }

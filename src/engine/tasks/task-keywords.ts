@@ -5,7 +5,7 @@ import { jsonText } from '../../core/whole-number.ts';
 import type { Host, Variables } from '../fleet.ts';
 import type { Condition, Loop, Task, TaskBecome } from '../play.ts';
 
-/** Fills in the template of a keyword. `undefined` for none, `omit` and None. */
+/** Renders the template of a keyword. `undefined` for none, `omit` and None. */
 type Fill = (written: string | undefined) => unknown;
 
 function filler(scope: Variables, { where }: Pick<Task, 'where'>): Fill {
@@ -20,14 +20,14 @@ const hasTemplates = oncePer(
 );
 
 /**
- * A task with the templates of its keywords filled in. Call it for each item of a loop, once `when` holds.
+ * A task with its keyword templates rendered. Call it for each loop item, once `when` is true.
  * @throws FleetError for a template that fails
  */
-export function settledTask(task: Task, scope: Variables, host: Host): Task {
-  return settled(task.unsettled ?? task, scope, host, filler(scope, task));
+export function renderedTask(task: Task, scope: Variables, host: Host): Task {
+  return settled(task.unrendered ?? task, scope, host, filler(scope, task));
 }
 
-/** The same before `when` is tested and before there is an item: keywords that cannot be filled in yet stay as they are. */
+/** Like `renderedTask`, but before `when` is evaluated and without a loop item: keywords that cannot be rendered yet stay as written. */
 export function provisionalTask(task: Task, scope: Variables, host: Host): Task {
   const fill = filler(scope, task);
   return settled(task, scope, host, (written) => {
@@ -65,7 +65,7 @@ function settled(task: Task, scope: Variables, host: Host, fill: Fill): Task {
   };
   return {
     ...task,
-    unsettled: task,
+    unrendered: task,
     ignoreErrors: flag(templated.ignoreErrors) ?? task.ignoreErrors,
     ignoreUnreachable: flag(templated.ignoreUnreachable) ?? task.ignoreUnreachable,
     runOnce: flag(templated.runOnce) ?? task.runOnce,
@@ -88,8 +88,8 @@ function settled(task: Task, scope: Variables, host: Host, fill: Fill): Task {
   };
 }
 
-/** A loop with the templates of its `loop_control` filled in. */
-export function settledLoop(loop: Loop, scope: Variables): Loop {
+/** A loop with the templates of its `loop_control` rendered. */
+export function renderedLoop(loop: Loop, scope: Variables): Loop {
   return withControl(loop, scope, filler(scope, {}));
 }
 
@@ -107,7 +107,7 @@ function withControl(loop: Loop, scope: Variables, fill: Fill): Loop {
   };
 }
 
-/** Variables such as `vars: {ansible_become_user: …}`, which are stronger than the inventory's and the keywords. */
+/** Variables such as `vars: {ansible_become_user: …}`, which override the inventory and the keywords. */
 function becomeVariables(scope: Variables, host: Host, fill: Fill): TaskBecome['variables'] {
   const [enabled, user, method] = ['ansible_become', 'ansible_become_user', 'ansible_become_method'].map(
     (name) => (scope.has(name) && scope.raw(name) !== host.vars.raw(name) ? `{{ ${name} }}` : undefined),
@@ -144,7 +144,7 @@ function numberOf(value: unknown, { where }: Pick<Task, 'where'>): number | unde
   });
 }
 
-/** Returns the first condition that does not hold, as written. */
+/** Returns the first condition that is false, as written. */
 export function firstUnmet(conditions: readonly Condition[], scope: Variables): string | undefined {
   const unmet = conditions.find(({ expression, where }) => !scope.test(expression, where));
   return unmet === undefined ? undefined : String(unmet.expression);

@@ -10,10 +10,9 @@ import type { Decider, Decision } from './decide.ts';
 import { type NextBatch, nextBatch } from './next-batch.ts';
 import type { ReadyTask } from './prepare.ts';
 
-/** So many changes are predicted even after a failed guard: they cost less than the round trip that they may save. */
-const fewestChanges = 4;
+/** The minimum number of predicted changes, even after a failed guard: they cost less than the round trip that they may save. */
+const minChanges = 4;
 
-/** How a queued task ended. */
 export type TaskEnd =
   | Unchanged
   | Refuse
@@ -28,7 +27,7 @@ interface QueuedTask {
   readonly end: (how: TaskEnd) => void;
 }
 
-/** Something to report in its turn, such as a skipped task or the end of a loop. */
+/** A report that must keep its place in the queue, such as a skipped task or the end of a loop. */
 interface QueuedReport {
   readonly report: () => void;
   /** Whether `report` is going to throw. No change after it is sent then. */
@@ -43,7 +42,7 @@ interface QueuedReport {
 export class TaskQueue {
   #entries: (QueuedTask | QueuedReport)[] = [];
   /** Shrinks when a guard fails and grows again, so that wrong predictions cost no more than the tasks themselves. */
-  #mostChanges = Number.POSITIVE_INFINITY;
+  #maxChanges = Number.POSITIVE_INFINITY;
 
   constructor(
     private readonly host: string,
@@ -56,7 +55,7 @@ export class TaskQueue {
     return this.#entries.length === 0;
   }
 
-  /** A task whose turn it is, and that needs no round trip, ends at once. */
+  /** If the queue is empty and the task needs no round trip, it ends at once. */
   async add(task: QueuedTask): Promise<void> {
     if (this.isEmpty && this.decider.hasCurrentFacts(task.ready)) {
       const decided = await this.#decide(task.ready);
@@ -89,14 +88,14 @@ export class TaskQueue {
     let queries: readonly Fact<unknown>[] = [];
     if (!this.decider.hasCurrentFacts(ready)) {
       const tasks = this.#sendable();
-      const batch = await nextBatch(readyOf(tasks), this.decider, this.#mostChanges);
+      const batch = await nextBatch(readyOf(tasks), this.decider, this.#maxChanges);
       if (batch.changes.length > 0) return this.#apply(tasks, batch);
       queries = batch.queries;
     }
     const decided = await this.#decide(ready, queries);
     if (!('plan' in decided)) return this.#end(decided);
     const tasks = this.#sendable();
-    return this.#apply(tasks, await nextBatch(readyOf(tasks), this.decider, this.#mostChanges, decided));
+    return this.#apply(tasks, await nextBatch(readyOf(tasks), this.decider, this.#maxChanges, decided));
   }
 
   async #decide(
@@ -127,7 +126,7 @@ export class TaskQueue {
       { verdict: 'applied', pending: pending[at] as PendingChange, outcome },
     ]);
     const isWhole = outcomes.length === pending.length;
-    this.#mostChanges = isWhole ? 2 * this.#mostChanges : Math.max(fewestChanges, outcomes.length);
+    this.#maxChanges = isWhole ? 2 * this.#maxChanges : Math.max(minChanges, outcomes.length);
     for (const { ready, guards } of pending.slice(outcomes.length)) this.decider.distrust(ready, guards);
     this.#endAll(ends);
   }
@@ -163,8 +162,8 @@ function readyOf(tasks: readonly QueuedTask[]): readonly ReadyTask[] {
 }
 
 /**
- * Whether later tasks may be prepared, and later changes sent, before this task has ended: only its actions can fail it, and it gives them
- * nothing to read. For a loop this holds from item to item; `register` ends the batch after the last item.
+ * Whether later tasks may be prepared, and later changes sent, before this task has ended: only its actions can fail it, and it produces
+ * no variables for them. In a loop this applies from item to item; `register` ends the batch after the last item.
  */
 export function isDeferrable(task: Task): boolean {
   const { step } = task;

@@ -8,20 +8,20 @@ import type { DynamicInclude, Task } from '../play.ts';
 
 type Templated = Task | DynamicInclude;
 
-/** What some templates mention. */
+/** The names and inputs that a set of templates refers to. */
 interface Mentions {
   readonly names: ReadonlySet<string>;
-  /** They read the results or the failures of other hosts. */
+  /** The templates read the results or the failures of other hosts. */
   readonly others: boolean;
-  /** They read variables whose names are not in the text. */
+  /** The templates read variables whose names are computed. */
   readonly anything: boolean;
-  /** They read files of the control node. */
+  /** The templates read files of the control node. */
   readonly files: boolean;
-  /** They read the time of day. */
+  /** The templates read the time of day. */
   readonly time: boolean;
 }
 
-/** `hostvars` that only say how a host is reached: that is in the inventory, so nobody needs to wait for another host. */
+/** `hostvars` that are only connection settings: these come from the inventory, so no host needs to wait for another. */
 const inventoryOnly =
   /hostvars\[(?:[^[\]]|\[(?:[^[\]]|\[[^[\]]*\])*\])*\](?:\.|\[['"])(?:ansible_(?:host|user|port|ssh_\w+|connection)|inventory_hostname)\b/g;
 const aboutOthers = /\b(?:hostvars|ansible_play_hosts|ansible_play_batch|play_hosts)\b/;
@@ -68,10 +68,10 @@ const mentionsOfTask = oncePer((task: Templated): Mentions => {
   ]);
 });
 
-/** Whether `is` holds for the templates of a task, or for those of a variable that they lead to. */
+/** Whether `is` is true for the templates of a task, or for those of a variable that they refer to. */
 function mentions(task: Templated, scope: Variables, is: (found: Mentions) => boolean): boolean {
   return leadsTo(
-    mentionsOfTask(task.kind === 'task' ? (task.origin ?? task.unsettled ?? task) : task),
+    mentionsOfTask(task.kind === 'task' ? (task.origin ?? task.unrendered ?? task) : task),
     scope,
     is,
   );
@@ -92,8 +92,8 @@ function leadsTo(own: Mentions, scope: Variables, is: (found: Mentions) => boole
 }
 
 /**
- * Whether a task reads one of these variables, directly or through other variables. A name in a plain text counts too: when
- * changes are made that costs a round trip, in check mode the task is shown as "known after apply".
+ * Whether a task reads one of these variables, directly or through other variables. A name in plain text counts too: in an apply this
+ * costs a round trip, and in check mode the task is shown as "known after apply".
  */
 export function readsAny(task: Templated, names: ReadonlySet<string>, scope: Variables): boolean {
   if (names.size === 0) return false;
@@ -106,7 +106,7 @@ export function conditionReads({ when }: Task, names: ReadonlySet<string>, scope
   return leadsTo(own, scope, (found) => found.anything || [...names].some((name) => found.names.has(name)));
 }
 
-/** Whether a task may read variables that other hosts registered or found out, or which hosts have failed. */
+/** Whether a task may read variables that other hosts registered or gathered, or which hosts have failed. */
 export function readsOthers(task: Templated, scope: Variables): boolean {
   return mentions(task, scope, (found) => found.others);
 }
@@ -116,7 +116,7 @@ export function readsFiles(task: Task, scope: Variables): boolean {
   return task.loop?.expand !== undefined || mentions(task, scope, (found) => found.files);
 }
 
-/** Whether the value of a task's templates depends on when they are filled in. */
+/** Whether the value of a task's templates depends on when they are rendered. */
 export function readsOutside(task: Task, scope: Variables): boolean {
   return mentions(task, scope, (found) => found.files || found.time);
 }

@@ -4,12 +4,12 @@ import { scaled } from '../../core/timeout-factor.ts';
 /** Exit status of a host that has no program to serve or fetch with. */
 export const noToolExit = 69;
 
-/** Answers one request from stdin, in sh. Its argument is the file. */
-const shellAnswer = `read -r verb asked _; while read -r line && [ "\${#line}" -gt 1 ]; do :; done
+/** Serves one HTTP request from stdin, in sh. Its argument is the file. */
+const shellResponder = `read -r verb asked _; while read -r line && [ "\${#line}" -gt 1 ]; do :; done
 [ "$verb $asked" = "GET /$FLEET_SECRET" ] || { printf 'HTTP/1.0 404 Not Found\\r\\n\\r\\n'; exit; }
 printf 'HTTP/1.0 200 OK\\r\\nContent-Length: %s\\r\\n\\r\\n' "$(stat -c %s -- "$1")"; exec cat -- "$1"`;
 
-/** Fetches into a file. The secret comes from the environment, because others can read arguments. */
+/** Fetches into a file. The secret comes from the environment, because other users can read arguments. */
 const perlClient = `use strict;use IO::Socket::IP;my($address,$port,$path)=@ARGV;
 my $source=IO::Socket::IP->new(PeerAddr=>$address,PeerPort=>$port,Proto=>'tcp',Timeout=>${scaled(5)}) or die "cannot connect\\n";
 syswrite $source,"GET /$ENV{FLEET_SECRET} HTTP/1.0\\r\\n\\r\\n";my $head='';
@@ -18,16 +18,16 @@ $head=~m{^HTTP/1\\.\\d 200} or die "refused\\n";open(my $file,'>:raw',$path) or 
 while(sysread($source,my $piece,262144)){syswrite($file,$piece)==length $piece or die "cannot write\\n"}close $file or die "cannot write\\n"`;
 
 /**
- * Serves one file at one address of the host, under a secret path, with systemd, or on Alpine with the httpd of busybox-extras. It
- * ends with its stdin, which the connection closes, or when its time is over. Its first line is `port N`; without either program it
- * exits with `noToolExit`. The port is below those of Kubernetes services and of outgoing connections.
+ * Serves one file at one address of the host, under a secret path, with systemd, or on Alpine with the httpd of busybox-extras. It exits
+ * when the connection closes its stdin, or after `lifeS` seconds. Its first line is `port N`; without either program it exits with
+ * `noToolExit`. The port is below those of Kubernetes services and of outgoing connections.
  */
 export function serveScript(address: string, path: string, secret: string, lifeS: number): ShellScript {
   return sh`FLEET_SECRET=${secret}; export FLEET_SECRET
 [ -f ${path} ] || exit 1
 umask 077; port=$((20000 + $(printf %s "$FLEET_SECRET" | cksum | cut -d ' ' -f 1) % 10000)); folder=/run/fleet/serve.$$
 if command -v systemd-socket-activate > /dev/null 2>&1; then
-  set -- systemd-socket-activate --accept --inetd -E FLEET_SECRET -l ${bracketed(address)}:"$port" sh -c ${shellAnswer} sh ${path}
+  set -- systemd-socket-activate --accept --inetd -E FLEET_SECRET -l ${bracketed(address)}:"$port" sh -c ${shellResponder} sh ${path}
 else
   for box in busybox busybox-extras ''; do "$box" httpd --help > /dev/null 2>&1 && break; done
   [ -n "$box" ] || exit ${noToolExit}
@@ -50,8 +50,8 @@ function bracketed(address: string): string {
 }
 
 /**
- * Fetches what `serveScript` serves into `$part`, without a proxy, and prints `at N` every second. Exits with `noToolExit` if the
- * host has no program for it. Minimal Debian and Ubuntu have only Perl, Alpine has only BusyBox, and the other families have curl.
+ * Fetches the file from `serveScript` into `$part`, without a proxy, and prints `at N` every second. Exits with `noToolExit` if the host
+ * has no program for it. Minimal Debian and Ubuntu have only Perl, Alpine has only BusyBox, and the other families have curl.
  */
 export function fetchScript(address: string, port: number, secret: string): ShellScript {
   return sh`FLEET_SECRET=${secret}

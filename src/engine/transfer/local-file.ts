@@ -11,8 +11,8 @@ import { whyFailed } from '../../core/system-failure.ts';
 /** Reads of this size reach 306 MB/s over one channel where 64 KiB reads reach 235 (bench/README.md). */
 export const readSize = 1024 * 1024;
 
-/** From this size on the sum of a file is kept between runs: reading 250 MB takes half a second. */
-const keptFromBytes = 1024 * 1024;
+/** From this size on the checksum of a file is cached between runs: reading 250 MB takes half a second. */
+const cacheFromBytes = 1024 * 1024;
 
 /** A file on the control node that is ready to be sent. */
 export interface LocalFile {
@@ -24,20 +24,20 @@ export interface LocalFile {
 const digests = new Map<string, Promise<LocalFile>>();
 
 /**
- * Size and sha256 of a local file. The sum is computed once per run, for a large file once until it changes.
+ * Size and sha256 of a local file. The checksum is computed once per run; for a large file it is cached until the file changes.
  * @throws FleetError FILE_UNREADABLE
  */
 export async function localFile(path: string): Promise<LocalFile> {
   const { size, identity } = await identityOf(path);
   return kept(digests, identity, async () => {
-    const sha256 = await keptOf(identity, size, /^[0-9a-f]{64}$/, () => sha256Of(path, size));
+    const sha256 = await cached(identity, size, /^[0-9a-f]{64}$/, () => sha256Of(path, size));
     return { path, sha256, size };
   });
 }
 
 /**
- * Texts that `find` reads from a file. For a large file they are kept until it changes.
- * @param what names the search
+ * The strings that `find` extracts from a file. For a large file they are cached until it changes.
+ * @param what identifies the search in the cache key
  * @throws FleetError FILE_UNREADABLE
  */
 export async function textsIn(
@@ -46,13 +46,13 @@ export async function textsIn(
   find: () => Promise<readonly string[]>,
 ): Promise<readonly string[]> {
   const { size, identity } = await identityOf(path);
-  const found = await keptOf(`${identity}\0${what}`, size, /^\[.*\]$/, async () =>
+  const found = await cached(`${identity}\0${what}`, size, /^\[.*\]$/, async () =>
     JSON.stringify(await find()),
   );
   return JSON.parse(found) as readonly string[];
 }
 
-/** Tells whether a file has changed, by values that no program can set freely: its inode and the time of its last change. */
+/** Detects changes to a file by values that no program can set freely: its inode and its ctime. */
 async function identityOf(path: string): Promise<{ readonly size: number; readonly identity: string }> {
   const found = await stat(path, { bigint: true }).catch((cause) => {
     throw new FleetError({
@@ -70,7 +70,7 @@ async function identityOf(path: string): Promise<{ readonly size: number; readon
   };
 }
 
-/** Reads one piece while the one before is summed. New memory for each piece would take a quarter longer. */
+/** Reads one chunk while the previous one is hashed. A new buffer for each chunk would take a quarter longer. */
 export async function sha256Of(path: string, size = readSize): Promise<string> {
   const hash = createHash('sha256');
   const handle = await open(path);
@@ -92,14 +92,14 @@ export async function sha256Of(path: string, size = readSize): Promise<string> {
   }
 }
 
-/** @param form that every valid text has: after a power cut the cached one may be empty */
-async function keptOf(
+/** @param form matches every valid value: after a power cut the cached one may be empty */
+async function cached(
   identity: string,
   size: number,
   form: RegExp,
   compute: () => Promise<string>,
 ): Promise<string> {
-  if (size < keptFromBytes) return compute();
+  if (size < cacheFromBytes) return compute();
   const key = createHash('sha256').update(identity).digest('hex');
   const place = join(cacheFolder(), 'sums', key);
   const before = await readFile(place, 'utf8').catch(() => '');
@@ -109,7 +109,7 @@ async function keptOf(
     makeFolder(dirname(place), 0o700);
     await writeAtomically(place, found, 0o600);
   } catch {
-    // Without a writable home the sum is computed again in the next run.
+    // Without a writable home the checksum is computed again in the next run.
   }
   return found;
 }

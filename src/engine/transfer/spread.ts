@@ -12,16 +12,16 @@ import type { LocalFile } from './local-file.ts';
 
 /** For smaller files, starting a server takes longer than sending them. */
 const spreadFromBytes = 16 * 1024 * 1024;
-/** With fewer hosts, passing files on saves too little. */
-const fewestPeers = 3;
+/** With fewer hosts, peer-to-peer transfer saves too little. */
+const minPeers = 3;
 /** How many hosts fetch from one at the same time. Each round triples the number of hosts that have the file. */
 const servedAtOnce = 2;
-/** If the hosts that are sent the file have received nothing for so long, the others no longer wait for them. */
+/** If direct uploads make no progress for this long, the other hosts stop waiting for them. */
 const stalledAfterMs = 15_000;
 const untilListeningMs = 10_000;
 
-/** A host that has a file and can pass it on. */
-interface Donor {
+/** A host that has a file and can serve it to others. */
+interface Seeder {
   readonly session: HostSession;
   readonly address: string;
   readonly path: string;
@@ -30,7 +30,7 @@ interface Donor {
   isAble: boolean;
 }
 
-type Receiver = Pick<Donor, 'session' | 'address' | 'path' | 'sizeBytes'>;
+type Receiver = Pick<Seeder, 'session' | 'address' | 'path' | 'sizeBytes'>;
 
 /** Where a host can fetch a file from, for one fetch. */
 export interface Offer {
@@ -43,44 +43,44 @@ export interface Offer {
 export type Fetched = 'fetched' | 'failed' | 'unable';
 
 /** The two ways to bring a file to a host. */
-export interface Ways {
-  /** Sends it from the control machine. Once all bytes are sent, the host sums and flushes the file in silence. */
+export interface TransferMethods {
+  /** Uploads from the control node. After the last byte, the host checksums and flushes the file without reporting progress. */
   readonly direct: (onProgress: (isAll: boolean) => void) => Promise<void>;
-  /** Lets the host fetch it from another one. */
+  /** Lets the host fetch the file from a peer. */
   readonly fetch: (offer: Offer) => Promise<Fetched>;
 }
 
 /**
- * One file on its way to many hosts: it is sent to the first one, and then passed on in a tree. Hosts that cannot fetch are sent
- * it directly. If the first host cannot serve, others are sent the file until one can. Nothing is relayed through the control
- * machine: that would cost its uplink as much as sending the file, and its downlink too.
+ * Distributes one file to many hosts: it is uploaded to the first host, then copied from peer to peer in a tree. Hosts that cannot fetch
+ * get a direct upload. If the first host cannot serve, others get an upload until one can. Nothing is relayed through the control node:
+ * that would cost its uplink as much as an upload, and its downlink too.
  */
 class Swarm {
-  readonly #donors: Donor[] = [];
+  readonly #donors: Seeder[] = [];
   #direct = 0;
   #lastProgress = 0;
   #wake: (() => void)[] = [];
 
-  async bring(of: Receiver, ways: Ways): Promise<void> {
+  async bring(of: Receiver, methods: TransferMethods): Promise<void> {
     for (let isAble = true; ; ) {
-      const able = this.#donors.filter((donor) => donor.isAble);
+      const able = this.#donors.filter((seeder) => seeder.isAble);
       const [free] = able
         .filter(({ serving }) => serving < servedAtOnce)
         .sort((a, b) => a.serving - b.serving);
       if (isAble && free !== undefined) {
-        const outcome = await this.#fetchFrom(free, ways);
+        const outcome = await this.#fetchFrom(free, methods);
         if (outcome === 'fetched') return this.#join(of);
         if (outcome !== 'no offer') isAble = false;
         continue;
       }
-      if (!isAble || (able.length === 0 && this.#mayBeSentDirectly())) return this.#sendDirectly(of, ways);
-      await this.#change();
+      if (!isAble || (able.length === 0 && this.#mayBeSentDirectly())) return this.#sendDirectly(of, methods);
+      await this.#nextChange();
     }
   }
 
   /**
-   * At first one host is sent the file and the others wait. If the hosts that have it cannot serve, as many more are sent it at
-   * once.
+   * At first one host gets an upload and the others wait. If no host that has the file can serve it, the number of parallel uploads grows
+   * to the number of those hosts.
    */
   #mayBeSentDirectly(): boolean {
     const isStalled = this.#direct > 0 && performance.now() - this.#lastProgress > stalledAfterMs;
@@ -89,44 +89,44 @@ class Swarm {
 
   #join(of: Receiver): void {
     this.#donors.push({ ...of, serving: 0, isAble: true });
-    this.#tellAll();
+    this.#wakeAll();
   }
 
-  async #sendDirectly(of: Receiver, ways: Ways): Promise<void> {
+  async #sendDirectly(of: Receiver, methods: TransferMethods): Promise<void> {
     this.#direct += 1;
     this.#lastProgress = performance.now();
     try {
-      await ways.direct((isAll) => {
+      await methods.direct((isAll) => {
         this.#lastProgress = isAll ? Number.POSITIVE_INFINITY : performance.now();
       });
-      // Before the waiting hosts are woken, which else would find no host that has the file.
+      // Before the waiting hosts are woken, which would otherwise find no host that has the file.
       this.#join(of);
     } finally {
       this.#direct -= 1;
-      this.#tellAll();
+      this.#wakeAll();
     }
   }
 
-  async #fetchFrom(donor: Donor, ways: Ways): Promise<Fetched | 'no offer'> {
-    donor.serving += 1;
+  async #fetchFrom(seeder: Seeder, methods: TransferMethods): Promise<Fetched | 'no offer'> {
+    seeder.serving += 1;
     try {
-      const served = await serve(donor);
+      const served = await serve(seeder);
       if (served === undefined) {
-        donor.isAble = false;
+        seeder.isAble = false;
         return 'no offer';
       }
       try {
-        return await ways.fetch(served.offer);
+        return await methods.fetch(served.offer);
       } finally {
         await served.stop();
       }
     } finally {
-      donor.serving -= 1;
-      this.#tellAll();
+      seeder.serving -= 1;
+      this.#wakeAll();
     }
   }
 
-  #change(): Promise<void> {
+  #nextChange(): Promise<void> {
     return new Promise((resolve) => {
       const timer = setTimeout(resolve, stalledAfterMs);
       this.#wake.push(() => {
@@ -136,7 +136,7 @@ class Swarm {
     });
   }
 
-  #tellAll(): void {
+  #wakeAll(): void {
     const waking = this.#wake;
     this.#wake = [];
     for (const wake of waking) wake();
@@ -149,29 +149,29 @@ class Swarm {
  */
 const swarmsOf = oncePer((_run: object) => new Map<string, Swarm>());
 
-/** Whether hosts pass a file on to each other. */
+/** Whether a file is distributed from peer to peer. */
 export function isSpread(upload: Upload, file: LocalFile): boolean {
-  return upload.spread !== undefined && upload.spread.peers >= fewestPeers && file.size >= spreadFromBytes;
+  return upload.spread !== undefined && upload.spread.peers >= minPeers && file.size >= spreadFromBytes;
 }
 
-/** Brings a file to a host, from another one or directly. @throws what `ways.direct` throws */
-export async function bringSpread(
+/** Transfers a file to a host, from a peer or directly. @throws the errors of `methods.direct` */
+export async function spreadFile(
   session: HostSession,
   upload: Upload,
   file: LocalFile,
-  ways: Ways,
+  methods: TransferMethods,
 ): Promise<void> {
   const named = upload.spread?.address ?? '';
   const address = isIP(named) ? named : await addressReached(session);
   // Without an address other hosts cannot reach it.
-  if (address === '') return ways.direct(() => {});
+  if (address === '') return methods.direct(() => {});
   const swarm = kept(swarmsOf(session.clock), file.sha256, () => new Swarm());
-  await swarm.bring({ session, address, path: upload.path, sizeBytes: file.size }, ways);
+  await swarm.bring({ session, address, path: upload.path, sizeBytes: file.size }, methods);
 }
 
 /**
- * The address at which ssh reached the host, from sshd. Names are not looked up: with `airgap_dir` no name server may be asked.
- * Empty if sshd does not tell it.
+ * The address at which ssh reached the host, from sshd. Names are not looked up: with `airgap_dir` no DNS server may be contacted. Empty
+ * if sshd does not report it.
  */
 async function addressReached(session: HostSession): Promise<string> {
   try {
@@ -191,20 +191,20 @@ function serverLifeS(sizeBytes: number): number {
 }
 
 async function serve(
-  donor: Donor,
+  seeder: Seeder,
 ): Promise<{ readonly offer: Offer; readonly stop: () => Promise<void> } | undefined> {
-  const lifeS = serverLifeS(donor.sizeBytes);
+  const lifeS = serverLifeS(seeder.sizeBytes);
   const secret = randomBytes(24).toString('hex');
   const stdin = new PassThrough();
-  let said = '';
+  let stdout = '';
   const { promise: listening, resolve: onPort } = deferred<number | undefined>();
-  const ended = donor.session
-    .runBeside(serveScript(donor.address, donor.path, secret, scaled(lifeS)), {
+  const ended = seeder.session
+    .runBeside(serveScript(seeder.address, seeder.path, secret, scaled(lifeS)), {
       stdin,
       deadlineMs: lifeS * 1000,
       onStdout: (chunk) => {
-        said += chunk.toString('latin1');
-        const port = /^port (\d+)\n/.exec(said)?.[1];
+        stdout += chunk.toString('latin1');
+        const port = /^port (\d+)\n/.exec(stdout)?.[1];
         if (port !== undefined) onPort(Number(port));
       },
     })
@@ -224,5 +224,5 @@ async function serve(
     stdin.end();
     return undefined;
   }
-  return { offer: { address: donor.address, port, secret }, stop };
+  return { offer: { address: seeder.address, port, secret }, stop };
 }

@@ -6,7 +6,7 @@ const places = new Map<number, LimitFunction>();
 const buckets = new Map<number, Bucket>();
 
 /** Runs `work` as soon as fewer uploads than allowed are running in this process. */
-export function whenItsTurn<Result>(
+export function withUploadSlot<Result>(
   pace: UploadPace | undefined,
   work: () => Promise<Result>,
 ): Promise<Result> {
@@ -14,8 +14,8 @@ export function whenItsTurn<Result>(
   return kept(places, pace.atOnce, () => pLimit(pace.atOnce))(work);
 }
 
-/** Resolves when so many more bytes may be sent. */
-export async function untilAllowed(bytes: number, pace: UploadPace | undefined): Promise<void> {
+/** Resolves when the rate limit allows sending `bytes`. */
+export async function awaitBandwidth(bytes: number, pace: UploadPace | undefined): Promise<void> {
   const rate = pace?.bytesPerSecond;
   if (rate !== undefined) await kept(buckets, rate, () => new Bucket(rate)).take(bytes);
 }

@@ -8,10 +8,10 @@ export const exits = { damaged: 65, incomplete: 66, full: 67, invalid: 68 } as c
 /** An incomplete file is kept from this size on. */
 const resumedFromBytes = 1024 * 1024;
 
-/** From this size on the sum is computed while the file arrives: on a slow processor it takes as long as the transfer. */
+/** From this size on the checksum is computed while the file arrives: on a slow processor it takes as long as the transfer. */
 const summedAlongFromBytes = 8 * 1024 * 1024;
 
-/** While a file arrives, it is flushed to the disk each time that so much of it is waiting in memory. */
+/** While a file arrives, it is flushed to the disk whenever this many bytes are unflushed. */
 const flushedEveryBytes = 64 * 1024 * 1024;
 
 /** The name of an incomplete file on a host. It depends on the content, so that a later attempt finds it. */
@@ -25,10 +25,10 @@ function stagedPrefix(path: string): string {
 }
 
 /**
- * Receives a file beside its place, checks it and renames it. The first line of output is `have N`, the number of bytes that are
+ * Receives a file beside its destination, checks it and renames it. The first line of output is `have N`, the number of bytes that are
  * there already.
- * @param fill adds the missing bytes to `$part`, which has `$have` of `$want` bytes. It may use stdin and stdout. If it fails,
- * the script ends with its exit status
+ * @param fill adds the missing bytes to `$part`, which has `$have` of `$want` bytes. It may use stdin and stdout. If it fails, the script
+ * ends with its exit status
  */
 export function receiveScript(upload: Upload, file: LocalFile, fill: ShellScript): ShellScript {
   return lines(
@@ -63,9 +63,9 @@ const filledThenSummed = sh`if [ "$have" -lt "$want" ]; then fill || exit $?; fi
 sum=$(summed < "$part")`;
 
 /**
- * Sums the file while it is written. `beat` sends a line every 0.1 s, and for each one the reader sums what the file has by then.
- * The last line is the exit status of `fill`. `beat` also flushes the file in steps, so that neither its end nor a database on
- * the same disk waits long.
+ * Checksums the file while it is written. `beat` sends a line every 0.1 s, and for each one the reader hashes the new bytes. The last
+ * line is the exit status of `fill`. `beat` also flushes the file in steps, so that neither the final flush nor a database on the same
+ * disk waits long.
  */
 const filledAndSummed = sh`: >> "$part"
 beat() {
@@ -100,7 +100,7 @@ sum=$(
 exec 3<&- 5>&-
 case "$sum" in over*) sum=\${sum#over }; exit "\${sum%%[!0-9]*}" ;; esac`;
 
-/** Checks `$part`, whose sum is `$sum`, and renames it. */
+/** Checks `$part`, whose checksum is `$sum`, and renames it. */
 function landPart(upload: Upload, file: LocalFile): ShellScript {
   return lines(
     sh`[ "$(stat -c %s -- "$part")" = "$want" ] || { [ "$want" -ge ${resumedFromBytes} ] || rm -f -- "$part"; exit ${exits.incomplete}; }

@@ -9,16 +9,16 @@ import type { HostSession } from '../hosts/host-session.ts';
 import { resumed } from '../hosts/resume.ts';
 import { fetchScript, noToolExit } from './file-server-script.ts';
 import { type LocalFile, readSize } from './local-file.ts';
-import { bringSpread, type Fetched, isSpread, type Offer } from './spread.ts';
-import { untilAllowed, whenItsTurn } from './upload-pace.ts';
+import { type Fetched, isSpread, type Offer, spreadFile } from './spread.ts';
+import { awaitBandwidth, withUploadSlot } from './upload-pace.ts';
 import { exits, receiveScript } from './upload-script.ts';
 
-/** A paced upload goes in smaller pieces, so that a slow line stays usable for others in between. */
+/** A paced upload uses smaller chunks, so that a slow link stays usable for other traffic. */
 const pacedReadSize = 64 * 1024;
 
-const toldEveryMs = 100;
+const progressEveryMs = 100;
 
-/** The slowest line for which deadlines are long enough: they grow with the size of the file. */
+/** The slowest link for which deadlines are long enough: they grow with the size of the file. */
 export const slowestBytesPerMs = 50;
 
 function slowest(pace: UploadPace | undefined): number {
@@ -27,33 +27,33 @@ function slowest(pace: UploadPace | undefined): number {
 }
 
 /**
- * How many pieces of memory are used in turn. The streams hold at most three, because ssh2 stops at 2 MiB, and one is being
+ * The number of buffers that are reused in rotation. The streams hold at most three, because ssh2 stops at 2 MiB, and one is being
  * filled. New memory for each read would take a seventh more CPU time.
  */
-const piecesInTurn = 6;
+const bufferCount = 6;
 
 /** The bytes of a file, from the byte that the host asks for. */
 async function* chunksOf(
   file: LocalFile,
-  desiredFrom: Promise<number | undefined>,
+  resumeOffset: Promise<number | undefined>,
   pace: UploadPace | undefined,
   onProgress: (arrivedBytes: number) => void,
 ): AsyncGenerator<Buffer> {
-  const from = await desiredFrom;
+  const from = await resumeOffset;
   if (from === undefined || from >= file.size) return;
   const isPaced = pace?.bytesPerSecond !== undefined;
   const pieces: Buffer[] = [];
   const handle = await open(file.path);
   try {
-    for (let sent = from, turn = 0; sent < file.size; turn = (turn + 1) % piecesInTurn) {
-      // Streams hold more than six small pieces, so these are not reused.
+    for (let sent = from, turn = 0; sent < file.size; turn = (turn + 1) % bufferCount) {
+      // Streams hold more than six small chunks, so these are not reused.
       const piece = isPaced
         ? Buffer.allocUnsafe(pacedReadSize)
         : (pieces[turn] ?? Buffer.allocUnsafeSlow(Math.min(readSize, file.size)));
       if (!isPaced) pieces[turn] = piece;
       const { bytesRead } = await handle.read(piece, 0, Math.min(piece.length, file.size - sent), sent);
       if (bytesRead === 0) return;
-      await untilAllowed(bytesRead, pace);
+      await awaitBandwidth(bytesRead, pace);
       yield piece.subarray(0, bytesRead);
       sent += bytesRead;
       onProgress(sent);
@@ -63,21 +63,20 @@ async function* chunksOf(
   }
 }
 
-/** One file on its way to one host. */
+/** One upload to one host. */
 interface Sending {
   readonly session: HostSession;
   readonly upload: Upload;
   readonly file: LocalFile;
-  /** Without the time for the bytes themselves. */
+  /** Excludes the transfer time, which is added by file size. */
   readonly deadlineMs: number;
   readonly onProgress: (arrivedBytes: number) => void;
 }
 
 /**
- * Brings a file to a host. After a lost connection it continues with the bytes that are missing, also if an earlier run left the
- * others.
- * @throws FleetError UPLOAD_DAMAGED if other bytes arrived than were sent, UPLOAD_NO_SPACE before anything is sent,
- * UPLOAD_REFUSED by `validate`, UPLOAD_FAILED with the host's own words
+ * Uploads a file to a host. It resumes after a lost connection, and from a partial file that an earlier run left.
+ * @throws FleetError UPLOAD_DAMAGED on a checksum mismatch, UPLOAD_NO_SPACE before anything is sent, UPLOAD_REFUSED by `validate`,
+ * UPLOAD_FAILED with the host's output
  */
 export async function uploadFile(
   session: HostSession,
@@ -91,11 +90,11 @@ export async function uploadFile(
     upload,
     file,
     deadlineMs,
-    onProgress: nowAndThen(file.size, onProgress),
+    onProgress: throttledProgress(file.size, onProgress),
   };
   const direct = (onMoved: (isAll: boolean) => void): Promise<void> =>
-    whenItsTurn(upload.pace, () =>
-      sendUntilThere({
+    withUploadSlot(upload.pace, () =>
+      sendWithResume({
         ...sending,
         onProgress: (arrived) => {
           onMoved(arrived === file.size);
@@ -104,24 +103,24 @@ export async function uploadFile(
       }),
     );
   if (!isSpread(upload, file)) return direct(() => {});
-  await bringSpread(session, upload, file, { direct, fetch: (offer) => fetchFromHost(sending, offer) });
+  await spreadFile(session, upload, file, { direct, fetch: (offer) => fetchFromHost(sending, offer) });
 }
 
 /** Reports progress at most every 100 ms, and at the end, because each report is kept in the journal. */
-export function nowAndThen(
+export function throttledProgress(
   size: number,
   onProgress: (arrivedBytes: number) => void,
 ): (arrivedBytes: number) => void {
-  let toldAt = Number.NEGATIVE_INFINITY;
+  let reportedAt = Number.NEGATIVE_INFINITY;
   return (arrived) => {
     const now = performance.now();
-    if (arrived < size && now - toldAt < toldEveryMs) return;
-    toldAt = now;
+    if (arrived < size && now - reportedAt < progressEveryMs) return;
+    reportedAt = now;
     onProgress(arrived);
   };
 }
 
-/** Lets the host fetch the whole file from another one. If that breaks off, the rest is sent directly. */
+/** Lets the host fetch the whole file from another one. If that is interrupted, the rest is sent directly. */
 async function fetchFromHost(
   { session, upload, file, deadlineMs, onProgress }: Sending,
   { address, port, secret }: Offer,
@@ -144,7 +143,7 @@ async function fetchFromHost(
   }
 }
 
-async function sendUntilThere(sending: Sending): Promise<void> {
+async function sendWithResume(sending: Sending): Promise<void> {
   let begun = 0;
   let isSecond = false;
   const attempt = async (): Promise<void> => {
@@ -153,7 +152,7 @@ async function sendUntilThere(sending: Sending): Promise<void> {
     });
     if (answer.code === 0) return;
     if (answer.code !== exits.damaged || begun === 0 || isSecond) throw uploadFailed(sending, answer);
-    // The part from before may not fit, if the script of a lost connection was still writing to it: once more, from the start.
+    // The partial file may be corrupt, if the script of a lost connection was still writing to it: retry once from the start.
     isSecond = true;
     await attempt();
   };
@@ -164,7 +163,7 @@ async function send(
   { session, upload, file, deadlineMs, onProgress }: Sending,
   onBegin: (have: number) => void,
 ): Promise<Answer> {
-  const { promise: desiredFrom, resolve: begin } = deferred<number | undefined>();
+  const { promise: resumeOffset, resolve: begin } = deferred<number | undefined>();
   let stdout = '';
   const onStdout = (chunk: Buffer): void => {
     stdout += chunk.toString('utf8');
@@ -177,7 +176,7 @@ async function send(
     const answer = await session.runBeside(
       receiveScript(upload, file, sh`cat >> "$part" || { rm -f -- "$part"; exit 1; }`),
       {
-        stdin: Readable.from(chunksOf(file, desiredFrom, upload.pace, onProgress), { objectMode: false }),
+        stdin: Readable.from(chunksOf(file, resumeOffset, upload.pace, onProgress), { objectMode: false }),
         deadlineMs: deadlineMs + file.size / slowest(upload.pace),
         onStdout,
       },
@@ -189,40 +188,40 @@ async function send(
 }
 
 function uploadFailed({ session: { host }, upload, file }: Sending, answer: Answer): FleetError {
-  const words = answer.stdout.trim() || answer.stderr.trim() || `exit status ${answer.code}`;
+  const output = answer.stdout.trim() || answer.stderr.trim() || `exit status ${answer.code}`;
   switch (answer.code) {
     case exits.damaged:
       return new FleetError({
         code: 'UPLOAD_DAMAGED',
-        message: `${upload.path} arrived damaged: ${words}, sent was ${file.sha256}`,
+        message: `${upload.path} arrived damaged: ${output}, expected ${file.sha256}`,
         host,
         fix: 'Run again; if it happens again, check the network and the memory of both machines.',
       });
     case exits.full:
       return new FleetError({
         code: 'UPLOAD_NO_SPACE',
-        message: `there is no room for ${upload.path}: ${words}`,
+        message: `not enough disk space for ${upload.path}: ${output}`,
         host,
-        fix: 'Make room on the host, then run again. Nothing was sent.',
+        fix: 'Free disk space on the host, then run again. Nothing was sent.',
       });
     case exits.invalid:
       return new FleetError({
         code: 'UPLOAD_REFUSED',
-        message: `${file.path} was not put at ${upload.path}: ${words}`,
+        message: `${file.path} was not put at ${upload.path}: ${output}`,
         host,
-        fix: 'Put the right file there, then run again. What was at the place is untouched.',
+        fix: 'Provide a valid file, then run again. The existing file on the host is unchanged.',
       });
     case exits.incomplete:
       return new FleetError({
         code: 'UPLOAD_FAILED',
         message: `${file.path} ended before its ${file.size} bytes were sent`,
         host,
-        fix: 'Run again when nobody writes to the file: sending continues where it stopped.',
+        fix: 'Run again when no process is writing to the file: the upload resumes where it stopped.',
       });
     default:
       return new FleetError({
         code: 'UPLOAD_FAILED',
-        message: `${upload.path} could not be written: ${words}`,
+        message: `${upload.path} could not be written: ${output}`,
         host,
         fix: `Check free space and permissions of ${upload.path} on the host.`,
       });

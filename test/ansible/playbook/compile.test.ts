@@ -159,7 +159,7 @@ describe('plays', () => {
     await compiled(playbook, { prompt, extraVars: { pin: 'x' } });
     expect(asked).toHaveLength(1);
     expect(await problemsOf('- hosts: all\n  vars_prompt: [{name: pin}]\n')).toEqual([
-      "PLAYBOOK_PROMPT 2:17 'pin' must be asked for, and there is no terminal | Give it with -e pin=…, or run on a terminal.",
+      "PLAYBOOK_PROMPT 2:17 'pin' needs a prompt, but there is no terminal | Give it with -e pin=…, or run on a terminal.",
     ]);
   });
 

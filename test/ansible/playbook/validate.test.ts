@@ -97,7 +97,7 @@ describe('an error has its place and a suggestion', () => {
     [
       'a word without =',
       inPlay('copy: a b'),
-      "PLAYBOOK_ARGS 3:13 'copy' takes arguments by name; 'a' has none",
+      "PLAYBOOK_ARGS 3:13 'copy' takes arguments by name; 'a' has no name",
     ],
     [
       'a list of arguments',
@@ -162,7 +162,7 @@ describe('an error has its place and a suggestion', () => {
     [
       'a meta that fleet cannot do',
       inPlay('meta: refresh_inventory'),
-      "PLAYBOOK_META 3:13 'meta: refresh_inventory' is not supported: the inventory is read once, at the start | Put the tasks after it into a playbook of their own",
+      "PLAYBOOK_META 3:13 'meta: refresh_inventory' is not supported: the inventory is read once, at the start | Move the tasks after it into a separate playbook",
     ],
     ['a missing file', inPlay('import_tasks: nix.yml'), "PLAYBOOK_FILE_MISSING 3:21 no file 'nix.yml'"],
     [

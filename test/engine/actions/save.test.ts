@@ -72,9 +72,9 @@ describe('of a link, the target is written', () => {
     [
       'a folder that is missing',
       '/nowhere/kube/config',
-      /is a link to \/nowhere\/kube\/config, and there is no folder \/nowhere\/kube/,
+      /is a link to \/nowhere\/kube\/config, but the directory \/nowhere\/kube does not exist/,
     ],
-    ['itself', 'config', /in a circle/],
+    ['itself', 'config', /symlink loop/],
   ])('but not of one into %s', async (_what, target, message) => {
     link(target, at('.kube/config'));
     await expect(edit(at('.kube/config'))).rejects.toThrow(message);

@@ -2,7 +2,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { FleetError } from '../../../src/core/errors.ts';
 import { raw } from '../../../src/core/shell.ts';
 import { waitUntil } from '../../../src/engine/action.ts';
-import { keepAnswer, waitUntilHolds } from '../../../src/engine/actions/wait.ts';
+import { storeWaitResult, waitUntilHolds } from '../../../src/engine/actions/wait.ts';
 import { afterWave } from '../../../src/engine/rolling/after-wave.ts';
 import type { RolloutWave } from '../../../src/engine/rolling/waves.ts';
 import type { RunContext } from '../../../src/engine/run-context.ts';
@@ -22,7 +22,7 @@ async function waited(host: ReturnType<typeof answering>, more: object = {}): Pr
   const { signal } = new AbortController();
   const wait = waitUntil({ ...isReady, everyMs: 1, ...more });
   const known = await waitUntilHolds(wait, host.session, signal, (why) => reasons.push(why));
-  keepAnswer(wait, known, host.session);
+  storeWaitResult(wait, known, host.session);
   return reasons;
 }
 
@@ -98,7 +98,7 @@ describe('a wait', () => {
     it('ends after two minutes, with the reason', async () => {
       await expect(waited(slow(['off', lost]), long)).rejects.toMatchObject({
         code: 'CONNECT_TIMED_OUT',
-        message: 'the host has been out of reach for 150 s, during the wait for it: no login',
+        message: 'the host has been unreachable for 150 s, during the wait for it: no login',
       });
     });
 

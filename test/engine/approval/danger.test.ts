@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { raw, sh } from '../../../src/core/shell.ts';
 import type { Action } from '../../../src/engine/action.ts';
-import { dangersInDoubt, dangersOf } from '../../../src/engine/approval/detect-dangers.ts';
+import { dangersOf, possibleDangers } from '../../../src/engine/approval/detect-dangers.ts';
 
 const script = (text: string): Action => ({ kind: 'run', what: 'work', script: raw(text) });
 
@@ -55,14 +55,14 @@ describe('a task that is decided later', () => {
   test.each([[{ path: '/srv', state: 'absent' }], ['rm -rf {{ old }}'], [{ prune: true }]])(
     'may remove: %j',
     (args) => {
-      expect(dangersInDoubt('Clean', args)).toHaveLength(1);
+      expect(possibleDangers('Clean', args)).toHaveLength(1);
     },
   );
 
   test.each([[{ path: '/srv', state: 'directory' }], ['uptime'], [{ prune: false }], [undefined]])(
     'removes nothing: %j',
     (args) => {
-      expect(dangersInDoubt('Clean', args)).toEqual([]);
+      expect(possibleDangers('Clean', args)).toEqual([]);
     },
   );
 });

@@ -73,10 +73,10 @@ const name = 'http://mirror.localhost:T/k3s';
 const address = 'http://127.0.0.1:T/k3s';
 
 type Row = readonly [environment: string, url: string, isProxied: boolean];
-const sparing = (list: string, url: string, isSpared: boolean): Row => [
+const sparing = (list: string, url: string, matchesNoProxy: boolean): Row => [
   `${through}|no_proxy=${list}`,
   url,
-  !isSpared,
+  !matchesNoProxy,
 ];
 const rows: readonly Row[] = [
   ['', name, false],
@@ -188,10 +188,10 @@ describe('the address of a proxy', () => {
   });
 
   it.each([
-    ['http://me:p@ss@proxy:3128', /http_proxy holds no address/],
-    ['http://me:p/ss@proxy:3128', /http_proxy holds no address/],
-    [' http://proxy:3128', /http_proxy holds no address/],
-    ['proxy:99999', /http_proxy holds no address/],
+    ['http://me:p@ss@proxy:3128', /http_proxy is not a valid proxy URL/],
+    ['http://me:p/ss@proxy:3128', /http_proxy is not a valid proxy URL/],
+    [' http://proxy:3128', /http_proxy is not a valid proxy URL/],
+    ['proxy:99999', /http_proxy is not a valid proxy URL/],
     ['socks5h://me:pass@proxy:1080', /http_proxy names a socks5h proxy/],
   ])('%s is refused without its password', async (address, message) => {
     vi.stubEnv('http_proxy', address);

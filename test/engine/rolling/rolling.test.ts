@@ -410,7 +410,7 @@ describe('a rolling play', () => {
       expect(order(where.folder)).toEqual(done);
       const [failed] = only(events, 'run-failed');
       expect(failed?.error.code ?? result.status).toBe(ending);
-      expect(questions).toEqual(answer === undefined ? [] : ['Paused after the canary a. Go on?']);
+      expect(questions).toEqual(answer === undefined ? [] : ['Paused after the canary a. Continue?']);
       expect(only(events, 'wave-paused').map((event) => event.after)).toEqual([after]);
       // The next run continues with the hosts that are left.
       const again = await applied(where, rolling(once), { ...two, waves: pausing(pause) });
