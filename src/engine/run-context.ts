@@ -3,13 +3,13 @@ import type { FleetError } from '../core/errors.ts';
 import type { Approval } from './approval/approval.ts';
 import type { EmitEvent } from './event.ts';
 import type { ActionClock } from './facts/action-clock.ts';
-import type { PredictedFacts } from './facts/foresight.ts';
-import type { ControlFacts } from './hosts/control-answers.ts';
+import type { PredictedFacts } from './facts/predicted-facts.ts';
+import type { ControlFacts } from './hosts/control-facts.ts';
 import type { HostSession } from './hosts/host-session.ts';
 import type { Task, TaskBecome } from './play.ts';
 import type { Intent } from './rolling/waves.ts';
 import type { RunOptions } from './run-options.ts';
-import type { Barrier } from './tasks/meeting.ts';
+import type { Barrier } from './tasks/barrier.ts';
 
 /** The value for `register`: plain data, including `changed` and `failed`. */
 export type TaskResult = Record<string, unknown>;

@@ -5,7 +5,7 @@ import { REFUSED_FOR_MS } from '../../ssh/faults.ts';
 import type { EmitEvent } from '../event.ts';
 import type { Fact } from '../fact.ts';
 import { ActionClock } from '../facts/action-clock.ts';
-import { PredictedFacts } from '../facts/foresight.ts';
+import { PredictedFacts } from '../facts/predicted-facts.ts';
 import type { Host } from '../fleet.ts';
 import type { TaskBecome } from '../play.ts';
 import { HostSession } from './host-session.ts';

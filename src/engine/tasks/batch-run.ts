@@ -2,8 +2,8 @@ import pLimit from 'p-limit';
 import type { Host } from '../fleet.ts';
 import type { Play } from '../play.ts';
 import type { BatchShared, RunContext } from '../run-context.ts';
+import { Barrier, meets } from './barrier.ts';
 import { HostRun } from './host-run.ts';
-import { Barrier, meets } from './meeting.ts';
 
 export function newShared(barrier: Iterable<string>, forks = 1): BatchShared {
   return {

@@ -9,8 +9,8 @@ import {
   type Queries,
 } from '../fact.ts';
 import type { Known } from '../facts/fact-store.ts';
-import type { FactNames, PredictedFacts } from '../facts/foresight.ts';
 import { type Guard, guardOf } from '../facts/guard.ts';
+import type { FactNames, PredictedFacts } from '../facts/predicted-facts.ts';
 import type { Host } from '../fleet.ts';
 import type { HostSession } from '../hosts/host-session.ts';
 import type { Task } from '../play.ts';

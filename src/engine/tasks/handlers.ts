@@ -1,6 +1,6 @@
 import type { Variables } from '../fleet.ts';
 import type { Task } from '../play.ts';
-import type { Position } from './meeting.ts';
+import type { Position } from './barrier.ts';
 import { templatedName } from './prepare.ts';
 
 /** The handlers that a host knows in a play, and which of them were notified. */

@@ -3,9 +3,9 @@ import { kept } from '../../core/once-per.ts';
 import type { Variables } from '../fleet.ts';
 import type { Task } from '../play.ts';
 import type { BatchShared } from '../run-context.ts';
+import type { Position } from './barrier.ts';
 import { TaskFailed } from './failed-task.ts';
 import { type HostTasks, pending } from './host-tasks.ts';
-import type { Position } from './meeting.ts';
 
 /** Coordinates a host with the others of its batch, for `run_once`, `throttle` and the prompts of `--step`. */
 export class SharedTasks {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { PredictedFacts } from '../../../src/engine/facts/foresight.ts';
+import { PredictedFacts } from '../../../src/engine/facts/predicted-facts.ts';
 
 const root = {};
 const named = (key: string, more = {}) => ({ key, physicalKey: key, subjects: [], user: root, ...more });
