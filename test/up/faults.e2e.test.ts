@@ -259,7 +259,7 @@ describe('one server and an agent', () => {
     await lab.nodes.writeInventory();
     const problem = failures(second)['server-1'];
     expect(problem).toMatchObject({ code: 'LOCKED', host: 'server-1' });
-    expect(problem?.message).toMatch(new RegExp(`another run is at work.*process ${first.pid}\\b`));
+    expect(problem?.message).toMatch(new RegExp(`another run holds the lock.*process ${first.pid}\\b`));
     expect(problem?.fix).toMatch(/Wait until it has ended/);
     expect(endedAs(second.events, 'changed')).toEqual([]);
 

@@ -200,7 +200,7 @@ spec:
     expect(others).toEqual([]);
     expect(failed).toMatchObject({ host: 'agent-2', error: { step: 'k3s_stage' } });
     expect(failed?.error.message).toMatch(
-      /no room for \/usr\/local\/bin\/.*KiB are needed, \d+ KiB are free/,
+      /not enough disk space for \/usr\/local\/bin\/.*KiB are needed, \d+ KiB are free/,
     );
     expect(await lab.versions()).toEqual({ ...all(first), 'server-1': patch });
     expect(await lab.cordoned()).toEqual([]);

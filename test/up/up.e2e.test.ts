@@ -269,7 +269,7 @@ describe('three servers and two agents', () => {
     const failed = ofKind(second.events, 'host-failed').find(({ host }) => host === 'agent-2');
     expect(failed?.error).toMatchObject({
       code: 'LOCKED',
-      message: expect.stringMatching(`at work on server-2: .*process ${first.pid}\\b`),
+      message: expect.stringMatching(`holds the lock on server-2: .*process ${first.pid}\\b`),
     });
     const done = await first.ended;
     expect(done.code, done.stderr).toBe(0);

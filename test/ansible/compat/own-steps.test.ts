@@ -124,7 +124,7 @@ describe('a step of a user', () => {
 describe('a file of steps that is wrong is refused with its line:', () => {
   const good = "args: args({}), summary: 's', examples: ['- x:'], look: () => ({}), plan: () => ({})";
   const cases: readonly (readonly [string, string, string])[] = [
-    ['no steps', 'export const step = 1;\n', "1:1 it exports no function 'steps'"],
+    ['no steps', 'export const step = 1;\n', "1:1 the file exports no function 'steps'"],
     ['no list', '\nexport const steps = () => 1;\n', "2:14 'steps' must return a list"],
     ['a syntax error', 'export const steps = () => [\n', 'the file cannot be loaded'],
     ['an error while loading', '\n\nnull.x;\n', '3:6 the file cannot be loaded'],
