@@ -11,13 +11,13 @@ export async function writeWhole(path: string, content: string | Buffer, mode = 
   await writeAtomically(path, content, mode, partOf(path));
 }
 
-/** The list for these files, with their versions and architectures. */
+/** The bundle.json for these files, with their versions and architectures. */
 export function listOf(files: readonly BundleFile[], origin: string, madeAt: Date): AirgapBundle {
   const named = new Set(files.flatMap(({ version }) => (version === undefined ? [] : [version])));
   const versions = [...named].map(mustParseVersion).sort(compareVersions);
   const architectures = new Set(files.flatMap(({ arch }) => (arch === undefined ? [] : [arch as K3sArch])));
   return {
-    // Earlier versions of fleet open only lists of format 1.
+    // Earlier versions of fleet read only format 1.
     format: files.some(({ kind }) => kind === 'fleet') ? 2 : 1,
     madeAt: madeAt.toISOString(),
     origin,
@@ -34,14 +34,14 @@ export async function writeList(folder: string, bundle: AirgapBundle): Promise<s
   return text;
 }
 
-/** The list of a bundle. @throws FleetError NO_BUNDLE, AIRGAP_BUNDLE */
-export async function mustHaveList(folder: string): Promise<AirgapBundle> {
+/** Reads bundle.json. @throws FleetError NO_BUNDLE, AIRGAP_BUNDLE */
+export async function requireBundleList(folder: string): Promise<AirgapBundle> {
   const bundle = await bundleOf(folder);
   if (bundle !== undefined) return bundle;
   throw usageError({
     code: 'NO_BUNDLE',
     message: `${folder} has no ${bundleListName}`,
     where: { file: folder },
-    fix: 'Name a folder that fleet airgap pull has written.',
+    fix: 'Specify a directory created by fleet airgap pull.',
   });
 }

@@ -22,10 +22,10 @@ const [newline, blank, dash, hash, brace] = [...Buffer.from('\n -#{')] as [
 ];
 
 /**
- * The entries of a chart that can have a version, or the first five if none can; all without a version. Indexes have 20 MB and more, and reading them as YAML
+ * The entries of a chart that may match a version, or the first five if none does; all if no version is given. Indexes have 20 MB and more, and reading them as YAML
  * takes a second and 70 MB of memory for each megabyte. So only these entries are read, found by their indentation, as `helm repo index`
  * and the usual servers write it. Other forms are read as a whole.
- * @throws Error if it is no index
+ * @throws Error if it is not a chart index
  * @see https://helm.sh/docs/topics/chart_repository/#the-index-file
  */
 export function chartEntries(
@@ -54,13 +54,13 @@ export function chartEntries(
   });
 }
 
-/** Aliases could exhaust the memory. All values stay texts, so that `version: 1.10` keeps its zero. */
+/** Aliases could exhaust the memory. All values stay strings, so that `version: 1.10` keeps its zero. */
 function read(text: string): unknown {
   return parse(text, { maxAliasCount: 0, schema: 'failsafe', logLevel: 'error' });
 }
 
 function ofChart(index: unknown, name: string): readonly ChartEntry[] {
-  // A page with an error is YAML too.
+  // An HTTP error page may be valid YAML too.
   if (typeof index !== 'object' || index === null || !('entries' in index)) throw new Error('no entries');
   const entries = (index.entries || {}) as Readonly<Record<string, readonly ChartEntry[] | undefined>>;
   return entries[name] ?? [];
@@ -92,7 +92,7 @@ function itemsOf(index: Buffer, range: Range): readonly Range[] {
   return starts.map((from, position) => ({ from, to: starts[position + 1] ?? range.to }));
 }
 
-/** All lines but empty ones, comments and the marks between documents. */
+/** All lines but empty ones, comments and document separators. */
 function* linesOf(index: Buffer, { from, to }: Range): Generator<Range & { readonly indentation: number }> {
   for (let at = from; at < to; ) {
     const end = index.indexOf(newline, at);

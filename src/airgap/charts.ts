@@ -13,15 +13,15 @@ import { type HelmRepository, helmRepository } from './helm-settings.ts';
 import {
   type OnBytes,
   type PlannedFile,
-  type PullPlace,
+  type PullContext,
   pullFile,
-  refuseTwice,
+  rejectDuplicatePaths,
   settled,
 } from './pull-place.ts';
 import { hexOf, type Registries } from './registry.ts';
 import { type Password, passwordAccess, webTrusting } from './registry-access.ts';
 
-/** How to log in where a chart is, if that needs more than the settings of this machine. */
+/** Credentials and CA for a chart's source, if the local Helm and Docker settings are not enough. */
 interface ChartLogin {
   readonly credentials?: Password | undefined;
   readonly caFile?: string | undefined;
@@ -36,10 +36,10 @@ export type ChartRequest = ChartLogin &
         readonly version: string | undefined;
       } & (
         | /** The repository of an OCI registry, without `oci://`. */ { readonly oci: string }
-        | /** The address of the folder with index.yaml. */ { readonly repository: string }
+        | /** The URL of the directory with index.yaml. */ { readonly repository: string }
         | /** Its name in `helm repo list`. */ { readonly alias: string }
       ))
-    | /** The address of an archive. */ { readonly url: string }
+    | /** The URL of a chart archive. */ { readonly url: string }
   );
 type NamedChart = Exclude<ChartRequest, { readonly url: string }>;
 
@@ -49,7 +49,7 @@ interface FoundChart {
   fetch(target: string, onBytes: OnBytes): Promise<void>;
 }
 
-/** The lists of public repositories have up to 20 MB. */
+/** The indexes of public repositories have up to 20 MB. */
 const largestIndexBytes = 128 * 1024 * 1024;
 /** Most charts have less than 1 MB, and Helm stores none above 1.5 MB. */
 const largestChartBytes = 32 * 1024 * 1024;
@@ -57,11 +57,11 @@ const chartLayer = 'application/vnd.cncf.helm.chart.content.v1.tar+gzip';
 
 /** `oci://HOST/PATH/NAME@VERSION`, `https://HOST/PATH/NAME@VERSION` or `ALIAS/NAME@VERSION`. @throws FleetError CHART_NAME */
 export function parseChart(text: string): ChartRequest {
-  const [, place = '', name = '', version = ''] = /^(.+)\/([A-Za-z0-9][\w.-]*)@([\w.+-]+)$/.exec(text) ?? [];
-  const isUrl = /^https?:\/\/[^/@]+/.test(place);
-  if (place.startsWith('oci://')) return { name, version, oci: `${place.slice('oci://'.length)}/${name}` };
-  if (isUrl) return { name, version, repository: place };
-  if (place !== '' && !/[:/]/.test(place)) return { name, version, alias: place };
+  const [, source = '', name = '', version = ''] = /^(.+)\/([A-Za-z0-9][\w.-]*)@([\w.+-]+)$/.exec(text) ?? [];
+  const isUrl = /^https?:\/\/[^/@]+/.test(source);
+  if (source.startsWith('oci://')) return { name, version, oci: `${source.slice('oci://'.length)}/${name}` };
+  if (isUrl) return { name, version, repository: source };
+  if (source !== '' && !/[:/]/.test(source)) return { name, version, alias: source };
   throw usageError({
     code: 'CHART_NAME',
     message: `${JSON.stringify(text)} does not name a chart and its version`,
@@ -70,47 +70,46 @@ export function parseChart(text: string): ChartRequest {
 }
 
 /**
- * Fetches charts into the folder charts/, and checks them against the sums of their repositories. Two wishes may mean the same chart.
+ * Fetches charts into charts/, and verifies them against the checksums of their repositories. Two requests may resolve to the same chart.
  * @throws FleetErrors
  */
 export async function pullCharts(
   charts: readonly ChartRequest[],
   registries: Registries,
   options: WebOptions,
-  place: PullPlace,
+  pull: PullContext,
 ): Promise<readonly BundleFile[]> {
   const found = await settled(
     charts.map((chart) => {
-      if ('url' in chart) return atAddress(chart, options, place);
+      if ('url' in chart) return fromUrl(chart, options, pull);
       return 'oci' in chart
-        ? fromRegistry(chart, registries, place)
-        : fromRepository(chart, registries, options, place);
+        ? fromRegistry(chart, registries, pull)
+        : fromRepository(chart, registries, options, pull);
     }),
   );
-  const different = new Map(found.map((chart) => [`${chart.file.path} ${chart.file.sha256}`, chart]));
-  refuseTwice([...different.values()].map(({ file }) => file.path));
-  return settled(
-    [...different.values()].map(({ file, fetch }) =>
-      pullFile(place, file, (target, onBytes) => fetch(target, onBytes)),
-    ),
-  );
+  const unique = new Map(found.map((chart) => [`${chart.file.path} ${chart.file.sha256}`, chart]));
+  rejectDuplicatePaths([...unique.values()].map(({ file }) => file.path));
+  return settled([...unique.values()].map(({ file, fetch }) => pullFile(pull, file, fetch)));
 }
 
-/** Nobody publishes a sum for such a chart, so its bytes are taken as they are. */
-async function atAddress(
+/** A chart at a plain URL has no published checksum, so it is not verified. */
+async function fromUrl(
   { url, credentials, caFile }: ChartRequest & { readonly url: string },
   options: WebOptions,
-  { limit, onNote }: PullPlace,
+  { limit, onNote }: PullContext,
 ): Promise<FoundChart> {
   const name = addressedFileName(url);
   if (!isChartFile(name))
-    throw wrong(`${shownAddress(url)} does not end in the name of an archive`, 'It must end in .tgz.');
+    throw chartNotFound(
+      `${shownAddress(url)} is not the URL of a chart archive`,
+      'Use a URL that ends in .tgz.',
+    );
   const access = credentials && passwordAccess(credentials);
   const { bytes } = await limit(() =>
     webTrusting(caFile, options).answer(url, { largestBytes: largestChartBytes, access }),
   );
   const sha256 = sha256Of(bytes);
-  onNote(`nobody publishes a checksum for ${shownAddress(url)}; it has sha256 ${sha256}`);
+  onNote(`no checksum is published for ${shownAddress(url)}; the download has sha256 ${sha256}`);
   return {
     file: { path: `charts/${name}`, kind: 'chart', sha256, origin: shownAddress(url) },
     fetch: (target) => writeWhole(target, bytes),
@@ -121,13 +120,13 @@ async function atAddress(
 async function fromRegistry(
   chart: NamedChart & { readonly oci: string },
   registries: Registries,
-  place: PullPlace,
+  pull: PullContext,
 ): Promise<FoundChart> {
   const { name, oci, credentials, caFile } = chart;
   const version = isVersion(chart.version)
     ? chart.version
     : chosenIn(
-        (await place.limit(() => registries.tags(parseImageName(oci), { credentials, caFile }))).map((tag) =>
+        (await pull.limit(() => registries.tags(parseImageName(oci), { credentials, caFile }))).map((tag) =>
           tag.replaceAll('_', '+'),
         ),
         chart,
@@ -139,27 +138,30 @@ async function fromRegistry(
     `${oci}:${version.replaceAll('+', '_')}`,
     undefined,
     registries,
-    place,
+    pull,
   );
 }
 
-/** @param published the sum in the index of a repository */
+/** @param published the checksum in the repository index */
 async function artifact(
   { name, version, ...login }: ChartLogin & { readonly name: string; readonly version: string },
   reference: string,
   published: string | undefined,
   registries: Registries,
-  place: PullPlace,
+  pull: PullContext,
 ): Promise<FoundChart> {
-  const { repository, manifest } = await place.limit(() => registries.find(parseImageName(reference), login));
+  const { repository, manifest } = await pull.limit(() => registries.find(parseImageName(reference), login));
   const layer = manifest.content.layers?.find(({ mediaType }) => mediaType === chartLayer);
   if (layer === undefined)
-    throw wrong(`${repository.url} is not a Helm chart`, 'Check the name, or use --images for images.');
+    throw chartNotFound(
+      `${repository.url} is not a Helm chart`,
+      'Check the name, or use --images for images.',
+    );
   const { digest } = manifest;
   const sha256 = hexOf(layer.digest);
-  // helm does not compare them, and some publishers pack a chart anew for the registry.
+  // helm does not compare them, and some publishers repackage a chart for the registry.
   if (published !== undefined && published !== sha256 && published !== hexOf(digest))
-    place.onNote(`${reference} has sha256 ${sha256}, while the index of its repository says ${published}`);
+    pull.onNote(`${reference} has sha256 ${sha256}, while the index of its repository says ${published}`);
   return {
     file: { path: pathOf(name, version), kind: 'chart', digest, sha256, origin: repository.url },
     fetch: (target, onBytes) => repository.blob(layer.digest, target, onBytes),
@@ -170,28 +172,28 @@ async function fromRepository(
   chart: NamedChart & ({ readonly repository: string } | { readonly alias: string }),
   registries: Registries,
   options: WebOptions,
-  place: PullPlace,
+  pull: PullContext,
 ): Promise<FoundChart> {
   const { credentials, caFile } = chart;
   const repository: HelmRepository =
     'alias' in chart ? await helmRepository(chart.alias) : { url: chart.repository, credentials, caFile };
   const web = webTrusting(repository.caFile, options);
   const access = repository.credentials && passwordAccess(repository.credentials);
-  const indexUrl = resolved(repository.url, 'index.yaml');
-  const index = await place.limit(() => web.answer(indexUrl, { largestBytes: largestIndexBytes, access }));
+  const indexUrl = resolveUrl(repository.url, 'index.yaml');
+  const index = await pull.limit(() => web.answer(indexUrl, { largestBytes: largestIndexBytes, access }));
   const { version, ...entry } = entryIn(index.bytes, shownAddress(indexUrl), chart);
-  const from = resolved(repository.url, entry.url);
+  const from = resolveUrl(repository.url, entry.url);
   if (from.startsWith('oci://')) {
     const name = from.slice('oci://'.length);
     const isTagged = /[:@][^/]*$/.test(name);
     const tagged = isTagged ? name : `${name}:${version.replaceAll('+', '_')}`;
-    return artifact({ name: chart.name, version }, tagged, entry.sha256, registries, place);
+    return artifact({ name: chart.name, version }, tagged, entry.sha256, registries, pull);
   }
   const { sha256 } = entry;
   if (sha256 === undefined) {
-    throw wrong(
+    throw chartNotFound(
       `${shownAddress(indexUrl)} has no sha256 for ${chart.name} ${version}`,
-      'Create the list with helm repo index, which writes the sums, or put the chart into the folder charts/ yourself.',
+      'Create the index with helm repo index, which writes the checksums, or copy the chart into the charts/ directory yourself.',
     );
   }
   // The password is for the repository; its charts can be on other hosts.
@@ -206,8 +208,8 @@ function pathOf(name: string, version: string): string {
   return `charts/${chartFileName(name, version)}`;
 }
 
-/** An address in the index of a repository. As in helm, relative ones get the query of the repository, which can be a password. */
-function resolved(repository: string, address: string): string {
+/** Resolves a URL from a repository index. As in helm, a relative URL inherits the repository's query string, which can hold a password. */
+function resolveUrl(repository: string, address: string): string {
   if (URL.canParse(address)) return address;
   const base = new URL(repository);
   const { search } = base;
@@ -222,14 +224,14 @@ function entryIn(
   url: string,
   chart: NamedChart,
 ): { readonly version: string; readonly url: string; readonly sha256: string | undefined } {
-  const { name, version: desired } = chart;
+  const { name, version: requested } = chart;
   let all: readonly ChartEntry[];
   try {
-    all = chartEntries(index, name, isVersion(desired) ? desired : undefined);
+    all = chartEntries(index, name, isVersion(requested) ? requested : undefined);
   } catch {
-    throw wrong(
-      `${url} is not a list of charts`,
-      'Check the address: it must be the folder with index.yaml.',
+    throw chartNotFound(
+      `${url} is not a Helm repository index`,
+      'Check the URL: it must be the directory that contains index.yaml.',
     );
   }
   const chosen = chosenIn(
@@ -238,35 +240,38 @@ function entryIn(
     url,
   );
   const found = all.find((entry) => String(entry.version) === chosen) ?? {};
-  // Some repositories write a `v` that the wish does not have.
-  const version = isVersion(desired) ? desired : chosen;
+  // Some repositories write a `v` that the requested version does not have.
+  const version = isVersion(requested) ? requested : chosen;
   const [first] = Array.isArray(found.urls) ? (found.urls as unknown[]) : [];
   if (typeof first !== 'string') {
-    throw wrong(`${url} has no address for ${name} ${version}`, 'Report it to the owner of the repository.');
+    throw chartNotFound(
+      `${url} has no URL for ${name} ${version}`,
+      'Report it to the owner of the repository.',
+    );
   }
   const sum = typeof found.digest === 'string' ? found.digest.replace(/^sha256:/, '').toLowerCase() : '';
   return { version, url: first, sha256: /^[0-9a-f]{64}$/.test(sum) ? sum : undefined };
 }
 
-/** @throws FleetError CHART_NOT_FOUND with versions that are there */
+/** @throws FleetError CHART_NOT_FOUND with the available versions */
 function chosenIn(versions: readonly string[], { name, version }: NamedChart, where: string): string {
   const chosen = chosenVersion(versions, version);
   if (chosen !== undefined) return chosen;
-  throw wrong(
+  throw chartNotFound(
     version === undefined
       ? `${where} has no version of ${name}`
       : `${where} has no chart ${name} in version ${version}`,
     versions.length === 0
       ? 'Check the name of the chart.'
-      : `It has for example ${versions.slice(0, 5).join(', ')}.`,
+      : `Available versions include ${versions.slice(0, 5).join(', ')}.`,
   );
 }
 
-/** Whether a wish is one version, and no range. */
-function isVersion(desired: string | undefined): desired is string {
-  return desired !== undefined && /^v?\d+\.\d+\.\d+(?:[-+][\w.+-]+)?$/.test(desired);
+/** Whether the string is an exact version rather than a range. */
+function isVersion(requested: string | undefined): requested is string {
+  return requested !== undefined && /^v?\d+\.\d+\.\d+(?:[-+][\w.+-]+)?$/.test(requested);
 }
 
-function wrong(message: string, fix: string): FleetError {
+function chartNotFound(message: string, fix: string): FleetError {
   return new FleetError({ code: 'CHART_NOT_FOUND', message, fix });
 }

@@ -12,12 +12,12 @@ import { parseImageName } from '../k3s/rules/image-name.ts';
 import type { ChartRequest } from './charts.ts';
 import type { MoreImages } from './pull.ts';
 
-/** What the inventory says of one cluster, as far as a bundle needs it. */
+/** The settings of one cluster that matter for a bundle. */
 export interface ClusterContent {
   readonly charts: readonly Chart[];
   /** `extra_manifests`, as written. */
   readonly manifests: readonly string[];
-  /** Its first server. */
+  /** The cluster's first server. */
   readonly host: HostView;
 }
 
@@ -33,15 +33,15 @@ export async function chartsOf({ charts, host }: ClusterContent): Promise<readon
       caFile: caFile === undefined ? undefined : fileOf(caFile, chart, files).path,
     };
     if (source.from === 'address') return [{ ...login, url: source.url }];
-    const desired = namedChart(source);
+    const named = namedChart(source);
     return source.from === 'repository'
-      ? [{ ...login, ...desired, repository: source.url }]
-      : [{ ...login, ...desired, oci: source.name.replace(/:[^/:]*$/, '') }];
+      ? [{ ...login, ...named, repository: source.url }]
+      : [{ ...login, ...named, oci: source.name.replace(/:[^/:]*$/, '') }];
   });
 }
 
-/** Each wish once, though several clusters or releases have it. */
-export function differentCharts(charts: readonly ChartRequest[]): readonly ChartRequest[] {
+/** Removes duplicates: several clusters or Helm releases may use the same chart. */
+export function uniqueCharts(charts: readonly ChartRequest[]): readonly ChartRequest[] {
   return [
     ...new Map(
       charts.map((chart) => [JSON.stringify({ ...chart, credentials: undefined, caFile: undefined }), chart]),
@@ -50,9 +50,9 @@ export function differentCharts(charts: readonly ChartRequest[]): readonly Chart
 }
 
 /**
- * Finds the images that the charts and manifests of clusters ask for.
- * @param files what is in the folder already, with k3s' own images
- * @param release for charts that ask for the version of Kubernetes
+ * Finds the images that the charts and manifests of clusters reference.
+ * @param files the files already in the bundle, including k3s' image archives
+ * @param release the k3s version, for charts that depend on the Kubernetes version
  */
 export async function imagesOfClusters(
   clusters: readonly ClusterContent[],
@@ -60,11 +60,11 @@ export async function imagesOfClusters(
   files: readonly BundleFile[],
   release: string | undefined,
 ): Promise<MoreImages & Pick<ClusterNeeds, 'unknown' | 'online'>> {
-  const own = files
+  const k3sArchives = files
     .filter(({ kind }) => kind === 'images')
     .map((file) => ({ ...file, at: `${folder}/${file.path}` }));
-  const helmArchive = own.findLast(({ arch }) => arch === ownArch())?.at;
-  const there = await airgapFolder(folder).read();
+  const helmArchive = k3sArchives.findLast(({ arch }) => arch === ownArch())?.at;
+  const bundleFiles = await airgapFolder(folder).read();
   const needs = await Promise.all(
     clusters.map(async ({ charts, manifests, host }) =>
       clusterNeeds({
@@ -73,7 +73,7 @@ export async function imagesOfClusters(
           ...(await localManifests(manifests, host).read()),
           ...(await airgapManifests(folder).read()),
         ],
-        files: there,
+        files: bundleFiles,
         release,
         host,
         helm: () => localHelm(helmArchive),
@@ -83,7 +83,7 @@ export async function imagesOfClusters(
   const images = needs.flatMap((each) => each.images);
   const sure = new Set(images.flatMap(({ name, isSure }) => (isSure ? [name] : [])));
   const optional = new Set(images.flatMap(({ name }) => (sure.has(name) ? [] : [name])));
-  const inAll = await imagesInAll(images.length === 0 ? [] : own.map(({ at }) => at));
+  const inAll = await imagesInAll(images.length === 0 ? [] : k3sArchives.map(({ at }) => at));
   const missing = (names: ReadonlySet<string>) =>
     [...names].map(parseImageName).filter((image) => !isAmong(inAll, image));
   return {
@@ -94,7 +94,7 @@ export async function imagesOfClusters(
   };
 }
 
-/** The images that k3s brings along in every archive of a release. */
+/** The images that are in every one of these k3s image archives. */
 async function imagesInAll(archives: readonly string[]): Promise<ReadonlySet<string>> {
   const lists = await Promise.all(
     archives.map((path) => imagesInArchive(path).catch((): readonly string[] => [])),

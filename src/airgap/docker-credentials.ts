@@ -20,13 +20,13 @@ interface DockerAuth {
   readonly identitytoken?: string;
 }
 
-/** Docker has this key for docker.io. */
+/** Docker stores the credentials for docker.io under this key. */
 const dockerHubKey = 'https://index.docker.io/v1/';
 const dockerHubNames = ['docker.io', 'index.docker.io', 'registry-1.docker.io'];
 /** Helpers may have to ask a keyring or a cloud service. */
-const helperMs = 30_000;
+const helperTimeoutMs = 30_000;
 
-/** The file of `docker login`. */
+/** The file that `docker login` writes. */
 function dockerConfigPath(): string {
   return join(process.env.DOCKER_CONFIG ?? join(homeFolder(), '.docker'), 'config.json');
 }
@@ -38,14 +38,14 @@ function dockerConfigPath(): string {
  * @see https://docs.docker.com/reference/cli/docker/login/#credential-stores
  */
 export async function dockerCredentials(registry: string): Promise<Credentials | undefined> {
-  const ofHelm = process.env.HELM_REGISTRY_CONFIG ?? helmConfigPath(join('registry', 'config.json'));
-  return (await credentialsIn(dockerConfigPath(), registry)) ?? credentialsIn(ofHelm, registry);
+  const helmConfig = process.env.HELM_REGISTRY_CONFIG ?? helmConfigPath(join('registry', 'config.json'));
+  return (await credentialsIn(dockerConfigPath(), registry)) ?? credentialsIn(helmConfig, registry);
 }
 
 async function credentialsIn(path: string, registry: string): Promise<Credentials | undefined> {
   const text = await readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT' || error.code === 'ENOTDIR') return undefined;
-    throw wrong(path, error.message, error);
+    throw dockerConfigError(path, error.message, error);
   });
   if (text === undefined) return undefined;
   let config: DockerConfig;
@@ -53,7 +53,7 @@ async function credentialsIn(path: string, registry: string): Promise<Credential
     config = JSON.parse(text) as DockerConfig;
   } catch (error) {
     // The parser's message can quote the text, which has passwords.
-    throw wrong(path, 'it is not JSON', error);
+    throw dockerConfigError(path, 'it is not JSON', error);
   }
   const keys = dockerHubNames.includes(registry) ? [dockerHubKey, ...dockerHubNames] : [registry];
   for (const key of keys) {
@@ -61,7 +61,7 @@ async function credentialsIn(path: string, registry: string): Promise<Credential
     const found =
       helper === undefined || helper === ''
         ? fromFile(config, key)
-        : ((await askHelper(helper, key)) ?? fromFile(config, key));
+        : ((await queryHelper(helper, key)) ?? fromFile(config, key));
     if (found !== undefined) return found;
   }
   return undefined;
@@ -74,10 +74,11 @@ function fromFile({ auths = {} }: DockerConfig, key: string): Credentials | unde
 }
 
 /** @see https://github.com/docker/docker-credential-helpers#development */
-async function askHelper(helper: string, key: string): Promise<Credentials | undefined> {
+async function queryHelper(helper: string, key: string): Promise<Credentials | undefined> {
   const program = `docker-credential-${helper}`;
-  const { stdout, failure } = await runProgram(program, ['get'], { input: key, timeoutMs: helperMs });
-  if (failure?.kind === 'not-found' || failure?.kind === 'not-started') throw wrong(program, failure.reason);
+  const { stdout, failure } = await runProgram(program, ['get'], { input: key, timeoutMs: helperTimeoutMs });
+  if (failure?.kind === 'not-found' || failure?.kind === 'not-started')
+    throw dockerConfigError(program, failure.reason);
   // The helper fails if it has nothing for this registry, whose images can be public.
   if (failure !== undefined) return undefined;
   try {
@@ -86,15 +87,15 @@ async function askHelper(helper: string, key: string): Promise<Credentials | und
       ? { identityToken: new Secret(secret) }
       : { username: Username, password: new Secret(secret) };
   } catch (error) {
-    throw wrong(program, 'its answer is not JSON', error);
+    throw dockerConfigError(program, 'its output is not JSON', error);
   }
 }
 
-function wrong(what: string, reason: string, cause?: unknown): FleetError {
+function dockerConfigError(what: string, reason: string, cause?: unknown): FleetError {
   return usageError({
     code: 'DOCKER_CONFIG',
-    message: `cannot read the credentials of docker: ${what}: ${reason}`,
-    fix: 'Run docker login again, or set DOCKER_CONFIG to an empty folder to use no credentials.',
+    message: `cannot read the Docker credentials: ${what}: ${reason}`,
+    fix: 'Run docker login again, or set DOCKER_CONFIG to an empty directory to use no credentials.',
     cause,
   });
 }

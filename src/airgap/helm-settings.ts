@@ -15,7 +15,7 @@ export interface HelmRepository {
 }
 
 /**
- * A file in helm's folder for settings.
+ * A file in helm's config directory.
  * @see https://helm.sh/docs/helm/helm/
  */
 export function helmConfigPath(
@@ -38,7 +38,7 @@ export async function helmRepository(alias: string): Promise<HelmRepository> {
   const path = process.env.HELM_REPOSITORY_CONFIG ?? helmConfigPath('repositories.yaml');
   const text = await readNamedFile(
     path,
-    'Give the address of the repository instead of its name, or add it with helm repo add.',
+    'Specify the URL of the repository instead of its name, or add it with helm repo add.',
   );
   let repositories: readonly Readonly<Record<string, unknown>>[] = [];
   try {
@@ -47,14 +47,14 @@ export async function helmRepository(alias: string): Promise<HelmRepository> {
     throw new FleetError({
       code: 'CHART_NOT_FOUND',
       message: `${path} is not a list of repositories`,
-      fix: 'Give the address of the repository instead of its name.',
+      fix: 'Specify the URL of the repository instead of its name.',
     });
   }
   const found = repositories.find(({ name }) => name === alias);
   if (typeof found?.url !== 'string') {
     throw new FleetError({
       code: 'CHART_NOT_FOUND',
-      message: `helm knows no repository ${alias}`,
+      message: `helm has no repository named ${alias}`,
       fix: `${path} has ${repositories.map(({ name }) => String(name)).join(', ') || 'none'}. Add it with helm repo add.`,
     });
   }

@@ -1,6 +1,7 @@
 import { createReadStream } from 'node:fs';
 import { writeAtomically } from '../core/atomic-write.ts';
 import { FleetError } from '../core/errors.ts';
+import { orElse } from '../core/or-else.ts';
 import { tarEnd, tarHeader, tarPadding } from '../core/tar.ts';
 import { partOf } from '../engine/http/web.ts';
 import { readSize } from '../engine/transfer/local-file.ts';
@@ -10,11 +11,11 @@ import { archiveIndex } from './image-lookup.ts';
 import { type Descriptor, hexOf, type Manifest, type Repository } from './registry.ts';
 
 /** Indexes can contain indexes, but real images do not go deeper. */
-const deepestIndex = 3;
+const maxIndexDepth = 3;
 
 /**
  * The manifest of an image for one architecture.
- * @param onIndex is given each index on the way to it
+ * @param onIndex called with each index that leads to the manifest
  * @throws FleetError IMAGE_ARCH with the architectures of the image
  */
 export async function manifestFor(
@@ -28,7 +29,7 @@ export async function manifestFor(
   for (let depth = 0; manifest.content.manifests !== undefined; depth += 1) {
     const all = manifest.content.manifests.filter(({ platform }) => platform?.os !== 'unknown');
     const chosen = bestFor(all, arch);
-    if (chosen === undefined || depth === deepestIndex) throw wrongArch(image, arch, all.map(platformText));
+    if (chosen === undefined || depth === maxIndexDepth) throw wrongArch(image, arch, all.map(platformText));
     onIndex(manifest);
     manifest = await repository.manifest(chosen.digest);
   }
@@ -52,26 +53,24 @@ function platformText({ platform }: Descriptor): string {
 
 /** Checks the architecture of an image without an index. @throws FleetError IMAGE_ARCH */
 export function checkConfig(image: ImageName, config: string, arch: K3sArch): void {
-  let value: { readonly architecture?: unknown; readonly os?: unknown };
-  try {
-    value = JSON.parse(config) as typeof value;
-  } catch {
-    value = {};
-  }
+  const value: { readonly architecture?: unknown; readonly os?: unknown } = orElse(
+    () => JSON.parse(config),
+    {},
+  );
   if (value.architecture === arch && value.os === 'linux') return;
   throw wrongArch(image, arch, [`${String(value.os)}/${String(value.architecture)}`]);
 }
 
-function wrongArch(image: ImageName, arch: K3sArch, there: readonly string[]): FleetError {
+function wrongArch(image: ImageName, arch: K3sArch, available: readonly string[]): FleetError {
   return new FleetError({
     code: 'IMAGE_ARCH',
-    message: `${imageText(image)} is not for linux/${arch}, but for ${[...new Set(there)].join(', ') || 'nothing'}`,
-    fix: 'Choose only its architectures (--arch), or use an image for all of them.',
+    message: `${imageText(image)} is not for linux/${arch}, but for ${[...new Set(available)].join(', ') || 'nothing'}`,
+    fix: 'Limit --arch to the architectures of the image, or use a multi-architecture image.',
   });
 }
 
 /**
- * Writes an image as a tar that containerd, k3s, docker and skopeo can import: an OCI layout that also has docker's list. Layers stay
+ * Writes an image as a tar that containerd, k3s, docker and skopeo can import: an OCI layout that also has docker's manifest.json. Layers stay
  * compressed, and the same image always gives the same bytes.
  * @param blobAt the path of the blob with a digest
  * @see https://github.com/opencontainers/image-spec/blob/main/image-layout.md
@@ -85,12 +84,12 @@ export async function writeImageArchive(
 ): Promise<void> {
   const { config, layers = [] } = manifest.content;
   if (config === undefined) throw new RangeError(`${imageText(image)} is an index`);
-  const place = (digest: string): string => `blobs/sha256/${hexOf(digest)}`;
+  const blobPath = (digest: string): string => `blobs/sha256/${hexOf(digest)}`;
   const forDocker = [
     {
-      Config: place(config.digest),
+      Config: blobPath(config.digest),
       RepoTags: image.tag === undefined ? null : [imageText({ ...image, digest: undefined })],
-      Layers: layers.map(({ digest }) => place(digest)),
+      Layers: layers.map(({ digest }) => blobPath(digest)),
     },
   ];
   const header = (name: string, sizeBytes: number): Buffer =>
@@ -105,9 +104,9 @@ export async function writeImageArchive(
     yield* file('oci-layout', Buffer.from('{"imageLayoutVersion":"1.0.0"}'));
     yield* file('index.json', Buffer.from(text));
     yield* file('manifest.json', Buffer.from(JSON.stringify(forDocker)));
-    for (const { digest, bytes } of [...indexes, manifest]) yield* file(place(digest), bytes);
+    for (const { digest, bytes } of [...indexes, manifest]) yield* file(blobPath(digest), bytes);
     for (const { digest, size } of blobs.values()) {
-      yield header(place(digest), size);
+      yield header(blobPath(digest), size);
       const blob = createReadStream(blobAt(digest), { highWaterMark: readSize });
       yield* blob;
       if (blob.bytesRead !== size) throw wrongSize(image, digest, size, blob.bytesRead);
@@ -118,10 +117,10 @@ export async function writeImageArchive(
   await writeAtomically(path, tar(), 0o644, partOf(path));
 }
 
-function wrongSize(image: ImageName, digest: string, said: number, found: number): FleetError {
+function wrongSize(image: ImageName, digest: string, expected: number, found: number): FleetError {
   return new FleetError({
     code: 'IMAGE_DAMAGED',
-    message: `${digest} of ${imageText(image)} has ${found} bytes, but its manifest says ${said}`,
+    message: `${digest} of ${imageText(image)} has ${found} bytes, but its manifest says ${expected}`,
     fix: 'The image in the registry is damaged: push it again.',
   });
 }

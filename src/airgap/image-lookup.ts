@@ -3,10 +3,10 @@ import { isSince, type K3sVersion, parseVersion } from '../k3s/rules/version.ts'
 import { hexOf, type Manifest } from './registry.ts';
 
 /**
- * The first releases of k3s that also store an imported image under the digest of its entry in `index.json`.
+ * The first k3s versions that also store an imported image under the digest of its entry in `index.json`.
  * Source: `retagImages` in pkg/agent/containerd/containerd.go of k3s.
  */
-const namesDigests = ['v1.32.11+k3s1', 'v1.33.7+k3s1', 'v1.34.3+k3s1'];
+const digestNamesSince = ['v1.32.11+k3s1', 'v1.33.7+k3s1', 'v1.34.3+k3s1'];
 
 const nameKey = 'io.containerd.image.name';
 
@@ -19,10 +19,10 @@ export interface ArchiveIndex {
 
 /**
  * For `name:tag@sha256:…` Kubernetes looks up `name@sha256:…`, mostly the digest of an index for several architectures. With that index in
- * the archive, k3s adds the name itself. Older releases add none, so their archives contain it. Newer ones would report an error for
+ * the archive, k3s adds the name itself. Older versions do not, so their archives contain it. Newer versions would report an error for
  * such a name at each start.
- * @param indexes those that lead to the manifest, the one for all architectures first
- * @param releases all that may import the archive; if unknown, none
+ * @param indexes the indexes that lead to the manifest, the multi-architecture one first
+ * @param releases the k3s versions that may import the archive; empty if unknown
  */
 export function archiveIndex(
   image: ImageName,
@@ -48,7 +48,7 @@ export function archiveIndex(
     });
   const { tag, digest } = image;
   if (digest === undefined) return { text: textOf([entry(manifest, image, tag)]), indexes: [] };
-  if (releases.length > 0 && releases.every((release) => isSince(release, namesDigests))) {
+  if (releases.length > 0 && releases.every((release) => isSince(release, digestNamesSince))) {
     // k3s adds digests only to names with a tag.
     const tagged = { ...image, tag: tag ?? `sha256-${hexOf(digest)}`, digest: undefined };
     const [whole] = indexes;
@@ -67,7 +67,7 @@ export function archiveIndex(
   return { text: textOf(entries), indexes: [] };
 }
 
-/** The releases that would not find an image after importing its archive. */
+/** The k3s versions that would not find an image after importing its archive. */
 export function releasesWithout(
   image: ImageName,
   indexText: string,
@@ -79,18 +79,18 @@ export function releasesWithout(
       readonly annotations?: Readonly<Record<string, string>>;
     }[];
   };
-  const desired = imageText(image.digest === undefined ? image : { ...image, tag: undefined });
+  const lookupName = imageText(image.digest === undefined ? image : { ...image, tag: undefined });
   const named = manifests.flatMap(({ digest, annotations }) => {
     const name = annotations?.[nameKey];
     return name === undefined ? [] : [{ name, digest }];
   });
-  if (named.some(({ name }) => name === desired)) return [];
+  if (named.some(({ name }) => name === lookupName)) return [];
   const isAdded = named.some(({ name, digest }) => {
     const parsed = parseImageName(name);
-    return parsed.tag !== undefined && imageText({ ...parsed, tag: undefined, digest }) === desired;
+    return parsed.tag !== undefined && imageText({ ...parsed, tag: undefined, digest }) === lookupName;
   });
   return releases.filter((text) => {
     const release = parseVersion(text);
-    return !isAdded || release === undefined || !isSince(release, namesDigests);
+    return !isAdded || release === undefined || !isSince(release, digestNamesSince);
   });
 }

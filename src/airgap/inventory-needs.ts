@@ -13,29 +13,29 @@ import { queryHosts } from '../k3s/operation/query-hosts.ts';
 import { type SelinuxTarget, selinuxTarget } from '../k3s/rules/selinux-source.ts';
 import { archOf, type K3sArch } from '../k3s/rules/version.ts';
 import type { ClusterContent } from './cluster-wish.ts';
-import { type RegistriesFile, registriesIn, withFilesHere } from './registries-file.ts';
+import { type RegistriesFile, registriesIn, withLocalCaFiles } from './registries-file.ts';
 
-/** What the clusters of an inventory need in a bundle. Explicit options take precedence. */
+/** The bundle content that the clusters of an inventory need. Explicit options take precedence. */
 export interface InventoryNeeds {
   /** `airgap_dir`, if all clusters have the same. */
   readonly folder: string | undefined;
-  /** Releases and channels. */
+  /** k3s versions and channels. */
   readonly versions: readonly string[];
-  /** The releases that hosts run. */
+  /** The k3s versions that hosts run. */
   readonly running: readonly string[];
-  /** Of the reachable hosts. */
+  /** Known only for reachable hosts. */
   readonly architectures: readonly K3sArch[];
   /** The systems of the hosts with SELinux. */
   readonly selinux: readonly SelinuxTarget[];
   /** Hosts that were unreachable, or not queried. */
   readonly unreachable: readonly string[];
-  /** The error of the first of them. */
+  /** The error of the first unreachable host. */
   readonly unreachableReason: string | undefined;
   readonly clusters: readonly ClusterContent[];
   readonly registries: RegistriesFile | undefined;
   /** Packages that nodes need from their distribution, as text for users. */
   readonly packages: readonly string[];
-  /** The value of a variable about downloads. */
+  /** The value of a download setting, such as `artifact_url`. */
   text(variable: string): string | undefined;
 }
 
@@ -129,7 +129,7 @@ function registriesOf(
       return text === undefined ? [] : [[text, host.vars.where(name)] as const];
     }),
   );
-  const files = [...texts].map(([text, where]) => withFilesHere(registriesIn(text, name, where)));
+  const files = [...texts].map(([text, where]) => withLocalCaFiles(registriesIn(text, name, where)));
   return files.length === 0
     ? undefined
     : {

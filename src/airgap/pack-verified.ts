@@ -15,7 +15,7 @@ export async function packVerified(
     .map(({ path, because }) => `${path}: ${because}`);
   throw new FleetError({
     code: 'BUNDLE_DAMAGED',
-    message: `${folder} is not right: ${damaged.join('; ')}`,
-    fix: 'Nothing was packed. Pull the same again, then pack.',
+    message: `${folder} failed verification: ${damaged.join('; ')}`,
+    fix: 'Nothing was packed. Repeat the fleet airgap pull command, then pack again.',
   });
 }

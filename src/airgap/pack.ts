@@ -8,12 +8,12 @@ import { filesInTar, invalidTar, tarEnd, tarHeader, tarPadding } from '../core/t
 import { partOf } from '../engine/http/web.ts';
 import { readSize } from '../engine/transfer/local-file.ts';
 import { bundleListName } from '../k3s/facts/airgap-bundle.ts';
-import { mustHaveList } from './bundle-list.ts';
+import { requireBundleList } from './bundle-list.ts';
 import { signatureNames } from './signature.ts';
 
 /**
  * Writes a bundle as one tar, or as parts of at most `splitBytes` (`NAME.001` …) that `cat` can join. The tar is not compressed, because
- * the files are. The list comes last, so a partly unpacked folder has none.
+ * the files are. bundle.json comes last, so a partly unpacked directory has none.
  * @returns the paths of the written files
  */
 export async function packBundle(
@@ -21,7 +21,7 @@ export async function packBundle(
   path: string,
   splitBytes: number | undefined,
 ): Promise<readonly string[]> {
-  const { files, madeAt } = await mustHaveList(folder);
+  const { files, madeAt } = await requireBundleList(folder);
   makeFolder(dirname(path));
   // Earlier files would take up space, and their parts could be mixed up with the new ones.
   for (const old of [path, ...(await partsBeside(path))]) await rm(old, { force: true });
@@ -34,7 +34,7 @@ export async function packBundle(
       const found = await stat(source).catch((cause) => {
         throw new FleetError({
           code: 'BUNDLE_DAMAGED',
-          message: `${source} is in the list of the bundle, but does not exist`,
+          message: `${source} is listed in ${bundleListName}, but does not exist`,
           fix: `Check the bundle: fleet airgap verify ${folder}`,
           cause,
         });
@@ -62,7 +62,7 @@ export async function unpackBundle(path: string, folder: string): Promise<void> 
   const parts = await partsOf(path);
   for await (const { name, mode, content } of filesInTar(bytesOf(parts), true)) {
     if (name.split('/').some((part) => ['', '.', '..'].includes(part)))
-      throw invalidTar(`it has a file outside the folder: ${JSON.stringify(name)}`);
+      throw invalidTar(`it contains a path outside the target directory: ${JSON.stringify(name)}`);
     const target = join(folder, name);
     makeFolder(dirname(target));
     await writeAtomically(target, content, (mode & 0o111) === 0 ? 0o644 : 0o755, partOf(target));
@@ -78,7 +78,7 @@ async function partsOf(path: string): Promise<readonly string[]> {
     throw usageError({
       code: 'FILE_UNREADABLE',
       message: `cannot read ${parts.length === 0 ? path : partName(stem, missing)}`,
-      fix: 'Name the file that fleet airgap pack has written; all parts must be in one folder.',
+      fix: 'Specify the archive written by fleet airgap pack; all parts must be in one directory.',
     });
   }
   return parts;

@@ -4,7 +4,6 @@ import { fleetFileName, platformHere } from '../core/fleet-file.ts';
 import { hostsInWords } from '../core/host-names.ts';
 import { readNamedFile } from '../core/readable.ts';
 import { listed } from '../core/words.ts';
-import { Web } from '../engine/http/web.ts';
 import type { WebOptions } from '../engine/http/web-retry.ts';
 import type { ClusterNeeds } from '../k3s/airgap/wanted-images.ts';
 import type { AirgapBundle } from '../k3s/facts/airgap-bundle.ts';
@@ -16,23 +15,22 @@ import { type ImageName, imagesInList, imageText, parseImageName } from '../k3s/
 import { type SelinuxTarget, selinuxTargets } from '../k3s/rules/selinux-source.ts';
 import type { K3sArch } from '../k3s/rules/version.ts';
 import { parseChart } from './charts.ts';
-import { chartsOf, differentCharts, imagesOfClusters } from './cluster-wish.ts';
+import { chartsOf, imagesOfClusters, uniqueCharts } from './cluster-wish.ts';
 import { type InventoryNeeds, needsOfInventory } from './inventory-needs.ts';
 import { type PullRequest, pullBundle } from './pull.ts';
 import { type FleetRequest, parseFleet } from './pull-fleet.ts';
 import type { PullProgress } from './pull-place.ts';
 import type { SelinuxRequest } from './pull-selinux.ts';
 import { readRegistriesFile } from './registries-file.ts';
-import { type Channels, desiredReleases, needsChannels, parseChannels } from './releases.ts';
+import { resolveVersions } from './releases.ts';
 
-/** The folder of a bundle, unless another is named. */
 export const defaultFolder = 'airgap';
 
 const knownArchitectures: readonly K3sArch[] = ['amd64', 'arm64', 'arm'];
-/** Those of nearly all machines. */
-const usualArchitectures: readonly K3sArch[] = ['amd64', 'arm64'];
+/** Assumed for unreachable hosts; covers nearly all machines. */
+const defaultArchitectures: readonly K3sArch[] = ['amd64', 'arm64'];
 
-/** Whatever is not set comes from the inventory, from the existing bundle, or from the defaults. */
+/** Unset options come from the inventory, from the existing bundle, or from the defaults. */
 export interface PullOptions {
   readonly folder?: string;
   /** Versions, minors or channels. */
@@ -55,7 +53,7 @@ export interface PullOptions {
   /** As `SYSTEM=URL`. */
   readonly rpmRepositories: readonly string[];
   readonly rpmKeys: readonly string[];
-  /** Paths or URLs of fleet as a single file. */
+  /** Paths or URLs of standalone fleet binaries. */
   readonly fleetFiles: readonly string[];
   readonly concurrency: number;
   readonly signKeyFile?: string;
@@ -69,7 +67,7 @@ export interface PulledBundle {
   readonly notices: readonly OperationNotice[];
 }
 
-/** Downloads k3s and all else that the options name, or that the clusters of an inventory need, into a directory. */
+/** Downloads k3s and the other artifacts that the options or the inventory require into a directory. */
 export async function pullAirgap(
   loaded: LoadedCluster | undefined,
   options: PullOptions,
@@ -81,7 +79,7 @@ export async function pullAirgap(
   const onNote = (text: string): void => note(context, text);
   const web = {
     ...(options.caFile === undefined ? {} : { caFiles: [options.caFile] }),
-    fix: 'Check the address, the network and HTTPS_PROXY, then run the same command again: it continues where it stopped.',
+    fix: 'Check the URL, the network and HTTPS_PROXY, then run the same command again: the download resumes.',
     onRetry: onNote,
   };
   const request = await pullRequest(options, inventory, web);
@@ -106,10 +104,10 @@ export async function pullAirgap(
   const advise = (message: string): void => void notices.push({ kind: 'note', message });
   if (isNew && request.fleet?.length === 0)
     advise(
-      'fleet itself is not in the folder, because this one needs Node: name a file without Node with --fleet.',
+      'The bundle does not include fleet itself, because this installation needs Node: add a standalone binary with --fleet.',
     );
   if (inventory !== undefined && inventory.packages.length > 0)
-    advise(`Nodes install these from the package mirror of their system: ${inventory.packages.join(', ')}`);
+    advise(`Nodes install these packages from their distribution's mirror: ${inventory.packages.join(', ')}`);
   if (inventory !== undefined && inventory.folder === undefined)
     advise(`Now set airgap_dir: ${folder} in the inventory.`);
   return { folder, bundle, notices };
@@ -131,11 +129,7 @@ async function pullRequest(
   const requested =
     [options.versions, ofClusters, before?.versions ?? ['stable']].find((some) => some.length > 0) ?? [];
   const channelsUrl = options.channelsUrl ?? url('channels_url');
-  const channels: Channels = needsChannels(requested, upgradePath)
-    ? parseChannels(await new Web(web).text(channelsUrl), channelsUrl)
-    : new Map();
-  const versions = desiredReleases(requested, channels, upgradePath);
-
+  const versions = await resolveVersions(requested, upgradePath, channelsUrl, web);
   return {
     folder,
     versions,
@@ -145,7 +139,7 @@ async function pullRequest(
     atOnce: options.concurrency,
     signKeyFile: options.signKeyFile,
     images: await imagesNamed(options.images),
-    charts: differentCharts([
+    charts: uniqueCharts([
       ...options.charts.map(parseChart),
       ...(await Promise.all(inventory?.clusters.map(chartsOf) ?? [])).flat(),
     ]),
@@ -168,13 +162,13 @@ function noteAssumptions(
       ? [`everything is fetched for ${listed(architectures)} (choose with --arch)`]
       : []),
     ...(selinux === undefined
-      ? ['no packages for SELinux are fetched (name the systems with --selinux)']
+      ? ['no SELinux packages are fetched (specify the systems with --selinux)']
       : []),
   ];
   if (unreachableReason !== undefined && notes.length > 0)
     note(
       context,
-      `${hostsInWords(unreachable)} could not be asked (${unreachableReason}): ${notes.join('; ')}`,
+      `${hostsInWords(unreachable)} could not be queried (${unreachableReason}): ${notes.join('; ')}`,
     );
 }
 
@@ -184,13 +178,13 @@ function missingImages({ unknown, online }: Pick<ClusterNeeds, 'unknown' | 'onli
       code: 'AIRGAP_IMAGES',
       message: `the images of ${by} are not known: ${because}`,
       fix: because.includes('no Helm')
-        ? 'Install helm and run the same command again, or name them with --images.'
-        : 'Name them with --images.',
+        ? 'Install helm and run the same command again, or list the images with --images.'
+        : 'List the images with --images.',
     })),
     ...online.map(({ by, chart }) => ({
       code: 'AIRGAP_CHART_ONLINE',
-      message: `${by} has k3s install ${chart}, which nodes without internet cannot reach`,
-      fix: 'List the chart under charts in the inventory instead: then it is in the folder.',
+      message: `${by} makes k3s install ${chart}, which nodes without internet cannot reach`,
+      fix: 'List the chart under charts in the inventory instead, so that the bundle includes it.',
     })),
   ];
 }
@@ -207,7 +201,7 @@ async function imagesNamed(named: readonly string[]): Promise<readonly ImageName
   return [...new Map(images.map((image) => [imageText(image), image])).values()];
 }
 
-/** fleet itself for other machines: the named files, and this very one if it runs without Node. */
+/** The fleet binaries for the bundle: the named files, and the running executable if it is standalone. */
 async function fleetFiles(named: readonly string[]): Promise<readonly FleetRequest[]> {
   const files = named.map(parseFleet);
   const { isSea } = await import('node:sea');
@@ -216,7 +210,7 @@ async function fleetFiles(named: readonly string[]): Promise<readonly FleetReque
   return [{ source: process.execPath, name: fleetFileName(platform), platform }, ...files];
 }
 
-/** The systems of hosts with SELinux count unless the options name others. */
+/** The target systems default to those of the hosts with SELinux. */
 function selinuxRequest(options: PullOptions, given: InventoryNeeds | undefined): SelinuxRequest | undefined {
   const named = options.selinux.map(targetNamed);
   const targets = named.length > 0 ? named : (given?.selinux ?? []);
@@ -226,7 +220,7 @@ function selinuxRequest(options: PullOptions, given: InventoryNeeds | undefined)
     const [, system = '', repository = ''] = /^([^=]+)=(https?:\/\/.+)$/.exec(text) ?? [];
     if (repository === '')
       throw misuse(
-        `--rpm-repo takes a system and the address of a repository, not ${JSON.stringify(text)}`,
+        `--rpm-repo takes a system and a repository URL, not ${JSON.stringify(text)}`,
         '--rpm-repo el9=https://mirror.example.org/rocky/9/AppStream/x86_64/os',
       );
     const target = targetNamed(system);
@@ -234,10 +228,10 @@ function selinuxRequest(options: PullOptions, given: InventoryNeeds | undefined)
   }
   const without = [...distribution.keys()].find((target) => !targets.includes(target));
   if (without !== undefined)
-    throw misuse(`--rpm-repo names ${without}, and --selinux does not`, `--selinux ${without}`);
+    throw misuse(`--rpm-repo names ${without}, but --selinux does not`, `--selinux ${without}`);
   if (targets.length === 0) {
     if (options.selinuxUrl === undefined && options.rpmKeys.length === 0) return undefined;
-    throw misuse('--selinux-url and --rpm-key say how, and --selinux is missing', '--selinux el9');
+    throw misuse('--selinux-url or --rpm-key is set, but --selinux is missing', '--selinux el9');
   }
   return {
     targets: [...new Set(targets)],
@@ -255,7 +249,7 @@ function targetNamed(name: string): SelinuxTarget {
   const target = selinuxTargets.find((each) => each === name);
   if (target !== undefined) return target;
   throw misuse(
-    `k3s has no SELinux policy for ${JSON.stringify(name)}, but for ${selinuxTargets.join(', ')}`,
+    `k3s has no SELinux policy for ${JSON.stringify(name)}, only for ${selinuxTargets.join(', ')}`,
     '--selinux el9,slemicro',
   );
 }
@@ -268,7 +262,10 @@ function architecturesOf(
   const chosen = named.map((name) => {
     const arch = knownArchitectures.find((each) => each === name);
     if (arch === undefined)
-      throw misuse(`k3s publishes nothing for ${JSON.stringify(name)}`, '--arch amd64,arm64,arm');
+      throw misuse(
+        `k3s is not released for the architecture ${JSON.stringify(name)}`,
+        '--arch amd64,arm64,arm',
+      );
     return arch;
   });
   if (chosen.length > 0) return { architectures: [...new Set(chosen)] };
@@ -277,7 +274,7 @@ function architecturesOf(
   const { unreachable, architectures } = inventory;
   if (unreachable.length === 0 && architectures.length > 0) return { architectures };
   return {
-    architectures: [...new Set([...architectures, ...(earlier ?? usualArchitectures)])],
+    architectures: [...new Set([...architectures, ...(earlier ?? defaultArchitectures)])],
     areArchitecturesAssumed: true,
   };
 }

@@ -9,18 +9,17 @@ import { type ImageName, imageFileName, imageText } from '../k3s/rules/image-nam
 import { type K3sArch, type K3sVersion, parseVersion } from '../k3s/rules/version.ts';
 import { checkConfig, manifestFor, writeImageArchive } from './image-archive.ts';
 import { type ArchiveIndex, archiveIndex } from './image-lookup.ts';
-import { type PullPlace, settled } from './pull-place.ts';
+import { type PullContext, settled } from './pull-place.ts';
 import { hexOf, type Manifest, type Registries, type Repository } from './registry.ts';
 
-/** Has the parts of images until the list is written. fleet ignores names with a leading dot in an airgap folder. */
+/** Holds image layers until bundle.json is written. fleet ignores dotfiles in an airgap directory. */
 export const blobsFolder = '.blobs';
 
-/** What the images are for. */
 export interface ImageTargets {
   readonly architectures: readonly K3sArch[];
-  /** An image for some of them will do: the nodes may have others, or pods may run only where their image does. */
-  readonly someSuffice?: boolean;
-  /** The releases that are fetched too. */
+  /** Accepts an image that lacks some architectures: the nodes may not have them, or its pods may run only on matching nodes. */
+  readonly allowsMissingArchitectures?: boolean;
+  /** The k3s versions in the same pull. */
   readonly versions?: readonly K3sVersion[];
 }
 
@@ -31,55 +30,56 @@ export interface ImageTargets {
  */
 export async function pullImages(
   images: readonly ImageName[],
-  { architectures, someSuffice = false, versions = [] }: ImageTargets,
+  { architectures, allowsMissingArchitectures = false, versions = [] }: ImageTargets,
   registries: Registries,
   blobs: Blobs,
-  place: PullPlace,
+  pull: PullContext,
 ): Promise<readonly BundleFile[]> {
-  const before = [...place.before.values()].flatMap(({ version = '' }) => parseVersion(version) ?? []);
+  const before = [...pull.before.values()].flatMap(({ version = '' }) => parseVersion(version) ?? []);
   // Two tags with one digest can have the same file. Either will do, because pods look up the digest.
-  const different = new Map(images.map((image) => [imageFileName(image), image]));
+  const unique = new Map(images.map((image) => [imageFileName(image), image]));
   const files = await settled(
-    [...different.values()].map(async (image) => {
-      const { repository, manifest: found } = await place.limit(() => registries.find(image));
+    [...unique.values()].map(async (image) => {
+      const { repository, manifest: found } = await pull.limit(() => registries.find(image));
       const missing: FleetError[] = [];
       const fetched = await settled(
         architectures.map(async (arch): Promise<readonly BundleFile[]> => {
           try {
             const indexes: Manifest[] = [];
-            const manifest = await place.limit(() =>
+            const manifest = await pull.limit(() =>
               manifestFor(image, repository, found, arch, (index) => indexes.push(index)),
             );
             const index = archiveIndex(image, manifest, indexes, [...before, ...versions]);
-            return [await pullImage(image, arch, repository, manifest, index, blobs, place)];
+            return [await pullImage(image, arch, repository, manifest, index, blobs, pull)];
           } catch (error) {
-            if (!someSuffice || !(error instanceof FleetError) || error.code !== 'IMAGE_ARCH') throw error;
+            if (!allowsMissingArchitectures || !(error instanceof FleetError) || error.code !== 'IMAGE_ARCH')
+              throw error;
             missing.push(error);
             return [];
           }
         }),
       );
       if (fetched.every((each) => each.length === 0)) FleetErrors.throwIfAny(missing);
-      for (const { message } of missing) place.onNote(message);
+      for (const { message } of missing) pull.onNote(message);
       return fetched.flat();
     }),
   );
   return files.flat();
 }
 
-/** Fetches images that pods may need. A registry that does not have one is no error. */
+/** Fetches images that pods may need. A missing image is not an error. */
 export async function pullOptionalImages(
   images: readonly ImageName[],
-  ...rest: [ImageTargets, Registries, Blobs, PullPlace]
+  ...rest: [ImageTargets, Registries, Blobs, PullContext]
 ): Promise<readonly BundleFile[]> {
-  const [, , , place] = rest;
+  const [, , , pull] = rest;
   const files = await settled(
     images.map((image) =>
       pullImages([image], ...rest).catch((error: unknown) => {
         const errors = asFleetErrors(error);
         if (errors.some(({ code }) => !['IMAGE_NOT_FOUND', 'IMAGE_ARCH'].includes(code))) throw error;
-        place.onNote(
-          `left out, because it may not be needed: ${errors.map(({ message }) => message).join('; ')}`,
+        pull.onNote(
+          `skipped an image that may not be needed: ${errors.map(({ message }) => message).join('; ')}`,
         );
         return [];
       }),
@@ -95,19 +95,19 @@ async function pullImage(
   manifest: Manifest,
   index: ArchiveIndex,
   blobs: Blobs,
-  place: PullPlace,
+  pull: PullContext,
 ): Promise<BundleFile> {
   const path = `images/${imageFileName(image)}-${arch}.tar`;
-  const target = join(place.folder, path);
-  const listed = place.before.get(path);
-  const there = await localFile(target).catch(() => undefined);
+  const target = join(pull.folder, path);
+  const listed = pull.before.get(path);
+  const existing = await localFile(target).catch(() => undefined);
   if (
-    there !== undefined &&
+    existing !== undefined &&
     listed?.digest === manifest.digest &&
-    listed.sha256 === there.sha256 &&
+    listed.sha256 === existing.sha256 &&
     (await textInTar(target, 'index.json')) === index.text
   ) {
-    place.onProgress({ path, doneBytes: there.size, totalBytes: there.size, state: 'there already' });
+    pull.onProgress({ path, doneBytes: existing.size, totalBytes: existing.size, state: 'there already' });
     return listed;
   }
   const { config, layers = [] } = manifest.content;
@@ -115,14 +115,14 @@ async function pullImage(
     [...(config === undefined ? [] : [config]), ...layers].map((part) => [part.digest, part]),
   );
   const total = [...parts.values()].reduce((sum, { size }) => sum + size, 0);
-  place.onProgress({ path, doneBytes: 0, totalBytes: total, state: 'waiting' });
+  pull.onProgress({ path, doneBytes: 0, totalBytes: total, state: 'waiting' });
   const done = new Map<string, number>();
   await settled(
     [...parts.keys()].map((digest) =>
       blobs.fetch(repository, digest, (bytes) => {
         done.set(digest, bytes);
         const doneBytes = [...done.values()].reduce((sum, each) => sum + each, 0);
-        place.onProgress({ path, doneBytes, totalBytes: total, state: 'loading' });
+        pull.onProgress({ path, doneBytes, totalBytes: total, state: 'loading' });
       }),
     ),
   );
@@ -130,7 +130,7 @@ async function pullImage(
   makeFolder(dirname(target));
   await writeImageArchive(target, image, manifest, (digest) => blobs.at(digest), index);
   const { size, sha256 } = await localFile(target);
-  place.onProgress({ path, doneBytes: size, totalBytes: size, state: 'done' });
+  pull.onProgress({ path, doneBytes: size, totalBytes: size, state: 'done' });
   return {
     path,
     kind: 'image',
@@ -147,10 +147,10 @@ async function pullImage(
 export class Blobs {
   readonly #fetched = new Map<string, Promise<void>>();
 
-  constructor(private readonly place: PullPlace) {}
+  constructor(private readonly pull: PullContext) {}
 
   at(digest: string): string {
-    return join(this.place.folder, blobsFolder, hexOf(digest));
+    return join(this.pull.folder, blobsFolder, hexOf(digest));
   }
 
   async fetch(repository: Repository, digest: string, onBytes: (doneBytes: number) => void): Promise<void> {
@@ -166,9 +166,9 @@ export class Blobs {
 
   async #fetch(repository: Repository, digest: string, onBytes: (doneBytes: number) => void): Promise<void> {
     const path = this.at(digest);
-    const there = await localFile(path).catch(() => undefined);
-    if (there?.sha256 === hexOf(digest)) return onBytes(there.size);
+    const existing = await localFile(path).catch(() => undefined);
+    if (existing?.sha256 === hexOf(digest)) return onBytes(existing.size);
     makeFolder(dirname(path));
-    await this.place.limit(() => repository.blob(digest, path, onBytes));
+    await this.pull.limit(() => repository.blob(digest, path, onBytes));
   }
 }

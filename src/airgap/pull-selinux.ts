@@ -3,38 +3,38 @@ import { FleetError } from '../core/errors.ts';
 import type { Web } from '../engine/http/web.ts';
 import type { BundleFile } from '../k3s/facts/airgap-bundle.ts';
 import { policyKeyUrl, policyRepository, type SelinuxTarget } from '../k3s/rules/selinux-source.ts';
-import { keepText, type PullPlace, pullFile, settled, textFrom } from './pull-place.ts';
+import { type PullContext, pullFile, saveText, settled, textFrom } from './pull-place.ts';
 import { newestOf, packagesOf, type RpmPackage, satisfies } from './rpm-repository.ts';
 import { rpmSignature, signingKeys } from './rpm-signature.ts';
 
-/** The systems whose SELinux packages are wanted, and the sources of the packages. */
+/** The systems to fetch SELinux packages for, and the sources of the packages. */
 export interface SelinuxRequest {
   readonly targets: readonly SelinuxTarget[];
-  /** A mirror of Rancher's repositories: the address above `centos/9`. */
+  /** A mirror of Rancher's repositories: the URL above `centos/9`. */
   readonly policyUrl: string | undefined;
-  /** The repository of the policy itself, for all systems, and its key: an address, or a file on this machine. */
+  /** The repository of the policy itself, for all systems, and its key: a URL or a local file. */
   readonly policy?: { readonly repository: string; readonly key: string | undefined } | undefined;
-  /** Repositories of the distribution for each system: the addresses above `repodata`. */
+  /** Repositories of the distribution for each system: the URLs above `repodata`. */
   readonly distribution: ReadonlyMap<SelinuxTarget, readonly string[]>;
-  /** Additional public keys: addresses, or files on this machine. */
+  /** Additional public keys: URLs or local files. */
   readonly keys: readonly string[];
 }
 
 const policy = 'k3s-selinux';
 /** The dependencies of the policy. Hosts with active SELinux already have everything else. */
-const below = ['container-selinux', 'selinux-policy', 'selinux-policy-targeted'] as const;
+const dependencies = ['container-selinux', 'selinux-policy', 'selinux-policy-targeted'] as const;
 
-/** Fetches k3s' SELinux policy and its dependencies into a folder for each system. @throws FleetErrors */
+/** Fetches k3s' SELinux policy and its dependencies into a directory for each system. @throws FleetErrors */
 export async function pullSelinux(
   request: SelinuxRequest,
   web: Web,
-  place: PullPlace,
+  pull: PullContext,
 ): Promise<readonly BundleFile[]> {
   const files = await settled(
     request.targets.map(async (target) => {
-      const packages = await pullPackages(request, target, web, place);
-      const keys = await pullKeys(request, target, web, place);
-      await checkSigners(target, packages, keys, place);
+      const packages = await pullPackages(request, target, web, pull);
+      const keys = await pullKeys(request, target, web, pull);
+      await checkSigners(target, packages, keys, pull);
       return [...packages, ...keys.map(({ file }) => file)];
     }),
   );
@@ -49,13 +49,13 @@ async function checkSigners(
   target: SelinuxTarget,
   packages: readonly BundleFile[],
   keys: readonly PulledKey[],
-  place: PullPlace,
+  pull: PullContext,
 ): Promise<void> {
   if (keys.length === 0) return;
   const known = keys.flatMap(({ text }) => signingKeys(text));
   for (const { path } of packages) {
     const name = basename(path);
-    const signature = await rpmSignature(join(place.folder, path), known);
+    const signature = await rpmSignature(join(pull.folder, path), known);
     if (signature.verdict === 'none')
       throw unusable(
         target,
@@ -69,11 +69,11 @@ async function checkSigners(
         'Check the repository.',
       );
     if (signature.verdict === 'foreign')
-      place.onNote(
+      pull.onNote(
         `${target}: ${name} is signed with key ${signature.keyId.toUpperCase()}, which was not given (--rpm-key): the nodes check it with the keys of their distribution`,
       );
     if (signature.verdict === 'unread')
-      place.onNote(`${target}: the nodes must check the signature of ${name}: ${signature.because}`);
+      pull.onNote(`${target}: the nodes must check the signature of ${name}: ${signature.because}`);
   }
 }
 
@@ -81,22 +81,26 @@ async function pullPackages(
   request: SelinuxRequest,
   target: SelinuxTarget,
   web: Web,
-  place: PullPlace,
+  pull: PullContext,
 ): Promise<readonly BundleFile[]> {
-  const own = request.policy?.repository ?? policyRepository(target, request.policyUrl);
-  const repositories = [own, ...(request.distribution.get(target) ?? [])];
-  const names = new Set([policy, ...below]);
+  const policyRepo = request.policy?.repository ?? policyRepository(target, request.policyUrl);
+  const repositories = [policyRepo, ...(request.distribution.get(target) ?? [])];
+  const names = new Set([policy, ...dependencies]);
   const lists = await settled(
-    repositories.map((repository) => place.limit(() => packagesOf(web, repository, names))),
+    repositories.map((repository) => pull.limit(() => packagesOf(web, repository, names))),
   );
   const newest = newestOf(lists.flat().filter(({ arch }) => arch === 'noarch'));
   if (!newest.has(policy)) {
-    throw unusable(target, `${own} has no ${policy}`, 'Check the name of the system, and --selinux-url.');
+    throw unusable(
+      target,
+      `${policyRepo} has no ${policy}`,
+      'Check the name of the system, and --selinux-url.',
+    );
   }
   checkRelations(target, newest);
-  const missing = below.filter((name) => !newest.has(name));
+  const missing = dependencies.filter((name) => !newest.has(name));
   if (missing.length > 0) {
-    place.onNote(
+    pull.onNote(
       `${target}: the repositories do not have ${missing.join(', ')}: the nodes must have them already, or add a repository of the distribution with --rpm-repo ${target}=URL`,
     );
   }
@@ -104,7 +108,7 @@ async function pullPackages(
     [...newest.values()].map(async ({ url, sha256 }) => {
       const path = `selinux/${target}/${fileNameIn(target, url)}`;
       const file = { path, kind: 'rpm', system: target, sha256, origin: url } as const;
-      return pullFile(place, file, (at, onBytes) => web.file(url, at, sha256, onBytes));
+      return pullFile(pull, file, (at, onBytes) => web.file(url, at, sha256, onBytes));
     }),
   );
 }
@@ -113,19 +117,19 @@ async function pullPackages(
 function fileNameIn(target: SelinuxTarget, url: string): string {
   const name = decodeURIComponent(new URL(url).pathname.split('/').at(-1) ?? '');
   if (/^\w[\w.+~^-]*\.rpm$/.test(name)) return name;
-  throw unusable(target, `${url} does not have the name of a package`, 'Check the repository.');
+  throw unusable(target, `${url} does not end in a valid RPM file name`, 'Check the repository.');
 }
 
 /** Checks that the packages fulfil each other's requirements. Otherwise the nodes would refuse all of them. */
 function checkRelations(target: SelinuxTarget, packages: ReadonlyMap<string, RpmPackage>): void {
   for (const each of packages.values()) {
-    for (const desired of each.requires) {
-      const answers = [...packages.values()].map((other) => satisfies(other, desired));
-      if (answers.includes(true) || !answers.includes(false)) continue;
-      const { version, release } = desired.version;
+    for (const requirement of each.requires) {
+      const matches = [...packages.values()].map((other) => satisfies(other, requirement));
+      if (matches.includes(true) || !matches.includes(false)) continue;
+      const { version, release } = requirement.version;
       throw unusable(
         target,
-        `${each.name} ${each.version}-${each.release} needs ${desired.name} ${desired.comparison} ${version}${release === '' ? '' : `-${release}`}, which none of its repositories has`,
+        `${each.name} ${each.version}-${each.release} needs ${requirement.name} ${requirement.comparison} ${version}${release === '' ? '' : `-${release}`}, which none of its repositories has`,
         `Add a repository that has it: --rpm-repo ${target}=URL.`,
       );
     }
@@ -142,20 +146,20 @@ async function pullKeys(
   request: SelinuxRequest,
   target: SelinuxTarget,
   web: Web,
-  place: PullPlace,
+  pull: PullContext,
 ): Promise<readonly PulledKey[]> {
-  // Packages of a mirror can have another signature.
+  // A mirror may sign its packages with a different key.
   const keys = [
     ...(request.policyUrl === undefined ? [request.policy?.key ?? policyKeyUrl] : []),
     ...request.keys,
   ];
   if (keys.length === 0)
-    place.onNote(
+    pull.onNote(
       `${target}: there is no key, so neither fleet nor the nodes check the signatures of these packages`,
     );
   return settled(
     keys.map(async (from, index): Promise<PulledKey> => {
-      const text = await textFrom(from, web, place);
+      const text = await textFrom(from, web, pull);
       if (!text.includes('-----BEGIN PGP PUBLIC KEY BLOCK-----'))
         throw unusable(
           target,
@@ -164,7 +168,7 @@ async function pullKeys(
         );
       const path = `selinux/${target}/RPM-GPG-KEY-${index + 1}.asc`;
       const file = { path, kind: 'rpm-key', system: target, origin: from } as const;
-      return { file: await keepText(place, file, text), text };
+      return { file: await saveText(pull, file, text), text };
     }),
   );
 }

@@ -17,12 +17,12 @@ import { type ChartRequest, pullCharts } from './charts.ts';
 import { type FleetRequest, pullFleet } from './pull-fleet.ts';
 import { Blobs, blobsFolder, pullImages, pullOptionalImages } from './pull-images.ts';
 import {
-  keepText,
   type PlannedFile,
-  type PullPlace,
+  type PullContext,
   type PullProgress,
   pullFile,
-  refuseTwice,
+  rejectDuplicatePaths,
+  saveText,
   settled,
   textFrom,
 } from './pull-place.ts';
@@ -31,18 +31,18 @@ import type { RegistriesFile } from './registries-file.ts';
 import { Registries } from './registry.ts';
 import { signatureName, signatureNames, signerBy } from './signature.ts';
 
-/** The wanted content of a bundle, and its sources. */
+/** The requested content of a bundle, and its sources. */
 export interface PullRequest {
   readonly folder: string;
   readonly versions: readonly K3sVersion[];
   readonly architectures: readonly K3sArch[];
-  /** The address with a folder for each release. */
+  /** The base URL, with a directory for each k3s version. */
   readonly artifactUrl: string;
-  /** An address, or a file on this machine. */
+  /** A URL or a local file. */
   readonly installScript: string;
-  /** The number of downloads at the same time. */
+  /** Maximum number of concurrent downloads. */
   readonly atOnce: number;
-  /** A private key in PEM that signs the list. */
+  /** A private key in PEM that signs bundle.json. */
   readonly signKeyFile?: string;
   /** Additional container images, fetched for all architectures. */
   readonly images?: readonly ImageName[];
@@ -50,16 +50,16 @@ export interface PullRequest {
   /** Mirrors and passwords of registries. */
   readonly registries?: RegistriesFile;
   readonly selinux?: SelinuxRequest;
-  /** Kubernetes manifests: addresses, or files on this machine. */
+  /** Kubernetes manifests: URLs or local files. */
   readonly manifests?: readonly string[];
   readonly fleet?: readonly FleetRequest[];
-  /** Nobody has said which architectures the nodes have. */
+  /** The architectures are a guess: neither the options nor all hosts gave them. */
   readonly areArchitecturesAssumed?: boolean;
-  /** Finds more images, once all but images is in the folder. */
+  /** Finds further images, after k3s, charts and manifests are downloaded. */
   readonly moreImages?: (files: readonly BundleFile[]) => Promise<MoreImages>;
 }
 
-/** Images that something in the bundle asks for. */
+/** Images that charts and manifests in the bundle reference. */
 export interface MoreImages {
   readonly sure: readonly ImageName[];
   /** The registries may not have them. */
@@ -75,9 +75,9 @@ export interface PullListener {
 const imageEndings = ['tar.zst', 'tar.gz', 'tar'] as const;
 
 /**
- * Fetches releases and the other wanted files into a folder. The list is written last, so a folder with a list is complete. Correct files
- * are not fetched again, and entries for other versions stay in the list.
- * @throws FleetError, or FleetErrors for everything that failed; the list is then unchanged
+ * Fetches k3s and the other requested files into a directory. bundle.json is written last, so a directory that has it is complete. Intact files
+ * are not fetched again, and entries for other versions are kept.
+ * @throws FleetError, or FleetErrors for everything that failed; bundle.json is then unchanged
  */
 export async function pullBundle(
   request: PullRequest,
@@ -90,7 +90,7 @@ export async function pullBundle(
   const before = await bundleOf(request.folder);
   const web = new Web(options);
   const registries = new Registries(request.registries ?? {}, options);
-  const place: PullPlace = {
+  const pull: PullContext = {
     folder: request.folder,
     before: new Map(before?.files.map((file) => [file.path, file])),
     limit: pLimit(request.atOnce),
@@ -100,30 +100,30 @@ export async function pullBundle(
   const { images = [], charts = [], manifests = [], selinux, fleet = [] } = request;
   const targets = {
     architectures: request.architectures,
-    someSuffice: request.areArchitecturesAssumed === true,
+    allowsMissingArchitectures: request.areArchitecturesAssumed === true,
     versions: request.versions,
   };
-  const blobs = new Blobs(place);
+  const blobs = new Blobs(pull);
   const first = await settled([
-    pullReleases(request, web, place),
-    pullImages(images, targets, registries, blobs, place),
-    pullCharts(charts, registries, options, place),
-    pullManifests(manifests, web, place),
-    pullFleet(fleet, web, place),
-    ...(selinux === undefined ? [] : [pullSelinux(selinux, web, place)]),
+    pullReleases(request, web, pull),
+    pullImages(images, targets, registries, blobs, pull),
+    pullCharts(charts, registries, options, pull),
+    pullManifests(manifests, web, pull),
+    pullFleet(fleet, web, pull),
+    ...(selinux === undefined ? [] : [pullSelinux(selinux, web, pull)]),
   ]);
   const more = (await request.moreImages?.(first.flat())) ?? { sure: [], optional: [] };
   const known = new Set(images.map(imageText));
   const isNew = (image: ImageName): boolean => !known.has(imageText(image));
-  const someOf = { ...targets, someSuffice: true };
+  const someOf = { ...targets, allowsMissingArchitectures: true };
   const second = await settled([
-    pullImages(more.sure.filter(isNew), someOf, registries, blobs, place),
-    pullOptionalImages(more.optional.filter(isNew), someOf, registries, blobs, place),
+    pullImages(more.sure.filter(isNew), someOf, registries, blobs, pull),
+    pullOptionalImages(more.optional.filter(isNew), someOf, registries, blobs, pull),
   ]);
   const files = [...first, ...second].flat();
   const paths = new Set(files.map(({ path }) => path));
   const others = (before?.files ?? []).filter(({ path }) => !paths.has(path));
-  // The packages for a system must match each other, so earlier ones are removed; and so is another fleet for the same platform.
+  // The packages for a system must match each other, so earlier ones are removed. So is an earlier fleet binary for the same platform.
   const outdated = others.filter(
     (file) =>
       selinux?.targets.some((target) => target === file.system) === true ||
@@ -131,7 +131,7 @@ export async function pullBundle(
   );
   const kept = others.filter((file) => !outdated.includes(file));
   const bundle = listOf([...kept, ...files], request.artifactUrl, new Date());
-  // An earlier signature does not fit the new list.
+  // An earlier signature does not match the new bundle.json.
   for (const name of signatureNames) await rm(join(request.folder, name), { force: true });
   const text = await writeList(request.folder, bundle);
   if (signed !== undefined) await writeWhole(join(request.folder, signatureName), signed(text));
@@ -143,17 +143,17 @@ export async function pullBundle(
 async function pullReleases(
   request: PullRequest,
   web: Web,
-  place: PullPlace,
+  pull: PullContext,
 ): Promise<readonly BundleFile[]> {
-  const script = await pullScript(request.installScript, web, place);
+  const script = await pullScript(request.installScript, web, pull);
   const pairs = request.versions.flatMap(({ text }) =>
     request.architectures.map((arch) => [text, arch] as const),
   );
-  const lists = await settled(pairs.map(([version, arch]) => pullSums(request, web, place, version, arch)));
+  const lists = await settled(pairs.map(([version, arch]) => pullSums(request, web, pull, version, arch)));
   const planned = lists.flatMap(({ files }) => files);
   const files = await settled(
     planned.map((file) =>
-      pullFile(place, file, (target, onBytes) => web.file(file.origin, target, file.sha256, onBytes)),
+      pullFile(pull, file, (target, onBytes) => web.file(file.origin, target, file.sha256, onBytes)),
     ),
   );
   return [script, ...lists.map(({ list }) => list), ...files];
@@ -162,17 +162,17 @@ async function pullReleases(
 async function pullManifests(
   manifests: readonly string[],
   web: Web,
-  place: PullPlace,
+  pull: PullContext,
 ): Promise<readonly BundleFile[]> {
   const files = manifests.map((origin) => ({
     path: `manifests/${manifestName(origin)}`,
     kind: 'manifest' as const,
     origin,
   }));
-  refuseTwice(files.map(({ path }) => path));
+  rejectDuplicatePaths(files.map(({ path }) => path));
   return settled(
     files.map(async (file) =>
-      keepText(place, file, await textFrom(file.origin, web, place, 'Give a path or an address.')),
+      saveText(pull, file, await textFrom(file.origin, web, pull, 'Specify a path or a URL.')),
     ),
   );
 }
@@ -182,22 +182,22 @@ function manifestName(from: string): string {
   if (isManifest(name)) return name;
   throw usageError({
     code: 'MANIFEST_NAME',
-    message: `${from} does not have the name of a manifest`,
+    message: `${from} does not have the file extension of a manifest`,
     fix: 'k3s applies files that end in .yaml, .yml or .json.',
   });
 }
 
-async function pullScript(origin: string, web: Web, place: PullPlace): Promise<BundleFile> {
-  const fix = 'Give the path or the address of the k3s install script.';
-  const text = checkedInstallScript(await textFrom(origin, web, place, fix), { from: origin });
-  return keepText(place, { path: 'k3s-install.sh', kind: 'install-script', origin }, text, 0o755);
+async function pullScript(origin: string, web: Web, pull: PullContext): Promise<BundleFile> {
+  const fix = 'Specify the path or URL of the k3s install script.';
+  const text = checkedInstallScript(await textFrom(origin, web, pull, fix), { from: origin });
+  return saveText(pull, { path: 'k3s-install.sh', kind: 'install-script', origin }, text, 0o755);
 }
 
-/** Fetches the list of sums of a release, and plans the downloads of its binary and images. */
+/** Fetches the checksum file of a k3s version, and plans the downloads of its binary and images. */
 async function pullSums(
   { artifactUrl }: PullRequest,
   web: Web,
-  place: PullPlace,
+  pull: PullContext,
   version: string,
   arch: K3sArch,
 ): Promise<{ readonly list: BundleFile; readonly files: readonly PlannedFile[] }> {
@@ -210,7 +210,7 @@ async function pullSums(
     origin: `${base}/${name}`,
   });
   const list = fileOf('sums', `sha256sum-${arch}.txt`);
-  const text = await place.limit(() => web.text(list.origin));
+  const text = await pull.limit(() => web.text(list.origin));
   const imageNames = imageEndings.map((ending) => `k3s-airgap-images-${arch}.${ending}`);
   const images =
     imageNames.find((name) => text.split(/\s+/).includes(name)) ?? `k3s-airgap-images-${arch}.tar.zst`;
@@ -219,5 +219,5 @@ async function pullSums(
     sha256: sumIn(text, name, list.origin),
   });
   const files = [plan('binary', binaryName(arch)), plan('images', images)];
-  return { list: await keepText(place, list, text), files };
+  return { list: await saveText(pull, list, text), files };
 }

@@ -35,62 +35,62 @@ export type RegistriesFile = Static<typeof schema>;
 export interface Endpoint {
   /** `https://mirror.example.org/v2`, without a slash at the end. */
   readonly url: string;
-  /** Its key among the configs: host and port. */
+  /** Host and port: the key under `configs`. */
   readonly host: string;
   /** The image's repository at this address. */
   readonly repository: string;
-  /** Whether it stands for another registry. */
+  /** False for the upstream registry itself. */
   readonly isMirror: boolean;
 }
 
-/** @throws FleetError REGISTRIES_FILE with the first fault, FILE_UNREADABLE */
+/** @throws FleetError REGISTRIES_FILE with the first problem, FILE_UNREADABLE */
 export async function readRegistriesFile(path: string): Promise<RegistriesFile> {
-  const text = await readNamedFile(path, 'Name a file in the form of registries.yaml of k3s.');
+  const text = await readNamedFile(path, "Specify a file in the format of k3s' registries.yaml.");
   return registriesIn(text, path, { file: path });
 }
 
 /**
- * @param name what the text is called in errors
- * @throws FleetError REGISTRIES_FILE with the first fault
+ * @param name the file or variable name, for errors
+ * @throws FleetError REGISTRIES_FILE with the first problem
  */
 export function registriesIn(text: string, name: string, where?: Place): RegistriesFile {
-  const wrong = (reason: string): FleetError =>
+  const invalid = (reason: string): FleetError =>
     usageError({
       code: 'REGISTRIES_FILE',
       message: `${name} is not a registries.yaml: ${reason}`,
       where,
-      fix: 'It has the keys mirrors and configs: https://docs.k3s.io/installation/private-registry',
+      fix: 'Use the keys mirrors and configs: https://docs.k3s.io/installation/private-registry',
     });
   let value: unknown;
   try {
     value = parse(text) ?? {};
   } catch {
     // The parser's message can quote the text, which has passwords.
-    throw wrong('it is not YAML');
+    throw invalid('it is not YAML');
   }
   const problem = schemaProblem(schema, value);
-  if (problem !== undefined) throw wrong(problem);
+  if (problem !== undefined) throw invalid(problem);
   return value as RegistriesFile;
 }
 
-/** The same without certificates that are only on the nodes. */
-export function withFilesHere({ mirrors, configs }: RegistriesFile): RegistriesFile {
-  const here = Object.entries(configs ?? {}).map(([host, config]) => {
+/** Drops the CA files that exist only on the nodes. */
+export function withLocalCaFiles({ mirrors, configs }: RegistriesFile): RegistriesFile {
+  const usable = Object.entries(configs ?? {}).map(([host, config]) => {
     const file = config?.tls?.ca_file;
     return [host, file === undefined || existsSync(file) ? config : { ...config, tls: {} }] as const;
   });
-  return { mirrors, configs: Object.fromEntries(here) };
+  return { mirrors, configs: Object.fromEntries(usable) };
 }
 
-/** The addresses for an image in their order: its mirrors, or those for all registries, then the registry itself. */
+/** The endpoints to try for an image: the mirrors of its registry, or else of `*`, then the registry itself. */
 export function endpointsOf(file: RegistriesFile, image: ImageName): readonly Endpoint[] {
   const chosen = file.mirrors?.[image.registry] ?? file.mirrors?.['*'];
   const mirrored = (chosen?.endpoint ?? []).map((written) =>
     endpoint(written, image.registry, rewritten(image.repository, chosen?.rewrite ?? {})),
   );
-  // The only registry whose server has another name than its images.
-  const own = image.registry === 'docker.io' ? 'registry-1.docker.io' : image.registry;
-  const last = { ...endpoint(`https://${own}`, image.registry, image.repository), isMirror: false };
+  // The only registry whose host name differs from the one in its image names.
+  const upstream = image.registry === 'docker.io' ? 'registry-1.docker.io' : image.registry;
+  const last = { ...endpoint(`https://${upstream}`, image.registry, image.repository), isMirror: false };
   return [...mirrored.filter(({ url }) => url !== last.url), last];
 }
 
@@ -100,7 +100,7 @@ function endpoint(written: string, registry: string, repository: string): Endpoi
     throw usageError({
       code: 'REGISTRIES_FILE',
       message: `the mirror of ${registry} has an endpoint that is not a plain http or https address`,
-      fix: 'Write an address such as https://mirror.example.org, and put passwords under configs.',
+      fix: 'Write a URL such as https://mirror.example.org, and put passwords under configs.',
     });
   }
   const path = url.pathname.replace(/\/+$/, '');
@@ -122,7 +122,7 @@ export function credentialsIn(file: RegistriesFile, host: string): Credentials |
   return auth && credentialsOf(auth.identity_token, auth);
 }
 
-/** The file with the CA for a host's certificate, if the host has its own. */
+/** The custom CA file of a host, if it has one. */
 export function caFileIn(file: RegistriesFile, host: string): string | undefined {
   return file.configs?.[host]?.tls?.ca_file;
 }

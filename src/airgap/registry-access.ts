@@ -7,7 +7,6 @@ export interface Password {
   readonly password: Secret;
 }
 
-/** Credentials for a registry. */
 export type Credentials =
   | Password
   /** Registries with OAuth 2 give this to `docker login` instead of a password. */
@@ -32,7 +31,7 @@ export function credentialsOf(
   );
 }
 
-/** `undefined` if the name is empty or one of them is not a text. */
+/** `undefined` if the name is empty or either value is not a string. */
 export function passwordIn(username: unknown, password: unknown): Password | undefined {
   return typeof username === 'string' && username !== '' && typeof password === 'string'
     ? { username, password: new Secret(password) }

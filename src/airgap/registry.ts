@@ -6,6 +6,7 @@ import { HttpStatusError } from '../engine/http/web-failure.ts';
 import type { WebOptions } from '../engine/http/web-retry.ts';
 import { type ImageName, imageText } from '../k3s/rules/image-name.ts';
 import { dockerCredentials } from './docker-credentials.ts';
+import type { OnBytes } from './pull-place.ts';
 import {
   caFileIn,
   credentialsIn,
@@ -50,9 +51,9 @@ const manifestTypes = [
   'application/vnd.docker.distribution.manifest.v2+json',
 ];
 
-const tagsAtOnce = 1000;
+const tagsPerPage = 1000;
 
-/** What one registry needs besides the settings of this machine. */
+/** Credentials and CA that override the local settings for one registry. */
 export interface RegistryLogin {
   readonly credentials?: Credentials | undefined;
   readonly caFile?: string | undefined;
@@ -64,7 +65,7 @@ export interface RegistryLogin {
  */
 export class Registries {
   readonly #webs = new Map<string, Web>();
-  /** Mirrors that did not answer, as those of a network of nodes do not where a folder for it is made. */
+  /** Skipped after one failure: mirrors in the nodes' network are usually unreachable from where a bundle is built. */
   readonly #silent = new Set<string>();
 
   constructor(
@@ -73,9 +74,9 @@ export class Registries {
   ) {}
 
   /**
-   * Finds an image at the first of its addresses that has it.
-   * @param login for the registry itself, instead of what this machine knows
-   * @throws FleetError IMAGE_NOT_FOUND with the answer of each address; IMAGE_DAMAGED
+   * Finds an image at the first endpoint that has it.
+   * @param login for the registry itself, instead of the local credentials
+   * @throws FleetError IMAGE_NOT_FOUND with the error of each endpoint; IMAGE_DAMAGED
    */
   async find(
     image: ImageName,
@@ -95,33 +96,33 @@ export class Registries {
   async #first<Found>(
     image: ImageName,
     login: RegistryLogin,
-    ask: (repository: Repository) => Promise<Found>,
+    query: (repository: Repository) => Promise<Found>,
   ): Promise<Found> {
-    const answers: string[] = [];
+    const errors: string[] = [];
     for (const endpoint of endpointsOf(this.file, image)) {
       if (this.#silent.has(endpoint.host)) continue;
       try {
-        return await ask(await this.#repository(endpoint, image, login));
+        return await query(await this.#repository(endpoint, image, login));
       } catch (error) {
         if (!(error instanceof FleetError) || error.code !== 'DOWNLOAD_FAILED') throw error;
-        answers.push(error.message);
+        errors.push(error.message);
         if (endpoint.isMirror && !(error.cause instanceof HttpStatusError)) this.#silent.add(endpoint.host);
       }
     }
     throw new FleetError({
       code: 'IMAGE_NOT_FOUND',
-      message: `cannot fetch ${imageText(image)}: ${answers.join('; ')}`,
+      message: `cannot fetch ${imageText(image)}: ${errors.join('; ')}`,
       fix: 'Check the name. For private images run docker login first; for mirrors use --registries.',
     });
   }
 
   async #repository(endpoint: Endpoint, image: ImageName, login: RegistryLogin): Promise<Repository> {
-    const own = endpoint.isMirror ? {} : login;
+    const overrides = endpoint.isMirror ? {} : login;
     const credentials =
-      own.credentials ??
+      overrides.credentials ??
       credentialsIn(this.file, endpoint.host) ??
       (await dockerCredentials(endpoint.isMirror ? endpoint.host : image.registry));
-    const web = this.#web(own.caFile ?? caFileIn(this.file, endpoint.host));
+    const web = this.#web(overrides.caFile ?? caFileIn(this.file, endpoint.host));
     return new Repository(
       web,
       endpoint,
@@ -135,7 +136,7 @@ export class Registries {
   }
 }
 
-/** One repository at one address. */
+/** One repository at one endpoint. */
 export class Repository {
   constructor(
     private readonly web: Web,
@@ -144,7 +145,7 @@ export class Repository {
     private readonly access: RegistryAccess,
   ) {}
 
-  /** For messages and the list of a bundle. */
+  /** For messages and bundle.json. */
   get url(): string {
     return `${this.endpoint.url}/${this.endpoint.repository}`;
   }
@@ -156,12 +157,12 @@ export class Repository {
       accept: manifestTypes.join(', '),
       access: this.access,
     });
-    const digest = digestOf(bytes);
+    const digest = `sha256:${sha256Of(bytes)}`;
     if (reference.startsWith('sha256:') && digest !== reference) {
       throw new FleetError({
         code: 'IMAGE_DAMAGED',
         message: `${url} has the digest ${digest}`,
-        fix: 'It was not used. Check the mirror or proxy.',
+        fix: 'The download was discarded. Check the mirror or proxy.',
       });
     }
     const content = manifestIn(bytes, url);
@@ -173,29 +174,25 @@ export class Repository {
     const found: string[] = [];
     for (let last: string | undefined; ; last = found.at(-1)) {
       const from = last === undefined ? '' : `&last=${encodeURIComponent(last)}`;
-      const text = await this.web.text(`${this.url}/tags/list?n=${tagsAtOnce}${from}`, {
+      const text = await this.web.text(`${this.url}/tags/list?n=${tagsPerPage}${from}`, {
         access: this.access,
       });
       const more = tagsIn(text, this.url).filter((tag) => !found.includes(tag));
       found.push(...more);
       // Some registries ignore the limits and send all at once.
-      if (more.length < tagsAtOnce) return found;
+      if (more.length < tagsPerPage) return found;
     }
   }
 
   /** Fetches a blob into a file, or resumes an earlier download of it. @throws FleetError DOWNLOAD_FAILED, DOWNLOAD_DAMAGED */
-  async blob(
-    digest: string,
-    path: string,
-    onProgress: (doneBytes: number, totalBytes: number | undefined) => void,
-  ): Promise<void> {
+  async blob(digest: string, path: string, onProgress: OnBytes): Promise<void> {
     await this.web.file(this.#address('blobs', digest), path, hexOf(digest), onProgress, this.access);
   }
 
   #address(what: 'manifests' | 'blobs', reference: string): string {
-    // Tells a mirror which registry it stands for, as containerd does.
-    const asked = this.endpoint.isMirror ? `?ns=${encodeURIComponent(this.registry)}` : '';
-    return `${this.url}/${what}/${reference}${asked}`;
+    // Passes the upstream registry to a mirror, as containerd does.
+    const namespace = this.endpoint.isMirror ? `?ns=${encodeURIComponent(this.registry)}` : '';
+    return `${this.url}/${what}/${reference}${namespace}`;
   }
 }
 
@@ -206,12 +203,8 @@ export function hexOf(digest: string): string {
   throw new FleetError({
     code: 'IMAGE_FORM',
     message: `${JSON.stringify(digest)} is not a sha256 digest`,
-    fix: 'Use another tool (skopeo copy) to fetch the image into the folder images/.',
+    fix: 'Use another tool (skopeo copy) to fetch the image into the images/ directory.',
   });
-}
-
-function digestOf(bytes: Buffer): string {
-  return `sha256:${sha256Of(bytes)}`;
 }
 
 function tagsIn(text: string, url: string): readonly string[] {
@@ -221,7 +214,7 @@ function tagsIn(text: string, url: string): readonly string[] {
     throw new FleetError({
       code: 'IMAGE_FORM',
       message: `${url} does not list its tags`,
-      fix: 'Name the version, so that no list is needed.',
+      fix: 'Specify an exact version, so that the tag list is not needed.',
     });
   }
 }
@@ -237,6 +230,6 @@ function manifestIn(bytes: Buffer, url: string): ManifestContent {
   throw new FleetError({
     code: 'IMAGE_FORM',
     message: `${url} is not an image manifest in the format of OCI or Docker 2.2`,
-    fix: 'Check the address of the mirror, or push the image again with a recent tool.',
+    fix: 'Check the URL of the mirror, or push the image again with a recent tool.',
   });
 }

@@ -1,18 +1,27 @@
 import { usageError } from '../core/errors.ts';
-import { type Channels, releaseOn } from '../k3s/rules/channels.ts';
+import { Web } from '../engine/http/web.ts';
+import type { WebOptions } from '../engine/http/web-retry.ts';
+import { type Channels, parseChannels, releaseOn } from '../k3s/rules/channels.ts';
 import { type Stop, upgradePath } from '../k3s/rules/upgrade-path.ts';
 import { compareVersions, isChannel, type K3sVersion, mustParseVersion } from '../k3s/rules/version.ts';
 
-export { type Channels, parseChannels } from '../k3s/rules/channels.ts';
-
-/** Whether the channel server has to be asked for these versions. */
-export function needsChannels(desired: readonly string[], withPath: boolean): boolean {
-  return withPath || desired.some(isChannel);
+/** `desiredReleases` with the current channels. Queries the channel server only if these versions need it. */
+export async function resolveVersions(
+  desired: readonly string[],
+  withPath: boolean,
+  channelsUrl: string,
+  web: WebOptions,
+): Promise<readonly K3sVersion[]> {
+  const channels: Channels =
+    withPath || desired.some(isChannel)
+      ? parseChannels(await new Web(web).text(channelsUrl), channelsUrl)
+      : new Map();
+  return desiredReleases(desired, channels, withPath);
 }
 
 /**
- * The releases to put into a bundle, oldest first.
- * @param withPath adds the newest release of every minor version between the oldest and the newest: a control plane cannot skip one
+ * The k3s versions to put into a bundle, oldest first.
+ * @param withPath adds the newest patch of every minor version between the oldest and the newest: a control plane cannot skip one
  * @throws FleetError K3S_VERSION_FORM, CHANNEL_UNKNOWN, UPGRADE_PATH
  */
 export function desiredReleases(
@@ -32,7 +41,7 @@ export function desiredReleases(
   return [...unique.values()].sort(compareVersions);
 }
 
-/** As for embedded etcd, because the path for it is good for every database. */
+/** Uses the upgrade path for embedded etcd, which is valid for every datastore. */
 function stopsBetween(named: readonly K3sVersion[]): readonly Stop[] {
   const [oldest, newest] = [named[0], named.at(-1)];
   if (named.length > 1 && oldest !== undefined && newest !== undefined && oldest.major === newest.major)

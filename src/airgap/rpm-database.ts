@@ -5,10 +5,10 @@ import { runProgram } from '../core/local-program.ts';
 import { unpacked } from '../core/unpacked.ts';
 import type { ListedPackage, RpmRelation } from './rpm-primary.ts';
 
-const longestMs = 60_000;
+const queryTimeoutMs = 60_000;
 
 /**
- * The packages with one of these names in primary.sqlite, which old repositories have instead of XML. Node 20 reads no SQLite.
+ * The packages with one of these names in primary.sqlite, which old repositories have instead of XML. Node 20 has no SQLite module.
  * @throws Error if it is damaged, or sqlite3 is missing
  * @see https://github.com/rpm-software-management/createrepo_c/blob/master/src/sqlite.c
  */
@@ -20,12 +20,12 @@ export async function packagesInDatabase(
   try {
     const path = join(folder, 'primary.sqlite');
     await writeFile(path, unpacked(bytes));
-    const desired = `(SELECT pkgKey FROM packages WHERE name IN (${[...names].map(quoted).join(', ')}))`;
+    const packageKeys = `(SELECT pkgKey FROM packages WHERE name IN (${[...names].map(quoted).join(', ')}))`;
     const rows = async (query: string): Promise<readonly (readonly string[])[]> => {
       const args = ['-batch', '-readonly', '-ascii', path, query];
-      const { stdout, stderr, failure } = await runProgram('sqlite3', args, { timeoutMs: longestMs });
+      const { stdout, stderr, failure } = await runProgram('sqlite3', args, { timeoutMs: queryTimeoutMs });
       if (failure?.kind === 'not-found')
-        throw new Error('it is a database, and sqlite3 is not on this machine: install sqlite3');
+        throw new Error('it is an SQLite database, and sqlite3 was not found: install sqlite3');
       if (failure !== undefined) throw new Error(`sqlite3: ${stderr.trim() || failure.reason}`);
       return stdout
         .split('\x1e')
@@ -36,7 +36,7 @@ export async function packagesInDatabase(
       const found = new Map<string, RpmRelation[]>();
       const columns = 'pkgKey, name, flags, epoch, version, release';
       for (const [key = '', name = '', flags, epoch, version = '', release = ''] of await rows(
-        `SELECT ${columns} FROM ${table} WHERE pkgKey IN ${desired}`,
+        `SELECT ${columns} FROM ${table} WHERE pkgKey IN ${packageKeys}`,
       )) {
         const comparison = (['EQ', 'GE', 'GT', 'LE', 'LT'] as const).find((each) => each === flags);
         const relation = { name, comparison, version: { epoch: Number(epoch), version, release } };
@@ -47,7 +47,7 @@ export async function packagesInDatabase(
     const [provides, requires] = [await relations('provides'), await relations('requires')];
     const columns =
       'pkgKey, name, arch, epoch, version, release, location_href, location_base, checksum_type, pkgId';
-    const packages = await rows(`SELECT ${columns} FROM packages WHERE pkgKey IN ${desired}`);
+    const packages = await rows(`SELECT ${columns} FROM packages WHERE pkgKey IN ${packageKeys}`);
     return packages.map(
       ([
         key = '',

@@ -2,16 +2,15 @@ import { createHash } from 'node:crypto';
 import { SaxesParser } from 'saxes';
 import type { Checksum } from './rpm-primary.ts';
 
-/** One address of a repository. */
 export interface Mirror {
-  /** The folder above `repodata`, with a slash at the end. */
+  /** The URL above `repodata`, with a trailing slash. */
   readonly base: string;
-  /** The sums that its repomd.xml can have, if a metalink lists them. */
+  /** The valid checksums of repomd.xml, if a metalink lists them. */
   readonly repomd?: readonly Checksum[];
 }
 
 /** Lists have some hundred mirrors, the nearest first. */
-const mostMirrors = 5;
+const maxMirrors = 5;
 
 /**
  * The mirrors in a list; `undefined` if the text is neither a mirrorlist nor a metalink.
@@ -23,8 +22,8 @@ export function mirrorsIn(text: string): readonly Mirror[] | undefined {
   const written = lines.filter((line) => line !== '' && !line.startsWith('#'));
   if (written.length === 0 || !written.every((line) => URL.canParse(line))) return undefined;
   return written
-    .filter(isWeb)
-    .slice(0, mostMirrors)
+    .filter(isHttpUrl)
+    .slice(0, maxMirrors)
     .map((line) => ({ base: `${line.replace(/\/+$/, '')}/` }));
 }
 
@@ -52,7 +51,7 @@ function inMetalink(text: string): readonly Mirror[] | undefined {
     // Version 3 has preferences up to 100, and version 4 priorities from 1.
     const rank =
       attributes.priority === undefined ? Number(attributes.preference ?? 0) : -attributes.priority;
-    if (name === 'url' && isWeb(value)) urls.push({ url: value, rank });
+    if (name === 'url' && isHttpUrl(value)) urls.push({ url: value, rank });
   });
   try {
     parser.write(text).close();
@@ -63,18 +62,18 @@ function inMetalink(text: string): readonly Mirror[] | undefined {
   const strong = sums.filter(({ type }) => /^sha(256|384|512)$/.test(type));
   return urls
     .sort((one, other) => other.rank - one.rank)
-    .slice(0, mostMirrors)
+    .slice(0, maxMirrors)
     .map(({ url }) => ({
       base: url.replace(/repodata\/repomd\.xml$/, ''),
       ...(strong.length === 0 ? {} : { repomd: strong }),
     }));
 }
 
-function isWeb(address: string): boolean {
+function isHttpUrl(address: string): boolean {
   return /^https?:\/\//i.test(address);
 }
 
-/** The name of a kind of sum in Node; `undefined` if fleet does not use it. */
+/** Node's name for a checksum algorithm; `undefined` if fleet does not accept it. */
 export function algorithmOf(type: string): string | undefined {
   if (type === 'sha') return 'sha1';
   return /^sha(1|224|256|384|512)$/.test(type) ? type : undefined;

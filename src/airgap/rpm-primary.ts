@@ -1,7 +1,7 @@
 import { SaxesParser } from 'saxes';
 import type { RpmVersion } from './rpm-version.ts';
 
-/** Where a file is: `base` is a folder, the repository itself if it is missing. */
+/** `href` is relative to `base`, which defaults to the repository URL. */
 export interface Location {
   readonly href: string;
   readonly base: string | undefined;
@@ -20,7 +20,6 @@ export interface RpmRelation {
   readonly version: RpmVersion;
 }
 
-/** What a package says of itself. */
 export interface RpmHeader extends RpmVersion {
   readonly name: string;
   readonly arch: string;
@@ -28,13 +27,13 @@ export interface RpmHeader extends RpmVersion {
   readonly requires: readonly RpmRelation[];
 }
 
-/** A package as the list of a repository has it. */
+/** A package entry in the repository metadata. */
 export interface ListedPackage extends RpmHeader {
   readonly location: Location;
   readonly checksum: Checksum;
 }
 
-/** Reads primary.xml as a stream and keeps only the wanted packages, because a distribution's has 100 MB. */
+/** Reads primary.xml as a stream and keeps only the requested packages, because the file can have 100 MB. */
 export class PrimaryReader {
   readonly #parser = new SaxesParser();
   readonly #found: ListedPackage[] = [];

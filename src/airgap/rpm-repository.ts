@@ -1,5 +1,5 @@
-import { createHash } from 'node:crypto';
 import { SaxesParser } from 'saxes';
+import { sha256Of } from '../ansible/facts/file.ts';
 import { FleetError } from '../core/errors.ts';
 import { whyFailed } from '../core/system-failure.ts';
 import { unpacked } from '../core/unpacked.ts';
@@ -29,8 +29,8 @@ const largestMetadataBytes = 256 * 1024 * 1024;
 const largestPackageBytes = 128 * 1024 * 1024;
 
 /**
- * The packages of a repository with one of these names. The metadata is checked against the sums in repomd.xml.
- * @param repository the folder above `repodata`, or the address of a list of mirrors (`mirrorlist` or `metalink` in files of dnf)
+ * The packages of a repository with one of these names. The metadata is checked against the checksums in repomd.xml.
+ * @param repository the URL above `repodata`, or the URL of a mirror list (dnf's `mirrorlist` or `metalink`)
  * @throws FleetError DOWNLOAD_FAILED, RPM_METADATA
  * @see https://rpm-software-management.github.io/createrepo_c/
  */
@@ -41,7 +41,7 @@ export async function packagesOf(
 ): Promise<readonly RpmPackage[]> {
   const base = `${repository.replace(/\/+$/, '')}/`;
   let failure: unknown;
-  // Folders have no query.
+  // A URL with a query string can only be a mirror list.
   if (new URL(repository).search === '') {
     try {
       return await packagesAt(web, { base }, names);
@@ -53,7 +53,7 @@ export async function packagesOf(
   const mirrors = await web.text(repository).then(mirrorsIn, (error: unknown) => {
     throw failure ?? error;
   });
-  if (mirrors === undefined) throw failure ?? wrong(repository, 'it is not a list of mirrors');
+  if (mirrors === undefined) throw failure ?? metadataError(repository, 'it is not a list of mirrors');
   for (const mirror of mirrors) {
     try {
       return await packagesAt(web, mirror, names);
@@ -61,7 +61,7 @@ export async function packagesOf(
       failure = error;
     }
   }
-  throw failure ?? wrong(repository, 'it lists no http or https address');
+  throw failure ?? metadataError(repository, 'it lists no http or https address');
 }
 
 async function packagesAt(
@@ -72,28 +72,28 @@ async function packagesAt(
   const repomdUrl = new URL('repodata/repomd.xml', base).href;
   const { bytes: index } = await web.answer(repomdUrl);
   if (repomd !== undefined && !repomd.some((sum) => isSumOf(sum, index)))
-    throw wrong(repomdUrl, 'it is not the file that the metalink describes');
+    throw metadataError(repomdUrl, 'it is not the file that the metalink describes');
   const { location, checksum, isDatabase } = listIn(index.toString('utf8'), repomdUrl);
   const url = addressOf(location, base);
   const { bytes } = await web.answer(url, { largestBytes: largestMetadataBytes });
   if (!isSumOf(checksum, bytes))
-    throw wrong(url, `its ${checksum.type} is not ${checksum.hex}, as repomd.xml says`);
+    throw metadataError(url, `its ${checksum.type} is not ${checksum.hex}, as repomd.xml says`);
   let listed: readonly ListedPackage[];
   try {
     listed = await (isDatabase ? packagesInDatabase(bytes, names) : packagesInXml(bytes, names));
   } catch (error) {
-    throw wrong(url, whyFailed(error));
+    throw metadataError(url, whyFailed(error));
   }
   const newest = newestOf(listed.map((each) => ({ ...each, name: `${each.name}.${each.arch}` })));
   const packages = listed.map(async ({ location: at, checksum: sum, ...each }) => {
     const address = addressOf(at, base);
     if (sum.type === 'sha256') return { ...each, url: address, sha256: sum.hex };
-    // Bundles have sha256 sums. Older packages are never used.
+    // A bundle needs the sha256, so compute it, but only for the newest package: older ones are never used.
     const { version, release } = newest.get(`${each.name}.${each.arch}`) ?? {};
     if (version !== each.version || release !== each.release) return undefined;
     const file = await web.answer(address, { largestBytes: largestPackageBytes });
-    if (!isSumOf(sum, file.bytes)) throw wrong(address, `its ${sum.type} is not ${sum.hex}`);
-    return { ...each, url: address, sha256: createHash('sha256').update(file.bytes).digest('hex') };
+    if (!isSumOf(sum, file.bytes)) throw metadataError(address, `its ${sum.type} is not ${sum.hex}`);
+    return { ...each, url: address, sha256: sha256Of(file.bytes) };
   });
   return (await Promise.all(packages)).filter((each) => each !== undefined);
 }
@@ -124,14 +124,14 @@ export function newestOf<Package extends RpmVersion & { readonly name: string }>
 }
 
 /** Whether a package fulfils a requirement; `undefined` if it provides nothing of that name. */
-export function satisfies(found: RpmPackage, desired: RpmRelation): boolean | undefined {
-  const offers = found.provides.filter(({ name }) => name === desired.name);
+export function satisfies(found: RpmPackage, requirement: RpmRelation): boolean | undefined {
+  const offers = found.provides.filter(({ name }) => name === requirement.name);
   if (offers.length === 0) return undefined;
-  const { comparison } = desired;
+  const { comparison } = requirement;
   if (comparison === undefined) return true;
   return offers.some((offer) => {
     if (offer.comparison === undefined) return true;
-    const order = compareRpmVersions(offer.version, desired.version);
+    const order = compareRpmVersions(offer.version, requirement.version);
     if (order === 0) return comparison === 'EQ' || comparison === 'GE' || comparison === 'LE';
     return order > 0
       ? comparison === 'GE' || comparison === 'GT'
@@ -139,7 +139,7 @@ export function satisfies(found: RpmPackage, desired: RpmRelation): boolean | un
   });
 }
 
-/** The list of packages that repomd.xml names: as XML, or as a database where there is no other. */
+/** The package list that repomd.xml references: the XML, or the SQLite database if there is no XML. */
 function listIn(
   text: string,
   url: string,
@@ -166,18 +166,19 @@ function listIn(
   try {
     parser.write(text).close();
   } catch (error) {
-    throw wrong(url, whyFailed(error));
+    throw metadataError(url, whyFailed(error));
   }
   const { location, type = '', hex } = lists.get('primary') ?? lists.get('primary_db') ?? { hex: '' };
-  if (location === undefined) throw wrong(url, 'it has no list of packages');
-  if (algorithmOf(type) === undefined) throw wrong(url, `its sums are ${type || 'missing'}, not sha256`);
+  if (location === undefined) throw metadataError(url, 'it has no list of packages');
+  if (algorithmOf(type) === undefined)
+    throw metadataError(url, `its checksums are ${type || 'missing'}, not sha256`);
   return { location, checksum: { type, hex }, isDatabase: !lists.has('primary') };
 }
 
-function wrong(url: string, reason: string): FleetError {
+function metadataError(url: string, reason: string): FleetError {
   return new FleetError({
     code: 'RPM_METADATA',
     message: `${url} cannot be used: ${reason}`,
-    fix: 'It was not used. Check the address, and the mirror or proxy.',
+    fix: 'Check the URL, and the mirror or proxy.',
   });
 }

@@ -24,9 +24,9 @@ export interface SigningKey {
 
 interface Signature {
   readonly keyId: string;
-  /** The name for Node; `undefined` if it is unknown or too weak. */
+  /** Node's name for the algorithm; `undefined` if it is unknown or too weak. */
   readonly hash: string | undefined;
-  readonly isOfBytes: boolean;
+  readonly isBinarySignature: boolean;
   /** Hashed after the signed bytes. */
   readonly trailer: Buffer;
   readonly numbers: readonly Buffer[];
@@ -35,8 +35,8 @@ interface Signature {
 const hashes: Readonly<Record<number, string>> = { 8: 'sha256', 9: 'sha384', 10: 'sha512' };
 const headerMagic = Buffer.from('8eade801', 'hex');
 const leadBytes = 96;
-/** More than any header of a package has. */
-const mostHeaderBytes = 64 * 1024 * 1024;
+/** Larger than any real package header. */
+const maxHeaderBytes = 64 * 1024 * 1024;
 /** Tags of the signature header: RSAHEADER, DSAHEADER (EdDSA too), OPENPGP. */
 const signatureTags = { rsa: 268, dsa: 267, openpgp: 278 };
 const payloadDigestTags = { digest: 5092, algorithm: 5093 };
@@ -66,13 +66,13 @@ export async function rpmSignature(path: string, keys: readonly SigningKey[]): P
     return { verdict: 'unread', because: 'fleet does not know the format of its signature' };
   const known = signatures.find(({ keyId }) => keys.some(({ id }) => id === keyId));
   if (known === undefined) return { verdict: 'foreign', keyId: first.keyId };
-  if (known.hash === undefined || !known.isOfBytes)
+  if (known.hash === undefined || !known.isBinarySignature)
     return { verdict: 'unread', because: 'fleet does not accept this kind of signature' };
   const hash = known.hash;
-  const isRight = keys
+  const isValid = keys
     .filter(({ id }) => id === known.keyId)
     .some(({ key }) => isSignedBy(key, hash, Buffer.concat([parts.header, known.trailer]), known.numbers));
-  if (!isRight)
+  if (!isValid)
     return { verdict: 'wrong', because: `its header does not match the signature of key ${known.keyId}` };
   const { payloadDigest } = parts;
   if (payloadDigest === undefined)
@@ -142,7 +142,7 @@ function oldLength(bytes: Buffer, at: number, kind: number): Sized | undefined {
   return at + size <= bytes.length ? { at: at + size, length: bytes.readUIntBE(at, size) } : undefined;
 }
 
-/** Reads numbers that each follow their size in bits. */
+/** Reads OpenPGP multiprecision integers, each prefixed with its length in bits. */
 function numbersOf(bytes: Buffer): readonly Buffer[] {
   const numbers: Buffer[] = [];
   for (let at = 0; at + 2 <= bytes.length; ) {
@@ -190,7 +190,7 @@ function signatureOf(bytes: Buffer): Signature | undefined {
     return {
       keyId: bytes.toString('hex', 7, 15),
       hash: hashes[bytes[16] ?? 0],
-      isOfBytes: bytes[2] === 0,
+      isBinarySignature: bytes[2] === 0,
       trailer: bytes.subarray(2, 7),
       numbers: numbersOf(bytes.subarray(19)),
     };
@@ -206,7 +206,7 @@ function signatureOf(bytes: Buffer): Signature | undefined {
   return {
     keyId,
     hash: hashes[bytes[3] ?? 0],
-    isOfBytes: bytes[1] === 0,
+    isBinarySignature: bytes[1] === 0,
     trailer: Buffer.concat([bytes.subarray(0, hashedEnd), Buffer.from([4, 0xff]), length]),
     numbers: numbersOf(bytes.subarray(end + 2)),
   };
@@ -245,7 +245,7 @@ async function partsOf(path: string): Promise<Parts | string> {
       const start = await readAt(at, 16);
       if (start.length < 16 || !start.subarray(0, 4).equals(headerMagic)) return undefined;
       const length = 16 + 16 * start.readUInt32BE(8) + start.readUInt32BE(12);
-      if (length > mostHeaderBytes) return undefined;
+      if (length > maxHeaderBytes) return undefined;
       const header = await readAt(at, length);
       return header.length === length ? header : undefined;
     };
@@ -275,11 +275,11 @@ async function partsOf(path: string): Promise<Parts | string> {
 }
 
 /** The bytes of an entry. Entries other than binary ones reach up to the end of the header. */
-function entryOf(header: Buffer, desired: number): Buffer | undefined {
+function entryOf(header: Buffer, entryTag: number): Buffer | undefined {
   const entries = header.readUInt32BE(8);
   const store = 16 + 16 * entries;
   for (let at = 16; at < store && at + 16 <= header.length; at += 16) {
-    if (header.readUInt32BE(at) !== desired) continue;
+    if (header.readUInt32BE(at) !== entryTag) continue;
     const isBinary = header.readUInt32BE(at + 4) === 7;
     const start = store + header.readUInt32BE(at + 8);
     const value = header.subarray(start, isBinary ? start + header.readUInt32BE(at + 12) : undefined);

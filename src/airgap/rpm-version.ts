@@ -1,4 +1,3 @@
-/** The version of an RPM package. */
 export interface RpmVersion {
   readonly epoch: number;
   readonly version: string;

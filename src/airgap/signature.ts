@@ -5,8 +5,8 @@ import { type FleetError, usageError } from '../core/errors.ts';
 import { bundleListName } from '../k3s/facts/airgap-bundle.ts';
 
 /**
- * The signature of the list, in base64 or in the format of `cosign sign-blob --bundle`. `openssl pkeyutl -verify -rawin` can check the
- * signatures of Ed25519 keys, and cosign those of P-256 keys.
+ * The signature of bundle.json, in base64 or in the format of `cosign sign-blob --bundle`. `openssl pkeyutl -verify -rawin` can check the
+ * signatures of Ed25519 keys, and cosign can check P-256 signatures.
  */
 export const signatureName = `${bundleListName}.sig`;
 /** The signature from `minisign -S -m bundle.json`. */
@@ -15,7 +15,7 @@ export const signatureNames: readonly string[] = [signatureName, minisignName];
 
 export type ListSignature = 'right' | 'missing' | 'wrong';
 
-/** Signs lists with a private key in PEM: Ed25519, or P-256 like cosign. @throws FleetError SIGN_KEY */
+/** Signs bundle.json with a private key in PEM: Ed25519, or P-256 like cosign. @throws FleetError SIGN_KEY */
 export async function signerBy(keyFile: string): Promise<(list: string) => string> {
   const pem = await keyText(keyFile);
   try {
@@ -23,12 +23,12 @@ export async function signerBy(keyFile: string): Promise<(list: string) => strin
     const hash = hashFor(key);
     return (list) => `${sign(hash, Buffer.from(list), key).toString('base64')}\n`;
   } catch (cause) {
-    throw noKey(keyFile, 'an Ed25519 or P-256 private key in PEM', cause);
+    throw invalidKey(keyFile, 'an Ed25519 or P-256 private key in PEM', cause);
   }
 }
 
 /**
- * Checks the signature of a list with a key in PEM, public or private, or with a public key of minisign.
+ * Checks the signature of bundle.json with a key in PEM, public or private, or with a public key of minisign.
  * @throws FleetError SIGN_KEY
  */
 export async function listSignature(folder: string, list: string, keyFile: string): Promise<ListSignature> {
@@ -47,7 +47,7 @@ export async function listSignature(folder: string, list: string, keyFile: strin
     if (signature === undefined) return 'missing';
     return verify(hash, Buffer.from(list), key, signatureIn(signature)) ? 'right' : 'wrong';
   } catch (cause) {
-    throw noKey(keyFile, 'a public key, Ed25519 or P-256 in PEM or of minisign', cause);
+    throw invalidKey(keyFile, 'a public key (Ed25519 or P-256 in PEM, or minisign)', cause);
   }
 }
 
@@ -85,10 +85,10 @@ function minisignKey(text: string): MinisignKey | undefined {
   };
 }
 
-/** Checks the signatures of the list and of the trusted comment. @see https://jedisct1.github.io/minisign/#signature-format */
+/** Checks the signatures of bundle.json and of the trusted comment. @see https://jedisct1.github.io/minisign/#signature-format */
 function isSignedByMinisign(list: string, signature: string, { id, key }: MinisignKey): boolean {
-  const [, own = '', comment = '', global = ''] = signature.split('\n').map((line) => line.trimEnd());
-  const bytes = Buffer.from(own, 'base64');
+  const [, encoded = '', comment = '', global = ''] = signature.split('\n').map((line) => line.trimEnd());
+  const bytes = Buffer.from(encoded, 'base64');
   const algorithm = bytes.toString('latin1', 0, 2);
   const value = bytes.subarray(10);
   if (!bytes.subarray(2, 10).equals(id) || !['Ed', 'ED'].includes(algorithm)) return false;
@@ -100,16 +100,16 @@ function isSignedByMinisign(list: string, signature: string, { id, key }: Minisi
 
 async function keyText(path: string): Promise<string> {
   return readFile(path, 'utf8').catch((cause) => {
-    throw noKey(path, 'a key that can be read', cause);
+    throw invalidKey(path, 'a readable key file', cause);
   });
 }
 
-function noKey(path: string, what: string, cause: unknown): FleetError {
+function invalidKey(path: string, what: string, cause: unknown): FleetError {
   return usageError({
     code: 'SIGN_KEY',
     message: `${path} is not ${what}`,
     where: { file: path },
-    fix: 'Make one: openssl genpkey -algorithm ed25519 -out bundle.key; openssl pkey -in bundle.key -pubout -out bundle.pub. Private keys of minisign and cosign only work with these tools: minisign -S -m, cosign sign-blob.',
+    fix: 'Create a key pair: openssl genpkey -algorithm ed25519 -out bundle.key; openssl pkey -in bundle.key -pubout -out bundle.pub. Private keys of minisign and cosign only work with these tools: minisign -S -m, cosign sign-blob.',
     cause,
   });
 }

@@ -11,10 +11,10 @@ import { supportedReleases } from '../k3s/rules/supported-releases.ts';
 import { releasesWithout } from './image-lookup.ts';
 import { type ListSignature, listSignature, signatureNames } from './signature.ts';
 
-/** The result for one file of an airgap folder. */
+/** The result for one file of an airgap directory. */
 export interface FileVerdict {
   readonly path: string;
-  /** `outdated`: as listed, but pods would not find the image in it. `unlisted`: no list has its sum. */
+  /** `outdated`: as listed, but pods would not find the image in it. `unlisted`: no checksum is listed for it. */
   readonly state: 'right' | 'missing' | 'damaged' | 'outdated' | 'unlisted';
   readonly because: string;
 }
@@ -24,12 +24,12 @@ export interface FolderVerdict {
   readonly files: readonly FileVerdict[];
   /** `undefined` if no key was given. */
   readonly signature: ListSignature | undefined;
-  /** No file is missing, damaged or outdated, a bundle has no additional files in its own folders, and the signature is right. */
+  /** No file is missing, damaged or outdated, a bundle has no additional files in the directories that it manages, and the signature is valid. */
   readonly isRight: boolean;
 }
 
 /**
- * Compares every file of an airgap folder with its list: that of a bundle, or `sha256sum-<arch>.txt` in a folder made by hand.
+ * Compares every file of an airgap directory with its checksum in bundle.json, or in `sha256sum-<arch>.txt` if there is no bundle.
  * @throws FleetError AIRGAP_DIR, AIRGAP_BUNDLE, SIGN_KEY
  */
 export async function verifyFolder(folder: string, verifyKeyFile?: string): Promise<FolderVerdict> {
@@ -40,7 +40,7 @@ export async function verifyFolder(folder: string, verifyKeyFile?: string): Prom
     const { files } = await airgapInspection(folder).read();
     const verdicts = [...files].map(([path, { sha256, published }]) =>
       published === undefined
-        ? unlisted(path, 'no list in the folder has it')
+        ? unlisted(path, 'not in any checksum file of the directory')
         : compared(path, sha256, published.sha256, published.by),
     );
     const isRight = verdicts.every(({ state }) => state !== 'damaged') && isAccepted(signature);
@@ -50,7 +50,7 @@ export async function verifyFolder(folder: string, verifyKeyFile?: string): Prom
   const known = new Set([bundleListName, ...signatureNames, ...bundle.files.map(({ path }) => path)]);
   const extra = present
     .filter(({ name }) => !known.has(name))
-    .map(({ name }) => unlisted(name, `${bundleListName} does not have it`));
+    .map(({ name }) => unlisted(name, `not listed in ${bundleListName}`));
   const isRight =
     verdicts.every(({ state }) => state === 'right') &&
     extra.every(({ path }) => !isBundlesOwn(path)) &&
@@ -70,9 +70,9 @@ async function verdictOf(
   const verdict = compared(path, (await localFile(join(folder, path))).sha256, sha256, bundleListName);
   if (verdict.state !== 'right' || kind !== 'image' || image === undefined) return verdict;
   const index = await textInTar(join(folder, path), 'index.json');
-  // A bundle can have only images. Then any release may import them.
-  const asked = releases.length > 0 ? releases : [`${supportedReleases.newest}.0+k3s1`];
-  const without = index === undefined ? [] : releasesWithout(parseImageName(image), index, asked);
+  // A bundle can have only images. Then any k3s version may import them.
+  const versions = releases.length > 0 ? releases : [`${supportedReleases.newest}.0+k3s1`];
+  const without = index === undefined ? [] : releasesWithout(parseImageName(image), index, versions);
   if (without.length === 0) return verdict;
   const where = releases.length > 0 ? ` on ${listed(without)}` : '';
   return {

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { homeFolder } from './local-system.ts';
 
-/** The folder for what fleet can fetch or compute again: downloads, sums of large files. */
+/** The directory for data that fleet can recreate: downloads, checksums of large files. */
 export function cacheFolder(): string {
   const { FLEET_CACHE, XDG_CACHE_HOME, LOCALAPPDATA } = process.env;
   if (FLEET_CACHE) return FLEET_CACHE;

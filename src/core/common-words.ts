@@ -1,6 +1,6 @@
 /**
- * Words that nodes print all the time. A password that is one of them cannot be told from the word, and hiding the word everywhere
- * would make the output useless and tell the password.
+ * Words that nodes print all the time. A password that equals one is indistinguishable from the word, and masking the word everywhere
+ * would make the output useless and reveal the password.
  */
 export const commonWords: ReadonlySet<string> = new Set(
   `able about access account action active added address admin administrator after agent alive alpine already

@@ -1,7 +1,7 @@
 import { whyFailed } from './system-failure.ts';
 import { visible } from './terminal-text.ts';
 
-/** A place in a file. Lines and columns count from 1. */
+/** A position in a file. Lines and columns count from 1. */
 export interface Place {
   readonly file: string;
   readonly line?: number;
@@ -28,16 +28,15 @@ export interface Problem {
   readonly fix?: string;
   readonly host?: string;
   readonly step?: string;
-  /** The argument of the step that is wrong, as it is written. Used to find its place, and not part of `toProblem`. */
+  /** The argument of the step that is wrong, as it is written. Used to find its position, and not part of `toProblem`. */
   readonly argument?: string;
   readonly where?: Place;
   readonly blame?: Blame;
 }
 
-/** A fault with the error that it comes from. */
-type Caused = Problem & { readonly cause?: unknown };
+type ProblemWithCause = Problem & { readonly cause?: unknown };
 
-/** An error for users: a message, its place and what to do next. Never shown with a stack trace. */
+/** An error for users: a message, a position and a fix. Never shown with a stack trace. */
 export class FleetError extends Error implements Problem {
   override readonly name = 'FleetError';
   readonly code: string;
@@ -48,7 +47,7 @@ export class FleetError extends Error implements Problem {
   readonly where?: Place;
   readonly blame: Blame;
 
-  constructor(problem: Caused, options: { cause?: unknown } = problem) {
+  constructor(problem: ProblemWithCause, options: { cause?: unknown } = problem) {
     super(problem.message, options);
     this.code = problem.code;
     this.blame = problem.blame ?? 'run';
@@ -59,7 +58,7 @@ export class FleetError extends Error implements Problem {
     this.where = problem.where;
   }
 
-  /** The same error, with a host, step or place if it had none. */
+  /** The same error, with a host, step or position if it had none. */
   within(context: Pick<Problem, 'host' | 'step' | 'where'>): FleetError {
     const { host = context.host, step = context.step, where = context.where } = this;
     const { argument, cause } = this;
@@ -95,8 +94,8 @@ export class FleetErrors extends Error {
   }
 }
 
-/** Errors of this machine's file system, which are not bugs in fleet. */
-const refusedByDisk: readonly unknown[] = ['ENOSPC', 'EDQUOT', 'EROFS', 'EACCES'];
+/** File system errors on the control node, which are not bugs in fleet. */
+const fileSystemErrorCodes: readonly unknown[] = ['ENOSPC', 'EDQUOT', 'EROFS', 'EACCES'];
 
 /** The FleetErrors in a thrown value. Anything else becomes an `INTERNAL` error that asks for a bug report. */
 export function asFleetErrors(thrown: unknown): readonly [FleetError, ...FleetError[]] {
@@ -106,15 +105,15 @@ export function asFleetErrors(thrown: unknown): readonly [FleetError, ...FleetEr
     thrown instanceof Error &&
     'syscall' in thrown &&
     'code' in thrown &&
-    refusedByDisk.includes(thrown.code)
+    fileSystemErrorCodes.includes(thrown.code)
   ) {
     const what = 'path' in thrown ? String(thrown.path) : 'a file';
     const fix =
-      'Make room or change its permissions, or name another place; then run the same command again.';
+      'Free up disk space, correct the permissions or choose another path, then run the same command again.';
     return [
       new FleetError({
         code: 'FILE_REFUSED',
-        message: `this machine refuses ${what}: ${whyFailed(thrown)}`,
+        message: `cannot access ${what} on the control node: ${whyFailed(thrown)}`,
         fix,
         cause: thrown,
       }),
@@ -133,6 +132,6 @@ export function asFleetErrors(thrown: unknown): readonly [FleetError, ...FleetEr
 }
 
 /** An error in the user's files or flags, whose text is made safe for terminals. */
-export function usageError(problem: Caused): FleetError {
+export function usageError(problem: ProblemWithCause): FleetError {
   return new FleetError({ blame: 'usage', ...problem, message: visible(problem.message) });
 }

@@ -1,4 +1,4 @@
-/** The systems for which fleet exists as one file that needs no Node. */
+/** The platforms with a standalone fleet binary, which needs no Node. */
 export const fleetPlatforms = [
   'linux-x64',
   'linux-arm64',
@@ -8,12 +8,12 @@ export const fleetPlatforms = [
 ] as const;
 export type FleetPlatform = (typeof fleetPlatforms)[number];
 
-/** The name under which that file is published. */
+/** The published file name of the standalone binary. */
 export function fleetFileName(platform: FleetPlatform): string {
   return `fleet-${platform}${platform.startsWith('windows') ? '.exe' : ''}`;
 }
 
-/** This machine's platform; `undefined` if there is no file for it. */
+/** This machine's platform; `undefined` if there is no standalone binary for it. */
 export function platformHere(system = process.platform, arch = process.arch): FleetPlatform | undefined {
   const names: Partial<Record<NodeJS.Platform, string>> = {
     linux: 'linux',

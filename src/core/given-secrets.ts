@@ -2,25 +2,25 @@ import { mapLeaves } from './dict.ts';
 import { Secret } from './secret.ts';
 import { formsOf } from './secret-forms.ts';
 import { MASK } from './secret-places.ts';
-import { asWords, byLine, ENDS, type Origin } from './secret-search.ts';
+import { byLine, type Origin, WORD_END, wordStartPattern } from './secret-search.ts';
 
 /**
- * What a task says of secrets that it was given: a text made with one, such as `requirepass admin`, is shown as it was given.
- * Text from outside may repeat the secret itself: there it is hidden as a word, however short or common it is.
+ * Masks a task's secret arguments in its output. A string that contains a secret, such as `requirepass admin`, appears in its masked form.
+ * External text may repeat the bare secret: there it is masked as a whole word, however short or common it is.
  */
 export function withoutGiven(text: string, secrets: readonly Secret[], origin: Origin): string {
   if (secrets.length === 0) return text;
   if (origin === 'error') return byLine(text, (part, from) => withoutGiven(part, secrets, from));
   const shown = secrets
     .filter((secret) => secret.isPartial)
-    .reduce((said, secret) => said.replaceAll(secret.reveal(), () => String(secret)), text);
+    .reduce((masked, secret) => masked.replaceAll(secret.reveal(), () => String(secret)), text);
   const words = secrets.flatMap(({ parts }) => parts).filter((part) => part.trim() !== '');
   if (origin !== 'outside' || words.length === 0) return shown;
-  const pattern = asWords(words.flatMap(formsOf)) + ENDS;
+  const pattern = wordStartPattern(words.flatMap(formsOf)) + WORD_END;
   return shown.replace(new RegExp(pattern, 'g'), MASK);
 }
 
-/** The result of a task in which texts from outside repeat secrets that it was given. Later tasks may use them, but not show them. */
+/** Wraps the strings of a task result that repeat its secret arguments in Secrets. Later tasks can use them, but not print them. */
 export function withGivenHidden<Result>(result: Result, secrets: readonly Secret[] = []): Result {
   const parts = secrets.flatMap((secret) => secret.parts);
   const hidden = (value: unknown): unknown => {

@@ -1,26 +1,23 @@
 import { groupBy } from './grouping.ts';
-import { count, oneLine } from './wording.ts';
+import { count, nameList, oneLine } from './wording.ts';
 import { listed } from './words.ts';
 
-/** More names than this are counted. */
-const MOST_NAMES = 4;
+/** Longer lists are shortened to ranges or a count. */
+const MAX_NAMES = 4;
 
 /** Hosts in a sentence: `server-1`, `agent-1 and agent-2`, `12 agents (agent-[1:12])`. */
 export function hostsInWords(hosts: readonly string[], noun = 'host'): string {
   const names = hosts.map(oneLine);
-  if (names.length <= MOST_NAMES) return listed(names);
+  if (names.length <= MAX_NAMES) return listed(names);
   const ranges = inRanges(names);
-  const shown =
-    ranges.length <= MOST_NAMES
-      ? ranges.join(', ')
-      : `${names.slice(0, MOST_NAMES - 1).join(', ')} and ${names.length - MOST_NAMES + 1} more`;
+  const shown = ranges.length <= MAX_NAMES ? ranges.join(', ') : nameList(names, MAX_NAMES);
   return `${count(names.length, noun)} (${shown})`;
 }
 
 /** Every host, the numbered ones as `--limit` takes them: `agent-[1:12], web`. */
 export function allHosts(hosts: readonly string[]): string {
   const names = hosts.map(oneLine);
-  return names.length <= MOST_NAMES ? listed(names) : inRanges(names).join(', ');
+  return names.length <= MAX_NAMES ? listed(names) : inRanges(names).join(', ');
 }
 
 /** Joins three and more names with consecutive numbers as Ansible does: `web[01:12]`. */
@@ -35,7 +32,7 @@ function inRanges(names: readonly string[]): readonly string[] {
       family: digits === '' ? name : [before, after, width].join('\0'),
     };
   });
-  // `web09` and `web10` are of one width, which only the first one shows.
+  // `web09` and `web10` have the same width, but only the first shows the zero padding.
   const padded = new Map(
     numbered.flatMap((one) => (one.digits.startsWith('0') ? [[shapeOf(one), one.family]] : [])),
   );

@@ -1,11 +1,11 @@
 import { isIPv4, isIPv6 } from 'node:net';
 
-/** An address, with the size of its network if it is written. */
+/** An IP address with an optional prefix length. */
 export interface Network {
   readonly version: 4 | 6;
   readonly value: bigint;
   readonly prefix: number;
-  /** Whether a prefix is written. */
+  /** Whether the input had a prefix length or netmask. */
   readonly sized: boolean;
 }
 
@@ -13,7 +13,7 @@ export function width(version: 4 | 6): number {
   return version === 4 ? 32 : 128;
 }
 
-/** The canonical text of an IPv6 address, as RFC 5952 says: URLs are written so. */
+/** The canonical text of an IPv6 address, as in RFC 5952, which the URL parser follows. */
 function canonical(address: string): string {
   return new URL(`http://[${address}]`).hostname.slice(1, -1);
 }
@@ -52,7 +52,7 @@ export function parseNetwork(text: string): Network | undefined {
 /** The canonical text of an address. */
 export function formatAddress(version: 4 | 6, value: bigint): string {
   if (version === 4) return [24n, 16n, 8n, 0n].map((shift) => String((value >> shift) & 255n)).join('.');
-  // An IPv4 address in IPv6 is written as one.
+  // An IPv4-mapped address keeps its dotted form.
   if (value >> 32n === 0xffffn) return `::ffff:${formatAddress(4, value & 0xffffffffn)}`;
   return canonical(
     value

@@ -15,7 +15,7 @@ export interface ProgramOptions {
   readonly maxOutputBytes?: number;
 }
 
-/** Has neither the command line nor the output, which may contain secrets. Errors of execa have both, and never leave this file. */
+/** Omits the command line and the output, which may contain secrets. execa's errors include both, so they never leave this file. */
 export interface ProgramFailure {
   readonly kind: 'not-found' | 'not-started' | 'timeout' | 'output-limit' | 'exit';
   /** `exit code 2`, `signal SIGSEGV`, `permission denied`, `took longer than 60 s`. */
@@ -30,7 +30,7 @@ export interface ProgramResult {
   readonly failure?: ProgramFailure;
 }
 
-const notFound: ProgramFailure = { kind: 'not-found', reason: 'there is no such file or folder' };
+const notFound: ProgramFailure = { kind: 'not-found', reason: 'no such file or directory' };
 
 /** Runs a program on the control node, without a shell. A failure is returned, not thrown. */
 export async function runProgram(

@@ -1,6 +1,6 @@
 /**
- * What differs between Linux, macOS and Windows on the machine on which fleet runs. Paths of that machine are made with `node:path`,
- * which knows its system, and paths on hosts with `posix` of it.
+ * Differences between Linux, macOS and Windows on the control node. Local paths are built with `node:path`,
+ * and paths on hosts with `path.posix`.
  */
 
 import { access, constants, rename } from 'node:fs/promises';
@@ -11,28 +11,28 @@ import { retry } from './retry.ts';
 
 type System = NodeJS.Platform;
 
-/** The home folder, or the root where nobody knows one: in a container that runs as a user without a name. */
+/** The home directory, or `/` if there is none, as in a container that runs as a user without a name. */
 export function homeFolder(): string {
   // An empty HOME would make paths relative.
-  return orElse(homedir, '') || listedHome() || resolve('/');
+  return orElse(homedir, '') || passwdHome() || resolve('/');
 }
 
-/** The home folder in the system's list of users, whatever HOME says; empty for a user without a name. */
-export function listedHome(): string {
+/** The home directory in the passwd database, regardless of HOME; empty for a user without a name. */
+export function passwdHome(): string {
   return orElse(() => userInfo().homedir, '');
 }
 
-/** The user's name, or the number of one that has none. */
+/** The user's name, or the uid if there is none. */
 export function userName(): string {
-  return listedName() || `uid ${process.getuid?.() ?? 'unknown'}`;
+  return passwdName() || `uid ${process.getuid?.() ?? 'unknown'}`;
 }
 
 /** The user's name; empty for a user without one. */
-export function listedName(): string {
+export function passwdName(): string {
   return orElse(() => userInfo().username, '');
 }
 
-/** A path of this machine with `~` replaced by the home folder. */
+/** A local path with `~` replaced by the home directory. */
 export function expandHome(path: string, system: System = process.platform, home = homeFolder()): string {
   const isBelowHome = path === '~' || path.startsWith('~/') || (system === 'win32' && path.startsWith('~\\'));
   return isBelowHome ? join(home, path.slice(2)) : path;
@@ -43,7 +43,7 @@ export function portablePath(path: string, system: System = process.platform): s
   return system === 'win32' ? path.replaceAll('\\', '/') : path;
 }
 
-/** Equal for paths that are one to the system: macOS and Windows find `Web.yml` as `web.yml`, and macOS any Unicode form. */
+/** Equal for paths that name the same file: macOS and Windows ignore case, and macOS also Unicode normalization. */
 export function pathKey(path: string, system: System = process.platform): string {
   return system === 'darwin' || system === 'win32' ? path.normalize('NFC').toLowerCase() : path;
 }
@@ -54,7 +54,7 @@ export function isInUse(error: unknown, system: System = process.platform): bool
   return system === 'win32' && ['EACCES', 'EBUSY', 'EPERM'].includes(code);
 }
 
-/** Together 10 s: virus scanners and editors hold a file that long at most. */
+/** 10 s in total: virus scanners and editors hold a file that long at most. */
 const pausesMs = [10, 20, 40, 80, 160, 320, 640, 1280, 2560, 5120];
 
 /** For tests. */
@@ -80,7 +80,7 @@ export async function replaceFile(
 
 /**
  * The permissions of a local file as hosts get them, in octal: `0755`. Windows keeps none and reports 0666 for every file, so there
- * programs are told by their first bytes.
+ * executables are detected by their first bytes.
  */
 export async function permissionsOf(
   mode: number,
@@ -114,7 +114,7 @@ export async function findProgram(
 }
 
 /**
- * How a file that is a program is started. Windows does not know `#!`, so its interpreter is started by its name, as Git's shell
+ * The command line for an executable file. Windows does not support `#!`, so its interpreter is started by its name, as Git's shell
  * does: `python3 FILE` for `#!/usr/bin/env python3`.
  * @param begin the first bytes of the file
  */
@@ -128,7 +128,7 @@ export function startOf(
   if (line === undefined) return [program, ...args];
   const words = line.trim().split(/\s+/);
   const nameOf = (path = ''): string => path.slice(path.lastIndexOf('/') + 1);
-  const own = nameOf(words[0]) === 'env' ? words.slice(1).filter((word) => word !== '-S') : words;
-  const [interpreter, ...options] = own;
+  const command = nameOf(words[0]) === 'env' ? words.slice(1).filter((word) => word !== '-S') : words;
+  const [interpreter, ...options] = command;
   return [nameOf(interpreter), ...options, program, ...args];
 }

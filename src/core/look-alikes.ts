@@ -1,7 +1,7 @@
 import { FleetError } from './errors.ts';
 import type { SourceText } from './source-text.ts';
 
-/** Why a line is not read as its author sees it. */
+/** A Unicode character that is invisible or looks like syntax. */
 export interface LookAlike {
   /** The character's offset in the line. */
   readonly at: number;
@@ -13,15 +13,15 @@ export interface LookAlike {
 const NAMES: Readonly<Record<string, string>> = {
   '\u00a0': 'a no-break space',
   '\u202f': 'a narrow no-break space',
-  '\u3000': 'a wide blank',
+  '\u3000': 'a full-width space',
   '\ufeff': 'a byte order mark',
-  '\u200b': 'an invisible blank',
+  '\u200b': 'a zero-width space',
 };
 
-/** Blanks that are none to YAML and INI files, and characters without a width. */
-const UNSEEN = /[\u00a0\u00ad\u1680\u2000-\u200f\u2028-\u202f\u205f-\u2064\u2066-\u206f\u3000\ufeff]/;
+/** Spaces that YAML and INI do not treat as whitespace, and zero-width characters. */
+const INVISIBLE = /[\u00a0\u00ad\u1680\u2000-\u200f\u2028-\u202f\u205f-\u2064\u2066-\u206f\u3000\ufeff]/;
 
-/** Other characters that word processors and some keyboards write, where they would be syntax if they were the plain ones. */
+/** Typographic and full-width characters from word processors and some keyboards, in positions where the ASCII ones are syntax. */
 const SYNTAX: readonly (readonly [pattern: RegExp, kind: string, plain: string])[] = [
   [
     /(?<=^\s*|[:=]\s*)[\u2018-\u201f\u00ab\u00bb\u2039\u203a\uff02\uff07]/,
@@ -34,10 +34,10 @@ const SYNTAX: readonly (readonly [pattern: RegExp, kind: string, plain: string])
   [/[\uff3b\uff3d]/, 'a wide bracket', 'a plain "[" or "]"'],
 ];
 
-/** The first character of a line that looks like syntax and is none. */
+/** The first character of a line that only looks like syntax. */
 export function lookAlikeIn(line: string): LookAlike | undefined {
-  const unseen = unseenIn(line);
-  if (unseen !== undefined) return unseen;
+  const invisible = unseenIn(line);
+  if (invisible !== undefined) return invisible;
   for (const [pattern, kind, plain] of SYNTAX) {
     const found = pattern.exec(line);
     if (found !== null)
@@ -46,26 +46,26 @@ export function lookAlikeIn(line: string): LookAlike | undefined {
   return undefined;
 }
 
-/** The first blank of another kind, or character without a width. */
+/** The first non-ASCII space or zero-width character. */
 export function unseenIn(text: string): LookAlike | undefined {
-  const found = UNSEEN.exec(text);
+  const found = INVISIBLE.exec(text);
   if (found === null) return undefined;
   const [character] = found;
   const isBlank = /\s/.test(character) && character !== '\ufeff';
   return {
     at: found.index,
-    what: named(NAMES[character] ?? (isBlank ? 'a special blank' : 'an invisible character'), character),
-    fix: isBlank ? 'Replace it with a usual space.' : 'Remove it.',
+    what: named(NAMES[character] ?? (isBlank ? 'a non-ASCII space' : 'an invisible character'), character),
+    fix: isBlank ? 'Replace it with a regular space.' : 'Remove it.',
   };
 }
 
-/** A quote, blank or invisible character at an end of a value, which is more likely a slip than part of it. */
+/** A typographic quote, non-ASCII space or invisible character at either end of a value, which is probably a mistake. */
 export function oddEdge(value: string): LookAlike | undefined {
   // Nearly all values begin and end with ASCII.
   if (value.charCodeAt(0) < 0x80 && value.charCodeAt(value.length - 1) < 0x80) return undefined;
   const ends = [value.slice(0, 1), value.slice(-1)];
-  const unseen = ends.map(unseenIn).find((one) => one !== undefined);
-  if (unseen !== undefined) return unseen;
+  const invisible = ends.map(unseenIn).find((one) => one !== undefined);
+  if (invisible !== undefined) return invisible;
   const [first = '', last = ''] = ends;
   if (!/[\u2018-\u201f\u00ab\u00bb]/.test(first) || !/[\u2018-\u201f\u00ab\u00bb]/.test(last))
     return undefined;
@@ -76,30 +76,30 @@ function named(kind: string, character: string): string {
   return `${kind} (U+${character.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')})`;
 }
 
-/** An error in a line with such a character, with that cause. */
+/** If the line of an error has a look-alike character, reports that character as the cause. */
 export function explainedError(error: FleetError, source: SourceText): FleetError {
   const { where } = error;
   if (where?.file !== source.file || where.line === undefined) return error;
   const row = where.line - source.linesBefore;
   const all = source.text.split('\n');
   const [line = '', ...rest] = all.slice(row - 1);
-  // A key is blamed for its value, which begins in the next line that is no comment.
+  // The error points at the key, but its value begins in the next line that is not a comment.
   const lines = /:\s*(?:#.*)?$/.test(line) ? rest.findIndex((text) => !isBlankOrComment(text)) : -1;
   const below = lines < 0 ? undefined : lookAlikeIn(syntaxOf(rest[lines] ?? ''));
-  // `key:` and a blank of another kind is text for YAML, which then does not expect the next key.
+  // `key:` followed by a non-ASCII space is a scalar for YAML, which then does not expect the next key.
   const before = all.slice(0, row - 1).findLastIndex((text) => !isBlankOrComment(text));
   const text = syntaxOf(all[before] ?? '');
   const above =
     error.code.endsWith('YAML_SYNTAX') && !/:(?:[ \t]|$)/.test(text) ? lookAlikeIn(text) : undefined;
-  const odd = lookAlikeIn(syntaxOf(line)) ?? below ?? above;
-  if (odd === undefined || error.message.includes(odd.what)) return error;
+  const lookAlike = lookAlikeIn(syntaxOf(line)) ?? below ?? above;
+  if (lookAlike === undefined || error.message.includes(lookAlike.what)) return error;
   const { code, message, blame, host, step, cause } = error;
-  const rows = odd === below ? lines + 1 : odd === above ? before + 1 - row : 0;
+  const rows = lookAlike === below ? lines + 1 : lookAlike === above ? before + 1 - row : 0;
   return new FleetError({
     code,
-    message: `there is ${odd.what} in this line, so ${message}`,
-    fix: odd.fix,
-    where: { ...where, line: where.line + rows, column: odd.at + 1 },
+    message: `there is ${lookAlike.what} in this line, so ${message}`,
+    fix: lookAlike.fix,
+    where: { ...where, line: where.line + rows, column: lookAlike.at + 1 },
     blame,
     host,
     step,
@@ -111,7 +111,7 @@ function isBlankOrComment(line: string): boolean {
   return /^\s*(?:#.*)?$/.test(line) || /^---\s*$/.test(line);
 }
 
-/** A line without its quoted texts and its comment, in which these characters do no harm. Offsets stay. */
+/** Blanks out quoted strings and the comment, where these characters are harmless. Offsets are preserved. */
 function syntaxOf(line: string): string {
   return line.replace(/"[^"]*"|'[^']*'|(?<=^|\s)#.*/g, (part) => '"'.repeat(part.length));
 }

@@ -4,7 +4,7 @@ import { usageError } from './errors.ts';
 import { whyFailed } from './system-failure.ts';
 
 /**
- * Makes a folder and its missing parents. Node's own `recursive` never returns in /proc, which answers as if the parent were
+ * Creates a directory and its missing parents. Node's `recursive` option never returns in /proc, where mkdir fails as if the parent were
  * missing.
  * @throws FleetError FOLDER_UNMAKABLE
  */
@@ -19,8 +19,8 @@ export function makeFolder(path: string, mode?: number): void {
     } else if (statSync(path, { throwIfNoEntry: false })?.isDirectory() !== true) {
       throw usageError({
         code: 'FOLDER_UNMAKABLE',
-        message: `the folder ${path} cannot be made: ${whyFailed(error)}`,
-        fix: 'Name one in a place that may be written to.',
+        message: `the directory ${path} cannot be created: ${whyFailed(error)}`,
+        fix: 'Choose a path in a writable location.',
         cause: error,
       });
     }

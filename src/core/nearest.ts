@@ -2,13 +2,13 @@ import { distance } from 'fastest-levenshtein';
 
 /**
  * The known name that a person most likely meant, or `undefined` if none is similar enough.
- * @param mostEdits how many letters may differ
+ * @param maxEdits how many letters may differ
  */
 export function nearest(
   wrong: string,
   known: Iterable<string>,
   // Two swapped letters count as two edits, so short names need some tolerance: one edit in three letters, two in four.
-  mostEdits = Math.ceil(wrong.length / 3),
+  maxEdits = Math.ceil(wrong.length / 3),
 ): string | undefined {
   let best: string | undefined;
   let bestDistance = Number.POSITIVE_INFINITY;
@@ -20,10 +20,10 @@ export function nearest(
       bestDistance = candidate;
     }
   }
-  return bestDistance <= mostEdits ? best : undefined;
+  return bestDistance <= maxEdits ? best : undefined;
 }
 
-/** `Did you mean 'x'?`, or the fallback where nothing is near. */
+/** `Did you mean 'x'?`, or the fallback if no name is similar. */
 export function meant(wrong: string, known: Iterable<string>, otherwise: string): string {
   const name = nearest(wrong, known);
   return name === undefined ? otherwise : `Did you mean '${name}'?`;

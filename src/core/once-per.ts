@@ -1,39 +1,33 @@
 /** Caches the result of a function per object, for as long as the object lives. */
-export function oncePer<Key extends object, Rest extends readonly unknown[], Answer>(
-  workOut: (key: Key, ...rest: Rest) => Answer,
-): (key: Key, ...rest: Rest) => Answer {
-  const known = new WeakMap<Key, { readonly answer: Answer }>();
-  return (key, ...rest) => {
-    const before = known.get(key);
-    if (before !== undefined) return before.answer;
-    const answer = workOut(key, ...rest);
-    known.set(key, { answer });
-    return answer;
-  };
+export function oncePer<Key extends object, Rest extends readonly unknown[], Result>(
+  compute: (key: Key, ...rest: Rest) => Result,
+): (key: Key, ...rest: Rest) => Result {
+  const cache = new WeakMap<Key, { readonly result: Result }>();
+  return (key, ...rest) => kept(cache, key, () => ({ result: compute(key, ...rest) })).result;
 }
 
-/** The value of a key in a map, made at its first use. */
+/** The value of a key in a map, created on first use. */
 export function kept<Key, Value>(
-  known: Pick<Map<Key, Value>, 'get'> & { set(key: Key, value: Value): unknown },
+  cache: Pick<Map<Key, Value>, 'get'> & { set(key: Key, value: Value): unknown },
   key: Key,
   make: () => NoInfer<Value>,
 ): Value {
-  const before = known.get(key);
+  const before = cache.get(key);
   if (before !== undefined) return before;
   const value = make();
-  known.set(key, value);
+  cache.set(key, value);
   return value;
 }
 
-/** Shorter texts are worked on so quickly that they need not take the place of a long one. */
+/** Shorter strings are cheap to process, and must not evict a long one from the cache. */
 const LONG = 50_000;
 
-/** Remembers the answer for the last long text, such as a file that many are asked about in a row. */
-export function forLongText<Answer>(workOut: (text: string) => Answer): (text: string) => Answer {
-  let last: { readonly text: string; readonly answer: Answer } | undefined;
+/** Caches the result for the last long string, such as a file that is queried many times in a row. */
+export function forLongText<Result>(compute: (text: string) => Result): (text: string) => Result {
+  let last: { readonly text: string; readonly result: Result } | undefined;
   return (text) => {
-    if (text.length < LONG) return workOut(text);
-    if (last?.text !== text) last = { text, answer: workOut(text) };
-    return last.answer;
+    if (text.length < LONG) return compute(text);
+    if (last?.text !== text) last = { text, result: compute(text) };
+    return last.result;
   };
 }

@@ -4,7 +4,7 @@ import { Ajv, type ErrorObject, type Options, type ValidateFunction } from 'ajv'
 export type ProblemsBySchema = (schema: object, value: unknown) => readonly ErrorObject[];
 
 /**
- * Validates values against fleet's own schemas, most of which are used only a few times in a run. A value that simple rules find valid
+ * Validates values against fleet's built-in schemas, most of which are used only a few times in a run. A value that simple rules find valid
  * never reaches ajv, because ajv needs longer to compile a schema than a host to run a step. The schemas themselves are not validated,
  * and their compiled code is not optimised.
  */
@@ -12,7 +12,7 @@ export function ownSchemas(options: Options = {}): ProblemsBySchema {
   let ajv: Ajv | undefined;
   const compiled = new WeakMap<object, ValidateFunction>();
   return (schema, value) => {
-    if (plainlyFits(schema, value)) return [];
+    if (passesSimpleRules(schema, value)) return [];
     ajv ??= new Ajv({ code: { optimize: false }, validateSchema: false, strict: false, ...options });
     const validate = compiled.get(schema) ?? ajv.compile(schema);
     compiled.set(schema, validate);
@@ -20,10 +20,10 @@ export function ownSchemas(options: Options = {}): ProblemsBySchema {
   };
 }
 
-/** Stands for a value that is not known yet and counts as valid. If another value is wrong, ajv reports this one too. */
+/** Placeholder for a value that is not known yet; counts as valid. If another value is wrong, ajv reports this one too. */
 export const undecided = Symbol('a value that is not known yet');
 
-type Rule = (desired: never, value: unknown, schema: Readonly<Record<string, unknown>>) => boolean;
+type Rule = (keywordValue: never, value: unknown, schema: Readonly<Record<string, unknown>>) => boolean;
 
 const types: Readonly<Record<string, (value: unknown) => boolean>> = {
   string: (value) => typeof value === 'string',
@@ -35,30 +35,34 @@ const types: Readonly<Record<string, (value: unknown) => boolean>> = {
   object: hasObjectType,
 };
 
-/** Keywords without a rule: descriptions, and notes for fleet's own use. */
+/** Keywords without a rule: descriptions, and fleet's custom annotations. */
 const annotations = ['aliases', 'default', 'description', 'example', 'reading', 'scope', 'secret'];
 
 /** The most frequent keywords of our schemas. A schema with any other keyword goes to ajv. */
 const rules: Readonly<Record<string, Rule>> = {
   ...Object.fromEntries(annotations.map((keyword) => [keyword, () => true])),
-  type: (desired: string | readonly string[], value) => [desired].flat().some((name) => types[name]?.(value)),
-  enum: (desired: readonly unknown[], value) => desired.includes(value),
-  pattern: (desired: string, value) => typeof value !== 'string' || new RegExp(desired, 'u').test(value),
-  minLength: (desired: number, value) => typeof value !== 'string' || [...value].length >= desired,
-  minimum: (desired: number, value) => !isNumber(value) || value >= desired,
-  maximum: (desired: number, value) => !isNumber(value) || value <= desired,
-  anyOf: (desired: readonly object[], value) => desired.some((one) => plainlyFits(one, value)),
-  items: (desired: object, value) =>
-    !Array.isArray(value) || value.every((item) => plainlyFits(desired, item)),
-  required: (desired: readonly string[], value) =>
-    !hasObjectType(value) || desired.every((name) => value[name] !== undefined),
-  properties: (desired: Readonly<Record<string, object>>, value) =>
+  type: (keywordValue: string | readonly string[], value) =>
+    [keywordValue].flat().some((name) => types[name]?.(value)),
+  enum: (keywordValue: readonly unknown[], value) => keywordValue.includes(value),
+  pattern: (keywordValue: string, value) =>
+    typeof value !== 'string' || new RegExp(keywordValue, 'u').test(value),
+  minLength: (keywordValue: number, value) => typeof value !== 'string' || [...value].length >= keywordValue,
+  minimum: (keywordValue: number, value) => !isNumber(value) || value >= keywordValue,
+  maximum: (keywordValue: number, value) => !isNumber(value) || value <= keywordValue,
+  anyOf: (keywordValue: readonly object[], value) =>
+    keywordValue.some((one) => passesSimpleRules(one, value)),
+  items: (keywordValue: object, value) =>
+    !Array.isArray(value) || value.every((item) => passesSimpleRules(keywordValue, item)),
+  required: (keywordValue: readonly string[], value) =>
+    !hasObjectType(value) || keywordValue.every((name) => value[name] !== undefined),
+  properties: (keywordValue: Readonly<Record<string, object>>, value) =>
     !hasObjectType(value) ||
     Object.entries(value).every(
-      ([name, one]) => !Object.hasOwn(desired, name) || plainlyFits(desired[name] as object, one),
+      ([name, one]) =>
+        !Object.hasOwn(keywordValue, name) || passesSimpleRules(keywordValue[name] as object, one),
     ),
-  additionalProperties: (desired: boolean | object, value, { properties = {} }) =>
-    desired === true ||
+  additionalProperties: (keywordValue: boolean | object, value, { properties = {} }) =>
+    keywordValue === true ||
     !hasObjectType(value) ||
     Object.keys(value).every((name) => Object.hasOwn(properties as object, name)),
 };
@@ -73,11 +77,11 @@ function hasObjectType(value: unknown): value is Readonly<Record<string, unknown
 }
 
 /** Whether the simple rules find the value valid. If not, ajv decides. */
-function plainlyFits(schema: object, value: unknown): boolean {
+function passesSimpleRules(schema: object, value: unknown): boolean {
   return (
     value === undecided ||
-    Object.entries(schema).every(([keyword, desired]) =>
-      rules[keyword]?.(desired as never, value, schema as Readonly<Record<string, unknown>>),
+    Object.entries(schema).every(([keyword, keywordValue]) =>
+      rules[keyword]?.(keywordValue as never, value, schema as Readonly<Record<string, unknown>>),
     )
   );
 }

@@ -12,24 +12,24 @@ import { decodeText, NotText } from './user-text.ts';
  */
 export async function readNamedFile(
   path: string,
-  fix = 'Check that it exists and may be read.',
+  fix = 'Check that the file exists and is readable.',
 ): Promise<string> {
   try {
     return decodeText(await readFileOrPipe(path));
   } catch (cause) {
-    const isNoText = cause instanceof NotText;
+    const isNotText = cause instanceof NotText;
     throw usageError({
       code: 'FILE_UNREADABLE',
-      message: `cannot read ${path}: ${isNoText ? `it is ${cause.message}` : whyFailed(cause)}`,
+      message: `cannot read ${path}: ${isNotText ? `it is ${cause.message}` : whyFailed(cause)}`,
       where: { file: path },
-      fix: isNoText ? cause.fix : fix,
+      fix: isNotText ? cause.fix : fix,
       cause,
     });
   }
 }
 
-const pipeSeconds = 60;
-const mostFromPipe = 64 * 1024 * 1024;
+const pipeTimeoutSeconds = 60;
+const maxPipeBytes = 64 * 1024 * 1024;
 /** Contents by path, because a pipe can be read only once, and a vault password is needed for the inventory and for the playbook. */
 const fromPipes = new Map<string, Promise<Buffer>>();
 
@@ -39,7 +39,7 @@ export async function readFileOrPipe(path: string): Promise<Buffer> {
   return kept(fromPipes, path, () => readPipe(path));
 }
 
-/** The first bytes of a regular file, which tell what it is: each byte is one character of the text. */
+/** The first bytes of a regular file as latin1, for detecting its format. */
 export async function beginOf(path: string): Promise<string> {
   const file = await open(path);
   try {
@@ -58,14 +58,14 @@ async function readPipe(path: string): Promise<Buffer> {
   const chunks: Buffer[] = [];
   let size = 0;
   const timer = setTimeout(() => {
-    const what = size === 0 ? 'nothing was written into this pipe' : 'what writes into this pipe did not end';
-    pipe.destroy(new Error(`${what} within ${pipeSeconds} s`));
-  }, pipeSeconds * 1000);
+    const what = size === 0 ? 'nothing was written into this pipe' : 'the writer did not close this pipe';
+    pipe.destroy(new Error(`${what} within ${pipeTimeoutSeconds} s`));
+  }, pipeTimeoutSeconds * 1000);
   try {
     for await (const chunk of pipe) {
       chunks.push(chunk);
       size += chunk.length;
-      if (size > mostFromPipe) throw new Error('more than 64 MiB came out of this pipe');
+      if (size > maxPipeBytes) throw new Error('this pipe delivered more than 64 MiB');
     }
     return Buffer.concat(chunks);
   } finally {

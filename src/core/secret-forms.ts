@@ -1,4 +1,4 @@
-/** The ways in which programs write a text: in JSON, in an address, quoted for a shell, in base64. */
+/** The escaped forms in which programs print a string: in JSON, in a URL, quoted for a shell. */
 export function formsOf(text: string): string[] {
   const json = JSON.stringify(text).slice(1, -1);
   return [
@@ -12,7 +12,7 @@ export function formsOf(text: string): string[] {
   ];
 }
 
-/** URL-encoded by JavaScript's rules and by RFC 3986, with hex digits in either case, and with `+` for a blank. */
+/** URL-encoded by JavaScript's rules and by RFC 3986, with hex digits in either case, and with `+` for a space. */
 function urlForms(text: string): string[] {
   // encodeURIComponent throws for half a surrogate pair.
   if (/\p{Surrogate}/u.test(text)) return [];
@@ -24,7 +24,7 @@ function urlForms(text: string): string[] {
   ]);
 }
 
-/** The parts of a base64 text that a secret inside a longer text determines: one for each of the three alignments. */
+/** The base64 substrings that a secret produces inside longer encoded data: one for each of the three alignments. */
 export function base64Forms(text: string): string[] {
   const forms: string[] = [];
   for (const padding of [0, 1, 2]) {

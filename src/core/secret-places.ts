@@ -6,10 +6,10 @@ export const MASK = '[secret]';
 /** The last words of names whose values are secret: of variables, keys, flags, headers and environment variables. */
 const secretEnd =
   /(?:^|_)(?:[a-z\d]*(?:token|passwd|password|passphrase|passcode|pwd|secret|credential|apikey|authkey)|pass|psk|pw|(?:access|account|api|auth|encryption|master|secret|shared)_key|key_data|authorization|cookie|datastore_endpoint|vpn_auth)s?(?:_hash)?(?:_?\d+)?$/;
-/** They name an object of Kubernetes. */
+/** Keys such as `existingSecret` hold the name of a Kubernetes object, not a secret. */
 const namesObject = /(?:^|_)\w*(?:config|existing|pull)_?secrets?$/;
 
-/** Whether the name of a variable, key, flag or header says that its value is secret: `db_password`, `--agent-token`, `apiKey`. */
+/** Whether the name of a variable, key, flag or header marks its value as secret: `db_password`, `--agent-token`, `apiKey`. */
 export function isSecretName(name: string): boolean {
   const words = name
     .replace(/([a-z\d])([A-Z])/g, '$1_$2')
@@ -25,25 +25,25 @@ export function isSecretKey(key: string, value: unknown): boolean {
   return typeof value === 'string' && (key === 'auth' || (/_auth$/i.test(key) && isLogin(value)));
 }
 
-/** `user:password`, also as base64; not `basic` or an address. */
+/** `user:password`, also as base64; not `basic` or a URL. */
 function isLogin(text: string): boolean {
   const login = /^[\x21-\x2e\x30-\x39\x3b-\x7e]+:(?!\/\/)[\x21-\x7e]+$/;
   if (login.test(text)) return true;
   return /^[A-Za-z\d+/]{6,}={0,2}$/.test(text) && login.test(Buffer.from(text, 'base64').toString('latin1'));
 }
 
-/** A part of a text, from its first character to behind its last. */
+/** A range of offsets in a string; `to` is exclusive. */
 export type Span = readonly [from: number, to: number];
 
-/** Texts without any of these hold no secret that their form could tell. Most texts are done with it. */
-const hint =
+/** Fast path: skip strings without these markers. */
+const markers =
   /token|pass|pwd|secret|credential|key|auth|cookie|endpoint|bearer|basic|curl|mysql|:\/\/[^\s/]*@|::/i;
 
-/** Secrets that their own form tells: private keys, tokens of k3s, credentials in an address, in a header or for sshpass. */
-const telling: readonly RegExp[] = [
+/** Secrets that are recognizable by their format: private keys, k3s tokens, credentials in a URL, in a header or for sshpass. */
+const secretPatterns: readonly RegExp[] = [
   /-----BEGIN [A-Z ]*PRIVATE KEY-----[\s\S]*?(?:-----END [A-Z ]*PRIVATE KEY-----|$)/dg,
   /\bK10[0-9a-f]{64}::[^\s"']+/dg,
-  // A password may hold "@" and "/" where nothing escapes it: it ends at the last "@".
+  // A password may contain an unescaped "@" or "/", so it ends at the last "@".
   /:\/\/[^\s:@/]{0,200}:([^\s"']{1,1000}|\S{1,1000})@/dg,
   /:\/\/([^\s:@/]{20,})@/dg,
   /\b(?:Basic|Bearer)\s+((?=\S*[\d=])[\w+/=.~-]{8,})/dgi,
@@ -52,29 +52,29 @@ const telling: readonly RegExp[] = [
   /\bsshpass\s+-p\s*("[^"]*"?|'[^']*'?|\S+)/dg,
 ];
 
-/** The results for texts that many hosts share. */
-const examined = new Map<string, readonly Span[]>();
-const mostExamined = 1000;
+/** Cached, because many hosts share the same strings. */
+const spanCache = new Map<string, readonly Span[]>();
+const maxCachedTexts = 1000;
 
-/** Finds the secrets in a text: a config file, arguments, environment settings or an address. Sorted, without overlaps. */
+/** Finds the secrets in a text: a config file, arguments, environment variables or a URL. Sorted, without overlaps. */
 export function secretSpans(text: string): readonly Span[] {
-  if (!hint.test(text)) return [];
-  const known = examined.get(text);
+  if (!markers.test(text)) return [];
+  const known = spanCache.get(text);
   if (known !== undefined) return known;
-  const spans = joined(text, [
-    ...telling.flatMap((pattern) =>
+  const spans = mergeSpans(text, [
+    ...secretPatterns.flatMap((pattern) =>
       Array.from(text.matchAll(pattern), ({ indices }): Span => indices?.[1] ?? indices?.[0] ?? [0, 0]),
     ),
     ...inArguments(text),
     ...inAssignments(text),
     ...inPairs(text),
   ]);
-  if (examined.size >= mostExamined) examined.clear();
-  examined.set(text, spans);
+  if (spanCache.size >= maxCachedTexts) spanCache.clear();
+  spanCache.set(text, spans);
   return spans;
 }
 
-function joined(text: string, spans: Span[]): readonly Span[] {
+function mergeSpans(text: string, spans: Span[]): readonly Span[] {
   const kept: [number, number][] = [];
   for (const [from, to] of spans.sort(([a], [b]) => a - b)) {
     const last = kept.at(-1);
@@ -86,8 +86,8 @@ function joined(text: string, spans: Span[]): readonly Span[] {
   return kept;
 }
 
-/** The secrets behind the names that a pattern finds. What is inside of one is not searched again. */
-function behindNames(
+/** The secret values after the names that a pattern matches. A value is not searched for further names. */
+function valuesAfterNames(
   text: string,
   pattern: RegExp,
   secretOf: (found: RegExpExecArray) => Span | undefined,
@@ -106,7 +106,7 @@ function behindNames(
 /** `--token VALUE`, `--token=VALUE`, and `"--token", "VALUE"` in a list. */
 function inArguments(text: string): Span[] {
   const flag = /(?<![\w-])--?([A-Za-z][\w-]*)(?:=|["']?(,?)\s+)/;
-  return behindNames(text, flag, ({ 0: { length }, 1: name = '', 2: comma = '', index }) => {
+  return valuesAfterNames(text, flag, ({ 0: { length }, 1: name = '', 2: comma = '', index }) => {
     if (!isSecretName(name)) return undefined;
     const start = index + length;
     const quote = text.charAt(start);
@@ -121,7 +121,7 @@ function inArguments(text: string): Span[] {
 /** `NAME=VALUE`. At the beginning of a line, as in environment files, the value is the rest of the line. */
 function inAssignments(text: string): Span[] {
   const assignment = /(?<![\w.-])([A-Za-z_][\w.-]*)[ \t]*=(?!=)[ \t]*/;
-  return behindNames(text, assignment, ({ 0: { length }, 1: name = '', index }) => {
+  return valuesAfterNames(text, assignment, ({ 0: { length }, 1: name = '', index }) => {
     if (!isSecretName(name)) return undefined;
     const start = index + length;
     const before = text.charAt(index - 1);
@@ -148,9 +148,9 @@ function inPairs(text: string): Span[] {
   return [...(inDocuments(text) ?? inLines(text)), ...inComments];
 }
 
-/** Of each line with the name of a secret: the rest of the line, and the deeper lines below it. For texts that are not quite YAML. */
+/** Fallback for invalid YAML: after each secret key, the rest of the line and the more indented lines below it. */
 function inLines(text: string): Span[] {
-  return behindNames(text, secretPair, ({ 0: { length }, 2: name = '', index }) => {
+  return valuesAfterNames(text, secretPair, ({ 0: { length }, 2: name = '', index }) => {
     const start = index + length;
     const rest = text.slice(start, lineEnd(text, start));
     if (!isSecretKey(name, /^\s*(?:\{.*)?$/.test(rest) ? undefined : rest)) return undefined;
@@ -180,7 +180,7 @@ function inDocuments(text: string): Span[] | undefined {
     else if (isMap(node)) for (const { value } of node.items) hide(value, anchors);
     else if (isSeq(node)) for (const item of node.items) hide(item, anchors);
     else {
-      // A tag, and what reads as a comment, may be the beginning of a password without quotes.
+      // Text that parses as a tag or a comment may be the beginning of an unquoted password.
       const start = key?.range
         ? key.range[1] + (/^["']?\s*:[ \t]*/.exec(text.slice(key.range[1]))?.[0].length ?? 0)
         : 0;
@@ -211,9 +211,9 @@ function inDocuments(text: string): Span[] | undefined {
             hide(value, anchors, isNode(key) ? key : undefined);
         },
         Map: (_key, { items }) => {
-          const textOf = (desired: string): string => {
+          const textOf = (keyName: string): string => {
             const found = items.find(
-              (pair) => isPair(pair) && isScalar(pair.key) && pair.key.value === desired,
+              (pair) => isPair(pair) && isScalar(pair.key) && pair.key.value === keyName,
             );
             return isScalar(found?.value) ? String(found.value.value) : '';
           };
@@ -222,7 +222,7 @@ function inDocuments(text: string): Span[] | undefined {
             if (isScalar(key) && hidden.includes(String(key.value))) hide(value, anchors, key);
         },
         Scalar: (key, { range }) => {
-          // A file in a file, such as the data of a ConfigMap.
+          // An embedded file, such as the data of a ConfigMap.
           if (!range || key === 'key') return;
           const inner = text.slice(range[0], range[1]);
           spans.push(...inLines(inner).map(([from, to]): Span => [from + range[0], to + range[0]]));
@@ -236,7 +236,7 @@ function inDocuments(text: string): Span[] | undefined {
   return spans;
 }
 
-/** The keys of a mapping that its other keys make secret: the data of a Secret, and the value beside `name: DB_PASSWORD`. */
+/** The keys that are secret because of their sibling keys: the data of a Secret, and the value beside `name: DB_PASSWORD`. */
 export function secretKeysOf({
   kind,
   name,
@@ -248,7 +248,7 @@ export function secretKeysOf({
   return typeof name === 'string' && isSecretName(name) ? ['value'] : [];
 }
 
-/** A part of a text that cannot be read, up to the first secret: where that ends nobody knows. */
+/** Cuts an excerpt of unparsable text at the first secret, because the end of the secret is unknown. */
 export function beforeSecret(text: string, part = text): string {
   const start = secretSpans(text)[0]?.[0] ?? text.length;
   const at = text.lastIndexOf(part);
@@ -286,8 +286,8 @@ function wordEnd(text: string, from: number): number {
 }
 
 /**
- * Whether a text in the place of a secret only says where the secret is: `{{ vault_token }}`, `{{ lookup('env', 'K3S_TOKEN') }}`. A
- * name needs an underscore or the meaning of a secret, because `{{hunter2}}` may be a password.
+ * Whether a value is only a reference to a secret: `{{ vault_token }}`, `{{ lookup('env', 'K3S_TOKEN') }}`. A
+ * name must contain an underscore or look like a secret's name, because `{{hunter2}}` may be a password.
  */
 export function isReference(text: string): boolean {
   const [, inner = ''] = /^["']?\s*\{\{-?([^{}]*)-?\}\}\s*["']?$/.exec(text) ?? [];

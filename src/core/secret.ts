@@ -3,19 +3,26 @@ import { commonWords } from './common-words.ts';
 import { orElse } from './or-else.ts';
 import { base64Forms, formsOf } from './secret-forms.ts';
 import { MASK, secretSpans } from './secret-places.ts';
-import { anyOf, asAnnounced, asWords, byLine, ENDS, isWordLike, type Origin } from './secret-search.ts';
+import {
+  afterLabelPattern,
+  anyOf,
+  byLine,
+  isWordLike,
+  type Origin,
+  WORD_END,
+  wordStartPattern,
+} from './secret-search.ts';
 import { keepingFloats, WholeFloat } from './whole-float.ts';
 import { jsonText } from './whole-number.ts';
 
 export type { Origin } from './secret-search.ts';
 
-/** What a Secret is besides its text. */
-interface About {
-  /** The value as it was written, if that is no text: a password may be a number. */
+interface SecretDetails {
+  /** The original value, if it is not a string: a password may be a number. */
   readonly plain?: unknown;
   /** For a text that is secret only in parts, such as a command with a password: the text with those parts replaced. */
   readonly shown?: string;
-  /** Those parts. */
+  /** The secret parts that `shown` masks. */
   readonly parts?: readonly string[];
 }
 
@@ -25,39 +32,39 @@ interface About {
  */
 export class Secret {
   readonly #text: string;
-  readonly #about: About;
+  readonly #details: SecretDetails;
 
-  constructor(text: string, about: About = {}) {
+  constructor(text: string, details: SecretDetails = {}) {
     this.#text = text;
-    this.#about = about;
+    this.#details = details;
   }
 
   reveal(): string {
     return this.#text;
   }
 
-  /** The text, or what stands for it in YAML: a number or a boolean. As secret as the text. */
+  /** The YAML value: the string, a number or a boolean. As sensitive as `reveal()`. */
   get plain(): unknown {
-    return this.#about.plain ?? this.#text;
+    return this.#details.plain ?? this.#text;
   }
 
-  /** The same secret for another value, such as text that is no template. */
+  /** A copy with another `plain` value, such as a string that must not be templated. */
   standingFor(plain: unknown): Secret {
-    return new Secret(this.#text, { ...this.#about, plain });
+    return new Secret(this.#text, { ...this.#details, plain });
   }
 
-  /** Whether the text holds secrets and is none as a whole. */
+  /** Whether only parts of the text are secret. */
   get isPartial(): boolean {
-    return this.#about.shown !== undefined;
+    return this.#details.shown !== undefined;
   }
 
-  /** The texts in it that must not be seen. */
+  /** The substrings that must be masked. */
   get parts(): readonly string[] {
-    return this.#about.parts ?? [this.#text];
+    return this.#details.parts ?? [this.#text];
   }
 
   toString(): string {
-    return this.#about.shown ?? MASK;
+    return this.#details.shown ?? MASK;
   }
 
   toJSON(): string {
@@ -74,7 +81,7 @@ export function reveal(value: string | Secret): string {
   return value instanceof Secret ? value.reveal() : value;
 }
 
-/** Plain data with each Secret in it replaced, however deep it stands. */
+/** Plain data with each Secret in it replaced, at any depth. */
 export function withSecretsAs(value: unknown, replaced: (secret: Secret) => unknown): unknown {
   if (value instanceof Secret) return replaced(value);
   if (
@@ -97,7 +104,7 @@ export function secretsIn(value: unknown): readonly Secret[] {
   return found;
 }
 
-/** A text with secrets in it, such as a config file or arguments, as a Secret that shows the rest. A text without any stays. */
+/** Wraps a string that contains secrets, such as a config file or arguments, in a Secret that masks only those. Otherwise returns `plain`. */
 export function withHiddenParts(text: string, plain: unknown = text): unknown {
   const spans = secretSpans(text);
   if (spans.length === 0) return plain;
@@ -107,11 +114,11 @@ export function withHiddenParts(text: string, plain: unknown = text): unknown {
     shown += text.slice(at, from) + MASK;
     at = to;
   }
-  const parts = spans.flatMap(([from, to]) => spokenForms(text.slice(from, to)));
+  const parts = spans.flatMap(([from, to]) => printedForms(text.slice(from, to)));
   return new Secret(text, { plain, shown: shown + text.slice(at), parts });
 }
 
-/** The same for a text that shows parts already. */
+/** Masks further secrets in the visible part of a Secret. */
 export function withMoreHidden(secret: Secret): Secret {
   const more = withHiddenParts(String(secret));
   if (!(more instanceof Secret)) return secret;
@@ -124,7 +131,7 @@ export function withSecretsRevealed(value: unknown): unknown {
   return withSecretsAs(value, (secret) => secret.plain);
 }
 
-/** JSON with the values of the Secrets in the data. Then it is a Secret itself, which shows the rest. */
+/** JSON with Secrets revealed. If there are any, the result is a Secret that masks only their values. */
 export function jsonOf(value: unknown, write: (data: unknown) => string = jsonText): string | Secret {
   const secrets = secretsIn(value);
   const text = write(withSecretsRevealed(value));
@@ -132,19 +139,15 @@ export function jsonOf(value: unknown, write: (data: unknown) => string = jsonTe
   return new Secret(text, { shown: jsonText(value), parts: secrets.flatMap(({ parts }) => parts) });
 }
 
-/** A secret as it stands in a file, and without its quotes and escapes. Programs may also print the decoded password of an address. */
-function spokenForms(written: string): readonly string[] {
+/** A secret as written in a file, and without its quotes and escapes. Programs may also print the decoded password of a URL. */
+function printedForms(written: string): readonly string[] {
   const [, quote = '', inner = written] = /^(["'])([\s\S]*)\1$/.exec(written) ?? [];
   const plain = quote === "'" ? inner.replaceAll("''", "'") : quote === '"' ? unescaped(inner) : inner;
   return [...new Set([inner, plain, decoded(plain)])].filter((form) => form !== '');
 }
 
 function unescaped(text: string): string {
-  try {
-    return String(JSON.parse(`"${text}"`));
-  } catch {
-    return text.replace(/\\(.)/g, '$1');
-  }
+  return orElse(() => String(JSON.parse(`"${text}"`)), text.replace(/\\(.)/g, '$1'));
 }
 
 function decoded(text: string): string {
@@ -156,8 +159,8 @@ const WRAPPED = /(?<![A-Za-z0-9+/])[A-Za-z0-9+/]{40,}(?:(?:\r?\n[ \t]*|\\r\\n|\\
 const LINE_END = /(\r?\n[ \t]*|\\r\\n|\\n)/;
 
 /**
- * The last net: hides known secrets in text on its way to a person, a log or the journal. What fleet itself prints from the place of a
- * secret is a `Secret` and needs no net. docs/architecture.md has the rule for which secret is searched where, and why.
+ * The last line of defence: masks known secrets in text for the terminal, a log or the journal. Values that fleet knows to be
+ * secret are `Secret`s and mask themselves. docs/architecture.md has the rule for which secret is searched where, and why.
  */
 export class Redactor {
   readonly #known = new Set<string>();
@@ -167,16 +170,16 @@ export class Redactor {
   #patterns = new Map<Origin, RegExp | undefined>();
 
   add(secret: Secret | string): void {
-    for (const text of typeof secret === 'string' ? [secret] : secret.parts) this.#learn(text);
+    for (const text of typeof secret === 'string' ? [secret] : secret.parts) this.#register(text);
   }
 
-  #learn(text: string): void {
+  #register(text: string): void {
     if (this.#known.has(text)) return;
     const rows = text.split(/\r?\n/);
     const inside = withHiddenParts(text);
     const parts = inside instanceof Secret ? inside.parts.filter((part) => part !== text) : [];
-    for (const part of parts) this.#learn(part);
-    // Of a config file its own secrets count, not its other lines.
+    for (const part of parts) this.#register(part);
+    // For a config file, register the secrets in it, not every line.
     const isConfig = rows.length > 1 && parts.length > 0;
     const pieces = isConfig ? [text] : [text, text.trim(), ...rows, ...rows.map((row) => row.trim())];
     for (const piece of pieces) {
@@ -220,20 +223,20 @@ export class Redactor {
     const names = [...this.#names].filter((name) => searched.some((text) => name.includes(text)));
     const alternatives = [
       names.length === 0 ? '' : `(?<![A-Za-z0-9_])(?<name>${anyOf(names)})(?![A-Za-z0-9_])`,
-      origin === 'name' ? '' : asAnnounced(known.flatMap(formsOf)),
+      origin === 'name' ? '' : afterLabelPattern(known.flatMap(formsOf)),
       marked.length === 0 ? '' : anyOf(marked.flatMap((text) => [...formsOf(text), ...base64Forms(text)])),
       words.length === 0 ? '' : anyOf(words.flatMap(base64Forms)),
-      words.length === 0 ? '' : asWords(words) + ENDS,
+      words.length === 0 ? '' : wordStartPattern(words) + WORD_END,
     ].filter((part) => part !== '');
     return alternatives.length === 0 ? undefined : new RegExp(alternatives.join('|'), 'g');
   }
 
-  /** Whether a secret is hidden wherever it stands. All others are hidden only where they are announced. */
+  /** Whether a secret is masked everywhere. Other secrets are masked only after a label such as `password=`. */
   #isSearched(text: string, origin: Origin): boolean {
     if (text.length < 4 || /^\d{1,5}$/.test(text)) return false;
     if (commonWords.has(text.toLowerCase()) || this.#names.has(text)) return false;
     if (origin === 'outside') return true;
-    // Nobody names a host or a version like a long random text.
+    // Host names and versions do not look like long random strings.
     return origin === 'own' ? !/^[A-Za-z]{1,15}$/.test(text) : text.length >= 16;
   }
 
@@ -241,7 +244,7 @@ export class Redactor {
   #maskWrapped(lines: string): string {
     const pieces = lines.split(LINE_END);
     const joined = pieces.filter((_, index) => index % 2 === 0).join('');
-    const hidden = [...this.#encoded].flatMap((form) => placesIn(joined, form));
+    const hidden = [...this.#encoded].flatMap((form) => rangesOf(joined, form));
     if (hidden.length === 0) return lines;
     let shown = '';
     let at = 0;
@@ -265,7 +268,7 @@ export class Redactor {
 
   /**
    * A deep copy of plain data with every string in it masked. Secrets become their mask, and keys stay.
-   * @param originOf says for a key where its texts come from
+   * @param originOf the origin of the strings under a key
    */
   maskDeep<T>(value: T, originOf: (key: string) => Origin = () => 'outside'): T {
     return this.#maskDeep(value, 'outside', originOf) as T;
@@ -285,7 +288,7 @@ export class Redactor {
   }
 }
 
-function placesIn(text: string, part: string): readonly (readonly [from: number, to: number])[] {
+function rangesOf(text: string, part: string): readonly (readonly [from: number, to: number])[] {
   const places: [number, number][] = [];
   for (let at = text.indexOf(part); at >= 0; at = text.indexOf(part, at + 1))
     places.push([at, at + part.length]);

@@ -21,7 +21,7 @@ type Interpolated = string | number | ShellScript | readonly (string | number | 
 
 /**
  * A shell script from a template: every interpolated string is quoted as one word, every array as that many words,
- * and a nested `ShellScript` stands as it is: sh`install -m ${mode} ${from} ${to}`.
+ * and a nested `ShellScript` is inserted unquoted: sh`install -m ${mode} ${from} ${to}`.
  */
 export function sh(strings: TemplateStringsArray, ...values: readonly Interpolated[]): ShellScript {
   return new ShellScript(
@@ -37,7 +37,7 @@ export function raw(text: string): ShellScript {
   return new ShellScript(text);
 }
 
-/** Scripts one after the other, each on lines of its own. */
+/** Joins scripts with newlines. */
 export function lines(...scripts: readonly ShellScript[]): ShellScript {
   return new ShellScript(scripts.map((script) => script.text).join('\n'));
 }
@@ -50,7 +50,7 @@ function interpolate(value: Interpolated): string {
 }
 
 /**
- * A question that is often asked about many subjects (files, kernel parameters). Questions of the same kind share one subshell, and
+ * A query that often runs for many subjects (files, kernel parameters). Queries of the same kind share one subshell, and
  * programs that take several subjects run once for all of them.
  */
 export interface AskedOfMany {

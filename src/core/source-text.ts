@@ -1,18 +1,18 @@
 import type { Place } from './errors.ts';
 
-/** The text of a file, with places for its offsets. */
+/** The text of a file, which maps offsets to lines and columns. */
 export class SourceText {
   #lineStarts: readonly number[] | undefined;
 
   constructor(
-    /** As the user named it, or found beside what the user named. */
+    /** The path as the user gave it, or derived from such a path. */
     readonly file: string,
     readonly text: string,
     /** How many lines precede the text, if it is part of a longer file. */
     readonly linesBefore = 0,
   ) {}
 
-  /** The place of an offset, lines and columns counted from 1. */
+  /** Lines and columns count from 1. */
   place(offset: number): Place {
     this.#lineStarts ??= lineStartsOf(this.text);
     const starts = this.#lineStarts;

@@ -8,7 +8,7 @@ export interface FileInTar {
   readonly name: string;
   readonly sizeBytes: number;
   readonly mode: number;
-  /** To be read before the next file, or not at all. */
+  /** Can only be read before the next file is requested. */
   readonly content: AsyncIterable<Buffer>;
 }
 
@@ -17,8 +17,8 @@ const blockBytes = 512;
 const largestFileBytes = 0o77777777777;
 
 /**
- * The header of a file that root owns. Not written by tar-stream, which pads numbers differently: other bytes in the archive of a chart
- * are a Helm upgrade, and in that of an image a new upload to every node.
+ * The header of a file that root owns. Not written by tar-stream, which pads numbers differently: different bytes in a chart archive
+ * cause a Helm upgrade, and in an image archive a new upload to every node.
  * @see https://pubs.opengroup.org/onlinepubs/9799919799/utilities/pax.html
  */
 export function tarHeader(
@@ -121,12 +121,12 @@ export async function textOf(content: AsyncIterable<Buffer>): Promise<string> {
   return (await buffer(content)).toString('utf8');
 }
 
-const truncated = 'it ends too early; a part of it is missing or short';
+const truncated = 'it ends too early; a part is missing or truncated';
 
 export function invalidTar(reason: string): FleetError {
   return new FleetError({
     code: 'TAR_WRONG',
     message: `the archive cannot be unpacked: ${reason}`,
-    fix: 'Copy the file that fleet airgap pack has written again, with all its parts.',
+    fix: 'Copy the archive from fleet airgap pack again, with all its parts.',
   });
 }

@@ -4,7 +4,7 @@ const largestFactor = 100;
 /** The longest delay of a timer in ms; with a longer one it fires at once. */
 const longestTimerMs = 2 ** 31 - 1;
 
-/** Ends the fix of every error about a missed deadline. */
+/** Appended to the fix of every timeout error. */
 export const slowHostAdvice = 'On slow machines, multiply all deadlines: FLEET_TIMEOUT_FACTOR=5, or more.';
 
 /** Suffix for the message of a timeout error that has no `fix` field. */

@@ -1,11 +1,11 @@
-/** The truth values of YAML 1.1, also capitalised and in capitals. */
+/** The booleans of YAML 1.1, which may also be capitalised or in upper case. */
 export const trueWords: readonly string[] = ['yes', 'on', 'true'];
 export const falseWords: readonly string[] = ['no', 'off', 'false'];
 
 const allTrue: ReadonlySet<string> = new Set([...trueWords, '1', 'y', 't']);
 const allFalse: ReadonlySet<string> = new Set([...falseWords, '0', 'n', 'f']);
 
-/** A truth value as Ansible reads it in arguments, keywords and settings; `undefined` for any other value. */
+/** A boolean as Ansible reads it in arguments, keywords and settings; `undefined` for any other value. */
 export function truthOf(value: unknown): boolean | undefined {
   if (typeof value === 'boolean') return value;
   if (typeof value !== 'string' && typeof value !== 'number') return undefined;
@@ -13,7 +13,7 @@ export function truthOf(value: unknown): boolean | undefined {
   return allTrue.has(word) ? true : allFalse.has(word) ? false : undefined;
 }
 
-/** The forms in which YAML 1.1 knows a word. */
+/** The spellings of a keyword that YAML 1.1 accepts. */
 export function spellings(word: string): readonly string[] {
   return [word, `${word.charAt(0).toUpperCase()}${word.slice(1)}`, word.toUpperCase()];
 }

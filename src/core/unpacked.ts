@@ -3,7 +3,7 @@ import { createGunzip } from 'node:zlib';
 import { Decompress } from 'fzstd';
 import { streamProgram } from './local-program.ts';
 
-const longestMs = 10 * 60_000;
+const decompressTimeoutMs = 10 * 60_000;
 
 /** Formats without a decoder in Node or a maintained library: their programs are on nearly every machine. */
 const programs = [
@@ -13,20 +13,20 @@ const programs = [
 ];
 const gzip = Buffer.from([0x1f, 0x8b]);
 const zstd = Buffer.from([0x28, 0xb5, 0x2f, 0xfd]);
-const longestMark = 6;
+const longestMagicBytes = 6;
 
-/** The content of a compressed file, told by its first bytes. Others are returned as they are. @throws Error if it is damaged */
+/** Decompresses a file, detecting the format by its magic bytes. Other files are returned unchanged. @throws Error if it is damaged */
 export async function* unpacked(packed: Buffer | AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   const source = (packed instanceof Uint8Array ? slices(packed) : packed)[Symbol.asyncIterator]();
   try {
     let head: Uint8Array = Buffer.alloc(0);
-    while (head.length < longestMark) {
+    while (head.length < longestMagicBytes) {
       const next = await source.next();
       if (next.done === true) break;
       head = Buffer.concat([head, next.value]);
     }
     const whole = joined(head, source);
-    const beginsWith = (mark: Buffer): boolean => mark.equals(head.subarray(0, mark.length));
+    const beginsWith = (magic: Buffer): boolean => magic.equals(head.subarray(0, magic.length));
     const program = programs.find(({ begins }) => beginsWith(begins))?.program;
     if (program !== undefined) yield* unpackedBy(program, whole);
     else if (beginsWith(gzip)) yield* gunzipped(whole);
@@ -70,8 +70,11 @@ async function* unpackedZstd(packed: AsyncIterable<Uint8Array>): AsyncGenerator<
 }
 
 async function* unpackedBy(program: string, packed: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  const { stderr, failure } = yield* streamProgram(program, ['-dc'], { input: packed, timeoutMs: longestMs });
+  const { stderr, failure } = yield* streamProgram(program, ['-dc'], {
+    input: packed,
+    timeoutMs: decompressTimeoutMs,
+  });
   if (failure?.kind === 'not-found')
-    throw new Error(`it is packed with ${program}, which is not on this machine: install ${program}`);
+    throw new Error(`it is compressed with ${program}, which was not found: install ${program}`);
   if (failure !== undefined) throw new Error(stderr.trim() || `${program}: ${failure.reason}`);
 }

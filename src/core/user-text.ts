@@ -1,4 +1,4 @@
-/** A file that is no text. The message completes "it is …". */
+/** A file that is not plain text. The message completes "it is …". */
 export class NotText extends Error {
   constructor(
     message: string,
@@ -8,7 +8,7 @@ export class NotText extends Error {
   }
 }
 
-/** First bytes of files that people take for text, because of their name or of the program that shows them. */
+/** Magic bytes of formats that users mistake for text, because of their name or of the program that shows them. */
 const OTHER_FORMATS: readonly (readonly [begin: string, what: string, fix: string])[] = [
   ['PK\x03\x04', 'an archive or an office document', 'Save it as plain text.'],
   [
@@ -23,14 +23,14 @@ const OTHER_FORMATS: readonly (readonly [begin: string, what: string, fix: strin
 /**
  * The text of a file as editors of all systems save it: UTF-8 with or without a byte order mark, UTF-16, any line ends, a Ctrl-Z at
  * the end. A lone CR becomes LF; CR LF stays, because values may contain it. Bytes that are not UTF-8 become lone surrogates, as in
- * Python, so that comments may be of any encoding: `foreignLetter` finds those in the rest.
+ * Python, so that comments may be of any encoding: `foreignLetter` finds such bytes outside comments.
  * @throws NotText
  */
 export function decodeText(bytes: Uint8Array): string {
   return tidyText(decode(bytes));
 }
 
-/** The same for a file that fleet writes back, in which no byte may change its meaning. @throws NotText for other encodings too */
+/** Like `decodeText`, for a file that fleet writes back, in which no byte may change its meaning. @throws NotText for other encodings too */
 export function decodeWhole(bytes: Uint8Array): string {
   const text = decodeText(bytes);
   const foreign = foreignLetter(text);
@@ -39,7 +39,7 @@ export function decodeWhole(bytes: Uint8Array): string {
 }
 
 /**
- * A script whose first line ends as on Windows, as git and editors there save it, with the line ends that Linux needs: it would look
+ * Converts a script to LF if its shebang line ends in CRLF, as git and editors on Windows save it. Otherwise Linux would look
  * for a program `sh\r`.
  */
 export function runnableText(script: string): string {
@@ -60,7 +60,7 @@ function decode(bytes: Uint8Array): string {
   if (nul >= 0)
     throw new NotText(
       `not text: it has a zero byte in line ${text.slice(0, nul).split('\n').length}`,
-      'Name another file, or save this one as UTF-8 text.',
+      'Specify another file, or save this one as UTF-8 text.',
     );
   return text;
 }
@@ -69,17 +69,17 @@ function decodeUtf16(bytes: Uint8Array, encoding: 'utf-16le' | 'utf-16be'): stri
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch {
-    throw new NotText('UTF-16 text that is damaged', 'Save it again, as UTF-8.');
+    throw new NotText('invalid UTF-16 text', 'Save it again, as UTF-8.');
   }
 }
 
-/** What is done after decoding, also to text that was decrypted. */
+/** Removes the byte order mark and a trailing Ctrl-Z, and converts lone CRs. Also used for decrypted text. */
 export function tidyText(text: string): string {
   const plain = text.replace(/^\ufeff/, '').replace(/\x1a[\x1a\s]*$/, '');
   return plain.includes('\r') ? plain.replace(/\r(?!\n)/g, '\n') : plain;
 }
 
-const LONE = /(?<![\ud800-\udbff])[\udc80-\udcff]/;
+const LONE_SURROGATE = /(?<![\ud800-\udbff])[\udc80-\udcff]/;
 
 /** UTF-8, in which any other byte becomes the surrogate U+DC00 + byte. `bytesOf` gives the same bytes back. */
 export function decodeUtf8(bytes: Uint8Array): string {
@@ -89,7 +89,7 @@ export function decodeUtf8(bytes: Uint8Array): string {
     const parts: string[] = [];
     let from = 0;
     for (let at = 0; at < bytes.length; ) {
-      const length = lengthOfLetter(bytes, at);
+      const length = utf8SequenceLength(bytes, at);
       if (length === 0) {
         parts.push(
           Buffer.from(bytes.subarray(from, at)).toString('utf8'),
@@ -103,8 +103,8 @@ export function decodeUtf8(bytes: Uint8Array): string {
   }
 }
 
-/** The number of bytes of the letter that begins here; 0 if none does. */
-function lengthOfLetter(bytes: Uint8Array, at: number): number {
+/** The length of the UTF-8 sequence at an offset; 0 if it is invalid. */
+function utf8SequenceLength(bytes: Uint8Array, at: number): number {
   const first = bytes[at] ?? 0;
   if (first < 0x80) return 1;
   const length = first < 0xc2 || first > 0xf4 ? 0 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
@@ -119,7 +119,7 @@ function lengthOfLetter(bytes: Uint8Array, at: number): number {
 
 /** The bytes that `decodeUtf8` read. */
 export function bytesOf(text: string): Buffer {
-  if (!LONE.test(text)) return Buffer.from(text);
+  if (!LONE_SURROGATE.test(text)) return Buffer.from(text);
   const parts = text.split(/((?<![\ud800-\udbff])[\udc80-\udcff])/);
   return Buffer.concat(
     parts.map((part, index) =>
@@ -128,11 +128,11 @@ export function bytesOf(text: string): Buffer {
   );
 }
 
-/** The first letter outside of comments that is in another encoding than UTF-8, with its offset in the text and a message. */
+/** The first byte that is not valid UTF-8, with its offset and an error message. To ignore comments, remove them first. */
 export function foreignLetter(
   text: string,
 ): { readonly at: number; readonly message: string; readonly fix: string } | undefined {
-  const found = LONE.exec(text);
+  const found = LONE_SURROGATE.exec(text);
   if (found === null) return undefined;
   const byte = found[0].charCodeAt(0) - 0xdc00;
   const letter = new TextDecoder('windows-1252').decode(Uint8Array.of(byte));
@@ -143,7 +143,7 @@ export function foreignLetter(
   };
 }
 
-/** A text without its comment lines, each of which leaves an empty line. */
+/** Replaces comment lines with empty lines. */
 export function withoutComments(text: string): string {
   return text.replace(/^[ \t]*#.*/gm, '');
 }

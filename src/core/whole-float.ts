@@ -15,41 +15,41 @@ type Container = readonly unknown[] | Readonly<Record<string, unknown>>;
 
 /**
  * For a list or dict of plain data, in which `1.0` is the number 1: the keys of values that were written as floats without a fraction,
- * and of lists and dicts that hold any.
+ * and of nested lists and dicts that contain such floats.
  */
-const notes = new WeakMap<object, Set<string>>();
+const floatKeys = new WeakMap<object, Set<string>>();
 const boxed = new WeakMap<object, unknown>();
 
-/** Notes that a list or dict has such a number at a key, or a list or dict with one. */
+/** Records that the value at a key is a whole float, or contains one. */
 export function noteFloat(container: object, key: string | number): void {
-  const known = notes.get(container);
-  if (known === undefined) notes.set(container, new Set([String(key)]));
+  const known = floatKeys.get(container);
+  if (known === undefined) floatKeys.set(container, new Set([String(key)]));
   else known.add(String(key));
 }
 
-/** Whether a value is a list or dict that holds such numbers. */
+/** Whether a value is a list or dict that contains whole floats. */
 export function holdsFloats(value: unknown): boolean {
-  return value !== null && typeof value === 'object' && notes.has(value);
+  return value !== null && typeof value === 'object' && floatKeys.has(value);
 }
 
-/** Whether the value at a key is such a number or holds one. */
+/** Whether the value at a key is a whole float or contains one. */
 export function isFloatAt(container: object, key: string | number): boolean {
-  return notes.get(container)?.has(String(key)) === true;
+  return floatKeys.get(container)?.has(String(key)) === true;
 }
 
-/** A value with the note that it was written as `1.0`, if it has one. */
+/** The value at a key, as a WholeFloat if it was written like `1.0`. */
 export function floatAt(container: object, key: string | number, value: unknown): unknown {
   return typeof value === 'number' && isFloatAt(container, key) ? new WholeFloat(value) : value;
 }
 
-/** A changed copy of a list or dict, with the notes on its numbers. */
+/** Carries the record of whole floats over to a copy of a list or dict. */
 export function keepingFloats<Copy extends object>(original: object, copy: Copy): Copy {
-  const known = notes.get(original);
-  if (known !== undefined) notes.set(copy, new Set(known));
+  const known = floatKeys.get(original);
+  if (known !== undefined) floatKeys.set(copy, new Set(known));
   return copy;
 }
 
-/** Dicts joined to one, in which the last value of a key counts, with the notes on their numbers. */
+/** Merges dicts and keeps the record of whole floats. The last value of a key wins. */
 export function joinedDicts(...parts: readonly (object | undefined)[]): Record<string, unknown> {
   const joined = Object.assign({}, ...parts) as Record<string, unknown>;
   for (const key of Object.keys(joined)) {
@@ -59,7 +59,7 @@ export function joinedDicts(...parts: readonly (object | undefined)[]): Record<s
   return joined;
 }
 
-/** Plain data as templates see it: with `1.0` where it was written so. */
+/** Plain data as templates see it: with a WholeFloat for each value written like `1.0`. */
 export function withFloats(value: unknown): unknown {
   if (!holdsFloats(value)) return value;
   const container = value as Container;

@@ -1,7 +1,7 @@
 import { mapLeaves } from './dict.ts';
 import { isFloatAt, WholeFloat } from './whole-float.ts';
 
-/** An integer. JavaScript's numbers are exact up to 2^53; a bigint stands for larger ones, and only for those. */
+/** An integer. JavaScript's numbers are exact up to 2^53; a bigint is used only for larger ones. */
 export type WholeNumber = number | bigint;
 
 /** The integer of a text such as `12`, `-0x1f` or `+0o17`, or of a bigint. @throws SyntaxError for any other text */
@@ -17,11 +17,11 @@ function exactOf(text: string): bigint {
   return text.startsWith('-') ? -size : size;
 }
 
-/** Marks the digits of a bigint until they stand in the text without quotes. */
+/** Prefix that marks a number while it passes through JSON as a string. */
 const MARK = `whole number ${Math.random()}: `;
 const MARKED = new RegExp(`"${MARK.replace('.', '\\.')}(-?\\d[\\d.e+]*)"`, 'g');
 
-/** JSON.stringify with every digit of large integers, for which it would throw, and with floats as floats: `1.0`, `1e+22`. */
+/** Like JSON.stringify, but writes bigints exactly instead of throwing, and keeps floats as floats: `1.0`, `1e+22`. */
 export function jsonText(value: unknown, space?: number): string {
   let hasMarks = false;
   const text = JSON.stringify(
@@ -43,10 +43,10 @@ export function jsonText(value: unknown, space?: number): string {
 
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d{16,}(?![\d.eE])/g;
 
-/** JSON.parse with every digit of large integers. @throws SyntaxError */
+/** Like JSON.parse, but reads large integers exactly. @throws SyntaxError */
 export function readJson(text: string): unknown {
   if (!/\d{16}/.test(text)) return JSON.parse(text) as unknown;
-  // Checked first, so that an error names what is written.
+  // Checked first, so that a syntax error quotes the original text.
   JSON.parse(text);
   const marked = text.replace(TOKEN, (token) => (token.startsWith('"') ? token : `"${MARK}${token}"`));
   return JSON.parse(marked, (_key, value: unknown) =>
@@ -54,7 +54,7 @@ export function readJson(text: string): unknown {
   ) as unknown;
 }
 
-/** Plain data with texts for integers that a number cannot hold. */
+/** Replaces the bigints in plain data with strings. */
 export function withTextForLarge(value: unknown): unknown {
   return mapLeaves(value, (leaf) => (typeof leaf === 'bigint' ? String(leaf) : leaf));
 }

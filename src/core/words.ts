@@ -1,6 +1,6 @@
-/** How a program splits a line into words. What a backslash does not escape keeps it. */
+/** How a program splits a line into words. A backslash that escapes nothing is kept. */
 interface Dialect {
-  /** What a backslash escapes outside of quotes, in double and in single ones. */
+  /** The characters that a backslash escapes: unquoted, in double quotes and in single quotes. */
   readonly escapes: Readonly<Record<'' | '"' | "'", RegExp>>;
   /** A backslash at the end of a line joins it with the next. */
   readonly joinsLines?: true;
@@ -26,11 +26,11 @@ const dialects = {
 /** The words of a line, each with its offset. */
 export interface SplitLine {
   readonly words: readonly { readonly text: string; readonly at: number }[];
-  /** The word that a `#` in its middle ended, if any. */
+  /** The word that was cut off by a `#`, if any. */
   readonly cut?: string;
 }
 
-/** `undefined` when a quote is never closed, or, to Python, when nothing follows a backslash. */
+/** `undefined` when a quote is never closed, or, in the Python dialects, when nothing follows a backslash. */
 export function splitLine(line: string, dialect: keyof typeof dialects): SplitLine | undefined {
   const { escapes, joinsLines, comments }: Dialect = dialects[dialect];
   const words: { text: string; at: number }[] = [];
@@ -68,7 +68,7 @@ export function splitWords(line: string, dialect: keyof typeof dialects): string
   return splitLine(line, dialect)?.words.map(({ text }) => text);
 }
 
-/** The parts of a text with commas between them, without blanks around them and without empty ones. */
+/** Splits at commas, trims the parts and drops empty ones. */
 export function commaParts(text: string): string[] {
   return text
     .split(',')

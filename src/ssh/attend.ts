@@ -5,27 +5,27 @@ import type { RunOptions } from './connection.ts';
 import { commandAborted, commandTimedOut } from './faults.ts';
 import type { Program } from './program.ts';
 
-/** How long killing a program on the host may take before its connection is given up. */
+/** How long killing a program on the host may take before its connection is abandoned. */
 export const KILL_DEADLINE_MS = 10_000;
 
-/** Ends the waiting: without a fault if the work is done. Only the first call counts. */
-export type Finish = (problem?: Error) => void;
+/** Ends the wait, without an error if the work succeeded. Only the first call counts. */
+export type Finish = (error?: Error) => void;
 
-export interface AttendOptions extends Pick<RunOptions, 'deadlineMs' | 'signal'> {
-  /** Kills a process on the host, with its children. Absent for the script that does so. */
+export interface SuperviseOptions extends Pick<RunOptions, 'deadlineMs' | 'signal'> {
+  /** Kills a process on the host, with its children. Absent for the kill script itself. */
   readonly kill?: (pid: number) => Promise<unknown>;
 }
 
 /**
- * Gives work to a program on a host and waits until it is finished, its deadline has passed, or it is aborted. Work that does not
+ * Sends work to a program on a host and waits until it is finished, its deadline has passed, or it is aborted. Work that does not
  * end by itself is killed on the host, with everything it started.
  * @param start returns the program, which may still be starting
  * @param begin sends the work; called when the program takes input
- * @throws the fault that ended it.
+ * @throws the error that ended the work.
  */
-export async function attend(
+export async function supervise(
   opener: ChannelOpener,
-  options: AttendOptions,
+  options: SuperviseOptions,
   start: (finish: Finish) => Promise<Program>,
   begin: (program: Program, finish: Finish) => unknown,
 ): Promise<void> {
@@ -35,9 +35,9 @@ export async function attend(
   if (signal?.aborted === true) throw commandAborted(host);
   let isOver = false;
   const { promise: outcome, resolve } = deferred<Error | undefined>();
-  const finish: Finish = (problem) => {
+  const finish: Finish = (error) => {
     isOver = true;
-    resolve(problem);
+    resolve(error);
   };
   const timer = setTimeout(() => finish(commandTimedOut(host, deadlineMs)), deadlineMs);
   const onAbort = () => finish(commandAborted(host));
@@ -52,15 +52,15 @@ export async function attend(
       if (!isOver) await begin(program, finish);
     })
     .catch(finish);
-  const problem = await outcome;
+  const error = await outcome;
   clearTimeout(timer);
   signal?.removeEventListener('abort', onAbort);
-  if (problem === undefined) return;
+  if (error === undefined) return;
   await end(starting, options);
-  throw problem;
+  throw error;
 }
 
-async function end(starting: Promise<Program>, { kill }: AttendOptions): Promise<void> {
+async function end(starting: Promise<Program>, { kill }: SuperviseOptions): Promise<void> {
   const program = await ifSettled(starting);
   if (program === undefined) {
     closeOnceOpen(starting);
@@ -72,13 +72,13 @@ async function end(starting: Promise<Program>, { kill }: AttendOptions): Promise
       const pid = await within(scaled(KILL_DEADLINE_MS), program.started);
       await kill(pid);
     } catch {
-      // The caller learns of the first fault. If the connection is gone too, its next use says so.
+      // The caller gets the first error. A lost connection is reported at its next use.
     }
   }
   program.close();
 }
 
-/** For a program whose channel is not open yet, and may never be: nothing waits for it. */
+/** Does not wait, because the channel is not open yet and may never open. */
 export function closeOnceOpen(starting: Promise<Program>): void {
   starting.then(
     (program) => program.close(),
@@ -86,7 +86,7 @@ export function closeOnceOpen(starting: Promise<Program>): void {
   );
 }
 
-/** What a promise has resolved with by now; `undefined` if it has not. */
+/** The value of a promise that is already resolved; otherwise `undefined`. */
 export function ifSettled<T>(promise: Promise<T>): Promise<T | undefined> {
   return Promise.race([promise, undefined]).catch(() => undefined);
 }

@@ -15,14 +15,14 @@ interface Collected {
 export interface BatchReaderOptions {
   readonly nonce: string;
   readonly items: readonly unknown[];
-  /** Most bytes that one item may print, both streams together. */
+  /** Output limit for one item, stdout and stderr together. */
   readonly limitBytes: number;
   readonly onAnswer: (index: number, answer: Answer | undefined) => void;
   /** Called once, with the item that printed more than the limit. No output is collected after that. */
   readonly onOverflow: (index: number) => void;
 }
 
-/** Combines the two output streams of a running batch into one answer per item. Does no I/O. */
+/** Combines the two output streams of a running batch into one result per item. Does no I/O. */
 export class BatchReader {
   readonly #items: Collected[];
   readonly #out: FrameSplitter;

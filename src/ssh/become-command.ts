@@ -2,15 +2,15 @@ import { quote } from '../core/shell.ts';
 import type { Become } from './connection.ts';
 
 /**
- * Has sudo and su speak English, whatever the language of the host is, and gives the script its own language back. The locale
+ * Runs sudo and su in the C locale, so that their messages are English, and restores the locale for the script. The locale
  * travels as a word in the script, because sudo passes no other variables on. For csh there is no `!`, for fish no double backslash.
  */
-const IN_ENGLISH = [
+const SET_C_LOCALE = [
   `l=\${LC_ALL-}/\${LANGUAGE-}; case $l in *["'"'"$\`;&|<>() ']*) l=/;; esac`,
   'LC_ALL=C LANGUAGE=; export LC_ALL LANGUAGE',
 ].join('; ');
 
-const OWN_LANGUAGE = [
+const RESTORE_LOCALE = [
   `LC_ALL=\${l%%/*} LANGUAGE=\${l#*/}; export LC_ALL LANGUAGE`,
   '[ -n "$LC_ALL" ] || unset LC_ALL; [ -n "$LANGUAGE" ] || unset LANGUAGE; unset l',
 ].join('; ');
@@ -18,16 +18,16 @@ const OWN_LANGUAGE = [
 /**
  * The command that runs a script as another user, for any login shell.
  * @param script POSIX sh
- * @param prompt the text with which sudo asks for the password; without it sudo does not ask
+ * @param prompt sudo's password prompt; without it sudo runs non-interactively
  */
 export function becomeCommand(become: Become, script: string, prompt?: string): string {
   const user = quote(become.user);
   switch (become.method) {
     case 'sudo': {
       const asking = prompt === undefined ? '-n' : `-S -p ${prompt}`;
-      return inEnglish(`exec sudo ${asking} -H -u ${user} -- sh -c "l=$l; $0"`, script);
+      return withCLocale(`exec sudo ${asking} -H -u ${user} -- sh -c "l=$l; $0"`, script);
     }
-    // It knows only English, and passes no locale on.
+    // doas has only English messages, and does not pass the locale on.
     case 'doas':
       return `exec doas -n -u ${user} sh -c ${quote(script)}`;
     case 'su':
@@ -38,9 +38,9 @@ export function becomeCommand(become: Become, script: string, prompt?: string): 
 /** @param streams redirections for the script, made when su has read the password */
 export function suCommand(become: Become, script: string, streams = ''): string {
   const command = `exec su -s /bin/sh ${quote(become.user)} -c "l=$l; $0"`;
-  return inEnglish(command, streams === '' ? script : `exec ${streams}; ${script}`);
+  return withCLocale(command, streams === '' ? script : `exec ${streams}; ${script}`);
 }
 
-function inEnglish(command: string, script: string): string {
-  return `exec sh -c ${quote(`${IN_ENGLISH}; ${command}`)} ${quote(`${OWN_LANGUAGE}; ${script}`)}`;
+function withCLocale(command: string, script: string): string {
+  return `exec sh -c ${quote(`${SET_C_LOCALE}; ${command}`)} ${quote(`${RESTORE_LOCALE}; ${script}`)}`;
 }

@@ -1,9 +1,8 @@
 import { FleetError } from '../core/errors.ts';
 import type { ChannelOpener } from './channel.ts';
 import type { Become } from './connection.ts';
-import { said } from './faults.ts';
+import { outputSuffix } from './faults.ts';
 
-/** Who wants to become whom, where. */
 interface Attempt {
   readonly host: string;
   readonly loginUser: string;
@@ -12,10 +11,10 @@ interface Attempt {
 }
 
 /**
- * What sudo, sudo-rs, su, doas and PAM say in English, and what to do then. `byHand` is the command that shows the same.
+ * English error messages of sudo, sudo-rs, su, doas and PAM, with their fixes. `testCommand` is a command that reproduces the error.
  * Versions: "Other programs" in docs/architecture.md.
  */
-const REFUSALS: readonly (readonly [RegExp, (attempt: Attempt, byHand: string) => string])[] = [
+const REFUSALS: readonly (readonly [RegExp, (attempt: Attempt, testCommand: string) => string])[] = [
   [
     /must have a tty|must be run from a terminal|must be a tty|tty is required/i,
     ({ host, loginUser }) => `Remove \`requiretty\` for ${loginUser} from the sudoers of ${host}.`,
@@ -24,13 +23,13 @@ const REFUSALS: readonly (readonly [RegExp, (attempt: Attempt, byHand: string) =
     /expired|no longer valid|required to change your password|is your account locked|account is locked/i,
     ({ host, loginUser, method, user }) => {
       const account = method === 'su' ? user : loginUser;
-      return `The account ${account} of ${host} or its password has expired, or it is locked: \`chage -l ${account}\` and \`passwd -S ${account}\` show it there as root.`;
+      return `The account ${account} on ${host} is locked or has expired, or its password has expired: check with \`chage -l ${account}\` and \`passwd -S ${account}\` as root.`;
     },
   ],
   [
     /not in the sudoers|may not run sudo|not allowed to (run|execute)|not permitted|afraid I can't do that/i,
-    ({ host, loginUser, method, user }, byHand) =>
-      `Allow it in ${method === 'doas' ? '/etc/doas.conf' : `the sudoers (\`visudo\`)`} of ${host}, or log in as a user who may become ${user}; \`${byHand}\` as ${loginUser} shows the same.`,
+    ({ host, loginUser, method, user }, testCommand) =>
+      `Allow it in ${method === 'doas' ? '/etc/doas.conf' : `the sudoers (\`visudo\`)`} of ${host}, or log in as a user who may become ${user}; \`${testCommand}\` as ${loginUser} reproduces the error.`,
   ],
   [
     /\b(sudo|doas|su)\b[^\n]*(not found|no such file)/i,
@@ -40,11 +39,11 @@ const REFUSALS: readonly (readonly [RegExp, (attempt: Attempt, byHand: string) =
 ];
 
 /**
- * Why the login user could not become another, and which setting to change.
- * @param how `asked`: for a password that is not set
+ * The error for a failed privilege escalation, with the setting to change.
+ * @param how `asked`: the host prompted for a password, but none is set
  * @param text the host's output
  */
-export function becomeProblem(
+export function becomeError(
   opener: ChannelOpener,
   become: Become | undefined,
   how: 'refused' | 'asked' | 'wrong-password',
@@ -52,49 +51,49 @@ export function becomeProblem(
 ): FleetError {
   const { host, loginUser } = opener;
   const { method = 'sudo', user = 'root' } = become ?? {};
-  const heard = maskPassword(text, become);
-  const byHand =
+  const output = maskPassword(text, become);
+  const testCommand =
     method === 'sudo' ? `sudo -u ${user} id` : method === 'doas' ? `doas -u ${user} id` : `su ${user} -c id`;
-  const refusal = REFUSALS.find(([pattern]) => pattern.test(heard));
-  if (refusal === undefined && isWrongPassword(become, how, heard)) {
+  const refusal = REFUSALS.find(([pattern]) => pattern.test(output));
+  if (refusal === undefined && isWrongPassword(become, how, output)) {
     return new FleetError({
       code: 'BECOME_PASSWORD_WRONG',
       host,
-      message: `${method} on ${host} refused the password of ${method === 'su' ? user : loginUser}${said(heard)}`,
-      fix: `Correct ansible_become_password of ${host} (the password of ${method === 'su' ? user : loginUser}${method === 'su' ? '' : ', not of root'}); \`${byHand}\` as ${loginUser} tries it by hand.`,
+      message: `${method} on ${host} refused the password of ${method === 'su' ? user : loginUser}${outputSuffix(output)}`,
+      fix: `Correct ansible_become_password of ${host} (the password of ${method === 'su' ? user : loginUser}${method === 'su' ? '' : ', not of root'}); test it with \`${testCommand}\` as ${loginUser}.`,
     });
   }
-  if (refusal === undefined && isMissingPassword(become, how, heard)) {
+  if (refusal === undefined && isMissingPassword(become, how, output)) {
     return new FleetError({
       code: 'BECOME_PASSWORD_MISSING',
       host,
-      message: `${method} on ${host} asks ${loginUser} for a password to become ${user}${said(heard)}`,
+      message: `${method} on ${host} asks ${loginUser} for a password to become ${user}${outputSuffix(output)}`,
       fix: `Set ansible_become_password of ${host} (a vault or an environment variable keeps it out of the file), or let ${loginUser} become ${user} without one.`,
     });
   }
   return new FleetError({
     code: 'BECOME_FAILED',
     host,
-    message: `${loginUser} could not become ${user} by ${method} on ${host}${said(heard)}`,
+    message: `${loginUser} could not become ${user} with ${method} on ${host}${outputSuffix(output)}`,
     fix:
-      refusal?.[1]({ host, loginUser, method, user }, byHand) ??
-      `Try \`${byHand}\` as ${loginUser} on ${host}, and allow it there.`,
+      refusal?.[1]({ host, loginUser, method, user }, testCommand) ??
+      `Try \`${testCommand}\` as ${loginUser} on ${host}, and allow it there.`,
   });
 }
 
-function isWrongPassword(become: Become | undefined, how: string, heard: string): boolean {
+function isWrongPassword(become: Become | undefined, how: string, output: string): boolean {
   if (how === 'wrong-password') return true;
   return (
     become?.password !== undefined &&
-    /authentication failure|incorrect|authentication failed|sorry, try again/i.test(heard)
+    /authentication failure|incorrect|authentication failed|sorry, try again/i.test(output)
   );
 }
 
-function isMissingPassword(become: Become | undefined, how: string, heard: string): boolean {
+function isMissingPassword(become: Become | undefined, how: string, output: string): boolean {
   if (how === 'asked') return true;
   return (
     become?.password === undefined &&
-    /password|authentication (is )?(required|failure)|interactive|conversation/i.test(heard)
+    /password|authentication (is )?(required|failure)|interactive|conversation/i.test(output)
   );
 }
 

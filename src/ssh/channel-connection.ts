@@ -4,7 +4,7 @@ import type { Answer, Become, Connection, RunOptions, Shell } from './connection
 import { runScript } from './run-script.ts';
 import { openShell } from './shell.ts';
 
-/** What all transports have in common: they only open channels, through which scripts and shells run. */
+/** Base class of all transports, which only have to open channels. Scripts and shells run on those. */
 export abstract class ChannelConnection implements Connection, ChannelOpener {
   abstract readonly host: string;
   abstract readonly loginUser: string;

@@ -1,6 +1,5 @@
 import type { Readable, Writable } from 'node:stream';
 
-/** How a channel ended. */
 export interface ChannelEnd {
   /** The exit status; `undefined` if a signal killed the program or the connection was lost. */
   readonly code?: number;
@@ -10,7 +9,7 @@ export interface ChannelEnd {
   readonly lost?: Error;
 }
 
-/** A running program on a host, with its three streams. Every transport offers it; shells and scripts need nothing else. */
+/** A running program on a host, with its three streams. The only primitive that a transport must provide. */
 export interface Channel {
   readonly stdin: Writable;
   readonly stdout: Readable;
@@ -22,7 +21,7 @@ export interface Channel {
   close(): void;
 }
 
-/** Something that starts programs on one host. */
+/** Starts programs on one host. */
 export interface ChannelOpener {
   /** The inventory name, for errors. */
   readonly host: string;

@@ -1,27 +1,27 @@
 import { FleetError } from '../core/errors.ts';
 import { quote } from '../core/shell.ts';
 import { slowHostAdvice } from '../core/timeout-factor.ts';
-import { said } from './faults.ts';
+import { outputSuffix } from './faults.ts';
 import { fingerprint, type HostKeyVerdict, keyTypeOf, knownName } from './known-hosts.ts';
-import { formatAddress, type Target } from './target.ts';
+import { formatAddress, jumpChainKey, knownAs, type Target } from './target.ts';
 
-/** The ssh command that connects in the same way, for the user to try. */
+/** The equivalent ssh command, for the user to try. */
 export function sshCommand(target: Target): string {
   const words = ['ssh', ...target.sshArgs];
   if (
     target.jumps.length > 0 &&
     !target.sshArgs.some((arg) => arg.startsWith('-J') || /proxyjump/i.test(arg))
   ) {
-    words.push('-J', target.jumps.map((jump) => `${jump.user}@${formatAddress(jump)}`).join(','));
+    words.push('-J', jumpChainKey(target.jumps));
   }
-  if (target.identitiesNamed) for (const file of target.identityFiles) words.push('-i', file);
+  if (target.hasExplicitIdentities) for (const file of target.identityFiles) words.push('-i', file);
   if (target.port !== 22) words.push('-p', String(target.port));
   words.push(`${target.user}@${target.alias}`);
   return words.map(quote).join(' ');
 }
 
 /** A socket or DNS failure before the first byte of SSH. */
-export function socketProblem(target: Target, error: NodeJS.ErrnoException): FleetError {
+export function socketError(target: Target, error: NodeJS.ErrnoException): FleetError {
   const address = formatAddress(target);
   switch (error.code) {
     case 'ENOTFOUND':
@@ -31,7 +31,7 @@ export function socketProblem(target: Target, error: NodeJS.ErrnoException): Fle
       return new FleetError({
         code: 'HOST_NAME_UNRESOLVED',
         host: target.name,
-        message: `the name ${JSON.stringify(target.hostName)} of ${target.name} does not resolve${error.code === 'EAI_AGAIN' ? ' (the name server does not answer)' : ''}`,
+        message: `the name ${JSON.stringify(target.hostName)} of ${target.name} does not resolve${error.code === 'EAI_AGAIN' ? ' (the DNS server does not respond)' : ''}`,
         fix: `Set ansible_host of ${target.name} to its address, or correct the name.`,
         cause: error,
       });
@@ -39,7 +39,7 @@ export function socketProblem(target: Target, error: NodeJS.ErrnoException): Fle
       return connectTimedOut(target, 'the network did not answer');
     case 'ECONNRESET':
     case 'EPIPE':
-      return dropped(target, error);
+      return connectionDropped(target, error);
     default:
       return new FleetError({
         code: 'HOST_UNREACHABLE',
@@ -48,7 +48,7 @@ export function socketProblem(target: Target, error: NodeJS.ErrnoException): Fle
         fix:
           error.code === 'ECONNREFUSED'
             ? `Start sshd on the host, or correct ansible_port of ${target.name} (now ${target.port}).`
-            : `Check that the host is up and on the network; \`${sshCommand(target)}\` tries the same.`,
+            : `Check that the host is up and on the network; test with \`${sshCommand(target)}\`.`,
         cause: error,
       });
   }
@@ -71,30 +71,30 @@ export function connectTimedOut(target: Target, where: string): FleetError {
   return new FleetError({
     code: 'CONNECT_TIMED_OUT',
     host: target.name,
-    message: `no login on ${target.name} (${formatAddress(target)}) within ${target.connectTimeoutMs / 1000} s: ${where}`,
-    fix: `Check whether a firewall drops the packets (\`${sshCommand(target)}\` tries the same), or set ansible_ssh_timeout (seconds). ${slowHostAdvice}`,
+    message: `the login to ${target.name} (${formatAddress(target)}) timed out after ${target.connectTimeoutMs / 1000} s: ${where}`,
+    fix: `Check whether a firewall drops the packets (test with \`${sshCommand(target)}\`), or set ansible_ssh_timeout (seconds). ${slowHostAdvice}`,
   });
 }
 
 /**
  * The connection ended before the server accepted or refused the login: another attempt may succeed.
- * @param greeting what the server sent instead of its version
+ * @param greeting the text that the server sent instead of its version banner
  */
-export function dropped(target: Target, error: Error, greeting = ''): FleetError {
+export function connectionDropped(target: Target, error: Error, greeting = ''): FleetError {
   return new FleetError({
     code: 'CONNECT_DROPPED',
     host: target.name,
-    message: `${target.name} (${formatAddress(target)}) closed the connection before login: ${error.message}${said(greeting)}`,
-    fix: `sshd may be overloaded (MaxStartups), or shut this address out for a while after refused logins (PerSourcePenalties): see \`journalctl -u ssh\` on the host; \`${sshCommand(target)}\` tries the same.`,
+    message: `${target.name} (${formatAddress(target)}) closed the connection before login: ${error.message}${outputSuffix(greeting)}`,
+    fix: `sshd may be overloaded (MaxStartups), or be blocking this address temporarily after refused logins (PerSourcePenalties): see \`journalctl -u ssh\` on the host, and test with \`${sshCommand(target)}\`.`,
     cause: error,
   });
 }
 
-export function proxyCommandProblem(target: Target, complaint: string): FleetError {
+export function proxyCommandError(target: Target, stderrText: string): FleetError {
   return new FleetError({
     code: 'PROXY_COMMAND_FAILED',
     host: target.name,
-    message: `the ProxyCommand to ${target.name} ended before login${said(complaint)}`,
+    message: `the ProxyCommand to ${target.name} ended before login${outputSuffix(stderrText)}`,
     fix: `Try it by hand: \`${target.proxyCommand ?? ''}\`.`,
   });
 }
@@ -104,7 +104,7 @@ export function jumpRefused(
   jump: Target,
   error: Error & { readonly reason?: unknown },
 ): FleetError {
-  // SSH_OPEN_ADMINISTRATIVELY_PROHIBITED (RFC 4254, 5.1); sshd's own words are only "open failed".
+  // SSH_OPEN_ADMINISTRATIVELY_PROHIBITED (RFC 4254, 5.1); sshd's message is only "open failed".
   const prohibited = error.reason === 1 || /prohibited/i.test(`${error.message} ${error.reason}`);
   return new FleetError({
     code: prohibited ? 'JUMP_REFUSED' : 'HOST_UNREACHABLE',
@@ -127,7 +127,7 @@ export function authFailed(
   return new FleetError({
     code: 'AUTH_FAILED',
     host: target.name,
-    message: `${target.name} refused the login of ${target.user}; tried ${tried.length === 0 ? 'nothing, because there is no key, no agent and no password' : tried.join(', ')}${tooMany ? ' (the server stopped after too many)' : ''}`,
+    message: `${target.name} refused the login of ${target.user}; tried ${tried.length === 0 ? 'nothing, because there is no key, no agent and no password' : tried.join(', ')}${tooMany ? ' (the server disconnected after too many attempts)' : ''}`,
     fix: [
       `Try \`${sshCommand(target)}\`.`,
       tooMany ? 'Set the right key (ansible_ssh_private_key_file) and set IdentitiesOnly=yes.' : '',
@@ -146,22 +146,19 @@ export function algorithmsUnsupported(target: Target, error: Error): FleetError 
   return new FleetError({
     code: 'ALGORITHMS_UNSUPPORTED',
     host: target.name,
-    message: `${target.name} and fleet's own SSH have no algorithm in common (${error.message.replace(/^Handshake failed: /, '')})`,
-    fix: `Set ssh_transport: openssh for ${target.name}: the system's ssh knows post-quantum and other algorithms.`,
+    message: `${target.name} and fleet's built-in SSH client have no algorithm in common (${error.message.replace(/^Handshake failed: /, '')})`,
+    fix: `Set ssh_transport: openssh for ${target.name}: the system's ssh supports post-quantum and other algorithms.`,
     cause: error,
   });
 }
 
 /** Why a host key is refused, with the line of known_hosts and the command that corrects it. `key` is base64. */
-export function hostKeyProblem(
+export function hostKeyError(
   target: Target,
   verdict: Exclude<HostKeyVerdict, { kind: 'known' }>,
   key: string,
 ): FleetError {
-  const name = knownName(
-    target.hostKeyAlias ?? target.hostName,
-    target.hostKeyAlias === undefined ? target.port : 22,
-  );
+  const name = knownName(...knownAs(target));
   const shown = `${keyTypeOf(key)} ${fingerprint(key)}`;
   const context = { host: target.name } as const;
   switch (verdict.kind) {
@@ -193,7 +190,7 @@ export function hostKeyProblem(
         ...context,
         code: 'HOST_KEY_UNKNOWN',
         where: { file: verdict.entry.file, line: verdict.entry.line },
-        message: `${target.name} (${name}) is known by a certificate authority only (${verdict.entry.file}:${verdict.entry.line}), and fleet's own SSH does not support certificates`,
+        message: `${target.name} (${name}) is known by a certificate authority only (${verdict.entry.file}:${verdict.entry.line}), and fleet's built-in SSH client does not support certificates`,
         fix: `Set ssh_transport: openssh for ${target.name}, or add its plain key (${shown}) to known_hosts.`,
       });
   }

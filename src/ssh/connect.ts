@@ -7,26 +7,26 @@ import type { Connection, Notice } from './connection.ts';
 import { commandAborted } from './faults.ts';
 import { LocalConnection } from './local-connection.ts';
 import { OpensshConnection } from './openssh-connection.ts';
-import { opensshMayLogIn } from './openssh-only.ts';
+import { shouldTryOpenssh } from './openssh-only.ts';
 import type { AskSecret } from './private-keys.ts';
 import type { OpenBySsh2 } from './ssh2-connection.ts';
-import { keyOfJumps, type Target } from './target.ts';
+import { jumpChainKey, type Target } from './target.ts';
 
-/** Logins at once through one jump host; sshd drops more by default (MaxStartups 10:30:100). */
+/** Concurrent logins through one jump host; sshd drops more by default (MaxStartups 10:30:100). */
 const OPENING_THROUGH_ONE_JUMP = 10;
 
-/** More logins at once only block the event loop (measured: for 971 ms at 2,000 at once). */
+/** More concurrent logins only block the event loop (measured: for 971 ms at 2,000 at once). */
 const OPENING_AT_ONCE = 50;
 
-/** Pauses before the attempts after a dropped one; the last repeats. Each is extended at random by up to a half, so that hosts do not retry at the same moment. */
+/** Backoff after a dropped connection; the last delay repeats. Up to 50 % jitter is added, so that hosts do not retry at the same moment. */
 const RETRY_PAUSES_MS = [100, 250, 500, 1000];
 
-/** Of this process, because clusters that are worked on side by side can have the same jump host. */
+/** Process-wide, because clusters that run in parallel can share a jump host. */
 const throughJumps = new Map<string, LimitFunction>();
 
-/** Limits the logins at the same time through the last of these hops. */
+/** Limits concurrent logins through the last of these hops. */
 function limitThrough(jumps: readonly Target[]): LimitFunction {
-  return kept(throughJumps, keyOfJumps(jumps), () => pLimit(OPENING_THROUGH_ONE_JUMP));
+  return kept(throughJumps, jumpChainKey(jumps), () => pLimit(OPENING_THROUGH_ONE_JUMP));
 }
 
 export interface PoolOptions {
@@ -76,7 +76,6 @@ export class ConnectionPool {
     return connection;
   }
 
-  /** Closes every connection that is still open. */
   async close(): Promise<void> {
     await Promise.all([...this.#open].map((connection) => connection.close()));
   }
@@ -96,7 +95,7 @@ export class ConnectionPool {
     try {
       return await (await this.#loadSsh2())(target, signal);
     } catch (problem) {
-      if (!(await opensshMayLogIn(target, problem))) throw problem;
+      if (!(await shouldTryOpenssh(target, problem))) throw problem;
       const connection = await byOpenssh().catch((other) => {
         const isSame = other instanceof FleetError && /^(AUTH_FAILED|SSH_CLIENT_MISSING)$/.test(other.code);
         throw isSame ? problem : other;

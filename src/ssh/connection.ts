@@ -2,7 +2,7 @@ import type { Readable } from 'node:stream';
 import type { Secret } from '../core/secret.ts';
 import type { AskedOfMany, ShellScript } from '../core/shell.ts';
 
-/** The result of a script. Both streams are unchanged text, which a terminal must not get as it is. */
+/** The result of a script. Both streams are raw text, and must be escaped before they reach a terminal. */
 export interface Answer {
   readonly stdout: string;
   /** For text that is written back: stdout as `decodeUtf8` reads it. Only in a batch, and only if it is not UTF-8. */
@@ -22,21 +22,21 @@ export interface Become {
 /** One script of a batch. */
 export interface Item {
   readonly script: ShellScript;
-  /** Set if `script` is one question of many: adjacent items of the same kind then run in one subshell. */
+  /** Set if `script` is one of many similar queries: adjacent items of the same kind then run in one subshell. */
   readonly ofMany?: AskedOfMany;
-  /** If this script fails, the later `mustSucceed` scripts of the batch do not run, and their answers are `undefined`. */
+  /** If this script fails, the later `mustSucceed` scripts of the batch do not run, and their results are `undefined`. */
   readonly mustSucceed?: boolean;
-  /** Does not run after a failed `mustSucceed` script either, though it may fail itself. */
+  /** Skipped after a failed `mustSucceed` script, but its own failure skips nothing. */
   readonly needsSuccess?: true;
 }
 
 export interface BatchOptions {
-  /** Milliseconds for the whole batch. After them it is killed on the host and the call rejects with `COMMAND_TIMED_OUT`. */
+  /** Timeout for the whole batch. When it expires, the batch is killed on the host and the call rejects with `COMMAND_TIMED_OUT`. */
   readonly deadlineMs: number;
-  /** Called once per item as soon as its answer is complete. */
+  /** Called once per item as soon as its result is complete. */
   readonly onAnswer?: (index: number, answer: Answer) => void;
   /**
-   * The host sends all output at once after the last script: a hundred small packets cost both ends more than most questions.
+   * The host sends all output at once after the last script: a hundred small packets cost both ends more than most queries.
    * Only for scripts that leave nothing running, since a process that keeps their output open would delay all of it.
    */
   readonly gathered?: true;
@@ -46,10 +46,10 @@ export interface BatchOptions {
 /**
  * One open `sh` on a host, which runs as root (or as the user of `Become`) for the whole run and gets its scripts over one channel.
  * A batch is sent whole before its first script runs and costs one round trip; frames carry a random nonce, so no
- * output can forge one. Every script runs in a subshell of its own, with stdin from /dev/null.
+ * output can forge one. Every script runs in a separate subshell, with stdin from /dev/null.
  */
 export interface Shell {
-  /** The answers in the order of the items; `undefined` for an item that did not run because an earlier one failed. */
+  /** The results in the order of the items; `undefined` for an item that did not run because an earlier one failed. */
   batch(items: readonly Item[], options: BatchOptions): Promise<readonly (Answer | undefined)[]>;
   close(): Promise<void>;
 }
@@ -66,7 +66,7 @@ export interface RunOptions {
 /** One authenticated connection to one host, kept for the whole run. All failures are `FleetError`s that name the host. */
 export interface Connection {
   readonly host: string;
-  /** Runs one script on a channel of its own: for uploads and downloads beside the open shell. */
+  /** Runs one script on a separate channel: for uploads and downloads beside the open shell. */
   run(script: ShellScript, options: RunOptions): Promise<Answer>;
   openShell(become: Become | undefined): Promise<Shell>;
   /** Resolves when the connection has ended: with the reason, unless `close()` ended it. */

@@ -3,8 +3,8 @@ import { slowHostAdvice } from '../core/timeout-factor.ts';
 import type { ChannelEnd, ChannelOpener } from './channel.ts';
 
 /**
- * After a refused login a host is left alone for this time, whoever asks. sshd 9.8 and newer count 5 s of penalty for each refusal, and
- * shut an address out while it has more than 15 s (PerSourcePenalties in sshd_config(5)).
+ * After a refused login, no caller connects to the host for this long. sshd 9.8 and newer count 5 s of penalty for each refusal, and
+ * block an address while it has more than 15 s (PerSourcePenalties in sshd_config(5)).
  */
 export const REFUSED_FOR_MS = 6_000;
 
@@ -14,10 +14,10 @@ function excerpt(text: string, limit = 400): string {
   return trimmed.length <= limit ? trimmed : `${trimmed.slice(0, limit)}…`;
 }
 
-/** `; it said: …`, or nothing if there is no text. */
-export function said(text: string): string {
+/** `; output: …`, or nothing if there is no text. */
+export function outputSuffix(text: string): string {
   const quoted = excerpt(text);
-  return quoted === '' ? '' : `; it said: ${quoted}`;
+  return quoted === '' ? '' : `; output: ${quoted}`;
 }
 
 export function connectionLost(host: string, cause?: Error): FleetError {
@@ -37,7 +37,7 @@ export function commandTimedOut(host: string, deadlineMs: number): FleetError {
     code: 'COMMAND_TIMED_OUT',
     host,
     message: `a command on ${host} did not finish within ${deadlineMs / 1000} s and was killed`,
-    fix: `Find out on the host what it waits for. ${slowHostAdvice}`,
+    fix: `Check on the host why the command hangs. ${slowHostAdvice}`,
   });
 }
 
@@ -50,7 +50,7 @@ export function commandAborted(host: string): FleetError {
   });
 }
 
-/** Most bytes that one script may print, both streams together. */
+/** Output limit for one script, stdout and stderr together. */
 export const OUTPUT_LIMIT_BYTES = 16 * 2 ** 20;
 
 export function outputTooLarge(host: string): FleetError {
@@ -67,7 +67,7 @@ export function noShell(opener: ChannelOpener, end: ChannelEnd, text: string): F
   return new FleetError({
     code: 'SHELL_UNUSABLE',
     host: opener.host,
-    message: `the login of ${opener.loginUser} on ${opener.host} gave no POSIX shell: it ended ${how}${said(text)}`,
+    message: `the login of ${opener.loginUser} on ${opener.host} did not start a POSIX shell: the session ended ${how}${outputSuffix(text)}`,
     fix: `Give ${opener.loginUser} a login shell that runs commands (see \`getent passwd ${opener.loginUser}\`), or set ansible_user to another account.`,
   });
 }

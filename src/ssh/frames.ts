@@ -4,7 +4,7 @@ import type { Item } from './connection.ts';
 
 type BatchItem = Pick<Item, 'script' | 'ofMany' | 'mustSucceed' | 'needsSuccess'>;
 
-/** Most bytes of a header, `<nonce> <index> <status>\n`. A longer one is passed on as data. */
+/** Maximum length in bytes of a header, `<nonce> <index> <status>\n`. A longer one is passed on as data. */
 const LONGEST_HEADER = 80;
 
 export interface FrameSink {
@@ -86,10 +86,10 @@ export class FrameSplitter {
 
 /**
  * The script of a whole batch for one `sh` that reads it from its stdin. It is one function, so the shell has read all of it
- * before anything runs. Each item is a quoted string, eval'd in a subshell of its own: a syntax error, an `exit`, an `exec` or
+ * before anything runs. Each item is a quoted string, eval'd in a separate subshell: a syntax error, an `exit`, an `exec` or
  * a closed descriptor ends that subshell and nothing else. Frames on stdout are `<nonce> start`, `<nonce> <index> <status|skipped>`,
  * on stderr `<nonce> start`, `<nonce> <index>`. The script contains the nonce in two halves, so that a shell that prints its
- * own functions (`set` in bash) prints no frame. Adjacent items that ask the same of many things share a subshell.
+ * own functions (`set` in bash) prints no frame. Adjacent items with the same query share a subshell.
  * @param gathered see `BatchOptions.gathered`
  * @throws RangeError for a NUL byte in a script.
  */
@@ -103,7 +103,7 @@ export function batchScript(nonce: string, items: readonly BatchItem[], gathered
   ];
   for (let index = 0; index < items.length; index += 1) {
     const item = items[index] as BatchItem;
-    const alike = alikeFrom(items, index);
+    const alike = sameQueriesFrom(items, index);
     if (item.ofMany !== undefined && alike.length > 1) {
       parts.push(
         `( fleet_index=${index}; set -- ${alike.map(({ about }) => quote(about)).join(' ')}`,
@@ -139,18 +139,18 @@ const IN_BLOCKS = '{ dd bs=1048576 iflag=fullblock || dd ibs=65536 obs=1048576; 
 /** Runs the batch and sends each of its two streams in blocks, or when it ends. */
 const GATHERED = `{ { fleet_batch | ${IN_BLOCKS} >&4 2>/dev/null; } 2>&1 | ${IN_BLOCKS} >&2 2>/dev/null; } 4>&1`;
 
-/** The items from `first` on that ask the same of other things. */
-function alikeFrom(items: readonly BatchItem[], first: number): readonly AskedOfMany[] {
+/** The consecutive items from `first` on that run the same query on different subjects. */
+function sameQueriesFrom(items: readonly BatchItem[], first: number): readonly AskedOfMany[] {
   const alike: AskedOfMany[] = [];
   const kind = items[first]?.ofMany;
   for (const { ofMany } of items.slice(first)) {
-    if (ofMany === undefined || kind === undefined || !areAlike(kind, ofMany)) break;
+    if (ofMany === undefined || kind === undefined || !isSameQuery(kind, ofMany)) break;
     alike.push(ofMany);
   }
   return alike;
 }
 
-/** Whether two scripts differ only in the thing they ask about. */
-function areAlike(one: AskedOfMany, other: AskedOfMany): boolean {
+/** Whether two scripts differ only in their subject. */
+function isSameQuery(one: AskedOfMany, other: AskedOfMany): boolean {
   return one.each.text === other.each.text && one.before?.text === other.before?.text;
 }

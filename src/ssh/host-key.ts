@@ -1,9 +1,9 @@
 import type { ServerHostKeyAlgorithm } from 'ssh2';
 import { FleetError } from '../core/errors.ts';
-import { hostKeyProblem } from './connect-fault.ts';
+import { hostKeyError } from './connect-fault.ts';
 import type { Notice } from './connection.ts';
-import { hostKeyAlgorithms, judgeHostKey, type KnownHosts } from './known-hosts.ts';
-import type { Target } from './target.ts';
+import { hostKeyAlgorithms, type KnownHosts, verifyHostKey } from './known-hosts.ts';
+import { knownAs, type Target } from './target.ts';
 
 export interface HostKeyContext {
   readonly knownHosts: KnownHosts;
@@ -25,7 +25,7 @@ const HOST_KEY_ALGORITHMS = [
 export function desiredHostKeys(target: Target, context: HostKeyContext): ServerHostKeyAlgorithm[] {
   const [name, port] = knownAs(target);
   return hostKeyAlgorithms(
-    onRecord(target, context),
+    knownEntries(target, context),
     name,
     port,
     HOST_KEY_ALGORITHMS,
@@ -34,30 +34,30 @@ export function desiredHostKeys(target: Target, context: HostKeyContext): Server
 
 /**
  * Why a host's key is refused; `undefined` if it is accepted. A new key is written to known_hosts if the mode allows it.
- * @param onDoubt called if the key is accepted although known_hosts has another one
+ * @param onChangedKey called if the key is accepted although known_hosts has another one
  */
 export function hostKeyRefusal(
   target: Target,
   context: HostKeyContext,
   key: string,
-  onDoubt: () => void,
+  onChangedKey: () => void,
 ): FleetError | undefined {
   const [name, port] = knownAs(target);
   // Looked up again, because another connection may have accepted the same host meanwhile.
-  const verdict = judgeHostKey(onRecord(target, context), name, port, key);
+  const verdict = verifyHostKey(knownEntries(target, context), name, port, key);
   if (verdict.kind === 'known') return undefined;
-  const problem = hostKeyProblem(target, verdict, key);
-  if (verdict.kind === 'revoked') return problem;
+  const refusal = hostKeyError(target, verdict, key);
+  if (verdict.kind === 'revoked') return refusal;
   if (target.hostKeyMode === 'no') {
-    if (verdict.kind === 'changed') onDoubt();
+    if (verdict.kind === 'changed') onChangedKey();
     context.announce({
       code: 'HOST_KEY_UNCHECKED',
       host: target.name,
-      message: `host key checking is off: ${problem.message}`,
+      message: `host key checking is off: ${refusal.message}`,
     });
     return undefined;
   }
-  if (target.hostKeyMode !== 'accept-new' || verdict.kind !== 'unknown') return problem;
+  if (target.hostKeyMode !== 'accept-new' || verdict.kind !== 'unknown') return refusal;
   const file = target.userKnownHostsFiles[0] ?? '/dev/null';
   try {
     context.knownHosts.accept(file, name, port, key, target.hashKnownHosts);
@@ -73,16 +73,14 @@ export function hostKeyRefusal(
   context.announce({
     code: 'HOST_KEY_ACCEPTED',
     host: target.name,
-    message: `a new host key was accepted and written to ${file}: ${problem.message}`,
+    message: `a new host key was accepted and written to ${file}: ${refusal.message}`,
   });
   return undefined;
 }
 
-function onRecord({ userKnownHostsFiles, globalKnownHostsFiles }: Target, { knownHosts }: HostKeyContext) {
+function knownEntries(
+  { userKnownHostsFiles, globalKnownHostsFiles }: Target,
+  { knownHosts }: HostKeyContext,
+) {
   return knownHosts.entries([...userKnownHostsFiles, ...globalKnownHostsFiles]);
-}
-
-/** The host's name and port in known_hosts. */
-export function knownAs({ hostKeyAlias, hostName, port }: Target): readonly [string, number] {
-  return hostKeyAlias === undefined ? [hostName, port] : [hostKeyAlias, 22];
 }

@@ -1,12 +1,12 @@
 import { type ShellScript, sh } from '../core/shell.ts';
 
 /**
- * A script that ends a process and its descendants. All are stopped first, so that none forks between the search and the kill. The
+ * A script that kills a process and its descendants. All are stopped first, so that none forks between the search and the kill. The
  * process itself gets KILL at once, so that a shell does not begin its next script; its descendants get TERM and, after `graceTicks`
  * tenths of a second, KILL. Needs /proc but no ps. Daemons, which have another parent, are not killed.
  * sudo and su stop themselves when their child is stopped. They get CONT until the child is gone; otherwise they and their sshd
  * sessions would stay on the host.
- * A Mac, which fleet meets only as `ansible_connection: local`, has no /proc: there the process group is ended.
+ * macOS, which occurs only with `ansible_connection: local`, has no /proc: there the process group is killed.
  */
 export function killTreeScript(pid: number, graceTicks = 20): ShellScript {
   return sh`

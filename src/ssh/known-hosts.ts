@@ -9,7 +9,7 @@ import { matchesGlob } from './ssh-config-scan.ts';
 /** One line of a known_hosts file; see sshd(8), "SSH_KNOWN_HOSTS FILE FORMAT". */
 export interface KnownHost {
   readonly file: string;
-  /** From 1. */
+  /** 1-based. */
   readonly line: number;
   readonly marker?: 'revoked' | 'cert-authority';
   readonly patterns: readonly string[];
@@ -79,7 +79,7 @@ function namesHost(entry: KnownHost, name: string): boolean {
  * Compares `key` (base64) with the entries of its host. As in ssh, the entry of a host on another port may lack the port.
  * Unlike ssh, a key of a new type is `changed`, not `unknown`, if the host has a key of another type: an attacker can choose the type.
  */
-export function judgeHostKey(
+export function verifyHostKey(
   entries: readonly KnownHost[],
   host: string,
   port: number,
@@ -104,7 +104,7 @@ export function judgeHostKey(
   return authority === undefined ? { kind: 'unknown' } : { kind: 'authority-only', entry: authority };
 }
 
-/** The algorithms to offer, those of the known keys first, so that a host with several keys shows a known one. */
+/** The algorithms to offer, those of the known keys first, so that a host with several keys presents a known one. */
 export function hostKeyAlgorithms(
   entries: readonly KnownHost[],
   host: string,
@@ -143,7 +143,7 @@ export function knownHostLine(host: string, port: number, key: string, hashed: b
   return `|1|${salt.toString('base64')}|${hash} ${keyTypeOf(key)} ${key}\n`;
 }
 
-/** The known_hosts files of a run. Each is read again only if something else than this run has changed it. */
+/** The known_hosts files of a run. A file is read again only if another process has changed it. */
 export class KnownHosts {
   readonly #files = new Map<string, { stamp: string; readonly entries: KnownHost[] }>();
 
@@ -180,7 +180,7 @@ export class KnownHosts {
   }
 }
 
-/** Changes with the file. */
+/** Changes whenever the file is modified or replaced. */
 function stampOf(file: string): string {
   try {
     const stat = statSync(file);
@@ -199,7 +199,7 @@ function readIfThere(file: string): string {
       code: 'KNOWN_HOSTS_UNREADABLE',
       message: `the host keys in ${file} cannot be read: ${whyFailed(error)}`,
       where: { file },
-      fix: 'Make it a file that the user who runs fleet may read.',
+      fix: 'Make sure that it is a file and that the user who runs fleet can read it.',
       cause: error,
     });
   }

@@ -6,7 +6,7 @@ import type { Channel, ChannelEnd } from './channel.ts';
 import { ChannelConnection } from './channel-connection.ts';
 import { terminalStart } from './own-machine.ts';
 
-/** `ansible_connection: local`: the control node itself, by child processes. */
+/** `ansible_connection: local`: runs commands on the control node, as child processes. */
 export class LocalConnection extends ChannelConnection {
   readonly loginUser = userName();
   readonly #end = deferred<Error | undefined>();
@@ -41,7 +41,7 @@ export function spawnChannel(
 ): Channel {
   const child = spawn(file, args, {
     stdio: ['pipe', 'pipe', 'pipe'],
-    // In a process group of its own, so that Ctrl-C on the terminal reaches only fleet.
+    // In a separate process group, so that Ctrl-C on the terminal reaches only fleet.
     detached: true,
     env: options.env,
   });

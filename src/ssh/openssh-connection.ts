@@ -9,26 +9,26 @@ import { ChannelConnection } from './channel-connection.ts';
 import {
   algorithmsUnsupported,
   authFailed,
+  connectionDropped,
   connectTimedOut,
-  dropped,
-  socketProblem,
+  socketError,
   sshCommand,
 } from './connect-fault.ts';
 import type { Notice } from './connection.ts';
-import { commandAborted, connectionLost, said } from './faults.ts';
+import { commandAborted, connectionLost, outputSuffix } from './faults.ts';
 import { spawnChannel } from './local-connection.ts';
-import { undisturbing } from './ssh-args.ts';
+import { withoutConflictingArgs } from './ssh-args.ts';
 import type { Target } from './target.ts';
 
 /** ssh's exit status if ssh itself fails, not the command. */
 const SSH_FAILED = 255;
-const COMPLAINT_LIMIT = 8192;
+const STDERR_LIMIT = 8192;
 /** If the master ends within this time after a client's status 255, it was the cause. */
 const MASTER_GRACE_MS = 1000;
 
 /**
  * One host over the system's ssh: a master process (ControlMaster) that is logged in, and for each channel a client process that uses
- * the master's private socket. Slower than ssh2 by a process per channel, but it supports all that the user's ssh does.
+ * the master's private socket. Slower than ssh2 by a process per channel, but it supports every feature of the user's ssh.
  */
 export class OpensshConnection extends ChannelConnection {
   readonly host: string;
@@ -45,11 +45,11 @@ export class OpensshConnection extends ChannelConnection {
     super();
     this.host = target.name;
     this.loginUser = target.user;
-    this.closed = master.ended.then((complaint) => {
+    this.closed = master.ended.then((stderrText) => {
       this.#gone = true;
       return this.#closing
         ? undefined
-        : connectionLost(this.host, new Error(complaint.trim() || 'ssh ended'));
+        : connectionLost(this.host, new Error(stderrText.trim() || 'ssh ended'));
     });
   }
 
@@ -64,7 +64,7 @@ export class OpensshConnection extends ChannelConnection {
     const socket = join(dir, 's');
     try {
       const master = await startMaster(target, dir, socket, signal);
-      for (const line of master.complaint().split('\n')) {
+      for (const line of master.stderrText().split('\n')) {
         if (/^Warning: Permanently added/.test(line)) {
           announce({ code: 'HOST_KEY_ACCEPTED', host: target.name, message: line.trim() });
         }
@@ -116,9 +116,9 @@ export class OpensshConnection extends ChannelConnection {
 }
 
 interface Master {
-  /** Resolves with its stderr when it has ended. */
+  /** Resolves with the master's stderr when it exits. */
   readonly ended: Promise<string>;
-  complaint(): string;
+  stderrText(): string;
   stop(): void;
 }
 
@@ -128,51 +128,55 @@ function startMaster(
   socket: string,
   signal: AbortSignal | undefined,
 ): Promise<Master> {
-  const asking = target.password === undefined ? undefined : askPass(dir, target.password.reveal());
+  const askPassEnv = target.password === undefined ? undefined : askPass(dir, target.password.reveal());
   const child = spawn(
     'ssh',
     [
       '-N',
       // ssh uses the first mention of an option, so fleet's come before those of the inventory and of the config.
       '-oControlMaster=yes',
-      `-oControlPath=${literal(socket)}`,
+      `-oControlPath=${escapeTokens(socket)}`,
       '-oControlPersist=no',
       // Runs after login, when the socket exists: from then on channels can be opened.
       '-oPermitLocalCommand=yes',
       '-oLocalCommand=echo ready',
       '-oRemoteCommand=none',
       '-oRequestTTY=no',
-      // Without its messages nobody would learn why a login failed.
+      // ssh's messages are the only source for why a login failed.
       '-oLogLevel=INFO',
-      `-oBatchMode=${asking === undefined ? 'yes' : 'no'}`,
+      `-oBatchMode=${askPassEnv === undefined ? 'yes' : 'no'}`,
       '-oNumberOfPasswordPrompts=1',
-      // These have been worked out from the inventory and the config, in this order.
+      // These values were resolved from the inventory and the config, in this order.
       `-oStrictHostKeyChecking=${target.hostKeyMode}`,
-      `-oUserKnownHostsFile=${target.userKnownHostsFiles.map((file) => `"${literal(file)}"`).join(' ')}`,
+      `-oUserKnownHostsFile=${target.userKnownHostsFiles.map((file) => `"${escapeTokens(file)}"`).join(' ')}`,
       `-oConnectTimeout=${Math.max(1, Math.ceil(target.connectTimeoutMs / 1000))}`,
       `-oServerAliveInterval=${Math.ceil(target.keepaliveIntervalMs / 1000)}`,
       `-oServerAliveCountMax=${target.keepaliveCountMax}`,
-      // Not `-i`, which leaves out keys of which only the public half is there.
-      ...(target.identitiesNamed
-        ? target.identityFiles.map((file) => `-oIdentityFile="${literal(file)}"`)
+      // Not `-i`, which leaves out keys that have only a public key file.
+      ...(target.hasExplicitIdentities
+        ? target.identityFiles.map((file) => `-oIdentityFile="${escapeTokens(file)}"`)
         : []),
       '-p',
       String(target.port),
       '-l',
       target.user,
-      ...undisturbing(target.sshArgs),
+      ...withoutConflictingArgs(target.sshArgs),
       '--',
       target.alias,
     ],
-    { stdio: ['ignore', 'pipe', 'pipe'], detached: true, env: { ...process.env, ...asking, LC_ALL: 'C' } },
+    {
+      stdio: ['ignore', 'pipe', 'pipe'],
+      detached: true,
+      env: { ...process.env, ...askPassEnv, LC_ALL: 'C' },
+    },
   );
-  let complaint = '';
+  let stderrText = '';
   child.stderr.on('data', (chunk: Buffer) => {
-    if (complaint.length < COMPLAINT_LIMIT) complaint += chunk.toString('utf8');
+    if (stderrText.length < STDERR_LIMIT) stderrText += chunk.toString('utf8');
   });
   const ended = new Promise<string>((resolve) => {
-    child.on('close', () => resolve(complaint));
-    child.on('error', () => resolve(complaint));
+    child.on('close', () => resolve(stderrText));
+    child.on('error', () => resolve(stderrText));
   });
   return new Promise((resolve, reject) => {
     const timer = setTimeout(
@@ -202,16 +206,16 @@ function startMaster(
         }),
       );
     });
-    ended.then((text) => fail(problemFrom(target, text)));
+    ended.then((text) => fail(errorFrom(target, text)));
     child.stdout.once('data', () => {
       settle();
-      resolve({ ended, complaint: () => complaint, stop: () => child.kill('SIGTERM') });
+      resolve({ ended, stderrText: () => stderrText, stop: () => child.kill('SIGTERM') });
     });
   });
 }
 
-/** A path without tokens, for an option in which ssh replaces them. */
-function literal(path: string): string {
+/** Escapes `%` in a path, for an option in which ssh expands tokens. */
+function escapeTokens(path: string): string {
   return path.replaceAll('%', '%%');
 }
 
@@ -225,7 +229,7 @@ function askPass(dir: string, password: string): Record<string, string> {
   return { SSH_ASKPASS: program, SSH_ASKPASS_REQUIRE: 'force', DISPLAY: process.env.DISPLAY ?? ':0' };
 }
 
-function problemFrom(target: Target, text: string): FleetError {
+function errorFrom(target: Target, text: string): FleetError {
   const cause = new Error(text.trim());
   const hostKey = (code: string, message: string, fix: string, where?: { file: string; line: number }) =>
     new FleetError({ code, host: target.name, message, fix, where, cause });
@@ -255,22 +259,23 @@ function problemFrom(target: Target, text: string): FleetError {
     );
   }
   if (/Permission denied|Too many authentication failures/i.test(text)) {
-    return authFailed(target, [`what the system's ssh offers${said(text)}`], [], cause);
+    return authFailed(target, [`the credentials of the system's ssh${outputSuffix(text)}`], [], cause);
   }
   if (/Could not resolve hostname/i.test(text))
-    return socketProblem(target, Object.assign(cause, { code: 'ENOTFOUND' }));
+    return socketError(target, Object.assign(cause, { code: 'ENOTFOUND' }));
   if (/Connection refused/i.test(text))
-    return socketProblem(target, Object.assign(cause, { code: 'ECONNREFUSED' }));
+    return socketError(target, Object.assign(cause, { code: 'ECONNREFUSED' }));
   if (/timed out/i.test(text)) return connectTimedOut(target, 'the network did not answer');
   if (/No route to host/i.test(text))
-    return socketProblem(target, Object.assign(cause, { code: 'EHOSTUNREACH' }));
+    return socketError(target, Object.assign(cause, { code: 'EHOSTUNREACH' }));
   if (/no matching .* found/i.test(text)) return algorithmsUnsupported(target, cause);
-  if (/kex_exchange_identification|Connection (closed|reset) by/i.test(text)) return dropped(target, cause);
+  if (/kex_exchange_identification|Connection (closed|reset) by/i.test(text))
+    return connectionDropped(target, cause);
   return new FleetError({
     code: 'HOST_UNREACHABLE',
     host: target.name,
-    message: `ssh could not log in on ${target.name}${said(text)}`,
-    fix: `Try \`${sshCommand(target)}\`; with -v it says more.`,
+    message: `ssh could not log in on ${target.name}${outputSuffix(text)}`,
+    fix: `Try \`${sshCommand(target)}\`; add -v for details.`,
     cause,
   });
 }

@@ -6,10 +6,10 @@ import { kept } from '../core/once-per.ts';
 import type { Secret } from '../core/secret.ts';
 import { whyFailed } from '../core/system-failure.ts';
 import { keyTypeOf } from './known-hosts.ts';
-import { keyToAdd } from './own-machine.ts';
+import { sshAddArguments } from './own-machine.ts';
 
-/** Asks the user for a secret, e.g. on the terminal; `undefined` if there is no answer. */
-export type AskSecret = (question: string) => Promise<Secret | undefined>;
+/** Asks the user for a secret, e.g. on the terminal; `undefined` if the user enters none. */
+export type AskSecret = (prompt: string) => Promise<Secret | undefined>;
 
 export type LoadedKey =
   | { readonly kind: 'key'; readonly key: ParsedKey }
@@ -17,14 +17,14 @@ export type LoadedKey =
   | {
       readonly kind: 'locked';
       readonly publicKey: Buffer | undefined;
-      readonly fault: FleetError;
+      readonly error: FleetError;
     }
   /** The file has only the public half, or there is only `FILE.pub`: an agent may hold the private one. */
   | { readonly kind: 'public'; readonly publicKey: Buffer }
-  | { readonly kind: 'unusable'; readonly fault: FleetError }
+  | { readonly kind: 'unusable'; readonly error: FleetError }
   | { readonly kind: 'missing' };
 
-/** How often the user is asked for a passphrase. */
+/** Maximum number of passphrase prompts per key. */
 const TRIES = 3;
 
 /**
@@ -35,30 +35,30 @@ export class PrivateKeys {
   readonly #ask: AskSecret | undefined;
   readonly #keys = new Map<string, Promise<LoadedKey>>();
   readonly #unlocked = new Map<string, Promise<LoadedKey>>();
-  /** Only one question at a time can be on the terminal. */
-  #asking: Promise<unknown> = Promise.resolve();
+  /** Only one prompt at a time can be on the terminal. */
+  #promptQueue: Promise<unknown> = Promise.resolve();
 
   constructor(askSecret?: AskSecret) {
     this.#ask = askSecret;
   }
 
-  /** The key in a file, without a question to the user. */
+  /** Reads a key without prompting for its passphrase. */
   load(path: string): Promise<LoadedKey> {
     return kept(this.#keys, path, async () => {
       const loaded = await read(path);
-      // A task of the run may still make it.
+      // Not cached: a later task may create the file.
       if (loaded.kind === 'missing') this.#keys.delete(path);
       return loaded;
     });
   }
 
-  /** The key in a file, asking for its passphrase if it has one. */
+  /** Reads a key, and prompts for its passphrase if it has one. */
   unlock(path: string): Promise<LoadedKey> {
     return kept(this.#unlocked, path, async () => {
       const loaded = await this.load(path);
       if (loaded.kind !== 'locked' || this.#ask === undefined) return loaded;
-      const turn = this.#asking.then(() => this.#askFor(path, loaded));
-      this.#asking = turn.catch(() => {});
+      const turn = this.#promptQueue.then(() => this.#askFor(path, loaded));
+      this.#promptQueue = turn.catch(() => {});
       return turn;
     });
   }
@@ -92,7 +92,7 @@ async function read(path: string): Promise<LoadedKey> {
     }
     return {
       kind: 'unusable',
-      fault: new FleetError({
+      error: new FleetError({
         code: 'KEY_UNREADABLE',
         message: `the private key ${path} cannot be read: ${whyFailed(error)}`,
         fix: `Make it readable to the user who runs fleet: \`chmod 600 ${path}\` and \`chown\` it, or use \`icacls\` on Windows.`,
@@ -149,7 +149,8 @@ function parsePkcs8(bytes: Buffer, path: string, passphrase: string | undefined)
         : key.asymmetricKeyType === 'ed25519'
           ? opensshEd25519(key)
           : undefined;
-  if (pem === undefined) return unusable(path, text, `ssh has no ${key.asymmetricKeyType ?? 'such'} keys`);
+  if (pem === undefined)
+    return unusable(path, text, `ssh does not support ${key.asymmetricKeyType ?? 'such'} keys`);
   const parsed = ssh2.utils.parseKey(pem) as ParsedKey | Error;
   return parsed instanceof Error ? unusable(path, text, parsed.message) : { kind: 'key', key: parsed };
 }
@@ -186,10 +187,10 @@ function locked(path: string, text: string): LoadedKey {
   return {
     kind: 'locked',
     publicKey: publicHalf(text),
-    fault: new FleetError({
+    error: new FleetError({
       code: 'KEY_PASSPHRASE',
       message: `the private key ${path} has a passphrase, which was not given`,
-      fix: `Add it to the agent (\`ssh-add ${keyToAdd(path)}\`), or run fleet on a terminal, where it asks.`,
+      fix: `Add it to the agent (\`ssh-add ${sshAddArguments(path)}\`), or run fleet in a terminal to be prompted for the passphrase.`,
     }),
   };
 }
@@ -198,11 +199,11 @@ function unusable(path: string, text: string, why: string): LoadedKey {
   const hardware = publicHalf(text)?.includes('sk-') === true;
   return {
     kind: 'unusable',
-    fault: new FleetError({
+    error: new FleetError({
       code: hardware ? 'KEY_UNSUPPORTED' : 'KEY_UNREADABLE',
       message: hardware
-        ? `the private key ${path} is on a FIDO token, which fleet's own SSH cannot use`
-        : `${path} holds no private key that can be used: ${why}`,
+        ? `the private key ${path} is on a FIDO token, which fleet's built-in SSH client cannot use`
+        : `${path} does not contain a usable private key: ${why}`,
       fix: hardware
         ? "Set ssh_transport: openssh, which uses the system's ssh."
         : `Check it with \`ssh-keygen -y -f ${path}\`.`,

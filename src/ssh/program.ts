@@ -4,22 +4,22 @@ import { FleetError } from '../core/errors.ts';
 import { quote } from '../core/shell.ts';
 import { scaled, slowHostAdvice } from '../core/timeout-factor.ts';
 import { becomeCommand } from './become-command.ts';
-import { becomeProblem, maskPassword } from './become-fault.ts';
+import { becomeError, maskPassword } from './become-fault.ts';
 import type { Channel, ChannelEnd, ChannelOpener } from './channel.ts';
 import type { Become } from './connection.ts';
-import { connectionLost, noShell, said } from './faults.ts';
+import { connectionLost, noShell, outputSuffix } from './faults.ts';
 import { FrameSplitter, newNonce } from './frames.ts';
 import { PasswordPrompt } from './password-prompt.ts';
 import { SudoPrompt, withoutPromptText } from './sudo-prompt.ts';
 import { openThroughTerminal } from './terminal-password.ts';
 
-/** How much of the output before the program's own is kept, to explain a failed start. */
+/** How much login output (banners, sudo messages) is kept to explain a failed start. */
 const NOISE_LIMIT_BYTES = 4096;
 
-/** For the login shell, sudo and what these wait for (a directory service, a second factor) before the program runs. */
+/** Timeout for the login shell and sudo, which may wait for a directory service or a second factor. */
 const START_DEADLINE_MS = 60_000;
 
-/** A POSIX `sh` that runs on a host as the wanted user. */
+/** A POSIX `sh` that runs on a host as the login or become user. */
 export interface Program {
   /** May be written at once, unless `waitsForPassword`: then only after `started`. */
   readonly stdin: Writable;
@@ -40,7 +40,7 @@ export interface ProgramOptions {
 }
 
 /**
- * Starts `sh` with `body` as the wanted user. It first prints a hello with a nonce, which separates its output from that of login
+ * Starts `sh` with `body` as the login or become user. It first prints a hello with a nonce, which separates its output from login
  * shells and banners. A password goes through stdin (sudo) or a separate terminal (doas, su), never through argv.
  * @throws FleetError when the channel cannot be opened.
  */
@@ -61,7 +61,7 @@ export async function startProgram(opener: ChannelOpener, options: ProgramOption
   return attach(opener, channel, { ...options, become }, nonce, prompt);
 }
 
-/** @param prompt the text with which sudo asks for the password */
+/** @param prompt sudo's password prompt */
 function attach(
   opener: ChannelOpener,
   channel: Channel,
@@ -70,48 +70,48 @@ function attach(
   prompt: string | undefined,
 ): Program {
   let noise = '';
-  let asked = 0;
-  let problem: FleetError | undefined;
+  let prompts = 0;
+  let failure: FleetError | undefined;
   const { promise: started, resolve: resolveStarted, reject: rejectStarted } = deferred<number>();
   // A program that is closed before it started must not end the process by an unhandled rejection.
   started.catch(() => {});
 
   const fail = (error: FleetError) => {
-    problem ??= error;
-    rejectStarted(problem);
+    failure ??= error;
+    rejectStarted(failure);
     channel.close();
   };
-  const heard = () =>
+  const startupOutput = () =>
     maskPassword(prompt === undefined ? noise : withoutPromptText(noise, prompt), options.become);
-  const patience = setTimeout(() => {
+  const startTimer = setTimeout(() => {
     stdout.flush();
     stderr.flush();
-    fail(startedNothing(opener, options.become, heard()));
+    fail(loginHangs(opener, options.become, startupOutput()));
   }, scaled(START_DEADLINE_MS));
   started.then(
-    () => clearTimeout(patience),
-    () => clearTimeout(patience),
+    () => clearTimeout(startTimer),
+    () => clearTimeout(startTimer),
   );
-  const answer = () => {
-    asked += 1;
-    // A second question means that the password was wrong.
-    if (asked === 1) channel.stdin.write(`${options.become?.password?.reveal() ?? ''}\n`);
-    else fail(becomeProblem(opener, options.become, 'wrong-password', heard()));
+  const sendPassword = () => {
+    prompts += 1;
+    // A second prompt means that the password was wrong.
+    if (prompts === 1) channel.stdin.write(`${options.become?.password?.reveal() ?? ''}\n`);
+    else fail(becomeError(opener, options.become, 'wrong-password', startupOutput()));
   };
-  const sudoPrompt = prompt === undefined ? undefined : new SudoPrompt(prompt, answer);
+  const sudoPrompt = prompt === undefined ? undefined : new SudoPrompt(prompt, sendPassword);
   const suPrompt = new PasswordPrompt(() => {
     // Without a terminal su asks on its stderr and would read the first script as the password.
     if (options.become?.method === 'su' && options.become.password === undefined)
-      fail(becomeProblem(opener, options.become, 'asked', heard()));
+      fail(becomeError(opener, options.become, 'asked', startupOutput()));
   });
   const stopAnswering = () => {
     sudoPrompt?.stop();
     suPrompt.stop();
   };
   started.then(stopAnswering, stopAnswering);
-  const hear = (bytes: Buffer) => {
+  const feed = (bytes: Buffer) => {
     if (noise.length < NOISE_LIMIT_BYTES) noise += bytes.toString('utf8').slice(0, NOISE_LIMIT_BYTES);
-    suPrompt.hear(bytes);
+    suPrompt.feed(bytes);
   };
 
   let stdoutOpen = false;
@@ -119,7 +119,7 @@ function attach(
   const stdout = new FrameSplitter(nonce, {
     data: (bytes) => {
       if (stdoutOpen) options.onStdout(bytes);
-      else hear(bytes);
+      else feed(bytes);
     },
     frame: ([word, pid]) => {
       if (stdoutOpen || word !== 'hello' || pid === undefined) return;
@@ -130,7 +130,7 @@ function attach(
   const stderr = new FrameSplitter(nonce, {
     data: (bytes) => {
       if (stderrOpen) options.onStderr(bytes);
-      else hear(bytes);
+      else feed(bytes);
     },
     frame: () => {
       stderrOpen = true;
@@ -147,7 +147,7 @@ function attach(
     channel.stderr,
     (bytes) => {
       stderr.push(bytes);
-      if (!stdoutOpen && !stderrOpen) sudoPrompt?.hear(bytes);
+      if (!stdoutOpen && !stderrOpen) sudoPrompt?.feed(bytes);
     },
     options.onStderr,
     () => stderrOpen,
@@ -156,14 +156,14 @@ function attach(
 
   const ended = channel.ended.then((end) => {
     if (!stdoutOpen) {
-      const text = heard();
-      problem ??=
+      const text = startupOutput();
+      failure ??=
         end.lost !== undefined
           ? connectionLost(opener.host, end.lost)
-          : options.become === undefined || isTurnedAway(end, text)
+          : options.become === undefined || isLoginRefused(end, text)
             ? noShell(opener, end, text)
-            : becomeProblem(opener, options.become, 'refused', text);
-      rejectStarted(problem);
+            : becomeError(opener, options.become, 'refused', text);
+      rejectStarted(failure);
     }
     return end;
   });
@@ -192,18 +192,18 @@ function pipeUntil(
   stream.resume();
 }
 
-function startedNothing(opener: ChannelOpener, become: Become | undefined, text: string): FleetError {
+function loginHangs(opener: ChannelOpener, become: Become | undefined, text: string): FleetError {
   const { host, loginUser } = opener;
   const means = become === undefined ? '' : `, or ${become.method},`;
   return new FleetError({
     code: 'LOGIN_HANGS',
     host,
-    message: `the login shell of ${loginUser} on ${host}${means} has started nothing within ${scaled(START_DEADLINE_MS) / 1000} s${said(text)}`,
-    fix: `Log in as ${loginUser} by hand and find out what it waits for: a question in a profile, a directory service, a dead network mount. ${slowHostAdvice}`,
+    message: `the login shell of ${loginUser} on ${host}${means} did not run the command within ${scaled(START_DEADLINE_MS) / 1000} s${outputSuffix(text)}`,
+    fix: `Log in as ${loginUser} by hand and check why the login hangs: a prompt in a shell profile, a directory service, a stale network mount. ${slowHostAdvice}`,
   });
 }
 
 /** Whether the login shell refused before sudo ran: `nologin` prints a message, `false` nothing; sudo, doas and su always print one. */
-function isTurnedAway(end: ChannelEnd, text: string): boolean {
+function isLoginRefused(end: ChannelEnd, text: string): boolean {
   return end.signal === undefined && /^\s*$|account is (?:currently )?not available/.test(text);
 }

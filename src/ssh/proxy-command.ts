@@ -3,12 +3,12 @@ import { Duplex, type Readable, type Writable } from 'node:stream';
 import { proxyStart } from './own-machine.ts';
 
 /** How much of a ProxyCommand's stderr is kept for the error. */
-const COMPLAINT_LIMIT = 2048;
+const STDERR_LIMIT = 2048;
 
-/** A `ProxyCommand` as a byte stream: the command's stdin and stdout are the connection, as ssh_config(5) has it. */
+/** A `ProxyCommand` as a byte stream: the command's stdin and stdout are the connection, see ssh_config(5). */
 export class ProxyCommandStream extends Duplex {
   readonly #child: ChildProcessByStdio<Writable, Readable, Readable>;
-  #complaint = '';
+  #stderrText = '';
 
   /** @param command already expanded (%h, %p, %r) */
   constructor(command: string, platform = process.platform) {
@@ -19,20 +19,20 @@ export class ProxyCommandStream extends Duplex {
       if (!this.push(chunk)) this.#child.stdout.pause();
     });
     this.#child.stderr.on('data', (chunk: Buffer) => {
-      if (this.#complaint.length < COMPLAINT_LIMIT) this.#complaint += chunk.toString('utf8');
+      if (this.#stderrText.length < STDERR_LIMIT) this.#stderrText += chunk.toString('utf8');
     });
-    // After a broken pipe `close` follows, when its stderr, which gives the reason, has been read.
+    // A broken pipe is followed by `close`, once the command's stderr with the reason has been read.
     this.#child.stdin.on('error', () => {});
     this.#child.on('error', (error) => {
-      this.#complaint ||= error.message;
+      this.#stderrText ||= error.message;
       this.destroy(error);
     });
     this.#child.on('close', () => this.destroy());
   }
 
   /** The beginning of the command's stderr. */
-  get complaint(): string {
-    return this.#complaint;
+  get stderrText(): string {
+    return this.#stderrText;
   }
 
   override _read(): void {

@@ -36,7 +36,7 @@ export function transportOf(settings: ConnectionSettings): Transport {
   const connection = settings.ansible_connection ?? 'ssh';
   const transport = settings.fleet_ssh_transport ?? 'ssh2';
   if (transport !== 'ssh2' && transport !== 'openssh') {
-    throw setting(`ssh_transport is ${jsonText(transport)}`, 'Write ssh2 or openssh.');
+    throw invalidSetting(`ssh_transport is ${jsonText(transport)}`, 'Write ssh2 or openssh.');
   }
   switch (connection.replace(/^ansible\.builtin\./, '')) {
     case 'local':
@@ -49,11 +49,11 @@ export function transportOf(settings: ConnectionSettings): Transport {
     case 'paramiko_ssh':
       return transport;
     default:
-      throw setting(`ansible_connection is ${jsonText(connection)}`, 'Write ssh, openssh or local.');
+      throw invalidSetting(`ansible_connection is ${jsonText(connection)}`, 'Write ssh, openssh or local.');
   }
 }
 
-export function checkingOf(settings: ConnectionSettings): HostKeyMode | undefined {
+export function hostKeyCheckingOf(settings: ConnectionSettings): HostKeyMode | undefined {
   const value = settings.ansible_ssh_host_key_checking;
   if (value === undefined) return undefined;
   return typeof value === 'boolean' ? (value ? 'yes' : 'no') : hostKeyMode(value);
@@ -62,9 +62,9 @@ export function checkingOf(settings: ConnectionSettings): HostKeyMode | undefine
 export function timeoutOf(settings: ConnectionSettings): number | undefined {
   const value = settings.ansible_ssh_timeout;
   if (value === undefined) return undefined;
-  const secondsWanted = Number(value);
-  if (Number.isFinite(secondsWanted) && secondsWanted > 0) return secondsWanted * 1000;
-  throw setting(`ansible_ssh_timeout is ${jsonText(value)}`, 'Write a number of seconds.');
+  const seconds = Number(value);
+  if (Number.isFinite(seconds) && seconds > 0) return seconds * 1000;
+  throw invalidSetting(`ansible_ssh_timeout is ${jsonText(value)}`, 'Write a number of seconds.');
 }
 
 export function words(text: string): readonly string[] {
@@ -77,7 +77,7 @@ export function words(text: string): readonly string[] {
   });
 }
 
-export function setting(message: string, fix: string): FleetError {
+export function invalidSetting(message: string, fix: string): FleetError {
   return usageError({ code: 'CONNECTION_SETTING_INVALID', message, fix });
 }
 
@@ -92,7 +92,10 @@ export function parseHop(spec: string): { host: string; user?: string; port?: nu
     );
   const host = match?.[2] ?? match?.[3];
   if (host === undefined)
-    throw setting(`${jsonText(spec)} is not a jump host`, 'Write it as user@host:port, IPv6 in brackets.');
+    throw invalidSetting(
+      `${jsonText(spec)} is not a jump host`,
+      'Write it as user@host:port, IPv6 in brackets.',
+    );
   return {
     host,
     user: match?.[1],
@@ -100,17 +103,17 @@ export function parseHop(spec: string): { host: string; user?: string; port?: nu
   };
 }
 
-/** The host that a ProxyJump reaches last. */
+/** The host name of the last hop in a ProxyJump. */
 export function lastHop(proxyJump: string): string {
   return parseHop(proxyJump.split(',').at(-1)?.trim() ?? '').host;
 }
 
 /** In ssh's config `none` switches a proxy off. */
-export function wanted(proxy: string | undefined): string | undefined {
+export function enabledProxy(proxy: string | undefined): string | undefined {
   return proxy === undefined || proxy === '' || proxy.toLowerCase() === 'none' ? undefined : proxy;
 }
 
-/** The user that a host's commands run as, by its variables; `undefined` for the login user. @throws FleetError CONNECTION_SETTING_INVALID */
+/** The become settings in a host's variables; `undefined` for the login user. @throws FleetError CONNECTION_SETTING_INVALID */
 export function becomeOf(settings: Omit<ConnectionSettings, 'name'>): Become | undefined {
   if (settings.ansible_become !== true) return undefined;
   const method = (settings.ansible_become_method ?? 'sudo').replace(
@@ -118,7 +121,7 @@ export function becomeOf(settings: Omit<ConnectionSettings, 'name'>): Become | u
     '',
   );
   if (method !== 'sudo' && method !== 'doas' && method !== 'su') {
-    throw setting(`ansible_become_method is ${jsonText(method)}`, 'Write sudo, doas or su.');
+    throw invalidSetting(`ansible_become_method is ${jsonText(method)}`, 'Write sudo, doas or su.');
   }
   const password = secretOf(settings.ansible_become_password);
   return {

@@ -1,7 +1,7 @@
 import { constants } from 'node:os';
 import { pipeline } from 'node:stream/promises';
 import type { ShellScript } from '../core/shell.ts';
-import { type AttendOptions, attend, KILL_DEADLINE_MS } from './attend.ts';
+import { KILL_DEADLINE_MS, type SuperviseOptions, supervise } from './attend.ts';
 import type { ChannelEnd, ChannelOpener } from './channel.ts';
 import type { Answer, RunOptions } from './connection.ts';
 import { connectionLost, OUTPUT_LIMIT_BYTES, outputTooLarge } from './faults.ts';
@@ -9,20 +9,20 @@ import { killTreeScript } from './kill-tree.ts';
 import { startProgram } from './program.ts';
 
 /**
- * Runs one script on a channel of its own. The script travels as the first line of stdin (its newlines escaped for `printf %b`), never in
+ * Runs one script on a separate channel. The script travels as the first line of stdin (its newlines escaped for `printf %b`), never in
  * argv, which every user of the host can read; the shell's `read` takes exactly that line and leaves the rest to the script.
  */
 export async function runScript(
   opener: ChannelOpener,
   script: ShellScript,
   options: RunOptions,
-  { kill }: Pick<AttendOptions, 'kill'> = { kill: killThrough(opener, options.become) },
+  { kill }: Pick<SuperviseOptions, 'kill'> = { kill: killThrough(opener, options.become) },
 ): Promise<Answer> {
   const stdout: Buffer[] = [];
   const stderr: Buffer[] = [];
   let bytes = 0;
   let end: ChannelEnd = {};
-  await attend(
+  await supervise(
     opener,
     { ...options, kill },
     (finish) => {
@@ -56,11 +56,11 @@ export async function runScript(
 }
 
 /** Kills a process on the host, with its children, by a script on another channel. */
-export function killThrough(opener: ChannelOpener, become: RunOptions['become']): AttendOptions['kill'] {
+export function killThrough(opener: ChannelOpener, become: RunOptions['become']): SuperviseOptions['kill'] {
   return (pid) => runScript(opener, killTreeScript(pid), { deadlineMs: KILL_DEADLINE_MS, become }, {});
 }
 
-/** @throws the error of a broken source. A script may end without reading all of its stdin; that is no error. */
+/** @throws the error of a broken source. A script may end without reading all of its stdin; that is not an error. */
 async function feed(
   stdin: NodeJS.WritableStream & { destroyed?: boolean },
   source: RunOptions['stdin'],
@@ -69,14 +69,14 @@ async function feed(
     stdin.end(source ?? '');
     return;
   }
-  let broken: Error | undefined;
+  let sourceError: Error | undefined;
   source.once('error', (error: Error) => {
-    broken = error;
+    sourceError = error;
   });
   try {
     await pipeline(source, stdin);
   } catch {
-    if (broken !== undefined) throw broken;
+    if (sourceError !== undefined) throw sourceError;
   }
 }
 

@@ -1,7 +1,7 @@
 import { FleetError } from '../core/errors.ts';
 import { whyFailed } from '../core/system-failure.ts';
 import { bytesOf } from '../core/user-text.ts';
-import { attend, closeOnceOpen, ifSettled } from './attend.ts';
+import { closeOnceOpen, ifSettled, supervise } from './attend.ts';
 import { BatchReader } from './batch-reader.ts';
 import type { ChannelEnd, ChannelOpener } from './channel.ts';
 import type { Answer, BatchOptions, Become, Item, Shell } from './connection.ts';
@@ -73,10 +73,10 @@ class FramedShell implements Shell {
     const script = composeBatch(host, nonce, items, options.gathered);
     const answers: (Answer | undefined)[] = [];
     // An error in the caller's callback must not stop the reading: the first one is kept until the batch is over.
-    const broken: unknown[] = [];
+    const callbackErrors: unknown[] = [];
     const starting = this.#start();
     try {
-      await attend(
+      await supervise(
         this.opener,
         { ...options, kill: killThrough(this.opener, this.become) },
         () => starting,
@@ -90,7 +90,7 @@ class FramedShell implements Shell {
               try {
                 if (answer !== undefined) options.onAnswer?.(index, answer);
               } catch (error) {
-                broken.push(error);
+                callbackErrors.push(error);
               }
               if (answers.length === items.length) finish();
             },
@@ -109,7 +109,7 @@ class FramedShell implements Shell {
     } finally {
       this.#reader = undefined;
     }
-    if (broken.length > 0) throw broken[0];
+    if (callbackErrors.length > 0) throw callbackErrors[0];
     return answers;
   }
 
@@ -119,8 +119,8 @@ class FramedShell implements Shell {
     return new FleetError({
       code: 'SHELL_ENDED',
       host,
-      message: `the shell on ${host} ended (${how}) while it was working`,
-      fix: 'Something on the host killed it (a reboot, the OOM killer, a script that kills its parent): check its journal, then run again.',
+      message: `the shell on ${host} ended (${how}) while a script was running`,
+      fix: 'The shell was killed on the host (a reboot, the OOM killer, a script that kills its parent): check the system journal, then run again.',
     });
   }
 }

@@ -75,9 +75,9 @@ export function parseSshArgs(words: readonly string[]): ParsedArgs {
 }
 
 interface Flag {
-  /** One letter; empty for a word that is no flag. */
+  /** One letter; empty for a word that is not a flag. */
   readonly flag: string;
-  /** Of a flag that takes one. */
+  /** Only for flags that take a value. */
   readonly value?: string;
   readonly text: string;
 }
@@ -104,20 +104,20 @@ function* flagsIn(words: readonly string[]): Generator<Flag> {
 }
 
 /**
- * Flags that would keep fleet from using the system's ssh: they send it to the background, take its messages away, or give it
- * another task. On a command line they win over options, wherever they stand.
+ * Flags that would keep fleet from using the system's ssh: they send it to the background, suppress its messages, or change
+ * its mode. On a command line they override options, regardless of order.
  */
-const DISTURBING_FLAGS = new Set('fGMNnqsTtVvyEeOQSW'.split(''));
+const CONFLICTING_FLAGS = new Set('fGMNnqsTtVvyEeOQSW'.split(''));
 /** Options of the same kind that older versions of ssh do not know, so that fleet cannot set them to other values. */
-const DISTURBING_OPTIONS = /^(sessiontype|forkafterauthentication|stdinnull|channeltimeout)$/;
+const CONFLICTING_OPTIONS = /^(sessiontype|forkafterauthentication|stdinnull|channeltimeout)$/;
 
-/** The inventory's arguments without those that would disturb the openssh transport. */
-export function undisturbing(words: readonly string[]): readonly string[] {
+/** The inventory's arguments without those that would break the openssh transport. */
+export function withoutConflictingArgs(words: readonly string[]): readonly string[] {
   return [...flagsIn(words)].flatMap(({ flag, value, text }) => {
-    if (flag === '' || DISTURBING_FLAGS.has(flag)) return [];
+    if (flag === '' || CONFLICTING_FLAGS.has(flag)) return [];
     if (value === undefined) return [text];
     const [option = ''] = valuedFlag(flag, value) ?? [];
-    return DISTURBING_OPTIONS.test(option) ? [] : [`-${flag}`, value];
+    return CONFLICTING_OPTIONS.test(option) ? [] : [`-${flag}`, value];
   });
 }
 
@@ -140,12 +140,12 @@ function valuedFlag(flag: string, value: string): [string, string] | undefined {
   return option === undefined ? undefined : [option, value];
 }
 
-/** The settings that each option sets. `before` has those of the options before it. */
+/** The settings that each option sets. `before` has the settings of the earlier options. */
 const READERS: Readonly<Record<string, (value: string, before: SshSettings) => SshSettings>> = {
   hostname: (hostName) => ({ hostName }),
   port: (value) => ({ port: portNumber(value) }),
   user: (value) => ({ user: unquote(value) }),
-  // Unlike all others, these two add up.
+  // Unlike all other options, these two accumulate.
   identityfile: (value, { identityFiles = [] }) => ({ identityFiles: [...identityFiles, unquote(value)] }),
   certificatefile: (value, { certificateFiles = [] }) => ({
     certificateFiles: [...certificateFiles, unquote(value)],
@@ -224,7 +224,7 @@ function unquote(value: string): string {
   return match?.[1] ?? value;
 }
 
-/** Settings without those that are not set, so that weaker ones are not hidden. */
+/** Drops unset values, so that they do not override settings of lower precedence. */
 export function withoutUndefined(
   settings: { [K in keyof SshSettings]?: SshSettings[K] | undefined },
 ): SshSettings {

@@ -5,32 +5,38 @@ import { promisify } from 'node:util';
 import pLimit from 'p-limit';
 import SSHConfig from 'ssh-config';
 import { usageError } from '../core/errors.ts';
-import { homeFolder, listedHome } from '../core/local-system.ts';
+import { homeFolder, passwdHome } from '../core/local-system.ts';
 import { kept } from '../core/once-per.ts';
 import { quote } from '../core/shell.ts';
 import { scaled } from '../core/timeout-factor.ts';
-import { isOwnName, type OwnMachine, ownMachine, printedPaths, sharedSshFolder } from './own-machine.ts';
+import {
+  type ControlNode,
+  controlNode,
+  isLocalUserName,
+  printedPaths,
+  systemSshDirectory,
+} from './own-machine.ts';
 import { collect, type SshSettings } from './ssh-args.ts';
 import { ConfigScan } from './ssh-config-scan.ts';
 
 /** Not `runProgram`: loading execa would add 35 ms to the start of every run of a user with an ssh config. */
 const run = promisify(execFile);
 
-/** `ssh -G` asks the name server if the config wants canonical names, and runs the commands of `Match exec`. */
-const ANSWER_WITHIN_MS = scaled(30_000);
+/** `ssh -G` queries DNS if the config sets CanonicalizeHostname, and runs the commands of `Match exec`. */
+const SSH_G_TIMEOUT_MS = scaled(30_000);
 
 /** `ssh -G` needs 6 ms of processor time, so more processes at once are not faster. */
 const resolving = pLimit(4);
 
 export interface SshConfigOptions {
-  /** Another file than ~/.ssh/config and the system's (as `ssh -F`); `none` for no file at all. */
+  /** Replaces ~/.ssh/config and the system-wide config (as `ssh -F`); `none` for no file at all. */
   readonly file?: string;
   /** For tests. */
-  readonly machine?: OwnMachine;
+  readonly machine?: ControlNode;
 }
 
-/** What is known of a host before its ssh config is read, because it outranks the config. */
-export type KnownBefore = Pick<SshSettings, 'hostName' | 'hostKeyAlias' | 'user' | 'port' | 'tag'>;
+/** Settings that override the ssh config, and so are known before it is read. */
+export type ConfigOverrides = Pick<SshSettings, 'hostName' | 'hostKeyAlias' | 'user' | 'port' | 'tag'>;
 
 /**
  * The settings of hosts in ~/.ssh/config, read by `ssh -G` (which knows Include and Match) or, if no ssh is installed, by the
@@ -40,47 +46,55 @@ export class SshConfigFile {
   readonly #file: string | undefined;
   readonly #explicit: boolean;
   readonly #scan: ConfigScan;
-  readonly #machine: OwnMachine;
-  /** By the group of hosts, with the one that ssh was asked for. */
-  readonly #answers = new Map<string, { readonly asked: string; readonly settings: Promise<SshSettings> }>();
+  readonly #machine: ControlNode;
+  /** Cached results by host group, with the host that `ssh -G` was run for. */
+  readonly #results = new Map<
+    string,
+    { readonly queriedHost: string; readonly settings: Promise<SshSettings> }
+  >();
 
   constructor(options: SshConfigOptions = {}) {
     this.#explicit = options.file !== undefined && options.file !== 'none';
     // Unlike fleet's other files, ssh's do not depend on HOME.
-    this.#machine = options.machine ?? ownMachine({ home: listedHome() || homeFolder() });
+    this.#machine = options.machine ?? controlNode({ home: passwdHome() || homeFolder() });
     const user = join(this.#machine.home, '.ssh', 'config');
     const sources =
       options.file === 'none'
         ? []
         : options.file !== undefined
           ? [options.file]
-          : [user, join(sharedSshFolder(this.#machine), 'ssh_config')];
+          : [user, join(systemSshDirectory(this.#machine), 'ssh_config')];
     this.#file =
       options.file === 'none' ? undefined : (options.file ?? (existsSync(user) ? user : undefined));
     this.#scan = new ConfigScan(sources, this.#machine);
   }
 
-  /** @throws FleetError `SSH_CONFIG_INVALID` with ssh's own complaint. */
-  async settingsOf(host: string, before: KnownBefore = {}): Promise<SshSettings> {
-    if (this.#scan.isSilent) return {};
-    const args = this.#scan.dependsOnLogin ? argumentsFor(before) : [];
+  /** @throws FleetError `SSH_CONFIG_INVALID` with ssh's error message. */
+  async settingsOf(host: string, overrides: ConfigOverrides = {}): Promise<SshSettings> {
+    if (this.#scan.isIrrelevant) return {};
+    const args = this.#scan.dependsOnLogin ? argumentsFor(overrides) : [];
     const group = [this.#scan.groupOf(host), ...args].join('\0');
-    const answer = kept(this.#answers, group, () => ({ asked: host, settings: this.#ask(host, args) }));
-    const settings = await answer.settings;
-    if (answer.asked === host || settings.hostName === undefined) return settings;
-    // ssh has put the name of the host that was asked for into the HostName. Its lines tell which of them that was.
+    const cached = kept(this.#results, group, () => ({
+      queriedHost: host,
+      settings: this.#resolve(host, args),
+    }));
+    const settings = await cached.settings;
+    if (cached.queriedHost === host || settings.hostName === undefined) return settings;
+    // ssh expanded HostName for the host that it was run for. Find the HostName line that produced the value.
     const written = [...this.#scan.hostNames].filter(
-      (name) => name.includes('%') && madeFrom(name, answer.asked) === settings.hostName,
+      (name) => name.includes('%') && expandedHostName(name, cached.queriedHost) === settings.hostName,
     );
     const [template] = written;
     if (template === undefined) return settings;
     if (written.length === 1 && !this.#scan.hostNames.has(settings.hostName))
-      return { ...settings, hostName: madeFrom(template, host) };
-    return kept(this.#answers, `${host}\0${group}`, () => ({ asked: host, settings: this.#ask(host, args) }))
-      .settings;
+      return { ...settings, hostName: expandedHostName(template, host) };
+    return kept(this.#results, `${host}\0${group}`, () => ({
+      queriedHost: host,
+      settings: this.#resolve(host, args),
+    })).settings;
   }
 
-  #ask(host: string, login: readonly string[]): Promise<SshSettings> {
+  #resolve(host: string, login: readonly string[]): Promise<SshSettings> {
     return resolving(() => this.#run(host, login));
   }
 
@@ -93,19 +107,19 @@ export class SshConfigFile {
       host,
     ];
     try {
-      const { stdout } = await run('ssh', args, { timeout: ANSWER_WITHIN_MS });
+      const { stdout } = await run('ssh', args, { timeout: SSH_G_TIMEOUT_MS });
       return readDump(stdout, host, this.#machine);
     } catch (error) {
       const failure = error as { code?: unknown; killed?: boolean; stderr?: string; message: string };
       if (failure.code === 'ENOENT') return this.#withoutClient(host);
       const why =
         failure.killed === true
-          ? `it gave no answer within ${ANSWER_WITHIN_MS / 1000} s (a name server, or a command of \`Match exec\`)`
+          ? `\`ssh -G\` timed out after ${SSH_G_TIMEOUT_MS / 1000} s (a DNS lookup or a \`Match exec\` command may hang)`
           : (failure.stderr || failure.message).trim();
       throw usageError({
         code: 'SSH_CONFIG_INVALID',
         message: `ssh cannot read its config for ${host}: ${why}`,
-        fix: `Correct it; \`${['ssh', ...args].map(quote).join(' ')}\` shows how ssh reads it.`,
+        fix: `Correct the ssh config; \`${['ssh', ...args].map(quote).join(' ')}\` shows how ssh reads it.`,
         cause: error,
       });
     }
@@ -124,12 +138,12 @@ export class SshConfigFile {
   }
 }
 
-/** What a HostName makes of the name of a host. ssh refuses other tokens. */
-function madeFrom(hostName: string, host: string): string {
+/** Expands `%h` and `%%` in a HostName. ssh refuses other tokens. */
+function expandedHostName(hostName: string, host: string): string {
   return hostName.replace(/%([%h])/g, (_all, token) => (token === 'h' ? host : '%')).toLowerCase();
 }
 
-function argumentsFor({ hostName, hostKeyAlias, user, port, tag }: KnownBefore): readonly string[] {
+function argumentsFor({ hostName, hostKeyAlias, user, port, tag }: ConfigOverrides): readonly string[] {
   return [
     ...(hostName === undefined ? [] : [`-oHostName=${hostName}`]),
     ...(hostKeyAlias === undefined ? [] : [`-oHostKeyAlias=${hostKeyAlias}`]),
@@ -140,7 +154,7 @@ function argumentsFor({ hostName, hostKeyAlias, user, port, tag }: KnownBefore):
 }
 
 /** `ssh -G` also prints the options that are not set, with ssh's defaults, which must not override fleet's. */
-function readDump(dump: string, host: string, machine: OwnMachine): SshSettings {
+function readDump(dump: string, host: string, machine: ControlNode): SshSettings {
   const pairs = dump
     .split(/\r?\n/)
     .map((line) => {
@@ -153,13 +167,13 @@ function readDump(dump: string, host: string, machine: OwnMachine): SshSettings 
 }
 
 /** Values that `ssh -G` prints in another form than a config has: without quotes, and with the tokens replaced. */
-const PRINTED: Readonly<Record<string, (value: string, machine: OwnMachine) => string>> = {
+const PRINTED: Readonly<Record<string, (value: string, machine: ControlNode) => string>> = {
   userknownhostsfile: (paths, machine) => quotedPaths(paths.replaceAll('%', '%%'), machine),
   globalknownhostsfile: quotedPaths,
   identityagent: (path) => path.replaceAll('%', '%%'),
 };
 
-function quotedPaths(paths: string, machine: OwnMachine): string {
+function quotedPaths(paths: string, machine: ControlNode): string {
   return printedPaths(paths, machine)
     .map((path) => `"${path.replace(/["\\]/g, '\\$&')}"`)
     .join(' ');
@@ -181,8 +195,8 @@ const DEFAULTS: Readonly<Record<string, RegExp>> = {
   proxycommand: /^(none)?$/,
 };
 
-function isDefault(keyword: string, value: string, host: string, machine: OwnMachine): boolean {
+function isDefault(keyword: string, value: string, host: string, machine: ControlNode): boolean {
   if (keyword === 'hostname') return value === host.toLowerCase();
-  if (keyword === 'user') return isOwnName(value, machine);
+  if (keyword === 'user') return isLocalUserName(value, machine);
   return DEFAULTS[keyword]?.test(value) === true;
 }

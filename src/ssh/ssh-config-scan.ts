@@ -1,9 +1,10 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, isAbsolute, join } from 'node:path';
 import { wildcardRegExp } from '../core/glob.ts';
+import { portablePath } from '../core/local-system.ts';
 import { kept } from '../core/once-per.ts';
 import { splitWords } from '../core/words.ts';
-import { includePath, type OwnMachine, ownPath, sharedSshFolder } from './own-machine.ts';
+import { type ControlNode, localPath, systemSshDirectory } from './own-machine.ts';
 
 /** Keywords without an effect on fleet. Debian's default file has no others. */
 const HARMLESS = new Set([
@@ -21,22 +22,22 @@ const HARMLESS = new Set([
 ]);
 
 /**
- * Keywords besides HostName whose %-tokens `ssh -G` replaces itself. It prints those of all others as written.
+ * Keywords besides HostName whose %-tokens `ssh -G` replaces itself. It prints all other values as written.
  * Versions: "Other programs" in docs/architecture.md.
  */
 const EXPANDED_BY_SSH = new Set(['user', 'userknownhostsfile', 'identityagent']);
 
-/** Files that include each other end here, as in ssh. */
+/** Stops include cycles, at the same depth as ssh. */
 const DEEPEST_INCLUDE = 16;
 
 /**
- * Which hosts an ssh config may treat differently. Hosts of one group get the same settings, so one `ssh -G` answers for all of them:
+ * Groups hosts by how an ssh config treats them. Hosts of one group get the same settings, so one `ssh -G` serves all of them:
  * the same `Host` and `Match` lines name them, and nothing but a HostName depends on a host's name or its DNS entry.
  */
 export class ConfigScan {
-  /** Whether no setting has an effect on fleet. */
-  isSilent = true;
-  /** Whether settings may depend on the user and port that are asked for. */
+  /** False if the config has a setting that affects fleet. */
+  isIrrelevant = true;
+  /** Whether settings may depend on the login user and port. */
   dependsOnLogin = false;
   /** The values of HostName, with their tokens. */
   readonly hostNames = new Set<string>();
@@ -49,16 +50,16 @@ export class ConfigScan {
 
   constructor(
     files: readonly string[],
-    private readonly machine: OwnMachine,
+    private readonly machine: ControlNode,
   ) {
     for (const file of files) this.#scan(file, 0);
   }
 
-  /** A text that is the same for all hosts of a group. */
+  /** A key that is the same for all hosts of a group. */
   groupOf(host: string): string {
-    // `Match` may look at a name that a HostName has made.
+    // `Match` may test a name that HostName has expanded.
     const isMatched = this.#hasMatch && [...this.hostNames].some((name) => name.includes('%'));
-    // ssh compares some names with regard to case, and others not.
+    // ssh compares some names case-sensitively, and others not.
     const isMixed = host !== host.toLowerCase();
     if (this.#dependsOnName || isMatched || isMixed) return `the host ${host}`;
     const lines = new Set(this.#names.get(host));
@@ -92,12 +93,12 @@ export class ConfigScan {
       return;
     }
     if (keyword === 'include')
-      for (const word of words) this.#include(includePath(word, this.machine), file, depth);
+      for (const word of words) this.#include(portablePath(word, this.machine.platform), file, depth);
     const [first = ''] = words;
     if (/^canonicalize(hostname|permittedcnames)$/.test(keyword) && !/^(no|none)$/i.test(first)) {
       this.#dependsOnName = true;
     }
-    // When asked for one of these hosts itself, `ssh -G` prints its name as if nothing were set, and refuses the jump.
+    // When run for one of these hosts itself, `ssh -G` prints its name as if nothing were set, and refuses the jump.
     if (keyword === 'hostname') {
       this.#distinguish(first);
       this.hostNames.add(first);
@@ -107,7 +108,7 @@ export class ConfigScan {
         this.#distinguish(hop.replace(/^(ssh:\/\/)?([^@]*@)?\[?|\]?(:\d+)?\/?$/g, ''));
     }
     if (EXPANDED_BY_SSH.has(keyword)) for (const word of words) this.#expand(word);
-    if (!HARMLESS.has(keyword)) this.isSilent = false;
+    if (!HARMLESS.has(keyword)) this.isIrrelevant = false;
   }
 
   #match(words: readonly string[]): void {
@@ -117,7 +118,7 @@ export class ConfigScan {
       const [, criterion = '', joined] = /^!?([^=]*)(?:=(.*))?$/.exec(words[at] ?? '') ?? [];
       if (/^(all|canonical|final)$/i.test(criterion)) continue;
       if (joined === undefined) at += 1;
-      // Each criterion counts as a line of its own.
+      // Each criterion counts as a separate line.
       this.#line += 1;
       const value = joined ?? words[at] ?? '';
       if (/^(original)?host$/i.test(criterion)) for (const name of value.split(',')) this.#distinguish(name);
@@ -127,7 +128,7 @@ export class ConfigScan {
 
   /** Notes that this line treats some hosts differently. */
   #distinguish(pattern: string): void {
-    // A `!` excludes the host from a line, which makes another group than being named by it.
+    // A `!` excludes the host from a line, so it must give a different group than a match.
     const isNegated = pattern.startsWith('!');
     const line = isNegated ? -this.#line : this.#line;
     const plain = (isNegated ? pattern.slice(1) : pattern).toLowerCase();
@@ -144,20 +145,20 @@ export class ConfigScan {
 
   #include(word: string, from: string, depth: number): void {
     if (/%|\$\{|^~[^/]|\[|[*?].*\//.test(word)) {
-      // Tokens, homes of other users and patterns of folders: only ssh knows these files.
+      // Tokens, other users' home directories and directory globs: only ssh can resolve them.
       this.#dependsOnName = true;
       this.dependsOnLogin = true;
-      this.isSilent = false;
+      this.isIrrelevant = false;
     } else if (depth < DEEPEST_INCLUDE) {
       for (const included of includedFiles(word, from, this.machine)) this.#scan(included, depth + 1);
     }
   }
 }
 
-function includedFiles(word: string, from: string, machine: OwnMachine): readonly string[] {
-  const shared = sharedSshFolder(machine);
+function includedFiles(word: string, from: string, machine: ControlNode): readonly string[] {
+  const shared = systemSshDirectory(machine);
   const base = from.startsWith(dirname(shared)) ? shared : join(machine.home, '.ssh');
-  const named = ownPath(word, machine);
+  const named = localPath(word, machine);
   const path = isAbsolute(named) ? named : join(base, named);
   if (!/[*?]/.test(path)) return [path];
   try {

@@ -2,13 +2,13 @@ import { createHash } from 'node:crypto';
 import { hostname } from 'node:os';
 import { usageError } from '../core/errors.ts';
 import { jsonText } from '../core/whole-number.ts';
-import { type OwnMachine, ownName, ownPath, usualAgent } from './own-machine.ts';
+import { type ControlNode, defaultAgent, localPath, localUserName } from './own-machine.ts';
 
-/** What the %-tokens of an ssh config stand for. */
-export interface Tokens extends OwnMachine {
+/** The values for the %-tokens of an ssh config. */
+export interface Tokens extends ControlNode {
   /** The name or address to connect to. */
   readonly host: string;
-  /** The name that was asked for. */
+  /** The host name before HostName is applied (`%n`). */
   readonly alias: string;
   readonly hostKeyAlias: string | undefined;
   /** The last jump host, without its user and port; empty for none. */
@@ -34,7 +34,7 @@ const VALUES: Readonly<Record<string, (tokens: Tokens) => string>> = {
   n: ({ alias }) => alias,
   p: ({ port }) => String(port),
   r: ({ user }) => user,
-  u: ownName,
+  u: localUserName,
 };
 
 function host(tokens: Tokens): string {
@@ -46,7 +46,7 @@ export function expandProxy(keyword: 'ProxyCommand' | 'ProxyJump', text: string,
   return expand(keyword, text, '%hnpr', tokens);
 }
 
-/** The host in a HostName, which may contain the name that was asked for. */
+/** Expands a HostName, in which `%h` is the alias. */
 export function expandHostName(text: string, alias: string): string {
   return expand('HostName', text, '%h', { host: alias } as Tokens);
 }
@@ -63,7 +63,7 @@ export function expandPath(keyword: string, path: string, tokens: Tokens): strin
       fix: `Set ${name}, or write the path without it.`,
     });
   });
-  return ownPath(expanded, tokens);
+  return localPath(expanded, tokens);
 }
 
 function expand(keyword: string, text: string, allowed: string, tokens: Tokens): string {
@@ -72,18 +72,18 @@ function expand(keyword: string, text: string, allowed: string, tokens: Tokens):
     if (value !== undefined) return value;
     throw usageError({
       code: 'SSH_CONFIG_INVALID',
-      message: `${keyword} ${jsonText(text)} has the token %${token}, which ssh does not know there`,
+      message: `${keyword} ${jsonText(text)} has the token %${token}, which ssh does not support in this option`,
       fix: `Write one of ${[...allowed].map((one) => `%${one}`).join(' ')}; %% stands for a percent sign.`,
     });
   });
 }
 
-/** The socket that an IdentityAgent names; without one, that of the environment. */
-export function agentSocket(desired: string | undefined, tokens: Tokens): string | undefined {
+/** The socket of an IdentityAgent; by default the agent in the environment. */
+export function agentSocket(identityAgent: string | undefined, tokens: Tokens): string | undefined {
   const { env } = tokens;
-  if (desired === 'none') return undefined;
-  if (desired === undefined || desired === 'SSH_AUTH_SOCK') return usualAgent(tokens);
-  const variable = /^\$([A-Za-z0-9_]+)$/.exec(desired)?.[1];
+  if (identityAgent === 'none') return undefined;
+  if (identityAgent === undefined || identityAgent === 'SSH_AUTH_SOCK') return defaultAgent(tokens);
+  const variable = /^\$([A-Za-z0-9_]+)$/.exec(identityAgent)?.[1];
   if (variable !== undefined) return env[variable] || undefined;
-  return expandPath('IdentityAgent', desired, tokens);
+  return expandPath('IdentityAgent', identityAgent, tokens);
 }

@@ -1,9 +1,10 @@
 import type { AnyAuthMethod, ParsedKey } from 'ssh2';
 import { FleetError } from '../core/errors.ts';
 import { kept } from '../core/once-per.ts';
+import { count } from '../core/wording.ts';
 import { agentIdentities, narrowedAgent } from './agent.ts';
 import { authFailed } from './connect-fault.ts';
-import { withAgent } from './own-machine.ts';
+import { agentEnvPrefix } from './own-machine.ts';
 import type { PrivateKeys } from './private-keys.ts';
 import type { Target } from './target.ts';
 
@@ -17,7 +18,7 @@ export interface SharedKeys {
 interface Attempt {
   readonly label: string;
   readonly method: 'publickey' | 'password' | 'keyboard-interactive';
-  /** `undefined` if it has no key that the server has not seen. */
+  /** Returns `undefined` if there is no usable key that was not offered yet. */
   readonly make: () => Promise<AnyAuthMethod | undefined> | AnyAuthMethod | undefined;
 }
 
@@ -29,7 +30,7 @@ export class AuthAttempts {
   #mayShowPassword = true;
   #queue: Promise<Attempt[]> | undefined;
   #methods: readonly string[] | undefined;
-  #keyFault: FleetError | undefined;
+  #keyError: FleetError | undefined;
 
   constructor(
     private readonly target: Target,
@@ -45,15 +46,15 @@ export class AuthAttempts {
     this.#mayShowPassword = false;
   }
 
-  agentTrouble(error: Error): void {
+  recordAgentError(error: Error): void {
     this.#hints.push(`The agent did not sign: ${error.message}.`);
   }
 
-  fault(cause: Error): FleetError {
+  error(cause: Error): FleetError {
     // If nothing was tried, the unusable key is the reason.
-    if (this.#keyFault !== undefined && !this.begun) return this.#keyFault.within({ host: this.target.name });
-    const hints = this.#keyFault === undefined ? [] : [`Also: ${this.#keyFault.message}.`];
-    if (this.#methods !== undefined) hints.push(`The server takes: ${this.#methods.join(', ')}.`);
+    if (this.#keyError !== undefined && !this.begun) return this.#keyError.within({ host: this.target.name });
+    const hints = this.#keyError === undefined ? [] : [`Also: ${this.#keyError.message}.`];
+    if (this.#methods !== undefined) hints.push(`The server accepts: ${this.#methods.join(', ')}.`);
     if (!this.#mayShowPassword) hints.push('No password was sent, because the host key has changed.');
     return authFailed(this.target, this.#tried, [...this.#hints, ...hints], cause);
   }
@@ -78,20 +79,20 @@ export class AuthAttempts {
   }
 
   async #plan(): Promise<Attempt[]> {
-    const { identitiesNamed, identitiesOnly, agentSocket } = this.target;
-    const held = (agentSocket === undefined ? undefined : await this.#heldBy(agentSocket)) ?? [];
-    const files = this.target.identityFiles.map((path) => this.#keyFile(path, held));
+    const { hasExplicitIdentities, identitiesOnly, agentSocket } = this.target;
+    const agentKeys = (agentSocket === undefined ? undefined : await this.#heldBy(agentSocket)) ?? [];
+    const files = this.target.identityFiles.map((path) => this.#keyFile(path, agentKeys));
     const agent: Attempt[] =
-      held.length === 0 || identitiesOnly
+      agentKeys.length === 0 || identitiesOnly
         ? []
         : [
             {
-              label: `the agent (${held.length} ${held.length === 1 ? 'key' : 'keys'})`,
+              label: `the agent (${count(agentKeys.length, 'key')})`,
               method: 'publickey',
-              make: () => this.#byAgent(held),
+              make: () => this.#byAgent(agentKeys),
             },
           ];
-    return [...(identitiesNamed ? [...files, ...agent] : [...agent, ...files]), ...this.#byPassword()];
+    return [...(hasExplicitIdentities ? [...files, ...agent] : [...agent, ...files]), ...this.#byPassword()];
   }
 
   #byPassword(): Attempt[] {
@@ -124,8 +125,8 @@ export class AuthAttempts {
     ];
   }
 
-  #keyFile(path: string, held: readonly ParsedKey[]): Attempt {
-    const { identitiesNamed, user } = this.target;
+  #keyFile(path: string, agentKeys: readonly ParsedKey[]): Attempt {
+    const { hasExplicitIdentities, user } = this.target;
     return {
       label: `the key ${path}`,
       method: 'publickey',
@@ -133,23 +134,22 @@ export class AuthAttempts {
         let loaded = await this.shared.keys.load(path);
         if (loaded.kind === 'locked' || loaded.kind === 'public') {
           const { publicKey } = loaded;
-          const twin =
-            publicKey === undefined ? undefined : held.find((key) => key.getPublicSSH().equals(publicKey));
-          if (twin !== undefined) return this.#byAgent([twin]);
+          const agentKey =
+            publicKey === undefined
+              ? undefined
+              : agentKeys.find((key) => key.getPublicSSH().equals(publicKey));
+          if (agentKey !== undefined) return this.#byAgent([agentKey]);
         }
-        if (loaded.kind === 'locked') {
-          // Asks for the passphrase, if the key has one.
-          loaded = await this.shared.keys.unlock(path);
-        }
+        if (loaded.kind === 'locked') loaded = await this.shared.keys.unlock(path);
         if (loaded.kind === 'key') {
           const [key] = this.#notOffered([loaded.key]);
           return key === undefined ? undefined : { type: 'publickey', username: user, key };
         }
         if (loaded.kind === 'public') {
-          if (identitiesNamed) this.#keyFault ??= this.#privateHalfMissing(path);
-        } else if (loaded.kind !== 'missing') this.#keyFault ??= loaded.fault;
-        else if (identitiesNamed) {
-          this.#keyFault ??= new FleetError({
+          if (hasExplicitIdentities) this.#keyError ??= this.#privateHalfMissing(path);
+        } else if (loaded.kind !== 'missing') this.#keyError ??= loaded.error;
+        else if (hasExplicitIdentities) {
+          this.#keyError ??= new FleetError({
             code: 'KEY_UNREADABLE',
             message: `there is no private key at ${path}`,
             fix: 'Correct ansible_ssh_private_key_file (or IdentityFile in the ssh config).',
@@ -166,12 +166,12 @@ export class AuthAttempts {
       code: 'KEY_UNREADABLE',
       message:
         agentSocket === undefined
-          ? `only the public half of the key ${path} is there, and no agent is set that may hold the private one`
-          : `only the public half of the key ${path} is there, and the agent at ${agentSocket} does not hold the private one`,
+          ? `only the public half of the key ${path} exists, and no SSH agent is configured to provide the private key`
+          : `only the public half of the key ${path} exists, and the agent at ${agentSocket} does not hold the private key`,
       fix:
         agentSocket === undefined
           ? 'Start ssh-agent or the password manager and set SSH_AUTH_SOCK (or IdentityAgent), or name the file of the private key.'
-          : `Unlock the password manager, plug in the token or add the key with ssh-add; \`${withAgent(agentSocket)} ssh-add -l\` lists what the agent holds.`,
+          : `Unlock the password manager, plug in the token or add the key with ssh-add; \`${agentEnvPrefix(agentSocket)} ssh-add -l\` lists the agent's keys.`,
     });
   }
 

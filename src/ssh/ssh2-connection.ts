@@ -13,7 +13,7 @@ import type { Target } from './target.ts';
 /** Connects and logs in; one attempt. */
 export type OpenBySsh2 = (target: Target, signal: AbortSignal | undefined) => Promise<Connection>;
 
-/** A command that opens several pools, such as one over several clusters, asks for each passphrase once and decrypts each key once. */
+/** Shared between pools, so that a command for several clusters asks for each passphrase once and decrypts each key once. */
 const keysOpenedBy = oncePer((askSecret: AskSecret) => new PrivateKeys(askSecret));
 
 /** Opens connections that share their keys and jump hosts. */

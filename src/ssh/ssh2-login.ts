@@ -6,17 +6,17 @@ import { FleetError } from '../core/errors.ts';
 import {
   algorithmsUnsupported,
   authFailed,
+  connectionDropped,
   connectTimedOut,
-  dropped,
   jumpRefused,
-  proxyCommandProblem,
-  socketProblem,
+  proxyCommandError,
+  socketError,
 } from './connect-fault.ts';
 import { commandAborted, REFUSED_FOR_MS } from './faults.ts';
 import { desiredHostKeys, type HostKeyContext, hostKeyRefusal } from './host-key.ts';
 import { ProxyCommandStream } from './proxy-command.ts';
 import { AuthAttempts, type SharedKeys } from './ssh2-auth.ts';
-import { keyOfJumps, type Target } from './target.ts';
+import { jumpChainKey, type Target } from './target.ts';
 
 /**
  * A socket that sends the writes of one tick together. ssh2 writes the length, the content and the tag of each packet separately; without
@@ -29,7 +29,7 @@ export class GatheringSocket extends Socket {
   }
 }
 
-/** What all connections of a run share. */
+/** State that all connections of a run share. */
 export interface Ssh2Context extends SharedKeys, HostKeyContext {
   readonly jumps: JumpHosts;
 }
@@ -40,7 +40,7 @@ export class JumpHosts {
 
   /** The logged-in client of the last hop; return it with `release`. */
   async borrow(jumps: readonly Target[], context: Ssh2Context, signal?: AbortSignal): Promise<Client> {
-    const key = keyOfJumps(jumps);
+    const key = jumpChainKey(jumps);
     const last = jumps.at(-1);
     if (last === undefined) throw new RangeError('no jump host');
     let hop = this.#hops.get(key);
@@ -70,7 +70,7 @@ export class JumpHosts {
   }
 
   release(jumps: readonly Target[], client: Client): void {
-    const key = keyOfJumps(jumps);
+    const key = jumpChainKey(jumps);
     const hop = this.#hops.get(key);
     if (hop === undefined) return;
     hop.users -= 1;
@@ -134,21 +134,21 @@ async function loginOver(
   open: () => Promise<Duplex>,
 ): Promise<Client> {
   let stage = 'no connection';
-  const { promise: broken, reject: give } = deferred<never>();
-  broken.catch(() => {});
-  const timer = setTimeout(() => give(connectTimedOut(target, stage)), target.connectTimeoutMs);
-  const onAbort = () => give(commandAborted(target.name));
+  const { promise: aborted, reject: abort } = deferred<never>();
+  aborted.catch(() => {});
+  const timer = setTimeout(() => abort(connectTimedOut(target, stage)), target.connectTimeoutMs);
+  const onAbort = () => abort(commandAborted(target.name));
   if (signal?.aborted === true) onAbort();
   signal?.addEventListener('abort', onAbort, { once: true });
 
   const client = new ssh2.Client();
   let socket: Duplex | undefined;
-  let dialling: NodeJS.Timeout | undefined;
+  let dialTimer: NodeJS.Timeout | undefined;
   let refusal: FleetError | undefined;
-  /** What the server sends before its version: sshd says here why it closes the connection. */
+  /** The text before the server's version banner, in which sshd reports why it closes the connection. */
   let greeting = '';
   try {
-    const desired = desiredHostKeys(target, context);
+    const hostKeyTypes = desiredHostKeys(target, context);
     const attempts = new AuthAttempts(target, context);
     const opening = open();
     // After the deadline, a socket that opens late must still be closed.
@@ -158,24 +158,24 @@ async function loginOver(
       },
       () => {},
     );
-    socket = await Promise.race([opening, broken]);
+    socket = await Promise.race([opening, aborted]);
     const sock = socket;
     stage = 'the server sent nothing';
     if (sock instanceof Socket && sock.connecting) {
       const { dialTimeoutMs } = target;
-      const allow = (connectTimeoutMs: number): void => {
-        clearTimeout(dialling);
-        dialling = setTimeout(
-          () => give(connectTimedOut({ ...target, connectTimeoutMs }, stage)),
+      const startDialTimer = (connectTimeoutMs: number): void => {
+        clearTimeout(dialTimer);
+        dialTimer = setTimeout(
+          () => abort(connectTimedOut({ ...target, connectTimeoutMs }, stage)),
           connectTimeoutMs,
         );
       };
       stage = 'the network did not answer';
-      if (dialTimeoutMs !== undefined) allow(dialTimeoutMs);
+      if (dialTimeoutMs !== undefined) startDialTimer(dialTimeoutMs);
       sock.once('connect', () => {
         stage = 'the server sent nothing';
-        // The kernel of a host that hangs still takes connections. A busy sshd needs some time (measured: 2.5 s at a load of 25 per processor).
-        if (dialTimeoutMs !== undefined) allow(2 * dialTimeoutMs);
+        // The kernel of a hung host still accepts connections. A busy sshd needs some time (measured: 2.5 s at a load of 25 per processor).
+        if (dialTimeoutMs !== undefined) startDialTimer(2 * dialTimeoutMs);
       });
     }
     const ready = new Promise<void>((resolve, reject) => {
@@ -184,12 +184,12 @@ async function loginOver(
         stage = 'the login did not finish';
       });
       client.on('error', (error: Error & { level?: string; code?: string }) => {
-        if (error.level === 'agent') attempts.agentTrouble(error);
-        else reject(refusal ?? problemOf(target, sock, error, attempts, greeting));
+        if (error.level === 'agent') attempts.recordAgentError(error);
+        else reject(refusal ?? loginError(target, sock, error, attempts, greeting));
       });
       client.on('close', () => {
         const error = new Error('the server closed the connection');
-        reject(refusal ?? problemOf(target, sock, error, attempts, greeting));
+        reject(refusal ?? loginError(target, sock, error, attempts, greeting));
       });
     });
     ready.catch(() => {});
@@ -201,7 +201,7 @@ async function loginOver(
       keepaliveInterval: target.keepaliveIntervalMs,
       keepaliveCountMax: target.keepaliveCountMax,
       algorithms: {
-        serverHostKey: desired,
+        serverHostKey: hostKeyTypes,
         // aes128-gcm is the fastest by far for uploads (measured: 306 MB/s against 241 with chacha20).
         cipher: {
           prepend: ['aes128-gcm@openssh.com', 'aes256-gcm@openssh.com'],
@@ -217,18 +217,18 @@ async function loginOver(
         attempts.next(methods as readonly string[] | null).then(
           (attempt) => next(attempt === undefined ? (false as never) : attempt),
           (error: unknown) => {
-            give(error instanceof FleetError ? error : authFailed(target, [], [], error as Error));
+            abort(error instanceof FleetError ? error : authFailed(target, [], [], error as Error));
           },
         );
       },
     });
     const listen = (bytes: Buffer) => {
-      clearTimeout(dialling);
+      clearTimeout(dialTimer);
       greeting = (greeting + bytes.toString('latin1')).slice(0, 400);
       if (/^SSH-/m.test(greeting)) sock.off('data', listen);
     };
     sock.on('data', listen);
-    await Promise.race([ready, broken]);
+    await Promise.race([ready, aborted]);
     client.removeAllListeners('error');
     client.removeAllListeners('close');
     client.on('error', () => {});
@@ -241,12 +241,12 @@ async function loginOver(
     throw error;
   } finally {
     clearTimeout(timer);
-    clearTimeout(dialling);
+    clearTimeout(dialTimer);
     signal?.removeEventListener('abort', onAbort);
   }
 }
 
-function problemOf(
+function loginError(
   target: Target,
   sock: Duplex,
   error: Error & { level?: string; code?: unknown },
@@ -255,12 +255,12 @@ function problemOf(
 ): FleetError {
   if (error instanceof FleetError) return error;
   if (error.level === 'client-authentication' || /too many authentication failures/i.test(error.message)) {
-    return attempts.fault(error);
+    return attempts.error(error);
   }
   if (/no matching/i.test(error.message)) return algorithmsUnsupported(target, error);
-  if (sock instanceof ProxyCommandStream) return proxyCommandProblem(target, sock.complaint);
-  if (error.level === 'client-socket') return socketProblem(target, error as NodeJS.ErrnoException);
+  if (sock instanceof ProxyCommandStream) return proxyCommandError(target, sock.stderrText);
+  if (error.level === 'client-socket') return socketError(target, error as NodeJS.ErrnoException);
   // sshd closes the connection without a message after LoginGraceTime and, in some versions, after MaxAuthTries.
-  if (attempts.begun) return attempts.fault(error);
-  return dropped(target, error, greeting);
+  if (attempts.begun) return attempts.error(error);
+  return connectionDropped(target, error, greeting);
 }

@@ -50,7 +50,7 @@ function refused(host: string, error: Error & { reason?: unknown }): FleetError 
   return new FleetError({
     code: 'CHANNEL_REFUSED',
     host,
-    message: `sshd on ${host} refused one more channel: ${error.message}`,
+    message: `sshd on ${host} refused to open another channel: ${error.message}`,
     fix: `Raise MaxSessions (default 10) in sshd_config on ${host}, or log in there and see \`journalctl -u ssh\`.`,
     cause: error,
   });

@@ -16,20 +16,20 @@ export class SudoPrompt {
   /** @param text the argument of `sudo -p` */
   constructor(
     private readonly text: string,
-    private readonly onAsked: () => void,
+    private readonly onPrompt: () => void,
   ) {
-    this.#pamPrompt = new PasswordPrompt(onAsked);
+    this.#pamPrompt = new PasswordPrompt(onPrompt);
   }
 
-  hear(bytes: Buffer): void {
+  feed(bytes: Buffer): void {
     for (const piece of bytes.toString('latin1').split(/(?<=\n)/)) {
       const parts = (this.#rest + piece).split(this.text);
-      for (let found = 1; found < parts.length; found += 1) this.onAsked();
+      for (let found = 1; found < parts.length; found += 1) this.onPrompt();
       const endsLine = piece.endsWith('\n');
       this.#lineHasText = !endsLine && (this.#lineHasText || parts.length > 1);
       this.#rest = endsLine ? '' : (parts.at(-1) ?? '').slice(-LINE_LIMIT);
-      // A line break makes it forget the start of the line.
-      this.#pamPrompt.hear(Buffer.from(this.#lineHasText ? '\n' : piece, 'latin1'));
+      // A line break resets the detector's current line.
+      this.#pamPrompt.feed(Buffer.from(this.#lineHasText ? '\n' : piece, 'latin1'));
     }
   }
 

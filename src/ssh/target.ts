@@ -7,18 +7,25 @@ import type { Secret } from '../core/secret.ts';
 import { scaled } from '../core/timeout-factor.ts';
 import { jsonText } from '../core/whole-number.ts';
 import type { Become } from './connection.ts';
-import { type OwnMachine, obstacle, ownMachine, ownName, ownPath, sharedSshFolder } from './own-machine.ts';
+import {
+  type ControlNode,
+  controlNode,
+  localPath,
+  localUserName,
+  systemSshDirectory,
+  unsupportedTransport,
+} from './own-machine.ts';
 import {
   becomeOf,
   type ConnectionSettings,
-  checkingOf,
+  enabledProxy,
+  hostKeyCheckingOf,
+  invalidSetting,
   lastHop,
   parseHop,
   secretOf,
-  setting,
   timeoutOf,
   transportOf,
-  wanted,
   words,
 } from './read-settings.ts';
 import {
@@ -31,12 +38,12 @@ import {
 import { SshConfigFile } from './ssh-config-file.ts';
 import { agentSocket, expandHostName, expandPath, expandProxy, type Tokens } from './ssh-tokens.ts';
 
-/** All that is needed to reach one host. The inventory overrides ssh's config, which overrides the defaults. */
+/** The resolved connection settings of one host. The inventory overrides ssh's config, which overrides the defaults. */
 export interface Target {
   /** The inventory name. */
   readonly name: string;
   readonly transport: 'ssh2' | 'openssh' | 'local';
-  /** Whether the system's ssh may log in where fleet's own client cannot: the user has chosen neither. */
+  /** Whether to fall back to the system's ssh if the built-in client cannot log in. Only if ssh_transport is not set. */
   readonly mayUseOpenssh: boolean;
   /** Name or address to connect to; IPv6 without brackets. */
   readonly hostName: string;
@@ -45,8 +52,8 @@ export interface Target {
   readonly password?: Secret;
   /** Absolute paths, in the order to try. */
   readonly identityFiles: readonly string[];
-  /** Whether the files were set by the user; a missing default file is no error. */
-  readonly identitiesNamed: boolean;
+  /** Whether the files were set by the user; a missing default file is not an error. */
+  readonly hasExplicitIdentities: boolean;
   readonly identitiesOnly: boolean;
   /** Only the system's ssh can use them. */
   readonly certificateFiles: readonly string[];
@@ -54,7 +61,7 @@ export interface Target {
   readonly agentSocket?: string;
   /** Hosts to go through, the first hop first. */
   readonly jumps: readonly Target[];
-  /** Expanded. Without jumps. */
+  /** With its tokens expanded. Never set together with `jumps`. */
   readonly proxyCommand?: string;
   readonly hostKeyMode: HostKeyMode;
   /** The name to look up in known_hosts, if not `hostName`. */
@@ -62,9 +69,9 @@ export interface Target {
   readonly hashKnownHosts: boolean;
   readonly userKnownHostsFiles: readonly string[];
   readonly globalKnownHostsFiles: readonly string[];
-  /** Until the login is complete. */
+  /** Timeout for the whole login. */
   readonly connectTimeoutMs: number;
-  /** Until the host takes the connection; its sshd then has twice as long to answer. Default: the same as for the login. */
+  /** Timeout for the TCP connection; sshd then has twice as long to send its banner. Default: `connectTimeoutMs`. */
   readonly dialTimeoutMs?: number | undefined;
   readonly keepaliveIntervalMs: number;
   readonly keepaliveCountMax: number;
@@ -79,17 +86,17 @@ export interface Target {
   readonly warnings: readonly string[];
 }
 
-/** The system, environment and home folder are given by tests. */
-export interface ResolveOptions extends Partial<OwnMachine> {
+/** Tests override the platform, environment and home directory. */
+export interface ResolveOptions extends Partial<ControlNode> {
   /** ~/.ssh/config, read once per run. */
   readonly sshConfig?: SshConfigFile;
   readonly connectTimeoutMs?: number;
   readonly dialTimeoutMs?: number | undefined;
-  /** From the command line: outranks the inventory, its ssh arguments and the ssh config. */
+  /** From the command line: overrides the inventory, its ssh arguments and the ssh config. */
   readonly hostKeyMode?: HostKeyMode | undefined;
 }
 
-/** Ansible's default is 10 s for the TCP connection alone; this one holds until the login is complete. */
+/** Ansible's default is 10 s for the TCP connection alone; this timeout covers the whole login. */
 const CONNECT_TIMEOUT_MS = 20_000;
 const KEEPALIVE_INTERVAL_MS = 15_000;
 const KEEPALIVE_COUNT_MAX = 4;
@@ -127,7 +134,7 @@ async function resolve(settings: ConnectionSettings, options: ResolveOptions): P
       (file) => file !== undefined,
     ),
     strictHostKeyChecking:
-      options.hostKeyMode ?? parsed.settings.strictHostKeyChecking ?? checkingOf(settings),
+      options.hostKeyMode ?? parsed.settings.strictHostKeyChecking ?? hostKeyCheckingOf(settings),
     connectTimeoutMs: parsed.settings.connectTimeoutMs ?? timeoutOf(settings),
   });
   const config =
@@ -135,19 +142,20 @@ async function resolve(settings: ConnectionSettings, options: ResolveOptions): P
       ? (options.sshConfig ?? new SshConfigFile())
       : configFile(inventory.configFile, options);
   const transport = transportOf(settings);
-  const machine = ownMachine(options);
-  const why = obstacle(transport, machine);
-  if (why !== undefined) throw setting(why.message, why.fix);
+  const machine = controlNode(options);
+  const why = unsupportedTransport(transport, machine);
+  if (why !== undefined) throw invalidSetting(why.message, why.fix);
   const target = await complete(settings.name, alias, inventory, transport, config, options, []);
   return {
     ...target,
     password: secretOf(settings.ansible_password),
     become: becomeOf(settings),
     sshArgs: args,
-    mayUseOpenssh: settings.fleet_ssh_transport === undefined && obstacle('openssh', machine) === undefined,
+    mayUseOpenssh:
+      settings.fleet_ssh_transport === undefined && unsupportedTransport('openssh', machine) === undefined,
     warnings: parsed.unknown.map(
       (unknown) =>
-        `fleet's own SSH ignores the ssh option ${jsonText(unknown)}; ssh_transport: openssh honours it`,
+        `fleet's built-in SSH client ignores the ssh option ${jsonText(unknown)}; ssh_transport: openssh honours it`,
     ),
   };
 }
@@ -156,43 +164,43 @@ async function resolve(settings: ConnectionSettings, options: ResolveOptions): P
 const configFilesOf = oncePer((_run: object) => new Map<string, SshConfigFile>());
 
 function configFile(path: string, options: ResolveOptions): SshConfigFile {
-  const file = path === 'none' ? path : ownPath(path, ownMachine(options));
+  const file = path === 'none' ? path : localPath(path, controlNode(options));
   return kept(configFilesOf(options.sshConfig ?? options), file, () => new SshConfigFile({ file }));
 }
 
 async function complete(
   name: string,
   alias: string,
-  said: SshSettings,
+  explicit: SshSettings,
   transport: Target['transport'],
   config: SshConfigFile,
   options: ResolveOptions,
   via: readonly string[],
 ): Promise<Target> {
-  const machine = ownMachine(options);
+  const machine = controlNode(options);
   const { home } = machine;
-  const file = transport === 'local' ? {} : await config.settingsOf(alias, said);
-  const merged: SshSettings = { ...file, ...withoutUndefined(said) };
+  const file = transport === 'local' ? {} : await config.settingsOf(alias, explicit);
+  const merged: SshSettings = { ...file, ...withoutUndefined(explicit) };
   const hostName = (
-    said.hostName === undefined ? (file.hostName ?? alias) : expandHostName(said.hostName, alias)
+    explicit.hostName === undefined ? (file.hostName ?? alias) : expandHostName(explicit.hostName, alias)
   ).replace(/^\[(.*)\]$/, '$1');
   const port = merged.port ?? 22;
-  const user = merged.user ?? (transport === 'local' ? userName() : ownName(machine));
+  const user = merged.user ?? (transport === 'local' ? userName() : localUserName(machine));
   // As on ssh's command line, a proxy of either kind in the inventory overrides both kinds in the config.
-  const proxies = said.proxyJump === undefined && said.proxyCommand === undefined ? file : said;
-  const proxyCommand = wanted(proxies.proxyCommand);
+  const proxies = explicit.proxyJump === undefined && explicit.proxyCommand === undefined ? file : explicit;
+  const proxyCommand = enabledProxy(proxies.proxyCommand);
   const tokens: Tokens = {
     ...machine,
     ...{ host: hostName, alias, hostKeyAlias: merged.hostKeyAlias, port, user, jump: '' },
   };
-  const proxyJump = wanted(proxies.proxyJump && expandProxy('ProxyJump', proxies.proxyJump, tokens));
+  const proxyJump = enabledProxy(proxies.proxyJump && expandProxy('ProxyJump', proxies.proxyJump, tokens));
   const withJump = { ...tokens, jump: proxyJump === undefined ? '' : lastHop(proxyJump) };
-  const named = [...(said.identityFiles ?? []), ...(file.identityFiles ?? [])];
+  const named = [...(explicit.identityFiles ?? []), ...(file.identityFiles ?? [])];
   const knownHosts = merged.userKnownHostsFiles;
   const jumps =
     transport === 'openssh' || proxyJump === undefined
       ? []
-      : await resolveJumps(proxyJump, name, said, config, options, [...via, alias]);
+      : await resolveJumps(proxyJump, name, explicit, config, options, [...via, alias]);
   return {
     name,
     transport,
@@ -204,9 +212,9 @@ async function complete(
       named.length > 0
         ? named.map((path) => expandPath('IdentityFile', path, withJump))
         : DEFAULT_KEYS.map((key) => join(home, '.ssh', key)),
-    identitiesNamed: named.length > 0,
+    hasExplicitIdentities: named.length > 0,
     identitiesOnly: merged.identitiesOnly ?? false,
-    certificateFiles: [...(said.certificateFiles ?? []), ...(file.certificateFiles ?? [])].map((path) =>
+    certificateFiles: [...(explicit.certificateFiles ?? []), ...(file.certificateFiles ?? [])].map((path) =>
       expandPath('CertificateFile', path, withJump),
     ),
     agentSocket: agentSocket(merged.identityAgent, withJump),
@@ -219,8 +227,8 @@ async function complete(
       knownHosts?.map((path) => expandPath('UserKnownHostsFile', path, withJump)) ??
       ['known_hosts', 'known_hosts2'].map((path) => join(home, '.ssh', path)),
     globalKnownHostsFiles:
-      merged.globalKnownHostsFiles?.map((path) => ownPath(path, machine)) ??
-      ['ssh_known_hosts', 'ssh_known_hosts2'].map((name) => join(sharedSshFolder(machine), name)),
+      merged.globalKnownHostsFiles?.map((path) => localPath(path, machine)) ??
+      ['ssh_known_hosts', 'ssh_known_hosts2'].map((name) => join(systemSshDirectory(machine), name)),
     connectTimeoutMs: scaled(merged.connectTimeoutMs || options.connectTimeoutMs || CONNECT_TIMEOUT_MS),
     dialTimeoutMs: options.dialTimeoutMs === undefined ? undefined : scaled(options.dialTimeoutMs),
     keepaliveIntervalMs: merged.keepaliveIntervalMs ?? KEEPALIVE_INTERVAL_MS,
@@ -244,9 +252,12 @@ async function resolveJumps(
   const hops: Target[] = [];
   for (const [index, spec] of text.split(',').entries()) {
     const hop = parseHop(spec.trim());
-    // Only the first hop can have a ProxyJump of its own: the others are reached through the hop before.
+    // Only the first hop can have its own ProxyJump: the others are reached through the hop before.
     if (index === 0 && via.includes(hop.host))
-      throw setting(`ProxyJump ${text} leads back to ${hop.host}`, 'Remove the loop from the ssh config.');
+      throw invalidSetting(
+        `ProxyJump ${text} loops back to ${hop.host}`,
+        'Remove the loop from the ssh config.',
+      );
     const target = await complete(
       `${name} (jump host ${hop.host})`,
       hop.host,
@@ -273,7 +284,12 @@ export function formatAddress(target: Pick<Target, 'hostName' | 'port'>): string
   return `${isIPv6(target.hostName) ? `[${target.hostName}]` : target.hostName}:${target.port}`;
 }
 
-/** Identifies a way through jump hosts, which hosts may share. */
-export function keyOfJumps(jumps: readonly Target[]): string {
+/** A chain of jump hosts in the form of `ssh -J`. Also the key under which hosts share it. */
+export function jumpChainKey(jumps: readonly Target[]): string {
   return jumps.map((jump) => `${jump.user}@${formatAddress(jump)}`).join(',');
+}
+
+/** The host's name and port in known_hosts. */
+export function knownAs({ hostKeyAlias, hostName, port }: Target): readonly [string, number] {
+  return hostKeyAlias === undefined ? [hostName, port] : [hostKeyAlias, 22];
 }

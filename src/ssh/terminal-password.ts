@@ -18,35 +18,35 @@ export async function openThroughTerminal(
   script: string,
 ): Promise<Channel> {
   const nonce = newNonce();
-  const ownStderr = become.method === 'su';
+  const hasSeparateStderr = become.method === 'su';
   const carrier = [
     'umask 077; d=$(mktemp -d /tmp/fleet.XXXXXXXX) || exit 1;',
     `trap 'rm -rf "$d"' EXIT; trap 'exit 1' HUP INT TERM; mkfifo "$d/i" "$d/o" "$d/e" || exit 1;`,
     `printf "%s%s dir %s\\n" ${nonce.slice(0, 16)} ${nonce.slice(16)} "$d"; cat "$d/o" &`,
-    ownStderr ? 'cat "$d/e" >&2 &' : '',
+    hasSeparateStderr ? 'cat "$d/e" >&2 &' : '',
     'cat >"$d/i"; wait',
   ].join(' ');
   const streams = await opener.open(`exec sh -c ${quote(carrier)}`);
   const dir = await carrierDirectory(opener, streams, nonce);
 
   const [i, o, e] = ['i', 'o', 'e'].map((name) => quote(`${dir}/${name}`));
-  const command = ownStderr
+  const command = hasSeparateStderr
     ? `${suCommand(become, script, '<&3 >&4 2>&5 3<&- 4>&- 5>&-')} 3<${i} 4>${o} 5>${e}`
     : `stty -opost; exec doas -u ${quote(become.user)} sh -c ${quote(script)} <${i} >${o}`;
   const terminal = await opener.open(`exec sh -c ${quote(command)}`, { pty: true });
 
   const stderr = new PassThrough();
   let prompts = 0;
-  const question = new PasswordPrompt(() => {
+  const prompt = new PasswordPrompt(() => {
     prompts += 1;
-    // Another question is not about this password: PAM wants a new one, for example. Ctrl-C ends the program.
+    // A second prompt is not for this password: PAM may want a new one, for example. Ctrl-C ends the program.
     terminal.stdin.write(prompts === 1 ? `${become.password?.reveal() ?? ''}\n` : '\x03');
   });
-  // After the program's first output nothing is answered any more, because that output may look like a prompt.
+  // No prompt is answered after the program's first output, because that output may look like a prompt.
   let running = false;
   const stopAnswering = () => {
     running = true;
-    question.stop();
+    prompt.stop();
   };
   streams.stdout.once('data', stopAnswering);
   terminal.stdin.on('error', () => {});
@@ -54,7 +54,7 @@ export async function openThroughTerminal(
   terminal.stdout.on('data', (bytes: Buffer) => {
     // Before the program runs, this explains a refusal; afterwards it is the stderr of the program that doas runs.
     stderr.write(bytes);
-    if (!running) question.hear(bytes);
+    if (!running) prompt.feed(bytes);
   });
   streams.stderr.on('data', (bytes: Buffer) => stderr.write(bytes));
 
@@ -80,25 +80,25 @@ export async function openThroughTerminal(
 
 function carrierDirectory(opener: ChannelOpener, streams: Channel, nonce: string): Promise<string> {
   return new Promise((resolve, reject) => {
-    let heard = '';
+    let output = '';
     const listen = (bytes: Buffer) => {
-      heard += bytes.toString('utf8');
-      const found = new RegExp(`${nonce} dir ([^\\n]*)\\n`).exec(heard)?.[1];
+      output += bytes.toString('utf8');
+      const found = new RegExp(`${nonce} dir ([^\\n]*)\\n`).exec(output)?.[1];
       if (found === undefined) return;
       streams.stdout.off('data', listen);
-      streams.stderr.off('data', complain);
+      streams.stderr.off('data', onStderr);
       // The stream must keep its data until the program's own listener is added.
       streams.stdout.pause();
       resolve(found);
     };
     streams.stdout.on('data', listen);
-    const complaints: Buffer[] = [];
-    const complain = (bytes: Buffer) => complaints.push(bytes);
-    streams.stderr.on('data', complain);
+    const stderrChunks: Buffer[] = [];
+    const onStderr = (bytes: Buffer) => stderrChunks.push(bytes);
+    streams.stderr.on('data', onStderr);
     streams.ended.then((end) => {
       reject(
         end.lost === undefined
-          ? noShell(opener, end, Buffer.concat(complaints).toString('utf8'))
+          ? noShell(opener, end, Buffer.concat(stderrChunks).toString('utf8'))
           : connectionLost(opener.host, end.lost),
       );
     });

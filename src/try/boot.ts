@@ -9,16 +9,16 @@ const bootMs = 120_000;
 /** A port forwarder may accept a connection that it never passes on. */
 const bannerMs = 10_000;
 const pauseMs = 50;
-/** Between two checks that the container still runs, each of which starts the program docker. */
+/** Interval for checking that the container still runs; each check starts a docker process. */
 const stateCheckMs = 5000;
 
 /**
  * Waits until the sshd of a machine answers on its published port. That is all that `up` needs, while systemd's own boot includes the
  * start of k3s. It runs nothing in the container: on cgroup v2 a `docker exec` before systemd is up keeps controllers from being
- * enabled, in images of older releases.
+ * enabled, in images from older fleet versions.
  * @throws FleetError MACHINE_NOT_STARTED
  */
-export async function untilSshd(container: string, port: number, deadlineMs = bootMs): Promise<void> {
+export async function waitForSshd(container: string, port: number, deadlineMs = bootMs): Promise<void> {
   const timeoutMs = scaled(deadlineMs);
   const end = performance.now() + timeoutMs;
   let nextStateCheck = performance.now() + stateCheckMs;
@@ -50,7 +50,7 @@ async function checkRunning(container: string): Promise<void> {
   });
 }
 
-/** Whether an SSH server greets at an address within a time. */
+/** Whether an SSH banner arrives before the timeout. */
 export function sendsSshBanner(host: string, port: number, timeoutMs: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect({ host, port, timeout: timeoutMs });

@@ -1,7 +1,7 @@
 import { type ContainerRights, machineRights } from './machine-container.ts';
 
-/** The rights as arguments of `docker run`. */
-export function rightsArguments(rights: ContainerRights): readonly string[] {
+/** The privileges as arguments of `docker run`. */
+export function privilegeArguments(rights: ContainerRights): readonly string[] {
   return [
     ...(rights.privileged === true ? ['--privileged'] : []),
     ...(rights.capAdd ?? []).map((one) => `--cap-add=${one}`),
@@ -11,11 +11,11 @@ export function rightsArguments(rights: ContainerRights): readonly string[] {
 }
 
 /**
- * Runs a container with the most rights that this Docker gives. The widest are tried first, because k3s is run with those elsewhere; an
+ * Runs a container with the most privileges that this Docker allows. The widest are tried first, because k3s usually runs with those; an
  * engine that does not allow them refuses at once.
  * @param cleanUp called after each refusal
  */
-export async function withMostRights<Result>(
+export async function withMostPrivileges<Result>(
   run: (rights: ContainerRights) => Promise<Result>,
   cleanUp?: () => Promise<unknown>,
 ): Promise<Result> {

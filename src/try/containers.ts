@@ -2,8 +2,8 @@ import { createServer } from 'node:net';
 import pLimit from 'p-limit';
 import { FleetError } from '../core/errors.ts';
 import { type ShellScript, sh } from '../core/shell.ts';
-import { untilSshd } from './boot.ts';
-import { rightsArguments, withMostRights } from './container-rights.ts';
+import { waitForSshd } from './boot.ts';
+import { privilegeArguments, withMostPrivileges } from './container-rights.ts';
 import { docker, runIn } from './docker.ts';
 import { loadModulesScript, modulesMount } from './kernel-modules.ts';
 import {
@@ -17,10 +17,10 @@ import { releasesFolder } from './supply.ts';
 
 /** On containers, networks and volumes: the name of the cluster that they belong to. */
 const clusterLabel = 'fleet-try';
-/** On containers: the `Machine` and the folder of its inventory, in JSON. */
+/** On containers: the `Machine` and the directory of its inventory, in JSON. */
 const machineLabel = 'fleet-try.machine';
 
-const startsAtOnce = 8;
+const maxConcurrentStarts = 8;
 /** How long Docker may need to notice that removed containers have left their network. */
 const networkFreedMs = 10_000;
 
@@ -29,27 +29,27 @@ export interface Machine {
   /** Its name in the inventory and its host name: `server-1`. */
   readonly name: string;
   readonly role: 'server' | 'agent';
-  /** On the network of the cluster. */
+  /** Its IP address on the cluster's Docker network. */
   readonly address: string;
-  /** The ports of 127.0.0.1 that lead to its sshd and, of a server, to its API. */
+  /** The ports published on 127.0.0.1 for sshd and, on a server, for the API server. */
   readonly sshPort: number;
   readonly apiPort?: number;
 }
 
 /** A machine that has a container. */
-export interface Contained extends Machine {
+export interface MachineContainer extends Machine {
   readonly cluster: string;
-  /** Where the inventory of the cluster is. */
+  /** The directory of the cluster's inventory. */
   readonly folder: string;
   readonly isRunning: boolean;
 }
 
 /** All machines of `fleet try` on this Docker, servers first. */
-export async function containedMachines(): Promise<readonly Contained[]> {
+export async function listMachineContainers(): Promise<readonly MachineContainer[]> {
   const format = `{{.State}}\t{{.Label "${clusterLabel}"}}\t{{.Label "${machineLabel}"}}`;
   const rows = await docker(['ps', '--all', '--filter', `label=${machineLabel}`, '--format', format]);
   return inOrder(
-    rows.split('\n').flatMap((row): Contained[] => {
+    rows.split('\n').flatMap((row): MachineContainer[] => {
       const [state, cluster = '', machine = ''] = row.split('\t');
       return machine === '' ? [] : [{ ...JSON.parse(machine), cluster, isRunning: state === 'running' }];
     }),
@@ -69,22 +69,22 @@ export const containerName = (cluster: string, machine: Pick<Machine, 'name'>): 
 
 /**
  * The machines that are missing for these numbers of servers and agents, with addresses and ports that nothing uses yet.
- * @param own the machines that the cluster has
+ * @param existing the machines that the cluster has
  * @param taken ports of other clusters, whose machines may be stopped
  */
 export async function planMachines(
   desired: Readonly<Record<Machine['role'], number>>,
-  own: readonly Machine[],
+  existing: readonly Machine[],
   subnet: string,
   taken: readonly number[],
 ): Promise<readonly Machine[]> {
-  const ports = new Set([...taken, ...own.flatMap(portsOf)]);
-  const addresses = new Set(own.map(({ address }) => address));
+  const ports = new Set([...taken, ...existing.flatMap(portsOf)]);
+  const addresses = new Set(existing.map(({ address }) => address));
   const missing: Machine[] = [];
   for (const role of ['server', 'agent'] as const) {
     for (let number = 1; number <= desired[role]; number += 1) {
       const name = `${role}-${number}`;
-      if (own.some((machine) => machine.name === name)) continue;
+      if (existing.some((machine) => machine.name === name)) continue;
       // The first address is the gateway's.
       let nth = 2;
       while (addresses.has(addressIn(subnet, nth))) nth += 1;
@@ -112,7 +112,7 @@ async function freePort(first: number, taken: Set<number>): Promise<number> {
   throw new FleetError({
     code: 'NO_PORT',
     message: `no port from ${first} to ${first + 999} is free on 127.0.0.1`,
-    fix: 'End clusters that you do not need: fleet try down --name NAME.',
+    fix: 'Remove clusters that you do not need: fleet try down --name NAME.',
   });
 }
 
@@ -124,14 +124,20 @@ function isFree(port: number): Promise<boolean> {
   });
 }
 
-/** The subnet of a cluster's network, which is made if it is missing. */
+/** The subnet of a cluster's network, which is created if it is missing. */
 export async function networkOf(cluster: string): Promise<string> {
   const subnets = async (): Promise<readonly string[]> => {
     const format = '{{range .IPAM.Config}}{{.Subnet}} {{end}}';
     return (await docker(['network', 'inspect', cluster, '--format', format])).split(' ');
   };
-  const there = await docker(['network', 'ls', '--quiet', '--filter', `label=${clusterLabel}=${cluster}`]);
-  if (there !== '') return (await subnets())[0] ?? '';
+  const networkId = await docker([
+    'network',
+    'ls',
+    '--quiet',
+    '--filter',
+    `label=${clusterLabel}=${cluster}`,
+  ]);
+  if (networkId !== '') return (await subnets())[0] ?? '';
   const { subnet } = await makeNetwork({
     create: async (chosen) => {
       const fixed = chosen ? ['--subnet', chosen.subnet, '--gateway', chosen.gateway] : [];
@@ -143,23 +149,22 @@ export async function networkOf(cluster: string): Promise<string> {
   return subnet;
 }
 
-/** How new machines are made. */
 export interface MachineSettings {
   readonly cluster: string;
   readonly image: string;
   readonly folder: string;
-  /** The folder with their k3s. */
+  /** The airgap directory with k3s, to be mounted in the machines. */
   readonly releases?: string | undefined;
 }
 
-/** Makes and starts machines, each with the most rights that this Docker gives. */
+/** Creates and starts machines, each with the most privileges that this Docker allows. */
 export async function makeMachines(machines: readonly Machine[], settings: MachineSettings): Promise<void> {
-  const limit = pLimit(startsAtOnce);
+  const limit = pLimit(maxConcurrentStarts);
   await Promise.all(machines.map((machine) => limit(() => makeMachine(machine, settings))));
 }
 
 async function makeMachine(machine: Machine, settings: MachineSettings): Promise<void> {
-  await withMostRights(
+  await withMostPrivileges(
     (rights) => docker(runArguments(machine, rights, settings)),
     () => docker(['rm', '--force', containerName(settings.cluster, machine)]),
   );
@@ -176,7 +181,7 @@ export function runArguments(
   return [
     ...['run', '--detach', '--name', name, '--hostname', machine.name],
     ...['--label', label, '--label', `${machineLabel}=${JSON.stringify({ ...machine, folder })}`],
-    ...rightsArguments(rights),
+    ...privilegeArguments(rights),
     // `init: true` in daemon.json would take PID 1 from systemd.
     '--init=false',
     ...[
@@ -190,7 +195,7 @@ export function runArguments(
     ...['--network', cluster, '--ip', machine.address, '--network-alias', machine.name],
     ...['--publish', `127.0.0.1:${machine.sshPort}:22`],
     ...(machine.apiPort === undefined ? [] : ['--publish', `127.0.0.1:${machine.apiPort}:6443`]),
-    // containerd needs a file system that is no overlay itself.
+    // containerd needs a file system that is not an overlay itself.
     ...['--mount', `type=volume,source=${name},target=/var,volume-label=${label}`],
     ...modulesMount(),
     ...(releases === undefined
@@ -201,8 +206,8 @@ export function runArguments(
 }
 
 /**
- * Waits for the sshd of machines, lets a key log in, and runs a script as root. Returns the host keys of all as known_hosts has them:
- * they come through Docker, so they are right.
+ * Waits for the sshd of machines, authorizes a key, and runs a script as root. Returns their host keys as known_hosts lines:
+ * they are read through Docker, so they can be trusted.
  */
 export async function openMachines(
   cluster: string,
@@ -219,7 +224,7 @@ cat /etc/ssh/ssh_host_*_key.pub`;
   const known = await Promise.all(
     machines.map(async (machine) => {
       const name = containerName(cluster, machine);
-      await untilSshd(name, machine.sshPort, bootTimeoutMs);
+      await waitForSshd(name, machine.sshPort, bootTimeoutMs);
       const keys = await runIn(name, 'install the SSH key and k3s', script);
       return keys.split('\n').map((key) => {
         const [type, value] = key.split(' ');
@@ -238,7 +243,7 @@ export async function startMachines(cluster: string, machines: readonly Machine[
 
 /**
  * Removes the containers, volumes and the network of a cluster, and nothing else.
- * @returns whether the network stays, because Docker says that it is in use. Docker 20.10 may also say so of an empty one, until it restarts
+ * @returns whether the network stays, because Docker reports it as in use. Docker 20.10 may also do so for an empty one, until it restarts
  */
 export async function removeCluster(cluster: string): Promise<{ readonly networkStays: boolean }> {
   const filter = ['--filter', `label=${clusterLabel}=${cluster}`];

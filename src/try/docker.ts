@@ -4,30 +4,30 @@ import { quote, type ShellScript } from '../core/shell.ts';
 import { slowHostAdvice } from '../core/timeout-factor.ts';
 import { retryDocker } from './retry-docker.ts';
 
-const longestMs = 120_000;
+const defaultTimeoutMs = 120_000;
 
 export interface DockerOptions {
   /** Before FLEET_TIMEOUT_FACTOR. */
   readonly timeoutMs?: number;
-  /** How long temporary errors are tried again, before FLEET_TIMEOUT_FACTOR. */
+  /** How long temporary errors are retried, before FLEET_TIMEOUT_FACTOR. */
   readonly retriesMs?: number;
-  /** Of a `docker exec` with a script, which errors do not quote. `purpose` completes "could not …". */
+  /** Set for a `docker exec` with a script, so that errors do not quote the script. `purpose` completes "could not …". */
   readonly script?: { readonly container: string; readonly purpose: string };
 }
 
 /** The output of `docker`. @throws FleetError NO_DOCKER, DOCKER_UNSUPPORTED, DOCKER_FAILED */
 export async function docker(args: readonly string[], options: DockerOptions = {}): Promise<string> {
-  const ask = async (): Promise<string> => {
+  const run = async (): Promise<string> => {
     const { stdout, stderr, failure } = await runProgram('docker', args, {
       env: { ...process.env, LC_ALL: 'C' },
-      timeoutMs: options.timeoutMs ?? longestMs,
+      timeoutMs: options.timeoutMs ?? defaultTimeoutMs,
     });
     if (failure === undefined) return stdout.trim();
     if (failure.kind === 'timeout') throw timedOut(args, options, failure.reason);
     const unusable = whyUnusable(failure.kind === 'not-found' ? undefined : stderr);
     throw unusable ?? failed(args, options, stderr.trim() || failure.reason);
   };
-  return retryDocker(`run docker ${args[0]}`, ask, options.retriesMs);
+  return retryDocker(`run docker ${args[0]}`, run, options.retriesMs);
 }
 
 /** Runs a script as root in a container, and returns its output. @param purpose completes "could not …" */
@@ -59,15 +59,15 @@ function timedOut(args: readonly string[], { script }: DockerOptions, reason: st
 }
 
 /**
- * The error if it means that Docker cannot be used at all.
- * @param stderr the stderr of docker; `undefined` if there is no such program
+ * An error if the output shows that Docker cannot be used at all.
+ * @param stderr the stderr of docker; `undefined` if docker was not found
  */
 export function whyUnusable(stderr: string | undefined): FleetError | undefined {
   const unusable = (message: string, fix: string): FleetError =>
     new FleetError({ code: 'NO_DOCKER', message, fix, blame: 'usage' });
   if (stderr === undefined)
     return unusable(
-      'fleet try makes machines out of containers, and there is no program docker here',
+      'fleet try needs docker, which was not found',
       'Install Docker Engine or Docker Desktop: https://docs.docker.com/get-started/get-docker/ (Podman is not supported)',
     );
   if (/cannot connect to podman/i.test(stderr)) return podmanUnsupported();
@@ -82,7 +82,7 @@ export function whyUnusable(stderr: string | undefined): FleetError | undefined 
     )
   )
     return unusable(
-      `Docker does not run, or not where DOCKER_HOST says: ${stderr.trim()}`,
+      `Docker is not running, or DOCKER_HOST is wrong: ${stderr.trim()}`,
       'Start Docker Desktop, or the service: sudo systemctl start docker',
     );
   return undefined;
@@ -101,11 +101,11 @@ export function unsupported(what: string, advice: string): FleetError {
 }
 
 export function podmanUnsupported(): FleetError {
-  return unsupported('Podman, which answers here in the place of Docker', useDocker);
+  return unsupported('Podman, which provides the docker command or socket here', useDocker);
 }
 
 /** @param endpoint `unix:///var/run/docker.sock`, `npipe:////./pipe/docker_engine`, `tcp://10.0.0.1:2376`, `ssh://me@host` */
-export function isElsewhere(endpoint: string): boolean {
+export function isRemoteEndpoint(endpoint: string): boolean {
   const [, protocol = '', host = ''] = /^(\w+):\/\/(?:[^@/]*@)?(\[[^\]]*\]|[^:/]*)/.exec(endpoint) ?? [];
   return ['tcp', 'ssh', 'http', 'https'].includes(protocol) && !/^(?:127\.|localhost$|\[::1\]$|$)/.test(host);
 }

@@ -1,14 +1,15 @@
 import { FleetError } from '../core/errors.ts';
+import { orElse } from '../core/or-else.ts';
 import type { K3sArch } from '../k3s/rules/version.ts';
-import { docker, isElsewhere, podmanUnsupported, unsupported, useDocker } from './docker.ts';
+import { docker, isRemoteEndpoint, podmanUnsupported, unsupported, useDocker } from './docker.ts';
 
 /** Docker on this machine. */
 export interface DockerEngine {
-  /** The processor of its containers, as Go names it. */
+  /** The CPU architecture of its containers, as a GOARCH value. */
   readonly arch: string;
   readonly os: string;
   readonly version: string;
-  /** Docker's own client talks to Podman's socket. */
+  /** True if Docker's client is connected to Podman's socket. */
   readonly isPodman: boolean;
 }
 
@@ -26,7 +27,7 @@ interface VersionOutput {
 
 const k3sArchitectures: readonly K3sArch[] = ['amd64', 'arm64', 'arm'];
 
-/** Checks that the program `docker` leads to an engine on this machine. @throws FleetError NO_DOCKER, DOCKER_UNSUPPORTED */
+/** Checks that `docker` is connected to an engine on this machine. @throws FleetError NO_DOCKER, DOCKER_UNSUPPORTED */
 export async function findDocker(): Promise<DockerEngine> {
   const [version, context] = await Promise.all([
     docker(['version', '--format', '{{json .}}']),
@@ -35,7 +36,7 @@ export async function findDocker(): Promise<DockerEngine> {
   ]);
   const engine = parseEngine(version);
   const endpoint = process.env.DOCKER_HOST || context;
-  if (!isElsewhere(endpoint)) return engine;
+  if (!isRemoteEndpoint(endpoint)) return engine;
   throw new FleetError({
     code: 'NO_DOCKER',
     message: `Docker runs on another machine, ${endpoint}, whose containers cannot be reached from here`,
@@ -46,21 +47,13 @@ export async function findDocker(): Promise<DockerEngine> {
 
 /** @param output of `docker version`, in JSON @throws FleetError DOCKER_UNSUPPORTED if the client is not Docker's */
 export function parseEngine(output: string): DockerEngine {
-  const { Client, Server } = parseVersion(output);
+  const { Client, Server }: VersionOutput = orElse(() => JSON.parse(output) ?? {}, {});
   if (Client?.OsArch !== undefined) throw podmanUnsupported();
   const { Arch: arch, Os: os, Version: version, Components: components } = Server ?? {};
   if (arch === undefined || os === undefined || version === undefined)
-    throw unsupported('this program docker, whose `docker version` names no Docker Engine', useDocker);
+    throw unsupported('this docker command: `docker version` reports no Docker Engine', useDocker);
   const isPodman = components?.some(({ Name }) => /podman/i.test(Name ?? '')) === true;
   return { arch, os, version, isPodman };
-}
-
-function parseVersion(output: string): VersionOutput {
-  try {
-    return JSON.parse(output) ?? {};
-  } catch {
-    return {};
-  }
 }
 
 /** Checks that a new cluster can run on an engine. @throws FleetError DOCKER_UNSUPPORTED */
@@ -96,7 +89,7 @@ export function whyUnsupported(engine: DockerEngine, securityOptions: string): F
   return undefined;
 }
 
-/** The release of k3s that runs in an engine's containers. */
+/** The k3s architecture for an engine's containers. */
 export function k3sArchOf({ arch }: DockerEngine): K3sArch {
   return k3sArchitectures.find((one) => one === arch) ?? 'amd64';
 }

@@ -6,9 +6,9 @@ import { packageRoot } from '../core/package-root.ts';
 import { slowHostAdvice } from '../core/timeout-factor.ts';
 import { docker } from './docker.ts';
 
-const longestBuildMs = 15 * 60_000;
+const buildTimeoutMs = 15 * 60_000;
 
-/** The image of machines, built if this Docker does not have it. Its tag is a digest of its inputs. */
+/** The machine image, built if this Docker does not have it. Its tag is a digest of its inputs. */
 export async function machineImage(note: (text: string) => void): Promise<string> {
   const folder = join(packageRoot(), 'try');
   const hash = createHash('sha256');
@@ -16,15 +16,15 @@ export async function machineImage(note: (text: string) => void): Promise<string
     hash.update(`${name}\0`).update(await readFile(join(folder, name)));
   const tag = `fleet-try-machine:${hash.digest('hex').slice(0, 16)}`;
   if ((await docker(['images', '--quiet', tag])) !== '') return tag;
-  note('Building the image of a machine from debian:12-slim, once: about a minute');
+  note('Building the machine image from debian:12-slim (first run only, about a minute)');
   try {
-    await docker(['build', '--tag', tag, folder], { timeoutMs: longestBuildMs });
+    await docker(['build', '--tag', tag, folder], { timeoutMs: buildTimeoutMs });
   } catch (cause) {
     if (!(cause instanceof FleetError) || cause.code !== 'DOCKER_FAILED') throw cause;
     throw new FleetError({
       code: 'MACHINE_IMAGE',
-      message: `the image of a machine cannot be built: ${lastLines(cause.message)}`,
-      fix: `It needs debian:12-slim and a mirror of Debian. Without them, build it from another base, as docs/try.md shows, and name it with --image. ${slowHostAdvice}`,
+      message: `the machine image cannot be built: ${lastLines(cause.message)}`,
+      fix: `The build needs debian:12-slim and a Debian mirror. Without them, build the image from another base, as docs/try.md shows, and pass it with --image. ${slowHostAdvice}`,
       cause,
     });
   }

@@ -1,5 +1,5 @@
 import { sh } from '../core/shell.ts';
-import { rightsArguments, withMostRights } from './container-rights.ts';
+import { privilegeArguments, withMostPrivileges } from './container-rights.ts';
 import { docker, runIn } from './docker.ts';
 import { inotifyInstances } from './machine-container.ts';
 
@@ -9,7 +9,7 @@ const recordLabel = 'fleet-try.inotify';
 
 interface RaisedLimit {
   readonly before: string;
-  /** After another boot of Docker's host the limit is no longer fleet's. */
+  /** A reboot of Docker's host resets the limit, which makes the record obsolete. */
   readonly bootId: string;
   /** For a container that can restore the limit when no machine is left. */
   readonly image: string;
@@ -18,7 +18,7 @@ interface RaisedLimit {
 const { file, enough } = inotifyInstances;
 const bootIdFile = '/proc/sys/kernel/random/boot_id';
 
-/** Raises the kernel's limit for inotify instances, if it is too low for several machines. Returns the limit that it had. */
+/** Raises the kernel's limit for inotify instances, if it is too low for several machines. Returns the previous limit. */
 export async function raiseInotifyLimit(container: string): Promise<string | undefined> {
   // A machine hides the host's boot id, which a new mount of /proc shows.
   const script = sh`limit=$(cat ${file}); [ "$limit" -lt ${enough} ] || exit 0
@@ -40,15 +40,15 @@ export async function restoreInotifyLimit(): Promise<string | undefined> {
   const { before, bootId, image }: RaisedLimit = JSON.parse(label);
   const script = sh`[ "$(cat ${bootIdFile})" = ${bootId} ] && [ "$(cat ${file})" = ${enough} ] || exit 0
 echo ${before} > ${file} && echo restored`;
-  const note = await withMostRights((rights) =>
+  const note = await withMostPrivileges((rights) =>
     docker([
-      ...['run', '--rm', '--pull', 'never', '--network', 'none', ...rightsArguments(rights)],
+      ...['run', '--rm', '--pull', 'never', '--network', 'none', ...privilegeArguments(rights)],
       ...['--entrypoint', 'sh', image, '-c', script.text],
     ]),
   ).then(
     (output) => (output === '' ? undefined : `${inotifyParameter} of this machine is ${before} again.`),
     () =>
-      `${inotifyParameter} of this machine could not be restored. The next boot does it, or: sudo sysctl -w ${inotifyParameter}=${before}`,
+      `${inotifyParameter} of this machine could not be restored. Reboot, or run: sudo sysctl -w ${inotifyParameter}=${before}`,
   );
   await docker(['volume', 'rm', '--force', recordVolume]);
   return note;

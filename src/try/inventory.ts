@@ -5,12 +5,12 @@ import type { Release } from './release.ts';
 
 const firstLine = '# Machines in containers, made by fleet try.';
 
-/** Whether `fleet try` wrote an inventory: others of the same name must neither be changed nor deleted. */
-export function isOfTry(text: string): boolean {
+/** Whether `fleet try` wrote an inventory: any other file at that path must not be changed or deleted. */
+export function isTryInventory(text: string): boolean {
   return text.startsWith(firstLine);
 }
 
-/** An inventory for machines, in the form of k3s-ansible. Its paths are those beside it, so the folder may be moved. */
+/** An inventory for machines, in k3s-ansible's format. Its paths are relative to the inventory, so the directory can be moved. */
 export function inventoryOf(cluster: string, machines: readonly Machine[], release?: Release): string {
   const hostsOf = (role: Machine['role']) => ({
     hosts: Object.fromEntries(
@@ -43,7 +43,7 @@ function hostVars({ address, sshPort, apiPort }: Machine): Readonly<Record<strin
   };
 }
 
-/** The machines in an inventory of `fleet try`; hosts that somebody has added otherwise are none. */
+/** The machines in an inventory of `fleet try`; hosts that the user added in another form are ignored. */
 export function machinesIn(text: string): readonly Machine[] {
   const document = parseDocument(text);
   return (['server', 'agent'] as const).flatMap((role) => {
@@ -62,7 +62,7 @@ export function machinesIn(text: string): readonly Machine[] {
   });
 }
 
-/** The release in an inventory of `fleet try`, unless somebody has changed it to a template. */
+/** The k3s version and airgap directory in an inventory of `fleet try`, unless the user has changed it to a template. */
 export function releaseIn(text: string): Release | undefined {
   const vars = parseDocument(text).getIn(['k3s_cluster', 'vars']);
   const { k3s_version: version, airgap_dir: folder }: Partial<Record<string, unknown>> = isMap(vars)
@@ -72,7 +72,7 @@ export function releaseIn(text: string): Release | undefined {
   return isPlain(version) && isPlain(folder) ? { version, folder } : undefined;
 }
 
-/** An inventory with machines that it lacks, and another release if one is given. All else stays as the user has it. */
+/** Adds missing machines to an inventory, and sets the k3s version if one is given. The user's edits are preserved. */
 export function withMachines(text: string, machines: readonly Machine[], release?: Release): string {
   const document = parseDocument(text);
   let hasChanged = false;

@@ -4,7 +4,7 @@ import { type ShellScript, sh } from '../core/shell.ts';
 
 const modulesDirectory = '/lib/modules';
 
-/** The arguments of `docker run` that show a machine the kernel modules of this one, if the running kernel has any there. */
+/** The arguments of `docker run` that mount the host's kernel modules in a machine, if the running kernel has any there. */
 export function modulesMount(): readonly string[] {
   const hasModules = existsSync(`${modulesDirectory}/${release()}/modules.dep`);
   return hasModules ? ['--volume', `${modulesDirectory}:${modulesDirectory}:ro`] : [];
@@ -12,7 +12,7 @@ export function modulesMount(): readonly string[] {
 
 /**
  * Loads the modules that `up` needs and that Docker may not have loaded. A machine's modprobe fails where the host keeps modules elsewhere
- * (NixOS, Docker Desktop) or compresses them with gzip, and in containers of older releases, which lack the mount. The kernel then runs
+ * (NixOS, Docker Desktop) or compresses them with gzip, and in containers from older fleet versions, which lack the mount. The kernel then runs
  * the host's modprobe itself: for the iptables match physdev, and for a mount of a file system that it does not know. `up` reports a
  * module that is still missing.
  */

@@ -1,5 +1,5 @@
 /**
- * How a container behaves like a machine: an init system as its first process, with the Docker settings for it. `fleet try` and the
+ * Docker settings that make a container behave like a machine, with an init system as PID 1. `fleet try` and the
  * tests start their nodes this way; the image of both is in try/.
  */
 
@@ -53,8 +53,8 @@ export interface NetworkMaker {
 }
 
 /**
- * Makes a bridge whose containers may have fixed addresses, as machines have. Docker allows these only where the caller names the
- * subnet, and only Docker knows which is free: so it chooses one, and is asked for the same again.
+ * Creates a bridge network whose containers may have fixed addresses, as machines have. Docker allows these only where the caller names the
+ * subnet, and only Docker knows which is free: so let Docker choose one, then recreate the network with it.
  */
 export async function makeNetwork(
   maker: NetworkMaker,

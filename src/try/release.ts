@@ -1,32 +1,31 @@
 import { join, resolve } from 'node:path';
 import { type PullListener, pullBundle } from '../airgap/pull.ts';
-import { desiredReleases, needsChannels, parseChannels } from '../airgap/releases.ts';
+import { resolveVersions } from '../airgap/releases.ts';
 import { cacheFolder } from '../core/cache-folder.ts';
 import { usageError } from '../core/errors.ts';
-import { Web } from '../engine/http/web.ts';
 import { bundleOf } from '../k3s/facts/airgap-inspection.ts';
 import { variableInfo } from '../k3s/inventory/variables.ts';
 import type { K3sArch } from '../k3s/rules/version.ts';
 
-/** A release of k3s in a folder for `airgap_dir`. */
+/** A k3s version and the `airgap_dir` that contains it. */
 export interface Release {
   readonly folder: string;
   readonly version: string;
 }
 
-/** The release in a folder that `fleet airgap pull` made. @param version as typed, if it was */
+/** The k3s version in a directory from `fleet airgap pull`. @param version default: the newest in the bundle */
 export async function releaseFrom(folder: string, version: string | undefined): Promise<Release> {
   const bundle = await bundleOf(folder);
   const found = version ?? bundle?.versions.at(-1);
   if (found !== undefined) return { folder: resolve(folder), version: found };
   throw usageError({
     code: 'NO_BUNDLE',
-    message: `${folder} has no list of releases`,
-    fix: `Name a folder that fleet airgap pull made, or say which release it has: --k3s-version.`,
+    message: `${folder} has no bundle.json that lists a k3s version`,
+    fix: 'Specify a directory created by fleet airgap pull, or give its version with --k3s-version.',
   });
 }
 
-/** A release in the cache, fetched if it is not there yet. @param desired a version or a channel */
+/** A k3s version in the cache, fetched if it is not there yet. @param desired a version or a channel */
 export async function cachedRelease(
   desired: string,
   arch: K3sArch,
@@ -40,17 +39,13 @@ export async function cachedRelease(
   if (has(desired)) return { folder, version: desired };
   const url = (variable: string): string => String(variableInfo(variable)?.default);
   const options = {
-    fix: 'Check the network and HTTPS_PROXY, then run the same command again: it continues where it stopped. Or fetch k3s elsewhere with fleet airgap pull, and name its folder with --from.',
+    fix: 'Check the network and HTTPS_PROXY, then run the same command again: the download resumes. Or fetch k3s elsewhere with fleet airgap pull, and pass the directory with --from.',
     onRetry: listener.onNote,
   };
-  const channelsUrl = url('channels_url');
-  const channels = needsChannels([desired], false)
-    ? parseChannels(await new Web(options).text(channelsUrl), channelsUrl)
-    : new Map<string, string>();
-  const versions = desiredReleases([desired], channels, false);
+  const versions = await resolveVersions([desired], false, url('channels_url'), options);
   const version = versions[0]?.text ?? desired;
   if (has(version)) return { folder, version };
-  listener.onNote(`Fetching k3s ${version}, once`);
+  listener.onNote(`Fetching k3s ${version} into the cache`);
 
   await pullBundle(
     {

@@ -2,14 +2,14 @@ import { retry } from '../core/retry.ts';
 import { raisedByFactor, scaled } from '../core/timeout-factor.ts';
 
 /** Temporary errors of Docker, from the sources of moby and runc. */
-const passing: readonly RegExp[] = [
+const temporaryErrors: readonly RegExp[] = [
   // runc on cgroup v1, while new processes keep appearing in the container.
   /unable to freeze/,
-  // Docker receives a second event for each pause and unpause after it has answered, and trusts it even if it is outdated.
+  // Docker receives a second event for each pause and unpause after it has responded, and trusts it even if it is outdated.
   /is already paused|is not paused|is paused, unpause/,
   // The container reboots, before or while the command is started.
   /is restarting, wait until|cannot exec in a|error executing setns process|read init-p/,
-  // SIGKILL was sent, and 12 s were not enough for the container to end and for Docker to hear of it.
+  // SIGKILL was sent, and 12 s were not enough for the container to end and for Docker to notice.
   /did not receive an exit event/,
   // Another process removes the same container, or those that were on the network.
   /removal of container .* is already in progress|has active endpoints/,
@@ -25,16 +25,16 @@ const passing: readonly RegExp[] = [
  */
 export async function retryDocker<Result>(
   what: string,
-  ask: () => Promise<Result>,
+  request: () => Promise<Result>,
   deadlineMs = 180_000,
 ): Promise<Result> {
   const end = Date.now() + scaled(deadlineMs);
-  return retry(ask, (error) => {
-    const answer = error instanceof Error ? error.message.trim() : String(error);
-    if (!passing.some((each) => each.test(answer))) throw error;
+  return retry(request, (error) => {
+    const message = error instanceof Error ? error.message.trim() : String(error);
+    if (!temporaryErrors.some((each) => each.test(message))) throw error;
     if (Date.now() >= end)
       throw new Error(
-        `Docker could not ${what} within ${scaled(deadlineMs) / 1000} s ${raisedByFactor}; its last answer: ${answer}`,
+        `Docker could not ${what} within ${scaled(deadlineMs) / 1000} s ${raisedByFactor}; last error: ${message}`,
         { cause: error },
       );
     return 200;

@@ -14,11 +14,11 @@ import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
 import type { RunOutcome } from '../k3s/operation/run.ts';
 import type { K3sArch } from '../k3s/rules/version.ts';
 import { applyCluster } from '../k3s/up/up.ts';
-import { clusterFiles, keyIn } from './cluster-folder.ts';
+import { clusterFiles, ensureKeyPair } from './cluster-folder.ts';
 import {
-  containedMachines,
   containerName,
   inOrder,
+  listMachineContainers,
   type Machine,
   makeMachines,
   networkOf,
@@ -30,14 +30,14 @@ import {
 import { checkEngine, findDocker, k3sArchOf } from './engine.ts';
 import { machineImage } from './image.ts';
 import { inotifyParameter, raiseInotifyLimit } from './inotify-limit.ts';
-import { inventoryOf, isOfTry, machinesIn, releaseIn, withMachines } from './inventory.ts';
+import { inventoryOf, isTryInventory, machinesIn, releaseIn, withMachines } from './inventory.ts';
 import { inotifyInstances } from './machine-container.ts';
 import { cachedRelease, type Release, releaseFrom } from './release.ts';
 import { supplyScript } from './supply.ts';
 
 export interface TryOptions {
   readonly name: string;
-  /** Default: as many as existing are, at least one. */
+  /** Default: the current number, at least one. */
   readonly servers?: number;
   readonly agents?: number;
   /** A version or channel. */
@@ -62,18 +62,18 @@ export async function startTryCluster(options: TryOptions, context: OperationCon
   const cluster = options.name;
   const engine = await findDocker();
   const arch = k3sArchOf(engine);
-  const all = await containedMachines();
+  const all = await listMachineContainers();
   const existing = all.filter((machine) => machine.cluster === cluster);
-  // A cluster that an older release made may work on such an engine.
+  // A cluster created by an older fleet version may work on an unsupported engine.
   if (existing.length === 0) await checkEngine(engine);
   const folder = existing[0]?.folder ?? resolve(cluster);
   const path = join(folder, clusterFiles.inventory);
   const before = existsSync(path) ? await readNamedFile(path) : undefined;
-  if (before !== undefined && !isOfTry(before))
+  if (before !== undefined && !isTryInventory(before))
     throw usageError({
       code: 'FILE_EXISTS',
       message: `${path} is an inventory that fleet try has not written`,
-      fix: 'Choose another name with --name, or run it in another folder.',
+      fix: 'Choose another name with --name, or run fleet try in another directory.',
     });
   const known = before === undefined ? existing : machinesIn(before);
   const counts = machineCounts(options, known);
@@ -81,8 +81,8 @@ export async function startTryCluster(options: TryOptions, context: OperationCon
   const others = all.filter((machine) => machine.cluster !== cluster).flatMap(portsOf);
   const machines = [...known, ...(await planMachines(counts, known, await networkOf(cluster), others))];
 
-  // Written before existing are containers: whatever interrupts this, the next fleet try continues with the same addresses and ports.
-  const publicKey = await keyIn(folder);
+  // Written before the containers are created: after an interruption, the next fleet try continues with the same addresses and ports.
+  const publicKey = await ensureKeyPair(folder);
   const text =
     before === undefined ? inventoryOf(cluster, machines, release) : withMachines(before, machines, release);
   if (text !== before) await saveFile({ kind: 'save', path, content: text, mode: '0600' });
@@ -115,12 +115,12 @@ export async function startTryCluster(options: TryOptions, context: OperationCon
   });
   const inventoryPath = relative(process.cwd(), path);
   const loaded = await loadCluster({ ...options.inventory, sources: [inventoryPath] }, context);
-  // The machines serve nothing else, so no question is asked and new nodes start together.
+  // The machines serve nothing else, so no confirmation is needed and new nodes start together.
   const outcome = await applyCluster(loaded, { approved: true, joinsTogether: true }, context);
   return { ...outcome, inventoryPath, lastMachine: inOrder(machines).at(-1)?.name ?? '' };
 }
 
-/** One machine fits into the kernel's default limit for inotify instances; several k3s do not. */
+/** One machine fits into the kernel's default limit for inotify instances; several k3s nodes do not. */
 async function ensureInotifyLimit(
   cluster: string,
   [first, second]: readonly Machine[],
@@ -131,11 +131,11 @@ async function ensureInotifyLimit(
   if (before !== undefined)
     note(
       context,
-      `${inotifyParameter} of this machine is now ${inotifyInstances.enough} (was ${before}; fleet try down restores it): several k3s need more`,
+      `${inotifyParameter} of this machine is now ${inotifyInstances.enough} (was ${before}; fleet try down restores it): the default is too low for several k3s nodes`,
     );
 }
 
-/**  @throws FleetError for numbers that make no cluster */
+/** @throws FleetError TOO_MANY_MACHINES, SERVER_COUNT */
 function machineCounts(
   options: TryOptions,
   known: readonly Machine[],
@@ -146,8 +146,8 @@ function machineCounts(
     if (requested >= existing) return requested;
     throw usageError({
       code: 'TOO_MANY_MACHINES',
-      message: `the cluster has ${count(existing, role)} already, not ${requested}`,
-      fix: 'Begin anew: fleet try down, then fleet try.',
+      message: `the cluster already has ${count(existing, role)} and cannot shrink to ${requested}`,
+      fix: 'Recreate the cluster: fleet try down, then fleet try.',
     });
   };
   const counts = { server: numberOf('server', 1), agent: numberOf('agent', 0) };

@@ -8,14 +8,14 @@ import type { K3sArch } from '../k3s/rules/version.ts';
 import { beginToUnpack } from '../k3s/upgrade/unpack.ts';
 import type { Release } from './release.ts';
 
-/** Where machines see the folder of their release. */
+/** The mount point of the airgap directory in a machine. */
 export const releasesFolder = '/opt/k3s-releases';
 
 const dataFolder = '/var/lib/rancher/k3s';
 
 /**
- * A script for new machines that puts k3s and its images where `fleet up` would send them, which then has nothing to send: several
- * hundred megabytes for each machine. @returns an empty script if the folder lacks the release; `fleet up` says so
+ * A script for new machines that puts k3s and its images where `fleet up` would upload them. That saves uploading several
+ * hundred megabytes for each machine. @returns an empty script if the directory lacks the version; `fleet up` reports that
  */
 export async function supplyScript({ folder, version }: Release, arch: K3sArch): Promise<ShellScript> {
   const files = await airgapFolder(folder).read();
@@ -25,14 +25,14 @@ export async function supplyScript({ folder, version }: Release, arch: K3sArch):
   const sums = await Promise.all(
     images.map(async (file) => ({ name: baseName(file), sha256: (await localFile(file.path)).sha256 })),
   );
-  const there = ({ name }: AirgapFile): string => `${releasesFolder}/${name}`;
+  const mountedPath = ({ name }: AirgapFile): string => `${releasesFolder}/${name}`;
   const staged = stagedFrom(fileSource(binary));
   const target = `${dataFolder}/agent/images`;
   const unpacking = beginToUnpack(staged, dataFolder);
-  return sh`if [ -e ${there(binary)} ] && [ ! -e ${binaryPath} ] && [ ! -e ${target} ]; then
-  mkdir -p ${stagedFolder} ${target} && cp ${there(binary)} ${staged} && chmod 755 ${staged} || exit 1
+  return sh`if [ -e ${mountedPath(binary)} ] && [ ! -e ${binaryPath} ] && [ ! -e ${target} ]; then
+  mkdir -p ${stagedFolder} ${target} && cp ${mountedPath(binary)} ${staged} && chmod 755 ${staged} || exit 1
   ${unpacking.script}
-  for image in ${images.map(there)}; do ln -s "$image" ${target}/; done
+  for image in ${images.map(mountedPath)}; do ln -s "$image" ${target}/; done
   (${rememberImages(target, sums)})
 fi`;
 }

@@ -204,7 +204,7 @@ describe('fleet airgap pull -i', () => {
       'charts/shop-1.4.1.tgz',
     ]);
     expect(imagesIn(list)).toEqual(['R/shop/job:3 amd64', 'R/shop/solver:1 amd64', 'R/shop/web:2 amd64']);
-    expect(stderr).toMatch(/left out, because it may not be needed: .*shop\/gone:1/);
+    expect(stderr).toMatch(/skipped an image that may not be needed: .*shop\/gone:1/);
     expect(stderr).toContain('keepalived');
     expect(stderr).toContain('Now set airgap_dir: airgap');
     expect(stderr + readFileSync(join(bundle.root, 'airgap', 'bundle.json'), 'utf8')).not.toContain(password);
@@ -218,7 +218,7 @@ describe('fleet airgap pull -i', () => {
     const { code, stderr } = await pull('-i', 'inventory.yml');
     expect({ code, stderr }).toMatchObject({ code: 0 });
     expect(stderr).toMatch(
-      /server-1 could not be asked \(.+\): everything is fetched for amd64 and arm64 \(choose with --arch\)/,
+      /server-1 could not be queried \(.+\): everything is fetched for amd64 and arm64 \(choose with --arch\)/,
     );
     expect(listed('carried').architectures).toEqual(['amd64', 'arm64']);
     expect(imagesIn(listed('carried'))).toEqual([
@@ -241,7 +241,7 @@ describe('fleet airgap pull -i', () => {
     );
     // Nothing serves packages for SELinux here.
     expect({ code, stderr }).toEqual({ code: 1, stderr: expect.stringContaining('https://127.0.0.1:1') });
-    expect(stderr).not.toContain('could not be asked');
+    expect(stderr).not.toContain('could not be queried');
   });
 
   it('names what it cannot know', async () => {
@@ -254,7 +254,7 @@ describe('fleet airgap pull -i', () => {
     expect({ code, stderr }).toMatchObject({ code: 0 });
     expect(stderr).toMatch(/the images of the chart shop are not known: registry is required/);
     expect(stderr).toMatch(
-      /app\.yaml has k3s install https:\/\/127\.0\.0\.1:1 blog, which nodes without internet cannot reach/,
+      /app\.yaml makes k3s install https:\/\/127\.0\.0\.1:1 blog, which nodes without internet cannot reach/,
     );
   });
 

@@ -99,7 +99,7 @@ describe('fleet itself in a bundle', () => {
   it.each(['fleet', 'fleet-linux-riscv64', 'https://127.0.0.1/fleet-k3s-0.1.0.tgz'])(
     'needs its published name: not %s',
     (name) => {
-      expect(() => parseFleet(name)).toThrow(/does not have the name of a published file/);
+      expect(() => parseFleet(name)).toThrow(/is not named like a fleet release file/);
     },
   );
 });

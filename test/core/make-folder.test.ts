@@ -12,7 +12,7 @@ test('makes a folder with its parents, and reports a place where none can be mad
   makeFolder(path, 0o700);
   if (process.platform !== 'win32') expect(statSync(path).mode & 0o777).toBe(0o700);
   writeFileSync(join(root, 'file'), '');
-  expect(() => makeFolder(join(root, 'file'))).toThrow('cannot be made');
+  expect(() => makeFolder(join(root, 'file'))).toThrow('cannot be created');
   if (process.platform === 'linux')
-    expect(() => makeFolder('/proc/none/here')).toThrow('/proc/none cannot be made');
+    expect(() => makeFolder('/proc/none/here')).toThrow('/proc/none cannot be created');
 });

@@ -78,7 +78,7 @@ describe.each(locales)('a host that speaks %s', (locale) => {
     writeFileSync(shadow, readFileSync(shadow, 'utf8').replace(entry, '$1:1'));
     await expect(language(sudo())).rejects.toMatchObject({
       code: 'BECOME_FAILED',
-      message: expect.stringMatching(/it said: .*account/i),
+      message: expect.stringMatching(/; output: .*account/i),
       fix: expect.stringContaining(`chage -l ${USER}`),
     });
   });

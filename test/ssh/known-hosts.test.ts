@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import {
   hostKeyAlgorithms,
-  judgeHostKey,
   KnownHosts,
   knownHostLine,
   parseKnownHosts,
+  verifyHostKey,
 } from '../../src/ssh/known-hosts.ts';
 
 /** A public key with a valid type and other bytes that are no real key. */
@@ -22,7 +22,7 @@ const ED2 = key('ssh-ed25519', 'two');
 const RSA = key('ssh-rsa', 'one');
 
 const judge = (text: string, host: string, port = 22, shown = ED) => {
-  const verdict = judgeHostKey(parseKnownHosts(text, 'kh'), host, port, shown);
+  const verdict = verifyHostKey(parseKnownHosts(text, 'kh'), host, port, shown);
   return verdict.kind === 'unknown' ? 'unknown' : `${verdict.kind}:${verdict.entry.line}`;
 };
 
@@ -101,7 +101,7 @@ describe('KnownHosts', () => {
     known.accept(file, 'node1', 2222, ED, false);
     expect(readFileSync(file, 'utf8')).toBe(`[node1]:2222 ssh-ed25519 ${ED}\n`);
     expect(statSync(file).mode & 0o777).toBe(0o600);
-    expect(judgeHostKey(known.entries([file]), 'node1', 2222, ED).kind).toBe('known');
+    expect(verifyHostKey(known.entries([file]), 'node1', 2222, ED).kind).toBe('known');
   });
 
   test('sees what another program has added meanwhile', () => {
@@ -114,7 +114,7 @@ describe('KnownHosts', () => {
 
   test('a file that cannot be read is named', () => {
     expect(() => new KnownHosts().entries([dir])).toThrow(
-      `the host keys in ${dir} cannot be read: it is a folder`,
+      `the host keys in ${dir} cannot be read: it is a directory`,
     );
   });
 
@@ -122,8 +122,8 @@ describe('KnownHosts', () => {
     const file = join(dir, 'crlf');
     writeFileSync(file, `a ssh-ed25519 ${ED2}\r\n`);
     new KnownHosts().accept(file, 'b', 22, ED, true);
-    expect(judgeHostKey(new KnownHosts().entries([file]), 'a', 22, ED2).kind).toBe('known');
-    expect(judgeHostKey(new KnownHosts().entries([file]), 'b', 22, ED).kind).toBe('known');
+    expect(verifyHostKey(new KnownHosts().entries([file]), 'a', 22, ED2).kind).toBe('known');
+    expect(verifyHostKey(new KnownHosts().entries([file]), 'b', 22, ED).kind).toBe('known');
   });
 
   test('adds a newline first if the last line has none', () => {

@@ -11,7 +11,7 @@ import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { agentIdentities, narrowedAgent } from '../../src/ssh/agent.ts';
 import { killTreeScript } from '../../src/ssh/kill-tree.ts';
 import { LocalConnection } from '../../src/ssh/local-connection.ts';
-import { type OwnMachine, proxyStart } from '../../src/ssh/own-machine.ts';
+import { type ControlNode, proxyStart } from '../../src/ssh/own-machine.ts';
 import { PrivateKeys } from '../../src/ssh/private-keys.ts';
 import { ProxyCommandStream } from '../../src/ssh/proxy-command.ts';
 import type { ConnectionSettings } from '../../src/ssh/read-settings.ts';
@@ -55,7 +55,7 @@ describe('Windows', () => {
   /** A Windows machine whose `ssh -G` prints these lines. */
   function windows(env: NodeJS.ProcessEnv, printed: readonly string[] = []) {
     const home = mkdtempSync(join(dir, 'home-'));
-    const machine: OwnMachine = { platform: 'win32', home, env: { ProgramData: join(home, 'all'), ...env } };
+    const machine: ControlNode = { platform: 'win32', home, env: { ProgramData: join(home, 'all'), ...env } };
     installed('ssh', `cat <<'END'\n${printed.map((line) => `${line}\r\n`).join('')}END`);
     return {
       home,
@@ -179,7 +179,7 @@ describe('Windows', () => {
     stream.destroy();
     const missing = new ProxyCommandStream('no-such-program a', 'win32');
     await expect(text(missing)).rejects.toThrow('ENOENT');
-    expect(missing.complaint).toContain('no-such-program');
+    expect(missing.stderrText).toContain('no-such-program');
   });
 
   test.each([
@@ -242,7 +242,7 @@ describe('macOS', () => {
     const path = makeKey(dir, 'locked', '-N', 'open sesame');
     expect(await new PrivateKeys().load(path)).toMatchObject({
       kind: 'locked',
-      fault: { fix: expect.stringContaining(`ssh-add --apple-use-keychain ${path}`) },
+      error: { fix: expect.stringContaining(`ssh-add --apple-use-keychain ${path}`) },
     });
   });
 

@@ -10,7 +10,7 @@ function asks(...texts: readonly (string | Buffer)[]): number {
   const prompt = new PasswordPrompt(() => {
     asked += 1;
   });
-  for (const text of texts) prompt.hear(Buffer.from(text as string));
+  for (const text of texts) prompt.feed(Buffer.from(text as string));
   vi.advanceTimersByTime(2000);
   return asked;
 }

@@ -14,9 +14,9 @@ function hostThatSays(
   end?: ChannelEnd,
 ): ChannelOpener & { readonly heard: Promise<void>; readonly stdin: PassThrough } {
   const stdin = new PassThrough();
-  let hear: () => void = () => {};
+  let feed: () => void = () => {};
   const heard = new Promise<void>((resolve) => {
-    hear = resolve;
+    feed = resolve;
   });
   return {
     heard,
@@ -32,7 +32,7 @@ function hostThatSays(
       });
       stderr.once('end', () => {
         if (end !== undefined) close(end);
-        hear();
+        feed();
       });
       return {
         stdin,
@@ -53,17 +53,29 @@ test.each([
     'Checking quota',
     undefined,
     'LOGIN_HANGS',
-    'sudo, has started nothing within 60 s; it said: Checking quota',
+    'sudo, did not run the command within 60 s; output: Checking quota',
   ],
   [
     'is nologin',
     'This account is currently not available.\n',
     { code: 1 },
     'SHELL_UNUSABLE',
-    'gave no POSIX shell',
+    'did not start a POSIX shell',
   ],
-  ['is false', '', { code: 1 }, 'SHELL_UNUSABLE', 'gave no POSIX shell: it ended with status 1'],
-  ['lets sudo refuse', 'sudo: unknown user\n', { code: 1 }, 'BECOME_FAILED', 'could not become root by sudo'],
+  [
+    'is false',
+    '',
+    { code: 1 },
+    'SHELL_UNUSABLE',
+    'did not start a POSIX shell: the session ended with status 1',
+  ],
+  [
+    'lets sudo refuse',
+    'sudo: unknown user\n',
+    { code: 1 },
+    'BECOME_FAILED',
+    'could not become root with sudo',
+  ],
 ])('a login shell that %s is not reported as a refusal of sudo', async (_, says, end, code, message) => {
   const host = hostThatSays(says, end as ChannelEnd | undefined);
   const program = await startProgram(host, {

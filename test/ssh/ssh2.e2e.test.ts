@@ -325,7 +325,7 @@ describe.skipIf(!haveSshd())('ways to the host', () => {
     }
     const retried = notices.filter((notice) => notice.code === 'CONNECT_RETRIED');
     expect(retried).toHaveLength(2);
-    expect(retried[0]?.message).toContain('it said: Exceeded MaxStartups');
+    expect(retried[0]?.message).toContain('; output: Exceeded MaxStartups');
   });
 
   test('through two jump hosts, each with user, port and key from the ssh config; their connections are shared and closed', async () => {

@@ -8,13 +8,13 @@ const text = '0123456789abcdef0123456789abcdef';
 
 /** Counts the prompts in pieces of output, between which a slow host pauses. */
 function promptsIn(pieces: readonly string[]): number {
-  const onAsked = vi.fn();
-  const prompt = new SudoPrompt(text, onAsked);
+  const onPrompt = vi.fn();
+  const prompt = new SudoPrompt(text, onPrompt);
   for (const piece of pieces) {
-    prompt.hear(Buffer.from(piece));
+    prompt.feed(Buffer.from(piece));
     vi.advanceTimersByTime(5000);
   }
-  return onAsked.mock.calls.length;
+  return onPrompt.mock.calls.length;
 }
 
 describe.each([

@@ -64,7 +64,7 @@ describe('resolveTarget', () => {
       port: 22,
       user: userInfo().username,
       identityFiles: ['/home/me/.ssh/id_ed25519', '/home/me/.ssh/id_ecdsa', '/home/me/.ssh/id_rsa'],
-      identitiesNamed: false,
+      hasExplicitIdentities: false,
       jumps: [],
       hostKeyMode: 'yes',
       userKnownHostsFiles: ['/home/me/.ssh/known_hosts', '/home/me/.ssh/known_hosts2'],

@@ -4,7 +4,7 @@ import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { sh } from '../../src/core/shell.ts';
-import { untilSshd } from '../../src/try/boot.ts';
+import { waitForSshd } from '../../src/try/boot.ts';
 import { runIn } from '../../src/try/docker.ts';
 import { emptyFolder } from '../cli/run-fleet.ts';
 
@@ -32,7 +32,7 @@ it('a machine has started when its sshd greets, not when its port is open', asyn
   const port = await publishedPort((socket) =>
     socket.end(++connections < 3 ? '' : 'SSH-2.0-OpenSSH_9.2p1\r\n'),
   );
-  await untilSshd('lab-server-1', port);
+  await waitForSshd('lab-server-1', port);
   expect(connections).toBe(3);
 });
 
@@ -41,7 +41,7 @@ it.each([
   ['stays silent', (): void => {}],
 ])('at the deadline, with a port that %s, the error says how to wait longer', async (_, onConnection) => {
   stubDocker('echo running 0');
-  await expect(untilSshd('lab-server-1', await publishedPort(onConnection), 100)).rejects.toMatchObject({
+  await expect(waitForSshd('lab-server-1', await publishedPort(onConnection), 100)).rejects.toMatchObject({
     code: 'MACHINE_NOT_STARTED',
     message: expect.stringContaining('the sshd of lab-server-1 did not answer'),
     fix: expect.stringMatching(/--timeout.*FLEET_TIMEOUT_FACTOR/),
@@ -51,7 +51,7 @@ it.each([
 it('a container that has exited is named as such', async () => {
   stubDocker('echo exited 127');
   const port = await publishedPort((socket) => socket.end());
-  await expect(untilSshd('lab-server-1', port, 100)).rejects.toThrow('lab-server-1 exited with code 127');
+  await expect(waitForSshd('lab-server-1', port, 100)).rejects.toThrow('lab-server-1 exited with code 127');
 });
 
 it.each([

@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest';
-import { isElsewhere, whyUnusable } from '../../src/try/docker.ts';
+import { isRemoteEndpoint, whyUnusable } from '../../src/try/docker.ts';
 
 describe('what Docker answers', () => {
   it.each([
-    [undefined, 'there is no program docker here'],
+    [undefined, 'needs docker, which was not found'],
     [
       'Cannot connect to the Docker daemon at unix:///var/run/docker.sock. Is the docker daemon running?',
-      'Docker does not run',
+      'Docker is not running',
     ],
     [
       'error during connect: Get "http://%2F%2F.%2Fpipe%2FdockerDesktopLinuxEngine/v1.51/version": open //./pipe/dockerDesktopLinuxEngine: The system cannot find the file specified.',
-      'Docker does not run',
+      'Docker is not running',
     ],
     [
       'permission denied while trying to connect to the Docker daemon socket at unix:///var/run/docker.sock: dial unix /var/run/docker.sock: connect: permission denied',
@@ -18,11 +18,11 @@ describe('what Docker answers', () => {
     ],
     [
       'failed to connect to the docker API at unix:///var/run/docker.sock; check if the path is correct and if the daemon is running: dial unix /var/run/docker.sock: connect: no such file or directory',
-      'Docker does not run',
+      'Docker is not running',
     ],
     [
       'failed to connect to the docker API at npipe:////./pipe/dockerDesktopLinuxEngine',
-      'Docker does not run',
+      'Docker is not running',
     ],
     [
       'permission denied while trying to connect to the docker API at npipe:////./pipe/dockerDesktopLinuxEngine',
@@ -49,5 +49,5 @@ it.each([
   ['tcp://10.0.0.5:2376', true],
   ['ssh://me@build.example.org', true],
 ])('Docker at %j runs on another machine: %s', (endpoint, elsewhere) => {
-  expect(isElsewhere(endpoint)).toBe(elsewhere);
+  expect(isRemoteEndpoint(endpoint)).toBe(elsewhere);
 });

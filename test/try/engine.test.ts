@@ -33,7 +33,7 @@ it.each([
 it.each(['', 'nerdctl version 2.0.0', '{"Client":{"Version":"v2.0.0"},"Server":{"Components":[]}}'])(
   'a program docker that prints %j is not Docker',
   (output) => {
-    expect(() => parseEngine(output)).toThrow('names no Docker Engine');
+    expect(() => parseEngine(output)).toThrow('reports no Docker Engine');
   },
 );
 

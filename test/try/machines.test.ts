@@ -3,7 +3,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import ssh2 from 'ssh2';
 import { expect, it, onTestFinished } from 'vitest';
-import { keyIn, newKeyPair } from '../../src/try/cluster-folder.ts';
+import { ensureKeyPair, newKeyPair } from '../../src/try/cluster-folder.ts';
 import { inOrder, type Machine, planMachines, runArguments } from '../../src/try/containers.ts';
 import { inventoryOf, machinesIn, releaseIn, withMachines } from '../../src/try/inventory.ts';
 import { machineRights } from '../../src/try/machine-container.ts';
@@ -79,11 +79,11 @@ it('every new key can be read', () => {
 
 it('a key is kept, unless it lacks a byte as one of an earlier release may', async () => {
   const folder = emptyFolder();
-  const first = await keyIn(folder);
-  expect(await keyIn(folder)).toBe(first);
+  const first = await ensureKeyPair(folder);
+  expect(await ensureKeyPair(folder)).toBe(first);
   const short = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAH/2xWns0uHabtowaLGxzw5vRwoOEXxvQ/ksM1SRv2tI= fleet try';
   writeFileSync(join(folder, 'id_ed25519.pub'), `${short}\n`);
-  const [, second = ''] = (await keyIn(folder)).split(' ');
+  const [, second = ''] = (await ensureKeyPair(folder)).split(' ');
   const key = ssh2.utils.parseKey(readFileSync(join(folder, 'id_ed25519')));
   expect(key instanceof Error ? key : key.getPublicSSH().toString('base64')).toBe(second);
 });

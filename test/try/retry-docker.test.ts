@@ -40,6 +40,6 @@ test('a permanent error is thrown at once', async () => {
 test('at the deadline the error names the request and the last answer', async () => {
   const { ask } = engine(frozen);
   await expect(retryDocker('pause server-1', ask, 0)).rejects.toThrow(
-    /^Docker could not pause server-1 within 0 s \(FLEET_TIMEOUT_FACTOR .*\); its last answer: .*unable to freeze$/,
+    /^Docker could not pause server-1 within 0 s \(FLEET_TIMEOUT_FACTOR .*\); last error: .*unable to freeze$/,
   );
 });
