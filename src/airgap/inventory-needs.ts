@@ -12,7 +12,7 @@ import type { LoadedCluster } from '../k3s/operation/loaded-cluster.ts';
 import { queryHosts } from '../k3s/operation/query-hosts.ts';
 import { type SelinuxTarget, selinuxTarget } from '../k3s/rules/selinux-source.ts';
 import { archOf, type K3sArch } from '../k3s/rules/version.ts';
-import type { ClusterContent } from './cluster-wish.ts';
+import type { ClusterContent } from './cluster-content.ts';
 import { type RegistriesFile, registriesIn, withLocalCaFiles } from './registries-file.ts';
 
 /** The bundle content that the clusters of an inventory need. Explicit options take precedence. */

@@ -15,7 +15,7 @@ import { type ImageName, imagesInList, imageText, parseImageName } from '../k3s/
 import { type SelinuxTarget, selinuxTargets } from '../k3s/rules/selinux-source.ts';
 import type { K3sArch } from '../k3s/rules/version.ts';
 import { parseChart } from './charts.ts';
-import { chartsOf, imagesOfClusters, uniqueCharts } from './cluster-wish.ts';
+import { chartsOf, imagesOfClusters, uniqueCharts } from './cluster-content.ts';
 import { type InventoryNeeds, needsOfInventory } from './inventory-needs.ts';
 import { type PullRequest, pullBundle } from './pull.ts';
 import { type FleetRequest, parseFleet } from './pull-fleet.ts';

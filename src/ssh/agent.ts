@@ -1,5 +1,5 @@
 import ssh2, { type ParsedKey } from 'ssh2';
-import { isCygwinAgent } from './own-machine.ts';
+import { isCygwinAgent } from './control-node.ts';
 
 /** The keys of an agent that ssh2 can use; `undefined` if no agent answers at this socket or Windows pipe. */
 export function agentIdentities(

@@ -1,6 +1,6 @@
 import type { ServerHostKeyAlgorithm } from 'ssh2';
 import { FleetError } from '../core/errors.ts';
-import { hostKeyError } from './connect-fault.ts';
+import { hostKeyError } from './connect-errors.ts';
 import type { Notice } from './connection.ts';
 import { hostKeyAlgorithms, type KnownHosts, verifyHostKey } from './known-hosts.ts';
 import { knownAs, type Target } from './target.ts';

@@ -4,7 +4,7 @@ import { FleetError } from '../core/errors.ts';
 import { userName } from '../core/local-system.ts';
 import type { Channel, ChannelEnd } from './channel.ts';
 import { ChannelConnection } from './channel-connection.ts';
-import { terminalStart } from './own-machine.ts';
+import { terminalStart } from './control-node.ts';
 
 /** `ansible_connection: local`: runs commands on the control node, as child processes. */
 export class LocalConnection extends ChannelConnection {

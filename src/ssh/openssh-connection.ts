@@ -13,7 +13,7 @@ import {
   connectTimedOut,
   socketError,
   sshCommand,
-} from './connect-fault.ts';
+} from './connect-errors.ts';
 import type { Notice } from './connection.ts';
 import { commandAborted, connectionLost, outputSuffix } from './faults.ts';
 import { spawnChannel } from './local-connection.ts';

@@ -5,8 +5,8 @@ import { FleetError } from '../core/errors.ts';
 import { kept } from '../core/once-per.ts';
 import type { Secret } from '../core/secret.ts';
 import { whyFailed } from '../core/system-failure.ts';
+import { sshAddArguments } from './control-node.ts';
 import { keyTypeOf } from './known-hosts.ts';
-import { sshAddArguments } from './own-machine.ts';
 
 /** Asks the user for a secret, e.g. on the terminal; `undefined` if the user enters none. */
 export type AskSecret = (prompt: string) => Promise<Secret | undefined>;

@@ -4,7 +4,7 @@ import { FleetError } from '../core/errors.ts';
 import { quote } from '../core/shell.ts';
 import { scaled, slowHostAdvice } from '../core/timeout-factor.ts';
 import { becomeCommand } from './become-command.ts';
-import { becomeError, maskPassword } from './become-fault.ts';
+import { becomeError, maskPassword } from './become-errors.ts';
 import type { Channel, ChannelEnd, ChannelOpener } from './channel.ts';
 import type { Become } from './connection.ts';
 import { connectionLost, noShell, outputSuffix } from './faults.ts';

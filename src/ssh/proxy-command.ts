@@ -1,6 +1,6 @@
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { Duplex, type Readable, type Writable } from 'node:stream';
-import { proxyStart } from './own-machine.ts';
+import { proxyStart } from './control-node.ts';
 
 /** How much of a ProxyCommand's stderr is kept for the error. */
 const STDERR_LIMIT = 2048;

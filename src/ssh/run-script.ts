@@ -1,12 +1,12 @@
 import { constants } from 'node:os';
 import { pipeline } from 'node:stream/promises';
 import type { ShellScript } from '../core/shell.ts';
-import { KILL_DEADLINE_MS, type SuperviseOptions, supervise } from './attend.ts';
 import type { ChannelEnd, ChannelOpener } from './channel.ts';
 import type { Answer, RunOptions } from './connection.ts';
 import { connectionLost, OUTPUT_LIMIT_BYTES, outputTooLarge } from './faults.ts';
 import { killTreeScript } from './kill-tree.ts';
 import { startProgram } from './program.ts';
+import { KILL_DEADLINE_MS, type SuperviseOptions, supervise } from './supervise.ts';
 
 /**
  * Runs one script on a separate channel. The script travels as the first line of stdin (its newlines escaped for `printf %b`), never in

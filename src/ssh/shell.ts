@@ -1,7 +1,6 @@
 import { FleetError } from '../core/errors.ts';
 import { whyFailed } from '../core/system-failure.ts';
 import { bytesOf } from '../core/user-text.ts';
-import { closeOnceOpen, ifSettled, supervise } from './attend.ts';
 import { BatchReader } from './batch-reader.ts';
 import type { ChannelEnd, ChannelOpener } from './channel.ts';
 import type { Answer, BatchOptions, Become, Item, Shell } from './connection.ts';
@@ -9,6 +8,7 @@ import { commandAborted, connectionLost, OUTPUT_LIMIT_BYTES, outputTooLarge } fr
 import { batchScript, newNonce } from './frames.ts';
 import { type Program, startProgram } from './program.ts';
 import { killThrough } from './run-script.ts';
+import { closeOnceOpen, ifSettled, supervise } from './supervise.ts';
 
 /**
  * Opens a shell over any transport. Returns at once, while the channel still opens; if that fails, the first batch rejects.

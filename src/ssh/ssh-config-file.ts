@@ -15,7 +15,7 @@ import {
   isLocalUserName,
   printedPaths,
   systemSshDirectory,
-} from './own-machine.ts';
+} from './control-node.ts';
 import { collect, type SshSettings } from './ssh-args.ts';
 import { ConfigScan } from './ssh-config-scan.ts';
 

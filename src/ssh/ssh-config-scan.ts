@@ -4,7 +4,7 @@ import { wildcardRegExp } from '../core/glob.ts';
 import { portablePath } from '../core/local-system.ts';
 import { kept } from '../core/once-per.ts';
 import { splitWords } from '../core/words.ts';
-import { type ControlNode, localPath, systemSshDirectory } from './own-machine.ts';
+import { type ControlNode, localPath, systemSshDirectory } from './control-node.ts';
 
 /** Keywords without an effect on fleet. Debian's default file has no others. */
 const HARMLESS = new Set([

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { hostname } from 'node:os';
 import { usageError } from '../core/errors.ts';
 import { jsonText } from '../core/whole-number.ts';
-import { type ControlNode, defaultAgent, localPath, localUserName } from './own-machine.ts';
+import { type ControlNode, defaultAgent, localPath, localUserName } from './control-node.ts';
 
 /** The values for the %-tokens of an ssh config. */
 export interface Tokens extends ControlNode {

@@ -3,8 +3,8 @@ import { FleetError } from '../core/errors.ts';
 import { kept } from '../core/once-per.ts';
 import { count } from '../core/wording.ts';
 import { agentIdentities, narrowedAgent } from './agent.ts';
-import { authFailed } from './connect-fault.ts';
-import { agentEnvPrefix } from './own-machine.ts';
+import { authFailed } from './connect-errors.ts';
+import { agentEnvPrefix } from './control-node.ts';
 import type { PrivateKeys } from './private-keys.ts';
 import type { Target } from './target.ts';
 

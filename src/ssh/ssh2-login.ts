@@ -11,7 +11,7 @@ import {
   jumpRefused,
   proxyCommandError,
   socketError,
-} from './connect-fault.ts';
+} from './connect-errors.ts';
 import { commandAborted, REFUSED_FOR_MS } from './faults.ts';
 import { desiredHostKeys, type HostKeyContext, hostKeyRefusal } from './host-key.ts';
 import { ProxyCommandStream } from './proxy-command.ts';
@@ -82,7 +82,7 @@ export class JumpHosts {
 
 /**
  * A client that is logged in, through its jump hosts. One attempt; the caller retries.
- * @throws FleetError, see connect-fault.ts; only `CONNECT_DROPPED` is worth another attempt.
+ * @throws FleetError, see connect-errors.ts; only `CONNECT_DROPPED` is worth another attempt.
  */
 export async function login(
   target: Target,

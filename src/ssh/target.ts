@@ -14,7 +14,7 @@ import {
   localUserName,
   systemSshDirectory,
   unsupportedTransport,
-} from './own-machine.ts';
+} from './control-node.ts';
 import {
   becomeOf,
   type ConnectionSettings,
