@@ -8,7 +8,7 @@ describe('fleet airgap pull', () => {
   it.each<[string, readonly string[], RegExp]>([
     ['an image', ['--images', 'Not/An image'], /"Not\/An image" is not the name of a container image/],
     ['a chart', ['--chart', 'shop'], /"shop" does not name a chart/],
-    ['a system', ['--selinux', 'el5'], /no SELinux policy for "el5", but for el7, el8/],
+    ['a system', ['--selinux', 'el5'], /no SELinux policy for "el5", only for el7, el8/],
     [
       'a repository without a system',
       ['--selinux', 'el9', '--rpm-repo', 'https://a.b/c'],

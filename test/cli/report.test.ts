@@ -17,7 +17,7 @@ test('the last run is written as an HTML page', () => {
   expect(statSync(path).mode & 0o777).toBe(0o600);
   expect(fleet(['report', '--out', 'no/run.html'], { cwd })).toMatchObject({
     code: 64,
-    err: expect.stringContaining('cannot write no/run.html: there is no such file or folder'),
+    err: expect.stringContaining('cannot write no/run.html: no such file or directory'),
   });
   expect(fleet(['report', '20261120-120000-ab12'], { cwd }).out).toContain('<!doctype html>');
 });

@@ -206,7 +206,7 @@ describe('one error names the cause and the place', () => {
       'an invisible blank in a name',
       'h.ini',
       '[server]\nnode1\u200b\n',
-      /^INVENTORY_NAME h\.ini:2:\d+ .*an invisible blank \(U\+200B\)/,
+      /^INVENTORY_NAME h\.ini:2:\d+ .*a zero-width space \(U\+200B\)/,
     ],
     [
       'typographic quotes',
