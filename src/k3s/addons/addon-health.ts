@@ -41,7 +41,7 @@ function problemOf(
   );
   const pod = its.find(({ isReady, phase }) => !isReady && phase !== 'Succeeded' && phase !== 'Failed');
   if (pod !== undefined) return { because: reasonOf(pod), pod };
-  return isChart ? undefined : { because: 'it has no pod that runs' };
+  return isChart ? undefined : { because: 'it has no running pod' };
 }
 
 function reasonOf({ name, reason, phase, message }: AddonPod): string {

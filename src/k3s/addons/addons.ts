@@ -13,7 +13,9 @@ import { type AddonProblem, addonProblems, mayRecover } from './addon-health.ts'
 import { type AddonPods, addonPods, addonsRanMark, withoutDisabled } from './addon-pods.ts';
 
 const args = argumentsOf([], {
-  wait: flag('Waits until they run, but not longer than node_ready_timeout, nor for pods that cannot start.'),
+  wait: flag(
+    'Waits up to node_ready_timeout for the add-ons to run. Pods that cannot start are not waited for.',
+  ),
 });
 
 interface Observed {
@@ -27,7 +29,7 @@ interface Observed {
 export const k3sAddonsStep = defineStep<typeof args, Observed>({
   name: 'k3s_addons',
   summary:
-    'The enabled add-ons of k3s run: CoreDNS, local storage, metrics-server, Traefik. Otherwise a warning names the pods and the reason. Checked until they have run once with the installed release.',
+    'Checks that the enabled k3s add-ons are running: CoreDNS, local storage, metrics-server, Traefik. If not, a warning names the pods and the reason. Skipped once they have run with the installed version.',
   readsOnly: true,
   args,
   examples: ['- k3s_addons: {wait: true}\n  run_once: true\n', '- k3s_addons:\n  run_once: true\n'],
@@ -41,9 +43,9 @@ export const k3sAddonsStep = defineStep<typeof args, Observed>({
     const node = k3sNode(host);
     const disabled = commaParts(k3sSetting(node, 'disable') ?? '');
     const addons = withoutDisabled(observed.addons, disabled);
-    if (addons.kind === 'ran') return unchanged('they have run with this release');
+    if (addons.kind === 'ran') return unchanged('the add-ons have already run with this k3s version');
     if (addons.kind === 'unavailable') return unchanged(`the API does not answer: ${addons.because}`);
-    if (addons.enabled.length === 0) return unchanged('this server has no add-ons of k3s');
+    if (addons.enabled.length === 0) return unchanged('this server has no k3s add-ons');
     const withoutCharts = k3sSetting(node, 'disable-helm-controller') === 'true';
     const problemsIn = (now: AddonPods): readonly AddonProblem[] =>
       addonProblems(withoutDisabled(now, disabled), withoutCharts);
@@ -70,15 +72,15 @@ export const k3sAddonsStep = defineStep<typeof args, Observed>({
       });
     }
     const isStarting = problems.every(mayRecover);
-    return unchangedBut('some add-ons of k3s do not run', {
+    return unchangedBut('some k3s add-ons are not running', {
       code: 'ADDON_NOT_RUNNING',
       message: isStarting
-        ? `add-ons of k3s are still starting: ${problems.map(({ addon }) => addon).join(', ')}`
-        : `add-ons of k3s do not run: ${saidOf(problems)}`,
+        ? `k3s add-ons are still starting: ${problems.map(({ addon }) => addon).join(', ')}`
+        : `k3s add-ons are not running: ${saidOf(problems)}`,
       fix: waitsForNetwork
         ? 'flannel-backend is none: install a network plugin, and they start.'
         : isStarting
-          ? 'fleet status tells whether they run.'
+          ? 'Run fleet status to check on them.'
           : `Look at the pods: kubectl describe pods -n kube-system ${problems.flatMap(({ pod }) => pod?.name ?? []).join(' ')}`.trim(),
     });
   },

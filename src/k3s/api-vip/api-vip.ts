@@ -41,7 +41,7 @@ import {
 const args = argumentsOf([], {
   state: choice(
     ['present', 'absent'],
-    'present (the default): as api_vip says; absent: the host takes no part.',
+    'present (the default): configures keepalived for api_vip; absent: removes that configuration from the host.',
   ),
 });
 
@@ -58,7 +58,7 @@ interface Observed {
 export const k3sApiVipStep = defineStep<typeof args, Observed>({
   name: 'k3s_api_vip',
   summary:
-    'The servers share the virtual addresses in api_vip: keepalived gives them to a server whose API works. Other hosts take no part.',
+    'The servers share the virtual IPs in api_vip: keepalived assigns them to a server with a working API. Other hosts are skipped.',
   args,
   examples: ['- k3s_api_vip:\n', '- k3s_api_vip: {state: absent}\n'],
   look(args, host) {
@@ -85,7 +85,7 @@ export const k3sApiVipStep = defineStep<typeof args, Observed>({
       if (carrier === undefined)
         return refuse(
           `${host.name} has no address in the network of ${virtual}`,
-          'Choose a free address in a network that all servers share: fleet check says which.',
+          'Choose a free address in a network that all servers share: fleet check lists those networks.',
         );
       instances.push({
         virtual,
@@ -109,7 +109,7 @@ function desiredOf(
 function hindranceOf({ init, program }: VipService): Refuse | undefined {
   if (init !== 'systemd')
     return refuse(
-      'api_vip needs systemd, which ends keepalived together with k3s',
+      'api_vip needs systemd, which stops keepalived together with k3s',
       'Use servers with systemd, or a load balancer: api_endpoint.',
     );
   return program === ''
@@ -144,17 +144,17 @@ function present(own: VipService, config: string, addresses: readonly string[]):
   const units = vipUnits(own.program);
   const isSame = own.config === config && own.serving === units.serving && own.spare === units.spare;
   if (isSame && own.enabled && own.running && !own.isStale)
-    return unchanged(`keepalived takes care of ${addresses.join(' and ')}`);
+    return unchanged(`keepalived manages ${addresses.join(' and ')}`);
   const reasons = [
     ...(own.config === config
       ? []
-      : [`${vipConfigPath} ${own.config === '' ? 'does not exist' : 'has other settings'}`]),
+      : [`${vipConfigPath} ${own.config === '' ? 'does not exist' : 'is out of date'}`]),
     ...(own.serving === units.serving && own.spare === units.spare
       ? []
-      : ['its units are missing or others']),
+      : ['the keepalived units are missing or out of date']),
     ...(isSame && !own.enabled ? ['keepalived does not start at boot'] : []),
-    ...(isSame && !own.running ? ['keepalived does not run'] : []),
-    ...(isSame && own.isStale ? ['keepalived has not read its settings'] : []),
+    ...(isSame && !own.running ? ['keepalived is not running'] : []),
+    ...(isSame && own.isStale ? ['keepalived has not reloaded its configuration'] : []),
   ];
   const keepsAddress = own.running && !own.isStale && haveSameAddresses(own.config, config);
   const files = [
@@ -206,14 +206,14 @@ function without(own: VipService): Plan<Observed> {
     { path: `${unitFolder}/${servingUnit}`, before: own.serving },
     { path: `${unitFolder}/${spareUnit}`, before: own.spare },
   ].filter(({ before }) => before !== '');
-  if (files.length === 0) return unchanged('it takes no part in a virtual address');
+  if (files.length === 0) return unchanged('the host needs no virtual IP');
   const removeAddresses = lines(
     ...addressesIn(own.config).map(
       ({ address, device }) => sh`ip addr del ${address} dev ${device} 2> /dev/null`,
     ),
   );
   return change(
-    'it takes part in a virtual address that it is not to have',
+    'the host has a virtual IP configuration that is no longer needed',
     [
       {
         kind: 'run',
@@ -253,7 +253,7 @@ function managedByKubeVip(
   if (host.name !== servers[0]) return unchanged(because);
   return unchangedBut(because, {
     code: 'API_VIP_KUBE_VIP',
-    message: `${because}, and fleet leaves it so`,
-    fix: 'It needs the API to move the address. To let fleet do it: remove its manifest from server/manifests on all servers, run kubectl delete daemonset -n kube-system kube-vip-ds, then fleet up.',
+    message: `${because}, so fleet does not set up keepalived`,
+    fix: 'kube-vip needs a working API to move the virtual IP. To switch to keepalived: remove the kube-vip manifest from server/manifests on all servers, run kubectl delete daemonset -n kube-system kube-vip-ds, then fleet up.',
   });
 }

@@ -19,7 +19,7 @@ const lacksKeepalived = sh`! PATH=$PATH:/usr/sbin:/sbin command -v keepalived > 
 /** Before k3s is changed, so that a missing package stops the run while nothing has happened yet. */
 export const k3sKeepalivedStep = nodeStep<Observed>({
   name: 'k3s_keepalived',
-  summary: 'keepalived is installed on servers that share a virtual address (api_vip).',
+  summary: 'keepalived is installed on servers that share a virtual IP (api_vip).',
   look(node): Queries<Observed> {
     if (node.role !== 'server' || node.settings.apiVip.length === 0) return {};
     return {
@@ -29,13 +29,13 @@ export const k3sKeepalivedStep = nodeStep<Observed>({
     };
   },
   plan({ own, network, packages: state }, { settings }): Plan<Observed> {
-    if (own === undefined || state === undefined) return unchanged('it takes no part in a virtual address');
+    if (own === undefined || state === undefined) return unchanged('the host needs no virtual IP');
     if (settings.apiVip.some((address) => network?.kubeVip.includes(normalAddresses(address)) === true))
-      return unchanged('kube-vip manages the virtual address');
+      return unchanged('kube-vip manages the virtual IP');
     if (own.program !== '') return unchanged('keepalived is installed');
     if (state.manager === undefined)
       return refuse(
-        'api_vip needs keepalived, and the host has no package manager that fleet knows',
+        'api_vip needs keepalived, and the host has no supported package manager',
         'Install keepalived by hand, and run fleet up again.',
       );
     const plan = planPackages({ packages: state }, { names: ['keepalived'], state: 'present' });

@@ -15,7 +15,7 @@ const electedWithinMs = 20_000;
 /** Runs on one host of the cluster: `run_once`. */
 export const k3sApiVipHeldStep = nodeStep<Observed>({
   name: 'k3s_api_vip_held',
-  summary: 'Exactly one server has each virtual address of the API. Changes nothing.',
+  summary: 'Checks that exactly one server holds each virtual IP of the API. Changes nothing.',
   readsOnly: true,
   examples: ['- k3s_api_vip_held:\n  run_once: true\n'],
   look(node) {
@@ -47,7 +47,7 @@ export const k3sApiVipHeldStep = nodeStep<Observed>({
           fact: answeringVips(free),
           holds: (found) =>
             free.every((address) => found.has(address)) ||
-            'none has it yet. If that lasts, journalctl -u "fleet-api-vip*" on the servers says why',
+            'no server holds the virtual IP yet. If this persists, check journalctl -u "fleet-api-vip*" on the servers',
           deadlineMs: electedWithinMs,
         }),
       ],

@@ -104,9 +104,9 @@ export function parseBundle(text: string, path: string): AirgapBundle {
   const wrong = (reason: string): FleetError =>
     new FleetError({
       code: 'AIRGAP_BUNDLE',
-      message: `${path} is not the list of a bundle: ${reason}`,
+      message: `${path} is not a valid bundle index: ${reason}`,
       where: { file: path },
-      fix: 'Run fleet airgap pull again, or delete the list to use the folder like one made by hand.',
+      fix: 'Run fleet airgap pull again, or delete bundle.json to use the directory without an index.',
     });
   let value: unknown;
   try {

@@ -38,7 +38,7 @@ export function airgapFolder(folder: string): ControlFact<readonly AirgapFile[]>
           code: 'AIRGAP_DIR',
           message: `airgap_dir ${folder} cannot be read`,
           where: { file: folder },
-          fix: 'Set it to a folder with the k3s binary, the image archives and k3s-install.sh.',
+          fix: 'Set airgap_dir to a directory with the k3s binary, the image archives and k3s-install.sh.',
           blame: 'usage',
           cause,
         });

@@ -60,6 +60,6 @@ export function checkedInstallScript(text: string, source: InstallScriptSource):
   throw new FleetError({
     code: 'INSTALL_SCRIPT_WRONG',
     message: `${source.from} cannot be used: ${wrong}`,
-    fix: 'It was not run. Check k3s_install_script, k3s_install_url and k3s_install_sha256.',
+    fix: 'The script was not run. Check k3s_install_script, k3s_install_url and k3s_install_sha256.',
   });
 }

@@ -47,12 +47,12 @@ async function newestIn(folder: string, channel: string, stop?: Stop): Promise<K
     .sort(compareVersions)
     .at(-1);
   if (newest !== undefined) return newest;
-  const found = named.length === 0 ? 'no list and no folders of releases' : named.join(', ');
+  const found = named.length === 0 ? 'no bundle.json and no version directories' : named.join(', ');
   if (stop !== undefined) {
     const lacks = stop.release ?? stop.minor;
     throw new FleetError({
       code: 'CHANNEL_OFFLINE',
-      message: `airgap_dir ${folder} lacks ${stop.release === undefined ? `a release of ${lacks}` : lacks}, which the upgrade leads through: it has ${found}`,
+      message: `airgap_dir ${folder} lacks ${stop.release === undefined ? `a release of ${lacks}` : lacks}, which is on the upgrade path: it has ${found}`,
       where: { file: folder },
       fix: `Add it on a machine with internet access: fleet airgap pull --version ${[...named, lacks].join(',')} --out ${folder}`,
       blame: 'usage',
@@ -62,7 +62,7 @@ async function newestIn(folder: string, channel: string, stop?: Stop): Promise<K
     code: 'CHANNEL_OFFLINE',
     message: `airgap_dir ${folder} has no release for the channel ${channel}: it has ${found}`,
     where: { file: folder },
-    fix: 'Set k3s_version to a release that is in the folder, e.g. v1.33.4+k3s1.',
+    fix: 'Set k3s_version to a version that airgap_dir contains, e.g. v1.33.4+k3s1.',
     blame: 'usage',
   });
 }

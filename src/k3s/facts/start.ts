@@ -157,7 +157,7 @@ export function lastLogLines(role: Role): Fact<string> {
     sh: sh`unit=${unit}; ${orFormerUnit}
 { if [ -d /run/systemd/system ]; then journalctl -u "$unit.service" -n 400 -o cat --no-pager; else tail -n 400 ${`/var/log/${unit}.log`}; fi; } 2> /dev/null | { grep -E '^(time=|panic: |fatal error: )' || true; } | tail -n 8 | cut -c 1-300`,
     parse: ({ stdout }) =>
-      stdout.trim() === '' ? '' : `the last lines of k3s in its log:\n${stdout.trimEnd()}`,
+      stdout.trim() === '' ? '' : `the last lines of the k3s log:\n${stdout.trimEnd()}`,
     volatile: true,
   };
 }

@@ -37,8 +37,8 @@ export const k3sAppArmorStep = defineStep<ReturnType<typeof Type.Object>, Observ
   }),
   plan(observed): Plan<Observed> {
     if (!observed.appArmor.enabled)
-      return unchanged('AppArmor is off, or belongs to the machine outside of this container');
-    if (observed.appArmor.parser) return unchanged('AppArmor has its parser');
+      return unchanged('AppArmor is disabled, or managed by the container host');
+    if (observed.appArmor.parser) return unchanged('apparmor_parser is installed');
     const { manager } = observed.packages;
     const name = manager === undefined ? undefined : parserPackages[manager];
     if (name === undefined) {

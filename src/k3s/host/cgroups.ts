@@ -121,7 +121,7 @@ export function controllerCure(boot: CgroupBoot, missing: readonly string[]): Co
       byHand:
         boot.ubootScript === undefined
           ? `${edit} the kernel command line in the settings of the boot loader, and reboot.`
-          : `${edit} the bootargs in ${boot.ubootScript}, run mkscr in its folder, and reboot.`,
+          : `${edit} the bootargs in ${boot.ubootScript}, run mkscr in that directory, and reboot.`,
     };
   }
   const line = withFlags(boot.line);

@@ -7,7 +7,7 @@ import { change, defineStep, type Plan, unchanged } from '../../engine/step.ts';
 const args = argumentsOf([], {
   state: choice(
     ['stopped', 'restored'],
-    'stopped (the default), or restored: the units that fleet stopped run again.',
+    'stopped (the default), or restored: re-enables the units that fleet stopped.',
   ),
 });
 
@@ -67,7 +67,7 @@ export const k3sCloudNetworkStep = defineStep<typeof args, { readonly network: C
         { touches: ['service:*', 'file:*'] },
       );
     }
-    if (busy.length === 0) return unchanged('nm-cloud-setup does not run');
+    if (busy.length === 0) return unchanged('nm-cloud-setup is not running');
     const all = [...new Set([...disabled, ...busy])];
     return change(
       `${busy.join(', ')} would remove routes of the pod network`,

@@ -64,7 +64,7 @@ export function firewallNeeds(
   for (const wrong of [pods, services])
     if (typeof wrong === 'string')
       return {
-        because: `${wrong} in the CIDR of the cluster or its services is not a network`,
+        because: `${wrong} in cluster-cidr or service-cidr is not a valid CIDR`,
         fix: 'Write it like 10.42.0.0/16.',
       };
   const unknown: string[] = [];

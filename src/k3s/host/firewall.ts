@@ -32,7 +32,7 @@ interface Observed {
 const args = argumentsOf([], {
   state: choice(
     ['present', 'absent'],
-    'present (the default): as manage_firewall says; absent: all rules of fleet are removed.',
+    'present (the default): follows manage_firewall; absent: removes all rules that fleet added.',
   ),
   api_clients: list('Addresses and networks that may reach the API, besides the nodes. Default any.'),
 });
@@ -69,7 +69,7 @@ export const k3sFirewallStep = defineStep<typeof args, Observed>({
         ...(firewalld === undefined ? [] : [planWithoutFirewalld(firewalld)]),
         ...(nftables === undefined ? [] : [planWithoutNftables(nftables)]),
       ];
-      return together(parts, 'no firewall has rules of fleet');
+      return together(parts, 'no firewall has fleet-managed rules');
     }
     const { manageFirewall } = node.settings;
     if (manageFirewall === false) return unchanged('manage_firewall is false');

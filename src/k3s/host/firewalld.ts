@@ -20,7 +20,7 @@ import { type Desired, desiredOf, nodesPolicy, podsZone, withUnknown } from './f
 export function planFirewalld(firewalld: K3sFirewalld, needs: FirewallNeeds): FirewallPart {
   if (!firewalld.hasPolicies) {
     return refuse(
-      'this firewalld has no policies (they need version 0.9), so that no port can be opened without changing the zones of others',
+      'this firewalld does not support policies (added in 0.9), so fleet cannot open ports without changing your zones',
       'Open the ports yourself (manage_firewall: check lists them), or install a newer firewalld.',
     );
   }
@@ -62,7 +62,7 @@ export function planWithoutFirewalld(firewalld: K3sFirewalld): FirewallPart {
     firewalld.policies.has(nodesPolicy) ||
     firewalld.zones.has(podsZone) ||
     [...firewalld.ipsets.values()].some((entries) => entries.size > 0);
-  if (paths.length === 0 && !isInUse) return unchanged('firewalld has no rules of fleet');
+  if (paths.length === 0 && !isInUse) return unchanged('firewalld has no fleet-managed rules');
   const removals = paths
     .flatMap((path) => [path, `${path}.old`])
     .map((path): Action => ({ kind: 'remove', path, danger: 'none' }));
@@ -129,11 +129,11 @@ function takenBy(firewalld: K3sFirewalld, network: string) {
 function whyNotInUse(firewalld: K3sFirewalld, desired: Desired): string | undefined {
   const policy = firewalld.policies.get(nodesPolicy);
   if (policy === undefined) return `policy ${nodesPolicy} is not loaded`;
-  if (!same(policy.entries, desired.policyEntries)) return `policy ${nodesPolicy} has other entries`;
+  if (!same(policy.entries, desired.policyEntries)) return `policy ${nodesPolicy} has different entries`;
   if (!same(firewalld.zones.get(podsZone)?.entries ?? new Set(), desired.zoneEntries))
-    return `zone ${podsZone} has other sources`;
+    return `zone ${podsZone} has different sources`;
   for (const [name, sources] of desired.ipsets) {
-    if (!same(firewalld.ipsets.get(name) ?? new Set(), sources)) return `ipset ${name} has other entries`;
+    if (!same(firewalld.ipsets.get(name) ?? new Set(), sources)) return `ipset ${name} has different entries`;
   }
   return undefined;
 }

@@ -44,7 +44,7 @@ export function whyNotRename(node: K3sNodeView, before: string, after: string): 
   // Kubernetes has never registered a node with an invalid name.
   if (name === nodeNameOf(node, after) || nodeNameProblem(name) !== undefined) return undefined;
   return refuse(
-    `it is already the node ${name} and would join as another one if it were called ${after}`,
-    `Remove hostname from the inventory, or set node-name: ${name} in its config. To rename the node, take it out with fleet remove first.`,
+    `the host is already the node ${name} and would join as a different node if renamed to ${after}`,
+    `Remove hostname from the inventory, or set node-name: ${name} in its config. To rename the node, run fleet remove first.`,
   );
 }

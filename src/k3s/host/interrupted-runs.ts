@@ -10,14 +10,14 @@ import { type Leftovers, leftovers, type RunsHere, runsHere } from './facts/inte
 
 const args = argumentsOf([], {
   parts: flag(
-    'Whether partial uploads are removed too. By default they stay, since a later run can continue them.',
+    'Whether partial uploads are removed too. By default they stay, so that a later run can resume them.',
   ),
 });
 
 /** Must be the first step of a run: after the first change on a host, the lock is that of this run. */
 export const leftoversStep = defineStep({
   name: 'leftovers',
-  summary: 'Removes what interrupted runs left: their locks, finished jobs and temporary files.',
+  summary: 'Removes the locks, finished jobs and temporary files of interrupted runs.',
   args,
   examples: ['- leftovers:\n', '- leftovers: {parts: true}\n'],
   look(_args, host) {
@@ -26,7 +26,8 @@ export const leftoversStep = defineStep({
   },
   plan({ left, here }, args, host) {
     const dead = left.lock !== undefined && isDead(left.lock, here) ? left.lock : undefined;
-    if (left.lock !== undefined && dead === undefined) return unchanged('another run is working here');
+    if (left.lock !== undefined && dead === undefined)
+      return unchanged('another run holds the lock on this host');
     const paths = wanted(left, args);
     const actions: Action[] = [
       ...(dead === undefined

@@ -13,7 +13,7 @@ import { type Ipv6Forwarding, ipv6Forwarding } from './facts/ipv6-forwarding.ts'
 const args = argumentsOf([], {
   state: choice(
     ['present', 'absent'],
-    "present (the default): as the cluster needs it; absent: fleet's file is removed, and the kernel keeps its values until the next boot.",
+    "present (the default): enables forwarding if the cluster needs it; absent: fleet's file is removed, and the kernel keeps its values until the next boot.",
   ),
 });
 

@@ -32,7 +32,7 @@ interface Observed {
 export const k3sKernelPackagesStep = defineStep<typeof args, Observed>({
   name: 'k3s_kernel_packages',
   summary:
-    'If the system has the kernel modules for k3s in a separate package, that package is installed. If the host waits for a reboot into another kernel, it can be rebooted first.',
+    'If the system has the kernel modules for k3s in a separate package, that package is installed. If a reboot into a new kernel is pending, the host can be rebooted first.',
   args,
   examples: ['- k3s_kernel_packages:\n', '- k3s_kernel_packages: allow_reboot=true\n'],
   look: (_args, host) => ({
@@ -50,7 +50,7 @@ export const k3sKernelPackagesStep = defineStep<typeof args, Observed>({
     const isNode = observed.service !== undefined && observed.service.state !== 'absent';
     if (missing.length > 0 && observed.facts.rebootPending && args.allow_reboot === true && !isNode)
       return change(
-        `the kernel has no ${missing.join(', ')}, and the host waits for a reboot`,
+        `the kernel has no ${missing.join(', ')}, and a reboot is pending`,
         [
           {
             kind: 'reboot',

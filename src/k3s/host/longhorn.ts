@@ -100,9 +100,9 @@ export const k3sLonghornStep = defineStep<ReturnType<typeof Type.Object>, Partia
         ? [shareMounts, makeFolder('/etc/local.d', false), rootFile(bootScriptPath, bootScript, '0755')]
         : []),
     ];
-    if (first === undefined) return unchanged('the host can mount volumes of Longhorn');
+    if (first === undefined) return unchanged('the host can mount Longhorn volumes');
     const reasons = [
-      ...(installs ? [installed.because] : starts ? ['iscsid does not run'] : []),
+      ...(installs ? [installed.because] : starts ? ['iscsid is not running'] : []),
       ...(rules ? ["multipathd would take Longhorn's disks"] : []),
       ...(shares ? ['/ is not a shared mount after a boot'] : []),
     ];
@@ -118,8 +118,8 @@ export const k3sLonghornStep = defineStep<ReturnType<typeof Type.Object>, Partia
 });
 
 export const withoutIscsi = refuse(
-  'the kernel has no iscsi_tcp, so that Longhorn could not mount a volume',
-  'Install the package with more modules for this kernel (on Ubuntu linux-modules-extra-$(uname -r)) or the usual kernel in place of one for clouds, and reboot. Or remove longhorn from charts.',
+  'the kernel has no iscsi_tcp, which Longhorn needs to mount volumes',
+  'Install the extra modules package for this kernel (on Ubuntu linux-modules-extra-$(uname -r)) or replace the cloud kernel with the generic one, and reboot. Or remove longhorn from charts.',
 );
 
 const startIscsid: Action = {

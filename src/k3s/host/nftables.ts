@@ -70,7 +70,7 @@ export function planWithoutNftables(nftables: K3sNftables): FirewallPart {
   const { config, fragment, marks } = nftables;
   const isNoted = config?.text.includes(include) === true;
   if (fragment === undefined && marks.length === 0 && !isNoted)
-    return unchanged('nftables has no rules of fleet');
+    return unchanged('nftables has no fleet-managed rules');
   const actions: Action[] = [
     ...(isNoted && config !== undefined
       ? [
@@ -100,8 +100,8 @@ export function planWithoutNftables(nftables: K3sNftables): FirewallPart {
     },
   ];
   const [first, ...rest] = actions;
-  if (first === undefined) return unchanged('nftables has no rules of fleet');
-  return change<never>(`nftables has ${marks.length} rules of fleet`, [first, ...rest], {
+  if (first === undefined) return unchanged('nftables has no fleet-managed rules');
+  return change<never>(`nftables has ${marks.length} fleet-managed rules`, [first, ...rest], {
     diff: [{ subject: fragmentPath, before: fragment, after: undefined }],
   });
 }

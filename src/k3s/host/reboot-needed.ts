@@ -12,7 +12,7 @@ interface Observed {
 export const rebootNeededStep = defineStep<typeof args, Observed>({
   name: 'reboot_needed',
   summary:
-    'Finds out whether the host waits for a reboot: for a new kernel, because its package manager asks for it, or because fleet has upgraded packages. `register` gets `needed` and `because`. Changes nothing.',
+    'Checks whether the host needs a reboot: for a new kernel, because its package manager asks for it, or because fleet has upgraded packages. `register` gets `needed` and `because`. Changes nothing.',
   args,
   examples: [
     '- reboot_needed:\n  register: pending\n- reboot:\n    msg: "{{ pending.because }}"\n  when: pending.needed\n',
@@ -21,7 +21,7 @@ export const rebootNeededStep = defineStep<typeof args, Observed>({
   look: () => ({ reasons: ask(rebootReasons) }),
   plan({ reasons }) {
     const because = reasons.join('; ');
-    return unchanged(because === '' ? 'it waits for no reboot' : because, {
+    return unchanged(because === '' ? 'no reboot is pending' : because, {
       needed: reasons.length > 0,
       because,
     });

@@ -54,7 +54,7 @@ export const k3sSelinuxStep = defineStep<typeof args, Observed>({
         const plan = planPackages({ packages: state }, { names: ['policycoreutils'], state: 'present' });
         if (plan.verdict !== 'unchanged') return plan;
       }
-      return unchangedBut('there is no SELinux policy of k3s for this system', noPolicyNotice(policy, facts));
+      return unchangedBut('k3s has no SELinux policy for this system', noPolicyNotice(policy, facts));
     }
     if (isOffline) return unchanged('with airgap_dir, k3s_airgap_selinux installs the policy');
     const obstacle = readOnlyNotice(policy, facts, { isOffline, url: args.repo_url, key: args.repo_key });

@@ -7,7 +7,7 @@ import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
 const args = argumentsOf([], {
   state: choice(
     ['present', 'absent'],
-    "present (the default): sudo finds them; absent: fleet's file is removed.",
+    "present (the default): adds /usr/local/bin to secure_path; absent: fleet's file is removed.",
   ),
 });
 
@@ -17,7 +17,7 @@ const folder = '/usr/local/bin';
 export const k3sSudoPathStep = defineStep({
   name: 'k3s_sudo_path',
   summary:
-    'sudo finds commands in /usr/local/bin. fleet writes this to a file of its own, checked by visudo.',
+    'sudo finds commands in /usr/local/bin. fleet writes this to a separate sudoers file, checked by visudo.',
   args,
   examples: ['- k3s_sudo_path:\n'],
   look: () => ({ path: ask(sudoPath), ...siteQueries(sudoPathFile) }),

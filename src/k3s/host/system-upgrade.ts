@@ -24,7 +24,7 @@ const args = argumentsOf([], {
     'Whether hosts with k3s are upgraded too. Default false, because all of them would reboot at once.',
   ),
   reboot: flag(
-    'Whether the host is rebooted afterwards. Default true. With false, the step `reboot_needed` tells that it waits for a reboot.',
+    'Whether the host is rebooted afterwards. Default true. With false, the step `reboot_needed` reports the pending reboot.',
   ),
   reboot_timeout: whole('Seconds that the reboot may take. Default 600.', { minimum: 1 }),
 });
@@ -56,7 +56,7 @@ export const systemUpgradeStep = defineStep<typeof args, Observed>({
     const { manager, packages, skipped } = upgrades;
     if (manager === undefined)
       return refuse(
-        'the host has no package manager that fleet knows',
+        'the host has no supported package manager',
         'Upgrade it by hand, and remove system_upgrade.',
       );
     const isHeldBack = args.nodes !== true && traces.paths.includes(binaryPath);

@@ -42,7 +42,7 @@ const usual: Readonly<Record<PackageManager, { readonly package: string; readonl
 export const k3sTimeSyncStep = defineStep<typeof args, Observed>({
   name: 'k3s_time_sync',
   summary:
-    'A time service runs, and the clock agrees with those of the other nodes. If there is no service, the usual one of the system is installed and started. If the clock is wrong, the service is restarted, which lets it set the clock at once.',
+    'A time service runs, and the clock agrees with those of the other nodes. If there is no service, the distribution default is installed and started. If the clock is wrong, the service is restarted, which lets it set the clock at once.',
   args,
   examples: ['- k3s_time_sync:\n'],
   look(args, host): Queries<Observed> {
@@ -60,7 +60,7 @@ export const k3sTimeSyncStep = defineStep<typeof args, Observed>({
   plan(observed, _args, host): Plan<Observed> {
     const { time, packages: state, clocks = new Map() } = observed;
     if (time === undefined || state === undefined) return unchanged('time_sync is false');
-    if (time.guest) return unchanged('its clock is set by the machine that it runs on');
+    if (time.guest) return unchanged('the host is a guest and uses the clock of the underlying machine');
     const wrong = wrongClock(clocks, host.name);
     const untilRight = wrong === undefined ? [] : [waitForClock(host.name, wrong.rightS)];
     const after = {
@@ -80,7 +80,7 @@ export const k3sTimeSyncStep = defineStep<typeof args, Observed>({
     }
     const [installed] = time.installed;
     if (installed !== undefined) {
-      return change(`${installed} does not run`, [startOf(installed), ...untilRight], {
+      return change(`${installed} is not running`, [startOf(installed), ...untilRight], {
         after: { ...after, time: { ...time, active: [installed] } },
         touches: ['service:*'],
       });
@@ -88,7 +88,7 @@ export const k3sTimeSyncStep = defineStep<typeof args, Observed>({
     const { manager } = state;
     if (manager === undefined) {
       return refuse(
-        'no time service runs, and the host has no package manager that fleet knows',
+        'no time service runs, and the host has no supported package manager',
         'Install chrony or another time service by hand.',
       );
     }

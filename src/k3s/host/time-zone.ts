@@ -5,7 +5,7 @@ import { ask, type Queries } from '../../engine/fact.ts';
 import { defineStep, type Plan, unchanged } from '../../engine/step.ts';
 
 const args = argumentsOf(['name'], {
-  name: text('The time zone, for example Europe/Berlin. Empty: the host keeps its own.'),
+  name: text('The time zone, for example Europe/Berlin. Empty: leaves the time zone unchanged.'),
 });
 
 interface Observed {

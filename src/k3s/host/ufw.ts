@@ -46,7 +46,9 @@ export function planUfw(ufw: UfwState, needs: FirewallNeeds, ipv6: boolean, know
     ipv6,
   );
   const note =
-    stillBlocked.length === 0 ? '' : `; warning: rules of others still block ${stillBlocked.join(', ')}`;
+    stillBlocked.length === 0
+      ? ''
+      : `; warning: rules that fleet does not manage still block ${stillBlocked.join(', ')}`;
   if (missing.length + obsolete.length === 0) return unchanged(`ufw allows what k3s needs${note}`);
   const because = [
     ...(missing.length > 0
@@ -81,9 +83,9 @@ export function planUfw(ufw: UfwState, needs: FirewallNeeds, ipv6: boolean, know
 export function planWithoutUfw(ufw: UfwState): FirewallPart {
   const present = ufw.added.map(readUfwRule);
   const own = present.filter(isOwn);
-  if (own.length === 0) return unchanged('ufw has no rule of fleet');
+  if (own.length === 0) return unchanged('ufw has no fleet-managed rules');
   return change<never>(
-    `ufw has ${own.length} rules of fleet`,
+    `ufw has ${own.length} fleet-managed rules`,
     [
       {
         kind: 'run',

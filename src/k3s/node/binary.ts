@@ -42,7 +42,7 @@ export const k3sBinaryStep = nodeStep({
   name: 'k3s_binary',
   onlyFiles: true,
   summary:
-    '/usr/local/bin/k3s is the release in k3s_version for the architecture of the host. It is verified with the published sha256, or comes from airgap_dir.',
+    '/usr/local/bin/k3s is the version in k3s_version for the architecture of the host. It is verified with the published sha256, or comes from airgap_dir.',
   look: (node, _host) => ({ ...binaryQueries(node), inUse: askService(node) }),
   plan(observed, _node, host) {
     const { installed, wanted } = observed;
@@ -159,9 +159,9 @@ export function binaryAction(host: HostView, observed: ObservedBinary, path: str
 
 function becauseOf(installed: InstalledBinary, desired: K3sVersion): string {
   if (installed.version !== undefined)
-    return `${installed.version.text} is installed, ${desired.text} is wanted`;
+    return `${installed.version.text} is installed, the desired version is ${desired.text}`;
   return installed.broken === undefined
-    ? `k3s is not installed, ${desired.text} is wanted`
+    ? `k3s is not installed, the desired version is ${desired.text}`
     : `the installed k3s does not run (${installed.broken})`;
 }
 

@@ -39,7 +39,7 @@ const budgets = `{{range .items}}{{.metadata.namespace}} {{.metadata.name}} {{.s
 const blockingBudgets = sh`${kubectl} get poddisruptionbudgets -A -o go-template=${budgets} 2> /dev/null | while read -r space budget allowed selector; do
     [ "$allowed" = 0 ] || continue
     ${kubectl} get pods -n "$space" -l "\${selector%,}" --field-selector "spec.nodeName=$node" -o name 2> /dev/null | while read -r pod; do
-      echo "the PodDisruptionBudget $space/$budget lets no pod go now, and holds \${pod#pod/} on $node" >&2
+      echo "the PodDisruptionBudget $space/$budget allows no disruptions, and blocks the eviction of \${pod#pod/} on $node" >&2
     done
   done`;
 
@@ -75,15 +75,15 @@ if said=$(${kubectl} drain "$node" ${flags} 2>&1); then
 fi
 printf '%s\n' "$said" | grep -iE 'error|cannot' | tail -n 3 >&2
 case $said in
-*'declare no controller'* | *'not managed by'*) fix='Nothing creates these pods again: delete them yourself, or set drain_force: true to lose them.' ;;
+*'declare no controller'* | *'not managed by'*) fix='No controller will recreate these pods: delete them yourself, or set drain_force: true to lose them.' ;;
 *'local storage'*) fix='Eviction deletes their emptyDir volumes: move that data, or set drain_delete_emptydir: true.' ;;
 *'"instance-manager-'*'disruption budget'*) fix=${longhornAdvice}
   ${blockingBudgets} ;;
-*'disruption budget'*) fix='Let the budget allow one more (another replica), or set drain: false for this host.'
+*'disruption budget'*) fix='Make the PodDisruptionBudget allow a disruption (add a replica), or set drain: false for this host.'
   ${blockingBudgets} ;;
-*) fix='If a pod needs longer to end, raise drain_timeout; drain: false leaves the pods of this host alone.' ;;
+*) fix='If a pod needs longer to terminate, raise drain_timeout; drain: false leaves the pods of this host alone.' ;;
 esac
-${cordons ? sh`if ${uncordonScript(name, true)} > /dev/null 2>&1; then echo "$node takes pods again; nothing else was changed" >&2; else echo "$node stays cordoned: no API took that back; run again" >&2; fi` : sh`echo "$node stays cordoned, as it was before" >&2`}
+${cordons ? sh`if ${uncordonScript(name, true)} > /dev/null 2>&1; then echo "$node was uncordoned; nothing else was changed" >&2; else echo "$node stays cordoned: the uncordon request failed; run again" >&2; fi` : sh`echo "$node stays cordoned, as it was before" >&2`}
 echo "$fix" >&2
 exit 1`;
 }

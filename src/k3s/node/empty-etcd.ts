@@ -25,14 +25,15 @@ interface Observed {
 export const k3sEmptyEtcdStep = nodeStep<Observed>({
   name: 'k3s_empty_etcd',
   summary:
-    'The server has no etcd database that a failed first start left without a cluster. It is moved to server/db/etcd-old-TIME, so that k3s can begin again.',
+    'If a failed first start left an etcd database without bootstrap data, moves it to server/db/etcd-old-TIME so that k3s can bootstrap again.',
   look: (node) => ({
     use: ask(etcdUse(node.settings.k3sServerLocation)),
     service: askService(node),
     data: askServerData(node),
   }),
   plan(observed, node): Plan<Observed> {
-    if (node.role === 'agent' || observed.use !== 'empty') return unchanged('there is none');
+    if (node.role === 'agent' || observed.use !== 'empty')
+      return unchanged('no empty etcd database was found');
     const folder = `${node.settings.k3sServerLocation}/server`;
     const move: Action = {
       kind: 'run',
@@ -48,7 +49,7 @@ ${setAsideFromServer(node.settings.k3sServerLocation, sharedOfCluster)}
 set_aside etcd ${folder}/db/etcd "$aside/etcd"; sync`,
     };
     return change(
-      'its first start failed before there was a cluster',
+      'the first start of k3s failed before the cluster was bootstrapped',
       observed.service.state === 'absent' ? [move] : [stopAction(unitName(node.role)), move],
       {
         touches: ['k3s:authorities:*', 'file:*', 'content:*'],

@@ -97,8 +97,8 @@ function desiredToken(
   const given = isTokenForNew && live !== undefined ? undefined : token;
   if (live !== undefined && given !== undefined && passwordOf(live) !== passwordOf(given)) {
     return {
-      refused: 'the token in the inventory is not the one that the cluster has',
-      fix: 'Write the cluster’s own token there, or remove it: fleet reads the current one. To replace the token of the cluster, run fleet rotate token, which then says what to write into the inventory.',
+      refused: 'the token in the inventory does not match the cluster token',
+      fix: 'Set token to the cluster token, or remove it: fleet reads the current one. To replace the cluster token, run fleet rotate token, which then shows how to update the inventory.',
     };
   }
   const different = serversOfAnotherToken(observed.servers);

@@ -38,7 +38,7 @@ export const k3sMembershipStep = nodeStep<Observed>({
   name: 'k3s_membership',
   onlyFiles: true,
   summary:
-    'config.yaml.d/90-fleet.yaml contains how the node joins its cluster (or starts it, or shares its database), where its data is, the names in its certificate, and that ServiceLB is off where the cluster has MetalLB.',
+    'config.yaml.d/90-fleet.yaml sets how the node joins or bootstraps its cluster, its data directory and its TLS SANs, and disables ServiceLB if the cluster has MetalLB.',
   alters: ['file', 'content', 'parent', 'inUse'],
   // A service that is not installed does not need a restart.
   outcome: ({ inUse: service }) => (service?.state === 'absent' ? { inUse: service } : {}),

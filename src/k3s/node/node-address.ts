@@ -96,7 +96,7 @@ function chosenAddress(routes: NodeRoutes, hasIpv6: boolean): Addressing {
   if (found.is === 'unclear') {
     const among = found.among.map((each) => `${each.address} (${each.interface})`).join(' and ');
     return {
-      unclear: `it reaches the other nodes from several addresses: ${among}. fleet cannot tell which one to use`,
+      unclear: `the host reaches the other nodes from several addresses: ${among}. fleet cannot choose a node IP`,
       fix: 'Set node_ip and flannel_iface for this host in the inventory, for example node_ip: 10.0.0.11.',
     };
   }

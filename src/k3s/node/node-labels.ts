@@ -25,7 +25,7 @@ export const k3sNodeLabelsStep = nodeStep<ObservedNodes>({
     if (own === undefined) return unchanged(`no server reports the node ${name}`);
     const desired = node.settings.nodeMarks;
     const work = workFor(own.marks ?? none, desired);
-    if (work === undefined) return unchanged(`${name} has the wanted labels and taints`);
+    if (work === undefined) return unchanged(`${name} has the desired labels and taints`);
     if (node.servers.length === 0) return withoutServer(name, work);
     return change(
       `${name} ${becauseOf(work)}`,
@@ -49,7 +49,7 @@ export const k3sNodeLabelsStep = nodeStep<ObservedNodes>({
 /** A kubelet may change neither the taints of its Node nor most labels. */
 function withoutServer(name: string, work: Work): Unchanged {
   if (Object.keys(work.labels).length + work.taints.length === 0)
-    return unchanged(`${name} has the wanted labels and taints`);
+    return unchanged(`${name} has the desired labels and taints`);
   return unchangedBut('only a server can set labels and taints', {
     code: 'NEEDS_SERVER',
     message: `fleet cannot set node_labels and node_taints of ${name}, because the inventory has no server: ${shown(work)}`,
@@ -103,8 +103,8 @@ function workFor(found: FoundMarks, desired: NodeMarks): Work | undefined {
 function becauseOf({ labels, taints }: Work): string {
   const change = Object.keys(labels).length + taints.length;
   return change === 0
-    ? 'already has them; fleet records them as its own'
-    : 'has other labels or taints than the inventory';
+    ? 'already has the labels and taints; fleet records them as managed'
+    : 'has labels or taints that differ from the inventory';
 }
 
 function shown({ labels, taints }: Work): string {

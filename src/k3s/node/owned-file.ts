@@ -42,7 +42,7 @@ export function ownFile<Observed extends OwnedFileObserved>(
   if (isWritten(observed.written, path, sha256)) return landed;
   const written = withWritten(observed.written, [{ path, sha256 }]);
   if (landed.verdict === 'unchanged') {
-    return change(`${landed.because}; fleet records it as its own`, recordWritten(written), {
+    return change(`${landed.because}; fleet records the file as managed`, recordWritten(written), {
       changesNothing: true,
       after: { written } as Partial<Observed>,
     });

@@ -132,7 +132,10 @@ export function reportWait({ settings }: K3sNodeView, name: string): Wait {
     holds: (told) => {
       if ('unavailable' in told) return `the API does not answer: ${brief(told.unavailable)}`;
       const found = nodeNamed(told, name);
-      return (found?.etcdVoter !== undefined && found.memberUnreported !== true) || 'it does so every 15 s';
+      return (
+        (found?.etcdVoter !== undefined && found.memberUnreported !== true) ||
+        'the etcd leader reports members every 15 s'
+      );
     },
     deadlineMs: settings.nodeReadyTimeoutS * 1000,
   });

@@ -13,7 +13,7 @@ interface Observed extends ObservedNodes {
 export const k3sReadyStep = nodeStep<Observed>({
   name: 'k3s_ready',
   summary:
-    'Waits until k3s runs, the node has been Ready since k3s started and, on a server with etcd, its member votes.',
+    'Waits until k3s runs, the node has been Ready since k3s started and, on a server with etcd, it is a voting member.',
   readsOnly: true,
   alters: ['nodes'],
   outcome: ({ nodes, hostName }, _args, host) => {

@@ -25,7 +25,7 @@ interface Observed extends ObservedNodes {
 export const k3sRemovedMemberStep = nodeStep<Observed>({
   name: 'k3s_removed_member',
   summary:
-    'A server whose Node was deleted while k3s was stopped or cut off knows whether its etcd member was removed too. If so, the next steps let it join again.',
+    'If the Node of a server was deleted while k3s was stopped or partitioned, detects whether its etcd member was removed too. If so, the next steps rejoin the server.',
   look: (node) => ({ service: askService(node), data: askServerData(node), ...askNodes(node) }),
   plan(observed, node, host): Plan<Observed> {
     const { service, data } = observed;
@@ -34,7 +34,7 @@ export const k3sRemovedMemberStep = nodeStep<Observed>({
     const restarts = service.state === 'active' && answeringServer(observed.nodes, [host.name]) === undefined;
     const isUnsure = starts || restarts || service.state === 'activating';
     if (node.role === 'agent' || data.datastore !== 'etcd' || !isUnsure)
-      return unchanged('it is no etcd member that is stopped, starting or without an API');
+      return unchanged('the host is not an etcd member, or its API is working');
     const others = node.servers.filter((server) => server !== host.name);
     const answer = answeringServer(observed.nodes, others);
     if (answer === undefined) return unchanged('no other server answers');

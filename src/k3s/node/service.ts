@@ -31,7 +31,7 @@ interface Observed extends ObservedNodes {
 export const k3sServiceStep = nodeStep<Observed>({
   name: 'k3s_service',
   summary:
-    'k3s is enabled and runs with the binary, config, arguments and variables on disk. After a start the step waits until the node is Ready and, on a server with etcd, until its member votes.',
+    'k3s is enabled and runs with the binary, config, arguments and variables on disk. After a start the step waits until the node is Ready and, on a server with etcd, until it is a voting member.',
   alters: ['service', 'data', 'nodes'],
   outcome: ({ nodes, hostName: called }, _args, host) => {
     if (nodes === undefined || called === undefined) return {};

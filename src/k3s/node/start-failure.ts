@@ -4,7 +4,7 @@ import { causeOf, type LogCause } from '../rules/log-causes.ts';
 /** What a start waits for, as one short sentence. */
 export function startProgress({ state, ending, complaint }: StartState): string {
   if (state === 'deactivating') return `it is ${state}`;
-  if (ending !== undefined && ending !== '') return `it ended${likely(ending) ?? `: ${brief(ending)}`}`;
+  if (ending !== undefined && ending !== '') return `k3s exited${likely(ending) ?? `: ${brief(ending)}`}`;
   if (complaint === undefined) return `it is ${state}`;
   const isLasting = causeOf(complaint.text)?.stays === true;
   // Of another complaint its beginning is enough: k3s adds the errors that led to it, which mostly pass.
@@ -35,16 +35,16 @@ export function whyItNeverStarts(now: StartState, first: StartState): string | u
   const earlier = restarts > 0 ? (now.earlier ?? []).slice(-restarts) : [];
   const endings = [...earlier, ...(now.ending === undefined ? [] : [now.ending])];
   const last = endings.at(-1);
-  if (now.state === 'failed') return `it ended${because(last ?? now.lastLog)}`;
+  if (now.state === 'failed') return `k3s exited${because(last ?? now.lastLog)}`;
   if (last !== undefined) {
     const alike = endings.length - 1 - endings.findLastIndex((one) => !isSame(one, last));
     return alike >= endsToBelieve(causeOf(last)) || endings.length >= mostEnds
-      ? `it ended${because(last)}`
+      ? `k3s exited${because(last)}`
       : undefined;
   }
   const { complaint } = now;
   if (complaint === undefined || causeOf(complaint.text)?.stays !== true) return undefined;
-  return complaint.times >= repeatsToBelieve ? `it repeats${because(complaint.text)}` : undefined;
+  return complaint.times >= repeatsToBelieve ? `k3s keeps logging${because(complaint.text)}` : undefined;
 }
 
 /** systemd waits 5 s between two starts. */

@@ -28,7 +28,7 @@ const args = argumentsOf(['state'], {
     '`started`: starts k3s without waiting for it, since a server needs the others to become ready. `restarted`: restarts k3s and waits until the node is ready. `stopped`: stops k3s until it is started or the host boots.',
   ),
   pods: flag(
-    'With `stopped`: whether the containers of its pods are ended too. Otherwise they continue to run without k3s.',
+    'With `stopped`: whether pod containers are stopped too. Otherwise they continue to run without k3s.',
   ),
 });
 

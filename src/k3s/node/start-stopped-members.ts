@@ -26,7 +26,7 @@ export const k3sQuorumStep = nodeStep({
     const quorum = quorumOf(members.length);
     if (members.length < 2 || running >= quorum) return unchanged('etcd has its quorum');
     if (observed.servers.get(host.name)?.datastore !== 'etcd')
-      return unchanged('it is not an etcd member yet');
+      return unchanged('the host is not an etcd member yet');
     if (!isStopped(observed.service)) {
       return unchanged(`${unitName(role)} is ${observed.service.state}`);
     }

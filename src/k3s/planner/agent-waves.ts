@@ -36,14 +36,19 @@ export function agentWaves(
       waveOf('join', batch, 'new or reinstalled', 'none'),
     ),
     ...canariesFirst(view, stopped, stopped.length).map((batch) =>
-      waveOf('start', batch, `k3s is stopped on ${listed(hostsOf(batch))}`, 'none: they are away already'),
+      waveOf(
+        'start',
+        batch,
+        `k3s is stopped on ${listed(hostsOf(batch))}`,
+        'none: the agents are already down',
+      ),
     ),
     ...canariesFirst(view, down, down.length).map((batch) =>
       waveOf(
         kindOf(batch),
         batch,
         `${batch.every((one) => isForgotten(view, one)) ? 'its Node is gone from the cluster' : 'not Ready'}; ${whyOf(batch)}`,
-        'none: they are away already',
+        'none: the agents are already down',
       ),
     ),
     ...canariesFirst(view, ready, size).map((batch) =>
@@ -96,7 +101,7 @@ function batchRoom(view: ClusterView, touched: ReadonlySet<string>): number | Re
   ];
   const refusal = refused(
     'TOO_MANY_UNAVAILABLE',
-    `${reasons.join(', ')}, and max_unavailable allows ${allowed} of ${total} agents to be away`,
+    `${reasons.join(', ')}, and max_unavailable allows ${allowed} of ${total} agents to be unavailable`,
     broken.length === 0
       ? 'Bring them back first, or raise max_unavailable.'
       : 'Fix what failed there first, or raise max_unavailable; then run again.',

@@ -43,23 +43,23 @@ function whyDataWouldBeLost(view: ClusterView): RefusedCluster | undefined {
   if (datastore === 'external' && embedded.length > 0) {
     return refused(
       'DATASTORE_CHANGED',
-      `${listed(hostsOf(embedded))} keep the cluster's data, and the inventory names a database elsewhere: it does not move there by itself`,
-      'Take the datastore endpoint out again. Another kind of datastore needs a new cluster.',
+      `${listed(hostsOf(embedded))} keep the cluster's data, but the inventory sets an external datastore: k3s does not migrate the data`,
+      'Remove the datastore endpoint. Changing the datastore type needs a new cluster.',
     );
   }
   const elsewhere = having('external').filter(({ desired }) => desired.holdsEtcd);
   if (datastore !== 'external' && elsewhere.length > 0 && embedded.length === 0 && !anyAway(view.servers)) {
     return refused(
       'DATASTORE_CHANGED',
-      `the data of ${listed(hostsOf(elsewhere))} is in a database elsewhere, and the inventory no longer names one`,
-      "Name the datastore endpoint again, or restore a snapshot (fleet snapshot restore) if etcd's files were lost.",
+      `the data of ${listed(hostsOf(elsewhere))} is in an external datastore, but the inventory no longer sets one`,
+      "Set the datastore endpoint again, or restore a snapshot (fleet snapshot restore) if etcd's files were lost.",
     );
   }
   if (datastore === 'etcd' && !view.desired.servers.some(({ holdsEtcd }) => holdsEtcd)) {
     return refused(
       'NO_ETCD_SERVER',
       'every server of the inventory has disable-etcd',
-      'Let at least one server hold etcd.',
+      'Remove disable-etcd from at least one server.',
     );
   }
   const dropped = view.servers.find(
@@ -69,8 +69,8 @@ function whyDataWouldBeLost(view: ClusterView): RefusedCluster | undefined {
     dropped &&
     refused(
       'ETCD_DROPPED',
-      `${dropped.host} holds an etcd member, and disable-etcd would leave a dead one behind`,
-      `Take ${dropped.host} out (fleet remove ${dropped.host}), then let it join again without etcd.`,
+      `${dropped.host} is an etcd member, and disable-etcd would leave a dead member in the cluster`,
+      `Run fleet remove ${dropped.host}, then let it rejoin without etcd.`,
       dropped.host,
     )
   );
@@ -86,15 +86,15 @@ function whyNotBegun(view: ClusterView): RefusedCluster | undefined {
   if (steppingDown.length > 0 && (!hasBegun(view) || view.servers.length === 0)) {
     return refused(
       'LAST_SERVER',
-      `${listed(hostsOf(steppingDown))} hold the cluster, the inventory makes agents of them, and no other server that answers has joined`,
-      'Leave them servers, run fleet up so that the new ones join, and make agents of them then.',
+      `the cluster's data is on ${listed(hostsOf(steppingDown))}, which the inventory lists under agents, and no other reachable server has joined`,
+      'Keep them as servers, run fleet up so that the new servers join, then change them to agents.',
     );
   }
   if (hasBegun(view)) return undefined;
   if (view.nodes !== undefined) {
     return refused(
       'CLUSTER_ELSEWHERE',
-      'an API answers, but no server of the inventory that answers holds its data',
+      "an API server responds, but no reachable server in the inventory has the cluster's data",
       'Put the server that runs this cluster into the inventory, or bring it back.',
     );
   }
@@ -108,9 +108,9 @@ function whyNotBegun(view: ClusterView): RefusedCluster | undefined {
   return refused(
     'CLUSTER_MAY_BE_AWAY',
     isShared
-      ? `no host that answers has a cluster, but ${listed(hostsOf(away))} may run one on this database, with another release`
-      : `no host that answers has a cluster, but ${listed(hostsOf(away))} may have one: a new one could be a second`,
-    'Bring them back, or take them out of the inventory; --force-bootstrap if none of them ever was a server of it.',
+      ? `no reachable host has a cluster, but ${listed(hostsOf(away))} may run one on this database, with a different k3s version`
+      : `no reachable host has a cluster, but ${listed(hostsOf(away))} may have one: bootstrapping could create a second cluster`,
+    'Bring them back, or remove them from the inventory. If none of them was ever a server of this cluster, use --force-bootstrap.',
     away[0]?.host,
   );
 }
@@ -120,8 +120,8 @@ function whyAgentsWouldBeLost({ joinedAgents, servers }: ClusterView): RefusedCl
   if (joinedAgents.length === 0) return undefined;
   return refused(
     'CLUSTER_DATA_LOST',
-    `${listed(joinedAgents)} ${joinedAgents.length === 1 ? 'is an agent' : 'are agents'} of a cluster whose data no server has (${listed(hostsOf(servers))}): this would begin a second, empty cluster`,
-    'Bring the cluster back from a snapshot: fleet snapshot restore FILE. To give it up, with the local volumes of the agents: fleet reset, then fleet up.',
+    `${listed(joinedAgents)} ${joinedAgents.length === 1 ? 'is an agent' : 'are agents'} of a cluster whose data no server has (${listed(hostsOf(servers))}): this would create a second, empty cluster`,
+    "Restore the cluster from a snapshot: fleet snapshot restore FILE. To discard it, including the agents' local volumes: fleet reset, then fleet up.",
     servers[0]?.host,
   );
 }

@@ -42,7 +42,7 @@ function restartServers(view: ClusterView, course: Course): RefusedCluster | und
       'start',
       together,
       'an etcd member is not ready without a quorum',
-      'none: the API is down already',
+      'none: the API is already down',
     );
   const rank = (one: NodeView): number =>
     one.seen?.installedRole === undefined ? 2 : Number(isWell(view, one));

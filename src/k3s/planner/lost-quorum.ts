@@ -26,7 +26,7 @@ export function whyNotStart(view: ClusterView, members: Members): readonly NodeV
   if (outside.length > 0 && !starters.some(isStopped)) {
     return refused(
       'LIMIT_ORDER',
-      `no API answers, and ${listed(hostsOf(outside))}, which ${outside.length === 1 ? 'is' : 'are'} stopped, ${outside.length === 1 ? 'is' : 'are'} not among the hosts that this run may work on`,
+      `no API answers, and ${listed(hostsOf(outside))}, which ${outside.length === 1 ? 'is' : 'are'} stopped, ${outside.length === 1 ? 'is' : 'are'} excluded from this run`,
       'Run again, without --limit, so that the servers are started first.',
       outside[0]?.host,
     );
@@ -43,8 +43,8 @@ function whyNotEnough(view: ClusterView, joined: readonly NodeView[]): RefusedCl
   if (holders.length + running.length < quorumOf(known)) {
     return refused(
       'QUORUM_LOST',
-      `etcd has no quorum without ${listed(hostsOf(steppingDown.filter(isStopped)))}, which the inventory makes an agent`,
-      'Leave it a server until the cluster runs again, then make an agent of it.',
+      `etcd has no quorum without ${listed(hostsOf(steppingDown.filter(isStopped)))}, which the inventory lists under agents`,
+      'Keep it as a server until the cluster is running again, then change it to an agent.',
       steppingDown[0]?.host,
     );
   }
@@ -78,7 +78,7 @@ function silent(joined: readonly NodeView[]): RefusedCluster {
     refused(
       'API_SILENT',
       `${listed(hostsOf(joined))} run, none of them is ready, and all would have to be restarted at once`,
-      `Wait and run again; or look at their logs, stop k3s on them (fleet stop) and run fleet up, which starts them with what the inventory says. ${slowHostAdvice}`,
+      `Wait and run again; or check their logs, stop k3s on them (fleet stop) and run fleet up, which starts them with the settings in the inventory. ${slowHostAdvice}`,
     ),
   );
 }

@@ -104,7 +104,7 @@ function whyNotInventory(view: ClusterView): RefusedCluster | undefined {
       return refused(
         'NODE_NAME_TWICE',
         `${other} and ${host} would both be the node ${desired.nodeName}`,
-        'Give each host a host name of its own, or set node-name.',
+        'Give each host a unique host name, or set node-name.',
         host,
       );
     }
@@ -124,8 +124,8 @@ function whyNotReached(view: ClusterView, without: () => ClusterPlan): RefusedCl
   // It may also be locked by another run. Its own error says so.
   return refused(
     'UNREACHABLE',
-    `${listed(hostsOf(away))} ${isOne ? 'takes' : 'take'} no part in this run, and the cluster is not changed without ${isOne ? 'it' : 'them'}`,
-    `Fix what ${isOne ? 'its own error says' : 'their own errors say'}${isRefused(others) ? '.' : `, or continue without ${isOne ? 'it' : 'them'}: fleet up and fleet reboot take --tolerate-down.`}`,
+    `${listed(hostsOf(away))} ${isOne ? 'is' : 'are'} unavailable in this run, and fleet does not change the cluster without ${isOne ? 'it' : 'them'}`,
+    `Fix the ${isOne ? 'error reported for that host' : 'errors reported for those hosts'}${isRefused(others) ? '.' : `, or continue without ${isOne ? 'it' : 'them'}: fleet up and fleet reboot take --tolerate-down.`}`,
     away[0]?.host,
   );
 }
@@ -153,8 +153,8 @@ function whyNotGoOn(view: ClusterView): RefusedCluster | undefined {
     failed &&
     refused(
       'SERVER_FAILED',
-      `work on ${failed.host} failed in this run, so that no other server is touched`,
-      'Look at why it failed, then run again: fleet continues with this server.',
+      `work on ${failed.host} failed in this run, so no other server is changed`,
+      'Fix the cause, then run again: fleet resumes with this server.',
       failed.host,
     )
   );
@@ -189,7 +189,7 @@ function liveWave(view: ClusterView, busy: ReadonlySet<string>): readonly Cluste
     {
       kind: 'live',
       hosts: hostsOf(live),
-      because: 'what changes needs no restart',
+      because: 'the changes need no restart',
       gates: ready.length === 0 ? [] : [{ kind: 'ready', hosts: hostsOf(ready) }],
       disruption: 'none',
     },
@@ -203,7 +203,7 @@ function isThere(view: ClusterView, one: NodeView): boolean {
 function leftOut(view: ClusterView): ClusterWaves['leftOut'] {
   const failed = all(view).filter(({ host }) => view.policy.failed?.includes(host));
   return [
-    ...unreached(view).map(({ host }) => ({ host, because: 'it does not answer' })),
+    ...unreached(view).map(({ host }) => ({ host, because: 'it is unreachable' })),
     ...failed.map(({ host }) => ({ host, because: 'work on it failed earlier in this run' })),
   ];
 }

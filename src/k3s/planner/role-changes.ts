@@ -18,7 +18,7 @@ export function promote(view: ClusterView, course: Course): RefusedCluster | und
       'convert',
       [one],
       `${one.host} is an agent and becomes a server`,
-      `the pods of ${one.host} move away`,
+      `the pods on ${one.host} are evicted`,
     );
   }
   return undefined;
@@ -46,8 +46,8 @@ export function stepDown(
     if (hindrance !== undefined) return quorumAtRisk(one, hindrance);
     course.down(
       one,
-      `${one.host} is a server and becomes an agent: its etcd member is taken out first`,
-      `the pods of ${one.host} move away`,
+      `${one.host} is a server and becomes an agent: its etcd member is removed first`,
+      `the pods on ${one.host} are evicted`,
     );
   }
   return undefined;

@@ -16,8 +16,8 @@ export function withHeld(view: ClusterView, waves: readonly ClusterWave[]): read
   if (opening === undefined || wave === undefined || opening.from <= now) return waves;
   const opens = sayInstant(opening.from, opening.zone);
   const held = {
-    because: `outside the maintenance window (${listed(windows.map(({ text }) => text))}) nothing is done that disturbs ${listed(wave.hosts)}: ${wave.because}`,
-    fix: `The next window opens ${opens} (${timeUntil(opening.from, now)}): run the same command again then, and it continues from here; or do it now: --now.`,
+    because: `outside the maintenance window (${listed(windows.map(({ text }) => text))}) fleet does not disrupt ${listed(wave.hosts)}: ${wave.because}`,
+    fix: `The next window opens ${opens} (${timeUntil(opening.from, now)}): run the same command again then, and the rollout resumes; or use --now.`,
   };
   return waves.map((one) => (one === wave ? { ...wave, held } : one));
 }

@@ -17,8 +17,8 @@ export function whyNotJoin(view: ClusterView, course: Course, joiner: NodeView):
   if (doubtful === undefined) return undefined;
   return refused(
     'MEMBER_NOT_WELL',
-    `the etcd member of ${doubtful.name} does not vote, and etcd accepts no other until it does`,
-    `Bring ${doubtful.name} back, or take it out of the cluster if it is gone for good: fleet remove ${doubtful.name}`,
+    `the etcd member of ${doubtful.name} is not a voting member, and etcd accepts no new member until it is`,
+    `Bring ${doubtful.name} back, or remove it if it is gone for good: fleet remove ${doubtful.name}`,
     joiner.host,
   );
 }
@@ -33,10 +33,7 @@ export function quorumAtRisk(one: NodeView, because: string): RefusedCluster {
 }
 
 export function noApi(one: NodeView): RefusedCluster {
-  return outOfLimit(
-    `${one.host} needs a server that runs, and none of them is among the hosts of this run`,
-    one,
-  );
+  return outOfLimit(`${one.host} needs a running server, and this run includes none`, one);
 }
 
 export function outOfLimit(because: string, one: NodeView): RefusedCluster {

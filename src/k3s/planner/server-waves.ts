@@ -64,7 +64,7 @@ function begin(view: ClusterView, course: Course): RefusedCluster | undefined {
       'start',
       starters,
       `no API answers: ${starters.length === 1 ? `${starters[0]?.host} is` : `${listed(hostsOf(starters))} are`} started${starters.length === 1 ? '' : ' together'} and awaited`,
-      'none: the API is away already',
+      'none: the API is already down',
       view.servers.filter((one) => starters.includes(one) || (hasJoined(view, one) && !isStopped(one))),
     );
     for (const one of view.agents) {
@@ -80,7 +80,7 @@ function begin(view: ClusterView, course: Course): RefusedCluster | undefined {
     'start',
     starters,
     stopped.length === 0
-      ? `${listed(hostsOf(starters))} ${starters.length === 1 ? 'is' : 'are'} not well yet: awaited before another server is touched`
+      ? `${listed(hostsOf(starters))} ${starters.length === 1 ? 'is' : 'are'} not healthy yet: fleet waits before it changes another server`
       : `k3s is stopped on ${listed(hostsOf(stopped))}`,
     'none: the other servers serve meanwhile',
   );
@@ -98,15 +98,15 @@ function bootstrap(view: ClusterView, course: Course): RefusedCluster | undefine
   if (first === undefined) return undefined;
   if (!first.workable) {
     return outOfLimit(
-      `no cluster is there yet, and ${first.host}, which would begin it, is not among the hosts of this run`,
+      `no cluster exists yet, and ${first.host}, which would bootstrap it, is excluded from this run`,
       first,
     );
   }
   if (view.desired.datastore === 'etcd' && !first.desired.holdsEtcd) {
     return refused(
       'NO_ETCD_SERVER',
-      `${first.host} would begin the cluster, and has disable-etcd`,
-      'List a server that holds etcd first.',
+      `${first.host} would bootstrap the cluster, but has disable-etcd`,
+      'List a server without disable-etcd first.',
       first.host,
     );
   }
@@ -233,7 +233,7 @@ export function reasonOf(one: NodeView): { kind: 'upgrade' | 'restart'; because:
   }
   return {
     kind: 'restart',
-    because: target === undefined ? 'the playbook may restart it' : 'what it runs with changes',
+    because: target === undefined ? 'the playbook may restart it' : 'its configuration changes',
   };
 }
 
@@ -244,6 +244,6 @@ export function disruptionOf(course: Course, one: NodeView): string {
   const others = [...course.apis].filter((host) => host !== one.host);
   const members = course.members.has(one.desired.nodeName) ? course.members.size : 0;
   if (restartInterruptsApi(others.length, members))
-    return `${apiAway} for some seconds${members === 2 ? ': with two etcd members each is needed' : ''}`;
+    return `${apiAway} for some seconds${members === 2 ? ': a two-member etcd cluster needs both for its quorum' : ''}`;
   return `the API of ${one.host} is away for some seconds; ${listed(others)} ${others.length === 1 ? 'serves' : 'serve'}`;
 }

@@ -26,8 +26,8 @@ function whyNotBeginWith(view: ClusterView): RefusedCluster | undefined {
     if (target === undefined || !isTooOldToBegin(target)) continue;
     return refused(
       'K3S_VERSION_OLD',
-      `${host} would begin a new cluster with ${target.text}, which lacks what fleet relies on: the oldest release for that is ${oldest}`,
-      `Set k3s_version to a release from ${oldest} to ${newest}, or to stable. Why, and what to do for a cluster that was made with an older one: docs/reference/releases.md`,
+      `${host} would bootstrap a new cluster with ${target.text}, which lacks features that fleet needs: the oldest supported version is ${oldest}`,
+      `Set k3s_version to a version from ${oldest} to ${newest}, or to stable. For the reasons, and for existing older clusters, see docs/reference/releases.md`,
       host,
     );
   }
@@ -45,8 +45,8 @@ function whyNotServers(view: ClusterView): RefusedCluster | undefined {
     if (unknown !== undefined) {
       return refused(
         'VERSION_UNKNOWN',
-        `no API answers and ${unknown.host} does not either, so it is not known whether ${target.text} is too new for it`,
-        'Start the cluster with the release that it runs, or bring that server back; then upgrade.',
+        `the API and ${unknown.host} are unreachable, so fleet cannot check whether ${target.text} is too new for it`,
+        'Start the cluster with its current version, or bring that server back; then upgrade.',
         unknown.host,
       );
     }
@@ -82,10 +82,10 @@ function whyNotBeside(
     isBack ? 'MINOR_DOWNGRADE' : 'MINOR_SKIPPED',
     isBack
       ? `${other.name} runs ${other.version.text}, and ${server.host} would join it with the older ${target.text}`
-      : `${server.host} would run ${target.text} while ${other.name} runs ${other.version.text}: servers may be one minor apart`,
+      : `${server.host} would run ${target.text} while ${other.name} runs ${other.version.text}: servers may be at most one minor version apart`,
     isBack
       ? `Give ${server.host} the version of the others.`
-      : `Bring ${other.name} to v${target.major}.${target.minor - 1} first, or take it out of the cluster.`,
+      : `Upgrade ${other.name} to v${target.major}.${target.minor - 1} first, or remove it from the cluster.`,
     server.host,
   );
 }
@@ -122,8 +122,8 @@ function whyNotNewer(
   if (oldest === undefined || compareVersions(target, oldest.version) <= 0) return undefined;
   return refused(
     'AGENT_NEWER',
-    `${agent.host} would run ${target.text} while the server ${oldest.name} runs ${oldest.version.text}: an agent is never newer than a server`,
-    `Bring ${oldest.name} to ${target.text} first or in the same run, while it is a server; or take it out of the cluster.`,
+    `${agent.host} would run ${target.text} while the server ${oldest.name} runs ${oldest.version.text}: an agent must not be newer than a server`,
+    `Upgrade ${oldest.name} to ${target.text} first or in the same run, while it is a server; or remove it from the cluster.`,
     agent.host,
   );
 }
@@ -148,8 +148,8 @@ function whyNotLeftBehind(agent: NodeView, highest: Running | undefined): Refuse
   if (highest.version.minor - version.minor <= kubeletLag) return undefined;
   return refused(
     'AGENT_TOO_OLD',
-    `${agent.host} runs ${version.text}, more than ${kubeletLag} minors behind the ${highest.version.text} that ${highest.name} is to run`,
-    `Bring ${agent.host} to the version that the servers run now, then upgrade them.`,
+    `${agent.host} runs ${version.text}, more than ${kubeletLag} minor versions behind ${highest.version.text}, the target version of ${highest.name}`,
+    `Upgrade ${agent.host} to the current version of the servers, then upgrade the servers.`,
     agent.host,
   );
 }

@@ -291,7 +291,7 @@ function refusal({ code, because, fix, host }: RefusedCluster): FleetError {
 /** A pause as a plan shows it. */
 function pauseText({ asks, durationMs }: RolloutPause): string {
   const waits = durationMs === undefined ? 'the next run' : lengthText(durationMs);
-  return asks ? `your answer, or ${waits} if nobody can be asked` : `a pause of ${waits}`;
+  return asks ? `your confirmation, or ${waits} without a terminal` : `a pause of ${waits}`;
 }
 
 function lengthText(durationMs: number): string {

@@ -57,7 +57,9 @@ describe("k3s' own add-ons", () => {
       verdict: 'unchanged',
       warning: {
         code: 'ADDON_NOT_RUNNING',
-        message: expect.stringMatching(helps ? /still starting: coredns/ : /do not run: (coredns|traefik): /),
+        message: expect.stringMatching(
+          helps ? /still starting: coredns/ : /are not running: (coredns|traefik): /,
+        ),
       },
     });
   });
@@ -111,7 +113,7 @@ describe("k3s' own add-ons", () => {
       return fact.parse({ ...answer, code: answer.status ?? 1 });
     };
     expect(await plan(await asked())).toMatchObject({
-      warning: { message: 'add-ons of k3s are still starting: coredns' },
+      warning: { message: 'k3s add-ons are still starting: coredns' },
     });
     const before = Date.now() / 1000 - 90;
     utimesSync(join(folder, 'tls/server-ca.crt'), before, before);

@@ -238,7 +238,7 @@ describe('ufw', () => {
       "ufw route allow from any to 10.99.0.0/16 comment 'fleet-k3s pods'",
     ]);
     expect(await agent({ cluster_cidr: 'pods' })).toEqual([
-      'refuse: pods in the CIDR of the cluster or its services is not a network',
+      'refuse: pods in cluster-cidr or service-cidr is not a valid CIDR',
     ]);
   });
 
@@ -299,7 +299,9 @@ describe('ufw', () => {
     expect(unheard.join('\n')).not.toContain('delete');
     // A rule of others that blocks a port stays, with a warning.
     const denied = planOn(host, { ufw: ufwWith(['deny 6443/tcp', ...own]) });
-    expect(denied.because).toContain('warning: rules of others still block 6443/tcp (API) from any');
+    expect(denied.because).toContain(
+      'warning: rules that fleet does not manage still block 6443/tcp (API) from any',
+    );
   });
 
   test("absent removes only fleet's rules", async () => {

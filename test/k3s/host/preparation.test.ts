@@ -115,7 +115,13 @@ describe('clock', () => {
   const time = (active: string[], installed: string[], guest = false) => ({ active, installed, guest });
   test.each([
     ['what runs is left alone', time(['ntpd'], ['ntpd']), has('dnf'), 'ntpd runs', []],
-    ['a container', time([], [], true), has('apt'), 'its clock is set by the machine that it runs on', []],
+    [
+      'a container',
+      time([], [], true),
+      has('apt'),
+      'the host is a guest and uses the clock of the underlying machine',
+      [],
+    ],
     [
       'installed',
       time([], ['chronyd']),
@@ -247,7 +253,7 @@ describe('names', () => {
     expect((await rename('absent', 'other')).verdict).toBe('change');
     expect((await rename('active', 's1')).verdict).toBe('unchanged');
     expect(await rename('active', 'other')).toMatchObject({
-      because: 'it is already the node s1 and would join as another one if it were called other',
+      because: 'the host is already the node s1 and would join as a different node if renamed to other',
     });
     expect((await rename('active', 'other', { server_config_yaml: 'node-name: s1\n' })).verdict).toBe(
       'change',

@@ -99,7 +99,7 @@ describe('AppArmor', () => {
       'off',
       { enabled: false, parser: false },
       has('apt'),
-      ['unchanged: AppArmor is off, or belongs to the machine outside of this container'],
+      ['unchanged: AppArmor is disabled, or managed by the container host'],
     ],
     [
       'with its parser',

@@ -114,7 +114,7 @@ test('two possible addresses are refused', async () => {
   expect(await told(unclear)).toMatchObject({
     verdict: 'refuse',
     because:
-      'it reaches the other nodes from several addresses: 203.0.113.7 (eth0) and 10.0.1.1 (eth1). fleet cannot tell which one to use',
+      'the host reaches the other nodes from several addresses: 203.0.113.7 (eth0) and 10.0.1.1 (eth1). fleet cannot choose a node IP',
   });
 });
 

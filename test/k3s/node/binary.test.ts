@@ -94,7 +94,7 @@ describe('the binary', () => {
     [
       'older',
       { version: 'v1.33.1+k3s1', data: member },
-      /v1\.33\.1\+k3s1 is installed, v1\.33\.4\+k3s1 is wanted/,
+      /v1\.33\.1\+k3s1 is installed, the desired version is v1\.33\.4\+k3s1/,
       `${release}/k3s`,
     ],
     ['one k3s release older', { version: 'v1.33.4+k3s0' }, /\+k3s0 is installed/, `${release}/k3s`],

@@ -297,7 +297,7 @@ describe('an existing installation', () => {
     [
       'another token than the cluster has',
       { nodes: { vars: { token: 'another' } }, there: installed('server', {}), servers: servers(live) },
-      /not the one that the cluster has/,
+      /does not match the cluster token/,
       /fleet rotate token/,
     ],
     [
@@ -308,7 +308,7 @@ describe('an existing installation', () => {
         there: nothing('agent'),
         servers: servers(live),
       },
-      /not the one that the cluster has/,
+      /does not match the cluster token/,
       /token/,
     ],
     [

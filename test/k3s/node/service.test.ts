@@ -287,17 +287,22 @@ describe('waiting for the start', () => {
       undefined,
     ],
     ['on its way', said('Waiting for etcd'), /^it is activating: Waiting for etcd$/, undefined],
-    ['up, but about to end', { state: 'active', ending: flag }, /^it ended /, /it ended: apiserver exited/],
+    [
+      'up, but about to end',
+      { state: 'active', ending: flag },
+      /^k3s exited /,
+      /k3s exited: apiserver exited/,
+    ],
     [
       'ended by an unknown flag',
       { ending: flag },
-      /^it ended \(likely: k3s does not understand its config or arguments\)$/,
+      /^k3s exited \(likely: k3s does not understand its config or arguments\)$/,
       /--x \(likely: .*extra_server_args/,
     ],
     [
       'ending as the process before it did, whose log it still is',
       { invocation: 'before', ending: flag },
-      /^it ended/,
+      /^k3s exited/,
       undefined,
     ],
     [
@@ -311,29 +316,34 @@ describe('waiting for the start', () => {
       'ended by it twice',
       { restarts: 1, earlier: [taken], ending: taken },
       /uses a port/,
-      /it ended: preparing server: .*already in use/,
+      /k3s exited: preparing server: .*already in use/,
     ],
     [
       'ended twice for other reasons',
       { restarts: 1, earlier: [taken], ending: 'panic: x' },
-      /it ended: panic: x/,
+      /k3s exited: panic: x/,
       undefined,
     ],
     [
       'ending for ever other reasons',
       { restarts: 8, earlier: [...'abcdefgh'] },
       /it is activating/,
-      /it ended: h/,
+      /k3s exited: h/,
     ],
     ['joining after another', { restarts: 2, earlier: [learners, learners] }, /it is activating/, undefined],
-    ['given up by systemd', { state: 'failed', ending: 'x' }, /it ended: x/, /it ended: x/],
+    ['given up by systemd', { state: 'failed', ending: 'x' }, /k3s exited: x/, /k3s exited: x/],
     [
       'refused',
       said(refused),
       /^it is activating \(likely: the CA of the server is not the one in the token\)$/,
       undefined,
     ],
-    ['refused again and again', said(refused, 5), /the CA of the server/, /it repeats: Failed to validate/],
+    [
+      'refused again and again',
+      said(refused, 5),
+      /the CA of the server/,
+      /k3s keeps logging: Failed to validate/,
+    ],
     [
       'joining through a server that is starting',
       said(
@@ -364,7 +374,7 @@ describe('waiting for the start', () => {
     const first = start({ restarts: 3, earlier });
     expect(hopeless?.(start({ restarts: 3, earlier, ending: taken }), first)).toBeUndefined();
     expect(hopeless?.(start({ restarts: 4, earlier: [...earlier, taken], ending: taken }), first)).toMatch(
-      /it ended/,
+      /k3s exited/,
     );
   });
 });
@@ -478,8 +488,8 @@ describe('ready', () => {
       /not reported since/,
     ],
     ['runs on a kernel that tells no boot id', since100, { at: 101, bootId: '' }, true],
-    ['was stopped a moment ago', stopped, { at: 99, bootId: 'b2' }, /its k3s is inactive/],
-    ['is starting', { ...since100, state: 'activating' }, { at: 101, bootId: 'b2' }, /its k3s is activating/],
+    ['was stopped a moment ago', stopped, { at: 99, bootId: 'b2' }, /^k3s is inactive/],
+    ['is starting', { ...since100, state: 'activating' }, { at: 101, bootId: 'b2' }, /^k3s is activating/],
   ])('a node that the API calls Ready and that %s', async (_what, service, reported, because) => {
     const observed = new Map([['s1', api(node('s1', { reported }))]]);
     const decision = await plan(observed, 's1', {}, service);

@@ -847,7 +847,7 @@ describe('a plan', () => {
     const plan = planned(situation);
     expect(plan).toMatchObject({
       verdict: 'waves',
-      leftOut: [{ host: 'a3', because: 'it does not answer' }],
+      leftOut: [{ host: 'a3', because: 'it is unreachable' }],
       strangers: ['laptop'],
     });
     if (plan.verdict !== 'waves') return;

@@ -327,7 +327,10 @@ describe('what is to be done', () => {
     );
     expect([first, last?.map(({ host }) => host)]).toEqual([[], ['s2']]);
     const holds = (node: Partial<K3sNode>) => last?.[0]?.wait.holds({ nodes: [nodeOf(node)] });
-    expect([holds(unreported), holds(member('s2'))]).toEqual(['it does so every 15 s', true]);
+    expect([holds(unreported), holds(member('s2'))]).toEqual([
+      'the etcd leader reports members every 15 s',
+      true,
+    ]);
     // Only its own API shows that it votes.
     const silent = await decided({ ...situation, hosts: { ...situation.hosts, s2: { silent: true } } });
     expect(wavesIn(silent)[0]).toBe('start s2');
@@ -472,7 +475,7 @@ describe('when it may be done', () => {
     ]);
     expect(waves.map(({ awaits }) => awaits.at(-1))).toEqual([
       'a pause of 10 min',
-      'your answer, or the next run if nobody can be asked',
+      'your confirmation, or the next run without a terminal',
       'a1 Ready',
     ]);
   });
@@ -515,7 +518,7 @@ describe('what is waited for after a wave', () => {
     expect(observed('active')).toMatch(/not reported yet/);
     expect(observed('active', true)).toBe(true);
     // The API still calls it Ready.
-    expect(observed('failed', true)).toBe('its k3s is failed');
+    expect(observed('failed', true)).toBe('k3s is failed');
   });
 });
 

@@ -77,7 +77,7 @@ if read -r line; then echo "=started $line"; fi < /proc/cmdline; true`,
 export function parseCgroupBoot(answer: Answer): CgroupBoot {
   const [memory = '', ...rest] = answer.stdout.split('\n');
   if (memory !== 'yes' && memory !== 'no')
-    throw new Error(`unknown answer ${JSON.stringify(answer.stdout + answer.stderr)}`);
+    throw new Error(`unexpected output ${JSON.stringify(answer.stdout + answer.stderr)}`);
   const at = rest.findIndex((line) => line.startsWith('=file '));
   const end = rest.findIndex((line, index) => index > at && line.startsWith('='));
   const text = at < 0 ? [] : rest.slice(at + 1, end < 0 ? undefined : end);

@@ -23,10 +23,10 @@ export function whyNotReady(
   process: OwnProcess | undefined,
   withoutNetwork = false,
 ): string | undefined {
-  if (process !== undefined && process.state !== 'active') return `its k3s is ${process.state}`;
-  if (found === undefined) return 'it is not registered';
+  if (process !== undefined && process.state !== 'active') return `k3s is ${process.state}`;
+  if (found === undefined) return 'the node is not registered';
   const started = process?.started;
-  if (started !== undefined && isOlder(found, started)) return 'it has not reported since k3s started';
+  if (started !== undefined && isOlder(found, started)) return 'the node has not reported since k3s started';
   if (!found.ready && !withoutNetwork) return `NotReady${found.readyMessage && `: ${found.readyMessage}`}`;
   return undefined;
 }
