@@ -1,5 +1,5 @@
-# Reboots one node: its pods move to other nodes first, as before an upgrade, and it takes pods again once it is ready. The variable
-# `drain` can switch that off. With `reboot_if_needed` only a host that waits for a reboot does so.
+# Reboots one node: its pods move to other nodes first, as before an upgrade, and it is uncordoned once it is ready. The variable
+# `drain` can switch that off. With `reboot_if_needed` only hosts with a pending reboot are rebooted.
 
 - name: Look for a pending reboot
   reboot_needed:

@@ -1,5 +1,5 @@
-# `fleet remove HOST…`. `leaving` are the hosts that answer, and `gone` the nodes whose hosts do not. `staying` are the remaining
-# servers that answer, and `speaker` is one of them. `gone` comes first, because dead members endanger the quorum of etcd.
+# `fleet remove HOST…`. `leaving` are the reachable hosts, and `gone` the nodes whose hosts are unreachable. `staying` are the remaining
+# reachable servers, and `speaker` is one of them. `gone` comes first, because dead members endanger the quorum of etcd.
 
 - name: Nodes whose hosts do not answer
   hosts: "{{ speaker }}"

@@ -6,7 +6,7 @@
   gather_facts: false
   become: true
   steps:
-    # The last play recognizes the context of the cluster by it.
+    # The last play identifies the cluster's kubeconfig context by its CA.
     - name: Read the authority of the cluster
       k3s_cluster_authority:
       register: cluster
@@ -26,7 +26,7 @@
   steps:
     - import: uninstall.yml
 
-# Last, and not at all if a server failed: until then the context leads to what is left of the cluster.
+# Last, and not at all if a server failed: until then the context is needed to reach the remaining servers.
 - name: kubectl on this machine
   hosts: "{{ server_group | default('server') }}"
   gather_facts: false

@@ -1,5 +1,5 @@
 # `fleet restart`: one server at a time, each only after the last is ready and votes again; then the agents, `agent_batch` of them
-# at a time. With `rollout_in_place` the planner takes each node as it is, and the first failure ends the run.
+# at a time. With `rollout_in_place` no node joins or changes its version, and the first failure ends the run.
 
 - name: Servers and agents
   hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"

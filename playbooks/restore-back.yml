@@ -1,5 +1,5 @@
 # `fleet snapshot restore --back`: undoes a restore that failed before etcd was reset. `restore_target` is its server. With
-# `restore_lost` there was no cluster before, and a start of k3s would begin a new one.
+# `restore_lost` there was no cluster before, and a start of k3s would bootstrap a new one.
 
 - name: Earlier databases
   hosts: "{{ server_group | default('server') }}"

@@ -1,4 +1,4 @@
-# `fleet snapshot restore`. Databases are moved aside and reported, never deleted. After an interruption the next run continues.
+# `fleet snapshot restore`. Databases are moved aside and reported, never deleted. After an interruption the next run resumes.
 # `restore_target` is the server that restores the snapshot, and `restore_stamp` is part of the names of moved databases.
 # `restore_sqlite` says that the cluster is a single server on SQLite, whose snapshots fleet restores itself. `restore_lost` says that no
 # server has data of the cluster, and `restore_installs` that the target has no k3s.
@@ -37,7 +37,7 @@
       k3s_restore_unpacked:
         snapshot: "{{ restore_snapshot }}"
         token: "{{ restore_token | default(omit) }}"
-    # k3s does not start before it has the snapshot: it would begin a new cluster, which the agents would find.
+    # k3s does not start before it has the snapshot: it would bootstrap a new cluster, which the agents would try to join.
     - name: Install k3s on the new server
       when: restore_installs | default(false)
       block:

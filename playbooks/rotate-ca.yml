@@ -1,7 +1,7 @@
-# `fleet rotate ca`: loads new authorities into the datastore on the server `rotate_on`, then restarts the servers one at a time,
-# then the agents. The authorities are signed by the old ones, or come from the folder `rotate_ca_path`. The token has a hash of the
-# authority, so every server gets the new token before the first restart, and agents before their own. After an interruption the
-# next run uses the same authorities.
+# `fleet rotate ca`: loads new CAs into the datastore on the server `rotate_on`, then restarts the servers one at a time,
+# then the agents. The CAs are signed by the old ones, or come from the directory `rotate_ca_path`. The token has a hash of the
+# CA, so every server gets the new token before the first restart, and agents before their own. After an interruption the
+# next run uses the same CAs.
 
 - name: Checks
   hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
@@ -39,7 +39,7 @@
       k3s_ca_rotation:
         path: "{{ rotate_ca_path | default(omit) }}"
 
-# A server can end by itself while another one restarts ("leaderelection lost"). With the old token it could not start again, and
+# A server can exit while another one restarts ("leaderelection lost"). With the old token it could not start again, and
 # without a quorum neither could the others.
 - name: Every server has the new token before the first restart
   hosts: "{{ server_group | default('server') }}"

@@ -25,7 +25,7 @@
     - name: k3s makes a new token
       k3s_token_rotation:
 
-# A server can end by itself while another one restarts ("leaderelection lost"). With the old token it could not start again, and
+# A server can exit while another one restarts ("leaderelection lost"). With the old token it could not start again, and
 # without a quorum neither could the others.
 - name: Every server has the new token before the first restart
   hosts: "{{ server_group | default('server') }}"

@@ -1,4 +1,4 @@
-# One node, after a rotation of the cluster's token or authorities.
+# One node, after a rotation of the cluster's token or CAs.
 
 - name: Use the cluster's token
   k3s_token_held:

@@ -75,7 +75,7 @@
     - name: Container images
       k3s_images:
 
-# On a new server this, too, fits into the time in which k3s unpacks itself.
+# On a new server this play also runs while k3s unpacks itself.
 - name: Scheduled snapshots
   hosts: "{{ server_group | default('server') }}"
   gather_facts: false
@@ -94,7 +94,7 @@
   steps:
     - import: k3s.yml
 
-# First what asks the cluster: it has just answered, and what changes files on the nodes makes fleet ask again.
+# Tasks that query the API come first: its facts are still fresh, and changing files on the nodes invalidates them.
 - name: Nodes
   hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
   gather_facts: false
@@ -102,7 +102,7 @@
   steps:
     - name: Labels and taints
       k3s_node_labels:
-    # They are reported, or removed with `fleet up --prune`.
+    # Unmanaged nodes are reported, or removed with `fleet up --prune`.
     - name: Nodes that are missing from the inventory
       k3s_strangers:
         prune: "{{ prune_nodes | default(false) }}"
@@ -127,7 +127,7 @@
     - name: Scheduled snapshots of SQLite
       k3s_snapshot_schedule:
 
-# Only clients use it, so that it comes after the nodes. A host that is no server any more leaves it.
+# Only clients use the virtual IP, so it is set up after the nodes. It is removed from hosts that are no longer servers.
 - name: Virtual address of the API
   hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
   gather_facts: false
@@ -155,7 +155,7 @@
     - name: Objects of own manifests
       k3s_applied_manifests:
       run_once: true
-    # A warning names those that do not run. To wait for them, add `wait: true`.
+    # A warning names the add-ons that are not running. To wait for them, add `wait: true`.
     - name: Check k3s' own add-ons
       k3s_addons:
       run_once: true

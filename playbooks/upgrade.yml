@@ -1,4 +1,4 @@
-# `fleet upgrade`: checks the cluster, then runs the same plays as `fleet up` with the new release.
+# `fleet upgrade`: checks the cluster, then runs the same plays as `fleet up` with the new version.
 
 - name: Checks before the upgrade
   hosts: "{{ server_group | default('server') }}"

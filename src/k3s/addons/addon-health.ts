@@ -1,19 +1,19 @@
 import { brief } from '../node/start-failure.ts';
 import type { AddonPod, AddonPods } from './addon-pods.ts';
 
-/** An enabled add-on of k3s that does not run. */
+/** An enabled k3s add-on that is not running. */
 export interface AddonProblem {
   readonly addon: string;
   readonly because: string;
   readonly pod?: AddonPod;
 }
 
-/** A pod that waits for an image or crashes so long after its creation is taken for one that cannot start. */
+/** Age after which a pod that cannot pull its image or keeps crashing counts as stuck. */
 const stuckAfterS = 45;
-/** The same for a pod that is only slow. */
+/** Age after which a pod that is only slow counts as stuck. */
 const lateAfterS = 600;
 
-/** @param withoutCharts nobody in the cluster installs HelmCharts, as Traefik is one */
+/** @param withoutCharts the Helm controller is disabled, so charts such as Traefik are never installed */
 export function addonProblems(observed: AddonPods, withoutCharts: boolean): readonly AddonProblem[] {
   if (observed.kind !== 'seen') return [];
   return observed.enabled.flatMap((addon) => {
@@ -28,7 +28,7 @@ function problemOf(
   withoutCharts: boolean,
 ): Omit<AddonProblem, 'addon'> | undefined {
   const deployment = deployments.get(addon);
-  // The settings of a chart can give its Deployment another name or kind, so that only its own pods count.
+  // Chart values can rename the Deployment or change its kind, so only the chart's pods are checked.
   const isChart = charts.has(addon);
   if (isChart && withoutCharts) return undefined;
   if (!isChart) {

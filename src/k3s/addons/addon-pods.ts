@@ -15,7 +15,7 @@ import {
 import { lastError } from '../facts/last-error.ts';
 import { binaryPath } from '../rules/paths.ts';
 
-/** Add-ons of k3s with pods, by the file or folder in `server/manifests`. */
+/** k3s add-ons that have pods, by their file or directory in `server/manifests`. */
 const addonsWithPods: Readonly<Record<string, string>> = {
   'coredns.yaml': 'coredns',
   'local-storage.yaml': 'local-path-provisioner',
@@ -28,28 +28,27 @@ export interface AddonPod {
   readonly phase: string;
   readonly isReady: boolean;
   readonly ageS: number;
-  /** Why a container waits (`ImagePullBackOff`) or no node takes the pod (`Unschedulable`); empty if nothing is wrong. */
+  /** Why a container waits (`ImagePullBackOff`) or the pod is not scheduled (`Unschedulable`); empty if nothing is wrong. */
   readonly reason: string;
   readonly message: string;
 }
 
-/** The state of k3s' own add-ons. */
 export type AddonPods =
-  /** They were seen to run since this release was installed, and are not looked at again. */
+  /** The add-ons have run since this version was installed, and are not checked again. */
   | { readonly kind: 'ran' }
   | { readonly kind: 'unavailable'; readonly because: string }
   | {
       readonly kind: 'seen';
       /** Names in `addonsWithPods` whose files exist. */
       readonly enabled: readonly string[];
-      /** Wanted and available replicas, by name of the Deployment. */
+      /** Desired and available replicas, by Deployment name. */
       readonly deployments: ReadonlyMap<string, { readonly wanted: number; readonly available: number }>;
-      /** HelmCharts whose installation has begun. */
+      /** By HelmChart name: whether its install job exists. */
       readonly charts: ReadonlyMap<string, boolean>;
       readonly pods: readonly AddonPod[];
     };
 
-/** Disappears at a reboot. A newer binary of k3s brings newer add-ons. */
+/** Cleared by a reboot. Outdated once the k3s binary is newer, because that ships newer add-ons. */
 export const addonsRanMark = '/run/k3s/fleet-addons-ran';
 
 const waiting = (part: string) =>
@@ -78,8 +77,7 @@ const items = new ObjectTable(
 
 /**
  * @param folder `server/manifests`
- * @param evenIfNew also asks a cluster that has begun within the last minute, whose add-ons are starting anyway: kubectl takes up to a
- * second there
+ * @param evenIfNew also queries a cluster under a minute old, where add-ons are still starting and kubectl takes up to a second
  */
 export function addonPods(folder: string, evenIfNew = true): Fact<AddonPods> {
   return {
@@ -101,7 +99,7 @@ ${kubectlGet('deployments.apps,pods,helmcharts.helm.cattle.io')} -n kube-system 
 }
 
 /**
- * k3s 1.36 writes the files of disabled add-ons at each start too, and deletes them in its first pass over the folder.
+ * k3s 1.36 writes the files of disabled add-ons at each start too, and deletes them in its first pass over the directory.
  * @param disabled the components in k3s' setting `disable`
  */
 export function withoutDisabled(addons: AddonPods, disabled: readonly string[]): AddonPods {

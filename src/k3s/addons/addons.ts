@@ -23,8 +23,8 @@ interface Observed {
 }
 
 /**
- * Runs on one server of the cluster: `run_once`. Pods that do not run are no failure, because the cause may be outside of the cluster
- * (a registry, a network plugin to be installed later).
+ * Runs on one server of the cluster: `run_once`. Pods that are not running do not fail the step, because the cause may be outside
+ * the cluster (a registry, a network plugin to be installed later).
  */
 export const k3sAddonsStep = defineStep<typeof args, Observed>({
   name: 'k3s_addons',
@@ -34,7 +34,7 @@ export const k3sAddonsStep = defineStep<typeof args, Observed>({
   args,
   examples: ['- k3s_addons: {wait: true}\n  run_once: true\n', '- k3s_addons:\n  run_once: true\n'],
   look: (args, host) => ({
-    // A plan comes later than the start of the cluster: `fleet status` is where a person looks whether they run.
+    // Check mode queries a new cluster too: `fleet status` is how users check the add-ons right after the installation.
     addons: ask(
       addonPods(manifestsFolder(host), args.wait === true || host.vars.get('ansible_check_mode') === true),
     ),
@@ -86,7 +86,7 @@ export const k3sAddonsStep = defineStep<typeof args, Observed>({
   },
 });
 
-/** Ends without an error, because a later step says what does not run. */
+/** Never fails: a later step reports the add-ons that are not running. */
 function addonsWait(
   host: HostView,
   seconds: number,
@@ -102,7 +102,7 @@ function addonsWait(
       if (now.kind === 'unavailable') return Date.now() > end || now.because;
       return Date.now() > end || !problems.some(mayRecover) || saidOf(problems);
     },
-    // The end above comes first.
+    // A backstop: the deadline in `holds` expires first.
     deadlineMs: (seconds + 60) * 1000,
     everyMs: 1000,
   });

@@ -47,13 +47,13 @@ const args = argumentsOf([], {
 
 interface Observed {
   readonly own: VipService;
-  /** Of all servers that share the addresses. */
+  /** By server, for all servers that share the virtual IPs. */
   readonly networks: ReadonlyMap<string, VipNetwork | undefined>;
 }
 
 /**
- * keepalived and not kube-vip: that needs a lease in the API, so that a cluster without a quorum has no address either, and a server whose
- * API was stopped may keep it.
+ * Uses keepalived because kube-vip needs a Lease in the API: with kube-vip a cluster without quorum has no virtual IP, and a
+ * server whose API has stopped may keep the IP.
  */
 export const k3sApiVipStep = defineStep<typeof args, Observed>({
   name: 'k3s_api_vip',
@@ -105,7 +105,7 @@ function desiredOf(
   return role === 'server' && state !== 'absent' ? settings.apiVip.map(normalAddresses) : [];
 }
 
-/** Why keepalived cannot run here. `fleet check` has said so before. */
+/** Why keepalived cannot run here. `fleet check` reports the same problems earlier. */
 function hindranceOf({ init, program }: VipService): Refuse | undefined {
   if (init !== 'systemd')
     return refuse(
@@ -117,7 +117,7 @@ function hindranceOf({ init, program }: VipService): Refuse | undefined {
     : undefined;
 }
 
-/** The addresses of the other servers. Of those that do not answer, the ones that were written before, or else that of the inventory. */
+/** The addresses of the other servers. Unreachable servers keep their previously configured address, or else get the inventory's. */
 function peersOf(
   node: K3sNodeView,
   host: HostView,
@@ -189,7 +189,7 @@ if systemctl is-active --quiet k3s.service; then systemctl restart ${servingUnit
 touch ${vipLoadedMark}`,
 };
 
-/** The server that has the address keeps it. */
+/** A reload does not move the virtual IP. */
 const reload: Action = {
   kind: 'run',
   what: 'let keepalived read its settings',
@@ -219,8 +219,8 @@ function without(own: VipService): Plan<Observed> {
         kind: 'run',
         what: 'stop keepalived for the virtual address, and remove its files',
         danger: 'none',
-        // The file of the second unit goes first, because the first unit starts the second when it ends. A keepalived that has just started
-        // misses the signal to end, is killed after five seconds, and leaves its address on the host.
+        // The spare unit is removed first, because the serving unit starts it on exit. A keepalived that has just started
+        // misses SIGTERM, is killed after five seconds, and leaves the virtual IP on the host.
         script: sh`PATH=$PATH:/usr/sbin:/sbin
 systemctl disable --quiet ${servingUnit} ${spareUnit} 2> /dev/null
 rm -f ${`${unitFolder}/${spareUnit}`}
@@ -243,7 +243,7 @@ systemctl reset-failed ${servingUnit} ${spareUnit} 2> /dev/null; true`,
   );
 }
 
-/** Clusters of techno-tim's playbook have it. Two programs that manage one address would take it from each other. */
+/** Clusters from techno-tim's playbook run kube-vip. Two programs that manage one virtual IP would compete for it. */
 function managedByKubeVip(
   { servers }: K3sNodeView,
   host: HostView,

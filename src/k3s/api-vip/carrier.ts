@@ -3,8 +3,7 @@ import { normalAddresses } from '../rules/cidr.ts';
 import type { NetworkAddress } from './facts/vip-network.ts';
 
 /**
- * The address of a server whose network a virtual address belongs to: its interface gets the virtual address, and the servers agree
- * through these addresses on who has it.
+ * The server's address in the subnet of a virtual IP. Its interface gets the virtual IP, and VRRP runs between these addresses.
  * @param preferred the address at which other nodes reach the server, if it has several in that network
  */
 export function carrierOf(
@@ -16,7 +15,7 @@ export function carrierOf(
   if (desired === undefined) return undefined;
   const inside = addresses.filter(({ address, prefix }) => {
     const network = parseNetwork(`${address}/${prefix}`);
-    // A /32 is itself a virtual address, or stands alone in the network of a cloud.
+    // A /32 is either a virtual IP itself, or a cloud address without a subnet.
     return network !== undefined && prefix < (network.version === 4 ? 32 : 128) && contains(network, desired);
   });
   return inside.find(({ address }) => address === normalAddresses(preferred)) ?? inside[0];

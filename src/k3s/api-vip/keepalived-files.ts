@@ -2,22 +2,22 @@ import { isIPv6 } from 'node:net';
 import { parseNetwork } from '../../core/ip.ts';
 import { spareUnit, vipConfigPath } from '../facts/keepalived.ts';
 
-/** One virtual address on one server. */
+/** One virtual IP on one server. */
 export interface VipInstance {
   readonly virtual: string;
   readonly interface: string;
   /** The server's own address in the same network. */
   readonly source: string;
-  /** Those of the other servers. */
+  /** The other servers' addresses in that network. */
   readonly peers: readonly string[];
 }
 
-/** Chooses the lines of the settings that begin with `@fleet_serving`. */
+/** keepalived's config id: enables the lines that begin with `@fleet_serving`. */
 const serving = 'fleet_serving';
 
 /**
- * All servers that serve the API have the same priority: so the address moves only if its server fails, and not back when that returns. The
- * messages go only to the other servers, because networks often drop multicast, and other routers may use the same number.
+ * All servers with a working API have the same priority, so the virtual IP moves only on failure and does not fail back. VRRP is
+ * unicast, because networks often drop multicast and other routers may use the same router id.
  */
 export function vipConfig(instances: readonly VipInstance[]): string {
   const blocks = instances.map(({ virtual, source, peers, interface: name }) => {
@@ -52,10 +52,11 @@ ${blocks.join('')}`;
 }
 
 /**
- * Marks an IPv4 address as deprecated, as keepalived itself does only for IPv6. Otherwise flannel prefers it to a leased address for its
- * tunnel, and the pods of the server are cut off when it moves.
+ * Marks an IPv4 address as deprecated, as keepalived itself does only for IPv6. Otherwise flannel prefers it to a leased address
+ * for its tunnel, and the pods of the server are cut off when it moves.
  *
- * If keepalived has just given the address away, `change` creates it again. Only then does it get the scope, by which `flush` finds it.
+ * If keepalived has just released the address, `change` recreates it. Only a recreated address gets host scope, so `flush`
+ * removes exactly that case.
  * @see compareAddrs in pkg/ip/iface.go of https://github.com/flannel-io/flannel
  */
 function deprecation(virtual: string, device: string): string {
@@ -67,7 +68,7 @@ function routerId(virtual: string): number {
   return Number((parseNetwork(virtual)?.value ?? 0n) % 255n) + 1;
 }
 
-/** Whether two settings put the same address on the same interface in the same way: then keepalived reads the new ones without giving it away. */
+/** Whether two configurations assign the same virtual IPs in the same way, so that keepalived can reload without releasing them. */
 export function haveSameAddresses(one: string, other: string): boolean {
   const places = (text: string): string =>
     text
@@ -77,7 +78,7 @@ export function haveSameAddresses(one: string, other: string): boolean {
   return places(one) === places(other);
 }
 
-/** The virtual addresses in settings that were written before, each with its interface. */
+/** The virtual IPs in an existing keepalived configuration. */
 export function addressesIn(
   config: string,
 ): readonly { readonly address: string; readonly device: string }[] {
@@ -88,12 +89,11 @@ export function addressesIn(
   });
 }
 
-/** Whether settings that were written before have this virtual address. */
 export function hasVirtualAddress(config: string | undefined, virtual: string): boolean {
   return addressesIn(config ?? '').some(({ address }) => address.startsWith(`${virtual}/`));
 }
 
-/** The addresses of the other servers in settings that were written before, by virtual address. */
+/** The unicast peers of a virtual IP in an existing keepalived configuration. */
 export function peersIn(config: string, virtual: string): readonly string[] {
   const block = config.split(/^vrrp_instance /m).find((one) => one.includes(` ${virtual}/`));
   const [, peers = ''] = /unicast_peer \{([^}]*)\}/.exec(block ?? '') ?? [];
@@ -101,8 +101,8 @@ export function peersIn(config: string, virtual: string): readonly string[] {
 }
 
 /**
- * While k3s serves the API, systemd runs keepalived with the high priority. It ends with k3s, and before a planned stop of k3s, which hands
- * the address over at once. The second unit then takes part with the low priority.
+ * While k3s serves the API, the serving unit runs keepalived with high priority. It stops with k3s, and before a planned stop, so
+ * the virtual IP fails over at once. The spare unit then runs with low priority.
  */
 export function vipUnits(program: string): { readonly serving: string; readonly spare: string } {
   const start = (id: string): string =>

@@ -16,7 +16,7 @@ interface Observed {
 
 const lacksKeepalived = sh`! PATH=$PATH:/usr/sbin:/sbin command -v keepalived > /dev/null`;
 
-/** Before k3s is changed, so that a missing package stops the run while nothing has happened yet. */
+/** Runs before k3s is changed, so that a missing package stops the run early. */
 export const k3sKeepalivedStep = nodeStep<Observed>({
   name: 'k3s_keepalived',
   summary: 'keepalived is installed on servers that share a virtual IP (api_vip).',

@@ -9,7 +9,7 @@ interface Observed {
   readonly held: ReadonlyMap<string, readonly string[] | undefined>;
 }
 
-/** A new group of servers waits 4 s for an older one before one of them takes the address. */
+/** New keepalived instances wait 4 s for an existing master before they elect one. */
 const electedWithinMs = 20_000;
 
 /** Runs on one host of the cluster: `run_once`. */

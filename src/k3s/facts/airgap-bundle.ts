@@ -5,7 +5,7 @@ import { whyFailed } from '../../core/system-failure.ts';
 import { selinuxTargets } from '../rules/selinux-source.ts';
 import { schemaProblem } from './schema-fault.ts';
 
-/** The list of files in a bundle. It is written last, so a folder with a list is complete. */
+/** The bundle index. It is written last, so a directory that has one is complete. */
 export const bundleListName = 'bundle.json';
 
 const sha256 = Type.String({ pattern: '^[0-9a-f]{64}$', description: 'In hexadecimal.' });
@@ -94,12 +94,12 @@ export function airgapBundleJsonSchema(): object {
   };
 }
 
-/** Whether only `fleet airgap pull` writes to this place, so that the list must name the file. */
+/** Whether only `fleet airgap pull` writes to this path, so that the index must list the file. */
 export function isBundlesOwn(path: string): boolean {
   return /^(v\d|selinux\/)/.test(path);
 }
 
-/** @throws FleetError AIRGAP_BUNDLE with the first fault */
+/** @throws FleetError AIRGAP_BUNDLE with the first problem */
 export function parseBundle(text: string, path: string): AirgapBundle {
   const wrong = (reason: string): FleetError =>
     new FleetError({

@@ -9,7 +9,7 @@ export function isRemote(source: ChartSource): source is RemoteChart {
   return source.from !== 'path' && source.from !== 'objects';
 }
 
-/** The name of a chart that comes from a repository or registry, and the version or range that is wanted. */
+/** The name and the requested version or range of a chart from a repository or registry. */
 export function namedChart(source: Exclude<RemoteChart, { readonly from: 'address' }>): {
   readonly name: string;
   readonly version: string | undefined;
@@ -19,12 +19,12 @@ export function namedChart(source: Exclude<RemoteChart, { readonly from: 'addres
   return { name, version: source.version ?? tag?.replaceAll('_', '+') };
 }
 
-/** The file name of a chart in an airgap folder; `fleet airgap pull` and `helm pull` name it so. */
+/** The file name of a chart in an airgap folder; `fleet airgap pull` and `helm pull` use this form. */
 export function chartFileName(name: string, version: string): string {
   return `${name}-${version}.tgz`;
 }
 
-/** The file name at the end of an address. */
+/** The file name at the end of a URL. */
 export function addressedFileName(url: string): string {
   return decodeURIComponent(new URL(url).pathname.split('/').at(-1) ?? '');
 }

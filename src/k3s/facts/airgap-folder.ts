@@ -17,7 +17,7 @@ export interface AirgapFile {
 const imagesFolder = 'images';
 const chartsFolder = 'charts';
 const manifestsFolder = 'manifests';
-/** Has a folder for each `SelinuxTarget`. */
+/** Has a subdirectory for each `SelinuxTarget`. */
 const selinuxFolder = 'selinux';
 /** fleet itself, which no node needs. */
 const fleetFolder = 'fleet';
@@ -66,21 +66,20 @@ async function filesIn(folder: string, below: string): Promise<readonly AirgapFi
   return files.flat();
 }
 
-/** Used if no airgap folder is set. */
+/** Placeholder for an unset `airgap_dir`. */
 export const noAirgapFolder: ControlFact<readonly AirgapFile[]> = { key: 'airgap:', read: async () => [] };
 
-/** The name of a file without the folder it is in. */
 export function baseName({ name }: Pick<AirgapFile, 'name'>): string {
   return name.slice(name.lastIndexOf('/') + 1);
 }
 
-/** The releases with their own subfolder. */
+/** The k3s versions that have a subdirectory. */
 export function releaseFolders(files: readonly AirgapFile[]): readonly string[] {
   const folders = files.flatMap(({ name }) => (name.includes('/') ? [name.slice(0, name.indexOf('/'))] : []));
   return [...new Set(folders)].filter((folder) => !sharedFolders.includes(folder));
 }
 
-/** The files for a release: those in its subfolder, and shared files with other names. */
+/** The files for a k3s version: everything in its subdirectory, plus the shared files that it does not override. */
 export function filesFor(files: readonly AirgapFile[], release: string): readonly AirgapFile[] {
   const own = files.filter(({ name }) => name.startsWith(`${release}/`));
   const names = new Set(own.map(baseName));
@@ -123,7 +122,7 @@ export function binaryIn(
     .find((file) => file !== undefined);
 }
 
-/** File names of the binary, best first: those of k3s-ansible and of releases. */
+/** File names of the binary, best first: k3s-ansible's names and those of the release assets. */
 export function binaryNames(arch: K3sArch): readonly string[] {
   return { amd64: ['k3s-amd64', 'k3s'], arm64: ['k3s-arm64'], arm: ['k3s-armhf', 'k3s-arm'] }[arch];
 }
@@ -146,7 +145,7 @@ const otherArchitectures = {
 /** The archives that k3s imports. Best first: by size, then by the time for unpacking. */
 const archiveEndings = ['.tar.zst', '.tzst', '.tar.bz2', '.tbz', '.tar.gz', '.tgz', '.tar.lz4', '.tar'];
 
-/** Archives that k3s ignores without a word. */
+/** Archives that k3s silently ignores. */
 const ignoredEnding = /\.(?:tar\.(?:xz|lzma|lz|lzo|br|Z)|txz|tlz)$/;
 
 /**
@@ -170,7 +169,7 @@ export function imagesIn(
   return [...best.values()];
 }
 
-/** Image archives for an architecture that k3s cannot import, and that are not there in another compression either. */
+/** Image archives for an architecture that k3s cannot import, and that have no copy in a supported compression. */
 export function ignoredImagesIn(
   files: readonly AirgapFile[],
   arch: K3sArch,
@@ -185,7 +184,7 @@ export function ignoredImagesIn(
   });
 }
 
-/** Whether the folder has the images of k3s for any architecture. If so, a missing one was forgotten. */
+/** Whether the folder has the images of k3s for any architecture. If so, a missing architecture is an oversight. */
 export function hasReleaseImages(files: readonly AirgapFile[], release: string): boolean {
   return filesFor(files, release).some((file) => /^k3s-airgap-images-/.test(baseName(file)));
 }

@@ -10,19 +10,18 @@ import { type AirgapFile, airgapFolder, baseName, binaryNames, isInstallScript }
 /** The content of one file in an airgap folder. */
 export interface InspectedFile {
   readonly sha256: string;
-  /** The sum in a list in the folder, and the name of that list. */
+  /** The published checksum, and the file that lists it. */
   readonly published?: { readonly sha256: string; readonly by: string };
   /** For binaries: the processor, `any` for a script, `undefined` if the file is not a program. */
   readonly machine?: K3sArch | 'other' | 'any';
-  /** For binaries: the releases named in the file. The binary is one of them; scripts name none. */
+  /** For binaries: the k3s version strings in the file, one of which is the binary's version. Empty for scripts. */
   readonly releases?: readonly string[];
-  /** For archives: the unpacked size, or three times the packed size if the archive does not say. */
+  /** For archives: the unpacked size, or three times the packed size if the archive does not record it. */
   readonly unpackedBytes?: number;
 }
 
-/** What is known about an airgap folder. */
 export interface AirgapInspection {
-  /** `undefined` for a folder made by hand. */
+  /** `undefined` for a manually assembled directory. */
   readonly bundle: AirgapBundle | undefined;
   /** By name. */
   readonly files: ReadonlyMap<string, InspectedFile>;
@@ -55,7 +54,7 @@ export function airgapInspection(folder: string): ControlFact<AirgapInspection> 
   };
 }
 
-/** The list of a bundle; `undefined` for a folder without one. @throws FleetError AIRGAP_BUNDLE */
+/** The bundle index; `undefined` if the directory has none. @throws FleetError AIRGAP_BUNDLE */
 export async function bundleOf(folder: string): Promise<AirgapBundle | undefined> {
   const path = join(folder, bundleListName);
   const text = await readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
@@ -100,7 +99,7 @@ async function inspect(file: AirgapFile): Promise<InspectedFile> {
   }
 }
 
-/** The sums in the list of a bundle, or else in the files `sha256sum-<arch>.txt` of releases. */
+/** The checksums in the bundle index, or else in the releases' `sha256sum-<arch>.txt` files. */
 async function publishedSums(
   files: readonly AirgapFile[],
   bundle: AirgapBundle | undefined,
@@ -148,7 +147,7 @@ async function ends(path: string, first: number, last: number): Promise<readonly
   }
 }
 
-/** Finds the version texts that Go links into a binary. The pieces overlap by more than the length of a version. */
+/** Finds the version strings that Go links into a binary. The chunks overlap by more than the length of a version. */
 async function releasesNamedIn(path: string): Promise<readonly string[]> {
   const found = new Set<string>();
   const handle = await open(path, 'r');

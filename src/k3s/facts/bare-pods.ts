@@ -3,7 +3,7 @@ import type { Fact } from '../../engine/fact.ts';
 import { binaryPath } from '../rules/paths.ts';
 import { identity, kubectlGet, ObjectTable, stringAt } from './kubectl-get.ts';
 
-/** A pod that nothing creates again after it is deleted. */
+/** A pod that no controller recreates after deletion. */
 export interface BarePod {
   readonly node: string;
   /** `namespace/name` */

@@ -1,10 +1,10 @@
 import { sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 
-/** The state of a rotation of the cluster's authorities from this server: new ones are `made`, then `loaded` into the datastore. */
+/** The phase of a CA rotation started from this server: the new CAs are `made`, then `loaded` into the datastore. */
 export type CaRotation = 'none' | 'made' | 'loaded';
 
-/** Has the new authorities and the state of the rotation until every node has them. Only root can read it. */
+/** Holds the new CAs and the rotation state until every node has them. Only root can read it. */
 export function caRotationFolder(dataFolder: string): string {
   return `${dataFolder}/server/fleet-ca-rotation`;
 }

@@ -3,8 +3,8 @@ import type { Fact } from '../../engine/fact.ts';
 import type { ClockReading } from '../rules/agreed-time.ts';
 
 /**
- * The clock of the host, compared with that of this machine. A slow host may take half a minute for all questions of a trip, so the
- * question contains the time at which it was sent. Source: `date`.
+ * The host's clock offset from the control node. A round trip to a slow host can take half a minute, so the query includes its
+ * send time. Source: `date`.
  */
 export const clockReading: Fact<ClockReading> = {
   key: 'host:clock-reading',

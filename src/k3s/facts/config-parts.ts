@@ -11,7 +11,7 @@ export interface ConfigPart {
 const mark = '--- fleet: part ';
 
 /**
- * The files in `config.yaml.d` in the order in which k3s reads them. They belong to the user, except for that of fleet.
+ * The files in `config.yaml.d` in the order in which k3s reads them. All but fleet's drop-in belong to the user.
  * @see https://docs.k3s.io/installation/configuration#multiple-config-files
  */
 export const configParts: Fact<readonly ConfigPart[]> = {
@@ -29,6 +29,6 @@ done`,
         const end = part.indexOf('\n');
         return { name: part.slice(0, end), text: part.slice(end + 1) };
       })
-      // As Go sorts them, whatever the language of the host.
+      // Byte order, as in Go, regardless of the host's locale.
       .sort((one, other) => (one.name < other.name ? -1 : 1)),
 };

@@ -3,20 +3,20 @@ import { sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 
 /**
- * How far the etcd member of a server ever came.
+ * Whether the etcd member of a server has ever held cluster data.
  * - `none`: etcd has never started. The server may have chosen a name for its member.
- * - `empty`: it began a new cluster, and ended before k3s had saved anything of that cluster in it. k3s cannot start with such a database.
+ * - `empty`: it bootstrapped a cluster but exited before k3s saved the bootstrap data. k3s cannot start with such a database.
  * - `used`: all others.
  */
 export type EtcdUse = 'none' | 'empty' | 'used';
 
 const uses: readonly EtcdUse[] = ['none', 'empty', 'used'];
 
-/** The database as lines of text, because a search program may end a line at a NUL byte. */
+/** The database as lines of text, because grep may end a line at a NUL byte. */
 export const databaseText = sh`LC_ALL=C tr -c '[:print:]' '\\n' < snap/db 2> /dev/null`;
 
 /**
- * k3s creates `server/static` when its API has started, so the database is only searched on a server that never came so far.
+ * k3s creates `server/static` when its API has started, so the database is only searched on a server that never got that far.
  * Source: `IsInitialized` in pkg/etcd and `ReconcileBootstrapData` in pkg/cluster of k3s.
  */
 export function etcdUse(dataFolder: string): Fact<EtcdUse> {

@@ -26,8 +26,9 @@ export function isInnerInterface(name: string): boolean {
 }
 
 /**
- * The addresses from which a node can reach other nodes: global addresses, without those of container networks, temporary ones, which
- * change daily, and the virtual ones of the API, which move to other servers. Source: `ip -o addr`, fleet's settings of keepalived.
+ * The addresses from which a node can reach other nodes: global addresses, without those of container networks, temporary ones,
+ * which change daily, and the virtual IPs of the API, which move to other servers. Source: `ip -o addr`, fleet's keepalived
+ * configuration.
  */
 export const nodeAddresses: Fact<readonly string[]> = {
   key: 'address:node',
@@ -36,7 +37,6 @@ ip -o addr show 2>/dev/null | grep -vF "\${virtual:-no address}"; true`,
   parse: ({ stdout }) => parseNodeAddresses(stdout),
 };
 
-/** The parser of `nodeAddresses`. */
 export function parseNodeAddresses(stdout: string): readonly string[] {
   // 2: eth0    inet 10.0.0.5/24 brd 10.0.0.255 scope global dynamic eth0\       valid_lft …
   const found = stdout.split('\n').flatMap((line) => {
@@ -55,7 +55,7 @@ export const ufwFiltersIpv6: Fact<boolean> = {
   parse: ({ stdout }) => !/^["']?no\b/i.test(stdout.trim()),
 };
 
-/** Whether ufw can name VRRP in a rule, as it can since 0.36.2. Source: its own list of protocols. */
+/** Whether ufw can name VRRP in a rule, as it can since 0.36.2. Source: ufw's protocol list. */
 export const ufwKnowsVrrp: Fact<boolean> = {
   key: 'firewall:ufw-vrrp',
   sh: sh`cat /usr/lib/python3*/*-packages/ufw/util.py 2>/dev/null | grep -q '"vrrp"' && echo yes; true`,
@@ -68,7 +68,6 @@ export interface FirewalldPart {
   readonly entries: ReadonlySet<string>;
 }
 
-/** The state of firewalld for k3s. */
 export interface K3sFirewalld {
   readonly installed: boolean;
   readonly running: boolean;
@@ -78,9 +77,9 @@ export interface K3sFirewalld {
   readonly zones: ReadonlyMap<string, FirewalldPart>;
   readonly permanentZones: ReadonlyMap<string, FirewalldPart>;
   readonly policies: ReadonlyMap<string, FirewalldPart>;
-  /** Active entries of fleet's own ipsets. */
+  /** Active entries of fleet's ipsets. */
   readonly ipsets: ReadonlyMap<string, ReadonlySet<string>>;
-  /** Texts of fleet's own files, by path. */
+  /** Contents of fleet's files, by path. */
   readonly files: ReadonlyMap<string, string>;
 }
 
@@ -106,7 +105,7 @@ fi; true`,
   parse: ({ stdout }) => parseK3sFirewalld(stdout),
 };
 
-/** The parser of `k3sFirewalld`: parts that begin with a line `=what name`. */
+/** The output has sections, each starting with a line `=kind name`. */
 export function parseK3sFirewalld(stdout: string): K3sFirewalld {
   const parts = new Map<string, string>();
   for (const part of `\n${stdout}`.split('\n=').slice(1)) {

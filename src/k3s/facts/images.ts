@@ -8,7 +8,7 @@ export interface ImageArchive {
   readonly ours?: true;
 }
 
-/** Archives in the folder from which k3s imports images at every start, by name. */
+/** Archives in the directory from which k3s imports images at every start, by name. */
 export type ImageArchives = ReadonlyMap<string, ImageArchive>;
 
 /**
@@ -66,9 +66,9 @@ mv -f ${`${record}.fleet-new~`} ${record}`;
 }
 
 /**
- * Keeps the archives of the running release in another folder during an upgrade. In its own folder k3s would import the images of
- * both releases at every start, and a tag in both would get the last one. The copies are hard links, so only replaced files take
- * space. Copies from an earlier attempt are not replaced, because they are what ran.
+ * Backs up the image archives of the running version during an upgrade. They need a separate directory: k3s would otherwise
+ * import both versions at every start, and a tag in both would resolve to the last import. The copies are hard links, so only
+ * replaced files take space. A backup from an earlier attempt is kept, because it holds the last working images.
  */
 export function keepImages(folder: string, version: string, names: readonly string[]): ShellScript {
   return sh`set -e; kept=${keptImages(folder, version)}; [ ! -d "$kept" ] || exit 0
@@ -78,7 +78,7 @@ for name in ${names}; do ln "./$name" "$kept~/$name" 2> /dev/null || cp -p "./$n
 mv "$kept~" "$kept"`;
 }
 
-/** Restores the archives that `keepImages` kept. Archives that others have added since stay. */
+/** Restores the archives that `keepImages` kept. Unmanaged archives that were added since are left alone. */
 export function putBackImages(folder: string, version: string): ShellScript {
   return sh`kept=${keptImages(folder, version)}; record=${imagesRecordPath(folder)}
 if [ -d "$kept" ]; then
@@ -93,14 +93,14 @@ if [ -d "$kept" ]; then
 fi`;
 }
 
-/** Removes the kept archives of all releases except one. @param version prints that release */
+/** Removes the backed-up archives of all versions but one. @param version a script that prints the version to keep */
 export function forgetOtherImages(folder: string, version: ShellScript): ShellScript {
   return sh`for images in ${keptImages(folder, '')}*; do
   [ "$images" = ${keptImages(folder, '')}${version} ] || rm -rf "$images"
 done`;
 }
 
-/** The name must not begin with that of k3s' own folder, because newer releases import from all such folders. */
+/** The name must not start with `images`, because newer k3s versions import from all such directories. */
 export function keptImages(folder: string, version: string): string {
   return `${folder.slice(0, folder.lastIndexOf('/'))}/fleet-images-of-${version}`;
 }

@@ -20,7 +20,7 @@ export interface InUse {
   readonly enabled: boolean;
   /** Different after every start; empty if it never ran. */
   readonly invocation: string;
-  /** The present process; `undefined` if none runs. */
+  /** The current process; `undefined` if none runs. */
   readonly started?: ProcessStart;
   /** Files that k3s reads only at its start and that have changed since. */
   readonly newerThanStart: readonly string[];
@@ -29,17 +29,17 @@ export interface InUse {
 }
 
 /**
- * Whether the service is installed and stopped, and stays so. systemd reports `failed` if k3s exited with an error while stopping, which
- * happens without a quorum.
+ * Whether the service is installed and stopped, with no restart pending. systemd reports `failed` if k3s exited with an error
+ * while stopping, which happens without a quorum.
  */
 export function isStopped({ state }: Pick<InUse, 'state'>): boolean {
   return state === 'inactive' || state === 'failed';
 }
 
 /**
- * Finds changed files by comparing them with the start of the service, so that an interrupted run cannot lose a restart. systemd writes
- * `/run/systemd/units/invocation:UNIT` at every start, and supervise-daemon its pid file; files newer than that have changed since. Of a
- * symlink, both the link and its target count.
+ * Finds changed files by comparing them with the start of the service, so that an interrupted run cannot lose a restart. systemd
+ * writes `/run/systemd/units/invocation:UNIT` at every start, and supervise-daemon its pid file; files newer than that have
+ * changed since. For a symlink, both the link and its target count.
  */
 export function inUse(role: Role, systemdFolder: string): Fact<InUse> {
   const unit = unitName(role);

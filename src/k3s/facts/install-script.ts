@@ -11,7 +11,7 @@ const largestBytes = 1024 * 1024;
 
 /** The source of the official install script, and its sha256 if the inventory has one. */
 export interface InstallScriptSource {
-  /** A path on the control node, or an https address. */
+  /** A path on the control node, or an https URL. */
   readonly from: string;
   readonly sha256?: string;
 }

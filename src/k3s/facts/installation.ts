@@ -6,7 +6,7 @@ import { execStartArgs } from '../rules/command-line.ts';
 import { parseEnvFile } from '../rules/env-file.ts';
 import { formerAgentUnit, type Role, uninstallPath, unitName } from '../rules/paths.ts';
 
-/** The files that the install script writes on a node, in their present state. */
+/** The files that the install script writes on a node, in their current state. */
 export interface Installation {
   readonly manager: 'systemd' | 'openrc' | 'none';
   /** The path of the environment file for this service manager. */

@@ -2,33 +2,33 @@ import { linesOf } from '../../ansible/facts/answer-lines.ts';
 import { sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 
-/** fleet's own settings for keepalived. Those of the user are in keepalived.conf beside it. */
+/** Separate from keepalived.conf, which belongs to the user. */
 export const vipConfigPath = '/etc/keepalived/fleet-api-vip.conf';
 /** Runs keepalived while k3s serves the API. */
 export const servingUnit = 'fleet-api-vip.service';
-/** Runs keepalived at all other times, so that the address stays on a living server if none serves the API. */
+/** Runs keepalived at all other times, so that the virtual IP stays on a live server if none serves the API. */
 export const spareUnit = 'fleet-api-vip-spare.service';
 export const unitFolder = '/etc/systemd/system';
-/** Written whenever keepalived has read its settings, and gone after a reboot. */
+/** Touched whenever keepalived loads its configuration; cleared by a reboot. */
 export const vipLoadedMark = '/run/fleet-api-vip.loaded';
 
-/** What a host has of fleet's keepalived. */
+/** The state of fleet's keepalived setup on a host. */
 export interface VipService {
   readonly init: 'systemd' | 'other';
   /** The path of the program; empty if it is not installed. */
   readonly program: string;
-  /** The texts of the files; empty where there is none. */
+  /** File contents; empty for a missing file. */
   readonly config: string;
   readonly serving: string;
   readonly spare: string;
   readonly enabled: boolean;
-  /** The unit runs that belongs to the state of k3s. */
+  /** The serving unit is running, or the spare unit while k3s is not active. */
   readonly running: boolean;
-  /** The settings were written after keepalived has read them. */
+  /** The configuration has changed since keepalived loaded it. */
   readonly isStale: boolean;
 }
 
-/** For clusters without a virtual address. */
+/** For clusters without a virtual IP. */
 export const vipUnneeded: Fact<undefined> = {
   key: 'address:vip-unneeded',
   sh: sh`true`,
@@ -71,7 +71,7 @@ true`,
 };
 
 /**
- * The same for hosts that shall take no part: what they have does not depend on the packages and services that a run changes before, so that
- * a plan can tell it.
+ * `vipService` for hosts that need no virtual IP. The separate key keeps it valid after earlier package and service changes, so
+ * that check mode can predict the cleanup.
  */
 export const vipServiceLeft: Fact<VipService> = { ...vipService, key: 'k3s:api-vip-left' };

@@ -12,20 +12,20 @@ import {
   unitName,
 } from '../rules/paths.ts';
 
-/** The last working release and configuration that was kept on a node. */
+/** The last working version and configuration, saved on the node for a rollback. */
 export interface Kept {
   /** `v1.33.4+k3s1`, or empty if k3s printed none. */
   readonly version: string;
-  /** The start of the service at that time. If it is still the present one, a rollback needs no restart. */
+  /** The service's invocation id at that time. If it is unchanged, a rollback needs no restart. */
   readonly invocation: string;
   /** Paths that have changed, disappeared or been added since. */
   readonly differs: readonly string[];
 }
 
-/** All files in it are kept. k3s reads those that end with .yaml or .yml. */
+/** All files in this directory are saved. k3s reads only `*.yaml` and `*.yml`. */
 export const configPartsFolder = `${configFolder}/config.yaml.d`;
 
-/** Other files that are kept besides the binary. */
+/** The files that are saved besides the binary. */
 export function keptPaths(role: Role, systemdFolder: string): readonly string[] {
   const unit = unitName(role);
   return [
@@ -39,7 +39,7 @@ export function keptPaths(role: Role, systemdFolder: string): readonly string[] 
   ];
 }
 
-/** What was kept for this role; `undefined` if nothing was. */
+/** The rollback state saved for this role; `undefined` if there is none. */
 export function kept(role: Role, systemdFolder: string): Fact<Kept | undefined> {
   return {
     key: `k3s:kept:${role}`,

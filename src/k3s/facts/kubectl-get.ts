@@ -20,7 +20,7 @@ export interface Field<Value> {
   parse(printed: string): Value;
 }
 
-/** A string. One that may contain a tab or a line break belongs in the last column: it ends there. */
+/** A string that may contain a tab or newline must be the last column, and is truncated at that character. */
 export function stringAt(...paths: readonly string[]): Field<string> {
   return { paths, parse: (printed) => printed.trim() };
 }

@@ -11,7 +11,7 @@ export interface DifferingParameter {
   readonly current: string;
   readonly desired: string;
   readonly isWritable: boolean;
-  /** False if another file is mounted over it, as container runtimes do to keep a value from the kernel. */
+  /** False if another file is mounted over it, as container runtimes do to mask the kernel's value. */
   readonly isOfKernel: boolean;
 }
 
@@ -34,7 +34,7 @@ done`,
     }),
 };
 
-/** What decides whether the kubelet starts in a container. */
+/** The requirements for running the kubelet in a container. */
 export interface KubeletInContainer {
   /** /dev/kmsg can be opened, or a hook of the k3s service provides it. */
   readonly hasKmsg: boolean;

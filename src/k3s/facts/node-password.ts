@@ -10,9 +10,9 @@ export const hasNodePassword: Fact<boolean> = {
 };
 
 /**
- * Ends a script if the host has joined a cluster since it was asked. k3s writes the password, and a server its database, before their Node
- * exists. So a Node that was seen before this check is not of this installation.
- * @param dataFolder of a server that has a password from a start that was refused
+ * Exits the script if the host has joined a cluster since its facts were gathered. k3s writes the node password, and a server its
+ * database, before the Node exists, so a Node observed before this check belongs to an earlier installation.
+ * @param dataFolder set for a server that has a node password from a rejected join
  */
 export function notJoinedYet(dataFolder?: string): ShellScript {
   return dataFolder === undefined

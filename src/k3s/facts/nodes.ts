@@ -20,26 +20,26 @@ import type { ProcessStart } from './process-start.ts';
 /** The fields of a Node object that fleet uses. */
 export interface K3sNode {
   readonly name: string;
-  /** Which Node object this was, and in what state; `undefined` for a node that does not exist yet in a plan. */
+  /** The uid and resourceVersion of the Node; `undefined` for a node that does not exist yet in a plan. */
   readonly object?: ObservedObject;
   readonly ready: boolean;
   /** The kubelet's reason if it is not ready. */
   readonly readyMessage: string;
-  /** Its kubelet's last report on Ready; `undefined` for a node that does not exist yet in a plan. */
+  /** The last heartbeat of the Ready condition; `undefined` for a node that does not exist yet in a plan. */
   readonly reported?: ProcessStart;
   /**
-   * Whether its etcd member votes; `undefined` without a member. A restarted member is Ready before it votes. Releases that do not report
-   * votes have the value of `ready`.
+   * Whether its etcd member votes; `undefined` without a member. A restarted member is Ready before it votes. Equals `ready` for
+   * k3s versions that do not report voters.
    */
   readonly etcdVoter: boolean | undefined;
   /**
-   * Whether `etcdVoter` is only false because the leader of etcd got no answer from the member in time. While one member is dead, k3s may
-   * report that of healthy ones too, so the server itself must be asked: see `withOwnVote`.
+   * Set if `etcdVoter` is false only because the etcd leader's health check of the member timed out. While one member is dead,
+   * k3s may report this for healthy members too, so the server itself must be queried: see `withOwnVote`.
    */
   readonly memberSilent?: true;
   /**
-   * Whether `etcdVoter` is only false because the leader of etcd has not reported the new member yet. It does so every 15 s
-   * (`manageLearners` in pkg/etcd of k3s); the server itself can tell earlier.
+   * Set if `etcdVoter` is false only because the etcd leader has not reported the new member yet. It reports every 15 s
+   * (`manageLearners` in pkg/etcd of k3s); querying the server itself is faster.
    */
   readonly memberUnreported?: true;
   /** The running version, `v1.33.4+k3s1`. */
@@ -47,7 +47,7 @@ export interface K3sNode {
   readonly unschedulable: boolean;
   /** Whether this run or an interrupted one has cordoned it, so that fleet must uncordon it. */
   readonly cordonedByFleet: boolean;
-  /** The release for which it was drained; `undefined` after the uncordon. */
+  /** The version that the node was drained for; `undefined` after the uncordon. */
   readonly drainedFor: string | undefined;
   readonly controlPlane: boolean;
   readonly addresses: readonly string[];
@@ -55,7 +55,7 @@ export interface K3sNode {
   readonly marks?: FoundMarks;
 }
 
-/** An object of the API as it was seen. Another one of the same name has another `uid`; each change gives a new `version`. */
+/** Identifies an API object as observed. A recreated object has a new `uid`; each update gives a new `version`. */
 export interface ObservedObject {
   readonly uid: string;
   readonly version: string;
@@ -70,7 +70,7 @@ export interface FoundMarks extends NodeMarks {
 /** The nodes of the cluster from one server's API, or why it did not answer. */
 export type K3sNodes = { readonly nodes: readonly K3sNode[] } | { readonly unavailable: string };
 
-/** A node of which the API has reported nothing. */
+/** A placeholder for a node that the API has not reported. */
 export function unreportedNode(name: string): K3sNode {
   return {
     name,
@@ -92,18 +92,18 @@ export function nodeNamed(told: K3sNodes | undefined, name: string): K3sNode | u
 
 /** Set on a node that fleet has cordoned. It names no run, so any later run can uncordon the node. */
 export const cordonAnnotation = 'fleet.k3s/cordoned-by';
-/** The release for which a node was drained. */
+/** Records the version that a node was drained for. */
 export const drainAnnotation = 'fleet.k3s/drained-for';
 
 /** The labels and taints that fleet has set and may remove: `{"labels":["disk"],"taints":["dedicated:NoSchedule"]}`. */
 export const marksAnnotation = 'fleet.k3s/marks';
 
-/** k3s writes the name of its etcd member there. */
+/** k3s stores the name of the node's etcd member in this annotation. */
 const memberAnnotation = 'etcd.k3s.cattle.io/node-name';
 
 type Texts = Readonly<Record<string, string>>;
 
-/** The first releases that report etcd votes in the Node. @see https://github.com/k3s-io/k3s/pull/8724 and its backports */
+/** The first versions that report etcd votes in the Node. @see https://github.com/k3s-io/k3s/pull/8724 and its backports */
 const tellsVotersSince = ['v1.25.16+k3s1', 'v1.26.11+k3s1', 'v1.27.8+k3s1', 'v1.28.4+k3s1'];
 
 const nodeTable = new ObjectTable({
@@ -120,7 +120,7 @@ const nodeTable = new ObjectTable({
   resourceVersion: stringAt('.metadata.resourceVersion'),
 });
 
-/** A kubectl that refuses the template prints whole Nodes. */
+/** Falls back to whole Nodes as JSON if kubectl rejects the JSONPath template. */
 function readingNodes(options: ShellScript): ShellScript {
   const getNodes = sh`${kubectlGet('nodes')} ${options}`;
   return sh`[ -x ${binaryPath} ] || { echo 'k3s is not installed' >&2; exit 1; }
@@ -148,7 +148,7 @@ function nodesIn(answer: Answer): K3sNodes {
  */
 const ifStarted = sh`[ -e ${kubeconfigPath} ] || [ -n "\${KUBECONFIG-}" ] || { echo 'k3s has not started yet' >&2; exit 1; }`;
 
-/** Asks the API of a server. */
+/** Queries the API of a server. */
 export const k3sNodes: Fact<K3sNodes> = {
   key: 'k3s:nodes',
   sh: sh`${ifStarted}
@@ -158,8 +158,7 @@ ${readingNodes(raw(''))}`,
 };
 
 /**
- * Asks the API for the Node of an agent, on the agent itself and with the credentials of its kubelet. So it does not depend on a certain
- * server.
+ * Queries an agent's Node from the agent itself, with the kubelet's credentials, so that no particular server is needed.
  * @param dataFolder of k3s
  */
 export function agentNode(dataFolder: string, name: string): Fact<K3sNodes> {
@@ -177,7 +176,7 @@ ${readingNodes(sh`--kubeconfig ${kubeletKubeconfig(dataFolder)} --field-selector
   };
 }
 
-/** In the name for `agentNode`: the host name, which the host fills in. */
+/** Placeholder in the `name` of `agentNode`, which the host replaces with its host name. */
 export const hostNameMark = '<host name>';
 
 function kubeletKubeconfig(dataFolder: string): string {
@@ -188,7 +187,7 @@ function ifJoined(dataFolder: string): ShellScript {
   return sh`[ -e ${kubeletKubeconfig(dataFolder)} ] || { echo 'no server has accepted this agent yet' >&2; exit 1; }`;
 }
 
-/** The release of the API server, as an agent asks it; `undefined` if it does not answer. */
+/** The API server's version, queried from an agent; `undefined` if the API is unreachable. */
 export function apiServerVersion(dataFolder: string): Fact<K3sVersion | undefined> {
   return {
     key: `k3s:api-version:${dataFolder}`,
@@ -207,7 +206,8 @@ function nodeOf(row: RowOf<typeof nodeTable>): K3sNode {
   const isReady = ready?.status === 'True';
   const controlPlane = labels['node-role.kubernetes.io/control-plane'] === 'true';
   const isSilent = voter === undefined && isSilentOnVoters(version, labels);
-  // A server without an API of its own passes questions on to the others, so that its answer tells nothing about its member.
+  // A server without a local API server proxies requests to the others, so its response proves nothing about its etcd
+  // member.
   const isUnreported = voter === undefined && !isSilent && controlPlane && memberAnnotation in annotations;
   return {
     name,

@@ -3,7 +3,7 @@ import { fileLayout, keptOnOwnDisk, sharedWithOtherKubelets } from '../rules/fil
 import { binaryPath, kubeletFolder } from '../rules/paths.ts';
 import { writtenRecord } from './written-files.ts';
 
-/** The kernel writes blanks, tabs, line ends and backslashes as octal numbers. */
+/** The kernel escapes spaces, tabs, newlines and backslashes in octal. */
 const decoded = String.raw`function decoded(text,  done, at) {
   while ((at = index(text, "\\")) > 0) {
     done = done substr(text, 1, at - 1) sprintf("%c", substr(text, at + 1, 1) * 64 + substr(text, at + 2, 1) * 8 + substr(text, at + 3, 1))
@@ -12,7 +12,7 @@ const decoded = String.raw`function decoded(text,  done, at) {
   return done text
 }`;
 
-/** A directory that is mounted onto itself shows what the mount below it has at that place. */
+/** Detects directories that are bind-mounted onto themselves: same device and path as in the parent mount. */
 const program = `${decoded}
 { order[NR] = $1; parent[$1] = $2; device[$1] = $3; root[$1] = ($4 == "/" ? "" : $4); point[$1] = ($5 == "/" ? "" : $5) }
 END {
@@ -24,8 +24,9 @@ END {
 }`;
 
 /**
- * Shell functions for mount points. `read_mounts [DIRECTORY]` reads them into `$mounts`, one a line, without the mounts of that directory
- * onto itself. `self_mounts DIRECTORY` prints those. None of them touches a mount, whose server may be away.
+ * Shell functions for mount points. `read_mounts [DIRECTORY]` reads them into `$mounts`, one a line, without the mounts of that
+ * directory onto itself. `self_mounts DIRECTORY` prints those. None of them accesses a mount, because its file server may be
+ * unreachable.
  * @see https://man7.org/linux/man-pages/man5/proc_pid_mountinfo.5.html
  */
 const mountFunctions: ShellScript = sh`nl='
@@ -43,7 +44,7 @@ export const hasOtherKubelet: ShellScript = sh`{ [ -L /run/systemd/units/invocat
   { [ -L /run/systemd/units/invocation:kubelet.service ] && [ -e /etc/kubernetes/kubelet.conf ]; } ||
   { [ ! -e ${binaryPath} ] && { [ -d /var/lib/rancher/rke2/agent ] || [ -e ${kubeletFolder}/kubeadm-flags.env ]; }; }; }`;
 
-/** A config file with one of these would lead the next k3s on the host into the old cluster, or has a secret of it. */
+/** A config file with one of these keys would join the next k3s installation to the old cluster, or contains a cluster secret. */
 const clusterKeys = `^([^#]*[{,[:space:]])?["']?(token|agent-token|server|cluster-init|datastore-endpoint|etcd-s3-secret-key)["']?[[:space:]]*:`;
 
 const kindOf = raw(`kind_of() {
@@ -61,17 +62,19 @@ ${Object.entries(fileLayout)
 }`);
 
 /**
- * The one place that decides which files on a node are those of k3s and fleet: shell functions that compare a directory with `fileLayout`.
+ * The one place that decides which files on a node belong to k3s and fleet: shell functions that compare a directory with
+ * `fileLayout`.
  *
- * `walk KIND PATH` follows links and enters mounts only where the layout has a directory, and neither is ever the cluster's. It calls
- * these functions, which do nothing until a script defines them anew:
+ * `walk KIND PATH` follows links and enters mounts only where the layout has a directory, and never treats the link or mount
+ * point itself as the cluster's. It calls these hooks, which are no-ops until a script redefines them:
  * - `on_own PATH NAME KIND` for a file or a tree of the cluster. PATH is physical, NAME is the path by which k3s knows it.
- * - `on_directory PATH NAME KIND PINNED` before the entries of a directory. PINNED is not empty for a mount point or the target of a link.
- * - `on_emptied PATH` after them, if the directory can go with them.
- * - `on_kept WHAT PATH` for all that stays.
+ * - `on_directory PATH NAME KIND PINNED` before the entries of a directory. PINNED is not empty for a mount point or the target
+ * of a link.
+ * - `on_emptied PATH` after them, if the directory can be removed too.
+ * - `on_kept WHAT PATH` for every path that is preserved.
  *
- * `read_mounts` comes first. `$recorded` has the paths that fleet has written, one a line. `$unmounted` is set if the mounts in runtime
- * trees are no longer expected to go away. With `$other_kubelet` the directories that it shares with k3s stay.
+ * `read_mounts` comes first. `$recorded` has the paths that fleet has written, one a line. `$unmounted` is set if the mounts in
+ * runtime trees are no longer expected to go away. With `$other_kubelet` the directories that it shares with k3s stay.
  *
  * The functions call each other, so that they keep their state in their arguments: POSIX sh has no other local variables.
  */
@@ -165,7 +168,7 @@ is_pinned() {
 /** Reads the paths of the config files, manifests and snapshots that fleet has written into `$recorded`. */
 export const readRecord: ShellScript = sh`recorded=$nl$([ ! -r ${writtenRecord} ] || while read -r _ path; do printf '%s\\n' "$path"; done < ${writtenRecord})$nl`;
 
-/** Defines the functions of `walk` that delete. They set `$failed` if that is not possible. */
+/** Defines `walk` hooks that delete. They set `$failed` on error. */
 export const deleteWhileWalking: ShellScript = sh`failed=
 on_own() { rm -rf -- "$1" || failed=yes; }
 on_emptied() { rmdir -- "$1" || failed=yes; }

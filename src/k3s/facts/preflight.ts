@@ -6,7 +6,7 @@ import type { Fact } from '../../engine/fact.ts';
 /** `undefined` if `df` prints nothing. */
 export type FreeSpaceKiB = number | undefined;
 
-/** Free space of the file system that holds a folder, or its nearest parent that exists. Source: `df -Pk`. */
+/** Free space of the file system that holds a directory, or its nearest parent that exists. Source: `df -Pk`. */
 export function freeSpace(folder: string): Fact<FreeSpaceKiB> {
   return {
     key: `mount:free ${folder}`,
@@ -19,7 +19,7 @@ export function freeSpace(folder: string): Fact<FreeSpaceKiB> {
   };
 }
 
-/** A port in use, and the program that uses it if the host can tell. */
+/** A port in use, and the program that uses it if known. */
 export interface Listener {
   readonly protocol: 'tcp' | 'udp';
   readonly port: number;
@@ -29,9 +29,11 @@ export interface Listener {
 }
 
 /**
- * All TCP and UDP ports in use. Empty if systemd runs k3s, because the question is whether its ports are free. A stopped k3s leaves the
- * devices of flannel, whose ports the kernel keeps open, and its pods, some of which use the network of the host. These are left out.
- * Source: /proc/net/tcp, tcp6, udp and udp6, the cgroups and sockets of processes; the programs' names from `ss` where it is there.
+ * All TCP and UDP ports in use. Empty if systemd runs k3s, because this fact only checks that the ports are free for k3s. A
+ * stopped k3s leaves the devices of flannel, whose ports the kernel keeps open, and its pods, some of which use the network of
+ * the host. These are left out.
+ * Source: /proc/net/tcp, tcp6, udp and udp6, the cgroups and sockets of processes; the programs' names from `ss` where it is
+ * there.
  */
 export const listeners: Fact<readonly Listener[]> = {
   key: 'port:listeners',
@@ -55,7 +57,6 @@ if command -v ss >/dev/null 2>&1; then ss -Hltunp 2>/dev/null; fi; true`,
   parse: ({ stdout }) => parseListeners(stdout),
 };
 
-/** The parser of `listeners`. */
 export function parseListeners(stdout: string): readonly Listener[] {
   const [tcp = '', udp = '', told = ''] = stdout.split(/^=$/m);
   const programs = new Map<string, string>();
@@ -126,7 +127,7 @@ export interface OtherKubernetes {
   readonly follows: string | undefined;
 }
 
-/** Source: the state folders of the other distributions, and the environment file of the k3s agent. */
+/** Source: the state directories of the other distributions, and the environment file of the k3s agent. */
 export const otherKubernetes: Fact<OtherKubernetes> = {
   key: 'k3s:others',
   sh: sh`[ ! -e /etc/kubernetes/kubelet.conf ] || echo 'found kubeadm'

@@ -1,6 +1,6 @@
 import { raw } from '../../core/shell.ts';
 
-/** When the present process of k3s began. */
+/** When the current k3s process started. */
 export interface ProcessStart {
   /** In seconds since 1970, by the clock of its host. */
   readonly at: number;
@@ -9,11 +9,12 @@ export interface ProcessStart {
 }
 
 /**
- * Prints `StartedAt=` and `BootId=` for the process `$pid` and the file `$started`, which is written at each start. Overwrites `"$@"`.
+ * Prints `StartedAt=` and `BootId=` for the process `$pid` and the file `$started`, which is written at each start. Overwrites
+ * `"$@"`.
  *
- * If the clock was set back since (a Raspberry Pi after its first contact with a time server), the file's time is too late; if it was set
- * forward, the time from the age of the process is. In a container with lxcfs /proc/uptime counts from another moment, which also gives a
- * later time. So the earlier of the two is right.
+ * If the clock was set back since (a Raspberry Pi after its first time sync), the file's mtime is too late; if it was set
+ * forward, the time derived from the process age is too late. With lxcfs, /proc/uptime has a different origin, which also gives a
+ * later time. So the earlier of the two is used.
  */
 export const processStart = raw(`if [ "\${pid:-0}" -gt 0 ] 2> /dev/null && [ -r "/proc/$pid/stat" ]; then
   written=$(stat -c %Y "$started" 2> /dev/null)
@@ -26,7 +27,7 @@ export const processStart = raw(`if [ "\${pid:-0}" -gt 0 ] 2> /dev/null && [ -r 
   echo "StartedAt=$at"; echo "BootId=$boot"
 fi`);
 
-/** The answer to `processStart`; `undefined` if no process runs. */
+/** Parses the output of `processStart`; `undefined` if no process runs. */
 export function processStartIn(values: ReadonlyMap<string, string>): ProcessStart | undefined {
   const at = Number(values.get('StartedAt') || Number.NaN);
   return Number.isNaN(at) ? undefined : { at, bootId: values.get('BootId') ?? '' };

@@ -8,8 +8,8 @@ import { airgapFolder, releaseFolders } from './airgap-folder.ts';
 import { bundleOf } from './airgap-inspection.ts';
 
 /**
- * The release that `k3s_version` means. The channel server is asked once per run; with an airgap folder it is not asked, and a
- * channel means its newest release in the folder.
+ * Resolves `k3s_version` to a version. The channel server is queried once per run. With `airgap_dir`, a channel resolves offline
+ * to its newest version in that directory.
  * @see https://docs.k3s.io/upgrades/manual#release-channels
  */
 export function desiredRelease(
@@ -29,8 +29,8 @@ export function desiredRelease(
 }
 
 /**
- * The release to install at a stop on the way of an upgrade: a fixed one, or the newest of its minor version. With an airgap folder
- * it is the newest suitable one in the folder.
+ * The version to install at one hop of an upgrade path: a fixed one, or the latest patch of its minor version. With `airgap_dir`,
+ * the newest suitable version in that directory.
  */
 export async function releaseAt(stop: Stop, channelsUrl: string, airgapDir?: string): Promise<K3sVersion> {
   if (airgapDir !== undefined) return newestIn(airgapDir, stop.minor, stop);

@@ -9,21 +9,20 @@ export interface PendingRestore {
   readonly snapshot: string;
   /** `reset`: the etcd of this server has the data of the snapshot. */
   readonly phase: 'begun' | 'reset';
-  /** No server had data when it began, so that there is no cluster to go back to. */
+  /** No server had data when the restore began, so there is no cluster to roll back to. */
   readonly isOnEmpty?: true;
 }
 
-/** The lines of the marker. Older releases of fleet write and read only the first three. */
+/** The lines of the marker. Older fleet versions write and read only the first three. */
 export function markerLines({ stamp, snapshot, phase, isOnEmpty }: PendingRestore): readonly string[] {
   return [stamp, snapshot, phase, ...(isOnEmpty === true ? ['empty'] : [])];
 }
 
-/** The state of restores on a server. */
 export interface RestoreState {
   readonly pending: PendingRestore | undefined;
   /** Stamps of restores that have moved this server's database aside completely. */
   readonly movedAside: readonly string[];
-  /** Folders with databases from before a restore, kept by fleet or by k3s. */
+  /** Directories with databases from before a restore, kept by fleet or by k3s. */
   readonly keptFolders: readonly string[];
   /** The move of its database was interrupted. */
   readonly isHalfMoved?: true;
@@ -34,7 +33,7 @@ export function restoreMarker(dataFolder: string): string {
   return `${dataFolder}/server/fleet-restore`;
 }
 
-/** The folder for the server's database from before a restore. */
+/** The directory for the server's database from before a restore. */
 export function asideFolder(dataFolder: string, stamp: string): string {
   return `${dataFolder}/server/db-before-restore-${stamp}`;
 }
@@ -43,9 +42,9 @@ export function asideFolder(dataFolder: string, stamp: string): string {
 export const rotationFiles = ['fleet-ca-rotation', 'fleet-token-rotation'] as const;
 
 /**
- * Also moved aside, in this order: authorities, credentials, encryption settings and tokens, which all servers of a cluster share. A
- * server gets them when it joins, but k3s refuses to start if its own are newer, as after a rotation since the snapshot. `tls` must be
- * first, because k3s writes some files in `cred` only together with new certificates.
+ * Also moved aside, in this order: CAs, credentials, encryption settings and tokens, which all servers of a cluster share. A
+ * server gets them when it joins, but k3s refuses to start if its own are newer, as after a rotation since the snapshot. `tls`
+ * must be first, because k3s writes some files in `cred` only together with new certificates.
  */
 export const sharedOfCluster = [
   'tls',
@@ -56,7 +55,7 @@ export const sharedOfCluster = [
   ...rotationFiles,
 ] as const;
 
-/** The folder in which the next database is prepared. While it exists, the move is not finished. */
+/** The directory in which the next database is prepared. While it exists, the move is not finished. */
 export function nextDatabase(dataFolder: string): string {
   return `${dataFolder}/server/db.fleet-next`;
 }

@@ -2,7 +2,7 @@ import { ownSchemas } from '../../core/own-schemas.ts';
 
 const problemsBy = ownSchemas();
 
-/** The first fault of a file's content: `/files/0/sha256 must be string`. */
+/** The first schema violation: `/files/0/sha256 must be string`. */
 export function schemaProblem(schema: object, value: unknown): string | undefined {
   const [first] = problemsBy(schema, value);
   return first && `${first.instancePath || 'it'} ${first.message ?? 'is invalid'}`;

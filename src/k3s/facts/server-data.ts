@@ -13,8 +13,8 @@ const removal = '"the member has been permanently removed from the cluster"';
 /** The data of a cluster on a server's disk. */
 export interface ServerData {
   /**
-   * `none`: it never was in a cluster, or its data was wiped; it can have authorities for a new cluster.
-   * `external`: it has certificates and a token, but no database.
+   * `none`: it never was in a cluster, or its data was wiped; it may have CA certificates for a new cluster. `external`: it has
+   * certificates and a token, but no database.
    */
   readonly datastore: (typeof datastores)[number];
   /** In full form: `K10<sha256 of the CA>::server:<password>`. */
@@ -30,8 +30,8 @@ export interface ServerData {
 }
 
 /**
- * Whether etcd has told a k3s that is starting that its member was removed. A k3s that runs marks its data with a `tombstone` then; one that
- * is starting mostly misses the message and waits for its etcd for ever.
+ * Whether etcd reported during k3s startup that this member was removed. A running k3s then writes a `tombstone` file; a starting
+ * k3s usually misses the message and waits for etcd forever.
  * Source: `StartETCD` in pkg/executor/embed/etcd of k3s, `ErrMemberRemoved` in etcd.
  */
 const heardOfRemoval = sh`if ${kubeletListens}; then false

@@ -6,23 +6,23 @@ import { lateAgent } from './late-agent.ts';
 import { endingsInFile, endingsOfStarts, messageOf, searchedLines } from './log-endings.ts';
 import { type ProcessStart, processStart, processStartIn } from './process-start.ts';
 
-/** The state of k3s while it starts, and what it says of that. */
+/** The service state and log findings of a starting k3s. */
 export interface StartState {
   readonly state: string;
   readonly invocation: string;
   /** How often systemd has restarted it since it was last started by hand. */
   readonly restarts: number;
-  /** The present process; `undefined` if none runs. */
+  /** The current process; `undefined` if none runs. */
   readonly started?: ProcessStart;
   /** `complaint`, or else the last log line of this start. */
   readonly lastLog: string;
-  /** What this start waits for or cannot do, and how often its latest lines say so. */
+  /** The latest `Waiting …` or `Failed to …` message, and how often the recent log lines repeat it. */
   readonly complaint?: { readonly text: string; readonly times: number };
-  /** Why the present start ends or has ended. */
+  /** The exit reason of the current process. */
   readonly ending?: string;
-  /** Why the starts before ended from which systemd has restarted k3s, in order. */
+  /** The exit reasons of earlier processes that systemd restarted, oldest first. */
   readonly earlier?: readonly string[];
-  /** The last reason for an end since k3s was last started by hand. */
+  /** The last exit reason since k3s was started manually. */
   readonly lastWords: string;
 }
 
@@ -36,7 +36,7 @@ export function startState(role: Role): Fact<StartState> {
   };
 }
 
-/** The script of `startState`, for facts that ask for more. */
+/** The script of `startState`, for facts that extend it. */
 export function startQueries(role: Role): ShellScript {
   const unit = unitName(role);
   return sh`unit=${unit}; ${orFormerUnit}
@@ -59,10 +59,9 @@ ${processStart}
 true`;
 }
 
-/** Lines of k3s itself are in the form of logrus; its components use others. */
+/** k3s logs in logrus format; its embedded components use other formats. */
 const latestLines = sh`sed -n '/./h; s/^time=/Said=&/p; \${x;s/^/Log=/p;}'`;
 
-/** The answer to `startQueries`. */
 export function startStateIn(stdout: string): StartState {
   const pairs = assignmentsOf(stdout);
   const values = new Map(pairs);
@@ -99,10 +98,10 @@ interface Endings {
   readonly earlier: readonly string[];
 }
 
-/** systemd waits some seconds before it starts k3s again; until then the last start has ended even if k3s gave no reason. */
+/** Substates in which the process has exited, even without a logged reason: systemd waits a few seconds before a restart. */
 const ended = /^(?:auto-restart|failed|dead-before)/;
 
-/** @param starts lines of `endingsOfStarts`, from the start by hand on */
+/** @param starts lines of `endingsOfStarts`, since the last manual start */
 function endingsOf(starts: readonly string[], subState: string): Endings {
   const reasons = starts.map((line) => messageOf(line.replace('!', '')));
   const ending = starts.at(-1)?.startsWith('!') === true || ended.test(subState) ? reasons.at(-1) : undefined;
@@ -110,8 +109,8 @@ function endingsOf(starts: readonly string[], subState: string): Endings {
 }
 
 /**
- * The reasons that k3s gave since a time.
- * @param lines of `endingsInFile`: a process that ends before it logs its start is told from the next by its reason alone
+ * The exit reasons that k3s logged since `at`.
+ * @param lines of `endingsInFile`. If a process exits before it logs its start, only its exit reason separates it from the next
  */
 function endingsSince(lines: readonly string[], at: number): Endings {
   let time = 0;
@@ -127,7 +126,7 @@ function endingsSince(lines: readonly string[], at: number): Endings {
   return { ...(ending === undefined ? {} : { ending }), earlier };
 }
 
-/** While a server starts, k3s logs each request that it refuses, and that it cannot reach itself yet. */
+/** Noise of every server start: rejected requests, and failed connections to its own loopback ports. */
 const ofAnyStart =
   / msg="(?:Sending HTTP|(?!Failed to ping).*(?:127\.0\.0\.1|\[::1\]):\d+: connect: connection refused)/;
 
@@ -149,7 +148,7 @@ export function isSame(one: string, other: string): boolean {
   return kind(one) === kind(other);
 }
 
-/** The last lines of k3s itself, shortened, for the error of a failed start. */
+/** The last k3s log lines, truncated, for the error of a failed start. */
 export function lastLogLines(role: Role): Fact<string> {
   const unit = unitName(role);
   return {

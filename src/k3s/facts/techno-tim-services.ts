@@ -2,10 +2,10 @@ import { sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 import { identity, kubectlGet, ObjectTable } from './kubectl-get.ts';
 
-/** What techno-tim's playbook installs without HelmCharts, by the workload that shows it, and the chart that fleet has for it. */
+/** Maps each workload that techno-tim's playbook installs without a HelmChart to fleet's equivalent chart. */
 const services: Readonly<Record<string, string>> = {
   'DaemonSet metallb-system speaker': 'metallb',
-  // With this one, kube-vip gives Services their addresses.
+  // kube-vip's cloud provider assigns LoadBalancer IPs, like MetalLB.
   'Deployment kube-system kube-vip-cloud-provider': 'metallb',
   'Deployment tigera-operator tigera-operator': 'calico',
   'DaemonSet kube-system cilium': 'cilium',
@@ -15,8 +15,8 @@ const workloads = new ObjectTable(identity, 'workload');
 const helmCharts = new ObjectTable({ name: identity.name }, 'chart');
 
 /**
- * The charts in whose place a cluster has workloads that fleet did not install. Empty if the API does not answer, because then no chart is
- * installed either.
+ * The charts for which the cluster already has an equivalent workload that fleet did not install. Empty if the API is
+ * unreachable, because no chart is installed then either.
  */
 export const playbookServices: Fact<readonly string[]> = {
   key: 'kubernetes:playbook-services',
@@ -32,7 +32,7 @@ ${kubectlGet('helmcharts.helm.cattle.io')} -A ${helmCharts.output} 2> /dev/null;
   volatile: true,
 };
 
-/** Whether a chart, or one that belongs to it (`metallb-addresses`), is for what the cluster has already. */
+/** Whether existing workloads already cover a chart or its companion chart (`metallb-addresses`). */
 export function isServed(chart: string, there: readonly string[]): boolean {
   return there.some((name) => chart === name || chart.startsWith(`${name}-`));
 }

@@ -24,7 +24,7 @@ import { hasOtherKubelet, ownFileFunctions, readRecord } from './own-files.ts';
 
 const keptKinds = ['file', 'link', 'mount', 'storage', 'snapshots', 'token', 'more'] as const;
 
-/** Something in or near the directories of k3s that is not removed with it. For `more`, the directory with further files. */
+/** A path that is preserved when k3s is removed. For `more`, a directory with further, unlisted files. */
 export interface KeptPath {
   readonly kind: (typeof keptKinds)[number];
   readonly path: string;
@@ -36,11 +36,11 @@ export interface K3sPlaces {
   readonly systemdFolder: string;
   /** The kubelet's `root-dir`, if it is set. */
   readonly kubeletRoot?: string | undefined;
-  /** Config files whose text is in the inventory: older releases of fleet kept no record of them. */
+  /** Config files whose text is in the inventory: older fleet versions kept no record of them. */
   readonly configFiles?: readonly string[];
-  /** Paths that settings name, and that stay. */
+  /** Paths from k3s settings that must be preserved. */
   readonly named?: readonly KeptPath[];
-  /** The host changes its role from this one: nothing is looked at without its unit, and the staged binary stays. */
+  /** The previous role during a role change. Nothing is scanned unless its unit exists, and the staged binary is preserved. */
   readonly formerRole?: Role;
 }
 
@@ -50,9 +50,9 @@ export interface K3sTraces {
   readonly agentUninstaller: boolean;
   /** The files of k3s, and the top directories that have any. */
   readonly paths: readonly string[];
-  /** Further places with files of k3s, to which links or the config files on the host lead. */
+  /** Other locations of k3s files, reached through symlinks or the host's config files. */
   readonly linked: readonly string[];
-  /** The directories of the local volumes that go with k3s. */
+  /** The directories of the local volumes that are deleted with k3s. */
   readonly volumes: readonly string[];
   readonly kept: readonly KeptPath[];
   /** Another Kubernetes uses the kubelet's directories and the network. */
@@ -69,7 +69,7 @@ export const noTraces: K3sTraces = {
   hasOtherKubelet: false,
 };
 
-/** A disk can have any number of files. */
+/** Limits the report, because a mounted disk can hold any number of files. */
 const namedPerDirectory = 20;
 
 /**
@@ -78,7 +78,7 @@ const namedPerDirectory = 20;
  */
 export const configuredDataFolder: ShellScript = sh`cat ${configPath} ${fleetConfigPath} 2> /dev/null | sed -n ${String.raw`s/^data-dir: *["']\{0,1\}\(\/[^"'#]*[^"'# /]\).*/\1/p`} | tail -n 1`;
 
-/** In the order of their removal: the records and the binary are needed to continue one that was interrupted. */
+/** In removal order: the records and the binary come last, because they are needed to resume an interrupted removal. */
 function topPaths(places: K3sPlaces): readonly (readonly [FileKind, string])[] {
   const { dataFolder, systemdFolder, kubeletRoot, formerRole } = places;
   const files = ['k3s', 'k3s-agent'].flatMap((unit) => [
@@ -139,7 +139,7 @@ on_directory() { remember_directory "$@"; }
 walk_all`;
 }
 
-/** Finds what a removal of k3s deletes, and what it leaves. */
+/** Lists the paths that removing k3s deletes and preserves. */
 export function k3sTraces(places: K3sPlaces): Fact<K3sTraces> {
   const { systemdFolder, formerRole, named = [] } = places;
   const former = formerRole && unitName(formerRole);

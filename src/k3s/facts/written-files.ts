@@ -3,8 +3,8 @@ import type { Fact } from '../../engine/fact.ts';
 import { fleetFolder } from '../rules/paths.ts';
 
 /**
- * The files that fleet has written for k3s on a host: by path, the sha256 of each content that fleet gave them. It tells files of
- * fleet from those of others, which fleet never removes.
+ * The files that fleet has written for k3s on a host: by path, the sha256 of each content that fleet gave them. Distinguishes
+ * managed files from unmanaged ones, which fleet never removes.
  */
 export type WrittenFiles = ReadonlyMap<string, readonly string[]>;
 
@@ -31,12 +31,12 @@ export function writtenText(files: WrittenFiles): string {
   return [...files].flatMap(([path, sums]) => sums.map((sum) => `${sum}  ${path}\n`)).join('');
 }
 
-/** Whether the present content of a file is one that fleet gave it. */
+/** Whether fleet wrote the file's current content. */
 export function isWritten(files: WrittenFiles, path: string, sha256: string | undefined): boolean {
   return sha256 !== undefined && files.get(path)?.includes(sha256) === true;
 }
 
-/** The record after these files were written, and those at the other paths forgotten. */
+/** The record with `written` added and `forgotten` removed. */
 export function withWritten(
   files: WrittenFiles,
   written: readonly { readonly path: string; readonly sha256: string }[],
@@ -51,7 +51,6 @@ export function withWritten(
   return all;
 }
 
-/** Takes files out of the record. */
 export function forgetWritten(paths: readonly string[]): ShellScript {
   const next = `${writtenRecord}~`;
   return sh`[ -r ${writtenRecord} ] || exit 0

@@ -22,8 +22,8 @@ const flags = ['cgroup_enable=cpuset', 'cgroup_memory=1', 'cgroup_enable=memory'
 const neededControllers = ['cpu', 'cpuset', 'memory', 'pids'];
 
 /**
- * Without the memory controller k3s starts and then waits forever. The kernel is asked and not the boot file, which may
- * have changed since the boot.
+ * Without the memory controller k3s starts and then waits forever. The step checks the running kernel and not the boot file,
+ * which may have changed since the boot.
  */
 export const k3sCgroupsStep = defineStep({
   name: 'k3s_cgroups',
@@ -38,7 +38,8 @@ export const k3sCgroupsStep = defineStep({
     const missing = `${noController(lacking)}, which k3s needs`;
     if (boot.memory && !runsKubelet(writtenSettings(k3sNode(host))))
       return unchanged('the host runs no kubelet');
-    // Its k3s may run without a kubelet, and this step would reboot all nodes at once. The checks report it.
+    // The installed k3s may run without a kubelet, and this step would reboot all nodes at once. The preflight checks
+    // report the problem.
     if (boot.memory && boot.hasK3s === true) return unchanged(`${missing}; k3s is already installed`);
     const cure = controllerCure(boot, lacking);
     const { file, line } = cure;
@@ -82,7 +83,7 @@ export function noController(missing: readonly string[]): string {
 
 /** How to get missing controllers. */
 interface ControllerCure {
-  /** The file that fleet can edit, and its new line; missing if only the user can help. */
+  /** The file that fleet can edit, and its new line; unset if the fix is manual. */
   readonly file?: string;
   readonly line?: string;
   readonly byHand: string;

@@ -2,7 +2,7 @@ import type { Host } from '../../engine/fleet.ts';
 import type { HostView } from '../../engine/step.ts';
 import { k3sNode } from '../node/node.ts';
 
-/** The nodes of its cluster that are in the play, itself included. Hosts that `--limit` excludes are not asked. */
+/** The cluster's nodes in the current play, including this host. Hosts that `--limit` excludes are not queried. */
 export function companions(host: HostView): readonly Host[] {
   const { cluster } = k3sNode(host);
   const inPlay = host.vars.get('ansible_play_hosts_all');

@@ -14,7 +14,7 @@ import { defaultNetworks, normalNetwork, openingsOf, portText } from '../rules/n
 /** What the firewall of one node must allow, with addresses instead of names. */
 export interface FirewallNeeds {
   readonly openings: readonly ResolvedOpening[];
-  /** Servers that agree on who has a virtual address (`api_vip`), with VRRP: IP protocol 112, which has no ports. */
+  /** The VRRP peers for `api_vip`. VRRP is IP protocol 112, which has no ports. */
   readonly vrrp: readonly string[];
   /** The networks of pods and services. All traffic from them and all traffic to pods is allowed. */
   readonly pods: readonly string[];
@@ -68,7 +68,7 @@ export function firewallNeeds(
         fix: 'Write it like 10.42.0.0/16.',
       };
   const unknown: string[] = [];
-  // They move from server to server.
+  // Virtual IPs move between servers.
   const virtual = new Set(virtualAddresses(node.cluster).map(normalAddresses));
   const addressesOf = (hosts: readonly Host[]): readonly string[] =>
     sorted(
@@ -83,7 +83,7 @@ export function firewallNeeds(
     );
   const bySource = {
     clients,
-    // Of a cluster that is managed elsewhere, the inventory knows only one more address.
+    // With externally managed servers, `api_endpoint` is the only other known address.
     nodes: sorted([
       ...addressesOf(node.cluster.nodes),
       ...(first === undefined ? endpointAddress(node) : []),
@@ -105,7 +105,7 @@ export function firewallNeeds(
   return {
     openings: openings
       .map(({ from, ...opening }) => ({ ...opening, group: from, sources: bySource[from] }))
-      // Nodes need no rule of their own for a port that is open to all.
+      // Nodes need no separate rule for a port that is open to all.
       .filter(({ what, group }) => !(isOpenToAll && what === 'API' && group === 'nodes')),
     vrrp: node.role === 'server' && node.servers.length > 1 && virtual.size > 0 ? bySource.servers : [],
     pods: pods as readonly string[],
@@ -134,8 +134,8 @@ function sorted(texts: readonly string[]): readonly string[] {
 }
 
 /**
- * The addresses of a node in the inventory, in case it cannot be asked or is behind NAT. Calculated once, because all
- * other nodes need them.
+ * The addresses of a node in the inventory, in case it is unreachable or is behind NAT. Calculated once, because all other nodes
+ * need them.
  */
 const writtenAddresses = oncePer((host: Host, fleet: Fleet): readonly string[] => {
   const node = k3sNode(viewOf(host, fleet));
@@ -150,12 +150,12 @@ const writtenAddresses = oncePer((host: Host, fleet: Fleet): readonly string[] =
     .map((word) => normalNetwork(word) ?? word);
 });
 
-/** For people, what is blocked of VRRP; nothing without a source. */
+/** Describes blocked VRRP traffic; empty without sources. */
 export function vrrpText(sources: readonly string[]): readonly string[] {
   return sources.length === 0 ? [] : [`IP protocol 112 (VRRP) from ${sources.join(', ')}`];
 }
 
-/** For people: `10250/tcp (kubelet)`. */
+/** For example `10250/tcp (kubelet)`. */
 export function openingText(opening: Pick<ResolvedOpening, 'what' | 'protocol' | 'first' | 'last'>): string {
   return `${portText(opening)}/${opening.protocol} (${opening.what})`;
 }

@@ -37,7 +37,7 @@ const args = argumentsOf([], {
   api_clients: list('Addresses and networks that may reach the API, besides the nodes. Default any.'),
 });
 
-/** Rules of others are never changed. fleet's rules contain its name, so that they can be removed. */
+/** Unmanaged rules are never changed. fleet's rules contain its name, so that they can be removed. */
 export const k3sFirewallStep = defineStep<typeof args, Observed>({
   name: 'k3s_firewall',
   summary:

@@ -75,7 +75,7 @@ export function desiredOf(needs: FirewallNeeds, elsewhere: ReadonlySet<string>):
   };
 }
 
-/** Keeps the addresses in an ipset as long as a node cannot be asked for its own. */
+/** Keeps the existing ipset entries while any node is unreachable. */
 export function withUnknown(desired: Desired, firewalld: K3sFirewalld, needs: FirewallNeeds): Desired {
   if (needs.unknown.length === 0) return desired;
   const files = new Map(desired.files);

@@ -116,7 +116,7 @@ function optionOf(entry: string): ShellScript {
   return sh`${`${kind === 'rich' ? 'rich-rule' : kind}=${entry.slice(blank + 1)}`}`;
 }
 
-/** The zone of another owner that has the network as a source. */
+/** The unmanaged zone that has the network as a source. */
 function takenBy(firewalld: K3sFirewalld, network: string) {
   const [zone, part] =
     [...firewalld.permanentZones].find(
@@ -156,10 +156,7 @@ const servicePorts: Readonly<Record<string, readonly string[]>> = {
   wireguard: ['51820/udp'],
 };
 
-/**
- * What firewalld currently blocks, by source. The zone that names a source applies to it, else the zones of the
- * interfaces.
- */
+/** The traffic that firewalld currently blocks, by source. A zone that lists the source takes precedence over the interface zones. */
 export function blockedByFirewalld(firewalld: K3sFirewalld, needs: FirewallNeeds): readonly string[] {
   const desired = desiredOf(needs, new Set());
   if (firewalld.policies.has(nodesPolicy) && whyNotInUse(firewalld, desired) === undefined) return [];

@@ -29,12 +29,12 @@ const begin = '# Nodes of the k3s cluster, by fleet: begin\n';
 const end = '# Nodes of the k3s cluster, by fleet: end\n';
 
 interface Observed extends LandingSite {
-  /** Of the nodes whose address is not in the inventory. */
+  /** Gathered only for nodes without an IP address in the inventory. */
   readonly facts: ReadonlyMap<string, HostFacts | undefined>;
   readonly template?: HostsTemplate | undefined;
 }
 
-/** A block of its own, written whole: lines of others are theirs. */
+/** Manages one marked block, and leaves all other lines alone. */
 export const k3sHostsStep = defineStep<typeof args, Observed>({
   name: 'k3s_hosts',
   summary:
@@ -106,7 +106,7 @@ function withTemplate(
   };
 }
 
-/** A node that is not asked, because of `--limit` or a lost connection, keeps its line. */
+/** A node that is unreachable or excluded by `--limit` keeps its entry. */
 function entriesOf(host: HostView, { facts }: Observed, text: string): readonly string[] {
   const before = text.slice(text.indexOf(begin), text.indexOf(end)).split('\n');
   return k3sNode(host).cluster.nodes.flatMap((node) => {

@@ -14,7 +14,7 @@ const args = argumentsOf([], {
   ),
 });
 
-/** Must be the first step of a run: after the first change on a host, the lock is that of this run. */
+/** Must be the first step of a run: after the first change on a host, the lock belongs to this run. */
 export const leftoversStep = defineStep({
   name: 'leftovers',
   summary: 'Removes the locks, finished jobs and temporary files of interrupted runs.',

@@ -23,10 +23,10 @@ interface Observed extends LandingSite {
   readonly settings: readonly SysctlSetting[];
 }
 
-/** Its name comes after those of other files, which may set `accept_ra=1`. */
+/** The name sorts after other sysctl files, which may set `accept_ra=1`. */
 export const forwardingFile = '/etc/sysctl.d/zz-fleet-k3s-ipv6-forwarding.conf';
 
-/** Older releases of fleet switched forwarding on here, for every cluster. */
+/** Older fleet versions switched forwarding on here, for every cluster. */
 const formerFile = '/etc/sysctl.d/90-fleet-k3s.conf';
 
 /**
@@ -51,7 +51,7 @@ export const k3sIpv6ForwardingStep = defineStep<typeof args, Observed>({
       args.state !== 'absent' && kernel.isOn !== undefined && (needsIpv6(host) || kernel.isIpv6Only);
     const listed = interfacesIn(observed.content.text ?? '');
     const isByFleet = isSwitchedOnByFleet(observed.settings);
-    // On a host that is a router by its own settings, `accept_ra=1` means that advertisements are ignored.
+    // On a host that the administrator configured as a router, `accept_ra=1` means that advertisements are ignored.
     const affected = kernel.interfaces
       .filter(({ acceptRa }) => acceptRa === 1)
       .filter(({ name, forwards }) => (forwards ? isByFleet || listed.includes(name) : isNeeded))

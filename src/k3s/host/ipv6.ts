@@ -18,12 +18,12 @@ import { hinderedByIpv6, type Ipv6Switches, ipv6Switches, ipv6Unneeded } from '.
 interface Observed extends LandingSite {
   readonly switches: Ipv6Switches | undefined;
   readonly files: SysctlFiles;
-  /** What sysctl files say of new interfaces and of all; only if the cluster has IPv6 networks. */
+  /** `disable_ipv6` for `default` and `all` in the sysctl files; queried only if the cluster has IPv6 networks. */
   readonly forNew?: readonly SysctlSetting[];
   readonly forAll?: readonly SysctlSetting[];
 }
 
-/** Its name comes after those of other files, because one that switches IPv6 off for `all` does that for new interfaces too. */
+/** The name sorts after other sysctl files, because disabling IPv6 for `all` also affects new interfaces. */
 const ipv6SysctlFile = '/etc/sysctl.d/zz-fleet-k3s-ipv6.conf';
 
 const content = `# Written by fleet: the cluster has IPv6 networks, and k3s gives its interfaces addresses in them.

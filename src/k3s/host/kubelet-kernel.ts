@@ -31,7 +31,7 @@ interface Observed extends LandingSite, ConfigFiles {
   readonly [parameter: `lines:${string}`]: readonly SysctlSetting[];
 }
 
-/** Its name comes after those of other files, because the kubelet does not start with any other value. */
+/** The name sorts after other sysctl files, because the kubelet does not start with any other value. */
 export const kubeletSysctlFile = '/etc/sysctl.d/zz-fleet-k3s-kubelet.conf';
 
 const content = `# Written by fleet: with protect-kernel-defaults the kubelet starts only with these values.
@@ -101,7 +101,7 @@ function withoutFile({ file, content: current }: Observed): Plan<Observed> {
   );
 }
 
-/** WSL is a virtual machine with a kernel of its own. */
+/** WSL is a virtual machine with its own kernel. */
 function isContainer({ container }: Pick<HostFacts, 'container'>): boolean {
   return container !== '' && container !== 'wsl';
 }

@@ -40,7 +40,7 @@ const needed: Readonly<Record<PackageManager, readonly string[]>> = {
 
 const rulePath = '/etc/multipath/conf.d/fleet-longhorn.conf';
 
-/** The disks of its volumes call themselves so, as those of every tgt do. */
+/** Longhorn volumes report this vendor and product, like all tgt targets. */
 const rule = `# Written by fleet: multipathd would take the disks of Longhorn's volumes, which could not be mounted then.
 blacklist {
     device {

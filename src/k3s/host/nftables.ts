@@ -16,7 +16,7 @@ const noted = `# The ports that k3s needs, by fleet.\n${include}\n`;
 /** On systems like Arch sudo keeps the path of the login user. */
 const withSbin = sh`PATH=$PATH:/sbin:/usr/sbin`;
 
-/** Whether nftables has filter rules of its own. */
+/** Whether the user's nftables ruleset filters incoming traffic. */
 export function nftablesFilters(nftables: K3sNftables): boolean {
   return nftables.chains.some(({ hook }) => hook === 'input');
 }
@@ -107,7 +107,7 @@ export function planWithoutNftables(nftables: K3sNftables): FirewallPart {
 }
 
 /**
- * What nftables may block. fleet does not interpret its rules, and assumes that a chain blocks everything if it drops
+ * The traffic that nftables may block. fleet does not interpret its rules, and assumes that a chain blocks everything if it drops
  * by default.
  */
 export function blockedByNftables(nftables: K3sNftables, needs: FirewallNeeds): readonly string[] {
@@ -120,7 +120,7 @@ export function blockedByNftables(nftables: K3sNftables, needs: FirewallNeeds): 
   ];
 }
 
-/** Prints statements that delete all rules with fleet's mark. */
+/** Prints statements that delete all rules with fleet's comment. */
 const deletions: ShellScript = sh`nft -a list ruleset | awk ${`$1 == "table" { family = $2; table = $3 } $1 == "chain" { chain = $2 } index($0, "comment \\"${ownPrefix} ") { print "delete rule " family " " table " " chain " handle " $NF }`}`;
 
 /** Edits a copy of the configuration, and replaces the original only if the copy is valid. */
@@ -169,7 +169,7 @@ function fragmentOf(chains: readonly BaseChain[], needs: FirewallNeeds): Fragmen
 }
 
 interface Match {
-  /** The kind of address that it compares; `undefined` if it compares none. */
+  /** The address family of the match; `undefined` if it matches no address. */
   readonly family: 'ip' | 'ip6' | undefined;
   readonly text: string;
 }

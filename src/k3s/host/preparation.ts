@@ -4,7 +4,7 @@ import type { InUse } from '../facts/in-use.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { whyNotRename } from './host-name.ts';
 
-/** What the inventory lets `prereq.yml` change on a host. Checks before it must judge the host as it will be then. */
+/** The host changes that the inventory enables in `prereq.yml`. Preflight checks must assume that these are applied. */
 export interface Preparation {
   /** The new host name. */
   readonly hostname: string | undefined;
@@ -22,8 +22,8 @@ export function preparationOf(host: Pick<Host, 'name' | 'vars'>): Preparation {
 }
 
 /**
- * The host name that a host has once it is prepared. A host that is a node already keeps its name if another one would make it
- * another node: `k3s_host_name` refuses to change that.
+ * The host name after `prereq.yml`. An existing node keeps its name if a rename would change its Node name, which `k3s_host_name`
+ * refuses.
  */
 export function preparedHostName(
   host: Pick<Host, 'name' | 'vars'>,

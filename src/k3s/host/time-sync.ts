@@ -20,11 +20,11 @@ const args = argumentsOf([], { wanted: flag('Whether the step does anything. Def
 interface Observed {
   readonly time?: TimeService;
   readonly packages?: PackageState;
-  /** Of the nodes in the play. */
+  /** By host, for the nodes in the play. */
   readonly clocks: ReadonlyMap<string, ClockReading | undefined>;
 }
 
-/** A service that was just started asks its time servers at once. */
+/** A service that was just started queries its time servers at once. */
 const setWithinMs = 60_000;
 
 /** The usual package of each package manager, and the service in it. */
@@ -38,7 +38,7 @@ const usual: Readonly<Record<PackageManager, { readonly package: string; readonl
   apk: { package: 'chrony', service: 'chronyd' },
 };
 
-/** Certificates and etcd need synchronous clocks. A service that already runs is kept. */
+/** Certificates and etcd need synchronized clocks. A service that already runs is kept. */
 export const k3sTimeSyncStep = defineStep<typeof args, Observed>({
   name: 'k3s_time_sync',
   summary:
@@ -108,21 +108,21 @@ export const k3sTimeSyncStep = defineStep<typeof args, Observed>({
   },
 });
 
-/** How far the clock of a host is off, and the right time; `undefined` for a right clock. */
+/** The host's clock skew and the reference time; `undefined` if the clock is in sync. */
 function wrongClock(
   clocks: ReadonlyMap<string, ClockReading | undefined>,
   name: string,
 ): { readonly offsetS: number; readonly rightS: number } | undefined {
   const known = [...clocks.values()].flatMap((clock) => clock ?? []);
   const own = clocks.get(name);
-  // Nobody can tell whether a single node or this machine is right.
+  // With a single node there is no way to decide whether its clock or the control node's is right.
   if (own === undefined || known.length < 2) return undefined;
   const rightS = agreedTime(known);
   const offsetS = clockError(own, rightS);
   return offsetS === undefined ? undefined : { offsetS, rightS };
 }
 
-/** A time service may also know better than the other nodes: then it agrees with the machine that runs fleet. */
+/** Also accepts a clock that agrees with the control node, because the other nodes may be the ones that are wrong. */
 function waitForClock(name: string, rightS: number): Action {
   return waitUntil({
     what: `the clock of ${name} to be set`,
@@ -137,7 +137,7 @@ function waitForClock(name: string, rightS: number): Action {
   });
 }
 
-/** After its start a time service sets a clock that is far off. Later it would only make it run faster or slower. */
+/** A time service steps a badly skewed clock only at startup; later it only slews it. */
 function restartOf(service: string): Action {
   return {
     kind: 'run',

@@ -13,7 +13,7 @@ import {
   vrrpText,
 } from './firewall-needs.ts';
 
-/** A rule of ufw, existing or wanted. Without ports it applies to all. */
+/** A rule of ufw, existing or desired. Without ports it applies to all ports. */
 export interface UfwRule {
   readonly route: boolean;
   readonly action: string;
@@ -29,8 +29,8 @@ export interface UfwRule {
 }
 
 /**
- * Adds rules that contain fleet's name. If others have added an equal rule, that one is used.
- * @param knowsVrrp see `ufwKnowsVrrp`; older releases let all packets of the other servers in
+ * Adds rules that contain fleet's name. An equal unmanaged rule is reused.
+ * @param knowsVrrp see `ufwKnowsVrrp`; with older ufw versions all traffic from the other servers is allowed
  */
 export function planUfw(ufw: UfwState, needs: FirewallNeeds, ipv6: boolean, knowsVrrp = true): FirewallPart {
   const present = ufw.added.map(readUfwRule);
@@ -218,7 +218,7 @@ export function readUfwRule(line: string): UfwRule {
   };
 }
 
-/** What ufw currently blocks. As in ufw, the first matching rule decides. Rules for single interfaces are ignored. */
+/** The traffic that ufw currently blocks. As in ufw, the first matching rule decides. Rules for single interfaces are ignored. */
 export function blockedByUfw(ufw: UfwState, needs: FirewallNeeds, ipv6: boolean): readonly string[] {
   if (ufw.defaultIncoming === 'allow') return [];
   const rules = ufw.added.map(readUfwRule).filter((rule) => !rule.special);

@@ -13,12 +13,12 @@ import { fleetConfigPath } from '../rules/paths.ts';
 import type { K3sNodeView } from './node-view.ts';
 import { k3sSetting } from './written-settings.ts';
 
-/** The port on which k3s serves its API by itself. */
+/** The default API port of k3s. */
 const usualPort = 6443;
 
 /**
- * The address at which other nodes reach a host: `ansible_host`, else its inventory name. Where fleet logs in through a port of this
- * machine (of Docker, Vagrant or a tunnel), that is a loopback address, and the others know the host by `node_ip`.
+ * The address at which other nodes reach a host: `ansible_host`, else its inventory name. If SSH goes through a forwarded local
+ * port (Docker, Vagrant, a tunnel), that address is loopback, so `node_ip` is used instead.
  */
 export function addressOf(host: Pick<Host, 'name' | 'vars'>): string {
   const written = host.vars.get('ansible_host');
@@ -26,7 +26,6 @@ export function addressOf(host: Pick<Host, 'name' | 'vars'>): string {
   return (isLoopback(address) ? nodeIpsOf(host)[0] : undefined) ?? address;
 }
 
-/** Whether an address or name means the machine that uses it. */
 export function isLoopback(address: string): boolean {
   return /^(?:127\.[\d.]+|::1|localhost)$/i.test(address);
 }
@@ -41,13 +40,13 @@ export function httpsUrl(address: string, port: number): string {
   return `https://${isIPv6(address) ? `[${address}]` : address}:${port}`;
 }
 
-/** The virtual addresses of the API, which the servers of a cluster share. Clients use them, and no node does. */
+/** The virtual IPs that the servers share. Only clients use them, nodes do not. */
 export function virtualAddresses({ servers }: Cluster): readonly string[] {
   const [first] = servers;
   return first === undefined ? [] : settingsOf(first).apiVip;
 }
 
-/** `api_endpoint`, unless that is the virtual address: nodes join while no server has it yet. */
+/** `api_endpoint`, unless it is a virtual IP: nodes join before any server holds that IP. */
 export function balancedEndpoint(
   { apiEndpoint }: Pick<NodeSettings, 'apiEndpoint'>,
   cluster: Cluster,
@@ -59,8 +58,8 @@ export function balancedEndpoint(
 }
 
 /**
- * The port on which servers listen because of `api_port`, if there is one. As in k3s-ansible, `api_port` is the port of `api_endpoint`. So
- * it says where servers listen only if that address is a server's own, and nothing about the servers behind a load balancer.
+ * The listen port that `api_port` implies, if any. As in k3s-ansible, `api_port` is the port of `api_endpoint`, so it applies to
+ * the servers only if that address is a server's and not a load balancer's.
  */
 export function listenPortFrom(settings: NodeSettings, cluster: Cluster): number | undefined {
   const { apiPort } = settings;
@@ -69,7 +68,6 @@ export function listenPortFrom(settings: NodeSettings, cluster: Cluster): number
   return endpoint === undefined || serverAt(endpoint, cluster) !== undefined ? apiPort : undefined;
 }
 
-/** The server that has an address or a name itself. */
 function serverAt(address: string, { servers }: Cluster): Host | undefined {
   const desired = address.toLowerCase();
   return servers.find((host) =>
@@ -90,7 +88,7 @@ export function endpointUrl(node: K3sNodeView): string {
 
 /**
  * The address of the API for kubectl: `kubeconfig_server`, or `api_vip`, unless `api_endpoint` is a load balancer. k3s-ansible's
- * inventories set `api_endpoint` to the first server, which is no better than the virtual address.
+ * inventories set `api_endpoint` to the first server, which is no better than the virtual IP.
  */
 export function clientUrl(node: K3sNodeView): string {
   const { cluster, settings, peer } = node;
@@ -134,8 +132,8 @@ function firstServer(node: K3sNodeView): Host {
 }
 
 /**
- * Whether servers can listen on a port that the inventory does not tell: earlier releases of fleet made all servers listen on `api_port`,
- * also those behind a load balancer, and they stay there.
+ * Whether the servers may listen on a port that the inventory does not imply: earlier fleet versions configured `api_port` even
+ * behind a load balancer, and those servers keep that port.
  */
 export function mayHaveKeptPort({ settings, cluster, peer, servers }: K3sNodeView): boolean {
   const [first] = servers;
@@ -145,14 +143,14 @@ export function mayHaveKeptPort({ settings, cluster, peer, servers }: K3sNodeVie
   return k3sSetting(peer(first), 'https-listen-port') === undefined;
 }
 
-/** Asks the servers for fleet's part of their configuration, if a port in it can matter. */
+/** Queries fleet's config drop-in on the servers, if it may set a listen port. */
 export function askKeptPorts(node: K3sNodeView) {
   return askEach(mayHaveKeptPort(node) ? node.servers : [], contentOf(fleetConfigPath));
 }
 
 /**
- * The port on which an earlier release of fleet made a server listen. A new server listens where the others do.
- * @param written fleet's part of the configuration of each server
+ * The listen port that an earlier fleet version configured. A new server uses the same port as the others.
+ * @param written fleet's config drop-in, by server
  */
 export function keptPort(
   written: ReadonlyMap<string, Content | undefined>,

@@ -28,7 +28,7 @@ import { nodeStep } from './node-step.ts';
 import { askAirgapFolder, askRelease, askServerData, askService } from './questions.ts';
 import { carriedBy, paceOf } from './upload-options.ts';
 
-/** The installed and the wanted release, and the sources of the binary. */
+/** The installed and desired versions, and the sources of the binary. */
 export interface ObservedBinary {
   readonly installed: InstalledBinary;
   readonly staged: StagedBinaries;
@@ -92,7 +92,7 @@ export function stagedPath(fetch: Action, observed: ObservedBinary): string {
   return stagedFrom(sourceOf(fetch, observed));
 }
 
-/** @param source as `fileSource` or an address names it */
+/** @param source a URL, or the result of `fileSource` */
 export function stagedFrom(source: string): string {
   return `${stagedFolder}/${sha256Of(source).slice(0, 16)}`;
 }
@@ -128,7 +128,7 @@ export function isRelease({ version }: InstalledBinary, desired: K3sVersion): bo
   return version !== undefined && compareVersions(version, desired) === 0;
 }
 
-/** Refuses a release that a server with data cannot run. */
+/** Refuses a version that a server with data cannot run. */
 export function whyNotRelease(
   host: HostView,
   { installed, wanted, data }: ObservedBinary,
@@ -139,7 +139,7 @@ export function whyNotRelease(
   return hindrance && refuse(hindrance.because, hindrance.fix);
 }
 
-/** The action that brings the wanted binary to a path on the host, or a refusal. */
+/** The action that copies the desired binary to a path on the host, or a refusal. */
 export function binaryAction(host: HostView, observed: ObservedBinary, path: string): Action | Refuse {
   const { installed } = observed;
   const arch = archOf(installed.machine);
@@ -188,7 +188,7 @@ function fetchAction(host: HostView, observed: ObservedBinary, arch: K3sArch, pa
   return { kind: 'upload', source: { from: 'release', url, sums }, ...placed, pace: paceOf(settings) };
 }
 
-/** The file in the folder may be another release than its name says, so the program itself must print its version. */
+/** The file name in `airgap_dir` may not match the content, so the binary's `--version` is checked. */
 function isReleaseScript(staged: string, desired: K3sVersion): ShellScript {
   return sh`said=$(${staged} --version 2>&1) || { echo "it does not run: $said"; exit 1; }
 [ "$(printf '%s\\n' "$said" | ${versionFilter})" = ${desired.text} ] || { echo ${`it is not ${desired.text}`}", it says $said"; exit 1; }`;

@@ -6,11 +6,11 @@ import { addressOf, type K3sNodeView } from './node.ts';
 import { k3sSetting } from './written-settings.ts';
 
 /**
- * What `tls-san` needs: the endpoint, the virtual addresses, the addresses in the inventory and in the kubeconfig, and the user's names.
- * k3s itself adds the addresses of the node, so that a server which was installed without this setting, by k3s-ansible or by hand, is
- * not restarted for them.
- * @param chosen the settings of the node's address that fleet writes
- * @param onDisk what fleet has written before
+ * The values for `tls-san`: the endpoint, the virtual IPs, the addresses in the inventory and in the kubeconfig, and the user's
+ * names. k3s itself adds the addresses of the node, so that a server which was installed without this setting, by k3s-ansible or
+ * by hand, is not restarted for them.
+ * @param chosen the node address settings that fleet writes
+ * @param onDisk fleet's existing config drop-in
  */
 export function certificateNames(
   node: K3sNodeView,
@@ -45,7 +45,7 @@ export function certificateNames(
   return [
     ...new Set([
       ...(apiEndpoint === undefined || apiEndpoint === address ? [] : [apiEndpoint]),
-      // techno-tim's playbook writes it to the arguments.
+      // techno-tim's playbook already passes the virtual IP as an argument.
       ...apiVip.filter((one) => !written.includes(one)),
       ...(isNeeded ? [address] : []),
       ...(forClients === '' || isLoopback(forClients) ? [] : [forClients]),
@@ -54,7 +54,7 @@ export function certificateNames(
   ];
 }
 
-/** The host of an address, an IPv6 address without brackets. */
+/** The host part of a URL; IPv6 addresses lose their brackets. */
 function hostIn(url: string): string {
   return new URL(url).hostname.replace(/^\[|\]$/g, '');
 }

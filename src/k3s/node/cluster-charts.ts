@@ -5,7 +5,7 @@ import type { Chart } from '../inventory/charts/chart.ts';
 import { hasChart } from '../inventory/charts/known/has-chart.ts';
 import type { K3sNodeView } from './node-view.ts';
 
-/** The charts that the cluster of a node shall have: its first server names them. */
+/** The desired charts of a node's cluster, from the settings of its first server. */
 export function clusterCharts(node: K3sNodeView): readonly Chart[] {
   const [first = ''] = node.servers;
   return node.peer(first).settings.charts;

@@ -37,7 +37,7 @@ export function clusterNetworks(
   });
 }
 
-/** The networks of pods and services in the inventory. Calculated once, because every node is asked about them. */
+/** The networks of pods and services in the inventory. Calculated once, because every node needs them. */
 export function networkTexts(host: HostView): readonly string[] {
   const [first] = k3sNode(host).cluster.servers;
   return first === undefined ? [] : textsOf(first, host.fleet);

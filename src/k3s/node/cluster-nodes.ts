@@ -2,7 +2,7 @@ import { type HostView, viewOf } from '../../engine/step.ts';
 import type { K3sNode, K3sNodes } from '../facts/nodes.ts';
 import { addressOf, type K3sNodeView, k3sNode, nodeNameOf } from './node.ts';
 
-/** What the API of each server says about the nodes; `undefined` for a server that did not answer. */
+/** The node list from each server's API; `undefined` for an unreachable server. */
 export type NodesByServer = ReadonlyMap<string, K3sNodes | undefined>;
 
 /** The nodes as one server reports them. */
@@ -12,8 +12,8 @@ export interface ServerAnswer {
 }
 
 /**
- * The answer of the first server whose API works.
- * @param among default: all servers that were asked
+ * The node list of the first server whose API works.
+ * @param among default: all servers that were queried
  */
 export function answeringServer(
   answers: NodesByServer,
@@ -27,15 +27,15 @@ export function answeringServer(
 }
 
 /**
- * The node of a server whose own API has answered. That needs a member that votes: k3s starts no API on another one, whatever the leader
- * of etcd reports.
+ * Marks a server whose local API responded as a voter: k3s starts the API only on a voting member, whatever the etcd leader
+ * reports.
  * Source: `Test` in pkg/etcd of k3s.
  */
 export function withOwnVote(node: K3sNode): K3sNode {
   return node.memberSilent === true || node.memberUnreported === true ? { ...node, etcdVoter: true } : node;
 }
 
-/** As `answeringServer`, with the votes of all servers whose own API has answered. */
+/** Like `answeringServer`, but every server whose local API responded counts as a voter. */
 export function answerWithVotes(
   { fleet }: HostView,
   answers: NodesByServer,
@@ -56,7 +56,7 @@ export function answerWithVotes(
   );
 }
 
-/** Whether a Node belongs to a host, as far as the inventory tells: by its address, or else by its name. */
+/** Whether a Node belongs to a host, according to the inventory: by its address, or else by its name. */
 export function isNodeOf(host: HostView, node: K3sNode): boolean {
   return node.addresses.includes(addressOf(host)) || node.name === nodeNameOf(k3sNode(host), host.name);
 }
@@ -66,17 +66,15 @@ export function firstServerOf(node: K3sNodeView): K3sNodeView {
   return node.peer(node.servers[0] ?? node.host);
 }
 
-/** The server whose settings decide for a node what agents do not set themselves, such as the network. */
+/** The server from which a node inherits cluster-wide settings, such as the network. */
 export function serverOf(node: K3sNodeView): K3sNodeView {
   return node.role === 'server' ? node : firstServerOf(node);
 }
 
-/** The answers after one node has changed. */
 export function withNode(answers: NodesByServer, changed: K3sNode): NodesByServer {
   return withNodes(answers, (nodes) => nodes.map((one) => (one.name === changed.name ? changed : one)));
 }
 
-/** The answers after a node was deleted. */
 export function withoutNode(answers: NodesByServer, name: string): NodesByServer {
   return withNodes(answers, (nodes) => nodes.filter((node) => node.name !== name));
 }

@@ -6,7 +6,7 @@ import { ownedFileQueries, ownFile } from './owned-file.ts';
 import { askRelease } from './questions.ts';
 import { writtenForK3s } from './written-settings.ts';
 
-/** config.yaml belongs to the user: fleet writes exactly what the inventory says, and removes only what it wrote itself. */
+/** config.yaml belongs to the user: fleet writes the inventory's content verbatim, and removes the file only if fleet wrote it. */
 export const k3sConfigStep = nodeStep({
   name: 'k3s_config',
   onlyFiles: true,

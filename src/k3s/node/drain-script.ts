@@ -6,7 +6,7 @@ import { kubectl } from '../rules/paths.ts';
 import type { K3sNodeView } from './node.ts';
 
 /**
- * Sets the cordon and its mark in one request. If a run ended between two requests, fleet could not recognize its own
+ * Sets the cordon and its annotation in one request. If a run ended between two requests, fleet could not recognize its own
  * cordon.
  */
 function marks(annotations: Readonly<Record<string, string | null>>, unschedulable?: true | null): string {
@@ -16,7 +16,7 @@ function marks(annotations: Readonly<Record<string, string | null>>, unschedulab
   });
 }
 
-/** Removes the marks of a drain, and the cordon if fleet set it. */
+/** Removes the drain annotations, and the cordon if fleet set it. */
 export function uncordonScript(name: string, cordonedByFleet: boolean): ShellScript {
   const patch = marks(
     { [cordonAnnotation]: null, [drainAnnotation]: null },
@@ -44,15 +44,15 @@ const blockingBudgets = sh`${kubectl} get poddisruptionbudgets -A -o go-template
   done`;
 
 /**
- * Longhorn makes and removes the budgets of its instance managers itself, so that more pods do not help.
+ * Longhorn manages the PodDisruptionBudgets of its instance managers itself, so adding pods does not help.
  * @see https://longhorn.io/docs/latest/maintenance/maintenance/#node-drain-policy-recommendations
  */
 const longhornAdvice =
   'Longhorn blocks the drain while this node has the last healthy replica of a volume, or an attached volume. Wait for rebuilds, give such volumes a second replica, or set node-drain-policy in Longhorn to block-for-eviction-if-contains-last-replica.';
 
 /**
- * Cordons the node and evicts its pods. After a failure the node takes pods again, and the last line says what to do.
- * @param purpose what the node is drained for: a release, `reboot` or `removal`
+ * Cordons the node and evicts its pods. After a failure the node is uncordoned, and the last line of stderr has the fix.
+ * @param purpose what the node is drained for: a k3s version, `reboot` or `removal`
  */
 export function drainScript(
   { settings }: Pick<K3sNodeView, 'settings'>,

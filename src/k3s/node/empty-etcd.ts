@@ -19,8 +19,9 @@ interface Observed {
 }
 
 /**
- * If the very first start of a server fails, for example because of an unknown flag of the API server, k3s may leave an etcd without the
- * authorities of the cluster. It then refuses every later start ("no bootstrap data found in datastore"), also with the right settings.
+ * If the very first start of a server fails, for example because of an unknown flag of the API server, k3s may leave an etcd
+ * without the cluster's CAs. It then refuses every later start ("no bootstrap data found in datastore"), also with the right
+ * settings.
  */
 export const k3sEmptyEtcdStep = nodeStep<Observed>({
   name: 'k3s_empty_etcd',
@@ -40,7 +41,7 @@ export const k3sEmptyEtcdStep = nodeStep<Observed>({
       what: `move ${folder}/db/etcd aside`,
       danger: 'none',
       checksFirst: true,
-      // The database is moved last: until then, an interrupted run is continued.
+      // The database is moved last, so that an interrupted run is resumed.
       script: sh`[ "$(${etcdUse(node.settings.k3sServerLocation).sh})" = empty ] || exit ${changedMeanwhile}
 ${serverDataFunctions}
 set -e; umask 077

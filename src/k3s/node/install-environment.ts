@@ -20,7 +20,7 @@ type DesiredEnv =
   | { readonly variables: ReadonlyMap<string, string> }
   | { readonly refused: string; readonly fix: string };
 
-/** The environment variables of k3s: how it joins, its token, and those of the user. */
+/** The environment variables of k3s: the join URL, the token, and the user's variables. */
 export function desiredEnv(node: K3sNodeView, host: HostView, observed: Observed): DesiredEnv {
   const token = desiredToken(node, host, observed);
   if (typeof token === 'object' && 'refused' in token) return token;
@@ -47,11 +47,11 @@ export function desiredEnv(node: K3sNodeView, host: HostView, observed: Observed
   return { variables };
 }
 
-/** Lists the inventory's own variables in the environment file, so that those that leave the inventory are removed there. */
+/** This variable lists the names that came from the inventory, so that a variable deleted there is also removed from the file. */
 const ownNames = 'FLEET_VARIABLES';
 
 /**
- * The variables of the environment file: the wanted ones, and those that the user or the install script wrote there.
+ * The full environment file: the desired variables, plus those that the user or the install script added.
  * @param hasData whether the node has data of a cluster. Without it fleet alone decides which cluster the node joins.
  */
 export function completeEnv(
@@ -64,7 +64,7 @@ export function completeEnv(
   const kept = [...there]
     .filter(([name]) => !leaving.has(name) && !desired.has(name))
     .map(([name, value]) => [name, value.reveal()] as const);
-  // Every node needs a token, and every agent an address, so these never leave.
+  // Every node needs a token, and every agent an address, so these two are never removed.
   const own = [...desired.keys()].filter((name) => name !== 'K3S_TOKEN' && name !== 'K3S_URL');
   return new Map([
     ...kept,
@@ -73,7 +73,7 @@ export function completeEnv(
   ]);
 }
 
-/** The names of the variables that differ. fleet's list of its own ones is no reason to restart k3s. */
+/** The names of the variables that differ. `FLEET_VARIABLES` is ignored, because it needs no restart. */
 export function differingVariables(
   desired: ReadonlyMap<string, string>,
   there: ReadonlyMap<string, Secret>,
@@ -120,8 +120,7 @@ function desiredToken(
   const forAgents = [...observed.servers.values()].find(
     (server) => server?.agentToken !== undefined,
   )?.agentToken;
-  // If agents have a token of their own, new agents do not get that of the servers. An agent that already has the
-  // servers' token keeps it.
+  // If there is a separate agent token, new agents get that one. An agent that already has the server token keeps it.
   if (live !== undefined && forAgents !== undefined) {
     const opens =
       has !== undefined && [live, forAgents].some((token) => passwordOf(token) === passwordOf(has));
@@ -145,14 +144,14 @@ function serversOfAnotherToken(servers: Observed['servers']): readonly string[] 
   return new Set(known.map(({ password }) => password)).size > 1 ? known.map(({ name }) => name) : [];
 }
 
-/** The current form of the token, if it opens the same cluster: rewriting it would cost a restart. */
+/** The current form of the token, if it has the same password: rewriting it would cost a restart. */
 function keepForm(has: Secret | undefined, desired: Secret | undefined): string | undefined {
   if (has !== undefined && desired !== undefined && passwordOf(has) === passwordOf(desired))
     return has.reveal();
   return desired?.reveal();
 }
 
-/** The address at which the node has found its cluster so far, whoever installed it. */
+/** The node's current join URL, regardless of how k3s was installed. */
 export function joinedBy({ env, args = [] }: Installation): string | undefined {
   const variables = new Map([...env].map(([name, value]) => [name, value.reveal()]));
   return effectiveSetting('server', { args: args.slice(1), env: variables, configs: [] });

@@ -26,12 +26,12 @@ interface Observed {
   readonly airgap: readonly AirgapFile[];
 }
 
-/** On a tmpfs, in the folder that the lock of the run created. */
+/** On a tmpfs, in the directory created for the run's lock. */
 const scriptPath = '/run/fleet/k3s-install.sh';
 
 /**
- * The official install script restarts the service whenever it runs, even if it changes nothing. So fleet runs it only
- * if something differs that the script decides, and without starting k3s.
+ * The official install script restarts the service whenever it runs, even if it changes nothing. So fleet runs it only if a file
+ * that the script writes is out of date, and without starting k3s.
  * @see https://docs.k3s.io/reference/env-variables
  */
 export const k3sInstallStep = nodeStep<Observed>({
@@ -85,9 +85,9 @@ export const k3sInstallStep = nodeStep<Observed>({
 });
 
 /**
- * Whether the unit has the wanted arguments. k3s-ansible also writes there how the node joins, and its data folder. On a node with data
- * these decide nothing, or the same as what fleet would write elsewhere, and rewriting the unit would cost a restart.
- * @param joins the address at which an agent is to join
+ * Whether the unit has the desired arguments. k3s-ansible also passes the join flags and the data directory there. On a node with
+ * data these have no effect, or match fleet's config file, so they are ignored: rewriting the unit would cost a restart.
+ * @param joins the desired join URL of an agent
  */
 function hasArguments(
   there: Installation,
@@ -113,8 +113,8 @@ function hasArguments(
 }
 
 /**
- * The file that the inventory names, else the one in the airgap folder, else the official address. With airgap_dir
- * nothing is downloaded.
+ * The file that the inventory names, else the one in the airgap folder, else the official URL. With airgap_dir nothing is
+ * downloaded.
  */
 function scriptSource({ settings }: K3sNodeView, observed: Observed): string | undefined {
   const inFolder = installScriptIn(observed.airgap, settings.k3sVersion);
@@ -208,8 +208,8 @@ function planInstallation(
 }
 
 /**
- * Ends k3s under its former unit, so that the usual one can start it. Pods continue to run. The unit goes last: as long as it is there, an
- * interrupted run is repeated.
+ * Stops k3s under its legacy unit, so that the standard unit can start it. Pods keep running. The unit file is removed last, so
+ * that an interrupted run is resumed.
  */
 const removeFormerUnit: Action = {
   kind: 'run',
@@ -240,13 +240,13 @@ function installActions(
     INSTALL_K3S_SYSTEMD_DIR: settings.systemdDir,
     INSTALL_K3S_NAME: '',
     INSTALL_K3S_EXEC: '',
-    // k3s' own script has systemd read all units anew three times, which takes seconds on a busy host. Here `systemctl` only writes its
-    // links. See https://systemd.io/ENVIRONMENT/. A changed script may start services of its own.
+    // The official script runs `daemon-reload` three times, which takes seconds on a busy host. Here `systemctl` only
+    // writes its links. See https://systemd.io/ENVIRONMENT/. Not for custom scripts, which may start other services.
     ...(hasOfficialScript(settings) ? { SYSTEMD_OFFLINE: '1' } : {}),
   };
   const written = manager === 'systemd' ? args.map(escapedForUnit) : args;
-  // k3s' own script calculates the sum of the whole binary, which takes a second on a small machine, to decide whether it restarts k3s.
-  // fleet decides that itself, and has verified the binary.
+  // The official script hashes the whole binary, which takes a second on a small machine, to decide whether it restarts
+  // k3s. fleet decides that itself, and has verified the binary.
   const runScript = hasOfficialScript(settings)
     ? sh`sh -c ${`sha256sum() { :; }; . ${scriptPath}`} ${scriptPath}`
     : sh`sh ${scriptPath}`;

@@ -15,11 +15,10 @@ export function serverJoinUrl(node: K3sNodeView, host: HostView, through: string
 }
 
 /**
- * The address at which an agent joins its cluster: `api_endpoint`, else the server that the agent already uses (each
- * server tells it about the others), else a running server. techno-tim's playbook lets agents join through the virtual
- * address of the API, its `apiserver_endpoint`: those keep it, but new ones do not get it, because no server may have
- * it yet.
- * @param current the address that the agent has
+ * An agent's join URL: `api_endpoint`, else the server that the agent already uses (it discovers the others from there), else a
+ * running server. Agents from techno-tim's playbook join through the virtual IP (`apiserver_endpoint`) and keep it. New agents do
+ * not use the virtual IP, because no server may hold it yet.
+ * @param current the agent's current join URL
  * @param running a server that runs, if any is known
  */
 export function agentJoinUrl(

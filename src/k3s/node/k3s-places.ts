@@ -6,7 +6,7 @@ import type { K3sNodeView } from './node.ts';
 import type { Spared } from './uninstall.ts';
 import { k3sSetting, writtenSettings } from './written-settings.ts';
 
-/** Where the settings of a node make k3s keep files. */
+/** The file locations that follow from a node's settings. */
 export function placesOf(node: K3sNodeView): K3sPlaces {
   const { settings, configText } = node;
   const server = serverOf(node);

@@ -15,7 +15,7 @@ import { writtenSettings } from './written-settings.ts';
 
 /** The kubelet configuration that `config.yaml.d/90-fleet.yaml` refers to if pods may swap. */
 export const kubeletSwapPath = posix.join(configFolder, 'fleet-kubelet.yaml');
-/** The same in a folder, beside a kubelet configuration of the user. */
+/** Used instead if the user already has a kubelet configuration file. */
 const swapFolder = posix.join(configFolder, 'fleet-kubelet.conf.d');
 
 const banner =
@@ -34,10 +34,7 @@ interface SwapConfig {
   readonly argument: string;
 }
 
-/**
- * Of several `config=` k3s uses only the last, and the same holds for `config-dir=`, but both together count. `undefined` if the user
- * has both.
- */
+/** k3s uses only the last `config=` and the last `config-dir=`, but combines the two. `undefined` if the user sets both. */
 export function kubeletSwapConfig(node: K3sNodeView): SwapConfig | undefined {
   const own = kubeletArguments(node);
   if (!own.some((argument) => argument.startsWith('config=')))
@@ -62,7 +59,7 @@ const args = argumentsOf([], { wanted: flag('Whether the step does anything. Def
 
 type Observed = LandingSite & {
   readonly facts: HostFacts;
-  /** fleet's part of k3s' configuration. */
+  /** fleet's config drop-in for k3s. */
   readonly config: Content;
   readonly copies: readonly string[];
 };
@@ -136,8 +133,8 @@ function planWithout({ file, content: found, config, copies = [] }: Observed, pa
 }
 
 /**
- * The copies of a kubelet configuration that k3s keeps in its own folder and reads again at every start, even if no `kubelet-arg`
- * names the original any more. Releases from 1.32 on do that.
+ * The copies of a kubelet configuration that k3s keeps in its data directory and reads again at every start, even if no
+ * `kubelet-arg` names the original any more. k3s 1.32 and later do this.
  * @param firstLine of the original
  */
 function kubeletCopies(dataFolder: string, firstLine: string): Fact<readonly string[]> {
@@ -147,7 +144,7 @@ function kubeletCopies(dataFolder: string, firstLine: string): Fact<readonly str
   if [ -f "$copy" ] && read -r line < "$copy" && [ "$line" = ${firstLine} ]; then echo "$copy"; fi
 done; true`,
     parse: ({ stdout }) => stdout.split('\n').filter((line) => line !== ''),
-    // A start of k3s makes them.
+    // k3s creates the copies at startup.
     volatile: true,
   };
 }

@@ -33,7 +33,7 @@ interface Observed extends ConfigFileObserved, AddressFacts {
 
 const banner = '# Written by fleet: what the inventory says of this node beside its own config.yaml.\n';
 
-/** fleet writes its settings to a file of its own, so that config.yaml stays exactly as the user wrote it. */
+/** fleet writes its settings to a separate drop-in, so that config.yaml stays exactly as the user wrote it. */
 export const k3sMembershipStep = nodeStep<Observed>({
   name: 'k3s_membership',
   onlyFiles: true,
@@ -82,7 +82,6 @@ export const k3sMembershipStep = nodeStep<Observed>({
   },
 });
 
-/** The servers' data in the form in which their membership is decided. */
 export function observedServers(
   servers: ReadonlyMap<string, ServerData | undefined>,
 ): Map<string, ObservedServer | undefined> {
@@ -116,7 +115,7 @@ function kindness(node: K3sNodeView, observed: Observed): Readonly<Record<string
   };
 }
 
-/** Leaves out what the user has set in config.yaml or as flags. */
+/** Omits keys that the user sets in config.yaml or as flags. */
 function fleetConfig(
   node: K3sNodeView,
   host: HostView,

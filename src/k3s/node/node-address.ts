@@ -21,7 +21,7 @@ export interface AddressFacts {
 }
 
 /**
- * The address of the node, if k3s would choose another one than the address that reaches the other nodes. A node keeps an address and an
+ * The address of the node, if k3s would by default choose one that does not reach the other nodes. A node keeps an address and an
  * interface that it has run with, as long as its host has them: etcd and the other nodes know it by that address.
  * @param onDisk fleet's config file
  * @see https://docs.k3s.io/networking/basic-network-options
@@ -64,7 +64,7 @@ function retainedAddress(observed: AddressFacts, onDisk: Config, hasIpv6: boolea
   const proven = provenConfig(observed, onDisk);
   const { 'node-ip': nodeIp, 'flannel-iface': flannelIface } = proven ?? onDisk;
   const hasFailed = inUse.state === 'activating' || inUse.state === 'failed';
-  // k3s cannot start without an IPv6 address then.
+  // k3s cannot start without an IPv6 node IP in a cluster with IPv6 networks.
   if (hasIpv6 && (isIPv4(String(nodeIp)) || (hasFailed && nodeIp === undefined))) return undefined;
   if (nodeIp === undefined && flannelIface === undefined) return {};
   if (proven === undefined) return undefined;
@@ -83,7 +83,7 @@ function retainedAddress(observed: AddressFacts, onDisk: Config, hasIpv6: boolea
   return { 'node-ip': nodeIp, 'flannel-iface': holder === routes.usual?.interface ? undefined : holder };
 }
 
-/** fleet's config file as k3s has run with it; `undefined` if k3s is not known to have run. */
+/** The version of fleet's config file that k3s last ran with; `undefined` if k3s is not known to have run. */
 function provenConfig({ inUse, keptConfig }: AddressFacts, onDisk: Config): Config | undefined {
   const isActive = inUse.state === 'active';
   if (isActive && !inUse.newerThanStart.includes(fleetConfigPath)) return onDisk;
@@ -103,11 +103,11 @@ function chosenAddress(routes: NodeRoutes, hasIpv6: boolean): Addressing {
   if (found.is === 'usual') {
     const { usual } = routes;
     const six = hasIpv6 && routes.ipv6?.find((one) => one.interface === usual?.interface);
-    // k3s itself finds an IPv6 address only on an IPv6 default route, and ends without one.
+    // k3s itself finds an IPv6 address only on an IPv6 default route, and exits without one.
     return { config: six && usual ? { 'node-ip': `${usual.address},${six.address}` } : {} };
   }
   if (!hasIpv6) return { config: { 'node-ip': found.address, 'flannel-iface': found.interface } };
-  // k3s ends if `node-ip` lacks a family of the cluster's networks, and flannel uses both addresses of one interface.
+  // k3s exits if `node-ip` lacks a family of the cluster's networks, and flannel uses both addresses of one interface.
   const second = routes.ipv6?.find((one) => one.interface === found.interface);
   if (second === undefined) {
     return {

@@ -11,8 +11,8 @@ import { askNodes } from './questions.ts';
 const none: FoundMarks = { labels: {}, taints: [], byFleet: { labels: [], taints: [] } };
 
 /**
- * Uses the API, because k3s reads `--node-label` only when a node registers, and cannot set `node-role.kubernetes.io/…`
- * with it. An annotation records what fleet has set, so that labels of others are never removed.
+ * Uses the API, because k3s reads `--node-label` only when a node registers, and cannot set `node-role.kubernetes.io/…` with it.
+ * An annotation records what fleet has set, so that unmanaged labels are never removed.
  */
 export const k3sNodeLabelsStep = nodeStep<ObservedNodes>({
   name: 'k3s_node_labels',
@@ -63,7 +63,7 @@ interface Work {
   /** In the syntax of `kubectl taint`: a minus at the end removes one. */
   readonly taints: readonly string[];
   readonly outcome: FoundMarks;
-  /** What the annotation contains while taints change: also those that are being removed. */
+  /** The annotation during the update: it still lists the taints that are being removed. */
   readonly meanwhile: FoundMarks['byFleet'];
 }
 

@@ -25,9 +25,9 @@ export function drainBefore(
 }
 
 /**
- * Deletes a Node through a server, with the password that would prevent another machine of that name from joining. A
- * finalizer of k3s keeps the Node until its etcd member is removed. One that has joined anew since it was seen is another object, and
- * stays.
+ * Deletes a Node through a server, with the password that would prevent another machine of that name from joining. A finalizer of
+ * k3s keeps the Node until its etcd member is removed. A node that has rejoined since it was observed has a new uid, and is not
+ * deleted.
  * @param observed with a `version`, the Node must not have changed at all
  * @see https://docs.k3s.io/architecture#how-agent-node-registration-works
  */
@@ -67,7 +67,7 @@ delete ${`/api/v1/nodes/${name}`} ${preconditions(observed)}
   ];
 }
 
-/** Which Node object a server has described, for `deleteNode`. It may have changed since. */
+/** The uid precondition for `deleteNode`. Updates to the Node since then are allowed. */
 export function sameNode(name: string, { nodes }: Pick<ServerAnswer, 'nodes'>): Partial<ObservedObject> {
   return { uid: nodes.find((node) => node.name === name)?.object?.uid };
 }

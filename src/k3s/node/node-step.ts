@@ -14,7 +14,7 @@ interface NodeStep<Observed> extends Omit<PlainStep<Observed>, 'args' | 'example
   plan(observed: Observed, node: K3sNodeView, host: HostView): Plan<Observed>;
 }
 
-/** Defines a step without arguments: the inventory contains all that it needs to know. */
+/** Defines a step that has no arguments and takes its settings from the inventory. */
 export function nodeStep<Observed>({ look, plan, ...step }: NodeStep<Observed>): PlainStep<Observed> {
   return defineStep<typeof noArguments, Observed>({
     examples: [`- ${step.name}:\n`],

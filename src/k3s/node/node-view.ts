@@ -7,9 +7,9 @@ export interface K3sNodeView {
   /** The inventory name. */
   readonly host: string;
   readonly role: Role;
-  /** `k3sServerLocation` is the data folder that k3s uses, wherever the inventory sets it. */
+  /** `k3sServerLocation` is the data directory that k3s uses, wherever the inventory sets it. */
   readonly settings: NodeSettings;
-  /** What fleet's own variables say, in k3s' words, except for what the user says in arguments or config.yaml. */
+  /** The k3s config keys derived from fleet's variables, except keys that the user sets in arguments or config.yaml. */
   readonly own: Readonly<Record<string, unknown>>;
   readonly cluster: Cluster;
   /** Inventory names of the servers, in order. */

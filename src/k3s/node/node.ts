@@ -29,7 +29,7 @@ export function k3sNode(host: HostView): K3sNodeView {
   return nodeOfVariables(host.vars, host);
 }
 
-/** Once for the variables of a host, because all steps ask for it, and other nodes too. */
+/** Cached per host, because every step needs it, also for other nodes. */
 const nodeOfVariables = oncePer((_vars: HostView['vars'], host: HostView): K3sNodeView => {
   const cluster = clusterHolding(host.fleet, host.name);
   const isServer = cluster?.servers.some(({ name }) => name === host.name) === true;
@@ -100,7 +100,7 @@ export function nodeNameOf(node: K3sNodeView, hostName: string): string {
   return (effectiveSetting('node-name', { ...written, args }) ?? hostName).toLowerCase();
 }
 
-/** The option for k3s commands that names the data folder of the node; none for the default folder. */
+/** `--data-dir` for k3s commands; empty for the default directory. */
 export function dataFolderOption({ settings }: K3sNodeView): readonly string[] {
   const folder = settings.k3sServerLocation;
   return folder === defaultDataFolder ? [] : ['--data-dir', folder];

@@ -5,7 +5,7 @@ import type { NodesByServer } from './cluster-nodes.ts';
 import { type K3sNodeView, nodeNameOf } from './node.ts';
 import { serverToAsk } from './readiness.ts';
 
-/** The answers to `askNodes`. */
+/** The results of `askNodes`. */
 export interface ObservedNodes {
   readonly hostName: HostName;
   readonly nodes: NodesByServer;
@@ -13,9 +13,9 @@ export interface ObservedNodes {
 
 /** A host as a node of its cluster. */
 interface OwnNode {
-  /** Its name in Kubernetes. */
+  /** The Node name. */
   readonly name: string;
-  /** The host whose API describes it. */
+  /** The host through which the Node was queried. */
   readonly server: string;
   readonly answer: K3sNodes | undefined;
   /** `undefined` if the API does not answer or does not know the node. */

@@ -12,7 +12,10 @@ import type { K3sNodeView } from './node.ts';
 import { askService } from './questions.ts';
 import { recordWritten } from './written-record.ts';
 
-/** A config file with a variable of its own, such as registries.yaml, and the record of the files that fleet wrote. */
+/**
+ * A config file whose content comes from an inventory variable, such as registries.yaml, and the record of the files that fleet
+ * wrote.
+ */
 export interface OwnedFileObserved extends ConfigFileObserved {
   readonly written: WrittenFiles;
 }
@@ -22,9 +25,9 @@ export function ownedFileQueries(path: string, node: K3sNodeView) {
 }
 
 /**
- * Plans that a config file has the text of an inventory variable. Without a text, the file is removed if fleet wrote it; the file of
- * somebody else stays.
- * @param variable for the reason: `registries_config_yaml`
+ * Plans a config file with the content of an inventory variable. If the variable is unset, a file that fleet wrote is removed; an
+ * unmanaged file is left alone.
+ * @param variable its name, for messages: `registries_config_yaml`
  */
 export function ownFile<Observed extends OwnedFileObserved>(
   observed: Observed,
@@ -70,7 +73,8 @@ function withoutText<Observed extends OwnedFileObserved>(
       {
         kind: 'run',
         what: `remove ${path}`,
-        // k3s must restart, which is decided by files that are newer than its start: here the folder, touched first.
+        // Restarts are triggered by files newer than the service start. A removed file has no mtime, so the drop-in
+        // directory is touched first.
         script: sh`mkdir -p ${configPartsFolder} && touch ${configPartsFolder} && rm -f ${path}`,
       },
     ],

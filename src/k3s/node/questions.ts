@@ -20,7 +20,7 @@ import { notOlder } from '../rules/channels.ts';
 import { isChannel, type K3sVersion } from '../rules/version.ts';
 import { type K3sNodeView, nodeNameOf } from './node.ts';
 
-/** The questions that several steps ask about a node, its servers and its release. */
+/** Queries that several steps share, about a node, its servers and its version. */
 
 export function askService({ role, settings }: K3sNodeView) {
   return ask(inUse(role, settings.systemdDir));
@@ -39,7 +39,7 @@ export function askServersData(node: K3sNodeView, among: readonly string[] = nod
   return askEach(among, inDataFolder(node, serverData));
 }
 
-/** A fact about files in the data folder of k3s, for each server: an agent can have its data elsewhere. */
+/** A fact about files in the k3s data directory, for each server: an agent can have its data elsewhere. */
 export function inDataFolder<Value>(
   { peer }: K3sNodeView,
   fact: (dataFolder: string) => Fact<Value>,
@@ -51,12 +51,12 @@ export function inDataFolder<Value>(
   };
 }
 
-/** The release that `k3s_version` names, whatever the nodes run. */
+/** The version that `k3s_version` resolves to, regardless of the installed one. */
 export function namedRelease({ settings }: K3sNodeView): ControlFact<K3sVersion> {
   return desiredRelease(settings.k3sVersion, settings.channelsUrl, settings.airgapDir);
 }
 
-/** The release that the node is to run. A channel never leads back: see `notOlder`. */
+/** The node's desired version. A channel never causes a downgrade: see `notOlder`. */
 export function askRelease(node: K3sNodeView): ControlQuery<K3sVersion> {
   const { host, servers, settings, peer } = node;
   if (!isChannel(settings.k3sVersion)) return askControl(namedRelease(node));
@@ -82,7 +82,7 @@ export function ownNodeOf(node: K3sNodeView): Fact<K3sNodes> {
   return agentNode(node.settings.k3sServerLocation, nodeNameOf(node, hostNameMark));
 }
 
-/** Which node of the cluster the host is, and what each server says about all nodes. Without servers, the agent says it of its own Node. */
+/** Queries the host name and each server's node list. Without servers, the agent reads only its own Node. */
 export function askNodes(node: K3sNodeView) {
   const { servers, host } = node;
   const nodes = servers.length === 0 ? askEach([host], ownNodeOf(node)) : askEach(servers, k3sNodes);

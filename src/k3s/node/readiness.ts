@@ -40,7 +40,7 @@ export function askServers({ servers }: K3sNodeView): Queries<ServersNow> {
   };
 }
 
-/** The nodes as a server reports them. A server whose own host says otherwise is not ready. */
+/** The nodes from a server's API. A server also counts as not ready if its k3s process contradicts its Node status. */
 export function nodesNow(observed: ServersNow, host: HostView): readonly K3sNode[] | undefined {
   const processes = new Map(
     [...observed.services].map(([server, service]) => [nodeNameOn(observed, host, server), service]),
@@ -89,21 +89,21 @@ export function holdsEtcd(node: K3sNodeView): boolean {
 }
 
 /**
- * Without flannel a node is NotReady until another network plugin is installed, possibly after this run. Servers tell agents whether there is
- * flannel.
+ * Without flannel a node is NotReady until another network plugin is installed, possibly after this run. Agents inherit the
+ * flannel backend from the servers.
  */
 export function bringsItsOwnNetwork(node: K3sNodeView): boolean {
   return k3sSetting(serverOf(node), 'flannel-backend') === 'none';
 }
 
-/** The server whose API is asked: for a server itself, for an agent the first one that answers. */
+/** The server to query: a server queries itself, an agent the first server that responds. */
 export function serverToAsk(node: K3sNodeView, self: string, nodes: NodesByServer): string {
   if (node.role === 'server') return self;
   return answeringServer(nodes)?.server ?? node.servers[0] ?? self;
 }
 
 /**
- * Waits until a node is ready, as its own host sees it.
+ * Waits until a node is ready, polling from the node itself.
  * @param mustVote whether its etcd member must be reported, even if no other one is
  */
 export function nodeWait(node: K3sNodeView, name: string, mustVote = false): Wait {
@@ -117,14 +117,14 @@ export function nodeWait(node: K3sNodeView, name: string, mustVote = false): Wai
         : startProgress(process),
     glance: mayBeReady(role),
     tells: role === 'server' ? { fact: k3sNodes, from: ({ value }) => value } : undefined,
-    // k3s on this host may end again and again.
+    // k3s may be in a crash loop.
     hopeless: (now, first) => whyItNeverStarts(now.process, first.process),
     deadlineMs: settings.nodeReadyTimeoutS * 1000,
     evidence: lastLogLines(role),
   });
 }
 
-/** Waits until the Node of a server says whether its etcd member votes, so that others can see it too. */
+/** Waits until the Node of a server has the `EtcdIsVoter` condition, so that other clients see the member too. */
 export function reportWait({ settings }: K3sNodeView, name: string): Wait {
   return waitUntil({
     what: `the leader of etcd to report the member of ${name}`,
@@ -141,7 +141,7 @@ export function reportWait({ settings }: K3sNodeView, name: string): Wait {
   });
 }
 
-/** The answers after this node has become ready, for the steps that follow in a plan. */
+/** The predicted node lists once this node is ready, for later steps in check mode. */
 export function withReadyNode(node: K3sNodeView, name: string, nodes: NodesByServer): NodesByServer {
   return new Map(
     [...nodes].map(([server, observed]): [string, K3sNodes | undefined] => {

@@ -19,8 +19,9 @@ interface Observed extends ObservedNodes {
 }
 
 /**
- * Deleting the Node of a server removes its etcd member. A k3s that was stopped meanwhile hears of it from the other members after its next
- * start, and then waits for its etcd for ever. One that runs on without an API has missed the message, and needs a restart to hear it.
+ * Deleting the Node of a server removes its etcd member. A k3s that was stopped meanwhile learns this from the other members at
+ * its next start, and then waits for etcd forever. A k3s that is still running without an API has missed the message, and needs a
+ * restart to receive it.
  */
 export const k3sRemovedMemberStep = nodeStep<Observed>({
   name: 'k3s_removed_member',

@@ -9,7 +9,7 @@ export function rootFile(path: string, content: Write['content'], mode = '0600')
   return { kind: 'write', path, content, mode, owner: 'root', group: 'root' };
 }
 
-/** Creates a folder with its parents. If it is private, only root can open those that are new. */
+/** Creates a directory with its parents. With `isPrivate`, new directories get mode 0700. */
 export function makeFolder(path: string, isPrivate = false): Run {
   return {
     kind: 'run',

@@ -88,7 +88,7 @@ export const k3sServiceStep = nodeStep<Observed>({
   },
 });
 
-/** Marks data of a removed etcd member as k3s does, which then puts them aside at its next start and joins again. */
+/** Writes the tombstone of a removed etcd member, so that k3s moves the data aside at its next start and rejoins. */
 function markAction({ settings: { k3sServerLocation: folder } }: K3sNodeView): Action {
   return {
     kind: 'run',
@@ -101,7 +101,10 @@ function joinedAgain({ left: _left, ...data }: ServerData): ServerData {
   return { ...data, datastore: 'etcd' };
 }
 
-/** Any start of a server may be the first one of its etcd. The rest it creates when it starts for the first time. */
+/**
+ * The facts that starting a server invalidates. Any start may initialize etcd; the other files are created only at the first
+ * start.
+ */
 function alteredByServer(
   { settings: { k3sServerLocation: folder } }: K3sNodeView,
   data: ServerData,
@@ -128,7 +131,8 @@ function isForgotten(node: K3sNodeView, host: HostView, name: string, { data, no
   // The host was renamed. A restart would give its etcd member a second Node, and deleting either would remove the member.
   if (data.datastore === 'etcd' && told.nodes.some((one) => one.addresses.includes(addressOf(host))))
     return false;
-  // If the API does not answer, a plan knows only the nodes that it expects; the API itself can have none.
+  // In check mode with the API down, the list has only predicted nodes and is incomplete. An empty list comes from the API
+  // itself.
   const isWhole = told.nodes.length === 0 || told.nodes.some(({ marks }) => marks !== undefined);
   return isWhole && !told.nodes.some((one) => one.name === name);
 }
@@ -161,8 +165,8 @@ if [ -d /run/systemd/system ]; then systemctl daemon-reload && systemctl enable 
 }
 
 /**
- * Starts or restarts without waiting. `daemon-reload` makes systemd use the unit on disk; it reads all units anew, which takes long on a busy
- * host. `reset-failed` clears a start limit.
+ * Starts or restarts without waiting. `daemon-reload` makes systemd use the unit on disk; it reloads all units, which is slow on
+ * a busy host. `reset-failed` clears a start limit.
  */
 export function startAction(unit: string, running: boolean): Action {
   const { found, name } = runningUnit(unit);
@@ -182,7 +186,7 @@ else rc-service ${unit} ${verb}; fi`,
 
 /**
  * Waits until the service is active with a new process.
- * @param continues a start that had begun before may go on: it has read the files on disk
+ * @param continues also accepts a start that is already in progress, because it has read the current files
  */
 export function startWait(node: K3sNodeView, before: InUse, continues = false): Action {
   // After a restart was requested, the old process and its log may still be there for a while.

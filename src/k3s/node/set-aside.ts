@@ -3,13 +3,13 @@ import { deleteWhileWalking, ownFileFunctions } from '../facts/own-files.ts';
 import { nextDatabase } from '../facts/restore-state.ts';
 
 /**
- * Shell functions that move the data of a server, whose directories can be disks or links and have files of others. All of these stay in
- * place. Each ends the script if it fails.
+ * Shell functions that move a server's data. Mount points, symlinks and unmanaged files stay in place. Each function exits the
+ * script on failure.
  * - `delete_own KIND PATH`
  * - `copy_own KIND FROM TO` makes hard links where both are on one file system.
- * - `set_aside KIND FROM TO` deletes only after TO is complete. If TO exists, an interrupted run has made it, and what is in FROM is either
- *   in TO or was made by a k3s that started meanwhile.
- * - `server_kind NAME` sets `$kind` to that of an entry of `server`.
+ * - `set_aside KIND FROM TO` deletes only after TO is complete. If TO exists, an interrupted run has made it, and what is in FROM
+ * is either in TO or was made by a k3s that started meanwhile.
+ * - `server_kind NAME` sets `$kind` for an entry of the `server` directory.
  */
 export const serverDataFunctions: ShellScript = sh`${ownFileFunctions}
 read_mounts
@@ -41,7 +41,7 @@ set_aside() {
   delete_own "$1" "$2"
 }`;
 
-/** Sets entries of the directory `server` aside, into the directory `$aside`. */
+/** Moves entries of the `server` directory into `$aside`. */
 export function setAsideFromServer(dataFolder: string, names: readonly string[]): ShellScript {
   return lines(
     sh`for shared in ${names}; do`,
@@ -51,8 +51,8 @@ export function setAsideFromServer(dataFolder: string, names: readonly string[])
 }
 
 /**
- * Removes the directory that marks an unfinished move, with the copy of a database in it. Older releases of fleet kept the snapshots there
- * meanwhile, and moved all else in `db` along with the database: these go back.
+ * Removes the directory that marks an unfinished move, with the copy of a database in it. Older fleet versions also moved the
+ * snapshots and the rest of `db` there; those files are moved back.
  */
 export function endMove(dataFolder: string): ShellScript {
   return sh`next=${nextDatabase(dataFolder)} db=${dataFolder}/server/db

@@ -9,9 +9,9 @@ import { nodeStep } from './node-step.ts';
 import { askNodes, askServerData } from './questions.ts';
 
 /**
- * k3s refuses a reinstalled machine that returns under its old name while its Node, its node password or its etcd
- * member exist. Deleting the Node of a server also removes its member. A k3s whose first join failed goes on trying, and may succeed at
- * any moment: its new Node must stay.
+ * k3s refuses a reinstalled machine that returns under its old name while its Node, its node password or its etcd member exist.
+ * Deleting the Node of a server also removes its member. A k3s whose first join failed keeps retrying, and may succeed at any
+ * moment: its new Node must stay.
  * @see https://docs.k3s.io/architecture#how-agent-node-registration-works
  */
 export const k3sStaleNodeStep = nodeStep({

@@ -23,25 +23,28 @@ rm -rf ${ciliumPins} /sys/fs/bpf/tc/globals/cilium_*`;
 
 const longRun = { kind: 'run', danger: 'none', survives: true, deadlineMs: 600_000 } as const;
 
-/** What k3s' scripts may not touch on this host. */
+/** Host state that k3s' uninstall and killall scripts must not change. */
 export interface Spared {
   /** The host becomes a node again, and on a read-only system the SELinux policy would come back only with a reboot. */
   readonly policy?: boolean;
-  /** The routes that the host advertises in Tailscale are not those of k3s. */
+  /** The routes that the host advertises in Tailscale do not belong to k3s. */
   readonly tailscale?: boolean;
 }
 
 /**
- * k3s' scripts delete whole directories with all that is mounted or linked there, and every link named kubectl. So they run with `true` in
- * the place of `rm` and `umount`, except where they delete their own files by name. The uninstall script does not call the other one.
- * See "Other programs" in docs/architecture.md.
+ * k3s' scripts delete whole directories with all that is mounted or linked there, and every link named kubectl. So they run with
+ * `true` in the place of `rm` and `umount`, except where they delete their own files by name. The uninstall script is kept from
+ * calling the killall script. See "Other programs" in docs/architecture.md.
  */
 const withoutDeletion = [
   `s,^[[:space:]]*${killallPath},true,`,
   String.raw`/rm -f [^ ]*\/(init\.d\/k3s|(rancher-)?k3s[-.])[^ \/]*[ ;}]*$/!s/(^|[[:space:];&|({'"\/])(rm|umount) /\1true /g`,
 ].flatMap((expression) => ['-e', expression]);
 
-/** Defines `run_harmless SCRIPT`. The programs that it is not to run are links, because the temporary directory may be noexec. */
+/**
+ * Defines `run_harmless SCRIPT`. Disabled programs are stubbed with symlinks to `true`, because the temporary directory may be
+ * noexec.
+ */
 function harmlessRunner({ policy = false, tailscale = false }: Spared): ShellScript {
   const idle = [
     ...(policy ? ['yum', 'dnf', 'zypper', 'rpm-ostree', 'transactional-update'] : []),
@@ -62,8 +65,8 @@ done`;
 }
 
 /**
- * Ends k3s and its pods, and removes their network. That of Cilium must go first, or the host can lose its own; and once more afterwards,
- * because a plugin that still runs repairs it.
+ * Stops k3s and its pods, and removes the pod network. Cilium's network must be removed first, or the host can lose connectivity,
+ * and again afterwards, because a running plugin recreates it.
  */
 export function endWithScript(dataFolder: string, spared: Spared): Run {
   return {
@@ -111,8 +114,8 @@ run_harmless ${script}; code=$?
 }
 
 /**
- * Unmounts what pods and containerd left. Lazily, because that neither fails nor waits if a volume is in use or its server is away: the
- * path no longer leads to the data, and that is what matters before a deletion.
+ * Unmounts the remaining pod and containerd mounts. A lazy unmount neither fails nor blocks if a volume is busy or its server is
+ * unreachable, and it is enough to keep the deletion from reaching the data.
  */
 const unmountVolumes = sh`on_directory() { :; }
 on_own() {
@@ -146,7 +149,7 @@ walk_all`,
   };
 }
 
-/** Ends the pods of a stopped k3s, unmounts their volumes and frees their addresses. */
+/** Kills the pods of a stopped k3s, unmounts their volumes and frees their addresses. */
 export function endPods(places: K3sPlaces, spared: Spared): ShellScript {
   return sh`${harmlessRunner(spared)}
 ${runKillall(places.dataFolder)}

@@ -3,7 +3,7 @@ import type { HostView } from '../../engine/step.ts';
 import type { NodeSettings } from '../inventory/settings.ts';
 import { addressOf, type K3sNodeView } from './node.ts';
 
-/** The limits of the inventory for uploads from this machine. */
+/** The inventory's concurrency and rate limits for uploads from the control node. */
 export function paceOf({ uploads, uploadRate }: NodeSettings): UploadPace {
   return { atOnce: uploads, bytesPerSecond: uploadRate };
 }

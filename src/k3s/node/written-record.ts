@@ -3,7 +3,7 @@ import { type WrittenFiles, writtenRecord, writtenText } from '../facts/written-
 import { fleetFolder } from '../rules/paths.ts';
 import { makeFolder, rootFile } from './root-files.ts';
 
-/** Stores which files of k3s are fleet's. */
+/** Saves the record of the k3s files that fleet manages. */
 export function recordWritten(files: WrittenFiles): readonly [Action, ...Action[]] {
   return [makeFolder(fleetFolder), rootFile(writtenRecord, writtenText(files))];
 }

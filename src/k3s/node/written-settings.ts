@@ -25,7 +25,7 @@ export function writtenSettings({ extraArgs, own, settings, config }: WrittenNod
   };
 }
 
-/** The same as texts, for the check of their form. */
+/** The raw settings, for syntax validation. */
 export function writtenForK3s({ role, extraArgs, settings, configText }: K3sNodeView): WrittenForK3s {
   return { role, args: extraArgs, config: configText, registries: settings.registriesConfigYaml };
 }
@@ -35,15 +35,15 @@ export function k3sSetting(node: WrittenNode, name: string): string | undefined 
   return effectiveSetting(name, writtenSettings(node));
 }
 
-/** Whether the user sets it in a config file or as a flag: then fleet's variables do not. */
+/** Whether the user sets the key in a config file or as a flag, which overrides fleet's variables. */
 export function isSetByUser({ config, extraArgs }: K3sNodeView, key: string): boolean {
   return isSet(key, { args: extraArgs, configs: [config] });
 }
 
 /**
- * The components of k3s that a chart of the cluster replaces, without those that the user has disabled. ServiceLB and MetalLB would take
- * the same Services and overwrite each other's addresses.
- * @param before fleet's part of the configuration: a chart that only left the list may stay in the cluster
+ * The components of k3s that a chart of the cluster replaces, without those that the user has disabled. ServiceLB and MetalLB
+ * would take the same Services and overwrite each other's addresses.
+ * @param before fleet's existing config drop-in: a chart that was only dropped from `charts` may still be installed
  */
 export function replacedComponents(
   node: K3sNodeView,
@@ -56,7 +56,7 @@ export function replacedComponents(
 }
 
 /**
- * What fleet's own variables say, in k3s' words.
+ * The k3s config keys derived from fleet's variables.
  * @param listenPort see `listenPortFrom`
  */
 export function ownConfig(

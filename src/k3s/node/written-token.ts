@@ -6,7 +6,7 @@ import { configPath } from '../rules/paths.ts';
 import { readFlags } from '../rules/read-flags.ts';
 import type { K3sNodeView } from './node.ts';
 
-/** A token that the user wrote elsewhere than in the variable `token`. fleet does not change it. */
+/** A token that the user set outside the variable `token`. fleet does not change it. */
 export interface WrittenToken {
   /** The name of the variable, or the path of the file on the node. */
   readonly where: string;

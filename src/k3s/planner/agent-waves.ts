@@ -6,9 +6,9 @@ import { mayPass, refused } from './refusal.ts';
 import { reasonOf } from './server-waves.ts';
 
 /**
- * The waves of the agents. New ones join together, then those that are down follow, because neither can be missed. The others follow
- * in batches within `maxUnavailable`.
- * @param touched hosts that the waves of the servers have worked on, such as servers that became agents
+ * New agents join together, then agents that are already down follow, because neither reduces capacity. The rest follow in
+ * batches within `maxUnavailable`.
+ * @param touched hosts already handled in the server waves, such as servers that became agents
  */
 export function agentWaves(
   view: ClusterView,
@@ -77,7 +77,7 @@ function isFresh({ seen }: NodeView): boolean {
   return seen?.installedRole !== 'agent';
 }
 
-/** How many healthy agents may be worked on at once. Those that `tolerateDown` leaves out do not count as away. */
+/** How many healthy agents may be worked on at once. Those that `tolerateDown` leaves out do not count as unavailable. */
 function batchRoom(view: ClusterView, touched: ReadonlySet<string>): number | RefusedCluster {
   const total = view.agents.length;
   const failed = new Set(view.policy.failed);
@@ -110,7 +110,7 @@ function batchRoom(view: ClusterView, touched: ReadonlySet<string>): number | Re
   return away.every(({ seen, host }) => seen !== undefined && !failed.has(host)) ? mayPass(refusal) : refusal;
 }
 
-/** In Ansible zero means all hosts. For agents that may be away it means as few as possible. */
+/** In Ansible's `serial`, zero means all hosts. For `max_unavailable` it means one. */
 function atLeastOne(limit: number | string, total: number): number {
   return /^0+(\.0+)?%?$/.test(String(limit).trim()) ? 1 : batchSize(limit, total);
 }

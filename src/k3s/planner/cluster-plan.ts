@@ -28,25 +28,25 @@ export interface DesiredCluster {
   readonly hasOutsideServers?: true;
 }
 
-/** What its steps would do to a host if they ran now. `live` needs no restart. Waiting for a k3s that is starting is `nothing`. */
+/** The effect of running a host's steps now. `live` needs no restart. Waiting for k3s to start counts as `nothing`. */
 export type PendingWork = 'nothing' | 'live' | 'restart';
 
-/** One host that answers. */
+/** A reachable host. */
 export interface ObservedHost {
-  /** Whatever the inventory says; `undefined` if k3s is not installed. */
+  /** May differ from the inventory; `undefined` if k3s is not installed. */
   readonly installedRole: Role | undefined;
   readonly service: 'absent' | 'inactive' | 'activating' | 'active' | 'deactivating' | 'failed';
   /** `v1.33.4+k3s1`, from the API or the process: the file on disk may be newer. */
   readonly runningVersion: string | undefined;
   /**
-   * For a stopped k3s: the release that ran last, from the unpacked `data/current/bin/k3s` or the binary on disk. A stopped server
-   * must not skip a minor version either.
+   * For a stopped k3s: the version that ran last, from the unpacked `data/current/bin/k3s` or the binary on disk. A stopped
+   * server must not skip a minor version either.
    */
   readonly lastVersion?: string | undefined;
   readonly data: 'none' | 'sqlite' | 'etcd' | 'external';
   /** Its Node was deleted, and with it its etcd member. Its `data` is `none`, because k3s puts the old data aside. */
   readonly hasLeft?: boolean;
-  /** The nodes whose members have ever voted, from its own etcd database. Only asked if no API answers. */
+  /** The nodes whose members have ever voted, from its own etcd database. Queried only if no API responds. */
   readonly everVoted?: readonly string[] | undefined;
   /** The sha256 of the CA that its token names. Two different ones among the servers mean two clusters. */
   readonly caHash: string | undefined;
@@ -68,17 +68,17 @@ export interface ObservedNode {
 }
 
 export interface ObservedCluster {
-  /** By inventory name, without hosts that did not answer. All servers are asked, even those that `--limit` leaves out. */
+  /** By inventory name, without unreachable hosts. All servers are queried, even those that `--limit` leaves out. */
   readonly hosts: ReadonlyMap<string, ObservedHost>;
   /** `undefined` if no server's API answers. */
   readonly nodes: readonly ObservedNode[] | undefined;
   /** Servers (inventory names) whose own `/readyz` is ok. */
   readonly readyApis: readonly string[];
-  /** Agents that have joined a cluster, by inventory name. Only asked if no server has data. */
+  /** Agents that have joined a cluster, by inventory name. Queried only if no server has data. */
   readonly joinedAgents?: readonly string[];
 }
 
-/** What the inventory and the command line allow. */
+/** Rollout options from the inventory and the command line. */
 export interface Policy {
   /** Agents worked on at once: a number, or a percentage of all agents such as `25%`. */
   readonly agentBatch: number | string;
@@ -86,29 +86,28 @@ export interface Policy {
   readonly maxUnavailable: number | string;
   /** Unreachable hosts are left out instead of refused: agents always, servers as long as the others keep the quorum. */
   readonly tolerateDown: boolean;
-  /** Begins a new cluster although a server that does not answer may have one. */
+  /** Bootstraps a new cluster even though an unreachable server may have one. */
   readonly forceBootstrap: boolean;
   /** Inventory names that go first among those of their role; the rollout ends if one fails. */
   readonly canary: readonly string[];
   /** Only these hosts may be changed (`--limit`); all when `undefined`. */
   readonly limit: readonly string[] | undefined;
   /**
-   * New servers and agents start in one wave, and k3s lets each server wait for its turn in etcd (`pollJoin` in pkg/etcd). That is quicker, but a wrong setting
-   * then reaches all of them.
+   * New servers and agents start in one wave, and k3s lets each server wait for its turn in etcd (`pollJoin` in pkg/etcd).
+   * Faster, but a bad setting then reaches all of them.
    */
   readonly joinsTogether?: boolean | undefined;
-  /** The play takes each node as it is: see `inPlaceWaves`. */
+  /** No node joins or changes its role or version: see `inPlaceWaves`. */
   readonly inPlace?: boolean | undefined;
-  /** Hosts that failed earlier in this run. They are not tried again, and agents among them count as away. */
+  /** Hosts that failed earlier in this run. They are not tried again, and agents among them count as unavailable. */
   readonly failed?: readonly string[] | undefined;
   /** Hosts that this run has worked on already. None is worked on twice. */
   readonly done?: readonly string[] | undefined;
-  /** When running nodes may be disturbed, and what time it is now. Without it, always. */
+  /** The maintenance windows and the current time. If unset, disruption is always allowed. */
   readonly maintenance?: { readonly windows: readonly MaintenanceWindow[]; readonly now: Date } | undefined;
   readonly pauseAfter?: readonly PausePoint[] | undefined;
 }
 
-/** What a wave does to its hosts. */
 export type WaveKind =
   /** The first server of a cluster that does not exist yet. */
   | 'bootstrap'
@@ -129,7 +128,7 @@ export type WaveKind =
   /** Removes the cordon that an interrupted run left. */
   | 'uncordon';
 
-/** What must hold before the next wave. A host whose gate does not open in time has failed. */
+/** A health check that must pass before the next wave. A host fails if its gate times out. */
 export type Gate =
   | { readonly kind: 'ready'; readonly hosts: readonly string[] }
   | { readonly kind: 'voter'; readonly hosts: readonly string[] }
@@ -141,7 +140,7 @@ export interface ClusterWave extends Wave {
   readonly gates: readonly Gate[];
   /** The rollout pauses after it, as the policy says. */
   readonly pause?: PausePoint;
-  /** Set on the first wave that would disturb what runs, if that is not allowed at this time. */
+  /** Set on the first disruptive wave outside a maintenance window. */
   readonly held?: { readonly because: string; readonly fix: string };
 }
 
@@ -155,11 +154,11 @@ export interface RefusedCluster {
   readonly code: string;
   readonly because: string;
   readonly fix: string;
-  /** The inventory's host that is the reason, if there is one. */
+  /** The inventory host that caused the refusal, if any. */
   readonly host?: string;
-  /** The reason is the health of hosts that answer. Preparing them may remove it, so it only counts after that. */
+  /** The refusal is due to the health of reachable hosts. Host preparation may fix that, so it is final only afterwards. */
   readonly mayPass?: true;
 }
 
-/** What to do to a cluster, in a safe order. No waves mean that nothing is left to do. */
+/** The waves in a safe order, or a refusal. No waves means that the cluster has converged. */
 export type ClusterPlan = ClusterWaves | RefusedCluster;

@@ -8,23 +8,23 @@ import type {
   Policy,
 } from './cluster-plan.ts';
 
-/** One host: what the inventory says of it, and what was seen. */
+/** The desired and observed state of one host. */
 export interface NodeView {
   readonly host: string;
   readonly desired: DesiredNode;
-  /** `undefined` if the host did not answer. */
+  /** `undefined` if the host is unreachable. */
   readonly seen: ObservedHost | undefined;
   /** `undefined` if the cluster has no such node, or no API answers. */
   readonly node: ObservedNode | undefined;
   readonly inLimit: boolean;
-  /** The limit allows it, it answers, and this run has not worked on it yet. */
+  /** The host is within `--limit`, reachable, and not yet handled in this run. */
   readonly workable: boolean;
-  /** That is running, or ran last. */
+  /** The running version, or the last one that ran. */
   readonly version: K3sVersion | undefined;
   readonly target: K3sVersion | undefined;
 }
 
-/** All that the planner decides from. */
+/** The planner's complete input. */
 export interface ClusterView {
   readonly desired: DesiredCluster;
   readonly policy: Policy;
@@ -47,7 +47,7 @@ export function viewOf(desired: DesiredCluster, observed: ObservedCluster, polic
     const seen = observed.hosts.get(wanted.host);
     const node = nodes.get(wanted.nodeName);
     const inLimit = limit === undefined || limit.has(wanted.host);
-    // The cluster may still know the release of a machine that was reinstalled since.
+    // The cluster may still report the version of a machine that was reinstalled since.
     const isBlank = seen !== undefined && seen.installedRole === undefined && seen.data === 'none';
     const version = isBlank ? undefined : (seen?.runningVersion ?? (node?.version || seen?.lastVersion));
     return {
@@ -84,7 +84,7 @@ export function hasJoined(view: ClusterView, server: NodeView): boolean {
   return data === 'etcd' || data === 'sqlite';
 }
 
-/** Whether there is a cluster: a server of the inventory that answers has data, or the servers are managed elsewhere. */
+/** Whether there is a cluster: a reachable server has data, or the servers are managed elsewhere. */
 export function hasBegun(view: ClusterView): boolean {
   return (
     view.desired.hasOutsideServers === true ||
@@ -103,13 +103,13 @@ export function isStopped(one: NodeView): boolean {
   return service === 'inactive' || service === 'failed' || service === 'absent';
 }
 
-/** Whether it is a server now, and an agent in the inventory. */
+/** Whether the host is currently a server, but an agent in the inventory. */
 export function isToStepDown(one: NodeView): boolean {
   if (one.desired.role === 'server' || one.seen === undefined) return false;
   return one.seen.data !== 'none' || (one.seen.installedRole === 'server' && one.node?.role === 'server');
 }
 
-/** Whether a server is healthy. It must answer itself, because the API calls a node Ready for 40 seconds after it died. */
+/** The host itself must be reachable, because the API shows a node as Ready for 40 seconds after it dies. */
 export function isWell(view: ClusterView, server: NodeView): boolean {
   const { seen, node } = server;
   if (seen === undefined || seen.service !== 'active' || seen.data === 'none') return false;

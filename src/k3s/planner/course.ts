@@ -2,7 +2,7 @@ import type { ClusterWave, Gate, WaveKind } from './cluster-plan.ts';
 import { type ClusterView, hostsOf, isWell, type NodeView } from './cluster-view.ts';
 import type { Members } from './may-server-stop.ts';
 
-/** The waves so far, and what the servers will be after them. Each wave's gates ensure that this comes true. */
+/** The waves planned so far, and the predicted state of the servers after them. Each wave's gates verify the prediction. */
 export class Course {
   readonly waves: ClusterWave[] = [];
   readonly apis: Set<string>;
@@ -19,7 +19,7 @@ export class Course {
     return this.#members;
   }
 
-  /** Adds a wave after which these servers are well, and any others that it also waits for. */
+  /** Adds a wave that changes `servers`, after which all `awaited` servers are healthy. */
   up(
     kind: WaveKind,
     servers: readonly NodeView[],
@@ -64,7 +64,7 @@ function membersOf(view: ClusterView): Members {
   for (const node of view.nodes ?? []) {
     if (node.etcdVoter === undefined) continue;
     const host = hosts.get(node.name);
-    // A node outside of the inventory cannot be asked itself.
+    // An unmanaged node cannot be queried over SSH.
     members.set(node.name, host === undefined ? node.ready && node.etcdVoter : isVoting(view, host));
   }
   for (const [name, host] of hosts) {

@@ -80,7 +80,7 @@ function anyAway(nodes: readonly NodeView[]): boolean {
   return nodes.some(({ seen }) => seen === undefined);
 }
 
-/** The last server cannot become an agent, and no new cluster begins while a host that does not answer may have one. */
+/** The last server cannot become an agent, and no cluster is bootstrapped while an unreachable host may have one. */
 function whyNotBegun(view: ClusterView): RefusedCluster | undefined {
   const steppingDown = view.agents.filter(isToStepDown);
   if (steppingDown.length > 0 && (!hasBegun(view) || view.servers.length === 0)) {
@@ -99,7 +99,7 @@ function whyNotBegun(view: ClusterView): RefusedCluster | undefined {
     );
   }
   if (view.policy.forceBootstrap) return undefined;
-  // An external database has only one cluster, but a server that does not answer may run it with another release.
+  // An external database has only one cluster, but an unreachable server may run it with a different version.
   const isShared = view.desired.datastore === 'external';
   const away = [...view.servers, ...view.agents.filter(({ inLimit }) => inLimit)].filter(
     ({ seen }) => seen === undefined,
@@ -126,7 +126,7 @@ function whyAgentsWouldBeLost({ joinedAgents, servers }: ClusterView): RefusedCl
   );
 }
 
-/** Refuses before any change what a server's own steps would refuse later. */
+/** Refuses up front if the membership step of a server would refuse later. */
 function whyNotMember(view: ClusterView): RefusedCluster | undefined {
   for (const server of view.servers) {
     if (!server.workable || (server.seen?.pending === 'nothing' && hasJoined(view, server))) continue;

@@ -8,8 +8,8 @@ import { quorumAtRisk } from './server-refusals.ts';
 import { disruptionOf, reasonOf } from './server-waves.ts';
 
 /**
- * The waves of a restart, rotation, restore or system upgrade. These take each node as it is: none joins or changes its role or version.
- * They must also run where `fleet up` is refused, because halfway through them the servers differ in their CA or data.
+ * The waves of a restart, rotation, restore or system upgrade. No node joins or changes its role or version. They must also run
+ * where `fleet up` is refused, because halfway through them the servers differ in their CA or data.
  */
 export function inPlaceWaves(view: ClusterView): readonly ClusterWave[] | RefusedCluster {
   const course = new Course(view);

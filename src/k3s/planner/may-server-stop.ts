@@ -4,7 +4,7 @@ import type { K3sNode } from '../facts/nodes.ts';
 import { quorumOf } from '../rules/quorum.ts';
 
 /**
- * May this server stop? The planner asks when it orders the servers, and each step asks again just before it stops one.
+ * May this server stop? The planner checks this when it orders the servers, and each step checks again just before it stops one.
  *
  * Only etcd members are protected: a server on SQLite, on an external datastore or with `disable-etcd` has no vote to lose.
  */
@@ -43,7 +43,7 @@ export function whyNotRestart(members: Members, name: string): string | undefine
 
 /**
  * Why a member must not be removed: the others must be a quorum of the smaller cluster (`mayRemoveMember` in etcd's etcdserver).
- * The removal itself may need the vote of this member, so ask `whyNotStop` before stopping it first.
+ * The removal itself may need the vote of this member, so call `whyNotStop` before stopping it first.
  */
 export function whyNotRemoveMember(members: Members, name: string): string | undefined {
   return whyNoQuorum('removing', members, [name], members.size - 1);

@@ -19,9 +19,9 @@ import { type ServerWaves, serverWaves } from './server-waves.ts';
 import { whyNotVersions } from './skew.ts';
 
 /**
- * Plans the waves in which the nodes of a cluster change: no quorum is lost, no second cluster begins, and no agent is newer than
- * a server. If there is no safe order, it refuses. A pure function that is called again after each wave, so only the first wave
- * is ever carried out.
+ * Plans the waves in which the nodes of a cluster change: no quorum is lost, no second cluster is created, and no agent is newer
+ * than a server. If there is no safe order, it refuses. A pure function that is called again after each wave, so only the first
+ * wave is ever carried out.
  * @throws FleetError K3S_VERSION_FORM or BATCH_SIZE for an invalid version or batch size
  */
 export function planCluster(desired: DesiredCluster, observed: ObservedCluster, policy: Policy): ClusterPlan {
@@ -46,7 +46,7 @@ export function planCluster(desired: DesiredCluster, observed: ObservedCluster, 
   };
 }
 
-/** The waves after which each node runs as the inventory says. */
+/** The waves that converge every node to the inventory. */
 function convergingWaves(view: ClusterView): readonly ClusterWave[] | RefusedCluster {
   const servers = serverWaves(view);
   if (isRefused(servers)) return servers;
@@ -69,7 +69,7 @@ function agentWavesAfter(
   return first === undefined || hasApi ? agentWaves(view, touched) : noApi(first);
 }
 
-/** New agents need only a server that runs, so they may join beside the last servers. */
+/** New agents need only a running server, so they may join in the same wave as the last servers. */
 function withJoinsMerged(
   servers: readonly ClusterWave[],
   agents: readonly ClusterWave[],
@@ -121,7 +121,7 @@ function whyNotReached(view: ClusterView, without: () => ClusterPlan): RefusedCl
   const others = without();
   if (isRefused(others) && others.code === 'QUORUM_LOST') return { ...others, mayPass: undefined };
   const isOne = away.length === 1;
-  // It may also be locked by another run. Its own error says so.
+  // The host may also be locked by another run; its own error reports that.
   return refused(
     'UNREACHABLE',
     `${listed(hostsOf(away))} ${isOne ? 'is' : 'are'} unavailable in this run, and fleet does not change the cluster without ${isOne ? 'it' : 'them'}`,
@@ -160,7 +160,7 @@ function whyNotGoOn(view: ClusterView): RefusedCluster | undefined {
   );
 }
 
-/** Removes the cordons that an interrupted run left. Hosts with a wave of their own are uncordoned at its end. */
+/** Removes the cordons that an interrupted run left. Hosts with a wave are uncordoned at its end. */
 function uncordonWave(view: ClusterView, busy: ReadonlySet<string>): readonly ClusterWave[] {
   const cordoned = all(view).filter(
     ({ node, workable, host }) =>

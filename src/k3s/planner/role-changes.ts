@@ -25,7 +25,7 @@ export function promote(view: ClusterView, course: Course): RefusedCluster | und
 }
 
 /**
- * Servers that become agents. Removing a dead member early makes the quorum safer, but its new release must not be newer than the
+ * Servers that become agents. Removing a dead member early makes the quorum safer, but its new version must not be newer than the
  * servers are then.
  */
 export function stepDown(
@@ -53,7 +53,7 @@ export function stepDown(
   return undefined;
 }
 
-/** A new agent must not be newer than the remaining servers. A reinstalled machine gets the newest release, so it comes last. */
+/** A new agent must not be newer than the remaining servers. A reinstalled machine gets the newest version, so it comes last. */
 function oldestFirst(servers: readonly NodeView[]): NodeView[] {
   return [...servers].sort((a, b) => {
     if (a.version === undefined || b.version === undefined)

@@ -4,8 +4,8 @@ import type { ClusterWave } from './cluster-plan.ts';
 import type { ClusterView, NodeView } from './cluster-view.ts';
 
 /**
- * Outside of the maintenance windows, marks the first wave that disturbs what runs as held. As the planner is asked before each
- * wave, a rollout that outlasts its window ends after the wave that began in it.
+ * Outside the maintenance windows, marks the first disruptive wave as held. The planner runs before each wave, so a rollout that
+ * outlasts its window stops after the current wave.
  */
 export function withHeld(view: ClusterView, waves: readonly ClusterWave[]): readonly ClusterWave[] {
   const { maintenance } = view.policy;
@@ -22,7 +22,7 @@ export function withHeld(view: ClusterView, waves: readonly ClusterWave[]): read
   return waves.map((one) => (one === wave ? { ...wave, held } : one));
 }
 
-/** Marks the waves after which the rollout pauses. There is no pause if no later wave disturbs anything. */
+/** Marks the waves after which the rollout pauses. There is no pause if no later wave is disruptive. */
 export function withPauses(view: ClusterView, waves: readonly ClusterWave[]): readonly ClusterWave[] {
   const { pauseAfter = [], canary } = view.policy;
   const isCanary = ({ hosts }: ClusterWave): boolean => hosts.every((host) => canary.includes(host));
@@ -39,7 +39,7 @@ export function withPauses(view: ClusterView, waves: readonly ClusterWave[]): re
   });
 }
 
-/** Whether users may notice a wave: always for another release, else if a node that is Ready goes away. */
+/** A version change is always disruptive; other waves only if they take down a Ready node. */
 function disturbs(view: ClusterView, wave: ClusterWave): boolean {
   switch (wave.kind) {
     case 'upgrade':

@@ -19,7 +19,7 @@ import { isRefused, refused } from './refusal.ts';
 import { promote, stepDown } from './role-changes.ts';
 import { outOfLimit, quorumAtRisk, whyNotJoin } from './server-refusals.ts';
 
-/** The waves of the servers, and what the cluster will be after them. */
+/** The waves of the servers, and the predicted cluster state after them. */
 export interface ServerWaves {
   readonly waves: readonly ClusterWave[];
   /** Servers whose API will answer. A node needs one to join. */
@@ -51,7 +51,7 @@ export function serverWaves(view: ClusterView): ServerWaves | RefusedCluster {
   return isStart ? { ...outcome, waves: course.waves.slice(0, begun), isAllThatIsKnown: true } : refusal;
 }
 
-/** Begins the cluster, or starts what is stopped. All other waves need an API that answers. */
+/** Bootstraps the cluster, or starts stopped servers. All other waves need a working API. */
 function begin(view: ClusterView, course: Course): RefusedCluster | undefined {
   const holders = view.servers.filter(({ seen }) => (seen?.data ?? 'none') !== 'none');
   if (holders.length === 0) return bootstrap(view, course);
@@ -140,7 +140,7 @@ function migrate(view: ClusterView, course: Course, server: NodeView): RefusedCl
   return undefined;
 }
 
-/** One server at a time, because etcd accepts one learner at a time. With `joinsTogether`, k3s sees to that. */
+/** One server at a time, because etcd accepts one learner at a time. With `joinsTogether`, k3s serializes the joins itself. */
 function join(view: ClusterView, course: Course): RefusedCluster | undefined {
   const joiners = view.servers.filter(
     (one) =>
@@ -185,7 +185,7 @@ function joinTogether(
   return hindrance;
 }
 
-/** Restarts and upgrades: first the servers that are not well, then those that an earlier run began with. */
+/** Restarts and upgrades: unhealthy servers first, then those that an interrupted run had started on. */
 function touch(
   view: ClusterView,
   course: Course,
@@ -237,7 +237,7 @@ export function reasonOf(one: NodeView): { kind: 'upgrade' | 'restart'; because:
   };
 }
 
-/** How the disruption of a wave begins that leaves the cluster without any API. */
+/** Prefix of the `disruption` of a wave during which no API server is available. */
 export const apiAway = 'the API is away';
 
 export function disruptionOf(course: Course, one: NodeView): string {

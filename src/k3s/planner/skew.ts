@@ -4,7 +4,7 @@ import type { RefusedCluster } from './cluster-plan.ts';
 import { type ClusterView, hasBegun, isToStepDown, type NodeView } from './cluster-view.ts';
 import { refused } from './refusal.ts';
 
-/** A server that is running now, whatever the inventory says of it. */
+/** A current server, regardless of its role in the inventory. */
 interface Running {
   readonly name: string;
   readonly version: K3sVersion;
@@ -13,12 +13,12 @@ interface Running {
 /** How many minors a kubelet may be older. @see https://kubernetes.io/releases/version-skew-policy/ */
 const kubeletLag = 3;
 
-/** Why the wanted releases cannot run together with those that are running. */
+/** Why the desired versions cannot run together with those that are running. */
 export function whyNotVersions(view: ClusterView): RefusedCluster | undefined {
   return whyNotBeginWith(view) ?? whyNotServers(view) ?? whyNotAgents(view);
 }
 
-/** Only for a new cluster: an upgrade of a running one may pass through old releases. */
+/** Only for a new cluster: an upgrade of a running one may pass through old versions. */
 function whyNotBeginWith(view: ClusterView): RefusedCluster | undefined {
   if (hasBegun(view)) return undefined;
   const { oldest, newest } = supportedReleases;
@@ -61,7 +61,7 @@ function whyNotServers(view: ClusterView): RefusedCluster | undefined {
   return undefined;
 }
 
-/** A host that does not answer and may be a server of unknown release. An agent of the inventory may have been a server until now. */
+/** An unreachable host that may be a server of unknown version. An agent in the inventory may have been a server until now. */
 function ofUnknownVersion({ nodes, servers, agents }: ClusterView): NodeView | undefined {
   if (nodes !== undefined) return undefined;
   return [...servers, ...agents.filter(({ inLimit }) => inLimit)].find(({ seen }) => seen === undefined);
@@ -104,7 +104,7 @@ function whyNotAgents(view: ClusterView): RefusedCluster | undefined {
   return undefined;
 }
 
-/** A server that becomes an agent also runs beside the servers that do so after it, and these are still older. */
+/** A demoted server also runs alongside the servers that are demoted after it, which still have their old version. */
 function whyNotNewer(
   agent: NodeView,
   lowest: Running | undefined,
@@ -206,7 +206,7 @@ function runningServers(view: ClusterView): readonly Running[] {
   ];
 }
 
-/** For a host that does not answer, the cluster's list of nodes decides. */
+/** For an unreachable host, its Node object decides. */
 function isServerNow(one: NodeView): boolean {
   const { seen, node } = one;
   if (seen === undefined) return node?.role === 'server';

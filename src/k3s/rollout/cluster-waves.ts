@@ -37,7 +37,7 @@ import { wordsOf } from './wave-words.ts';
 /** The steps whose refusals the planner foresees for all servers together: a lost quorum, and several clusters. */
 const alsoPlanned: ReadonlySet<string> = new Set(['k3s_service', 'k3s_membership']);
 
-/** What the command line allows. */
+/** Rollout options from the command line. */
 export interface ClusterRequest {
   readonly tolerateDown: boolean;
   readonly forceBootstrap: boolean;
@@ -52,14 +52,14 @@ export interface ClusterRequest {
   readonly clock: () => Date;
 }
 
-/** Connects the planner to the engine: it asks the facts that the planner needs, and turns its answer into waves. */
+/** Connects the planner to the engine: queries the facts that the planner needs, and turns its plan into the engine's waves. */
 export function clusterWaves(fleet: Fleet, cluster: Cluster, request: ClusterRequest): WaveSource {
   return new ClusterWaveSource(fleet, cluster, request);
 }
 
 class ClusterWaveSource implements WaveSource {
   #hostNames: ReadonlyMap<string, string> = new Map();
-  /** Hosts as they were when they last answered. */
+  /** The last observed state of each host. */
   readonly #lastSeen = new Map<string, ObservedHost>();
 
   constructor(
@@ -85,7 +85,7 @@ class ClusterWaveSource implements WaveSource {
     const policy = this.#policy(failed, workedOn(outlook), outlook.play);
     const ends = (name: string): boolean =>
       work !== undefined || this.#isServer(name) || policy.canary.includes(name);
-    // What broke one server would break the next. Their own errors say why, so none is added.
+    // The same failure would hit the next server. The failed hosts report their own errors, so none is added.
     if (failed.some(ends) || out.some((name) => this.#isServer(name)))
       return { verdict: 'stop', failed: out };
     const hosts = this.#hosts(observed, out, failed);
@@ -116,8 +116,8 @@ class ClusterWaveSource implements WaveSource {
   }
 
   /**
-   * Whether a failed preview means that the host has failed. It does not if the steps cannot decide before other nodes have
-   * joined (on a host without k3s, or an agent without a cluster), nor if the planner decides the same itself.
+   * Whether a failed preview means that the host has failed. Not if the steps cannot be planned until other nodes have joined (on
+   * a host without k3s, or an agent without a cluster), nor if the planner makes the same check.
    * @param inPlace earlier plays or waves may remove the error, so the host fails in its own wave or not at all
    */
   #isFinal(
@@ -149,7 +149,7 @@ class ClusterWaveSource implements WaveSource {
     return { ...desired, agents };
   }
 
-  /** Nothing is pending on hosts that failed. One that stopped answering during the run is kept as it was last seen. */
+  /** Nothing is pending on hosts that failed. A host that became unreachable during the run keeps its last observed state. */
   #hosts(
     observed: Observation,
     out: readonly string[],
@@ -176,7 +176,7 @@ class ClusterWaveSource implements WaveSource {
     const settings = this.#settings;
     const { atAnyTime, clock } = this.wish;
     const inPlace = inPlaceWork(play) !== undefined;
-    // Maintenance windows and pauses do not apply to a reboot or another procedure that somebody has just asked for.
+    // Maintenance windows and pauses do not apply to a reboot or another explicitly requested operation.
     const changesNodes = !inPlace && hasStep(play, 'k3s_service');
     return {
       agentBatch: settings.agentBatch,
@@ -196,7 +196,7 @@ class ClusterWaveSource implements WaveSource {
     };
   }
 
-  /** The release that `k3s_version` means on each host; none if the play does not install k3s. */
+  /** The resolved `k3s_version` of each host; empty if the play does not install k3s. */
   async #versions(outlook: Outlook, observed: Observation['hosts']): Promise<ReadonlyMap<string, string>> {
     if (!hasStep(outlook.play, 'k3s_binary')) return new Map();
     const versions = await Promise.all(
@@ -258,7 +258,7 @@ class ClusterWaveSource implements WaveSource {
     return { host: server, askedOn: server, wait };
   }
 
-  /** A node is asked itself: the API calls it Ready for 40 s after its k3s has ended. */
+  /** Polls the node itself: the API shows it as Ready for 40 s after k3s has exited. */
   #nodeGate(name: string, wait: (node: K3sNodeView, nodeName: string) => Wait): readonly WaveGate[] {
     const host = this.cluster.nodes.find((node) => node.name === name);
     if (host === undefined) return [];
@@ -273,12 +273,12 @@ class ClusterWaveSource implements WaveSource {
   }
 }
 
-/** A bundled play asks for an in-place rollout by saying what it does to each node: `rollout_in_place: restart k3s`. */
+/** A bundled play requests an in-place rollout by describing its work: `rollout_in_place: restart k3s`. */
 function inPlaceWork({ vars }: Play): string | undefined {
   return typeof vars.rollout_in_place === 'string' ? vars.rollout_in_place : undefined;
 }
 
-/** The hosts of a play that have been through it. */
+/** The hosts that have finished the play. */
 function workedOn({ play, previews }: Outlook): readonly string[] {
   const left = new Set(previews.map(({ host }) => host.name));
   return play.hosts.map(({ name }) => name).filter((name) => !left.has(name));

@@ -6,16 +6,15 @@ import { holdsEtcd } from '../node/readiness.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import type { Datastore, DesiredCluster, DesiredNode } from '../planner/cluster-plan.ts';
 
-/** What the inventory alone does not say, by inventory name. */
+/** Values resolved at run time, by inventory name. */
 export interface Resolved {
-  /** From `uname -n`. A host that does not answer is missing, and its inventory name is used. */
+  /** From `uname -n`. An unreachable host is missing, and its inventory name is used. */
   readonly hostNames: ReadonlyMap<string, string>;
-  /** The release that `k3s_version` means; missing if the play installs none. */
+  /** The resolved `k3s_version`; missing if the play installs none. */
   readonly versions: ReadonlyMap<string, string>;
   readonly hasEtcd: boolean;
 }
 
-/** The cluster that the inventory asks for. */
 export function desiredCluster(cluster: Cluster, fleet: Fleet, resolved: Resolved): DesiredCluster {
   const desired = (host: Host): DesiredNode => {
     const node = k3sNode(viewOf(host, fleet));

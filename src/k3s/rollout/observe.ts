@@ -21,20 +21,20 @@ import type { ObservedCluster, ObservedHost, ObservedNode, PendingWork } from '.
 import { caHashOf } from '../rules/membership.ts';
 import { binaryPath, type Role } from '../rules/paths.ts';
 
-/** The cluster as it is, with the host names from `uname -n`. */
+/** The observed cluster, with the host names from `uname -n`. */
 export interface Observation extends ObservedCluster {
   readonly hostNames: ReadonlyMap<string, string>;
   /** Servers whose API answers, and whose etcd member the leader has not reported yet. */
   readonly unreported: readonly string[];
 }
 
-/** The hosts that the planner looks at: all servers, and the agents of the play. */
+/** The hosts that the planner observes: all servers, and the agents of the play. */
 export function observedHosts({ nodes, servers }: Cluster, play: Play): readonly Host[] {
   const inPlay = new Set(play.hosts.map(({ name }) => name));
   return nodes.filter((host) => servers.includes(host) || inPlay.has(host.name));
 }
 
-/** The facts that `observe` asks of a host. The steps of a k3s node ask them too, so they cost no extra trip. */
+/** The facts that `observe` needs from a host. The node steps query them too, so they cost no extra round trip. */
 export function queriesFor(host: Host, fleet: Fleet): readonly Fact<unknown>[] {
   const node = k3sNode(viewOf(host, fleet));
   const { role, settings } = node;
@@ -43,7 +43,7 @@ export function queriesFor(host: Host, fleet: Fleet): readonly Fact<unknown>[] {
   return role === 'agent' ? ofBoth : [...ofBoth, serverData(settings.k3sServerLocation), k3sNodes];
 }
 
-/** Hosts that do not answer are missing from the result. */
+/** Unreachable hosts are missing from the result. */
 export async function observe(cluster: Cluster, fleet: Fleet, outlook: Outlook): Promise<Observation> {
   const previews = new Map(outlook.previews.map((preview) => [preview.host.name, preview]));
   const nodesBy = new Map(
@@ -61,7 +61,7 @@ export async function observe(cluster: Cluster, fleet: Fleet, outlook: Outlook):
   );
   const answering = seen.flatMap(({ host, seen: one }) => (one === undefined ? [] : [{ host, ...one }]));
   const hostNames = new Map(answering.map(({ host, called }) => [host.name, called]));
-  // By the names of their nodes.
+  // Servers with a working API, by Node name.
   const speaking = new Map(
     told.map(({ name }) => {
       const host = cluster.servers.find((server) => server.name === name);
@@ -74,7 +74,7 @@ export async function observe(cluster: Cluster, fleet: Fleet, outlook: Outlook):
   return {
     hosts,
     nodes: nodes?.map((node) => nodeOf(speaking.has(node.name) ? withOwnVote(node) : node, withoutNetwork)),
-    // Only a ready server can list the nodes, because that needs etcd's quorum. After a wave /readyz itself is asked.
+    // Only a ready server can list the nodes, because that needs etcd's quorum. After a wave /readyz itself is polled.
     readyApis: told.map(({ name }) => name),
     joinedAgents: hasData ? [] : await joinedAgents(cluster, fleet, outlook, hosts),
     hostNames,
@@ -97,7 +97,7 @@ async function nodesOfAgents(cluster: Cluster, fleet: Fleet, outlook: Outlook): 
   return (await Promise.all(nodes)).flat();
 }
 
-/** Agents that `--limit` leaves out are asked too, because a second cluster would be begun beside them as well. */
+/** Agents that `--limit` excludes are queried too, because a new cluster would orphan them as well. */
 async function joinedAgents(
   cluster: Cluster,
   fleet: Fleet,
@@ -168,7 +168,7 @@ async function observeHost(
   };
 }
 
-/** The release comes from the API. Without one, a k3s that started after its binary was written runs that binary. */
+/** The version comes from the API. If the API is down, a k3s that started after its binary was written runs that binary. */
 async function versionsOf(
   host: string,
   nodeName: string,
@@ -191,12 +191,12 @@ const restartingSteps: ReadonlySet<string> = new Set([
   'k3s_policy_boot',
 ]);
 
-/** Whether a step may stop k3s. Steps of others may do anything. */
+/** Whether a step may stop k3s. Any step other than `k3s_*` might. */
 function disrupts(step: string): boolean {
   return restartingSteps.has(step) || !step.startsWith('k3s_');
 }
 
-/** What is left to do on a host. A restart, if its steps cannot decide yet. */
+/** The pending work on a host. Assumes a restart if its steps cannot be planned yet. */
 function pendingOf(preview: PreviewedHost | undefined, service: InUse): PendingWork {
   if (preview === undefined) return 'nothing';
   if (preview.error !== undefined) return 'restart';
@@ -222,7 +222,7 @@ function networkless(
 }
 
 function nodeOf(node: K3sNode, withoutNetwork: ReadonlySet<string>): ObservedNode {
-  // For a node that is away the message says that its kubelet stopped posting status.
+  // For a node that is down, the message says that its kubelet stopped posting status.
   const waitsForNetwork = withoutNetwork.has(node.name) && /network/i.test(node.readyMessage);
   return {
     name: node.name,

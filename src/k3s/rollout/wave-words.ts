@@ -10,13 +10,13 @@ interface Known {
   readonly hosts: ReadonlyMap<string, ObservedHost>;
   /** The play only reboots. */
   readonly reboots: boolean;
-  /** What an in-place rollout does to each node. Its steps name their own dangers. */
+  /** The description of an in-place rollout. Its steps declare their own dangers. */
   readonly work?: string | undefined;
   /** The versions that the same command installs after this one. */
   readonly laterVersions?: readonly string[] | undefined;
 }
 
-/** What a short plan says of a wave. It is the same for waves that do the same, so that they can be told in one sentence. */
+/** Describes a wave for the plan summary. Equivalent waves get the same description, so that they can be grouped. */
 export function wordsOf(wave: ClusterWave, known: Known): WaveWords & Partial<Pick<RolloutWave, 'kind'>> {
   const isServer = ({ servers }: DesiredCluster): boolean =>
     servers.some(({ host }) => wave.hosts.includes(host));

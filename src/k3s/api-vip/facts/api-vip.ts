@@ -5,7 +5,7 @@ import type { Fact } from '../../../engine/fact.ts';
 import { normalAddresses } from '../../rules/cidr.ts';
 
 /**
- * Which of the virtual addresses of the API a host holds now. Another server may hold them a second later.
+ * The virtual IPs that a host currently holds. Another server may hold them a second later.
  * @param addresses `apiVip` of the cluster
  */
 export function heldApiVips(addresses: readonly string[]): Fact<readonly string[]> {
@@ -17,7 +17,6 @@ export function heldApiVips(addresses: readonly string[]): Fact<readonly string[
   };
 }
 
-/** The parser of `heldApiVips`. */
 export function parseHeldApiVips(addresses: readonly string[], stdout: string): readonly string[] {
   // 2: eth0    inet 10.0.0.10/32 scope global eth0\       valid_lft forever preferred_lft forever
   const own = new Set(
@@ -27,11 +26,11 @@ export function parseHeldApiVips(addresses: readonly string[], stdout: string): 
 }
 
 /**
- * Which machine answers at a virtual address: `own` for the host itself, else the hardware address. An address that nobody has is missing.
- * Takes a second for each of those, all at the same time.
- * Source: a connection makes the kernel ask the network who has the address, whatever firewall is there; `ip neigh` has the answer.
- * A neighbour that the kernel remembers, such as the router, is asked only after 5 s (DELAY), and given up 3 s later (PROBE): see
- * arp(7). If it has accepted or refused the connection, that need not be awaited.
+ * The owner of each virtual IP: `own` for the host itself, else a MAC address. Unassigned IPs are omitted; they take one second,
+ * in parallel.
+ * Source: `ip neigh`, after a connection attempt has triggered neighbour discovery, which works through any firewall. A cached
+ * neighbour, such as the router, is probed only after 5 s (DELAY) and dropped 3 s later (PROBE): see arp(7). That wait is skipped
+ * if the neighbour accepted or refused the connection.
  */
 export function answeringVips(addresses: readonly string[]): Fact<ReadonlyMap<string, string>> {
   return {

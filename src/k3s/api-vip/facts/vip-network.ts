@@ -4,18 +4,17 @@ import type { Fact } from '../../../engine/fact.ts';
 import { isInnerInterface } from '../../facts/firewall.ts';
 import { normalAddresses } from '../../rules/cidr.ts';
 
-/** A lasting address of a host, with the size of its network. */
+/** A stable (not temporary) address of a host. */
 export interface NetworkAddress {
   readonly interface: string;
   readonly address: string;
   readonly prefix: number;
 }
 
-/** What decides whether a server can have the virtual addresses of the API. */
 export interface VipNetwork {
-  /** Without those of container networks, and without temporary ones. */
+  /** Excludes container networks and temporary addresses. */
   readonly addresses: readonly NetworkAddress[];
-  /** The virtual addresses that kube-vip manages here. */
+  /** The virtual IPs that kube-vip manages here. */
   readonly kubeVip: readonly string[];
 }
 

@@ -16,9 +16,9 @@ export interface CgroupBoot {
   readonly hasK3s?: boolean;
   /** The file with the kernel's command line. */
   readonly file: string | undefined;
-  /** Its content. */
+  /** The content of `file`. */
   readonly line: string;
-  /** Ubuntu's boot files that wait for their first boot. They replace the current ones then. */
+  /** Ubuntu's staged boot files, which replace the current ones at the next boot. */
   readonly pending?: { readonly file: string; readonly line: string };
   /** With Arch on a Raspberry Pi, the command line is in a script for U-Boot that must be compiled (`mkscr`). */
   readonly ubootScript: string | undefined;

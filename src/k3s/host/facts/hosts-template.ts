@@ -14,8 +14,8 @@ export interface HostsTemplate {
 const setting = `s/^\\([^#]*[{,]\\)\\{0,1\\}[[:space:]]*["']\\{0,1\\}manage_etc_hosts["']\\{0,1\\}[[:space:]]*:[[:space:]]*["']\\{0,1\\}\\([A-Za-z0-9]*\\).*/\\2/p`;
 
 /**
- * The last setting counts, in cloud-init's order: system, vendor data, user data. A data source can set it too; then only the comment that
- * the template leaves in /etc/hosts shows it. Source: cc_update_etc_hosts.py of cloud-init.
+ * The last setting counts, in cloud-init's order: system, vendor data, user data. A data source can set `manage_etc_hosts` too;
+ * then only the comment that the template leaves in /etc/hosts shows it. Source: cc_update_etc_hosts.py of cloud-init.
  */
 export const hostsTemplate: Fact<HostsTemplate | undefined> = {
   key: 'content:/etc/cloud/templates#hosts',

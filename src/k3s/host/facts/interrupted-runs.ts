@@ -5,7 +5,6 @@ import { jobsFolder } from '../../../engine/actions/action-script.ts';
 import type { ControlFact, Fact } from '../../../engine/fact.ts';
 import { lockFolder, machine, staleAfterSeconds } from '../../../engine/hosts/lock.ts';
 
-/** What interrupted runs left on a host. */
 export interface Leftovers {
   readonly lock:
     | {
@@ -15,7 +14,7 @@ export interface Leftovers {
         readonly isStale: boolean;
       }
     | undefined;
-  /** Folders of jobs that no longer run. */
+  /** Directories of jobs that no longer run. */
   readonly jobs: readonly string[];
   /** Temporary files that were not renamed to their final names. */
   readonly files: readonly string[];
@@ -23,7 +22,7 @@ export interface Leftovers {
   readonly parts: readonly string[];
 }
 
-/** Folders that fleet's own playbooks write to. Files that a user's own steps left in other folders are not found. */
+/** Directories that the built-in playbooks write to. Leftovers of custom steps in other directories are not found. */
 const folders = [
   '/etc',
   '/etc/modules-load.d',
@@ -34,7 +33,7 @@ const folders = [
   '/usr/local/bin',
 ];
 
-/** Reads a few folders without their subfolders, so it is fast enough for every run. */
+/** Not recursive, so it is fast enough for every run. */
 export function leftovers(dataFolder: string, systemdFolder: string): Fact<Leftovers> {
   const searched = [
     ...folders,
@@ -71,7 +70,7 @@ true`,
   };
 }
 
-/** The processes on this machine, for locks that were taken here. */
+/** The processes on the control node, to detect stale locks that it took. */
 export interface RunsHere {
   readonly machine: string;
   readonly processes: ReadonlySet<number>;

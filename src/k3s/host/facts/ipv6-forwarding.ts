@@ -14,9 +14,9 @@ export interface Ipv6Interface {
 export interface Ipv6Forwarding {
   /** `undefined` if the kernel has no IPv6. */
   readonly isOn: boolean | undefined;
-  /** Without those of containers, which come and go and whose advertisements must not reach the host. */
+  /** Excludes container interfaces, which are short-lived and whose router advertisements must not reach the host. */
   readonly interfaces: readonly Ipv6Interface[];
-  /** Only IPv6 has a default route. Unless settings name networks, k3s then chooses those of IPv6. */
+  /** Only IPv6 has a default route. k3s then defaults to IPv6 cluster and service CIDRs. */
   readonly isIpv6Only: boolean;
 }
 

@@ -3,7 +3,7 @@ import type { Fact } from '../../../engine/fact.ts';
 
 /** Where the kernel has IPv6 switched off. */
 export interface Ipv6Switches {
-  /** Without it (`ipv6.disable=1`) no interface can have IPv6. */
+  /** False with `ipv6.disable=1`: no interface can have IPv6 then. */
   readonly inKernel: boolean;
   /** Interfaces without IPv6. `default` stands for those that are added later. */
   readonly off: readonly string[];

@@ -21,7 +21,7 @@ export interface K3sNftables {
   /** The file that is loaded at boot; its path depends on the distribution. */
   readonly config: { readonly path: string; readonly text: string } | undefined;
   readonly fragment: string | undefined;
-  /** The marks of fleet's active rules, one for each. */
+  /** The checksum in the comment of each active fleet rule. */
   readonly marks: readonly string[];
 }
 
@@ -38,7 +38,7 @@ fi; true`,
   parse: ({ stdout }) => parseK3sNftables(stdout),
 };
 
-/** The parser of `k3sNftables`: parts that begin with a line `=what path`. */
+/** The output has sections, each starting with a line `=kind path`. */
 export function parseK3sNftables(stdout: string): K3sNftables {
   const parts = `\n${stdout}`.split(/\n(?==(?:fragment|config .*|chains|marks)\n)/).slice(1);
   const part = (name: string) => parts.find((each) => new RegExp(`^=${name}\\b`).test(each));

@@ -4,11 +4,11 @@ import { kubeletListens, lateAgent } from '../../facts/late-agent.ts';
 import { orFormerUnit, type Role, unitName } from '../../rules/paths.ts';
 
 /**
- * Cheap questions during a start of k3s, which needs the whole processor itself: a call of kubectl takes a fifth of a second of it, and the
- * log of a start has thousands of lines.
+ * Cheap probes for use while k3s starts and needs all the CPU: a kubectl call costs 0.2 s of CPU time, and the startup log has
+ * thousands of lines.
  */
 
-/** Whether k3s no longer is on its way up: it has started, or ended. */
+/** Whether k3s has finished starting, or has exited. */
 export function isPastStart(role: Role): Fact<boolean> {
   return {
     key: `k3s:past-start:${role}`,
@@ -21,7 +21,7 @@ ${lateAgent(role)}`,
   };
 }
 
-/** Whether a node may be ready: its kubelet listens. Also true if k3s has ended, which is worth a look. */
+/** Whether a node may be ready: its kubelet listens. Also true if k3s has exited, so that the full check reports it. */
 export function mayBeReady(role: Role): Fact<boolean> {
   return {
     key: `k3s:may-be-ready:${role}`,

@@ -3,7 +3,6 @@ import { raw, sh } from '../../../core/shell.ts';
 import type { Fact } from '../../../engine/fact.ts';
 import { innerInterfaces, isInnerInterface } from '../../facts/firewall.ts';
 
-/** An address and its interface. */
 export interface NodeAddress {
   readonly interface: string;
   readonly address: string;
@@ -45,7 +44,6 @@ echo =; ip -o -6 addr show scope global 2>/dev/null; true`,
   };
 }
 
-/** The parser of `nodeRoutes`. */
 export function parseNodeRoutes(stdout: string): NodeRoutes {
   const [addresses = '', defaults = '', routes = '', sixes = ''] = stdout.split(/^=$/m);
   const candidates = new Map<string, string>();
@@ -53,7 +51,7 @@ export function parseNodeRoutes(stdout: string): NodeRoutes {
     // 2: eth0    inet 10.0.0.5/24 brd 10.0.0.255 scope global eth0\       valid_lft …
     const [, name = '', address = '', prefix = '', rest = ''] =
       /^\d+:\s+(\S+)\s+inet\s+([0-9.]+)\/(\d+)(.*)$/.exec(line) ?? [];
-    // A /32 is mostly a virtual address that can move to another host.
+    // A /32 is usually a virtual IP that can move to another host.
     const isOwn = /\bscope global\b/.test(rest) && !/\bsecondary\b/.test(rest) && prefix !== '32';
     if (isOwn && !isInnerInterface(name) && !candidates.has(name)) candidates.set(name, address);
   }
@@ -128,7 +126,7 @@ function wordAfter(key: string, line: string): string | undefined {
 }
 
 /**
- * The address that k3s needs to be told: `usual` if its default is right, `told` if another address reaches the other nodes, and
+ * The node IP to configure: `usual` if the k3s default is right, `explicit` if a different address reaches the other nodes, and
  * `unclear` if several addresses reach them or are equally good.
  */
 export function addressToOthers(

@@ -1,20 +1,20 @@
 import type { K3sNode } from '../../facts/nodes.ts';
 import type { ProcessStart } from '../../facts/process-start.ts';
 
-/** k3s on a host, as `inUse` and `startState` describe it. */
+/** The k3s process on a host, as `inUse` and `startState` describe it. */
 export interface OwnProcess {
   readonly state: string;
   readonly started?: ProcessStart | undefined;
 }
 
 /**
- * The one definition of a ready node: its k3s runs, and since it started the kubelet has reported the node as Ready. `undefined` if all of
- * that holds. The release in such a report is that of the running process, so that an upgrade needs no other check.
+ * The single definition of a ready node: k3s is running, and the kubelet has reported Ready since k3s started. Returns
+ * `undefined` if the node is ready. Such a status has the version of the running process, so an upgrade needs no other check.
  *
- * The API shows a node as Ready for 40 s after its k3s has ended, also across a restart. A kubelet always sends its status when it starts,
- * and then every five minutes if nothing changes; the Lease that it renews every 10 s says nothing about Ready. The time in the status is
- * the clock of the node's host, and so is the start of the process, so that clocks that differ between hosts do not matter.
- * @param process k3s on the node's own host; without it, only what the API says counts
+ * The API shows a node as Ready for 40 s after its k3s has ended, also across a restart. A kubelet always sends its status when
+ * it starts, and then every five minutes if nothing changes; the Lease that it renews every 10 s says nothing about Ready. The
+ * heartbeat and the process start both use the node's clock, so clock skew between hosts does not matter.
+ * @param process k3s on the node's own host; without it, only the Node status counts
  * @param withoutNetwork a node without flannel is not Ready until another network plugin is installed: its report is enough
  * @see https://kubernetes.io/docs/reference/node/node-status/#heartbeats
  */

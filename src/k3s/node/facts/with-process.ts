@@ -3,7 +3,7 @@ import type { Fact } from '../../../engine/fact.ts';
 import { type StartState, startQueries, startStateIn } from '../../facts/start.ts';
 import type { Role } from '../../rules/paths.ts';
 
-/** k3s on a host, and the answer to a question about the cluster from the same moment. */
+/** The k3s process state and a cluster query result, taken at the same time. */
 export interface WithProcess<Value> {
   readonly process: StartState;
   readonly value: Value;
@@ -13,8 +13,8 @@ const between = '--- and the cluster';
 const ended = '--- ended with ';
 
 /**
- * Asks a fact on a host together with the state of its k3s, so that a wait for the API notices that k3s has ended. Both run at the same time,
- * because an API server on SQLite takes half a second to list objects, without using the processor.
+ * Queries a fact together with the k3s process state, so that a wait for the API detects that k3s has exited. Both run at the
+ * same time, because an API server on SQLite takes half a second to list objects, without using the processor.
  */
 export function withProcess<Value>(role: Role, fact: Fact<Value>): Fact<WithProcess<Value>> {
   return {
