@@ -33,13 +33,13 @@ function problemOf(
   if (isChart && withoutCharts) return undefined;
   if (!isChart) {
     if (deployment === undefined) return { because: 'it is not installed yet' };
-    if (deployment.available >= deployment.wanted) return undefined;
+    if (deployment.available >= deployment.desired) return undefined;
   }
   if (isChart && charts.get(addon) === false) return { because: 'its chart is not installed yet' };
-  const its = pods.filter(
+  const addonPods = pods.filter(
     ({ name }) => name.startsWith(`${addon}-`) || name.startsWith(`helm-install-${addon}-`),
   );
-  const pod = its.find(({ isReady, phase }) => !isReady && phase !== 'Succeeded' && phase !== 'Failed');
+  const pod = addonPods.find(({ isReady, phase }) => !isReady && phase !== 'Succeeded' && phase !== 'Failed');
   if (pod !== undefined) return { because: reasonOf(pod), pod };
   return isChart ? undefined : { because: 'it has no running pod' };
 }

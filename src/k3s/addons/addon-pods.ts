@@ -42,14 +42,14 @@ export type AddonPods =
       /** Names in `addonsWithPods` whose files exist. */
       readonly enabled: readonly string[];
       /** Desired and available replicas, by Deployment name. */
-      readonly deployments: ReadonlyMap<string, { readonly wanted: number; readonly available: number }>;
+      readonly deployments: ReadonlyMap<string, { readonly desired: number; readonly available: number }>;
       /** By HelmChart name: whether its install job exists. */
       readonly charts: ReadonlyMap<string, boolean>;
       readonly pods: readonly AddonPod[];
     };
 
 /** Cleared by a reboot. Outdated once the k3s binary is newer, because that ships newer add-ons. */
-export const addonsRanMark = '/run/k3s/fleet-addons-ran';
+export const addonsRanMarker = '/run/k3s/fleet-addons-ran';
 
 const waiting = (part: string) =>
   stringAt(
@@ -62,7 +62,7 @@ const items = new ObjectTable(
     kind: identity.kind,
     name: identity.name,
     createdAtS: timeAt('.metadata.creationTimestamp'),
-    wanted: jsonAt('.spec.replicas', 1),
+    desired: jsonAt('.spec.replicas', 1),
     available: jsonAt('.status.availableReplicas', 0),
     job: stringAt('.status.jobName'),
     phase: stringAt('.status.phase'),
@@ -82,7 +82,7 @@ const items = new ObjectTable(
 export function addonPods(folder: string, evenIfNew = true): Fact<AddonPods> {
   return {
     key: `k3s:addon-pods:${folder}:${evenIfNew}`,
-    sh: sh`if [ ${addonsRanMark} -nt ${binaryPath} ]; then echo ran; exit 0; fi
+    sh: sh`if [ ${addonsRanMarker} -nt ${binaryPath} ]; then echo ran; exit 0; fi
 enabled=
 for one in ${Object.keys(addonsWithPods)}; do [ ! -e ${folder}/"$one" ] || { echo "enabled $one"; enabled=yes; }; done
 [ -n "$enabled" ] || exit 0
@@ -113,7 +113,7 @@ function parseItems(stdout: string): AddonPods {
   const rows = items.rows(stdout);
   const ofKind = (kind: string) => rows.filter((row) => row.kind === kind);
   const deployments = new Map(
-    ofKind('Deployment').map(({ name, wanted, available }) => [name, { wanted, available }]),
+    ofKind('Deployment').map(({ name, desired, available }) => [name, { desired, available }]),
   );
   const charts = new Map(ofKind('HelmChart').map(({ name, job }) => [name, job !== '']));
   const pods = ofKind('Pod').map(

@@ -10,7 +10,7 @@ import { k3sNode } from '../node/node.ts';
 import { bringsItsOwnNetwork } from '../node/readiness.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { type AddonProblem, addonProblems, mayRecover } from './addon-health.ts';
-import { type AddonPods, addonPods, addonsRanMark, withoutDisabled } from './addon-pods.ts';
+import { type AddonPods, addonPods, addonsRanMarker, withoutDisabled } from './addon-pods.ts';
 
 const args = argumentsOf([], {
   wait: flag(
@@ -57,7 +57,7 @@ export const k3sAddonsStep = defineStep<typeof args, Observed>({
           {
             kind: 'run',
             what: 'record that they run',
-            script: sh`mkdir -p /run/k3s && touch ${addonsRanMark}`,
+            script: sh`mkdir -p /run/k3s && touch ${addonsRanMarker}`,
           },
         ],
         { changesNothing: true, after: { addons: { kind: 'ran' } } },
@@ -66,7 +66,7 @@ export const k3sAddonsStep = defineStep<typeof args, Observed>({
     const waitsForNetwork = bringsItsOwnNetwork(node);
     if (args.wait === true) {
       if (waitsForNetwork || !problems.some(mayRecover)) return unchanged('waiting would not help');
-      return change(saidOf(problems), [addonsWait(host, node.settings.nodeReadyTimeoutS, problemsIn)], {
+      return change(problemsText(problems), [addonsWait(host, node.settings.nodeReadyTimeoutS, problemsIn)], {
         changesNothing: true,
         imperative: true,
       });
@@ -76,7 +76,7 @@ export const k3sAddonsStep = defineStep<typeof args, Observed>({
       code: 'ADDON_NOT_RUNNING',
       message: isStarting
         ? `k3s add-ons are still starting: ${problems.map(({ addon }) => addon).join(', ')}`
-        : `k3s add-ons are not running: ${saidOf(problems)}`,
+        : `k3s add-ons are not running: ${problemsText(problems)}`,
       fix: waitsForNetwork
         ? 'flannel-backend is none: install a network plugin, and they start.'
         : isStarting
@@ -100,7 +100,7 @@ function addonsWait(
       end ??= Date.now() + scaled(seconds * 1000);
       const problems = problemsIn(now);
       if (now.kind === 'unavailable') return Date.now() > end || now.because;
-      return Date.now() > end || !problems.some(mayRecover) || saidOf(problems);
+      return Date.now() > end || !problems.some(mayRecover) || problemsText(problems);
     },
     // A backstop: the deadline in `holds` expires first.
     deadlineMs: (seconds + 60) * 1000,
@@ -108,6 +108,6 @@ function addonsWait(
   });
 }
 
-function saidOf(problems: readonly AddonProblem[]): string {
+function problemsText(problems: readonly AddonProblem[]): string {
   return problems.map(({ addon, because }) => `${addon}: ${because}`).join('; ');
 }

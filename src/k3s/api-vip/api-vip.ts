@@ -15,14 +15,14 @@ import {
   unchangedBut,
 } from '../../engine/step.ts';
 import {
+  leftoverVipService,
   servingUnit,
   spareUnit,
   unitFolder,
   type VipService,
   vipConfigPath,
-  vipLoadedMark,
+  vipLoadedMarker,
   vipService,
-  vipServiceLeft,
 } from '../facts/keepalived.ts';
 import { addressOf, type K3sNodeView, k3sNode } from '../node/node.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
@@ -63,22 +63,22 @@ export const k3sApiVipStep = defineStep<typeof args, Observed>({
   examples: ['- k3s_api_vip:\n', '- k3s_api_vip: {state: absent}\n'],
   look(args, host) {
     const node = k3sNode(host);
-    const takesPart = desiredOf(node, args.state).length > 0;
+    const needsVip = desiredOf(node, args.state).length > 0;
     return {
-      own: ask(takesPart ? vipService : vipServiceLeft),
-      networks: askEach(takesPart ? node.servers : [], vipNetwork),
+      own: ask(needsVip ? vipService : leftoverVipService),
+      networks: askEach(needsVip ? node.servers : [], vipNetwork),
     };
   },
   plan({ own, networks }, args, host): Plan<Observed> {
     const node = k3sNode(host);
     const addresses = desiredOf(node, args.state);
-    if (addresses.length === 0) return without(own);
+    if (addresses.length === 0) return planAbsent(own);
     const others = addresses.filter((address) =>
       [...networks.values()].some((network) => network?.kubeVip.includes(address)),
     );
     if (others.length > 0) return managedByKubeVip(node, host, others);
-    const hindrance = hindranceOf(own);
-    if (hindrance !== undefined) return hindrance;
+    const refusal = refusalFor(own);
+    if (refusal !== undefined) return refusal;
     const instances: VipInstance[] = [];
     for (const virtual of addresses) {
       const carrier = carrierOf(virtual, networks.get(host.name)?.addresses ?? [], addressOf(host));
@@ -94,7 +94,7 @@ export const k3sApiVipStep = defineStep<typeof args, Observed>({
         peers: peersOf(node, host, virtual, networks, own.config),
       });
     }
-    return present(own, vipConfig(instances), addresses);
+    return planPresent(own, vipConfig(instances), addresses);
   },
 });
 
@@ -106,7 +106,7 @@ function desiredOf(
 }
 
 /** Why keepalived cannot run here. `fleet check` reports the same problems earlier. */
-function hindranceOf({ init, program }: VipService): Refuse | undefined {
+function refusalFor({ init, program }: VipService): Refuse | undefined {
   if (init !== 'systemd')
     return refuse(
       'api_vip needs systemd, which stops keepalived together with k3s',
@@ -130,17 +130,20 @@ function peersOf(
     const carrier = carrierOf(virtual, networks.get(other.name)?.addresses ?? [], addressOf(other));
     return carrier === undefined ? [] : [carrier.address];
   });
-  const silent = others.filter(({ name }) => networks.get(name) === undefined);
+  const unreachable = others.filter(({ name }) => networks.get(name) === undefined);
   const before = peersIn(config, virtual).filter((peer) => !known.includes(peer));
-  const written = silent
+  const written = unreachable
     .map((other) => addressOf(other))
     .filter((address) => isIP(address) === (isIPv6(virtual) ? 6 : 4));
   return [
-    ...new Set([...known, ...(before.length >= silent.length ? before : written).slice(0, silent.length)]),
+    ...new Set([
+      ...known,
+      ...(before.length >= unreachable.length ? before : written).slice(0, unreachable.length),
+    ]),
   ].sort();
 }
 
-function present(own: VipService, config: string, addresses: readonly string[]): Plan<Observed> {
+function planPresent(own: VipService, config: string, addresses: readonly string[]): Plan<Observed> {
   const units = vipUnits(own.program);
   const isSame = own.config === config && own.serving === units.serving && own.spare === units.spare;
   if (isSame && own.enabled && own.running && !own.isStale)
@@ -186,7 +189,7 @@ const start: Action = {
 systemctl daemon-reload
 systemctl enable --quiet ${servingUnit} ${spareUnit}
 if systemctl is-active --quiet k3s.service; then systemctl restart ${servingUnit}; else systemctl restart ${spareUnit}; fi
-touch ${vipLoadedMark}`,
+touch ${vipLoadedMarker}`,
 };
 
 /** A reload does not move the virtual IP. */
@@ -197,10 +200,10 @@ const reload: Action = {
 systemctl daemon-reload
 systemctl enable --quiet ${servingUnit} ${spareUnit}
 for unit in ${servingUnit} ${spareUnit}; do if systemctl is-active --quiet "$unit"; then systemctl reload "$unit"; fi; done
-touch ${vipLoadedMark}`,
+touch ${vipLoadedMarker}`,
 };
 
-function without(own: VipService): Plan<Observed> {
+function planAbsent(own: VipService): Plan<Observed> {
   const files = [
     { path: vipConfigPath, before: own.config },
     { path: `${unitFolder}/${servingUnit}`, before: own.serving },
@@ -227,7 +230,7 @@ rm -f ${`${unitFolder}/${spareUnit}`}
 systemctl daemon-reload
 systemctl stop ${servingUnit} ${spareUnit} 2> /dev/null
 ${removeAddresses}
-rm -f ${[vipConfigPath, `${unitFolder}/${servingUnit}`, vipLoadedMark]}
+rm -f ${[vipConfigPath, `${unitFolder}/${servingUnit}`, vipLoadedMarker]}
 rmdir ${`${unitFolder}/k3s.service.wants`} 2> /dev/null
 systemctl daemon-reload
 systemctl reset-failed ${servingUnit} ${spareUnit} 2> /dev/null; true`,

@@ -101,7 +101,7 @@ export function isBundlesOwn(path: string): boolean {
 
 /** @throws FleetError AIRGAP_BUNDLE with the first problem */
 export function parseBundle(text: string, path: string): AirgapBundle {
-  const wrong = (reason: string): FleetError =>
+  const invalid = (reason: string): FleetError =>
     new FleetError({
       code: 'AIRGAP_BUNDLE',
       message: `${path} is not a valid bundle index: ${reason}`,
@@ -112,9 +112,9 @@ export function parseBundle(text: string, path: string): AirgapBundle {
   try {
     value = JSON.parse(text);
   } catch (error) {
-    throw wrong(whyFailed(error));
+    throw invalid(whyFailed(error));
   }
   const problem = schemaProblem(bundleSchema, value);
-  if (problem !== undefined) throw wrong(problem);
+  if (problem !== undefined) throw invalid(problem);
   return value as AirgapBundle;
 }

@@ -125,7 +125,7 @@ async function publishedSums(
 
 /** Reads e_machine of the ELF header. @see https://refspecs.linuxfoundation.org/elf/gabi4+/ch4.eheader.html */
 async function machineOf(path: string): Promise<InspectedFile['machine']> {
-  const [head] = await ends(path, 20, 0);
+  const [head] = await readHeadAndTail(path, 20, 0);
   if (head.toString('latin1', 0, 2) === '#!') return 'any';
   if (head.length < 20 || head.toString('latin1', 0, 4) !== '\x7fELF') return undefined;
   const machine = head[5] === 2 ? head.readUInt16BE(18) : head.readUInt16LE(18);
@@ -133,7 +133,11 @@ async function machineOf(path: string): Promise<InspectedFile['machine']> {
 }
 
 /** The first and last bytes of a file, or fewer if the file is shorter. */
-async function ends(path: string, first: number, last: number): Promise<readonly [Buffer, Buffer]> {
+async function readHeadAndTail(
+  path: string,
+  first: number,
+  last: number,
+): Promise<readonly [Buffer, Buffer]> {
   const handle = await open(path, 'r');
   try {
     const { size } = await handle.stat();
@@ -158,9 +162,9 @@ async function releasesNamedIn(path: string): Promise<readonly string[]> {
       const { bytesRead } = await handle.read(piece, 0, piece.length, at);
       for (let mark = piece.indexOf('+k3s'); mark !== -1 && mark < bytesRead; ) {
         const before = piece.toString('latin1', Math.max(0, mark - 40), mark);
-        const behind = piece.toString('latin1', mark, Math.min(bytesRead, mark + 8));
+        const after = piece.toString('latin1', mark, Math.min(bytesRead, mark + 8));
         const [numbers] = /v1\.\d+\.\d+(?:-[0-9A-Za-z.]+)?$/.exec(before) ?? [];
-        const [build] = /^\+k3s\d+/.exec(behind) ?? [];
+        const [build] = /^\+k3s\d+/.exec(after) ?? [];
         if (numbers !== undefined && build !== undefined) found.add(`${numbers}${build}`);
         mark = piece.indexOf('+k3s', mark + 1);
       }
@@ -177,7 +181,7 @@ async function releasesNamedIn(path: string): Promise<readonly string[]> {
  */
 async function unpackedSize(file: AirgapFile): Promise<number> {
   if (file.name.endsWith('.tar')) return file.sizeBytes;
-  const [head, tail] = await ends(file.path, 18, 4);
+  const [head, tail] = await readHeadAndTail(file.path, 18, 4);
   const guess = 3 * file.sizeBytes;
   if (head.length < 18) return guess;
   if (head.readUInt16BE(0) === 0x1f8b) return Math.max(tail.readUInt32LE(0), file.sizeBytes);

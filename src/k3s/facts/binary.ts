@@ -21,12 +21,12 @@ export const installedBinary: Fact<InstalledBinary> = {
   ),
   parse: ({ stdout }) => {
     const [machine = '', ...rest] = stdout.trimEnd().split('\n');
-    const said = rest.join('\n');
-    const version = versionIn(said);
+    const output = rest.join('\n');
+    const version = versionIn(output);
     return {
       machine,
       version,
-      broken: said !== '' && version === undefined ? said.slice(0, 200) : undefined,
+      broken: output !== '' && version === undefined ? output.slice(0, 200) : undefined,
     };
   },
 };

@@ -4,7 +4,7 @@ import type { Fact } from '../../engine/fact.ts';
 import { vipConfigPath } from './keepalived.ts';
 
 /** Prefix of everything that fleet creates: comments of ufw rules, and zones, policies and ipsets of firewalld. */
-export const ownPrefix = 'fleet-k3s';
+export const managedPrefix = 'fleet-k3s';
 
 /** The configuration of firewalld that users and tools can change. */
 export const firewalldFolder = '/etc/firewalld';
@@ -56,7 +56,7 @@ export const ufwFiltersIpv6: Fact<boolean> = {
 };
 
 /** Whether ufw can name VRRP in a rule, as it can since 0.36.2. Source: ufw's protocol list. */
-export const ufwKnowsVrrp: Fact<boolean> = {
+export const ufwSupportsVrrp: Fact<boolean> = {
   key: 'firewall:ufw-vrrp',
   sh: sh`cat /usr/lib/python3*/*-packages/ufw/util.py 2>/dev/null | grep -q '"vrrp"' && echo yes; true`,
   parse: ({ stdout }) => stdout.startsWith('yes'),
@@ -86,7 +86,7 @@ export interface K3sFirewalld {
 /** Source: firewall-cmd, /etc/firewalld. */
 export const k3sFirewalld: Fact<K3sFirewalld> = {
   key: 'firewall:k3s-firewalld',
-  sh: sh`d=${firewalldFolder} n=${ownPrefix}
+  sh: sh`d=${firewalldFolder} n=${managedPrefix}
 for f in "$d/zones/$n"*.xml "$d/policies/$n"*.xml "$d/ipsets/$n"*.xml; do
   if [ -f "$f" ]; then echo "=file $f"; cat "$f"; fi
 done

@@ -48,7 +48,7 @@ async function readScript(path: string): Promise<string> {
 /** @throws FleetError INSTALL_SCRIPT_WRONG */
 export function checkedInstallScript(text: string, source: InstallScriptSource): string {
   const sum = sha256Of(text);
-  const wrong =
+  const problem =
     text.length > largestBytes
       ? `it is larger than ${largestBytes} bytes`
       : !/^#!\s*\/.*\bsh\b/.test(text) || !text.includes('INSTALL_K3S_')
@@ -56,10 +56,10 @@ export function checkedInstallScript(text: string, source: InstallScriptSource):
         : source.sha256 !== undefined && source.sha256 !== sum
           ? `its sha256 is ${sum}, not ${source.sha256}`
           : undefined;
-  if (wrong === undefined) return text;
+  if (problem === undefined) return text;
   throw new FleetError({
     code: 'INSTALL_SCRIPT_WRONG',
-    message: `${source.from} cannot be used: ${wrong}`,
+    message: `${source.from} cannot be used: ${problem}`,
     fix: 'The script was not run. Check k3s_install_script, k3s_install_url and k3s_install_sha256.',
   });
 }

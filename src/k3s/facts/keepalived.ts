@@ -10,7 +10,7 @@ export const servingUnit = 'fleet-api-vip.service';
 export const spareUnit = 'fleet-api-vip-spare.service';
 export const unitFolder = '/etc/systemd/system';
 /** Touched whenever keepalived loads its configuration; cleared by a reboot. */
-export const vipLoadedMark = '/run/fleet-api-vip.loaded';
+export const vipLoadedMarker = '/run/fleet-api-vip.loaded';
 
 /** The state of fleet's keepalived setup on a host. */
 export interface VipService {
@@ -48,7 +48,7 @@ echo 'init systemd'
 if [ -e ${`${unitFolder}/${servingUnit}`} ]; then
   systemctl is-enabled ${servingUnit} ${spareUnit} 2> /dev/null | sed 's/^/enabled /'
   systemctl is-active k3s.service ${servingUnit} ${spareUnit} | sed 's/^/active /'
-  if [ -e ${vipLoadedMark} ] && [ ${vipConfigPath} -nt ${vipLoadedMark} ]; then echo 'stale yes'; fi
+  if [ -e ${vipLoadedMarker} ] && [ ${vipConfigPath} -nt ${vipLoadedMarker} ]; then echo 'stale yes'; fi
 fi
 true`,
   parse: ({ stdout }) => {
@@ -74,4 +74,4 @@ true`,
  * `vipService` for hosts that need no virtual IP. The separate key keeps it valid after earlier package and service changes, so
  * that check mode can predict the cleanup.
  */
-export const vipServiceLeft: Fact<VipService> = { ...vipService, key: 'k3s:api-vip-left' };
+export const leftoverVipService: Fact<VipService> = { ...vipService, key: 'k3s:api-vip-left' };

@@ -10,7 +10,7 @@ const ending =
   '( level=(fatal|panic) |Shutdown request received: |(^|]: )(panic: |fatal error: |F[0-9]{4} ))';
 
 /** Matches systemd's log lines for a process that was killed or could not be executed. */
-const endedFromOutside = '(Failed at step|Failed to (load|execute|run)|OOM killer|code=(killed|dumped))';
+const killedOrNotStarted = '(Failed at step|Failed to (load|execute|run)|OOM killer|code=(killed|dumped))';
 
 /** How many lines of a log are searched: k3s writes several hundred at each start and shutdown. */
 export const searchedLines = 3000;
@@ -30,7 +30,7 @@ x
 b
 }
 / systemd\\[1]: /{
-/${endedFromOutside}/!b
+/${killedOrNotStarted}/!b
 }
 /${ending}/{
 x

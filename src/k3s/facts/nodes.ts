@@ -52,7 +52,7 @@ export interface K3sNode {
   readonly controlPlane: boolean;
   readonly addresses: readonly string[];
   /** `undefined` for a node that does not exist yet in a plan. */
-  readonly marks?: FoundMarks;
+  readonly marks?: LabelsAndTaints;
 }
 
 /** Identifies an API object as observed. A recreated object has a new `uid`; each update gives a new `version`. */
@@ -62,7 +62,7 @@ export interface ObservedObject {
 }
 
 /** The labels and taints of a node, and which of them fleet has set. */
-export interface FoundMarks extends NodeMarks {
+export interface LabelsAndTaints extends NodeMarks {
   /** Keys of labels, and `key:Effect` of taints. */
   readonly byFleet: { readonly labels: readonly string[]; readonly taints: readonly string[] };
 }
@@ -86,8 +86,10 @@ export function unreportedNode(name: string): K3sNode {
   };
 }
 
-export function nodeNamed(told: K3sNodes | undefined, name: string): K3sNode | undefined {
-  return told !== undefined && 'nodes' in told ? told.nodes.find((node) => node.name === name) : undefined;
+export function nodeNamed(result: K3sNodes | undefined, name: string): K3sNode | undefined {
+  return result !== undefined && 'nodes' in result
+    ? result.nodes.find((node) => node.name === name)
+    : undefined;
 }
 
 /** Set on a node that fleet has cordoned. It names no run, so any later run can uncordon the node. */
@@ -101,27 +103,27 @@ export const marksAnnotation = 'fleet.k3s/marks';
 /** k3s stores the name of the node's etcd member in this annotation. */
 const memberAnnotation = 'etcd.k3s.cattle.io/node-name';
 
-type Texts = Readonly<Record<string, string>>;
+type StringMap = Readonly<Record<string, string>>;
 
 /** The first versions that report etcd votes in the Node. @see https://github.com/k3s-io/k3s/pull/8724 and its backports */
-const tellsVotersSince = ['v1.25.16+k3s1', 'v1.26.11+k3s1', 'v1.27.8+k3s1', 'v1.28.4+k3s1'];
+const reportsVotersSince = ['v1.25.16+k3s1', 'v1.26.11+k3s1', 'v1.27.8+k3s1', 'v1.28.4+k3s1'];
 
 const nodeTable = new ObjectTable({
   name: identity.name,
-  labels: jsonAt<Texts>('.metadata.labels', {}),
-  annotations: jsonAt<Texts>('.metadata.annotations', {}),
+  labels: jsonAt<StringMap>('.metadata.labels', {}),
+  annotations: jsonAt<StringMap>('.metadata.annotations', {}),
   unschedulable: jsonAt<boolean>('.spec.unschedulable', false),
   taints: jsonAt<readonly Partial<Taint>[]>('.spec.taints', []),
-  conditions: jsonAt<readonly Texts[]>('.status.conditions', []),
+  conditions: jsonAt<readonly StringMap[]>('.status.conditions', []),
   version: stringAt('.status.nodeInfo.kubeletVersion'),
-  addresses: jsonAt<readonly Texts[]>('.status.addresses', []),
+  addresses: jsonAt<readonly StringMap[]>('.status.addresses', []),
   bootId: stringAt('.status.nodeInfo.bootID'),
   uid: stringAt('.metadata.uid'),
   resourceVersion: stringAt('.metadata.resourceVersion'),
 });
 
 /** Falls back to whole Nodes as JSON if kubectl rejects the JSONPath template. */
-function readingNodes(options: ShellScript): ShellScript {
+function nodesScript(options: ShellScript): ShellScript {
   const getNodes = sh`${kubectlGet('nodes')} ${options}`;
   return sh`[ -x ${binaryPath} ] || { echo 'k3s is not installed' >&2; exit 1; }
 { said=$(${getNodes} ${nodeTable.output} 2>&1 >&3 3>&-); code=$?; } 3>&1
@@ -146,13 +148,13 @@ function nodesIn(answer: Answer): K3sNodes {
 /**
  * k3s writes its kubeconfig at its first start. Before that the first call of kubectl would unpack all of k3s, only to find no API.
  */
-const ifStarted = sh`[ -e ${kubeconfigPath} ] || [ -n "\${KUBECONFIG-}" ] || { echo 'k3s has not started yet' >&2; exit 1; }`;
+const requireStarted = sh`[ -e ${kubeconfigPath} ] || [ -n "\${KUBECONFIG-}" ] || { echo 'k3s has not started yet' >&2; exit 1; }`;
 
 /** Queries the API of a server. */
 export const k3sNodes: Fact<K3sNodes> = {
   key: 'k3s:nodes',
-  sh: sh`${ifStarted}
-${readingNodes(raw(''))}`,
+  sh: sh`${requireStarted}
+${nodesScript(raw(''))}`,
   parse: nodesIn,
   volatile: 'cluster',
 };
@@ -162,28 +164,28 @@ ${readingNodes(raw(''))}`,
  * @param dataFolder of k3s
  */
 export function agentNode(dataFolder: string, name: string): Fact<K3sNodes> {
-  const [before = '', ...parts] = name.split(hostNameMark);
+  const [before = '', ...parts] = name.split(hostNamePlaceholder);
   const selector = parts.reduce(
     (text, part) => sh`${text}"$(uname -n | tr A-Z a-z)"${part}`,
     sh`${`metadata.name=${before}`}`,
   );
   return {
     key: `k3s:node:${name}`,
-    sh: sh`${ifJoined(dataFolder)}
-${readingNodes(sh`--kubeconfig ${kubeletKubeconfig(dataFolder)} --field-selector ${selector}`)}`,
+    sh: sh`${requireJoined(dataFolder)}
+${nodesScript(sh`--kubeconfig ${kubeletKubeconfig(dataFolder)} --field-selector ${selector}`)}`,
     parse: nodesIn,
     volatile: 'cluster',
   };
 }
 
 /** Placeholder in the `name` of `agentNode`, which the host replaces with its host name. */
-export const hostNameMark = '<host name>';
+export const hostNamePlaceholder = '<host name>';
 
 function kubeletKubeconfig(dataFolder: string): string {
   return `${dataFolder}/agent/kubelet.kubeconfig`;
 }
 
-function ifJoined(dataFolder: string): ShellScript {
+function requireJoined(dataFolder: string): ShellScript {
   return sh`[ -e ${kubeletKubeconfig(dataFolder)} ] || { echo 'no server has accepted this agent yet' >&2; exit 1; }`;
 }
 
@@ -191,7 +193,7 @@ function ifJoined(dataFolder: string): ShellScript {
 export function apiServerVersion(dataFolder: string): Fact<K3sVersion | undefined> {
   return {
     key: `k3s:api-version:${dataFolder}`,
-    sh: sh`${ifJoined(dataFolder)}
+    sh: sh`${requireJoined(dataFolder)}
 ${kubectlGet(['--raw', '/version'])} --kubeconfig ${kubeletKubeconfig(dataFolder)}`,
     parse: ({ stdout }) => parseVersion(parseJson<{ gitVersion?: string }>(stdout, {}).gitVersion ?? ''),
     volatile: 'cluster',
@@ -200,15 +202,15 @@ ${kubectlGet(['--raw', '/version'])} --kubeconfig ${kubeletKubeconfig(dataFolder
 
 function nodeOf(row: RowOf<typeof nodeTable>): K3sNode {
   const { name, labels, annotations, uid, resourceVersion, version } = row;
-  const condition = (type: string): Texts | undefined => row.conditions.find((one) => one.type === type);
+  const condition = (type: string): StringMap | undefined => row.conditions.find((one) => one.type === type);
   const voter = condition('EtcdIsVoter');
   const ready = condition('Ready');
   const isReady = ready?.status === 'True';
   const controlPlane = labels['node-role.kubernetes.io/control-plane'] === 'true';
-  const isSilent = voter === undefined && isSilentOnVoters(version, labels);
+  const omitsVoters = voter === undefined && cannotReportVoters(version, labels);
   // A server without a local API server proxies requests to the others, so its response proves nothing about its etcd
   // member.
-  const isUnreported = voter === undefined && !isSilent && controlPlane && memberAnnotation in annotations;
+  const isUnreported = voter === undefined && !omitsVoters && controlPlane && memberAnnotation in annotations;
   return {
     name,
     ...(uid === '' ? {} : { object: { uid, version: resourceVersion } }),
@@ -219,7 +221,7 @@ function nodeOf(row: RowOf<typeof nodeTable>): K3sNode {
       at: secondsOf(ready?.lastHeartbeatTime) ?? 0,
       bootId: row.bootId,
     },
-    etcdVoter: isSilent ? isReady : isUnreported ? false : voter && voter.status === 'True',
+    etcdVoter: omitsVoters ? isReady : isUnreported ? false : voter && voter.status === 'True',
     version,
     unschedulable: row.unschedulable,
     cordonedByFleet: Boolean(annotations[cordonAnnotation]),
@@ -231,18 +233,18 @@ function nodeOf(row: RowOf<typeof nodeTable>): K3sNode {
     marks: {
       labels,
       taints: row.taints.map(({ key = '', value = '', effect = '' }) => ({ key, value, effect })),
-      byFleet: rememberedIn(annotations[marksAnnotation]),
+      byFleet: managedKeysIn(annotations[marksAnnotation]),
     },
   };
 }
 
-function isSilentOnVoters(version: string, labels: Texts): boolean {
+function cannotReportVoters(version: string, labels: StringMap): boolean {
   const release = parseVersion(version);
   const isMember = labels['node-role.kubernetes.io/etcd'] === 'true';
-  return isMember && release !== undefined && !isSince(release, tellsVotersSince);
+  return isMember && release !== undefined && !isSince(release, reportsVotersSince);
 }
 
-function rememberedIn(text: string | undefined): FoundMarks['byFleet'] {
+function managedKeysIn(text: string | undefined): LabelsAndTaints['byFleet'] {
   const { labels, taints } = { labels: [], taints: [], ...parseJson<object>(text, {}) };
   return { labels: [labels].flat().map(String), taints: [taints].flat().map(String) };
 }
@@ -250,7 +252,7 @@ function rememberedIn(text: string | undefined): FoundMarks['byFleet'] {
 /** `true` if the API of this server is ready, or else why not. Uses kubectl, because k3s refuses clients without a certificate. */
 export const apiReady: Fact<true | string> = {
   key: 'k3s:readyz',
-  sh: sh`${ifStarted}
+  sh: sh`${requireStarted}
 ${kubectlGet(['--raw', '/readyz'])}`,
   parse: (answer) =>
     answer.code === 0 && answer.stdout.trim() === 'ok'

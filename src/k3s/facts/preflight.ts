@@ -58,10 +58,10 @@ if command -v ss >/dev/null 2>&1; then ss -Hltunp 2>/dev/null; fi; true`,
 };
 
 export function parseListeners(stdout: string): readonly Listener[] {
-  const [tcp = '', udp = '', told = ''] = stdout.split(/^=$/m);
+  const [tcp = '', udp = '', ssOutput = ''] = stdout.split(/^=$/m);
   const programs = new Map<string, string>();
   // tcp LISTEN 0 4096 *:6443 *:* users:(("nginx",pid=1,fd=3))
-  for (const [, protocol, port, program] of told.matchAll(
+  for (const [, protocol, port, program] of ssOutput.matchAll(
     /^(tcp|udp)\s+(?:LISTEN|UNCONN)\s+\d+\s+\d+\s+\S*:(\d+)\s+\S+\s+users:\(\("([^"]+)"/gm,
   ))
     programs.set(`${protocol} ${port}`, program ?? '');

@@ -8,7 +8,7 @@ import { searchedLines } from './log-endings.ts';
 const datastores = ['none', 'sqlite', 'etcd', 'external'] as const;
 
 /** The message in etcd's log. */
-const removal = '"the member has been permanently removed from the cluster"';
+const removalMessage = '"the member has been permanently removed from the cluster"';
 
 /** The data of a cluster on a server's disk. */
 export interface ServerData {
@@ -34,13 +34,13 @@ export interface ServerData {
  * k3s usually misses the message and waits for etcd forever.
  * Source: `StartETCD` in pkg/executor/embed/etcd of k3s, `ErrMemberRemoved` in etcd.
  */
-const heardOfRemoval = sh`if ${kubeletListens}; then false
+const loggedRemoval = sh`if ${kubeletListens}; then false
 elif [ -d /run/systemd/units ]; then
   start=$(readlink /run/systemd/units/invocation:k3s.service) &&
-    journalctl "_SYSTEMD_INVOCATION_ID=$start" -o cat --no-pager 2> /dev/null | head -n ${searchedLines} | grep -q ${removal}
+    journalctl "_SYSTEMD_INVOCATION_ID=$start" -o cat --no-pager 2> /dev/null | head -n ${searchedLines} | grep -q ${removalMessage}
 else
   tail -n ${searchedLines} /var/log/k3s.log 2> /dev/null |
-    awk ${`/ msg="Starting k3s /{heard=0} /${removal}/{heard=1} END{exit !heard}`}
+    awk ${`/ msg="Starting k3s /{heard=0} /${removalMessage}/{heard=1} END{exit !heard}`}
 fi`;
 
 /** @see https://docs.k3s.io/datastore and https://docs.k3s.io/cli/token */
@@ -49,7 +49,7 @@ export function serverData(dataFolder: string): Fact<ServerData> {
     key: `k3s:server-data:${dataFolder}`,
     sh: sh`data=${dataFolder}/server
 if [ -e "$data/db/etcd/tombstone" ]; then echo left
-elif [ -d "$data/db/etcd/member" ]; then if ${heardOfRemoval}; then echo left; else echo etcd; fi
+elif [ -d "$data/db/etcd/member" ]; then if ${loggedRemoval}; then echo left; else echo etcd; fi
 elif [ -e "$data/db/state.db" ]; then echo sqlite
 elif [ -e "$data/token" ] && [ -n "$(find -L "$data/db" \\( -name snapshots -o -name 'etcd-old-*' -o -name reset-flag \\) -prune -o -type f -print 2> /dev/null)" ]; then
   # The database has an unknown file name, so the settings of k3s decide its kind.

@@ -76,16 +76,16 @@ export function startStateIn(stdout: string): StartState {
       : counted !== undefined
         ? endingsOf(starts.slice(-1 - Number(counted)), values.get('SubState') ?? '')
         : endingsSince(starts, started?.at ?? 0);
-  const said = valuesOf('Said')
+  const k3sLines = valuesOf('Said')
     .slice(-20)
-    .filter((line) => !ofAnyStart.test(line));
-  const complaint = complaintIn(said);
+    .filter((line) => !startupNoise.test(line));
+  const complaint = complaintIn(k3sLines);
   return {
     state,
     invocation: values.get('InvocationID') ?? '',
     restarts: Number(counted ?? earlier.length),
     ...(started === undefined ? {} : { started }),
-    lastLog: complaint?.text ?? messageOf(said.at(-1) ?? values.get('Log') ?? ''),
+    lastLog: complaint?.text ?? messageOf(k3sLines.at(-1) ?? values.get('Log') ?? ''),
     ...(complaint === undefined ? {} : { complaint }),
     ...(ending === undefined ? {} : { ending }),
     earlier,
@@ -99,12 +99,13 @@ interface Endings {
 }
 
 /** Substates in which the process has exited, even without a logged reason: systemd waits a few seconds before a restart. */
-const ended = /^(?:auto-restart|failed|dead-before)/;
+const exitedSubstates = /^(?:auto-restart|failed|dead-before)/;
 
 /** @param starts lines of `endingsOfStarts`, since the last manual start */
 function endingsOf(starts: readonly string[], subState: string): Endings {
   const reasons = starts.map((line) => messageOf(line.replace('!', '')));
-  const ending = starts.at(-1)?.startsWith('!') === true || ended.test(subState) ? reasons.at(-1) : undefined;
+  const ending =
+    starts.at(-1)?.startsWith('!') === true || exitedSubstates.test(subState) ? reasons.at(-1) : undefined;
   return { ...(ending === undefined ? {} : { ending }), earlier: reasons.slice(0, -1) };
 }
 
@@ -127,7 +128,7 @@ function endingsSince(lines: readonly string[], at: number): Endings {
 }
 
 /** Noise of every server start: rejected requests, and failed connections to its own loopback ports. */
-const ofAnyStart =
+const startupNoise =
   / msg="(?:Sending HTTP|(?!Failed to ping).*(?:127\.0\.0\.1|\[::1\]):\d+: connect: connection refused)/;
 
 function complaintIn(lines: readonly string[]): StartState['complaint'] {

@@ -41,14 +41,14 @@ export const k3sCgroupsStep = defineStep({
     // The installed k3s may run without a kubelet, and this step would reboot all nodes at once. The preflight checks
     // report the problem.
     if (boot.memory && boot.hasK3s === true) return unchanged(`${missing}; k3s is already installed`);
-    const cure = controllerCure(boot, lacking);
-    const { file, line } = cure;
-    if (file === undefined || line === undefined) return refuse(missing, cure.byHand);
+    const fix = controllerCure(boot, lacking);
+    const { file, line } = fix;
+    if (file === undefined || line === undefined) return refuse(missing, fix.byHand);
     const isEdited = line === boot.line;
     if (args.allow_reboot !== true) {
       return refuse(
         isEdited ? `${missing}; ${file} enables it, but the host has not been rebooted since` : missing,
-        cure.byHand,
+        fix.byHand,
       );
     }
     const edits = [{ file, line: boot.line }, ...(boot.pending === undefined ? [] : [boot.pending])]
@@ -82,7 +82,7 @@ export function noController(missing: readonly string[]): string {
 }
 
 /** How to get missing controllers. */
-interface ControllerCure {
+interface ControllerFix {
   /** The file that fleet can edit, and its new line; unset if the fix is manual. */
   readonly file?: string;
   readonly line?: string;
@@ -97,20 +97,20 @@ const kernelOptions: Readonly<Record<string, string>> = {
   pids: 'CONFIG_CGROUP_PIDS',
 };
 
-export function controllerCure(boot: CgroupBoot, missing: readonly string[]): ControllerCure {
+export function controllerCure(boot: CgroupBoot, missing: readonly string[]): ControllerFix {
   const started = boot.startedWith.split(/\s+/);
   const disabled = missing.filter((name) => started.flatMap(disabledBy).includes(name));
-  const isHopeless = (name: string): boolean =>
+  const needsOtherKernel = (name: string): boolean =>
     flags.includes(`cgroup_enable=${name}`)
       ? started.includes(`cgroup_enable=${name}`)
       : !disabled.includes(name);
-  const hopeless = missing.find(isHopeless);
-  if (hopeless !== undefined) {
-    const tried = started.includes(`cgroup_enable=${hopeless}`)
-      ? `The kernel was started with cgroup_enable=${hopeless}, and that did not help`
-      : `The kernel command line does not disable ${hopeless}`;
+  const unsupported = missing.find(needsOtherKernel);
+  if (unsupported !== undefined) {
+    const tried = started.includes(`cgroup_enable=${unsupported}`)
+      ? `The kernel was started with cgroup_enable=${unsupported}, and that did not help`
+      : `The kernel command line does not disable ${unsupported}`;
     return {
-      byHand: `${tried}: boot a kernel that is built with ${hopeless} cgroups (${kernelOptions[hopeless]}).`,
+      byHand: `${tried}: boot a kernel that is built with ${unsupported} cgroups (${kernelOptions[unsupported]}).`,
     };
   }
   if (boot.file === undefined || boot.line === '') {

@@ -14,7 +14,7 @@ const args = argumentsOf([], {
 const units = ['nm-cloud-setup.timer', 'nm-cloud-setup.service'] as const;
 
 /** The file in which fleet records the units that it has disabled. */
-const note = '/var/lib/fleet/cloud-network-disabled';
+const recordPath = '/var/lib/fleet/cloud-network-disabled';
 
 interface CloudNetwork {
   /** Units that run, or will run after the next boot. */
@@ -31,7 +31,7 @@ const cloudNetwork: Fact<CloudNetwork> = {
   [ -e "/usr/lib/systemd/system/$u" ] || [ -e "/lib/systemd/system/$u" ] || [ -e "/etc/systemd/system/$u" ] || continue
   if [ "$(systemctl is-enabled "$u" 2>/dev/null)" = enabled ] || systemctl is-active -q "$u"; then echo "busy $u"; fi
 done; fi
-sed 's/^/disabled /' ${note} 2>/dev/null; true`,
+sed 's/^/disabled /' ${recordPath} 2>/dev/null; true`,
   parse: ({ stdout }) => ({
     busy: [...stdout.matchAll(/^busy (\S+)$/gm)].map(([, unit = '']) => unit),
     disabled: [...stdout.matchAll(/^disabled (\S+)$/gm)].map(([, unit = '']) => unit),
@@ -60,7 +60,7 @@ export const k3sCloudNetworkStep = defineStep<typeof args, { readonly network: C
             what: `enable ${disabled.join(' ')}`,
             script: lines(
               sh`systemctl enable -q --now -- ${disabled}`,
-              sh`rm -f ${note}; rmdir ${posix.dirname(note)} 2>/dev/null; true`,
+              sh`rm -f ${recordPath}; rmdir ${posix.dirname(recordPath)} 2>/dev/null; true`,
             ),
           },
         ],
@@ -76,8 +76,8 @@ export const k3sCloudNetworkStep = defineStep<typeof args, { readonly network: C
           kind: 'run',
           what: `disable ${busy.join(' ')}`,
           script: lines(
-            sh`set -e; mkdir -p ${posix.dirname(note)}`,
-            sh`printf '%s\\n' ${all} >${note}`,
+            sh`set -e; mkdir -p ${posix.dirname(recordPath)}`,
+            sh`printf '%s\\n' ${all} >${recordPath}`,
             sh`systemctl disable -q --now -- ${busy}`,
           ),
         },

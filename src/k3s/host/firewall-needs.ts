@@ -56,11 +56,11 @@ export function firewallNeeds(
   // Settings of the whole cluster are those of its servers.
   const first = node.cluster.servers[0];
   const server = first === undefined ? node : k3sNode(viewOf(first, host.fleet));
-  const says = (key: string): string | undefined => k3sSetting(server, key);
-  const firstAddress = says('node-ip')?.split(',')[0] ?? (addresses.get(first?.name ?? '') ?? [])[0] ?? '';
+  const setting = (key: string): string | undefined => k3sSetting(server, key);
+  const firstAddress = setting('node-ip')?.split(',')[0] ?? (addresses.get(first?.name ?? '') ?? [])[0] ?? '';
   const usual = defaultNetworks(isIPv6(firstAddress));
-  const pods = networksOf((says('cluster-cidr') ?? usual.pods).split(','));
-  const services = networksOf((says('service-cidr') ?? usual.services).split(','));
+  const pods = networksOf((setting('cluster-cidr') ?? usual.pods).split(','));
+  const services = networksOf((setting('service-cidr') ?? usual.services).split(','));
   for (const wrong of [pods, services])
     if (typeof wrong === 'string')
       return {
@@ -73,10 +73,10 @@ export function firewallNeeds(
   const addressesOf = (hosts: readonly Host[]): readonly string[] =>
     sorted(
       hosts.flatMap((each) => {
-        const asked = addresses.get(each.name);
-        if (asked === undefined || asked.length === 0) unknown.push(each.name);
+        const reported = addresses.get(each.name);
+        if (reported === undefined || reported.length === 0) unknown.push(each.name);
         return [
-          ...(asked ?? []).filter((address) => !virtual.has(address)),
+          ...(reported ?? []).filter((address) => !virtual.has(address)),
           ...writtenAddresses(each, host.fleet),
         ];
       }),
@@ -96,9 +96,10 @@ export function firewallNeeds(
     apiPort: keptPort(ports, host.name) ?? listenPortOf(node.role === 'server' ? node : server),
     // Options may follow: wireguard-native=….
     flannelBackend:
-      says('flannel-backend')?.split('=')[0] ?? (says('vpn-auth') === undefined ? 'vxlan' : 'tailscale'),
+      setting('flannel-backend')?.split('=')[0] ??
+      (setting('vpn-auth') === undefined ? 'vxlan' : 'tailscale'),
     etcd: node.servers.length > 1 && !server.externalDatastore,
-    embeddedRegistry: says('embedded-registry') === 'true',
+    embeddedRegistry: setting('embedded-registry') === 'true',
     severalNodes: node.cluster.nodes.length > 1 || first === undefined,
     hasMetallb: hasChart(clusterCharts(server), 'metallb'),
   });

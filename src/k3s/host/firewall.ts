@@ -8,7 +8,7 @@ import {
   k3sFirewalld,
   nodeAddresses,
   ufwFiltersIpv6,
-  ufwKnowsVrrp,
+  ufwSupportsVrrp,
 } from '../facts/firewall.ts';
 import { askKeptPorts, virtualAddresses } from '../node/api-address.ts';
 import { k3sNode } from '../node/node.ts';
@@ -48,14 +48,14 @@ export const k3sFirewallStep = defineStep<typeof args, Observed>({
     const node = k3sNode(host);
     const { settings, cluster } = node;
     const firewalls = { ufw: ask(ufwState), firewalld: ask(k3sFirewalld), nftables: ask(k3sNftables) };
-    const nobody = { addresses: askEach([], nodeAddresses), ports: askEach([], contentOf(fleetConfigPath)) };
-    if (args.state === 'absent') return { ...firewalls, ...nobody };
-    if (settings.manageFirewall === false) return nobody;
+    const noPeers = { addresses: askEach([], nodeAddresses), ports: askEach([], contentOf(fleetConfigPath)) };
+    if (args.state === 'absent') return { ...firewalls, ...noPeers };
+    if (settings.manageFirewall === false) return noPeers;
     const nodes = cluster.nodes.map(({ name }) => name);
     return {
       ...firewalls,
       ufwIpv6: ask(ufwFiltersIpv6),
-      ...(virtualAddresses(cluster).length === 0 ? {} : { ufwVrrp: ask(ufwKnowsVrrp) }),
+      ...(virtualAddresses(cluster).length === 0 ? {} : { ufwVrrp: ask(ufwSupportsVrrp) }),
       addresses: askEach(nodes, nodeAddresses),
       ports: askKeptPorts(node),
     };
@@ -69,7 +69,7 @@ export const k3sFirewallStep = defineStep<typeof args, Observed>({
         ...(firewalld === undefined ? [] : [planWithoutFirewalld(firewalld)]),
         ...(nftables === undefined ? [] : [planWithoutNftables(nftables)]),
       ];
-      return together(parts, 'no firewall has fleet-managed rules');
+      return mergePlans(parts, 'no firewall has fleet-managed rules');
     }
     const { manageFirewall } = node.settings;
     if (manageFirewall === false) return unchanged('manage_firewall is false');
@@ -77,7 +77,7 @@ export const k3sFirewallStep = defineStep<typeof args, Observed>({
     const firewalldIsOn = firewalld?.running === true;
     const nftablesIsOn = nftables !== undefined && nftablesFilters(nftables);
     if (!ufwIsOn && !firewalldIsOn && !nftablesIsOn)
-      return unchanged(`no firewall is active${dormant(ufw, firewalld)}`);
+      return unchanged(`no firewall is active${inactiveNote(ufw, firewalld)}`);
     const needs = firewallNeeds(node, host, args.api_clients, observed.addresses, observed.ports);
     if ('because' in needs) return refuse(needs.because, needs.fix);
     const ipv6 = observed.ufwIpv6 !== false;
@@ -95,11 +95,11 @@ export const k3sFirewallStep = defineStep<typeof args, Observed>({
       ...(firewalldIsOn ? [planFirewalld(firewalld, needs)] : []),
       ...(nftablesIsOn ? [planNftables(nftables, needs)] : []),
     ];
-    return together(parts, 'everything that k3s needs is allowed');
+    return mergePlans(parts, 'everything that k3s needs is allowed');
   },
 });
 
-function dormant(ufw: UfwState | undefined, firewalld: K3sFirewalld | undefined): string {
+function inactiveNote(ufw: UfwState | undefined, firewalld: K3sFirewalld | undefined): string {
   const names = [...(ufw?.installed ? ['ufw'] : []), ...(firewalld?.installed === true ? ['firewalld'] : [])];
   return names.length === 0 ? '' : ` (${names.join(' and ')}: installed, off)`;
 }
@@ -111,7 +111,7 @@ function report(firewall: string, blocked: readonly string[]): string {
 }
 
 /** If a host has two firewalls, both must allow the same. */
-function together(parts: readonly FirewallPart[], idle: string): Plan<Observed> {
+function mergePlans(parts: readonly FirewallPart[], idle: string): Plan<Observed> {
   const refused = parts.find((part) => part.verdict === 'refuse');
   if (refused !== undefined) return refused;
   const changes = parts.filter((part): part is Change<never> => part.verdict === 'change');

@@ -1,10 +1,10 @@
 import { isIPv6 } from 'node:net';
-import { firewalldFolder, type K3sFirewalld, ownPrefix } from '../facts/firewall.ts';
+import { firewalldFolder, type K3sFirewalld, managedPrefix } from '../facts/firewall.ts';
 import { portText } from '../rules/network-needs.ts';
 import type { FirewallNeeds } from './firewall-needs.ts';
 
-export const podsZone = `${ownPrefix}-pods`;
-export const nodesPolicy = `${ownPrefix}-nodes`;
+export const podsZone = `${managedPrefix}-pods`;
+export const nodesPolicy = `${managedPrefix}-nodes`;
 
 /** fleet's files for firewalld, and the entries that firewalld must report once it has loaded them. */
 export interface Desired {
@@ -26,7 +26,7 @@ export function desiredOf(needs: FirewallNeeds, elsewhere: ReadonlySet<string>):
     for (const family of ['ipv4', 'ipv6'] as const) {
       const own = sources.filter((source) => isIPv6(source.split('/')[0] ?? '') === (family === 'ipv6'));
       if (own.length === 0) continue;
-      const name = `${ownPrefix}-${group}-${family}`;
+      const name = `${managedPrefix}-${group}-${family}`;
       ipsets.set(name, new Set(own));
       files.set(`${firewalldFolder}/ipsets/${name}.xml`, ipsetXml(family, own));
       rules.push(`  <rule family="${family}"><source ipset="${name}"/><${what}/><accept/></rule>`);

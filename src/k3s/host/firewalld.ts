@@ -1,7 +1,7 @@
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { change, type Diff, refuse, unchanged } from '../../engine/step.ts';
-import { type FirewalldPart, type K3sFirewalld, ownPrefix } from '../facts/firewall.ts';
+import { type FirewalldPart, type K3sFirewalld, managedPrefix } from '../facts/firewall.ts';
 import { rootFile } from '../node/root-files.ts';
 import { holdsNetwork, normalNetwork } from '../rules/network-needs.ts';
 import {
@@ -39,13 +39,13 @@ export function planFirewalld(firewalld: K3sFirewalld, needs: FirewallNeeds): Fi
   );
   const stale = [...desired.files].filter(([path, text]) => firewalld.files.get(path) !== text);
   const gone = [...firewalld.files.keys()].filter((path) => !desired.files.has(path));
-  const idle = whyNotInUse(firewalld, desired);
-  if (stale.length + gone.length === 0 && idle === undefined)
+  const notLoaded = whyNotInUse(firewalld, desired);
+  if (stale.length + gone.length === 0 && notLoaded === undefined)
     return unchanged('firewalld allows what k3s needs');
   const because =
     stale.length + gone.length > 0
       ? `firewalld's ${[...stale.map(([path]) => nameIn(path)), ...gone.map(nameIn)].join(', ')} ${stale.length + gone.length === 1 ? 'does' : 'do'} not match what k3s needs`
-      : `firewalld has not loaded the files on disk: ${idle}`;
+      : `firewalld has not loaded the files on disk: ${notLoaded}`;
   const writes = stale.map(([path, content]) => rootFile(path, content, '0644'));
   const removals = gone.map((path): Action => ({ kind: 'remove', path, danger: 'none' }));
   const diff = [
@@ -89,7 +89,7 @@ function reload(firewalld: K3sFirewalld): Action {
   const restored: ShellScript[] = [];
   for (const [zone, now] of firewalld.zones) {
     const kept = firewalld.permanentZones.get(zone);
-    if (kept === undefined || zone.startsWith(ownPrefix)) continue;
+    if (kept === undefined || zone.startsWith(managedPrefix)) continue;
     const only = (one: FirewalldPart, other: FirewalldPart) =>
       [...one.entries].filter((entry) => !other.entries.has(entry) && !entry.startsWith('interface '));
     for (const entry of only(now, kept))
@@ -120,7 +120,7 @@ function optionOf(entry: string): ShellScript {
 function takenBy(firewalld: K3sFirewalld, network: string) {
   const [zone, part] =
     [...firewalld.permanentZones].find(
-      ([name, each]) => !name.startsWith(ownPrefix) && each.entries.has(`source ${network}`),
+      ([name, each]) => !name.startsWith(managedPrefix) && each.entries.has(`source ${network}`),
     ) ?? [];
   return zone === undefined || part === undefined ? [] : [{ network, zone, part }];
 }
@@ -175,14 +175,14 @@ export function blockedByFirewalld(firewalld: K3sFirewalld, needs: FirewallNeeds
     );
     return byInterface.map(([, zone]) => zone);
   };
-  const isLetIn = (source: string, opening: ResolvedOpening): boolean =>
-    zonesFor(source).every((zone) => zone.target === 'ACCEPT' || letsIn(zone, source, opening));
+  const isAllowed = (source: string, opening: ResolvedOpening): boolean =>
+    zonesFor(source).every((zone) => zone.target === 'ACCEPT' || zoneAllows(zone, source, opening));
   const ports = needs.openings.flatMap((opening) => {
-    const out = opening.sources.filter((source) => !isLetIn(source, opening));
+    const out = opening.sources.filter((source) => !isAllowed(source, opening));
     return out.length === 0 ? [] : [`${openingText(opening)} from ${out.join(', ')}`];
   });
   const vrrp = needs.vrrp.filter((source) =>
-    zonesFor(source).some((zone) => zone.target !== 'ACCEPT' && !letsVrrpIn(zone, source)),
+    zonesFor(source).some((zone) => zone.target !== 'ACCEPT' && !zoneAllowsVrrp(zone, source)),
   );
   const networks = [...needs.pods, ...needs.services].filter((network) =>
     zonesFor(network).some((zone) => zone.target !== 'ACCEPT'),
@@ -194,7 +194,7 @@ export function blockedByFirewalld(firewalld: K3sFirewalld, needs: FirewallNeeds
   ];
 }
 
-function letsIn(zone: FirewalldPart, source: string, opening: ResolvedOpening): boolean {
+function zoneAllows(zone: FirewalldPart, source: string, opening: ResolvedOpening): boolean {
   return [...zone.entries].some((entry) => {
     if (entry.startsWith('port ')) return coversPort(entry.slice('port '.length), opening);
     if (entry.startsWith('service '))
@@ -209,7 +209,7 @@ function letsIn(zone: FirewalldPart, source: string, opening: ResolvedOpening): 
   });
 }
 
-function letsVrrpIn(zone: FirewalldPart, source: string): boolean {
+function zoneAllowsVrrp(zone: FirewalldPart, source: string): boolean {
   return [...zone.entries].some((entry) => {
     if (entry === 'protocol vrrp') return true;
     const from = /\bsource address="([^"]+)"/.exec(entry)?.[1];

@@ -32,8 +32,8 @@ export const k3sHostNameStep = defineStep<typeof args, Observed>({
     if (name === undefined || service === undefined) return unchanged('hostname is not set');
     const node = k3sNode(host);
     const { inUse: before } = name;
-    const hindrance = service.state === 'absent' ? undefined : whyNotRename(node, before, args.name);
-    if (hindrance !== undefined) return hindrance;
+    const refusal = service.state === 'absent' ? undefined : whyNotRename(node, before, args.name);
+    if (refusal !== undefined) return refusal;
     return hostnameStep.plan({ name }, { name: args.name }, host) as Plan<Observed>;
   },
 });

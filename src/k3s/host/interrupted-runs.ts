@@ -6,7 +6,7 @@ import { ask, askControl } from '../../engine/fact.ts';
 import { lockFolder, runOf } from '../../engine/hosts/lock.ts';
 import { change, defineStep, unchanged } from '../../engine/step.ts';
 import { k3sNode } from '../node/node.ts';
-import { type Leftovers, leftovers, type RunsHere, runsHere } from './facts/interrupted-runs.ts';
+import { type Leftovers, type LocalProcesses, leftovers, localProcesses } from './facts/interrupted-runs.ts';
 
 const args = argumentsOf([], {
   parts: flag(
@@ -22,13 +22,13 @@ export const leftoversStep = defineStep({
   examples: ['- leftovers:\n', '- leftovers: {parts: true}\n'],
   look(_args, host) {
     const { k3sServerLocation, systemdDir } = k3sNode(host).settings;
-    return { left: ask(leftovers(k3sServerLocation, systemdDir)), here: askControl(runsHere) };
+    return { left: ask(leftovers(k3sServerLocation, systemdDir)), here: askControl(localProcesses) };
   },
   plan({ left, here }, args, host) {
     const dead = left.lock !== undefined && isDead(left.lock, here) ? left.lock : undefined;
     if (left.lock !== undefined && dead === undefined)
       return unchanged('another run holds the lock on this host');
-    const paths = wanted(left, args);
+    const paths = filesToRemove(left, args);
     const actions: Action[] = [
       ...(dead === undefined
         ? []
@@ -59,11 +59,11 @@ export const leftoversStep = defineStep({
   },
 });
 
-function wanted(left: Leftovers, args: Static<typeof leftoversStep.args>): readonly string[] {
+function filesToRemove(left: Leftovers, args: Static<typeof leftoversStep.args>): readonly string[] {
   return args.parts === true ? [...left.files, ...left.parts] : left.files;
 }
 
-function isDead(lock: NonNullable<Leftovers['lock']>, here: RunsHere): boolean {
+function isDead(lock: NonNullable<Leftovers['lock']>, here: LocalProcesses): boolean {
   const run = runOf(lock.owner);
   return (
     lock.isStale || (run !== undefined && run.machine === here.machine && !here.processes.has(run.process))

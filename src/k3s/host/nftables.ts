@@ -4,14 +4,14 @@ import { posix } from 'node:path';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { change, refuse, unchanged } from '../../engine/step.ts';
-import { ownPrefix } from '../facts/firewall.ts';
+import { managedPrefix } from '../facts/firewall.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
 import { portText } from '../rules/network-needs.ts';
 import { type BaseChain, fragmentPath, type K3sNftables } from './facts/nftables.ts';
 import { type FirewallNeeds, type FirewallPart, openingText, vrrpText } from './firewall-needs.ts';
 
 const include = `include "${fragmentPath}"`;
-const noted = `# The ports that k3s needs, by fleet.\n${include}\n`;
+const includeBlock = `# The ports that k3s needs, by fleet.\n${include}\n`;
 
 /** On systems like Arch sudo keeps the path of the login user. */
 const withSbin = sh`PATH=$PATH:/sbin:/usr/sbin`;
@@ -49,7 +49,7 @@ export function planNftables(nftables: K3sNftables, needs: FirewallNeeds): Firew
   }
   if (!isIncluded)
     actions.push(
-      configWith(config.path, sh`printf %s ${noted} >>"$c.fleet~"`, `include it in ${config.path}`),
+      configWith(config.path, sh`printf %s ${includeBlock} >>"$c.fleet~"`, `include it in ${config.path}`),
     );
   actions.push({
     kind: 'run',
@@ -68,15 +68,15 @@ export function planNftables(nftables: K3sNftables, needs: FirewallNeeds): Firew
 /** Removes fleet's rules and file, and restores the configuration. */
 export function planWithoutNftables(nftables: K3sNftables): FirewallPart {
   const { config, fragment, marks } = nftables;
-  const isNoted = config?.text.includes(include) === true;
-  if (fragment === undefined && marks.length === 0 && !isNoted)
+  const isIncluded = config?.text.includes(include) === true;
+  if (fragment === undefined && marks.length === 0 && !isIncluded)
     return unchanged('nftables has no fleet-managed rules');
   const actions: Action[] = [
-    ...(isNoted && config !== undefined
+    ...(isIncluded && config !== undefined
       ? [
           configWith(
             config.path,
-            sh`grep -v -x -F -e ${include} -e ${noted.split('\n')[0] ?? ''} "$c" >"$c.fleet~" || true`,
+            sh`grep -v -x -F -e ${include} -e ${includeBlock.split('\n')[0] ?? ''} "$c" >"$c.fleet~" || true`,
             `remove it from ${config.path}`,
           ),
         ]
@@ -121,7 +121,7 @@ export function blockedByNftables(nftables: K3sNftables, needs: FirewallNeeds): 
 }
 
 /** Prints statements that delete all rules with fleet's comment. */
-const deletions: ShellScript = sh`nft -a list ruleset | awk ${`$1 == "table" { family = $2; table = $3 } $1 == "chain" { chain = $2 } index($0, "comment \\"${ownPrefix} ") { print "delete rule " family " " table " " chain " handle " $NF }`}`;
+const deletions: ShellScript = sh`nft -a list ruleset | awk ${`$1 == "table" { family = $2; table = $3 } $1 == "chain" { chain = $2 } index($0, "comment \\"${managedPrefix} ") { print "delete rule " family " " table " " chain " handle " $NF }`}`;
 
 /** Edits a copy of the configuration, and replaces the original only if the copy is valid. */
 function configWith(path: string, edit: ShellScript, what: string): Action {
@@ -164,7 +164,7 @@ function fragmentOf(chains: readonly BaseChain[], needs: FirewallNeeds): Fragmen
       .map(({ text }) => `insert rule ${chain.family} ${chain.table} ${chain.chain} ${text} accept`);
   });
   const mark = createHash('sha256').update(rules.join('\n')).digest('hex').slice(0, 12);
-  const marked = rules.map((rule) => `${rule} comment "${ownPrefix} ${mark}"\n`);
+  const marked = rules.map((rule) => `${rule} comment "${managedPrefix} ${mark}"\n`);
   return { rules, mark, text: `# Written by fleet: what k3s needs of this node.\n${marked.join('')}` };
 }
 

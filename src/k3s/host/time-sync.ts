@@ -28,7 +28,9 @@ interface Observed {
 const setWithinMs = 60_000;
 
 /** The usual package of each package manager, and the service in it. */
-const usual: Readonly<Record<PackageManager, { readonly package: string; readonly service: string }>> = {
+const defaultServices: Readonly<
+  Record<PackageManager, { readonly package: string; readonly service: string }>
+> = {
   apt: { package: 'systemd-timesyncd', service: 'systemd-timesyncd' },
   dnf: { package: 'chrony', service: 'chronyd' },
   yum: { package: 'chrony', service: 'chronyd' },
@@ -47,7 +49,7 @@ export const k3sTimeSyncStep = defineStep<typeof args, Observed>({
   examples: ['- k3s_time_sync:\n'],
   look(args, host): Queries<Observed> {
     if (args.wanted === false) return { clocks: askEach([], clockReading) };
-    const names = [...new Set(Object.values(usual).map((each) => each.package))];
+    const names = [...new Set(Object.values(defaultServices).map((each) => each.package))];
     return {
       time: ask(timeService),
       packages: ask(packages(names, undefined, false)),
@@ -61,26 +63,26 @@ export const k3sTimeSyncStep = defineStep<typeof args, Observed>({
     const { time, packages: state, clocks = new Map() } = observed;
     if (time === undefined || state === undefined) return unchanged('time_sync is false');
     if (time.guest) return unchanged('the host is a guest and uses the clock of the underlying machine');
-    const wrong = wrongClock(clocks, host.name);
-    const untilRight = wrong === undefined ? [] : [waitForClock(host.name, wrong.rightS)];
+    const skew = clockSkew(clocks, host.name);
+    const waitForSync = skew === undefined ? [] : [waitForClock(host.name, skew.referenceS)];
     const after = {
       clocks:
-        wrong === undefined
+        skew === undefined
           ? clocks
-          : new Map(clocks).set(host.name, { fromS: wrong.rightS, toS: wrong.rightS }),
+          : new Map(clocks).set(host.name, { fromS: skew.referenceS, toS: skew.referenceS }),
     };
     const [active] = time.active;
     if (active !== undefined) {
-      if (wrong === undefined) return unchanged(`${active} runs`);
+      if (skew === undefined) return unchanged(`${active} runs`);
       return change(
-        `its clock is ${differenceText(wrong.offsetS)}, though ${active} runs`,
-        [restartOf(active), ...untilRight],
+        `its clock is ${differenceText(skew.offsetS)}, though ${active} runs`,
+        [restartOf(active), ...waitForSync],
         { after, touches: ['service:*'] },
       );
     }
     const [installed] = time.installed;
     if (installed !== undefined) {
-      return change(`${installed} is not running`, [startOf(installed), ...untilRight], {
+      return change(`${installed} is not running`, [startOf(installed), ...waitForSync], {
         after: { ...after, time: { ...time, active: [installed] } },
         touches: ['service:*'],
       });
@@ -92,13 +94,13 @@ export const k3sTimeSyncStep = defineStep<typeof args, Observed>({
         'Install chrony or another time service by hand.',
       );
     }
-    const { package: name, service } = usual[manager];
+    const { package: name, service } = defaultServices[manager];
     const plan = planPackages({ packages: state }, { names: [name], state: 'present' });
     if (plan.verdict === 'refuse') return plan;
     const [first, ...rest] = [
       ...(plan.verdict === 'change' ? plan.actions : []),
       startOf(service),
-      ...untilRight,
+      ...waitForSync,
     ];
     if (first === undefined) return unchanged('a time service runs');
     return change('no time service is installed', [first, ...rest], {
@@ -109,26 +111,26 @@ export const k3sTimeSyncStep = defineStep<typeof args, Observed>({
 });
 
 /** The host's clock skew and the reference time; `undefined` if the clock is in sync. */
-function wrongClock(
+function clockSkew(
   clocks: ReadonlyMap<string, ClockReading | undefined>,
   name: string,
-): { readonly offsetS: number; readonly rightS: number } | undefined {
+): { readonly offsetS: number; readonly referenceS: number } | undefined {
   const known = [...clocks.values()].flatMap((clock) => clock ?? []);
   const own = clocks.get(name);
   // With a single node there is no way to decide whether its clock or the control node's is right.
   if (own === undefined || known.length < 2) return undefined;
-  const rightS = agreedTime(known);
-  const offsetS = clockError(own, rightS);
-  return offsetS === undefined ? undefined : { offsetS, rightS };
+  const referenceS = agreedTime(known);
+  const offsetS = clockError(own, referenceS);
+  return offsetS === undefined ? undefined : { offsetS, referenceS };
 }
 
 /** Also accepts a clock that agrees with the control node, because the other nodes may be the ones that are wrong. */
-function waitForClock(name: string, rightS: number): Action {
+function waitForClock(name: string, referenceS: number): Action {
   return waitUntil({
     what: `the clock of ${name} to be set`,
     fact: clockReading,
     holds: (clock) => {
-      const offsetS = clockError(clock, rightS);
+      const offsetS = clockError(clock, referenceS);
       if (offsetS === undefined || clockError(clock, 0) === undefined) return true;
       return `it is still ${differenceText(offsetS)}. The time service must reach its servers (123/udp)`;
     },

@@ -3,7 +3,7 @@ import type { UfwState } from '../../ansible/facts/firewall.ts';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { change, type Diff, unchanged } from '../../engine/step.ts';
-import { ownPrefix } from '../facts/firewall.ts';
+import { managedPrefix } from '../facts/firewall.ts';
 import { holdsNetwork, normalNetwork, portText } from '../rules/network-needs.ts';
 import {
   type FirewallNeeds,
@@ -30,7 +30,7 @@ export interface UfwRule {
 
 /**
  * Adds rules that contain fleet's name. An equal unmanaged rule is reused.
- * @param knowsVrrp see `ufwKnowsVrrp`; with older ufw versions all traffic from the other servers is allowed
+ * @param knowsVrrp see `ufwSupportsVrrp`; with older ufw versions all traffic from the other servers is allowed
  */
 export function planUfw(ufw: UfwState, needs: FirewallNeeds, ipv6: boolean, knowsVrrp = true): FirewallPart {
   const present = ufw.added.map(readUfwRule);
@@ -39,7 +39,7 @@ export function planUfw(ufw: UfwState, needs: FirewallNeeds, ipv6: boolean, know
   const there = new Set(present.filter((rule) => !rule.special).map(keyOf));
   const missing = [...keys].filter(([key]) => !there.has(key)).map(([, rule]) => rule);
   const obsolete =
-    needs.unknown.length > 0 ? [] : present.filter((rule) => isOwn(rule) && !keys.has(keyOf(rule)));
+    needs.unknown.length > 0 ? [] : present.filter((rule) => isManaged(rule) && !keys.has(keyOf(rule)));
   const stillBlocked = blockedByUfw(
     { ...ufw, added: [...ufw.added, ...missing.map((rule) => `${rule.listed} comment '${rule.comment}'`)] },
     needs,
@@ -82,7 +82,7 @@ export function planUfw(ufw: UfwState, needs: FirewallNeeds, ipv6: boolean, know
 /** Removes fleet's rules, even if ufw is not active. */
 export function planWithoutUfw(ufw: UfwState): FirewallPart {
   const present = ufw.added.map(readUfwRule);
-  const own = present.filter(isOwn);
+  const own = present.filter(isManaged);
   if (own.length === 0) return unchanged('ufw has no fleet-managed rules');
   return change<never>(
     `ufw has ${own.length} fleet-managed rules`,
@@ -105,7 +105,7 @@ function deletion(rule: UfwRule): ShellScript {
 }
 
 function diffOf(present: readonly UfwRule[], more: readonly UfwRule[], less: readonly UfwRule[]): Diff {
-  const own = present.filter(isOwn);
+  const own = present.filter(isManaged);
   const text = (rules: readonly UfwRule[]) => rules.map((rule) => `${rule.listed}\n`).join('');
   const after = text([...own.filter((rule) => !less.includes(rule)), ...more]);
   return {
@@ -129,16 +129,16 @@ function ufwRules(needs: FirewallNeeds, ipv6: boolean, knowsVrrp: boolean): read
       .map(({ first, last }) => ({ first, last }))
       .sort((one, other) => one.first - other.first);
     const what = [...new Set(openings.map((opening) => opening.what))].join(' ');
-    return rule({ from, protocol, ports, comment: `${ownPrefix} ${what}` });
+    return rule({ from, protocol, ports, comment: `${managedPrefix} ${what}` });
   });
   const protocol = knowsVrrp ? 'vrrp' : 'any';
-  const vrrp = needs.vrrp.map((from) => rule({ from, protocol, comment: `${ownPrefix} VRRP` }));
+  const vrrp = needs.vrrp.map((from) => rule({ from, protocol, comment: `${managedPrefix} VRRP` }));
   const trusted = [...needs.pods, ...needs.services].map((from) =>
-    rule({ from, comment: `${ownPrefix} ${needs.pods.includes(from) ? 'pods' : 'services'}` }),
+    rule({ from, comment: `${managedPrefix} ${needs.pods.includes(from) ? 'pods' : 'services'}` }),
   );
   const routed = needs.pods.flatMap((network) => [
-    rule({ route: true, from: network, comment: `${ownPrefix} pods` }),
-    rule({ route: true, to: network, comment: `${ownPrefix} pods` }),
+    rule({ route: true, from: network, comment: `${managedPrefix} pods` }),
+    rule({ route: true, to: network, comment: `${managedPrefix} pods` }),
   ]);
   return [...rules, ...vrrp, ...trusted, ...routed].filter((each) => ipv6 || !isOfIpv6(each));
 }
@@ -169,8 +169,8 @@ function isOfIpv6(rule: UfwRule): boolean {
   return [rule.from, rule.to].some((address) => isIPv6(address.split('/')[0] ?? ''));
 }
 
-function isOwn(rule: UfwRule): boolean {
-  return rule.comment === ownPrefix || rule.comment.startsWith(`${ownPrefix} `);
+function isManaged(rule: UfwRule): boolean {
+  return rule.comment === managedPrefix || rule.comment.startsWith(`${managedPrefix} `);
 }
 
 function keyOf(rule: UfwRule): string {
@@ -222,7 +222,7 @@ export function readUfwRule(line: string): UfwRule {
 export function blockedByUfw(ufw: UfwState, needs: FirewallNeeds, ipv6: boolean): readonly string[] {
   if (ufw.defaultIncoming === 'allow') return [];
   const rules = ufw.added.map(readUfwRule).filter((rule) => !rule.special);
-  const isLetIn = (source: string, protocol: string, first: number, last: number): boolean => {
+  const isAllowed = (source: string, protocol: string, first: number, last: number): boolean => {
     const deciding = rules.find(
       (rule) =>
         !rule.route &&
@@ -233,17 +233,17 @@ export function blockedByUfw(ufw: UfwState, needs: FirewallNeeds, ipv6: boolean)
     );
     return deciding !== undefined && (deciding.action === 'allow' || deciding.action === 'limit');
   };
-  const judged = (source: string): boolean => ipv6 || !isIPv6(source.split('/')[0] ?? '');
+  const isFiltered = (source: string): boolean => ipv6 || !isIPv6(source.split('/')[0] ?? '');
   const ports = needs.openings.flatMap((opening) => {
     const out = opening.sources
-      .filter(judged)
-      .filter((source) => !isLetIn(source, opening.protocol, opening.first, opening.last));
+      .filter(isFiltered)
+      .filter((source) => !isAllowed(source, opening.protocol, opening.first, opening.last));
     return out.length === 0 ? [] : [`${openingText(opening)} from ${out.join(', ')}`];
   });
-  const vrrp = needs.vrrp.filter(judged).filter((source) => !isLetIn(source, 'vrrp', 0, 0));
+  const vrrp = needs.vrrp.filter(isFiltered).filter((source) => !isAllowed(source, 'vrrp', 0, 0));
   const networks = [...needs.pods, ...needs.services]
-    .filter(judged)
-    .filter((network) => !isLetIn(network, 'any', 0, 65535));
+    .filter(isFiltered)
+    .filter((network) => !isAllowed(network, 'any', 0, 65535));
   return [
     ...ports,
     ...vrrpText(vrrp),

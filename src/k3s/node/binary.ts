@@ -26,7 +26,7 @@ import { versionFilter } from '../rules/version-line.ts';
 import { type K3sNodeView, k3sNode } from './node.ts';
 import { nodeStep } from './node-step.ts';
 import { askAirgapFolder, askRelease, askServerData, askService } from './questions.ts';
-import { carriedBy, paceOf } from './upload-options.ts';
+import { carriedBy, uploadLimits } from './upload-options.ts';
 
 /** The installed and desired versions, and the sources of the binary. */
 export interface ObservedBinary {
@@ -49,8 +49,8 @@ export const k3sBinaryStep = nodeStep({
     if (isRelease(installed, wanted)) return unchanged(`${wanted.text} is installed`);
     const fetch = binaryAction(host, observed, binaryPath);
     if ('verdict' in fetch) return fetch;
-    const waiting = stagedPath(fetch, observed);
-    const action = isStaged(waiting, observed) ? swap(waiting) : fetch;
+    const stagedFile = stagedPath(fetch, observed);
+    const action = isStaged(stagedFile, observed) ? swap(stagedFile) : fetch;
     return change(becauseOf(installed, wanted), [action], {
       diff: [{ subject: binaryPath, before: installed.version?.text, after: wanted.text }],
       ...(installed.version !== undefined && compareVersions(installed.version, wanted) > 0
@@ -77,12 +77,12 @@ export const k3sBinaryStep = nodeStep({
  * path, with which k3s would run in the wrong domain.
  * @see https://github.com/k3s-io/k3s-selinux (k3s.fc: container_runtime_exec_t)
  */
-function swap(waiting: string): Action {
+function swap(stagedFile: string): Action {
   return {
     kind: 'run',
     what: `replace ${binaryPath} with the staged binary`,
     danger: 'none',
-    script: sh`touch ${waiting} && mv -f ${waiting} ${binaryPath} && rm -rf ${stagedFolder} || exit 1
+    script: sh`touch ${stagedFile} && mv -f ${stagedFile} ${binaryPath} && rm -rf ${stagedFolder} || exit 1
 if [ -e /sys/fs/selinux/enforce ] && command -v restorecon > /dev/null 2>&1; then restorecon ${binaryPath}; fi`,
   };
 }
@@ -109,8 +109,8 @@ function sourceOf(fetch: Action, { airgap }: ObservedBinary): string {
   return fileSource(airgap.find(({ path }) => path === source.path) ?? { path: source.path, sizeBytes: 0 });
 }
 
-export function isStaged(waiting: string, { staged, wanted }: ObservedBinary): boolean {
-  const version = staged.get(waiting.slice(stagedFolder.length + 1));
+export function isStaged(stagedFile: string, { staged, wanted }: ObservedBinary): boolean {
+  const version = staged.get(stagedFile.slice(stagedFolder.length + 1));
   return version !== undefined && compareVersions(version, wanted) === 0;
 }
 
@@ -134,9 +134,9 @@ export function whyNotRelease(
   { installed, wanted, data }: ObservedBinary,
 ): Refuse | undefined {
   const isMember = k3sNode(host).role === 'server' && data.datastore !== 'none';
-  const hindrance =
+  const refusal =
     isMember && installed.version !== undefined ? whyNotUpgrade(installed.version, wanted) : undefined;
-  return hindrance && refuse(hindrance.because, hindrance.fix);
+  return refusal && refuse(refusal.because, refusal.fix);
 }
 
 /** The action that copies the desired binary to a path on the host, or a refusal. */
@@ -149,8 +149,8 @@ export function binaryAction(host: HostView, observed: ObservedBinary, path: str
       'Use an x86_64, aarch64 or armv7 host.',
     );
   }
-  const hindrance = whyNotRelease(host, observed);
-  if (hindrance !== undefined) return hindrance;
+  const refusal = whyNotRelease(host, observed);
+  if (refusal !== undefined) return refusal;
   const action = fetchAction(host, observed, arch, path);
   return typeof action === 'string'
     ? refuse(action, 'Add the file to airgap_dir, or remove airgap_dir to download it.')
@@ -185,7 +185,7 @@ function fetchAction(host: HostView, observed: ObservedBinary, arch: K3sArch, pa
   const url = `${base}/${binaryName(arch)}`;
   const sums = { url: `${base}/sha256sum-${arch}.txt`, name: binaryName(arch) };
   if (settings.binarySource === 'node') return downloadOnNode(url, sums, path, settings.downloadTimeoutS);
-  return { kind: 'upload', source: { from: 'release', url, sums }, ...placed, pace: paceOf(settings) };
+  return { kind: 'upload', source: { from: 'release', url, sums }, ...placed, pace: uploadLimits(settings) };
 }
 
 /** The file name in `airgap_dir` may not match the content, so the binary's `--version` is checked. */

@@ -42,15 +42,15 @@ export function answerWithVotes(
   among?: Iterable<string>,
 ): ServerAnswer | undefined {
   const answer = answeringServer(answers, among);
-  const speakers = [...answers].flatMap(([name, told]) => {
+  const responding = [...answers].flatMap(([name, result]) => {
     const server = fleet.hosts.get(name);
-    return told !== undefined && 'nodes' in told && server !== undefined ? [viewOf(server, fleet)] : [];
+    return result !== undefined && 'nodes' in result && server !== undefined ? [viewOf(server, fleet)] : [];
   });
   return (
     answer && {
       server: answer.server,
       nodes: answer.nodes.map((node) =>
-        speakers.some((server) => isNodeOf(server, node)) ? withOwnVote(node) : node,
+        responding.some((server) => isNodeOf(server, node)) ? withOwnVote(node) : node,
       ),
     }
   );

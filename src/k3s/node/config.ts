@@ -2,7 +2,7 @@ import { refuse } from '../../engine/step.ts';
 import { configPath } from '../rules/paths.ts';
 import { settingProblems } from '../rules/setting-faults.ts';
 import { nodeStep } from './node-step.ts';
-import { ownedFileQueries, ownFile } from './owned-file.ts';
+import { ownedFileQueries, planManagedFile } from './owned-file.ts';
 import { askRelease } from './questions.ts';
 import { writtenForK3s } from './written-settings.ts';
 
@@ -21,6 +21,6 @@ export const k3sConfigStep = nodeStep({
     const problem = settingProblems(writtenForK3s(node), observed.wanted).find(({ isFatal }) => isFatal);
     if (problem !== undefined)
       return refuse(`${problem.setting} ${problem.because}`, problem.fix, 'K3S_SETTING');
-    return ownFile(observed, { path: configPath, text: configText, variable: `${role}_config_yaml` });
+    return planManagedFile(observed, { path: configPath, text: configText, variable: `${role}_config_yaml` });
   },
 });

@@ -48,7 +48,7 @@ export function desiredEnv(node: K3sNodeView, host: HostView, observed: Observed
 }
 
 /** This variable lists the names that came from the inventory, so that a variable deleted there is also removed from the file. */
-const ownNames = 'FLEET_VARIABLES';
+const managedNamesVariable = 'FLEET_VARIABLES';
 
 /**
  * The full environment file: the desired variables, plus those that the user or the install script added.
@@ -59,17 +59,20 @@ export function completeEnv(
   there: ReadonlyMap<string, Secret>,
   hasData: boolean,
 ): ReadonlyMap<string, string> {
-  const leaving = new Set([ownNames, ...(there.get(ownNames)?.reveal().split(' ') ?? [])]);
-  if (!hasData) for (const name of ['K3S_URL', 'K3S_CLUSTER_INIT']) leaving.add(name);
+  const obsolete = new Set([
+    managedNamesVariable,
+    ...(there.get(managedNamesVariable)?.reveal().split(' ') ?? []),
+  ]);
+  if (!hasData) for (const name of ['K3S_URL', 'K3S_CLUSTER_INIT']) obsolete.add(name);
   const kept = [...there]
-    .filter(([name]) => !leaving.has(name) && !desired.has(name))
+    .filter(([name]) => !obsolete.has(name) && !desired.has(name))
     .map(([name, value]) => [name, value.reveal()] as const);
   // Every node needs a token, and every agent an address, so these two are never removed.
   const own = [...desired.keys()].filter((name) => name !== 'K3S_TOKEN' && name !== 'K3S_URL');
   return new Map([
     ...kept,
     ...desired,
-    ...(own.length === 0 ? [] : [[ownNames, own.sort().join(' ')] as const]),
+    ...(own.length === 0 ? [] : [[managedNamesVariable, own.sort().join(' ')] as const]),
   ]);
 }
 
@@ -79,7 +82,7 @@ export function differingVariables(
   there: ReadonlyMap<string, Secret>,
 ): readonly string[] {
   const names = new Set([...desired.keys(), ...there.keys()]);
-  names.delete(ownNames);
+  names.delete(managedNamesVariable);
   return [...names].filter((name) => desired.get(name) !== there.get(name)?.reveal()).sort();
 }
 
@@ -122,9 +125,9 @@ function desiredToken(
   )?.agentToken;
   // If there is a separate agent token, new agents get that one. An agent that already has the server token keeps it.
   if (live !== undefined && forAgents !== undefined) {
-    const opens =
+    const isAccepted =
       has !== undefined && [live, forAgents].some((token) => passwordOf(token) === passwordOf(has));
-    return opens ? has.reveal() : forAgents.reveal();
+    return isAccepted ? has.reveal() : forAgents.reveal();
   }
   if (live !== undefined) return keepForm(has, live);
   if (node.servers.length === 0) return keepForm(has, given);

@@ -69,7 +69,7 @@ export const k3sMembershipStep = nodeStep<Observed>({
     const desired = {
       ...fleetConfig(node, host, membership, onDisk, observed, address.config),
       ...address.config,
-      ...kindness(node, observed),
+      ...hostWorkarounds(node, observed),
     };
     if (Object.keys(desired).length === 0 && observed.file.self === undefined)
       return unchanged('there is nothing to add');
@@ -103,7 +103,7 @@ function otherAddresses(host: HostView): readonly string[] {
 }
 
 /** Settings that replace a faulty iptables of the host, and that let pods swap. */
-function kindness(node: K3sNodeView, observed: Observed): Readonly<Record<string, unknown>> {
+function hostWorkarounds(node: K3sNodeView, observed: Observed): Readonly<Record<string, unknown>> {
   const swap = node.settings.swapLimited ? kubeletSwapConfig(node)?.argument : undefined;
   return {
     ...(repeatsRules(observed.iptables) && !isSetByUser(node, 'prefer-bundled-bin')
@@ -125,23 +125,23 @@ function fleetConfig(
   chosen: Readonly<Record<string, unknown>>,
 ): Record<string, unknown> {
   const { own, role } = node;
-  const says = (key: string): boolean => isSetByUser(node, key);
+  const isUserSet = (key: string): boolean => isSetByUser(node, key);
   const desired: Record<string, unknown> = {};
   const add = (key: string, value: unknown = own[key]): void => {
-    if (value !== undefined && !says(key)) desired[key] = value;
+    if (value !== undefined && !isUserSet(key)) desired[key] = value;
   };
   add('data-dir');
   // If SELinux is enforcing, containerd must label the containers. @see https://docs.k3s.io/advanced#selinux-support
-  if (selinux.inUse === 'enforcing' && !says('selinux')) desired.selinux = true;
+  if (selinux.inUse === 'enforcing' && !isUserSet('selinux')) desired.selinux = true;
   if (role === 'agent') return desired;
   add('https-listen-port', own['https-listen-port'] ?? keptPort(ports, host.name));
   for (const key of ['cluster-cidr', 'service-cidr', 'embedded-registry']) add(key);
   const replaced = replacedComponents(node, onDisk);
-  if (replaced.length > 0) desired[says('disable') ? 'disable+' : 'disable'] = replaced;
+  if (replaced.length > 0) desired[isUserSet('disable') ? 'disable+' : 'disable'] = replaced;
   const isInstalled = inUse.state !== 'absent';
   const names = certificateNames(node, host, { isInstalled, routes, chosen, onDisk });
-  if (names.length > 0) desired[says('tls-san') ? 'tls-san+' : 'tls-san'] = names;
-  return { ...desired, ...joining(node, host, membership, onDisk, says) };
+  if (names.length > 0) desired[isUserSet('tls-san') ? 'tls-san+' : 'tls-san'] = names;
+  return { ...desired, ...joining(node, host, membership, onDisk, isUserSet) };
 }
 
 function joining(
@@ -149,13 +149,13 @@ function joining(
   host: HostView,
   membership: Membership,
   onDisk: Readonly<Record<string, unknown>>,
-  says: (key: string) => boolean,
+  isUserSet: (key: string) => boolean,
 ): Record<string, unknown> {
   switch (membership.kind) {
     case 'init':
-      return says('cluster-init') ? {} : { 'cluster-init': true };
+      return isUserSet('cluster-init') ? {} : { 'cluster-init': true };
     case 'join':
-      return says('server') ? {} : { server: serverJoinUrl(node, host, membership.through) };
+      return isUserSet('server') ? {} : { server: serverJoinUrl(node, host, membership.through) };
     case 'member': {
       // k3s reads neither of the two once it has data. They stay, so that the file does not change.
       const kept = ['cluster-init', 'server'].filter((key) => key in onDisk);

@@ -4,7 +4,7 @@ import type { InUse } from '../facts/in-use.ts';
 import { normalAddresses } from '../rules/cidr.ts';
 import { configOf } from '../rules/config-text.ts';
 import { fleetConfigPath } from '../rules/paths.ts';
-import { addressToOthers, type NodeRoutes } from './facts/node-routes.ts';
+import { chooseNodeIp, type NodeRoutes } from './facts/node-routes.ts';
 import type { K3sNodeView } from './node.ts';
 import { isSetByUser, k3sSetting } from './written-settings.ts';
 
@@ -92,7 +92,7 @@ function provenConfig({ inUse, keptConfig }: AddressFacts, onDisk: Config): Conf
 }
 
 function chosenAddress(routes: NodeRoutes, hasIpv6: boolean): Addressing {
-  const found = addressToOthers(routes);
+  const found = chooseNodeIp(routes);
   if (found.is === 'unclear') {
     const among = found.among.map((each) => `${each.address} (${each.interface})`).join(' and ');
     return {

@@ -1,6 +1,6 @@
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import { change, type Diff, type Plan, type Unchanged, unchanged, unchangedBut } from '../../engine/step.ts';
-import { type FoundMarks, type K3sNode, marksAnnotation } from '../facts/nodes.ts';
+import { type K3sNode, type LabelsAndTaints, marksAnnotation } from '../facts/nodes.ts';
 import { type NodeMarks, taintIdentity, taintText } from '../rules/node-marks.ts';
 import { kubectl } from '../rules/paths.ts';
 import { withNode } from './cluster-nodes.ts';
@@ -8,7 +8,7 @@ import { nodeStep } from './node-step.ts';
 import { type ObservedNodes, ownNode } from './own-node.ts';
 import { askNodes } from './questions.ts';
 
-const none: FoundMarks = { labels: {}, taints: [], byFleet: { labels: [], taints: [] } };
+const none: LabelsAndTaints = { labels: {}, taints: [], byFleet: { labels: [], taints: [] } };
 
 /**
  * Uses the API, because k3s reads `--node-label` only when a node registers, and cannot set `node-role.kubernetes.io/…` with it.
@@ -62,12 +62,12 @@ interface Work {
   readonly labels: Readonly<Record<string, string | null>>;
   /** In the syntax of `kubectl taint`: a minus at the end removes one. */
   readonly taints: readonly string[];
-  readonly outcome: FoundMarks;
+  readonly outcome: LabelsAndTaints;
   /** The annotation during the update: it still lists the taints that are being removed. */
-  readonly meanwhile: FoundMarks['byFleet'];
+  readonly meanwhile: LabelsAndTaints['byFleet'];
 }
 
-function workFor(found: FoundMarks, desired: NodeMarks): Work | undefined {
+function workFor(found: LabelsAndTaints, desired: NodeMarks): Work | undefined {
   const desiredTaints = new Map(desired.taints.map((taint) => [taintIdentity(taint), taint]));
   const foundTaints = new Map(found.taints.map((taint) => [taintIdentity(taint), taint]));
   const stale = {
@@ -84,8 +84,8 @@ function workFor(found: FoundMarks, desired: NodeMarks): Work | undefined {
     ...Object.fromEntries(missing.labels),
   };
   const taints = [...missing.taints.map(taintText), ...stale.taints.map((taint) => `${taint}-`)];
-  const isRemembered = memoryText(byFleet) === memoryText(found.byFleet);
-  if (Object.keys(labels).length === 0 && taints.length === 0 && isRemembered) return undefined;
+  const isRecorded = annotationText(byFleet) === annotationText(found.byFleet);
+  if (Object.keys(labels).length === 0 && taints.length === 0 && isRecorded) return undefined;
   for (const taint of stale.taints) foundTaints.delete(taint);
   const kept = Object.entries(found.labels).filter(([key]) => !stale.labels.includes(key));
   return {
@@ -119,8 +119,8 @@ function shown({ labels, taints }: Work): string {
  * unrecorded.
  */
 function scriptFor(name: string, { labels, taints, meanwhile, outcome }: Work): ShellScript {
-  const remember = (what: FoundMarks['byFleet'], set: Work['labels']): ShellScript => {
-    const text = memoryText(what);
+  const patchNode = (what: LabelsAndTaints['byFleet'], set: Work['labels']): ShellScript => {
+    const text = annotationText(what);
     const patch = {
       metadata: { labels: set, annotations: { [marksAnnotation]: text === '' ? null : text } },
     };
@@ -128,14 +128,16 @@ function scriptFor(name: string, { labels, taints, meanwhile, outcome }: Work): 
   };
   return lines(
     sh`set -e`,
-    remember(meanwhile, labels),
+    patchNode(meanwhile, labels),
     ...(taints.length === 0 ? [] : [sh`${kubectl} taint node ${name} ${taints} --overwrite > /dev/null`]),
-    ...(memoryText(meanwhile) === memoryText(outcome.byFleet) ? [] : [remember(outcome.byFleet, {})]),
+    ...(annotationText(meanwhile) === annotationText(outcome.byFleet)
+      ? []
+      : [patchNode(outcome.byFleet, {})]),
   );
 }
 
 /** Empty if there is nothing to record: then the annotation is removed. */
-function memoryText({ labels, taints }: FoundMarks['byFleet']): string {
+function annotationText({ labels, taints }: LabelsAndTaints['byFleet']): string {
   return labels.length + taints.length === 0 ? '' : JSON.stringify({ labels, taints });
 }
 
@@ -144,12 +146,12 @@ function marked(node: K3sNode, { outcome }: Work): K3sNode {
 }
 
 /** Only the changes, because a node has many other labels. */
-function diffOf(name: string, before: FoundMarks, { labels, outcome }: Work): readonly Diff[] {
-  const labelsOf = (marks: FoundMarks): string[] =>
+function diffOf(name: string, before: LabelsAndTaints, { labels, outcome }: Work): readonly Diff[] {
+  const labelsOf = (marks: LabelsAndTaints): string[] =>
     Object.keys(labels)
       .sort()
       .flatMap((key) => (key in marks.labels ? [`${key}=${marks.labels[key]}`] : []));
-  const taintsOf = (marks: FoundMarks): string[] => marks.taints.map(taintText).sort();
+  const taintsOf = (marks: LabelsAndTaints): string[] => marks.taints.map(taintText).sort();
   return [
     compared(`labels of ${name}`, labelsOf(before), labelsOf(outcome)),
     compared(`taints of ${name}`, taintsOf(before), taintsOf(outcome)),

@@ -61,7 +61,7 @@ delete ${`/api/v1/nodes/${name}`} ${preconditions(observed)}
       what: `the cluster to remove ${name}`,
       fact: k3sNodes,
       host: server,
-      holds: (now) => isForgotten(now, name),
+      holds: (now) => isNodeGone(now, name),
       deadlineMs: removalDeadlineMs,
     }),
   ];
@@ -76,7 +76,7 @@ function preconditions({ uid, version }: Partial<ObservedObject>): string {
   return JSON.stringify({ uid, resourceVersion: version });
 }
 
-function isForgotten(told: K3sNodes, name: string): true | string {
-  if ('unavailable' in told) return `the API does not answer: ${told.unavailable}`;
-  return !told.nodes.some((node) => node.name === name) || 'it still exists';
+function isNodeGone(result: K3sNodes, name: string): true | string {
+  if ('unavailable' in result) return `the API does not answer: ${result.unavailable}`;
+  return !result.nodes.some((node) => node.name === name) || 'it still exists';
 }

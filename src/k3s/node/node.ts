@@ -12,7 +12,7 @@ import { effectiveSetting, isSet } from '../rules/effective-setting.ts';
 import { defaultDataFolder, type Role } from '../rules/paths.ts';
 import { listenPortFrom } from './api-address.ts';
 import type { K3sNodeView } from './node-view.ts';
-import { k3sSetting, ownConfig, writtenSettings } from './written-settings.ts';
+import { derivedConfig, k3sSetting, writtenSettings } from './written-settings.ts';
 
 export {
   addressOf,
@@ -47,9 +47,13 @@ const nodeOfVariables = oncePer((_vars: HostView['vars'], host: HostView): K3sNo
   const extraArgs = wordsOf(role === 'server' ? written.extraServerArgs : written.extraAgentArgs, host.name);
   const configText = role === 'server' ? written.serverConfigYaml : written.agentConfigYaml;
   const config = configOf(configText);
-  const said = ownConfig(role, written, role === 'server' ? listenPortFrom(written, cluster) : undefined);
+  const derived = derivedConfig(
+    role,
+    written,
+    role === 'server' ? listenPortFrom(written, cluster) : undefined,
+  );
   const own = Object.fromEntries(
-    Object.entries(said).filter(([key]) => !isSet(key, { args: extraArgs, configs: [config] })),
+    Object.entries(derived).filter(([key]) => !isSet(key, { args: extraArgs, configs: [config] })),
   );
   const node = { role, extraArgs, settings: written, own, config };
   return {

@@ -29,7 +29,7 @@ export function ownedFileQueries(path: string, node: K3sNodeView) {
  * unmanaged file is left alone.
  * @param variable its name, for messages: `registries_config_yaml`
  */
-export function ownFile<Observed extends OwnedFileObserved>(
+export function planManagedFile<Observed extends OwnedFileObserved>(
   observed: Observed,
   {
     path,

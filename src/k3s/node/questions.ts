@@ -13,7 +13,7 @@ import { airgapFolder, noAirgapFolder } from '../facts/airgap-folder.ts';
 import { installedBinary } from '../facts/binary.ts';
 import { inUse } from '../facts/in-use.ts';
 import { installation } from '../facts/installation.ts';
-import { agentNode, hostNameMark, type K3sNodes, k3sNodes } from '../facts/nodes.ts';
+import { agentNode, hostNamePlaceholder, type K3sNodes, k3sNodes } from '../facts/nodes.ts';
 import { desiredRelease } from '../facts/release.ts';
 import { serverData } from '../facts/server-data.ts';
 import { notOlder } from '../rules/channels.ts';
@@ -79,7 +79,7 @@ export function askAirgapFolder({ settings: { airgapDir } }: K3sNodeView) {
 
 /** The Node of an agent, as its kubelet may read it. */
 export function ownNodeOf(node: K3sNodeView): Fact<K3sNodes> {
-  return agentNode(node.settings.k3sServerLocation, nodeNameOf(node, hostNameMark));
+  return agentNode(node.settings.k3sServerLocation, nodeNameOf(node, hostNamePlaceholder));
 }
 
 /** Queries the host name and each server's node list. Without servers, the agent reads only its own Node. */

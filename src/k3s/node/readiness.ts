@@ -19,20 +19,20 @@ import {
   withOwnVote,
 } from './cluster-nodes.ts';
 import { mayBeReady } from './facts/glances.ts';
-import { type OwnProcess, whyNotReady } from './facts/ready.ts';
+import { type K3sProcess, whyNotReady } from './facts/ready.ts';
 import { withProcess } from './facts/with-process.ts';
 import { type K3sNodeView, k3sNode, nodeNameOf } from './node.ts';
-import { brief, startProgress, whyItNeverStarts } from './start-failure.ts';
+import { brief, startFailureReason, startProgress } from './start-failure.ts';
 import { k3sSetting } from './written-settings.ts';
 
 /** The nodes as each server reports them, and the state of k3s on the servers. */
-export interface ServersNow {
+export interface ObservedServers {
   readonly nodes: NodesByServer;
   readonly names: ReadonlyMap<string, HostName | undefined>;
   readonly services: ReadonlyMap<string, StartState | undefined>;
 }
 
-export function askServers({ servers }: K3sNodeView): Queries<ServersNow> {
+export function askServers({ servers }: K3sNodeView): Queries<ObservedServers> {
   return {
     nodes: askEach(servers, k3sNodes),
     names: askEach(servers, hostNameOf),
@@ -41,7 +41,7 @@ export function askServers({ servers }: K3sNodeView): Queries<ServersNow> {
 }
 
 /** The nodes from a server's API. A server also counts as not ready if its k3s process contradicts its Node status. */
-export function nodesNow(observed: ServersNow, host: HostView): readonly K3sNode[] | undefined {
+export function nodesNow(observed: ObservedServers, host: HostView): readonly K3sNode[] | undefined {
   const processes = new Map(
     [...observed.services].map(([server, service]) => [nodeNameOn(observed, host, server), service]),
   );
@@ -53,7 +53,7 @@ export function nodesNow(observed: ServersNow, host: HostView): readonly K3sNode
 }
 
 /** The Kubernetes name of another server. */
-export function nodeNameOn({ names }: ServersNow, host: HostView, server: string): string {
+export function nodeNameOn({ names }: ObservedServers, host: HostView, server: string): string {
   return nodeNameOf(k3sNode(host).peer(server), names.get(server)?.inUse ?? server);
 }
 
@@ -67,7 +67,7 @@ export function nodeIsReady(
   name: string,
   observed: K3sNodes | undefined,
   mustVote = false,
-  process?: OwnProcess,
+  process?: K3sProcess,
 ): true | string {
   if (observed === undefined) return 'no server answers';
   if ('unavailable' in observed) return `the API does not answer: ${brief(observed.unavailable)}`;
@@ -118,7 +118,7 @@ export function nodeWait(node: K3sNodeView, name: string, mustVote = false): Wai
     glance: mayBeReady(role),
     tells: role === 'server' ? { fact: k3sNodes, from: ({ value }) => value } : undefined,
     // k3s may be in a crash loop.
-    hopeless: (now, first) => whyItNeverStarts(now.process, first.process),
+    hopeless: (now, first) => startFailureReason(now.process, first.process),
     deadlineMs: settings.nodeReadyTimeoutS * 1000,
     evidence: lastLogLines(role),
   });
@@ -129,9 +129,9 @@ export function reportWait({ settings }: K3sNodeView, name: string): Wait {
   return waitUntil({
     what: `the leader of etcd to report the member of ${name}`,
     fact: k3sNodes,
-    holds: (told) => {
-      if ('unavailable' in told) return `the API does not answer: ${brief(told.unavailable)}`;
-      const found = nodeNamed(told, name);
+    holds: (result) => {
+      if ('unavailable' in result) return `the API does not answer: ${brief(result.unavailable)}`;
+      const found = nodeNamed(result, name);
       return (
         (found?.etcdVoter !== undefined && found.memberUnreported !== true) ||
         'the etcd leader reports members every 15 s'

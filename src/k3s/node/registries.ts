@@ -1,7 +1,7 @@
 import { withMirrors } from '../rules/embedded-registry.ts';
 import { registriesPath } from '../rules/paths.ts';
 import { nodeStep } from './node-step.ts';
-import { type OwnedFileObserved, ownedFileQueries, ownFile } from './owned-file.ts';
+import { type OwnedFileObserved, ownedFileQueries, planManagedFile } from './owned-file.ts';
 
 /** @see https://docs.k3s.io/installation/private-registry */
 export const k3sRegistriesStep = nodeStep<OwnedFileObserved>({
@@ -13,7 +13,11 @@ export const k3sRegistriesStep = nodeStep<OwnedFileObserved>({
   plan(observed, node) {
     const { registriesConfigYaml, embeddedRegistry } = node.settings;
     const text = embeddedRegistry ? withMirrors(registriesConfigYaml) : registriesConfigYaml;
-    const plan = ownFile(observed, { path: registriesPath, text, variable: 'registries_config_yaml' });
+    const plan = planManagedFile(observed, {
+      path: registriesPath,
+      text,
+      variable: 'registries_config_yaml',
+    });
     // The file may contain passwords under any key, so there is no diff.
     if (plan.verdict !== 'change' || plan.diff === undefined) return plan;
     const hidden = '(hidden: it may contain passwords)\n';

@@ -11,7 +11,7 @@ import { nodeStep } from './node-step.ts';
 import type { ObservedNodes } from './own-node.ts';
 import { askNodes, askServerData, askService } from './questions.ts';
 import { startAction } from './service.ts';
-import { startProgress, whyItNeverStarts } from './start-failure.ts';
+import { startFailureReason, startProgress } from './start-failure.ts';
 
 interface Observed extends ObservedNodes {
   readonly service: InUse;
@@ -33,8 +33,8 @@ export const k3sRemovedMemberStep = nodeStep<Observed>({
     const name = nodeNameOf(node, observed.hostName.inUse);
     const starts = isStopped(service);
     const restarts = service.state === 'active' && answeringServer(observed.nodes, [host.name]) === undefined;
-    const isUnsure = starts || restarts || service.state === 'activating';
-    if (node.role === 'agent' || data.datastore !== 'etcd' || !isUnsure)
+    const mayBeRemoved = starts || restarts || service.state === 'activating';
+    if (node.role === 'agent' || data.datastore !== 'etcd' || !mayBeRemoved)
       return unchanged('the host is not an etcd member, or its API is working');
     const others = node.servers.filter((server) => server !== host.name);
     const answer = answeringServer(observed.nodes, others);
@@ -42,19 +42,19 @@ export const k3sRemovedMemberStep = nodeStep<Observed>({
     if (answer.nodes.some((one) => one.name === name)) return unchanged(`the cluster has the node ${name}`);
     const unit = unitName(node.role);
     const isOld = ({ invocation }: StartState): boolean => restarts && invocation === service.invocation;
-    const hears: Action = waitUntil({
+    const waitForStart: Action = waitUntil({
       what: `${unit} to start, or to hear that its etcd member was removed`,
       fact: withProcess(node.role, serverData(node.settings.k3sServerLocation)),
       holds: ({ process, value }) =>
         value.left === true || (process.state === 'active' && !isOld(process)) || startProgress(process),
       hopeless: (now, first) =>
-        isOld(now.process) ? undefined : whyItNeverStarts(now.process, first.process),
+        isOld(now.process) ? undefined : startFailureReason(now.process, first.process),
       deadlineMs: node.settings.k3sStartTimeoutS * 1000,
       evidence: lastLogLines(node.role),
     });
     return change(
       'its Node was deleted, and k3s does not know whether its etcd member was removed',
-      starts || restarts ? [startAction(unit, restarts), hears] : [hears],
+      starts || restarts ? [startAction(unit, restarts), waitForStart] : [waitForStart],
       {
         touches: ['k3s:server-data:*'],
         after: {

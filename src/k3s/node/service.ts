@@ -11,13 +11,13 @@ import { lastLogLines, type StartState, startState } from '../facts/start.ts';
 import { membersAmong, whyNotRestart } from '../planner/may-server-stop.ts';
 import { kubeconfigPath, runningUnit, unitName } from '../rules/paths.ts';
 import { answerWithVotes } from './cluster-nodes.ts';
-import { isPastStart } from './facts/glances.ts';
+import { hasFinishedStarting } from './facts/glances.ts';
 import { addressOf, type K3sNodeView, k3sNode, nodeNameOf } from './node.ts';
 import { nodeStep } from './node-step.ts';
 import type { ObservedNodes } from './own-node.ts';
 import { askNodes, askServerData, askService } from './questions.ts';
 import { holdsEtcd, nodeWait, serverToAsk, withReadyNode } from './readiness.ts';
-import { startProgress, whyItNeverStarts } from './start-failure.ts';
+import { startFailureReason, startProgress } from './start-failure.ts';
 
 interface Observed extends ObservedNodes {
   readonly service: InUse;
@@ -52,27 +52,27 @@ export const k3sServiceStep = nodeStep<Observed>({
     }
     const stale = service.newerThanStart;
     const runs = service.state === 'active';
-    const forgotten = runs && (observed.data.left === true || isForgotten(node, host, name, observed));
-    if (runs && stale.length === 0 && service.enabled && !forgotten)
+    const nodeDeleted = runs && (observed.data.left === true || isNodeDeleted(node, host, name, observed));
+    if (runs && stale.length === 0 && service.enabled && !nodeDeleted)
       return unchanged(`${unit} runs with the files on disk`);
     const actions: Action[] = service.enabled ? [] : [enableAction(unit)];
-    const starts = !runs || stale.length > 0 || forgotten;
+    const starts = !runs || stale.length > 0 || nodeDeleted;
     if (runs && starts) {
       const answer = answerWithVotes(host, observed.nodes, [host.name]);
       const refused = restartRefusal(node, name, answer?.nodes);
       if (refused !== undefined) return refused;
     }
-    const startsAnew = stale.length > 0 || observed.data.left === true;
+    const needsRestart = stale.length > 0 || observed.data.left === true;
     if (starts)
       actions.push(
-        ...(observed.data.left === true ? [markAction(node)] : []),
-        startAction(unit, runs || (hangs(service) && startsAnew)),
-        startWait(node, service, hangs(service) && !startsAnew),
+        ...(observed.data.left === true ? [writeTombstone(node)] : []),
+        startAction(unit, runs || (isActivating(service) && needsRestart)),
+        startWait(node, service, isActivating(service) && !needsRestart),
         nodeWait(node, name),
       );
     const [first, ...rest] = actions;
     if (first === undefined) return unchanged(`${unit} runs`);
-    return change(becauseOf(observed.service, unit, forgotten), [first, ...rest], {
+    return change(becauseOf(observed.service, unit, nodeDeleted), [first, ...rest], {
       ...(node.role === 'server' ? { touches: alteredByServer(node, observed.data) } : {}),
       after: {
         service: {
@@ -89,7 +89,7 @@ export const k3sServiceStep = nodeStep<Observed>({
 });
 
 /** Writes the tombstone of a removed etcd member, so that k3s moves the data aside at its next start and rejoins. */
-function markAction({ settings: { k3sServerLocation: folder } }: K3sNodeView): Action {
+function writeTombstone({ settings: { k3sServerLocation: folder } }: K3sNodeView): Action {
   return {
     kind: 'run',
     what: 'mark the data of the removed etcd member',
@@ -125,24 +125,24 @@ function alteredByServer(
  * Whether its Node was deleted while k3s ran: a kubelet registers only when it starts. This also holds for a server whose etcd member
  * still votes, or has joined again by itself while the Node was being deleted.
  */
-function isForgotten(node: K3sNodeView, host: HostView, name: string, { data, nodes }: Observed): boolean {
-  const told = nodes.get(serverToAsk(node, host.name, nodes));
-  if (told === undefined || 'unavailable' in told) return false;
+function isNodeDeleted(node: K3sNodeView, host: HostView, name: string, { data, nodes }: Observed): boolean {
+  const result = nodes.get(serverToAsk(node, host.name, nodes));
+  if (result === undefined || 'unavailable' in result) return false;
   // The host was renamed. A restart would give its etcd member a second Node, and deleting either would remove the member.
-  if (data.datastore === 'etcd' && told.nodes.some((one) => one.addresses.includes(addressOf(host))))
+  if (data.datastore === 'etcd' && result.nodes.some((one) => one.addresses.includes(addressOf(host))))
     return false;
   // In check mode with the API down, the list has only predicted nodes and is incomplete. An empty list comes from the API
   // itself.
-  const isWhole = told.nodes.length === 0 || told.nodes.some(({ marks }) => marks !== undefined);
-  return isWhole && !told.nodes.some((one) => one.name === name);
+  const isWhole = result.nodes.length === 0 || result.nodes.some(({ marks }) => marks !== undefined);
+  return isWhole && !result.nodes.some((one) => one.name === name);
 }
 
-function becauseOf(service: InUse, unit: string, forgotten: boolean): string {
+function becauseOf(service: InUse, unit: string, nodeDeleted: boolean): string {
   const reasons = [
-    ...(forgotten ? ['its Node was deleted, and k3s registers only when it starts'] : []),
+    ...(nodeDeleted ? ['its Node was deleted, and k3s registers only when it starts'] : []),
     ...(service.enabled ? [] : ['it is not enabled at boot']),
     ...(service.state === 'active' ? [] : [`it is ${service.state}`]),
-    ...((service.state === 'active' || hangs(service)) && service.newerThanStart.length > 0
+    ...((service.state === 'active' || isActivating(service)) && service.newerThanStart.length > 0
       ? [`${service.newerThanStart.join(', ')} changed after it started`]
       : []),
   ];
@@ -150,7 +150,7 @@ function becauseOf(service: InUse, unit: string, forgotten: boolean): string {
 }
 
 /** A refused agent keeps trying with its old settings. `start` would change nothing: it needs a restart. */
-function hangs(service: InUse): boolean {
+function isActivating(service: InUse): boolean {
   return service.state === 'activating';
 }
 
@@ -197,9 +197,9 @@ export function startWait(node: K3sNodeView, before: InUse, continues = false): 
     holds: (now) =>
       (now.state === 'active' && now.ending === undefined && (continues || !isOld(now))) ||
       startProgress(now),
-    glance: isPastStart(node.role),
+    glance: hasFinishedStarting(node.role),
     hopeless: (now, first) =>
-      isOld(now) && now.restarts === first.restarts ? undefined : whyItNeverStarts(now, first),
+      isOld(now) && now.restarts === first.restarts ? undefined : startFailureReason(now, first),
     deadlineMs: node.settings.k3sStartTimeoutS * 1000,
     evidence: lastLogLines(node.role),
   });

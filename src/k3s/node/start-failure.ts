@@ -13,8 +13,8 @@ export function startProgress({ state, ending, complaint }: StartState): string 
 }
 
 /** The cause without its advice, which follows a colon or semicolon. */
-function likely(said: string): string | undefined {
-  const cause = causeOf(said)?.cause.split(/[:;]/)[0];
+function likely(message: string): string | undefined {
+  const cause = causeOf(message)?.cause.split(/[:;]/)[0];
   return cause && ` (likely: ${cause})`;
 }
 
@@ -27,7 +27,7 @@ export function brief(text: string): string {
  * Why k3s will not start however long it is waited for; `undefined` while it still may.
  * @param first the first answer of the wait: earlier ends may have had a cause that this run has mended
  */
-export function whyItNeverStarts(now: StartState, first: StartState): string | undefined {
+export function startFailureReason(now: StartState, first: StartState): string | undefined {
   // A k3s that is stopped for a restart may have had its reason to end, too.
   if (now.state === 'deactivating') return undefined;
   // systemd counts from 0 again after a start by hand.
@@ -38,28 +38,28 @@ export function whyItNeverStarts(now: StartState, first: StartState): string | u
   if (now.state === 'failed') return `k3s exited${because(last ?? now.lastLog)}`;
   if (last !== undefined) {
     const alike = endings.length - 1 - endings.findLastIndex((one) => !isSame(one, last));
-    return alike >= endsToBelieve(causeOf(last)) || endings.length >= mostEnds
+    return alike >= exitsBeforeGivingUp(causeOf(last)) || endings.length >= maxExits
       ? `k3s exited${because(last)}`
       : undefined;
   }
   const { complaint } = now;
   if (complaint === undefined || causeOf(complaint.text)?.stays !== true) return undefined;
-  return complaint.times >= repeatsToBelieve ? `k3s keeps logging${because(complaint.text)}` : undefined;
+  return complaint.times >= repeatsBeforeGivingUp ? `k3s keeps logging${because(complaint.text)}` : undefined;
 }
 
 /** systemd waits 5 s between two starts. */
-function endsToBelieve(cause: LogCause | undefined): number {
+function exitsBeforeGivingUp(cause: LogCause | undefined): number {
   if (cause?.final === true) return 1;
   return cause?.passes === true ? 5 : 2;
 }
 
 /** For a k3s that ends for another reason each time. */
-const mostEnds = 8;
+const maxExits = 8;
 
 /** k3s tries again every 2 to 10 s. A server that is starting can refuse it a few times. */
-const repeatsToBelieve = 5;
+const repeatsBeforeGivingUp = 5;
 
-function because(said: string): string {
-  const cause = causeOf(said);
-  return `: ${said}${cause === undefined ? '' : ` (likely: ${cause.cause})`}`;
+function because(message: string): string {
+  const cause = causeOf(message);
+  return `: ${message}${cause === undefined ? '' : ` (likely: ${cause.cause})`}`;
 }

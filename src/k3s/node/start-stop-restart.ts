@@ -18,9 +18,16 @@ import { killallPath, kubeconfigPath, runningUnit, unitName } from '../rules/pat
 import { placesOf, sparedOn } from './k3s-places.ts';
 import { type K3sNodeView, k3sNode, nodeNameOf } from './node.ts';
 import { askService } from './questions.ts';
-import { askServers, nodeNameOn, nodesNow, nodeWait, type ServersNow, withReadyNode } from './readiness.ts';
+import {
+  askServers,
+  nodeNameOn,
+  nodesNow,
+  nodeWait,
+  type ObservedServers,
+  withReadyNode,
+} from './readiness.ts';
 import { restartRefusal, startAction, startWait } from './service.ts';
-import { endPods } from './uninstall.ts';
+import { killPods } from './uninstall.ts';
 
 const args = argumentsOf(['state'], {
   state: choice(
@@ -32,7 +39,7 @@ const args = argumentsOf(['state'], {
   ),
 });
 
-interface Observed extends ServersNow {
+interface Observed extends ObservedServers {
   readonly hostName: HostName;
   readonly service: InUse;
 }
@@ -89,9 +96,9 @@ function stopped(
 ): Plan<Observed> {
   const { service } = observed;
   if (isStopped(service)) return unchanged(`${unit} is ${service.state}`);
-  const hindrance = stopHindrance(observed, host);
-  if (hindrance !== undefined) {
-    return refuse(hindrance, 'Stop all servers (fleet stop without --limit), or fewer of them.');
+  const refusal = stopRefusal(observed, host);
+  if (refusal !== undefined) {
+    return refuse(refusal, 'Stop all servers (fleet stop without --limit), or fewer of them.');
   }
   return change(
     `${unit} is ${service.state}`,
@@ -112,7 +119,7 @@ function stopped(
               danger: 'interrupts' as const,
               survives: true as const,
               deadlineMs: stopDeadlineMs,
-              script: endPods(placesOf(k3sNode(host)), sparedOn(k3sNode(host))),
+              script: killPods(placesOf(k3sNode(host)), sparedOn(k3sNode(host))),
             },
           ]
         : []),
@@ -122,7 +129,7 @@ function stopped(
 }
 
 /** Stopping only some servers must not break the cluster. Stopping all of them is allowed. */
-function stopHindrance(observed: Observed, host: HostView): string | undefined {
+function stopRefusal(observed: Observed, host: HostView): string | undefined {
   const node = k3sNode(host);
   const stopping = stoppedWith(host);
   if (node.role !== 'server' || stopping.length === node.servers.length) return undefined;

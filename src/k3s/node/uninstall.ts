@@ -45,7 +45,7 @@ const withoutDeletion = [
  * Defines `run_harmless SCRIPT`. Disabled programs are stubbed with symlinks to `true`, because the temporary directory may be
  * noexec.
  */
-function harmlessRunner({ policy = false, tailscale = false }: Spared): ShellScript {
+function nonDeletingRunner({ policy = false, tailscale = false }: Spared): ShellScript {
   const idle = [
     ...(policy ? ['yum', 'dnf', 'zypper', 'rpm-ostree', 'transactional-update'] : []),
     ...(tailscale ? ['tailscale'] : []),
@@ -72,7 +72,7 @@ export function endWithScript(dataFolder: string, spared: Spared): Run {
   return {
     ...longRun,
     what: `run ${killallPath}, and remove the devices and rules of the pod network`,
-    script: sh`${harmlessRunner(spared)}
+    script: sh`${nonDeletingRunner(spared)}
 remove_network() {
 ${removePodNetwork}
 }
@@ -107,7 +107,7 @@ export function runUninstallScript(script: string, spared: Spared): Run {
   return {
     ...longRun,
     what: `run ${script}`,
-    script: sh`${harmlessRunner(spared)}
+    script: sh`${nonDeletingRunner(spared)}
 run_harmless ${script}; code=$?
 [ ! -e ${script} ] || exit "$code"`,
   };
@@ -150,8 +150,8 @@ walk_all`,
 }
 
 /** Kills the pods of a stopped k3s, unmounts their volumes and frees their addresses. */
-export function endPods(places: K3sPlaces, spared: Spared): ShellScript {
-  return sh`${harmlessRunner(spared)}
+export function killPods(places: K3sPlaces, spared: Spared): ShellScript {
+  return sh`${nonDeletingRunner(spared)}
 ${runKillall(places.dataFolder)}
 ${walkOfAllFiles(places)}
 ${unmountVolumes}

@@ -4,16 +4,16 @@ import type { NodeSettings } from '../inventory/settings.ts';
 import { addressOf, type K3sNodeView } from './node.ts';
 
 /** The inventory's concurrency and rate limits for uploads from the control node. */
-export function paceOf({ uploads, uploadRate }: NodeSettings): UploadPace {
+export function uploadLimits({ uploads, uploadRate }: NodeSettings): UploadPace {
   return { atOnce: uploads, bytesPerSecond: uploadRate };
 }
 
 /** How large files reach a node: with the limits of the inventory, and from other nodes if that is allowed. */
 export function carriedBy(node: K3sNodeView, host: HostView): Pick<Upload, 'pace' | 'spread'> {
   const { settings, cluster } = node;
-  if (settings.airgapSpread === 'off') return { pace: paceOf(settings) };
+  if (settings.airgapSpread === 'off') return { pace: uploadLimits(settings) };
   return {
-    pace: paceOf(settings),
+    pace: uploadLimits(settings),
     spread: { address: addressOf(host), peers: cluster.servers.length + cluster.agents.length },
   };
 }

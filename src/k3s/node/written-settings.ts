@@ -59,7 +59,7 @@ export function replacedComponents(
  * The k3s config keys derived from fleet's variables.
  * @param listenPort see `listenPortFrom`
  */
-export function ownConfig(
+export function derivedConfig(
   role: Role,
   settings: NodeSettings,
   listenPort: number | undefined,

@@ -1,7 +1,14 @@
 import { listed } from '../../core/words.ts';
 import { batchSize } from '../../engine/tasks/batches.ts';
 import type { ClusterWave, RefusedCluster, WaveKind } from './cluster-plan.ts';
-import { type ClusterView, hostsOf, inTurn, isStopped, isToStepDown, type NodeView } from './cluster-view.ts';
+import {
+  type ClusterView,
+  hostsOf,
+  inRolloutOrder,
+  isStopped,
+  type NodeView,
+  needsDemotion,
+} from './cluster-view.ts';
 import { mayPass, refused } from './refusal.ts';
 import { reasonOf } from './server-waves.ts';
 
@@ -24,7 +31,7 @@ export function agentWaves(
     (one) =>
       !isFresh(one) &&
       !stopped.includes(one) &&
-      (isStopped(one) || one.node?.ready === false || isForgotten(view, one)),
+      (isStopped(one) || one.node?.ready === false || isNodeDeleted(view, one)),
   );
   const ready = pending.filter(
     (one) => !fresh.includes(one) && !stopped.includes(one) && !down.includes(one),
@@ -47,7 +54,7 @@ export function agentWaves(
       waveOf(
         kindOf(batch),
         batch,
-        `${batch.every((one) => isForgotten(view, one)) ? 'its Node is gone from the cluster' : 'not Ready'}; ${whyOf(batch)}`,
+        `${batch.every((one) => isNodeDeleted(view, one)) ? 'its Node is gone from the cluster' : 'not Ready'}; ${whyOf(batch)}`,
         'none: the agents are already down',
       ),
     ),
@@ -64,35 +71,35 @@ export function agentWaves(
 
 export function pendingAgents(view: ClusterView, touched: ReadonlySet<string>): readonly NodeView[] {
   return view.agents.filter(
-    (one) => one.workable && one.seen?.pending === 'restart' && !touched.has(one.host),
+    (one) => one.workable && one.observed?.pending === 'restart' && !touched.has(one.host),
   );
 }
 
 /** Its Node was deleted while its k3s was running. */
-function isForgotten(view: ClusterView, one: NodeView): boolean {
+function isNodeDeleted(view: ClusterView, one: NodeView): boolean {
   return view.nodes !== undefined && one.node === undefined;
 }
 
-function isFresh({ seen }: NodeView): boolean {
-  return seen?.installedRole !== 'agent';
+function isFresh({ observed }: NodeView): boolean {
+  return observed?.installedRole !== 'agent';
 }
 
 /** How many healthy agents may be worked on at once. Those that `tolerateDown` leaves out do not count as unavailable. */
 function batchRoom(view: ClusterView, touched: ReadonlySet<string>): number | RefusedCluster {
   const total = view.agents.length;
   const failed = new Set(view.policy.failed);
-  const away = view.agents.filter((one) => {
+  const unavailable = view.agents.filter((one) => {
     if (failed.has(one.host)) return true;
-    if (one.node === undefined || isToStepDown(one) || touched.has(one.host)) return false;
-    const isRepaired = one.workable && one.seen?.pending === 'restart';
-    const isAccepted = one.seen === undefined && one.inLimit && view.policy.tolerateDown;
+    if (one.node === undefined || needsDemotion(one) || touched.has(one.host)) return false;
+    const isRepaired = one.workable && one.observed?.pending === 'restart';
+    const isAccepted = one.observed === undefined && one.inLimit && view.policy.tolerateDown;
     return !one.node.ready && !isRepaired && !isAccepted;
   });
   const allowed = atLeastOne(view.policy.maxUnavailable, total);
-  const room = allowed - away.length;
+  const room = allowed - unavailable.length;
   if (room > 0) return Math.min(room, batchSize(view.policy.agentBatch, total));
-  const broken = away.filter(({ host }) => failed.has(host));
-  const unready = away.filter(({ host }) => !failed.has(host));
+  const broken = unavailable.filter(({ host }) => failed.has(host));
+  const unready = unavailable.filter(({ host }) => !failed.has(host));
   const reasons = [
     ...(broken.length === 0 ? [] : [`work on ${listed(hostsOf(broken))} failed in this run`]),
     ...(unready.length === 0
@@ -105,9 +112,11 @@ function batchRoom(view: ClusterView, touched: ReadonlySet<string>): number | Re
     broken.length === 0
       ? 'Bring them back first, or raise max_unavailable.'
       : 'Fix what failed there first, or raise max_unavailable; then run again.',
-    away[0]?.host,
+    unavailable[0]?.host,
   );
-  return away.every(({ seen, host }) => seen !== undefined && !failed.has(host)) ? mayPass(refusal) : refusal;
+  return unavailable.every(({ observed, host }) => observed !== undefined && !failed.has(host))
+    ? mayPass(refusal)
+    : refusal;
 }
 
 /** In Ansible's `serial`, zero means all hosts. For `max_unavailable` it means one. */
@@ -117,13 +126,13 @@ function atLeastOne(limit: number | string, total: number): number {
 
 function canariesFirst(view: ClusterView, agents: readonly NodeView[], size: number): NodeView[][] {
   const canary = new Set(view.policy.canary);
-  const ordered = inTurn(view, agents, ({ node }) => (node?.cordonedByFleet === true ? 0 : 1));
+  const ordered = inRolloutOrder(view, agents, ({ node }) => (node?.cordonedByFleet === true ? 0 : 1));
   const first = ordered.filter(({ host }) => canary.has(host));
   const rest = ordered.filter(({ host }) => !canary.has(host));
-  return [...cut(first, size), ...cut(rest, size)];
+  return [...inBatches(first, size), ...inBatches(rest, size)];
 }
 
-function cut(agents: readonly NodeView[], size: number): NodeView[][] {
+function inBatches(agents: readonly NodeView[], size: number): NodeView[][] {
   const batches: NodeView[][] = [];
   for (let start = 0; start < agents.length; start += size) batches.push(agents.slice(start, start + size));
   return batches;

@@ -13,7 +13,7 @@ export interface NodeView {
   readonly host: string;
   readonly desired: DesiredNode;
   /** `undefined` if the host is unreachable. */
-  readonly seen: ObservedHost | undefined;
+  readonly observed: ObservedHost | undefined;
   /** `undefined` if the cluster has no such node, or no API answers. */
   readonly node: ObservedNode | undefined;
   readonly inLimit: boolean;
@@ -43,22 +43,22 @@ export function viewOf(desired: DesiredCluster, observed: ObservedCluster, polic
   const nodes = new Map(observed.nodes?.map((node) => [node.name, node]));
   const limit = policy.limit && new Set(policy.limit);
   const over = new Set([...(policy.failed ?? []), ...(policy.done ?? [])]);
-  const view = (wanted: DesiredNode): NodeView => {
-    const seen = observed.hosts.get(wanted.host);
-    const node = nodes.get(wanted.nodeName);
-    const inLimit = limit === undefined || limit.has(wanted.host);
+  const view = (spec: DesiredNode): NodeView => {
+    const state = observed.hosts.get(spec.host);
+    const node = nodes.get(spec.nodeName);
+    const inLimit = limit === undefined || limit.has(spec.host);
     // The cluster may still report the version of a machine that was reinstalled since.
-    const isBlank = seen !== undefined && seen.installedRole === undefined && seen.data === 'none';
-    const version = isBlank ? undefined : (seen?.runningVersion ?? (node?.version || seen?.lastVersion));
+    const isBlank = state !== undefined && state.installedRole === undefined && state.data === 'none';
+    const version = isBlank ? undefined : (state?.runningVersion ?? (node?.version || state?.lastVersion));
     return {
-      host: wanted.host,
-      desired: wanted,
-      seen,
+      host: spec.host,
+      desired: spec,
+      observed: state,
       node,
       inLimit,
-      workable: inLimit && seen !== undefined && !over.has(wanted.host),
+      workable: inLimit && state !== undefined && !over.has(spec.host),
       version: version === undefined ? undefined : parseVersion(version),
-      target: wanted.version === undefined ? undefined : mustParseVersion(wanted.version),
+      target: spec.version === undefined ? undefined : mustParseVersion(spec.version),
     };
   };
   const servers = desired.servers.map(view);
@@ -78,7 +78,7 @@ export function viewOf(desired: DesiredCluster, observed: ObservedCluster, polic
 
 /** Whether a server has joined the cluster in the role that the inventory gives it. */
 export function hasJoined(view: ClusterView, server: NodeView): boolean {
-  const { data = 'none', installedRole } = server.seen ?? {};
+  const { data = 'none', installedRole } = server.observed ?? {};
   if (installedRole === 'agent') return false;
   if (view.desired.datastore === 'external' || !server.desired.holdsEtcd) return data !== 'none';
   return data === 'etcd' || data === 'sqlite';
@@ -88,33 +88,35 @@ export function hasJoined(view: ClusterView, server: NodeView): boolean {
 export function hasBegun(view: ClusterView): boolean {
   return (
     view.desired.hasOutsideServers === true ||
-    view.servers.some(({ seen }) => (seen?.data ?? 'none') !== 'none')
+    view.servers.some(({ observed }) => (observed?.data ?? 'none') !== 'none')
   );
 }
 
 /** Whether its SQLite database must become etcd. */
-export function isToMigrate(view: ClusterView, server: NodeView): boolean {
-  const { data, pending } = server.seen ?? {};
+export function needsMigration(view: ClusterView, server: NodeView): boolean {
+  const { data, pending } = server.observed ?? {};
   return view.desired.datastore === 'etcd' && data === 'sqlite' && pending === 'restart';
 }
 
 export function isStopped(one: NodeView): boolean {
-  const service = one.seen?.service;
+  const service = one.observed?.service;
   return service === 'inactive' || service === 'failed' || service === 'absent';
 }
 
 /** Whether the host is currently a server, but an agent in the inventory. */
-export function isToStepDown(one: NodeView): boolean {
-  if (one.desired.role === 'server' || one.seen === undefined) return false;
-  return one.seen.data !== 'none' || (one.seen.installedRole === 'server' && one.node?.role === 'server');
+export function needsDemotion(one: NodeView): boolean {
+  if (one.desired.role === 'server' || one.observed === undefined) return false;
+  return (
+    one.observed.data !== 'none' || (one.observed.installedRole === 'server' && one.node?.role === 'server')
+  );
 }
 
 /** The host itself must be reachable, because the API shows a node as Ready for 40 seconds after it dies. */
-export function isWell(view: ClusterView, server: NodeView): boolean {
-  const { seen, node } = server;
-  if (seen === undefined || seen.service !== 'active' || seen.data === 'none') return false;
+export function isHealthy(view: ClusterView, server: NodeView): boolean {
+  const { observed, node } = server;
+  if (observed === undefined || observed.service !== 'active' || observed.data === 'none') return false;
   if (node === undefined || !node.ready) return false;
-  if (seen.data === 'etcd' && server.desired.holdsEtcd && node.etcdVoter !== true) return false;
+  if (observed.data === 'etcd' && server.desired.holdsEtcd && node.etcdVoter !== true) return false;
   return server.desired.role === 'agent' || view.readyApis.has(server.host);
 }
 
@@ -123,7 +125,7 @@ export function hostsOf(nodes: readonly NodeView[]): string[] {
 }
 
 /** Sorts by rank, then canaries first, then in inventory order. */
-export function inTurn(
+export function inRolloutOrder(
   view: ClusterView,
   nodes: readonly NodeView[],
   rank: (one: NodeView) => number,

@@ -1,9 +1,9 @@
 import type { ClusterWave, Gate, WaveKind } from './cluster-plan.ts';
-import { type ClusterView, hostsOf, isWell, type NodeView } from './cluster-view.ts';
+import { type ClusterView, hostsOf, isHealthy, type NodeView } from './cluster-view.ts';
 import type { Members } from './may-server-stop.ts';
 
 /** The waves planned so far, and the predicted state of the servers after them. Each wave's gates verify the prediction. */
-export class Course {
+export class WaveBuilder {
   readonly waves: ClusterWave[] = [];
   readonly apis: Set<string>;
   #members: Map<string, boolean>;
@@ -12,7 +12,7 @@ export class Course {
   constructor(view: ClusterView) {
     this.#view = view;
     this.#members = new Map(membersOf(view));
-    this.apis = new Set(hostsOf(view.servers.filter((server) => isWell(view, server))));
+    this.apis = new Set(hostsOf(view.servers.filter((server) => isHealthy(view, server))));
   }
 
   get members(): Members {
@@ -68,7 +68,8 @@ function membersOf(view: ClusterView): Members {
     members.set(node.name, host === undefined ? node.ready && node.etcdVoter : isVoting(view, host));
   }
   for (const [name, host] of hosts) {
-    if (host.seen?.data === 'etcd' && !members.has(name) && !isTakenOut(view, host)) members.set(name, false);
+    if (host.observed?.data === 'etcd' && !members.has(name) && !isTakenOut(view, host))
+      members.set(name, false);
   }
   return members;
 }
@@ -79,5 +80,5 @@ function isTakenOut(view: ClusterView, { desired, node }: NodeView): boolean {
 }
 
 function isVoting(view: ClusterView, host: NodeView): boolean {
-  return host.seen?.data === 'etcd' && host.node?.etcdVoter === true && isWell(view, host);
+  return host.observed?.data === 'etcd' && host.node?.etcdVoter === true && isHealthy(view, host);
 }

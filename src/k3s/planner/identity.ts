@@ -6,8 +6,8 @@ import {
   hasBegun,
   hasJoined,
   hostsOf,
-  isToStepDown,
   type NodeView,
+  needsDemotion,
 } from './cluster-view.ts';
 import { refused } from './refusal.ts';
 
@@ -21,24 +21,27 @@ export function membershipIn(view: ClusterView, server: NodeView): Membership {
   );
 }
 
-function observedServer({ seen }: NodeView): ObservedServer | undefined {
-  return seen && { datastore: seen.data, caHash: seen.caHash, running: seen.service === 'active' };
+function observedServer({ observed }: NodeView): ObservedServer | undefined {
+  return (
+    observed && { datastore: observed.data, caHash: observed.caHash, running: observed.service === 'active' }
+  );
 }
 
 /** Why the hosts do not form exactly one cluster, or could become two. */
 export function whyNotOneCluster(view: ClusterView): RefusedCluster | undefined {
-  return whyTwo(view) ?? whyDataWouldBeLost(view) ?? whyNotBegun(view) ?? whyNotMember(view);
+  return whySeveralClusters(view) ?? whyDataWouldBeLost(view) ?? whyNotBootstrap(view) ?? whyNotMember(view);
 }
 
-function whyTwo(view: ClusterView): RefusedCluster | undefined {
-  const holders = [...view.servers, ...view.agents.filter(isToStepDown)];
-  const several = severalClusters(new Map(holders.map(({ host, seen }) => [host, seen])));
+function whySeveralClusters(view: ClusterView): RefusedCluster | undefined {
+  const candidates = [...view.servers, ...view.agents.filter(needsDemotion)];
+  const several = severalClusters(new Map(candidates.map(({ host, observed }) => [host, observed])));
   return several && refused('TWO_CLUSTERS', several.because, several.fix);
 }
 
 function whyDataWouldBeLost(view: ClusterView): RefusedCluster | undefined {
   const { datastore } = view.desired;
-  const having = (...kinds: string[]) => view.servers.filter(({ seen }) => seen && kinds.includes(seen.data));
+  const having = (...kinds: string[]) =>
+    view.servers.filter(({ observed }) => observed && kinds.includes(observed.data));
   const embedded = having('sqlite', 'etcd');
   if (datastore === 'external' && embedded.length > 0) {
     return refused(
@@ -48,7 +51,12 @@ function whyDataWouldBeLost(view: ClusterView): RefusedCluster | undefined {
     );
   }
   const elsewhere = having('external').filter(({ desired }) => desired.holdsEtcd);
-  if (datastore !== 'external' && elsewhere.length > 0 && embedded.length === 0 && !anyAway(view.servers)) {
+  if (
+    datastore !== 'external' &&
+    elsewhere.length > 0 &&
+    embedded.length === 0 &&
+    !anyUnreachable(view.servers)
+  ) {
     return refused(
       'DATASTORE_CHANGED',
       `the data of ${listed(hostsOf(elsewhere))} is in an external datastore, but the inventory no longer sets one`,
@@ -63,7 +71,8 @@ function whyDataWouldBeLost(view: ClusterView): RefusedCluster | undefined {
     );
   }
   const dropped = view.servers.find(
-    ({ seen, desired }) => seen?.data === 'etcd' && seen.pending === 'restart' && !desired.holdsEtcd,
+    ({ observed, desired }) =>
+      observed?.data === 'etcd' && observed.pending === 'restart' && !desired.holdsEtcd,
   );
   return (
     dropped &&
@@ -76,17 +85,17 @@ function whyDataWouldBeLost(view: ClusterView): RefusedCluster | undefined {
   );
 }
 
-function anyAway(nodes: readonly NodeView[]): boolean {
-  return nodes.some(({ seen }) => seen === undefined);
+function anyUnreachable(nodes: readonly NodeView[]): boolean {
+  return nodes.some(({ observed }) => observed === undefined);
 }
 
 /** The last server cannot become an agent, and no cluster is bootstrapped while an unreachable host may have one. */
-function whyNotBegun(view: ClusterView): RefusedCluster | undefined {
-  const steppingDown = view.agents.filter(isToStepDown);
-  if (steppingDown.length > 0 && (!hasBegun(view) || view.servers.length === 0)) {
+function whyNotBootstrap(view: ClusterView): RefusedCluster | undefined {
+  const demoted = view.agents.filter(needsDemotion);
+  if (demoted.length > 0 && (!hasBegun(view) || view.servers.length === 0)) {
     return refused(
       'LAST_SERVER',
-      `the cluster's data is on ${listed(hostsOf(steppingDown))}, which the inventory lists under agents, and no other reachable server has joined`,
+      `the cluster's data is on ${listed(hostsOf(demoted))}, which the inventory lists under agents, and no other reachable server has joined`,
       'Keep them as servers, run fleet up so that the new servers join, then change them to agents.',
     );
   }
@@ -101,17 +110,17 @@ function whyNotBegun(view: ClusterView): RefusedCluster | undefined {
   if (view.policy.forceBootstrap) return undefined;
   // An external database has only one cluster, but an unreachable server may run it with a different version.
   const isShared = view.desired.datastore === 'external';
-  const away = [...view.servers, ...view.agents.filter(({ inLimit }) => inLimit)].filter(
-    ({ seen }) => seen === undefined,
+  const unreachable = [...view.servers, ...view.agents.filter(({ inLimit }) => inLimit)].filter(
+    ({ observed }) => observed === undefined,
   );
-  if (away.length === 0) return isShared ? undefined : whyAgentsWouldBeLost(view);
+  if (unreachable.length === 0) return isShared ? undefined : whyAgentsWouldBeLost(view);
   return refused(
     'CLUSTER_MAY_BE_AWAY',
     isShared
-      ? `no reachable host has a cluster, but ${listed(hostsOf(away))} may run one on this database, with a different k3s version`
-      : `no reachable host has a cluster, but ${listed(hostsOf(away))} may have one: bootstrapping could create a second cluster`,
+      ? `no reachable host has a cluster, but ${listed(hostsOf(unreachable))} may run one on this database, with a different k3s version`
+      : `no reachable host has a cluster, but ${listed(hostsOf(unreachable))} may have one: bootstrapping could create a second cluster`,
     'Bring them back, or remove them from the inventory. If none of them was ever a server of this cluster, use --force-bootstrap.',
-    away[0]?.host,
+    unreachable[0]?.host,
   );
 }
 
@@ -129,7 +138,7 @@ function whyAgentsWouldBeLost({ joinedAgents, servers }: ClusterView): RefusedCl
 /** Refuses up front if the membership step of a server would refuse later. */
 function whyNotMember(view: ClusterView): RefusedCluster | undefined {
   for (const server of view.servers) {
-    if (!server.workable || (server.seen?.pending === 'nothing' && hasJoined(view, server))) continue;
+    if (!server.workable || (server.observed?.pending === 'nothing' && hasJoined(view, server))) continue;
     const membership = membershipIn(view, server);
     if (membership.kind === 'refused')
       return refused(membership.code, membership.because, membership.fix, server.host);

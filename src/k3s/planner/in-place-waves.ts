@@ -1,7 +1,14 @@
 import { agentWaves } from './agent-waves.ts';
 import type { ClusterWave, Gate, RefusedCluster } from './cluster-plan.ts';
-import { type ClusterView, hostsOf, inTurn, isStopped, isWell, type NodeView } from './cluster-view.ts';
-import { Course } from './course.ts';
+import {
+  type ClusterView,
+  hostsOf,
+  inRolloutOrder,
+  isHealthy,
+  isStopped,
+  type NodeView,
+} from './cluster-view.ts';
+import { WaveBuilder } from './course.ts';
 import { whyNotRestart } from './may-server-stop.ts';
 import { isRefused, mayPass } from './refusal.ts';
 import { quorumAtRisk } from './server-refusals.ts';
@@ -12,15 +19,15 @@ import { disruptionOf, reasonOf } from './server-waves.ts';
  * where `fleet up` is refused, because halfway through them the servers differ in their CA or data.
  */
 export function inPlaceWaves(view: ClusterView): readonly ClusterWave[] | RefusedCluster {
-  const course = new Course(view);
-  const refusal = restartServers(view, course);
+  const builder = new WaveBuilder(view);
+  const refusal = restartServers(view, builder);
   if (refusal !== undefined) return refusal;
   const agents = agentWaves(view, new Set());
   if (isRefused(agents)) return agents;
   // Steps may refuse on a host without k3s, which ends the run.
   const withoutK3s = agents.filter(({ kind }) => kind === 'join');
   const waves = [
-    ...course.waves,
+    ...builder.waves,
     ...agents.filter((wave) => !withoutK3s.includes(wave)),
     ...withoutK3s.map((wave): ClusterWave => ({ ...wave, kind: 'restart', because: 'k3s is not installed' })),
   ];
@@ -29,38 +36,40 @@ export function inPlaceWaves(view: ClusterView): readonly ClusterWave[] | Refuse
 }
 
 /** Unhealthy servers come first, so that they vote again before a healthy one stops. */
-function restartServers(view: ClusterView, course: Course): RefusedCluster | undefined {
+function restartServers(view: ClusterView, builder: WaveBuilder): RefusedCluster | undefined {
   const pending = view.servers.filter(
     (one) =>
       one.workable &&
-      (one.seen?.pending === 'restart' || (one.seen?.pending === 'live' && !isWell(view, one))),
+      (one.observed?.pending === 'restart' || (one.observed?.pending === 'live' && !isHealthy(view, one))),
   );
-  const stopped = pending.filter((one) => isStopped(one) && one.seen?.data === 'etcd');
+  const stopped = pending.filter((one) => isStopped(one) && one.observed?.data === 'etcd');
   const together = view.nodes === undefined ? stopped : [];
   if (together.length > 0)
-    course.up(
+    builder.up(
       'start',
       together,
       'an etcd member is not ready without a quorum',
       'none: the API is already down',
     );
   const rank = (one: NodeView): number =>
-    one.seen?.installedRole === undefined ? 2 : Number(isWell(view, one));
-  for (const one of inTurn(view, pending, rank)) {
+    one.observed?.installedRole === undefined ? 2 : Number(isHealthy(view, one));
+  for (const one of inRolloutOrder(view, pending, rank)) {
     if (together.includes(one)) continue;
     // Without an API there is no quorum to lose, and a restart may be the repair.
-    const stops = view.nodes !== undefined && one.seen?.pending === 'restart' && !isStopped(one);
-    const reason = stops ? whyNotRestart(course.members, one.desired.nodeName) : undefined;
+    const stops = view.nodes !== undefined && one.observed?.pending === 'restart' && !isStopped(one);
+    const reason = stops ? whyNotRestart(builder.members, one.desired.nodeName) : undefined;
     if (reason !== undefined) return mayPass(quorumAtRisk(one, reason));
-    course.up('restart', [one], reasonOf(one).because, disruptionOf(course, one));
+    builder.up('restart', [one], reasonOf(one).because, disruptionOf(builder, one));
   }
   return undefined;
 }
 
 /** A node must be as healthy after its wave as before. A play that repairs a node waits for that itself. */
 function gateForHealthy(view: ClusterView): (gate: Gate) => readonly Gate[] {
-  const servers = view.servers.filter((one) => isWell(view, one));
-  const agents = view.agents.filter(({ node, seen }) => node?.ready === true && seen?.service === 'active');
+  const servers = view.servers.filter((one) => isHealthy(view, one));
+  const agents = view.agents.filter(
+    ({ node, observed }) => node?.ready === true && observed?.service === 'active',
+  );
   const healthy = new Set(hostsOf([...servers, ...agents]));
   const voters = new Set(hostsOf(servers.filter(({ node }) => node?.etcdVoter === true)));
   return (gate) => {

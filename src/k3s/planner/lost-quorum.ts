@@ -7,8 +7,8 @@ import {
   hasJoined,
   hostsOf,
   isStopped,
-  isToStepDown,
   type NodeView,
+  needsDemotion,
 } from './cluster-view.ts';
 import type { Members } from './may-server-stop.ts';
 import { mayPass, refused } from './refusal.ts';
@@ -17,10 +17,10 @@ import { mayPass, refused } from './refusal.ts';
  * The servers to start if no API answers, or why that would not help. Running servers are not restarted, unless there is only one
  * member: two of three may still hold the quorum behind a slow API.
  */
-export function whyNotStart(view: ClusterView, members: Members): readonly NodeView[] | RefusedCluster {
+export function serversToStart(view: ClusterView, members: Members): readonly NodeView[] | RefusedCluster {
   const joined = view.servers.filter((one) => hasJoined(view, one));
   const starters = joined.filter(
-    (one) => one.workable && (isStopped(one) || one.seen?.pending !== 'restart' || members.size < 2),
+    (one) => one.workable && (isStopped(one) || one.observed?.pending !== 'restart' || members.size < 2),
   );
   const outside = joined.filter((one) => isStopped(one) && !one.workable);
   if (outside.length > 0 && !starters.some(isStopped)) {
@@ -31,49 +31,49 @@ export function whyNotStart(view: ClusterView, members: Members): readonly NodeV
       outside[0]?.host,
     );
   }
-  return whyNotEnough(view, joined) ?? (starters.length > 0 ? starters : silent(joined));
+  return whyNotEnough(view, joined) ?? (starters.length > 0 ? starters : apiUnavailable(joined));
 }
 
 function whyNotEnough(view: ClusterView, joined: readonly NodeView[]): RefusedCluster | undefined {
   if (view.desired.datastore !== 'etcd') return undefined;
-  const holders = joined.filter(({ seen }) => seen?.data === 'etcd');
-  const steppingDown = view.agents.filter((one) => isToStepDown(one) && one.seen?.data === 'etcd');
-  const running = steppingDown.filter((one) => !isStopped(one));
-  const known = holders.length + steppingDown.length;
-  if (holders.length + running.length < quorumOf(known)) {
+  const withData = joined.filter(({ observed }) => observed?.data === 'etcd');
+  const demoted = view.agents.filter((one) => needsDemotion(one) && one.observed?.data === 'etcd');
+  const running = demoted.filter((one) => !isStopped(one));
+  const known = withData.length + demoted.length;
+  if (withData.length + running.length < quorumOf(known)) {
     return refused(
       'QUORUM_LOST',
-      `etcd has no quorum without ${listed(hostsOf(steppingDown.filter(isStopped)))}, which the inventory lists under agents`,
+      `etcd has no quorum without ${listed(hostsOf(demoted.filter(isStopped)))}, which the inventory lists under agents`,
       'Keep it as a server until the cluster is running again, then change it to an agent.',
-      steppingDown[0]?.host,
+      demoted[0]?.host,
     );
   }
   // Whether the quorum is lost is only known once all stopped members were started.
-  if (holders.some(isStopped)) return undefined;
+  if (withData.some(isStopped)) return undefined;
   const missing = view.servers.filter(
-    (one) => one.desired.holdsEtcd && one.seen?.data !== 'etcd' && !wasNeverMember(one, holders),
+    (one) => one.desired.holdsEtcd && one.observed?.data !== 'etcd' && !wasNeverMember(one, withData),
   );
   if (known >= quorumOf(known + missing.length)) return undefined;
   const described = missing.map(
-    ({ host, seen }) => `${host} ${seen === undefined ? 'does not answer' : 'has no data'}`,
+    ({ host, observed }) => `${host} ${observed === undefined ? 'does not answer' : 'has no data'}`,
   );
   const lost = refused(
     'QUORUM_LOST',
-    `${listed(hostsOf(holders))} ${holders.length === 1 ? 'runs' : 'run'} without becoming ready, and ${described.join(', ')}: etcd seems to have lost its quorum`,
-    `Bring the missing members back with their data, or wait if the servers have only just started. If the data is gone for good, restore a snapshot (fleet snapshot ls): fleet snapshot restore NAME${missing.map(({ host, seen }) => (seen === undefined ? ` --gone ${host}` : '')).join('')}`,
+    `${listed(hostsOf(withData))} ${withData.length === 1 ? 'runs' : 'run'} without becoming ready, and ${described.join(', ')}: etcd seems to have lost its quorum`,
+    `Bring the missing members back with their data, or wait if the servers have only just started. If the data is gone for good, restore a snapshot (fleet snapshot ls): fleet snapshot restore NAME${missing.map(({ host, observed }) => (observed === undefined ? ` --gone ${host}` : '')).join('')}`,
   );
-  return missing.some(({ seen }) => seen === undefined) ? lost : mayPass(lost);
+  return missing.some(({ observed }) => observed === undefined) ? lost : mayPass(lost);
 }
 
 /** A first installation may have failed before this server joined. It then has no vote that the others could miss. */
-function wasNeverMember({ seen, desired }: NodeView, holders: readonly NodeView[]): boolean {
+function wasNeverMember({ observed, desired }: NodeView, withData: readonly NodeView[]): boolean {
   return (
-    seen !== undefined &&
-    holders.every(({ seen: holder }) => holder?.everVoted?.includes(desired.nodeName) === false)
+    observed !== undefined &&
+    withData.every(({ observed: holder }) => holder?.everVoted?.includes(desired.nodeName) === false)
   );
 }
 
-function silent(joined: readonly NodeView[]): RefusedCluster {
+function apiUnavailable(joined: readonly NodeView[]): RefusedCluster {
   return mayPass(
     refused(
       'API_SILENT',

@@ -13,7 +13,7 @@ import { type ClusterView, hasJoined, hostsOf, type NodeView, viewOf } from './c
 import { whyNotOneCluster } from './identity.ts';
 import { inPlaceWaves } from './in-place-waves.ts';
 import { isRefused, refused } from './refusal.ts';
-import { withHeld, withPauses } from './rollout-time.ts';
+import { withMaintenanceHold, withPauses } from './rollout-time.ts';
 import { noApi } from './server-refusals.ts';
 import { type ServerWaves, serverWaves } from './server-waves.ts';
 import { whyNotVersions } from './skew.ts';
@@ -33,14 +33,14 @@ export function planCluster(desired: DesiredCluster, observed: ObservedCluster, 
       ? (whyNotServersReached(view) ?? inPlaceWaves(view))
       : (whyNotInventory(view) ??
         whyNotReached(view, withoutUnreachable) ??
-        whyNotGoOn(view) ??
+        whyNotContinue(view) ??
         whyNotOneCluster(view) ??
         whyNotVersions(view) ??
         convergingWaves(view));
   if (isRefused(waves)) return waves;
   return {
     verdict: 'waves',
-    waves: withHeld(view, withPauses(view, [...waves, ...liveWave(view, workedOnIn(waves))])),
+    waves: withMaintenanceHold(view, withPauses(view, [...waves, ...liveWave(view, workedOnIn(waves))])),
     leftOut: leftOut(view),
     strangers: view.strangers.map(({ name }) => name),
   };
@@ -50,7 +50,7 @@ export function planCluster(desired: DesiredCluster, observed: ObservedCluster, 
 function convergingWaves(view: ClusterView): readonly ClusterWave[] | RefusedCluster {
   const servers = serverWaves(view);
   if (isRefused(servers)) return servers;
-  const agents = servers.isAllThatIsKnown ? [] : agentWavesAfter(view, servers);
+  const agents = servers.isPartial ? [] : agentWavesAfter(view, servers);
   if (isRefused(agents)) return agents;
   const restarting =
     view.policy.joinsTogether === true
@@ -116,23 +116,23 @@ function whyNotInventory(view: ClusterView): RefusedCluster | undefined {
 /** @param without the plan that leaves out the hosts that cannot be reached */
 function whyNotReached(view: ClusterView, without: () => ClusterPlan): RefusedCluster | undefined {
   if (view.policy.tolerateDown) return undefined;
-  const away = unreached(view);
-  if (away.length === 0) return undefined;
+  const unreachable = unreachableHosts(view);
+  if (unreachable.length === 0) return undefined;
   const others = without();
   if (isRefused(others) && others.code === 'QUORUM_LOST') return { ...others, mayPass: undefined };
-  const isOne = away.length === 1;
+  const isOne = unreachable.length === 1;
   // The host may also be locked by another run; its own error reports that.
   return refused(
     'UNREACHABLE',
-    `${listed(hostsOf(away))} ${isOne ? 'is' : 'are'} unavailable in this run, and fleet does not change the cluster without ${isOne ? 'it' : 'them'}`,
+    `${listed(hostsOf(unreachable))} ${isOne ? 'is' : 'are'} unavailable in this run, and fleet does not change the cluster without ${isOne ? 'it' : 'them'}`,
     `Fix the ${isOne ? 'error reported for that host' : 'errors reported for those hosts'}${isRefused(others) ? '.' : `, or continue without ${isOne ? 'it' : 'them'}: fleet up and fleet reboot take --tolerate-down.`}`,
-    away[0]?.host,
+    unreachable[0]?.host,
   );
 }
 
 /** An unreachable agent fails by itself, and counts against `max_unavailable`. */
 function whyNotServersReached(view: ClusterView): RefusedCluster | undefined {
-  const servers = hostsOf(unreached(view).filter(({ desired }) => desired.role === 'server'));
+  const servers = hostsOf(unreachableHosts(view).filter(({ desired }) => desired.role === 'server'));
   if (servers.length === 0 || view.policy.tolerateDown) return undefined;
   return refused(
     'UNREACHABLE',
@@ -142,12 +142,12 @@ function whyNotServersReached(view: ClusterView): RefusedCluster | undefined {
   );
 }
 
-function unreached(view: ClusterView): readonly NodeView[] {
-  return all(view).filter(({ seen, inLimit }) => inLimit && seen === undefined);
+function unreachableHosts(view: ClusterView): readonly NodeView[] {
+  return all(view).filter(({ observed, inLimit }) => inLimit && observed === undefined);
 }
 
 /** A failed server ends the run, because the same would fail on the next one. */
-function whyNotGoOn(view: ClusterView): RefusedCluster | undefined {
+function whyNotContinue(view: ClusterView): RefusedCluster | undefined {
   const failed = view.servers.find(({ host }) => view.policy.failed?.includes(host));
   return (
     failed &&
@@ -181,7 +181,7 @@ function uncordonWave(view: ClusterView, busy: ReadonlySet<string>): readonly Cl
 /** Changes without a restart come last, because they need a working API. */
 function liveWave(view: ClusterView, busy: ReadonlySet<string>): readonly ClusterWave[] {
   const live = all(view).filter(
-    (one) => one.workable && one.seen?.pending === 'live' && !busy.has(one.host) && isThere(view, one),
+    (one) => one.workable && one.observed?.pending === 'live' && !busy.has(one.host) && isJoined(view, one),
   );
   if (live.length === 0) return [];
   const ready = live.filter(({ node }) => node?.ready === true);
@@ -196,14 +196,14 @@ function liveWave(view: ClusterView, busy: ReadonlySet<string>): readonly Cluste
   ];
 }
 
-function isThere(view: ClusterView, one: NodeView): boolean {
+function isJoined(view: ClusterView, one: NodeView): boolean {
   return one.desired.role === 'agent' || hasJoined(view, one);
 }
 
 function leftOut(view: ClusterView): ClusterWaves['leftOut'] {
   const failed = all(view).filter(({ host }) => view.policy.failed?.includes(host));
   return [
-    ...unreached(view).map(({ host }) => ({ host, because: 'it is unreachable' })),
+    ...unreachableHosts(view).map(({ host }) => ({ host, because: 'it is unreachable' })),
     ...failed.map(({ host }) => ({ host, because: 'work on it failed earlier in this run' })),
   ];
 }

@@ -1,20 +1,20 @@
 import { compareVersions } from '../rules/version.ts';
 import type { RefusedCluster } from './cluster-plan.ts';
-import { type ClusterView, inTurn, isToStepDown, type NodeView } from './cluster-view.ts';
-import type { Course } from './course.ts';
+import { type ClusterView, inRolloutOrder, type NodeView, needsDemotion } from './cluster-view.ts';
+import type { WaveBuilder } from './course.ts';
 import { whyNotRemoveMember } from './may-server-stop.ts';
 import { noApi, quorumAtRisk, whyNotJoin } from './server-refusals.ts';
 import { lowestServerNow } from './skew.ts';
 
 /** Agents that become servers. They come before servers that become agents, so that the quorum grows before it shrinks. */
-export function promote(view: ClusterView, course: Course): RefusedCluster | undefined {
+export function promote(view: ClusterView, builder: WaveBuilder): RefusedCluster | undefined {
   const agents = view.servers.filter(
-    (one) => one.workable && one.seen?.installedRole === 'agent' && !course.apis.has(one.host),
+    (one) => one.workable && one.observed?.installedRole === 'agent' && !builder.apis.has(one.host),
   );
-  for (const one of inTurn(view, agents, () => 0)) {
-    const hindrance = whyNotJoin(view, course, one);
-    if (hindrance !== undefined) return hindrance;
-    course.up(
+  for (const one of inRolloutOrder(view, agents, () => 0)) {
+    const refusal = whyNotJoin(view, builder, one);
+    if (refusal !== undefined) return refusal;
+    builder.up(
       'convert',
       [one],
       `${one.host} is an agent and becomes a server`,
@@ -28,23 +28,23 @@ export function promote(view: ClusterView, course: Course): RefusedCluster | und
  * Servers that become agents. Removing a dead member early makes the quorum safer, but its new version must not be newer than the
  * servers are then.
  */
-export function stepDown(
+export function demote(
   view: ClusterView,
-  course: Course,
+  builder: WaveBuilder,
   when: 'early' | 'late',
 ): RefusedCluster | undefined {
-  const done = new Set(course.waves.flatMap(({ hosts }) => hosts));
+  const done = new Set(builder.waves.flatMap(({ hosts }) => hosts));
   const servers = view.agents.filter(
-    (one) => one.workable && !done.has(one.host) && (isToStepDown(one) || isDeadMember(course, one)),
+    (one) => one.workable && !done.has(one.host) && (needsDemotion(one) || isDeadMember(builder, one)),
   );
   const turn = servers.filter(
-    (one) => when === 'late' || (isDeadMember(course, one) && isOldEnough(view, one)),
+    (one) => when === 'late' || (isDeadMember(builder, one) && isOldEnough(view, one)),
   );
   for (const one of oldestFirst(turn)) {
-    if (course.apis.size === 0) return noApi(one);
-    const hindrance = whyNotRemoveMember(course.members, one.desired.nodeName);
-    if (hindrance !== undefined) return quorumAtRisk(one, hindrance);
-    course.down(
+    if (builder.apis.size === 0) return noApi(one);
+    const refusal = whyNotRemoveMember(builder.members, one.desired.nodeName);
+    if (refusal !== undefined) return quorumAtRisk(one, refusal);
+    builder.down(
       one,
       `${one.host} is a server and becomes an agent: its etcd member is removed first`,
       `the pods on ${one.host} are evicted`,
@@ -62,8 +62,8 @@ function oldestFirst(servers: readonly NodeView[]): NodeView[] {
   });
 }
 
-function isDeadMember(course: Course, one: NodeView): boolean {
-  return course.members.get(one.desired.nodeName) === false;
+function isDeadMember(builder: WaveBuilder, one: NodeView): boolean {
+  return builder.members.get(one.desired.nodeName) === false;
 }
 
 function isOldEnough(view: ClusterView, one: NodeView): boolean {

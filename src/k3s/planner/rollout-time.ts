@@ -7,12 +7,15 @@ import type { ClusterView, NodeView } from './cluster-view.ts';
  * Outside the maintenance windows, marks the first disruptive wave as held. The planner runs before each wave, so a rollout that
  * outlasts its window stops after the current wave.
  */
-export function withHeld(view: ClusterView, waves: readonly ClusterWave[]): readonly ClusterWave[] {
+export function withMaintenanceHold(
+  view: ClusterView,
+  waves: readonly ClusterWave[],
+): readonly ClusterWave[] {
   const { maintenance } = view.policy;
   if (maintenance === undefined || maintenance.windows.length === 0) return waves;
   const { windows, now } = maintenance;
   const opening = openingAt(windows, now);
-  const wave = waves.find((one) => disturbs(view, one));
+  const wave = waves.find((one) => isDisruptive(view, one));
   if (opening === undefined || wave === undefined || opening.from <= now) return waves;
   const opens = sayInstant(opening.from, opening.zone);
   const held = {
@@ -29,7 +32,9 @@ export function withPauses(view: ClusterView, waves: readonly ClusterWave[]): re
   const servers = new Set(view.servers.map(({ host }) => host));
   const ofServers = ({ hosts }: ClusterWave): boolean => hosts.some((host) => servers.has(host));
   return waves.map((wave, index): ClusterWave => {
-    const next = disturbs(view, wave) ? waves.slice(index + 1).find((one) => disturbs(view, one)) : undefined;
+    const next = isDisruptive(view, wave)
+      ? waves.slice(index + 1).find((one) => isDisruptive(view, one))
+      : undefined;
     if (next === undefined) return wave;
     if (pauseAfter.includes('servers') && ofServers(wave) && !ofServers(next))
       return { ...wave, pause: 'servers' };
@@ -40,7 +45,7 @@ export function withPauses(view: ClusterView, waves: readonly ClusterWave[]): re
 }
 
 /** A version change is always disruptive; other waves only if they take down a Ready node. */
-function disturbs(view: ClusterView, wave: ClusterWave): boolean {
+function isDisruptive(view: ClusterView, wave: ClusterWave): boolean {
   switch (wave.kind) {
     case 'upgrade':
     case 'migrate':

@@ -1,17 +1,21 @@
 import type { RefusedCluster } from './cluster-plan.ts';
 import type { ClusterView, NodeView } from './cluster-view.ts';
-import type { Course } from './course.ts';
+import type { WaveBuilder } from './course.ts';
 import { refused } from './refusal.ts';
 
 /** Why no server can join now: etcd accepts one new member at a time. */
-export function whyNotJoin(view: ClusterView, course: Course, joiner: NodeView): RefusedCluster | undefined {
-  if (course.apis.size === 0) return noApi(joiner);
+export function whyNotJoin(
+  view: ClusterView,
+  builder: WaveBuilder,
+  joiner: NodeView,
+): RefusedCluster | undefined {
+  if (builder.apis.size === 0) return noApi(joiner);
   if (!joiner.desired.holdsEtcd) return undefined;
   const doubtful = view.nodes?.find(
     ({ name, etcdVoter }) =>
       etcdVoter === false &&
       name !== joiner.desired.nodeName &&
-      course.members.get(name) === false &&
+      builder.members.get(name) === false &&
       !view.servers.some((one) => one.desired.nodeName === name && one.workable),
   );
   if (doubtful === undefined) return undefined;

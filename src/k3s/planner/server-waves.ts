@@ -5,18 +5,18 @@ import {
   type ClusterView,
   hasJoined,
   hostsOf,
-  inTurn,
+  inRolloutOrder,
+  isHealthy,
   isStopped,
-  isToMigrate,
-  isWell,
   type NodeView,
+  needsMigration,
 } from './cluster-view.ts';
-import { Course } from './course.ts';
+import { WaveBuilder } from './course.ts';
 import { membershipIn } from './identity.ts';
-import { whyNotStart } from './lost-quorum.ts';
+import { serversToStart } from './lost-quorum.ts';
 import { restartInterruptsApi, whyNotRestart } from './may-server-stop.ts';
 import { isRefused, refused } from './refusal.ts';
-import { promote, stepDown } from './role-changes.ts';
+import { demote, promote } from './role-changes.ts';
 import { outOfLimit, quorumAtRisk, whyNotJoin } from './server-refusals.ts';
 
 /** The waves of the servers, and the predicted cluster state after them. */
@@ -25,7 +25,7 @@ export interface ServerWaves {
   /** Servers whose API will answer. A node needs one to join. */
   readonly apis: readonly string[];
   /** Later waves can only be planned once an API answers. */
-  readonly isAllThatIsKnown: boolean;
+  readonly isPartial: boolean;
 }
 
 /**
@@ -33,34 +33,34 @@ export interface ServerWaves {
  * the quorum.
  */
 export function serverWaves(view: ClusterView): ServerWaves | RefusedCluster {
-  const course = new Course(view);
-  const first = begin(view, course);
+  const builder = new WaveBuilder(view);
+  const first = begin(view, builder);
   if (first !== undefined) return first;
-  const begun = course.waves.length;
+  const begun = builder.waves.length;
   const refusal =
-    stepDown(view, course, 'early') ??
-    touch(view, course, (one) => isOnItsWayIn(view, one)) ??
-    join(view, course) ??
-    touch(view, course, () => true) ??
-    promote(view, course) ??
-    stepDown(view, course, 'late');
-  const outcome = { waves: course.waves, apis: [...course.apis], isAllThatIsKnown: false };
+    demote(view, builder, 'early') ??
+    restartPending(view, builder, (one) => mayBeLearner(view, one)) ??
+    join(view, builder) ??
+    restartPending(view, builder, () => true) ??
+    promote(view, builder) ??
+    demote(view, builder, 'late');
+  const outcome = { waves: builder.waves, apis: [...builder.apis], isPartial: false };
   if (refusal === undefined) return outcome;
   // Starting the servers may remove the reason for the refusal.
-  const isStart = view.nodes === undefined && course.waves[0]?.kind === 'start';
-  return isStart ? { ...outcome, waves: course.waves.slice(0, begun), isAllThatIsKnown: true } : refusal;
+  const isStart = view.nodes === undefined && builder.waves[0]?.kind === 'start';
+  return isStart ? { ...outcome, waves: builder.waves.slice(0, begun), isPartial: true } : refusal;
 }
 
 /** Bootstraps the cluster, or starts stopped servers. All other waves need a working API. */
-function begin(view: ClusterView, course: Course): RefusedCluster | undefined {
-  const holders = view.servers.filter(({ seen }) => (seen?.data ?? 'none') !== 'none');
-  if (holders.length === 0) return bootstrap(view, course);
-  const migrating = view.servers.find((server) => isToMigrate(view, server));
-  if (migrating !== undefined) return migrate(view, course, migrating);
+function begin(view: ClusterView, builder: WaveBuilder): RefusedCluster | undefined {
+  const withData = view.servers.filter(({ observed }) => (observed?.data ?? 'none') !== 'none');
+  if (withData.length === 0) return bootstrap(view, builder);
+  const migrating = view.servers.find((server) => needsMigration(view, server));
+  if (migrating !== undefined) return migrate(view, builder, migrating);
   if (view.nodes === undefined) {
-    const starters = whyNotStart(view, course.members);
+    const starters = serversToStart(view, builder.members);
     if (isRefused(starters)) return starters;
-    course.up(
+    builder.up(
       'start',
       starters,
       `no API answers: ${starters.length === 1 ? `${starters[0]?.host} is` : `${listed(hostsOf(starters))} are`} started${starters.length === 1 ? '' : ' together'} and awaited`,
@@ -68,15 +68,15 @@ function begin(view: ClusterView, course: Course): RefusedCluster | undefined {
       view.servers.filter((one) => starters.includes(one) || (hasJoined(view, one) && !isStopped(one))),
     );
     for (const one of view.agents) {
-      if (one.seen?.data === 'etcd' && !isStopped(one)) course.votesAgain(one);
+      if (one.observed?.data === 'etcd' && !isStopped(one)) builder.votesAgain(one);
     }
     return undefined;
   }
-  const idle = view.servers.filter((one) => one.workable && hasJoined(view, one) && !isWell(view, one));
-  const starters = idle.filter((one) => isStopped(one) || one.seen?.pending !== 'restart');
+  const idle = view.servers.filter((one) => one.workable && hasJoined(view, one) && !isHealthy(view, one));
+  const starters = idle.filter((one) => isStopped(one) || one.observed?.pending !== 'restart');
   if (starters.length === 0) return undefined;
   const stopped = starters.filter(isStopped);
-  course.up(
+  builder.up(
     'start',
     starters,
     stopped.length === 0
@@ -87,7 +87,7 @@ function begin(view: ClusterView, course: Course): RefusedCluster | undefined {
   return undefined;
 }
 
-function bootstrap(view: ClusterView, course: Course): RefusedCluster | undefined {
+function bootstrap(view: ClusterView, builder: WaveBuilder): RefusedCluster | undefined {
   const isShared = view.desired.datastore === 'external';
   const first = isShared
     ? (view.servers.find(({ workable }) => workable) ?? view.servers[0])
@@ -110,7 +110,7 @@ function bootstrap(view: ClusterView, course: Course): RefusedCluster | undefine
       first.host,
     );
   }
-  course.up(
+  builder.up(
     'bootstrap',
     [first],
     isShared
@@ -121,7 +121,7 @@ function bootstrap(view: ClusterView, course: Course): RefusedCluster | undefine
   return undefined;
 }
 
-function migrate(view: ClusterView, course: Course, server: NodeView): RefusedCluster | undefined {
+function migrate(view: ClusterView, builder: WaveBuilder, server: NodeView): RefusedCluster | undefined {
   if (!server.workable) {
     const grows = view.servers.some((one) => one.workable && one !== server);
     return grows
@@ -131,36 +131,36 @@ function migrate(view: ClusterView, course: Course, server: NodeView): RefusedCl
         )
       : undefined;
   }
-  course.up(
+  builder.up(
     'migrate',
     [server],
     `its SQLite data becomes etcd's first member`,
-    `${apiAway} while ${server.host} restarts`,
+    `${apiDownPrefix} while ${server.host} restarts`,
   );
   return undefined;
 }
 
 /** One server at a time, because etcd accepts one learner at a time. With `joinsTogether`, k3s serializes the joins itself. */
-function join(view: ClusterView, course: Course): RefusedCluster | undefined {
+function join(view: ClusterView, builder: WaveBuilder): RefusedCluster | undefined {
   const joiners = view.servers.filter(
     (one) =>
       one.workable &&
       !hasJoined(view, one) &&
-      one.seen?.installedRole !== 'agent' &&
-      !course.apis.has(one.host),
+      one.observed?.installedRole !== 'agent' &&
+      !builder.apis.has(one.host),
   );
   // Wiped servers come first: joining removes their dead members, which makes the quorum safer.
-  const isReplaced = (one: NodeView): boolean => course.members.get(one.desired.nodeName) === false;
-  const ordered = inTurn(view, joiners, (one) => (isReplaced(one) ? 0 : 1));
+  const isReplaced = (one: NodeView): boolean => builder.members.get(one.desired.nodeName) === false;
+  const ordered = inRolloutOrder(view, joiners, (one) => (isReplaced(one) ? 0 : 1));
   if (view.policy.joinsTogether === true && ordered.length > 1 && ordered.every(isNew))
-    return joinTogether(view, course, ordered);
+    return joinTogether(view, builder, ordered);
   for (const one of ordered) {
-    const hindrance = whyNotJoin(view, course, one);
-    if (hindrance !== undefined) return hindrance;
-    course.up(
+    const refusal = whyNotJoin(view, builder, one);
+    if (refusal !== undefined) return refusal;
+    builder.up(
       'join',
       [one],
-      one.seen?.hasLeft === true
+      one.observed?.hasLeft === true
         ? `the Node of ${one.host} was deleted, and with it its etcd member: it joins again`
         : isReplaced(one)
           ? `${one.host} was reinstalled: it joins again, and its old member is removed`
@@ -171,58 +171,60 @@ function join(view: ClusterView, course: Course): RefusedCluster | undefined {
   return undefined;
 }
 
-function isNew({ seen, node }: NodeView): boolean {
-  return seen?.installedRole === undefined && node === undefined;
+function isNew({ observed, node }: NodeView): boolean {
+  return observed?.installedRole === undefined && node === undefined;
 }
 
 function joinTogether(
   view: ClusterView,
-  course: Course,
+  builder: WaveBuilder,
   servers: readonly NodeView[],
 ): RefusedCluster | undefined {
-  const hindrance = servers.map((one) => whyNotJoin(view, course, one)).find((one) => one !== undefined);
-  if (hindrance === undefined) course.up('join', servers, `${listed(hostsOf(servers))} are new`, 'none');
-  return hindrance;
+  const refusal = servers.map((one) => whyNotJoin(view, builder, one)).find((one) => one !== undefined);
+  if (refusal === undefined) builder.up('join', servers, `${listed(hostsOf(servers))} are new`, 'none');
+  return refusal;
 }
 
 /** Restarts and upgrades: unhealthy servers first, then those that an interrupted run had started on. */
-function touch(
+function restartPending(
   view: ClusterView,
-  course: Course,
-  isMeant: (one: NodeView) => boolean,
+  builder: WaveBuilder,
+  isSelected: (one: NodeView) => boolean,
 ): RefusedCluster | undefined {
-  const done = new Set(course.waves.flatMap(({ hosts }) => hosts));
+  const done = new Set(builder.waves.flatMap(({ hosts }) => hosts));
   const pending = view.servers.filter(
     (one) =>
       one.workable &&
-      one.seen?.pending === 'restart' &&
+      one.observed?.pending === 'restart' &&
       hasJoined(view, one) &&
       !done.has(one.host) &&
-      isMeant(one),
+      isSelected(one),
   );
-  const ordered = inTurn(view, pending, (one) => (isWell(view, one) ? (isBegun(one) ? 1 : 2) : 0));
+  const ordered = inRolloutOrder(view, pending, (one) =>
+    isHealthy(view, one) ? (isInterrupted(one) ? 1 : 2) : 0,
+  );
   for (const one of ordered) {
-    const hindrance = whyNotRestart(course.members, one.desired.nodeName);
-    if (hindrance !== undefined) return quorumAtRisk(one, hindrance);
+    const refusal = whyNotRestart(builder.members, one.desired.nodeName);
+    if (refusal !== undefined) return quorumAtRisk(one, refusal);
     const { kind, because } = reasonOf(one);
-    const isForgotten = view.nodes !== undefined && one.node === undefined && kind === 'restart';
-    course.up(
+    const isNodeDeleted = view.nodes !== undefined && one.node === undefined && kind === 'restart';
+    builder.up(
       kind,
       [one],
-      isForgotten ? 'its Node is gone from the cluster, and k3s registers only when it starts' : because,
-      disruptionOf(course, one),
+      isNodeDeleted ? 'its Node is gone from the cluster, and k3s registers only when it starts' : because,
+      disruptionOf(builder, one),
     );
   }
   return undefined;
 }
 
 /** The member may still be a learner. etcd accepts no other until it votes. */
-function isOnItsWayIn(view: ClusterView, one: NodeView): boolean {
-  return one.seen?.data === 'etcd' && one.node?.etcdVoter !== true && !isWell(view, one);
+function mayBeLearner(view: ClusterView, one: NodeView): boolean {
+  return one.observed?.data === 'etcd' && one.node?.etcdVoter !== true && !isHealthy(view, one);
 }
 
-function isBegun({ node, seen, target }: NodeView): boolean {
-  return node?.cordonedByFleet === true || (target !== undefined && seen?.lastVersion === target.text);
+function isInterrupted({ node, observed, target }: NodeView): boolean {
+  return node?.cordonedByFleet === true || (target !== undefined && observed?.lastVersion === target.text);
 }
 
 /** Why a node is restarted. */
@@ -238,12 +240,12 @@ export function reasonOf(one: NodeView): { kind: 'upgrade' | 'restart'; because:
 }
 
 /** Prefix of the `disruption` of a wave during which no API server is available. */
-export const apiAway = 'the API is away';
+export const apiDownPrefix = 'the API is away';
 
-export function disruptionOf(course: Course, one: NodeView): string {
-  const others = [...course.apis].filter((host) => host !== one.host);
-  const members = course.members.has(one.desired.nodeName) ? course.members.size : 0;
+export function disruptionOf(builder: WaveBuilder, one: NodeView): string {
+  const others = [...builder.apis].filter((host) => host !== one.host);
+  const members = builder.members.has(one.desired.nodeName) ? builder.members.size : 0;
   if (restartInterruptsApi(others.length, members))
-    return `${apiAway} for some seconds${members === 2 ? ': a two-member etcd cluster needs both for its quorum' : ''}`;
+    return `${apiDownPrefix} for some seconds${members === 2 ? ': a two-member etcd cluster needs both for its quorum' : ''}`;
   return `the API of ${one.host} is away for some seconds; ${listed(others)} ${others.length === 1 ? 'serves' : 'serve'}`;
 }

@@ -1,7 +1,7 @@
 import { isTooOldToBegin, supportedReleases } from '../rules/supported-releases.ts';
 import { compareVersions, type K3sVersion, parseVersion, whyNotUpgrade } from '../rules/version.ts';
 import type { RefusedCluster } from './cluster-plan.ts';
-import { type ClusterView, hasBegun, isToStepDown, type NodeView } from './cluster-view.ts';
+import { type ClusterView, hasBegun, type NodeView, needsDemotion } from './cluster-view.ts';
 import { refused } from './refusal.ts';
 
 /** A current server, regardless of its role in the inventory. */
@@ -15,11 +15,11 @@ const kubeletLag = 3;
 
 /** Why the desired versions cannot run together with those that are running. */
 export function whyNotVersions(view: ClusterView): RefusedCluster | undefined {
-  return whyNotBeginWith(view) ?? whyNotServers(view) ?? whyNotAgents(view);
+  return whyNotBootstrapWith(view) ?? whyNotServers(view) ?? whyNotAgents(view);
 }
 
 /** Only for a new cluster: an upgrade of a running one may pass through old versions. */
-function whyNotBeginWith(view: ClusterView): RefusedCluster | undefined {
+function whyNotBootstrapWith(view: ClusterView): RefusedCluster | undefined {
   if (hasBegun(view)) return undefined;
   const { oldest, newest } = supportedReleases;
   for (const { host, target } of [...view.servers, ...view.agents]) {
@@ -50,11 +50,11 @@ function whyNotServers(view: ClusterView): RefusedCluster | undefined {
         unknown.host,
       );
     }
-    const hindrance = own && whyNotUpgrade(own, target);
-    if (hindrance) return refused(codeOf(own, target), hindrance.because, hindrance.fix, server.host);
+    const refusal = own && whyNotUpgrade(own, target);
+    if (refusal) return refused(codeOf(own, target), refusal.because, refusal.fix, server.host);
     for (const other of running) {
       if (other.name === server.host) continue;
-      const gap = whyNotBeside(other, server, target, own === undefined);
+      const gap = whySkewTooLarge(other, server, target, own === undefined);
       if (gap !== undefined) return gap;
     }
   }
@@ -64,26 +64,28 @@ function whyNotServers(view: ClusterView): RefusedCluster | undefined {
 /** An unreachable host that may be a server of unknown version. An agent in the inventory may have been a server until now. */
 function ofUnknownVersion({ nodes, servers, agents }: ClusterView): NodeView | undefined {
   if (nodes !== undefined) return undefined;
-  return [...servers, ...agents.filter(({ inLimit }) => inLimit)].find(({ seen }) => seen === undefined);
+  return [...servers, ...agents.filter(({ inLimit }) => inLimit)].find(
+    ({ observed }) => observed === undefined,
+  );
 }
 
 /** Two API servers may be one minor version apart, and a new one must not be older than the one that wrote the data. */
-function whyNotBeside(
+function whySkewTooLarge(
   other: Running,
   server: NodeView,
   target: K3sVersion,
   joins: boolean,
 ): RefusedCluster | undefined {
-  const hindrance = whyNotUpgrade(other.version, target);
-  if (hindrance === undefined) return undefined;
-  const isBack = target.minor <= other.version.minor;
-  if (isBack && !joins) return undefined;
+  const refusal = whyNotUpgrade(other.version, target);
+  if (refusal === undefined) return undefined;
+  const isDowngrade = target.minor <= other.version.minor;
+  if (isDowngrade && !joins) return undefined;
   return refused(
-    isBack ? 'MINOR_DOWNGRADE' : 'MINOR_SKIPPED',
-    isBack
+    isDowngrade ? 'MINOR_DOWNGRADE' : 'MINOR_SKIPPED',
+    isDowngrade
       ? `${other.name} runs ${other.version.text}, and ${server.host} would join it with the older ${target.text}`
       : `${server.host} would run ${target.text} while ${other.name} runs ${other.version.text}: servers may be at most one minor version apart`,
-    isBack
+    isDowngrade
       ? `Give ${server.host} the version of the others.`
       : `Upgrade ${other.name} to v${target.major}.${target.minor - 1} first, or remove it from the cluster.`,
     server.host,
@@ -98,7 +100,8 @@ function whyNotAgents(view: ClusterView): RefusedCluster | undefined {
   const lowest = lowestOf(serversAfter(view));
   const highest = highestRaised(view);
   for (const agent of view.agents) {
-    const because = whyNotNewer(agent, lowest, view) ?? whyNotBack(agent) ?? whyNotLeftBehind(agent, highest);
+    const because =
+      whyNotNewer(agent, lowest, view) ?? whyNotDowngrade(agent) ?? whyNotLeftBehind(agent, highest);
     if (because !== undefined) return because;
   }
   return undefined;
@@ -111,12 +114,12 @@ function whyNotNewer(
   view: ClusterView,
 ): RefusedCluster | undefined {
   const { target, version } = agent;
-  const starts = changesVersion(agent) || (agent.workable && agent.seen?.installedRole !== 'agent');
+  const starts = changesVersion(agent) || (agent.workable && agent.observed?.installedRole !== 'agent');
   if (!starts || target === undefined) return undefined;
   // The oldest becomes an agent first.
   const isLater = (other: Running) => version === undefined || compareVersions(other.version, version) >= 0;
-  const others = isToStepDown(agent)
-    ? steppingDown(view).filter((other) => other.name !== agent.host && isLater(other))
+  const others = needsDemotion(agent)
+    ? demoted(view).filter((other) => other.name !== agent.host && isLater(other))
     : [];
   const oldest = lowestOf([...(lowest === undefined ? [] : [lowest]), ...others]);
   if (oldest === undefined || compareVersions(target, oldest.version) <= 0) return undefined;
@@ -128,9 +131,9 @@ function whyNotNewer(
   );
 }
 
-function whyNotBack(agent: NodeView): RefusedCluster | undefined {
+function whyNotDowngrade(agent: NodeView): RefusedCluster | undefined {
   const { target, version } = agent;
-  if (!changesVersion(agent) || isToStepDown(agent) || target === undefined || version === undefined)
+  if (!changesVersion(agent) || needsDemotion(agent) || target === undefined || version === undefined)
     return undefined;
   if (agent.node === undefined || target.minor >= version.minor) return undefined;
   return refused(
@@ -143,7 +146,7 @@ function whyNotBack(agent: NodeView): RefusedCluster | undefined {
 
 function whyNotLeftBehind(agent: NodeView, highest: Running | undefined): RefusedCluster | undefined {
   const { version } = agent;
-  const isHere = agent.seen !== undefined && agent.node !== undefined && !isToStepDown(agent);
+  const isHere = agent.observed !== undefined && agent.node !== undefined && !needsDemotion(agent);
   if (!isHere || version === undefined || highest === undefined) return undefined;
   if (highest.version.minor - version.minor <= kubeletLag) return undefined;
   return refused(
@@ -168,7 +171,7 @@ export function lowestServerNow(view: ClusterView, except: NodeView): K3sVersion
 /** The servers after their waves, before any agent changes. */
 function serversAfter(view: ClusterView): readonly Running[] {
   const gone = new Set(
-    view.agents.filter((one) => isToStepDown(one) && one.workable).map(({ host }) => host),
+    view.agents.filter((one) => needsDemotion(one) && one.workable).map(({ host }) => host),
   );
   const targets = view.servers.flatMap(({ host, target, workable }) =>
     workable && target !== undefined ? [{ name: host, version: target }] : [],
@@ -177,8 +180,8 @@ function serversAfter(view: ClusterView): readonly Running[] {
   return [...targets, ...runningServers(view).filter(({ name }) => !changed.has(name) && !gone.has(name))];
 }
 
-function steppingDown(view: ClusterView): readonly Running[] {
-  const hosts = new Set(view.agents.filter(isToStepDown).map(({ host }) => host));
+function demoted(view: ClusterView): readonly Running[] {
+  const hosts = new Set(view.agents.filter(needsDemotion).map(({ host }) => host));
   return runningServers(view).filter(({ name }) => hosts.has(name));
 }
 
@@ -208,7 +211,7 @@ function runningServers(view: ClusterView): readonly Running[] {
 
 /** For an unreachable host, its Node object decides. */
 function isServerNow(one: NodeView): boolean {
-  const { seen, node } = one;
-  if (seen === undefined) return node?.role === 'server';
-  return seen.data !== 'none' || isToStepDown(one);
+  const { observed, node } = one;
+  if (observed === undefined) return node?.role === 'server';
+  return observed.data !== 'none' || needsDemotion(one);
 }

@@ -65,7 +65,7 @@ class ClusterWaveSource implements WaveSource {
   constructor(
     private readonly fleet: Fleet,
     private readonly cluster: Cluster,
-    private readonly wish: ClusterRequest,
+    private readonly options: ClusterRequest,
   ) {}
 
   look(play: Play) {
@@ -94,10 +94,10 @@ class ClusterWaveSource implements WaveSource {
     if (plan.verdict === 'refused') {
       return { verdict: 'stop', failed: out, error: refusal(plan), mayPass: plan.mayPass === true };
     }
-    const { laterVersions } = this.wish;
+    const { laterVersions } = this.options;
     const known = { desired, hosts, reboots: !hasStep(outlook.play, 'k3s_service'), work, laterVersions };
     // No wave needs the reports of etcd's leader, which take up to 15 s each. They are awaited once, so that kubectl shows them afterwards.
-    const last = this.wish.joinsTogether === true ? undefined : plan.waves.at(-1);
+    const last = this.options.joinsTogether === true ? undefined : plan.waves.at(-1);
     const voting = last?.gates.flatMap((gate) => (gate.kind === 'voter' ? gate.hosts : [])) ?? [];
     const waves = plan.waves.map((wave) => ({
       ...this.#wave(wave, wave === last ? [...observed.unreported, ...voting] : []),
@@ -174,7 +174,7 @@ class ClusterWaveSource implements WaveSource {
 
   #policy(failed: readonly string[], done: readonly string[], play: Play): Policy {
     const settings = this.#settings;
-    const { atAnyTime, clock } = this.wish;
+    const { atAnyTime, clock } = this.options;
     const inPlace = inPlaceWork(play) !== undefined;
     // Maintenance windows and pauses do not apply to a reboot or another explicitly requested operation.
     const changesNodes = !inPlace && hasStep(play, 'k3s_service');
@@ -182,11 +182,11 @@ class ClusterWaveSource implements WaveSource {
       agentBatch: settings.agentBatch,
       maxUnavailable: settings.maxUnavailable,
       canary: settings.canary,
-      tolerateDown: this.wish.tolerateDown || play.vars.rollout_tolerates_down === true,
-      forceBootstrap: this.wish.forceBootstrap,
-      limit: inPlace ? play.hosts.map(({ name }) => name) : this.wish.limit,
+      tolerateDown: this.options.tolerateDown || play.vars.rollout_tolerates_down === true,
+      forceBootstrap: this.options.forceBootstrap,
+      limit: inPlace ? play.hosts.map(({ name }) => name) : this.options.limit,
       inPlace,
-      joinsTogether: this.wish.joinsTogether,
+      joinsTogether: this.options.joinsTogether,
       failed,
       done,
       ...(changesNodes && !atAnyTime

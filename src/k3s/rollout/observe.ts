@@ -51,34 +51,43 @@ export async function observe(cluster: Cluster, fleet: Fleet, outlook: Outlook):
       cluster.servers.map(async ({ name }) => [name, await outlook.ask(name, k3sNodes)] as const),
     ),
   );
-  const told = [...nodesBy].flatMap(([name, seen]) => (isTold(seen) ? [{ name, nodes: seen.nodes }] : []));
-  const nodes = cluster.servers.length === 0 ? await nodesOfAgents(cluster, fleet, outlook) : told[0]?.nodes;
-  const seen = await Promise.all(
+  const responding = [...nodesBy].flatMap(([name, results]) =>
+    hasNodes(results) ? [{ name, nodes: results.nodes }] : [],
+  );
+  const nodes =
+    cluster.servers.length === 0 ? await nodesOfAgents(cluster, fleet, outlook) : responding[0]?.nodes;
+  const results = await Promise.all(
     observedHosts(cluster, outlook.play).map(async (host) => ({
       host,
-      seen: await observeHost(viewOfNode(host, fleet), outlook, previews.get(host.name), nodes),
+      result: await observeHost(viewOfNode(host, fleet), outlook, previews.get(host.name), nodes),
     })),
   );
-  const answering = seen.flatMap(({ host, seen: one }) => (one === undefined ? [] : [{ host, ...one }]));
-  const hostNames = new Map(answering.map(({ host, called }) => [host.name, called]));
+  const reachable = results.flatMap(({ host, result }) =>
+    result === undefined ? [] : [{ host, ...result }],
+  );
+  const hostNames = new Map(reachable.map(({ host, called }) => [host.name, called]));
   // Servers with a working API, by Node name.
-  const speaking = new Map(
-    told.map(({ name }) => {
+  const serverByNodeName = new Map(
+    responding.map(({ name }) => {
       const host = cluster.servers.find((server) => server.name === name);
       return [host && nodeNameOf(viewOfNode(host, fleet).node, hostNames.get(name) ?? name), name];
     }),
   );
-  const hosts = new Map(answering.map(({ host, observed }) => [host.name, observed]));
+  const hosts = new Map(reachable.map(({ host, observed }) => [host.name, observed]));
   const hasData = cluster.servers.length === 0 || [...hosts.values()].some(({ data }) => data !== 'none');
   const withoutNetwork = networkless(cluster, fleet, hostNames);
   return {
     hosts,
-    nodes: nodes?.map((node) => nodeOf(speaking.has(node.name) ? withOwnVote(node) : node, withoutNetwork)),
+    nodes: nodes?.map((node) =>
+      nodeOf(serverByNodeName.has(node.name) ? withOwnVote(node) : node, withoutNetwork),
+    ),
     // Only a ready server can list the nodes, because that needs etcd's quorum. After a wave /readyz itself is polled.
-    readyApis: told.map(({ name }) => name),
+    readyApis: responding.map(({ name }) => name),
     joinedAgents: hasData ? [] : await joinedAgents(cluster, fleet, outlook, hosts),
     hostNames,
-    unreported: (nodes ?? []).flatMap((node) => (node.memberUnreported && speaking.get(node.name)) ?? []),
+    unreported: (nodes ?? []).flatMap(
+      (node) => (node.memberUnreported && serverByNodeName.get(node.name)) ?? [],
+    ),
   };
 }
 
@@ -91,7 +100,7 @@ async function nodesOfAgents(cluster: Cluster, fleet: Fleet, outlook: Outlook): 
       outlook.ask(host.name, hostName),
       outlook.ask(host.name, inUse('agent', node.settings.systemdDir)),
     ]);
-    if (isTold(own)) return own.nodes.map((one) => ({ ...one, cordonedByFleet: false }));
+    if (hasNodes(own)) return own.nodes.map((one) => ({ ...one, cordonedByFleet: false }));
     return service?.state === 'absent' ? [] : [unreportedNode(nodeNameOf(node, name?.inUse ?? host.name))];
   });
   return (await Promise.all(nodes)).flat();
@@ -202,8 +211,9 @@ function pendingOf(preview: PreviewedHost | undefined, service: InUse): PendingW
   if (preview.error !== undefined) return 'restart';
   const changing = preview.intents.filter(({ changes }) => changes);
   // A k3s that is starting with the files that are on disk now needs no restart.
-  const isComing = service.state === 'activating' && service.newerThanStart.length === 0;
-  if (changing.some(({ step }) => disrupts(step) && !(isComing && step === 'k3s_service'))) return 'restart';
+  const isStarting = service.state === 'activating' && service.newerThanStart.length === 0;
+  if (changing.some(({ step }) => disrupts(step) && !(isStarting && step === 'k3s_service')))
+    return 'restart';
   return changing.length > 0 ? 'live' : 'nothing';
 }
 
@@ -235,6 +245,6 @@ function nodeOf(node: K3sNode, withoutNetwork: ReadonlySet<string>): ObservedNod
   };
 }
 
-function isTold(observed: K3sNodes | undefined): observed is { readonly nodes: readonly K3sNode[] } {
+function hasNodes(observed: K3sNodes | undefined): observed is { readonly nodes: readonly K3sNode[] } {
   return observed !== undefined && 'nodes' in observed;
 }

@@ -2,7 +2,7 @@ import type { Danger } from '../../engine/approval/danger.ts';
 import type { RolloutWave, WaveWords } from '../../engine/rolling/waves.ts';
 import type { ClusterWave, DesiredCluster, ObservedHost } from '../planner/cluster-plan.ts';
 import { apiInterrupted } from '../planner/may-server-stop.ts';
-import { apiAway } from '../planner/server-waves.ts';
+import { apiDownPrefix } from '../planner/server-waves.ts';
 import { compareVersions, parseVersion } from '../rules/version.ts';
 
 interface Known {
@@ -61,7 +61,7 @@ function dangersOf(
         : `begin a new cluster on ${host}`;
     dangers.push({ kind: 'creates', what, cluster: true });
   }
-  if (disruption.startsWith(apiAway)) dangers.push(apiInterrupted(host));
+  if (disruption.startsWith(apiDownPrefix)) dangers.push(apiInterrupted(host));
   if (kind === 'upgrade' && laterVersions.length > 0) {
     const what = `drain and restart the nodes again for each later upgrade: ${laterVersions.join(', ')}`;
     dangers.push({ kind: 'interrupts', what, cluster: true });
@@ -107,7 +107,7 @@ function workOf(
 }
 
 function interruptionOf({ kind, disruption }: ClusterWave, role: 'server' | 'agent'): string | undefined {
-  if (disruption.startsWith(apiAway)) return `${apiAway} for some seconds`;
+  if (disruption.startsWith(apiDownPrefix)) return `${apiDownPrefix} for some seconds`;
   return role === 'server' && (kind === 'restart' || kind === 'upgrade')
     ? 'the API of each is away for some seconds, while the others serve'
     : undefined;

@@ -21,7 +21,7 @@ type Observed = Extract<AddonPods, { kind: 'seen' }>;
 const seen = (pods: readonly AddonPod[], available: number, more: Partial<Observed> = {}): Observed => ({
   kind: 'seen',
   enabled: ['coredns'],
-  deployments: new Map([['coredns', { wanted: 1, available }]]),
+  deployments: new Map([['coredns', { desired: 1, available }]]),
   charts: new Map(),
   pods,
   ...more,
@@ -83,7 +83,7 @@ describe("k3s' own add-ons", () => {
   });
 
   it('are fine when their user wants no replica, has renamed the chart’s workload, or has disabled all', async () => {
-    const none = seen([], 0, { deployments: new Map([['coredns', { wanted: 0, available: 0 }]]) });
+    const none = seen([], 0, { deployments: new Map([['coredns', { desired: 0, available: 0 }]]) });
     const chart = seen([], 1, { enabled: ['traefik'], charts: new Map([['traefik', true]]) });
     for (const addons of [none, chart]) expect(await plan(addons)).toMatchObject({ changesNothing: true });
     expect(await plan({ ...none, enabled: [] })).not.toHaveProperty('warning');
@@ -135,7 +135,7 @@ describe("k3s' own add-ons", () => {
     expect(addonPods('/m').parse({ code: 0, stdout, stderr: '' })).toEqual({
       kind: 'seen',
       enabled: ['coredns', 'metrics-server'],
-      deployments: new Map([['coredns', { wanted: 1, available: 0 }]]),
+      deployments: new Map([['coredns', { desired: 1, available: 0 }]]),
       charts: new Map([['traefik', true]]),
       pods: [
         expect.objectContaining({ name: 'coredns-1', reason: 'ImagePullBackOff', message: 'no such host' }),

@@ -31,7 +31,7 @@ import { leftovers } from '../../../src/k3s/host/facts/interrupted-runs.ts';
 import { ipv6Switches } from '../../../src/k3s/host/facts/ipv6-switches.ts';
 import { serverKubeconfig } from '../../../src/k3s/kubeconfig/facts/kubeconfig.ts';
 import { userKubectl } from '../../../src/k3s/kubeconfig/facts/user-kubectl.ts';
-import { isPastStart, mayBeReady } from '../../../src/k3s/node/facts/glances.ts';
+import { hasFinishedStarting, mayBeReady } from '../../../src/k3s/node/facts/glances.ts';
 import { withProcess } from '../../../src/k3s/node/facts/with-process.ts';
 import { allowsCgroupV1 } from '../../../src/k3s/preflight/facts/cgroup-v1.ts';
 import { movedMember } from '../../../src/k3s/preflight/facts/member-address.ts';
@@ -77,8 +77,8 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 const facts: readonly Fact<unknown>[] = [
   installedBinary,
   ipv6Switches,
-  isPastStart('server'),
-  isPastStart('agent'),
+  hasFinishedStarting('server'),
+  hasFinishedStarting('agent'),
   mayBeReady('server'),
   imageArchives(at('images')),
   imageArchives(at('missing')),

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { sha256Of } from '../../../src/ansible/facts/file.ts';
 import { Secret } from '../../../src/core/secret.ts';
 import type { HostView } from '../../../src/engine/step.ts';
-import type { FoundMarks, K3sNode, K3sNodes } from '../../../src/k3s/facts/nodes.ts';
+import type { K3sNode, K3sNodes, LabelsAndTaints } from '../../../src/k3s/facts/nodes.ts';
 import { noTraces } from '../../../src/k3s/facts/traces.ts';
 import { leftoversStep } from '../../../src/k3s/host/interrupted-runs.ts';
 import { k3sClusterAuthorityStep } from '../../../src/k3s/kubeconfig/cluster-authority.ts';
@@ -296,13 +296,13 @@ describe('stop, start and restart', () => {
 });
 
 describe('labels and taints', () => {
-  const marksOf = (more: Partial<FoundMarks> = {}): FoundMarks => ({
+  const marksOf = (more: Partial<LabelsAndTaints> = {}): LabelsAndTaints => ({
     labels: { 'kubernetes.io/os': 'linux' },
     taints: [],
     byFleet: { labels: [], taints: [] },
     ...more,
   });
-  const seenWith = (marks: FoundMarks) => ({
+  const seenWith = (marks: LabelsAndTaints) => ({
     hostName: hostName('a1'),
     nodes: told(['s1'], [node('s1'), node('a1', { marks })]),
   });

@@ -71,13 +71,13 @@ true`,
 }
 
 /** The processes on the control node, to detect stale locks that it took. */
-export interface RunsHere {
+export interface LocalProcesses {
   readonly machine: string;
   readonly processes: ReadonlySet<number>;
 }
 
 /** Source: /proc. Without it, a lock only expires by its heartbeat. */
-export const runsHere: ControlFact<RunsHere> = {
+export const localProcesses: ControlFact<LocalProcesses> = {
   key: 'runs-here',
   read: async () => {
     try {

@@ -23,9 +23,15 @@ export const ipv6Switches: Fact<Ipv6Switches> = {
 export const ipv6Unneeded: Fact<undefined> = { key: 'ipv6:unneeded', sh: sh`true`, parse: () => undefined };
 
 /** The interfaces that k3s makes or needs for IPv6 networks, and `default` for those of its pods. */
-const ofK3s: ReadonlySet<string> = new Set(['default', 'lo', 'cni0', 'flannel-v6.1', 'flannel-wg-v6']);
+const k3sInterfaces: ReadonlySet<string> = new Set([
+  'default',
+  'lo',
+  'cni0',
+  'flannel-v6.1',
+  'flannel-wg-v6',
+]);
 
 /** Where IPv6 must be switched on before k3s can start with IPv6 networks. */
 export function hinderedByIpv6({ off }: Ipv6Switches): readonly string[] {
-  return off.filter((name) => ofK3s.has(name));
+  return off.filter((name) => k3sInterfaces.has(name));
 }

@@ -1,9 +1,9 @@
 import { sh } from '../../../core/shell.ts';
 import type { Fact } from '../../../engine/fact.ts';
-import { ownPrefix } from '../../facts/firewall.ts';
+import { managedPrefix } from '../../facts/firewall.ts';
 
 /** The file with fleet's rules, which nftables reads at boot. */
-export const fragmentPath = `/etc/nftables.d/${ownPrefix}.nft`;
+export const fragmentPath = `/etc/nftables.d/${managedPrefix}.nft`;
 
 /** A chain at a hook of the kernel. */
 export interface BaseChain {
@@ -33,7 +33,7 @@ if [ -f ${fragmentPath} ]; then echo =fragment; cat ${fragmentPath}; fi
 for f in /etc/nftables.conf /etc/sysconfig/nftables.conf /etc/nftables.nft; do if [ -f "$f" ]; then echo "=config $f"; cat "$f"; break; fi; done
 if command -v nft >/dev/null 2>&1; then
   echo =chains; nft list chains 2>/dev/null
-  echo =marks; nft list ruleset 2>/dev/null | sed -n ${`s/.*comment "${ownPrefix} \\([0-9a-f]*\\)".*/\\1/p`}
+  echo =marks; nft list ruleset 2>/dev/null | sed -n ${`s/.*comment "${managedPrefix} \\([0-9a-f]*\\)".*/\\1/p`}
 fi; true`,
   parse: ({ stdout }) => parseK3sNftables(stdout),
 };
@@ -57,7 +57,7 @@ export function parseK3sNftables(stdout: string): K3sNftables {
 }
 
 /** Tables of other programs. */
-const kept = /^(?:firewalld|kube-proxy|kube-router|docker|cni|flannel|libvirt|podman|netavark)/;
+const foreignTables = /^(?:firewalld|kube-proxy|kube-router|docker|cni|flannel|libvirt|podman|netavark)/;
 
 // table inet filter {
 // 	chain input {
@@ -71,7 +71,8 @@ function parseChains(listing: string): readonly BaseChain[] {
     const [, hook, policy = 'accept'] =
       /\btype filter hook (input|forward) [^;]*;(?: policy (accept|drop);)?/.exec(line) ?? [];
     // Names in capitals are from iptables.
-    const isOwn = /^(?:inet|ip|ip6)$/.test(family) && !kept.test(table) && chain !== chain.toUpperCase();
+    const isOwn =
+      /^(?:inet|ip|ip6)$/.test(family) && !foreignTables.test(table) && chain !== chain.toUpperCase();
     if (isOwn && (hook === 'input' || hook === 'forward'))
       found.push({ family, table, chain, hook, policy: policy === 'drop' ? 'drop' : 'accept' });
   }

@@ -9,7 +9,7 @@ import { orFormerUnit, type Role, unitName } from '../../rules/paths.ts';
  */
 
 /** Whether k3s has finished starting, or has exited. */
-export function isPastStart(role: Role): Fact<boolean> {
+export function hasFinishedStarting(role: Role): Fact<boolean> {
   return {
     key: `k3s:past-start:${role}`,
     sh: sh`[ -d /run/systemd/system ] || exit 0

@@ -64,14 +64,14 @@ export function parseNodeRoutes(stdout: string): NodeRoutes {
     const isLasting = name !== '' && !/\b(?:temporary|deprecated|tentative|dadfailed)\b/.test(rest);
     if (isLasting && !isInnerInterface(name) && !ipv6.has(name)) ipv6.set(name, address);
   }
-  const [usual, ...asUsual] = cheapest(defaults.split('\n'), candidates);
+  const [usual, ...asUsual] = bestRoutes(defaults.split('\n'), candidates);
   // 10.0.0.6 dev eth0 src 10.0.0.5 uid 0
   // + 10.0.0.0/24 dev eth0 proto kernel scope link src 10.0.0.5 metric 100
   const toOthers = routes.split(/^(?!\+ )/m).flatMap((about) => {
     const [taken = '', ...matching] = about.split('\n');
     const [name, address] = [wordAfter('dev', taken), wordAfter('src', taken)];
     if (name === undefined || address === undefined || name === 'lo') return [];
-    const equal = cheapest(
+    const equal = bestRoutes(
       matching.map((line) => line.slice('+ '.length)),
       candidates,
     );
@@ -100,7 +100,10 @@ function addressesOf(byInterface: ReadonlyMap<string, string>): readonly NodeAdd
 }
 
 /** The addresses on the routes with the longest prefix and, among these, the lowest metric. */
-function cheapest(lines: readonly string[], candidates: ReadonlyMap<string, string>): readonly NodeAddress[] {
+function bestRoutes(
+  lines: readonly string[],
+  candidates: ReadonlyMap<string, string>,
+): readonly NodeAddress[] {
   // default via 10.0.0.1 dev eth0 proto dhcp src 10.0.0.5 metric 100
   const routes = lines
     .filter((line) => /\bdev \S/.test(line))
@@ -129,20 +132,20 @@ function wordAfter(key: string, line: string): string | undefined {
  * The node IP to configure: `usual` if the k3s default is right, `explicit` if a different address reaches the other nodes, and
  * `unclear` if several addresses reach them or are equally good.
  */
-export function addressToOthers(
+export function chooseNodeIp(
   routes: NodeRoutes,
 ):
   | { readonly is: 'usual' }
-  | ({ readonly is: 'told' } & NodeAddress)
+  | ({ readonly is: 'explicit' } & NodeAddress)
   | { readonly is: 'unclear'; readonly among: readonly NodeAddress[] } {
   const ways = new Map(routes.toOthers.map((way) => [way.address, way]));
   const [way, second] = [...ways.values()];
   if (second !== undefined) return { is: 'unclear', among: [...ways.values()] };
   const { usual, asUsual, candidates } = routes;
   const equal = usual === undefined ? candidates : [usual, ...asUsual];
-  const isQuestion = way === undefined && equal.length > 1 && (usual !== undefined || !routes.hasDefault);
-  if (isQuestion) return { is: 'unclear', among: equal };
+  const isAmbiguous = way === undefined && equal.length > 1 && (usual !== undefined || !routes.hasDefault);
+  if (isAmbiguous) return { is: 'unclear', among: equal };
   const desired = way ?? (usual === undefined && candidates.length === 1 ? candidates[0] : undefined);
   if (desired === undefined || desired.address === usual?.address) return { is: 'usual' };
-  return { is: 'told', interface: desired.interface, address: desired.address };
+  return { is: 'explicit', interface: desired.interface, address: desired.address };
 }

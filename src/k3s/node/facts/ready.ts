@@ -2,7 +2,7 @@ import type { K3sNode } from '../../facts/nodes.ts';
 import type { ProcessStart } from '../../facts/process-start.ts';
 
 /** The k3s process on a host, as `inUse` and `startState` describe it. */
-export interface OwnProcess {
+export interface K3sProcess {
   readonly state: string;
   readonly started?: ProcessStart | undefined;
 }
@@ -20,7 +20,7 @@ export interface OwnProcess {
  */
 export function whyNotReady(
   found: K3sNode | undefined,
-  process: OwnProcess | undefined,
+  process: K3sProcess | undefined,
   withoutNetwork = false,
 ): string | undefined {
   if (process !== undefined && process.state !== 'active') return `k3s is ${process.state}`;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { isPastStart, mayBeReady } from '../../../../src/k3s/node/facts/glances.ts';
+import { hasFinishedStarting, mayBeReady } from '../../../../src/k3s/node/facts/glances.ts';
 
 const told = (stdout: string) => ({ code: 0, stdout, stderr: '' });
 
@@ -11,7 +11,7 @@ it.each([
   ['works', 'ActiveState=activating\nActiveState=active\n', true],
   ['is run by OpenRC, which says nothing cheaper', '', true],
 ])('k3s that %s: %j is past its start: %s', (_what, stdout, isPast) => {
-  expect(isPastStart('agent').parse(told(stdout))).toBe(isPast);
+  expect(hasFinishedStarting('agent').parse(told(stdout))).toBe(isPast);
 });
 
 it.each([

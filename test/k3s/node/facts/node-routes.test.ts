@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { iptables, repeatsRules } from '../../../../src/ansible/facts/iptables.ts';
 import { timeService } from '../../../../src/ansible/facts/time-service.ts';
-import { addressToOthers, parseNodeRoutes } from '../../../../src/k3s/node/facts/node-routes.ts';
+import { chooseNodeIp, parseNodeRoutes } from '../../../../src/k3s/node/facts/node-routes.ts';
 
 /** Which address a node is given, from what `ip` says on machines of many kinds. */
 
@@ -18,7 +18,7 @@ test.each([
     [eth0, eth1],
     viaEth0,
     [toPrivate],
-    { is: 'told', interface: 'eth1', address: '10.0.0.5' },
+    { is: 'explicit', interface: 'eth1', address: '10.0.0.5' },
   ],
   [
     'nodes that know each other by their public addresses',
@@ -52,7 +52,13 @@ test.each([
     [toPrivate],
     { is: 'usual' },
   ],
-  ['no default route, one address', [eth1], '', [], { is: 'told', interface: 'eth1', address: '10.0.0.5' }],
+  [
+    'no default route, one address',
+    [eth1],
+    '',
+    [],
+    { is: 'explicit', interface: 'eth1', address: '10.0.0.5' },
+  ],
   [
     'no default route, two addresses, nobody to ask',
     [eth0, eth1],
@@ -115,14 +121,14 @@ test.each([
     [eth0, '6: tailscale0    inet 100.64.0.3/32 scope global tailscale0\\ '],
     viaEth0,
     ['100.64.0.4 dev tailscale0 table 52 src 100.64.0.3 uid 0', `+ ${viaEth0}`],
-    { is: 'told', interface: 'tailscale0', address: '100.64.0.3' },
+    { is: 'explicit', interface: 'tailscale0', address: '100.64.0.3' },
   ],
   [
     'a tunnel to the others',
     [eth0, '6: tailscale0    inet 100.64.0.3/32 scope global tailscale0\\ '],
     viaEth0,
     ['100.64.0.4 dev tailscale0 table 52 src 100.64.0.3 uid 0'],
-    { is: 'told', interface: 'tailscale0', address: '100.64.0.3' },
+    { is: 'explicit', interface: 'tailscale0', address: '100.64.0.3' },
   ],
   [
     'the host itself',
@@ -136,11 +142,11 @@ test.each([
     [eth0, eth1],
     'default via 10.0.0.1 dev eth1 metric 600\ndefault via 203.0.113.1 dev eth0 metric 100',
     [toPrivate],
-    { is: 'told', interface: 'eth1', address: '10.0.0.5' },
+    { is: 'explicit', interface: 'eth1', address: '10.0.0.5' },
   ],
 ])('%s', (_name, addresses, defaults, routes, desired) => {
   const said = `${addresses.join('\n')}\n=\n${defaults}\n=\n${routes.join('\n')}\n`;
-  expect(addressToOthers(parseNodeRoutes(said))).toEqual(desired);
+  expect(chooseNodeIp(parseNodeRoutes(said))).toEqual(desired);
 });
 
 test('the lasting IPv6 address of each interface', () => {
