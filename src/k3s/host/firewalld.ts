@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { change, type Diff, refuse, unchanged } from '../../engine/step.ts';
@@ -129,17 +130,15 @@ function takenBy(firewalld: K3sFirewalld, network: string) {
 function whyNotInUse(firewalld: K3sFirewalld, desired: Desired): string | undefined {
   const policy = firewalld.policies.get(nodesPolicy);
   if (policy === undefined) return `policy ${nodesPolicy} is not loaded`;
-  if (!same(policy.entries, desired.policyEntries)) return `policy ${nodesPolicy} has different entries`;
-  if (!same(firewalld.zones.get(podsZone)?.entries ?? new Set(), desired.zoneEntries))
+  if (!isDeepStrictEqual(policy.entries, desired.policyEntries))
+    return `policy ${nodesPolicy} has different entries`;
+  if (!isDeepStrictEqual(firewalld.zones.get(podsZone)?.entries ?? new Set(), desired.zoneEntries))
     return `zone ${podsZone} has different sources`;
   for (const [name, sources] of desired.ipsets) {
-    if (!same(firewalld.ipsets.get(name) ?? new Set(), sources)) return `ipset ${name} has different entries`;
+    if (!isDeepStrictEqual(firewalld.ipsets.get(name) ?? new Set(), sources))
+      return `ipset ${name} has different entries`;
   }
   return undefined;
-}
-
-function same(one: ReadonlySet<string>, other: ReadonlySet<string>): boolean {
-  return one.size === other.size && [...one].every((entry) => other.has(entry));
 }
 
 /** The ports of those services of firewalld that k3s also uses. */

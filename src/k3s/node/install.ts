@@ -1,4 +1,5 @@
 import { dirname } from 'node:path/posix';
+import { isDeepStrictEqual } from 'node:util';
 import { Secret } from '../../core/secret.ts';
 import { raw, type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
@@ -97,7 +98,7 @@ function hasArguments(
   joins: string | undefined,
 ): boolean {
   const { args } = there;
-  if (args === undefined || sameList(args, desired)) return args !== undefined;
+  if (args === undefined || isDeepStrictEqual(args, desired)) return args !== undefined;
   if (!hasData || (role === 'agent' && joinedBy(there) !== joins)) return false;
   const [has, wants] = [args, desired].map((words) => readFlags(words.slice(1)));
   const decides = ({ name, value }: { readonly name: string; readonly value: string }): boolean =>
@@ -107,8 +108,8 @@ function hasArguments(
   const shown = (flags: ReadFlags['flags'] = []) => flags.map(({ name, value }) => `${name}=${value}`);
   return (
     wants?.flags.every(decides) === true &&
-    sameList(shown(has?.flags.filter(decides)), shown(wants.flags)) &&
-    sameList(has?.ignored ?? [], wants.ignored)
+    isDeepStrictEqual(shown(has?.flags.filter(decides)), shown(wants.flags)) &&
+    isDeepStrictEqual(has?.ignored ?? [], wants.ignored)
   );
 }
 
@@ -282,8 +283,4 @@ function exportAll(variables: Readonly<Record<string, string>>): ShellScript {
 
 function shownArgs(args: readonly string[]): string {
   return argsWithoutSecrets(args).join(' ');
-}
-
-function sameList(a: readonly string[], b: readonly string[]): boolean {
-  return a.length === b.length && a.every((item, index) => item === b[index]);
 }
