@@ -160,3 +160,24 @@ export function vrrpText(sources: readonly string[]): readonly string[] {
 export function openingText(opening: Pick<ResolvedOpening, 'what' | 'protocol' | 'first' | 'last'>): string {
   return `${portText(opening)}/${opening.protocol} (${opening.what})`;
 }
+
+/** Describes the required traffic that a firewall does not allow. */
+export function blockedTraffic(
+  needs: FirewallNeeds,
+  allows: {
+    port(source: string, opening: ResolvedOpening): boolean;
+    vrrp(source: string): boolean;
+    network(network: string): boolean;
+  },
+): readonly string[] {
+  const ports = needs.openings.flatMap((opening) => {
+    const blocked = opening.sources.filter((source) => !allows.port(source, opening));
+    return blocked.length === 0 ? [] : [`${openingText(opening)} from ${blocked.join(', ')}`];
+  });
+  const networks = [...needs.pods, ...needs.services].filter((network) => !allows.network(network));
+  return [
+    ...ports,
+    ...vrrpText(needs.vrrp.filter((source) => !allows.vrrp(source))),
+    ...(networks.length === 0 ? [] : [`everything from ${networks.join(', ')}`]),
+  ];
+}

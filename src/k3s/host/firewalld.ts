@@ -6,11 +6,10 @@ import { type FirewalldPart, type K3sFirewalld, managedPrefix } from '../facts/f
 import { rootFile } from '../node/root-files.ts';
 import { holdsNetwork, normalNetwork } from '../rules/network-needs.ts';
 import {
+  blockedTraffic,
   type FirewallNeeds,
   type FirewallPart,
-  openingText,
   type ResolvedOpening,
-  vrrpText,
 } from './firewall-needs.ts';
 import { type Desired, desiredOf, nodesPolicy, podsZone, withUnknown } from './firewalld-files.ts';
 
@@ -174,23 +173,13 @@ export function blockedByFirewalld(firewalld: K3sFirewalld, needs: FirewallNeeds
     );
     return byInterface.map(([, zone]) => zone);
   };
-  const isAllowed = (source: string, opening: ResolvedOpening): boolean =>
-    zonesFor(source).every((zone) => zone.target === 'ACCEPT' || zoneAllows(zone, source, opening));
-  const ports = needs.openings.flatMap((opening) => {
-    const out = opening.sources.filter((source) => !isAllowed(source, opening));
-    return out.length === 0 ? [] : [`${openingText(opening)} from ${out.join(', ')}`];
+  const accepts = (source: string, hasRule: (zone: FirewalldPart) => boolean): boolean =>
+    zonesFor(source).every((zone) => zone.target === 'ACCEPT' || hasRule(zone));
+  return blockedTraffic(needs, {
+    port: (source, opening) => accepts(source, (zone) => zoneAllows(zone, source, opening)),
+    vrrp: (source) => accepts(source, (zone) => zoneAllowsVrrp(zone, source)),
+    network: (network) => accepts(network, () => false),
   });
-  const vrrp = needs.vrrp.filter((source) =>
-    zonesFor(source).some((zone) => zone.target !== 'ACCEPT' && !zoneAllowsVrrp(zone, source)),
-  );
-  const networks = [...needs.pods, ...needs.services].filter((network) =>
-    zonesFor(network).some((zone) => zone.target !== 'ACCEPT'),
-  );
-  return [
-    ...ports,
-    ...vrrpText(vrrp),
-    ...(networks.length === 0 ? [] : [`everything from ${networks.join(', ')}`]),
-  ];
 }
 
 function zoneAllows(zone: FirewalldPart, source: string, opening: ResolvedOpening): boolean {

@@ -6,11 +6,10 @@ import { change, type Diff, unchanged } from '../../engine/step.ts';
 import { managedPrefix } from '../facts/firewall.ts';
 import { holdsNetwork, normalNetwork, portText } from '../rules/network-needs.ts';
 import {
+  blockedTraffic,
   type FirewallNeeds,
   type FirewallPart,
-  openingText,
   type ResolvedOpening,
-  vrrpText,
 } from './firewall-needs.ts';
 
 /** A rule of ufw, existing or desired. Without ports it applies to all ports. */
@@ -223,6 +222,7 @@ export function blockedByUfw(ufw: UfwState, needs: FirewallNeeds, ipv6: boolean)
   if (ufw.defaultIncoming === 'allow') return [];
   const rules = ufw.added.map(readUfwRule).filter((rule) => !rule.special);
   const isAllowed = (source: string, protocol: string, first: number, last: number): boolean => {
+    if (!ipv6 && isIPv6(source.split('/')[0] ?? '')) return true;
     const deciding = rules.find(
       (rule) =>
         !rule.route &&
@@ -233,20 +233,9 @@ export function blockedByUfw(ufw: UfwState, needs: FirewallNeeds, ipv6: boolean)
     );
     return deciding !== undefined && (deciding.action === 'allow' || deciding.action === 'limit');
   };
-  const isFiltered = (source: string): boolean => ipv6 || !isIPv6(source.split('/')[0] ?? '');
-  const ports = needs.openings.flatMap((opening) => {
-    const out = opening.sources
-      .filter(isFiltered)
-      .filter((source) => !isAllowed(source, opening.protocol, opening.first, opening.last));
-    return out.length === 0 ? [] : [`${openingText(opening)} from ${out.join(', ')}`];
+  return blockedTraffic(needs, {
+    port: (source, { protocol, first, last }) => isAllowed(source, protocol, first, last),
+    vrrp: (source) => isAllowed(source, 'vrrp', 0, 0),
+    network: (network) => isAllowed(network, 'any', 0, 65535),
   });
-  const vrrp = needs.vrrp.filter(isFiltered).filter((source) => !isAllowed(source, 'vrrp', 0, 0));
-  const networks = [...needs.pods, ...needs.services]
-    .filter(isFiltered)
-    .filter((network) => !isAllowed(network, 'any', 0, 65535));
-  return [
-    ...ports,
-    ...vrrpText(vrrp),
-    ...(networks.length === 0 ? [] : [`everything from ${networks.join(', ')}`]),
-  ];
 }
