@@ -1,4 +1,3 @@
-import { Type } from '@sinclair/typebox';
 import { type Content, contentOf } from '../../ansible/facts/file.ts';
 import { type KernelModuleState, kernelModule } from '../../ansible/facts/kernel-module.ts';
 import {
@@ -9,14 +8,15 @@ import {
 } from '../../ansible/facts/package.ts';
 import { type ServiceState, service } from '../../ansible/facts/service.ts';
 import { planPackages, unknownManager } from '../../ansible/steps/package-change.ts';
-import { lines, sh } from '../../core/shell.ts';
+import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, type Queries } from '../../engine/fact.ts';
-import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { hasChart } from '../inventory/charts/known/has-chart.ts';
 import { clusterCharts } from '../node/cluster-charts.ts';
-import { k3sNode } from '../node/node.ts';
+import { nodeStep } from '../node/node-step.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
+import { enableAndStart } from './time-sync.ts';
 
 interface Observed {
   readonly packages: PackageState;
@@ -59,14 +59,12 @@ mount --make-rshared /
 `;
 
 /** @see https://longhorn.io/docs/latest/deploy/install/#installation-requirements */
-export const k3sLonghornStep = defineStep<ReturnType<typeof Type.Object>, Partial<Observed>>({
+export const k3sLonghornStep = nodeStep<Partial<Observed>>({
   name: 'k3s_longhorn',
   summary:
     "If the charts of the cluster contain longhorn, the host can mount its volumes: iSCSI, NFS and cryptsetup are installed, iscsid runs, and multipathd leaves Longhorn's disks alone. Alpine also gets bash, curl, findmnt, blkid, lsblk and a shared root mount.",
-  args: Type.Object({}, { additionalProperties: false }),
-  examples: ['- k3s_longhorn:\n'],
-  look: (_args, host): Queries<Partial<Observed>> =>
-    hasChart(clusterCharts(k3sNode(host)), 'longhorn')
+  look: (node): Queries<Partial<Observed>> =>
+    hasChart(clusterCharts(node), 'longhorn')
       ? {
           packages: ask(packages([...new Set(Object.values(needed).flat())], undefined, false)),
           iscsi: ask(kernelModule('iscsi_tcp')),
@@ -76,8 +74,8 @@ export const k3sLonghornStep = defineStep<ReturnType<typeof Type.Object>, Partia
           bootScript: ask(contentOf(bootScriptPath)),
         }
       : {},
-  plan(found, _args, host): Plan<Partial<Observed>> {
-    if (!hasChart(clusterCharts(k3sNode(host)), 'longhorn')) return unchanged('the cluster has no Longhorn');
+  plan(found, node): Plan<Partial<Observed>> {
+    if (!hasChart(clusterCharts(node), 'longhorn')) return unchanged('the cluster has no Longhorn');
     const observed = found as Observed;
     const { manager } = observed.packages;
     if (observed.iscsi === 'missing') return withoutIscsi;
@@ -91,7 +89,7 @@ export const k3sLonghornStep = defineStep<ReturnType<typeof Type.Object>, Partia
     const shares = manager === 'apk' && observed.bootScript.text !== bootScript;
     const [first, ...rest]: readonly Action[] = [
       ...(installs ? installed.actions : []),
-      ...(starts ? [startIscsid] : []),
+      ...(starts ? [enableAndStart('iscsid')] : []),
       ...(rules
         ? [makeFolder('/etc/multipath/conf.d', false), rootFile(rulePath, rule, '0644'), reload]
         : []),
@@ -121,15 +119,6 @@ export const withoutIscsi = refuse(
   'the kernel has no iscsi_tcp, which Longhorn needs to mount volumes',
   'Install the extra modules package for this kernel (on Ubuntu linux-modules-extra-$(uname -r)) or replace the cloud kernel with the generic one, and reboot. Or remove longhorn from charts.',
 );
-
-const startIscsid: Action = {
-  kind: 'run',
-  what: 'start iscsid, now and at boot',
-  script: lines(
-    sh`if [ -d /run/systemd/system ]; then systemctl enable -q --now iscsid.service`,
-    sh`else rc-update add iscsid default >/dev/null && rc-service iscsid start; fi`,
-  ),
-};
 
 const shareMounts: Action = {
   kind: 'run',

@@ -82,7 +82,7 @@ export const k3sTimeSyncStep = defineStep<typeof args, Observed>({
     }
     const [installed] = time.installed;
     if (installed !== undefined) {
-      return change(`${installed} is not running`, [startOf(installed), ...waitForSync], {
+      return change(`${installed} is not running`, [enableAndStart(installed), ...waitForSync], {
         after: { ...after, time: { ...time, active: [installed] } },
         touches: ['service:*'],
       });
@@ -99,7 +99,7 @@ export const k3sTimeSyncStep = defineStep<typeof args, Observed>({
     if (plan.verdict === 'refuse') return plan;
     const [first, ...rest] = [
       ...(plan.verdict === 'change' ? plan.actions : []),
-      startOf(service),
+      enableAndStart(service),
       ...waitForSync,
     ];
     if (first === undefined) return unchanged('a time service runs');
@@ -148,7 +148,7 @@ function restartOf(service: string): Action {
   };
 }
 
-function startOf(service: string): Action {
+export function enableAndStart(service: string): Action {
   return {
     kind: 'run',
     what: `start ${service}, now and at boot`,
