@@ -1,4 +1,5 @@
 import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
+import { run } from '../../ansible/steps/run-action.ts';
 import { sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { commaParts } from '../../core/words.ts';
@@ -53,13 +54,7 @@ export const k3sAddonsStep = defineStep<typeof args, Observed>({
     if (problems.length === 0) {
       return change(
         `${addons.enabled.join(', ')} run`,
-        [
-          {
-            kind: 'run',
-            what: 'record that they run',
-            script: sh`mkdir -p /run/k3s && touch ${addonsRanMarker}`,
-          },
-        ],
+        [run('record that they run', sh`mkdir -p /run/k3s && touch ${addonsRanMarker}`)],
         { changesNothing: true, after: { addons: { kind: 'ran' } } },
       );
     }

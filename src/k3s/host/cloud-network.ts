@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
+import { run } from '../../ansible/steps/run-action.ts';
 import { lines, sh } from '../../core/shell.ts';
 import { ask, type Fact } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, unchanged } from '../../engine/step.ts';
@@ -55,14 +56,13 @@ export const k3sCloudNetworkStep = defineStep<typeof args, { readonly network: C
       return change(
         `fleet has disabled ${disabled.join(', ')}`,
         [
-          {
-            kind: 'run',
-            what: `enable ${disabled.join(' ')}`,
-            script: lines(
+          run(
+            `enable ${disabled.join(' ')}`,
+            lines(
               sh`systemctl enable -q --now -- ${disabled}`,
               sh`rm -f ${recordPath}; rmdir ${posix.dirname(recordPath)} 2>/dev/null; true`,
             ),
-          },
+          ),
         ],
         { touches: ['service:*', 'file:*'] },
       );
@@ -72,15 +72,14 @@ export const k3sCloudNetworkStep = defineStep<typeof args, { readonly network: C
     return change(
       `${busy.join(', ')} would remove routes of the pod network`,
       [
-        {
-          kind: 'run',
-          what: `disable ${busy.join(' ')}`,
-          script: lines(
+        run(
+          `disable ${busy.join(' ')}`,
+          lines(
             sh`set -e; mkdir -p ${posix.dirname(recordPath)}`,
             sh`printf '%s\\n' ${all} >${recordPath}`,
             sh`systemctl disable -q --now -- ${busy}`,
           ),
-        },
+        ),
       ],
       { after: { network: { busy: [], disabled: all } }, touches: ['service:*', 'file:*'] },
     );

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { isIPv6 } from 'node:net';
 import { posix } from 'node:path';
+import { run } from '../../ansible/steps/run-action.ts';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { change, refuse, unchanged } from '../../engine/step.ts';
@@ -93,11 +94,7 @@ export function planWithoutNftables(nftables: K3sNftables): FirewallPart {
         ]
       : []),
     { kind: 'remove', path: fragmentPath, danger: 'none' },
-    {
-      kind: 'run',
-      what: 'remove its folder if it is empty',
-      script: sh`rmdir ${posix.dirname(fragmentPath)} 2>/dev/null; true`,
-    },
+    run('remove its folder if it is empty', sh`rmdir ${posix.dirname(fragmentPath)} 2>/dev/null; true`),
   ];
   const [first, ...rest] = actions;
   if (first === undefined) return unchanged('nftables has no fleet-managed rules');
