@@ -126,7 +126,7 @@ describe('clock', () => {
       'installed',
       time([], ['chronyd']),
       has('dnf'),
-      'chronyd does not run',
+      'chronyd is not running',
       ['start chronyd, now and at boot'],
     ],
     [

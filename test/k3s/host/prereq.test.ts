@@ -105,7 +105,7 @@ describe('AppArmor', () => {
       'with its parser',
       { enabled: true, parser: true },
       has('apt', ['apparmor']),
-      ['unchanged: AppArmor has its parser'],
+      ['unchanged: apparmor_parser is installed'],
     ],
     ['Debian 11', { enabled: true, parser: false }, has('apt'), ['install apparmor']],
     ['SLES 15', { enabled: true, parser: false }, has('zypper'), ['install apparmor-parser']],

@@ -8,7 +8,7 @@ import { nodesOf } from '../rules/inventory-of.ts';
 test.each([
   ['instance-manager-12e7551e', 'longhorn-system', /last healthy replica.*node-drain-policy/],
   ['instance-manager-r-5f1c', 'storage', /last healthy replica/],
-  ['web-7d9c6b8f5-x2k4q', 'shop', /another replica/],
+  ['web-7d9c6b8f5-x2k4q', 'shop', /add a replica/],
 ])('the advice for a budget that holds %s in %s', async (pod, namespace, advice) => {
   const script = drainScript(k3sNode((await nodesOf())('s1')), 's1', 'reboot', false).text;
   const refusal = `error when evicting pods/"${pod}" -n "${namespace}" (will retry after 5s): Cannot evict pod as it would violate the pod's disruption budget.`;
