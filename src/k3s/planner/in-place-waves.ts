@@ -8,11 +8,11 @@ import {
   isStopped,
   type NodeView,
 } from './cluster-view.ts';
-import { WaveBuilder } from './course.ts';
 import { whyNotRestart } from './may-server-stop.ts';
 import { isRefused, mayPass } from './refusal.ts';
 import { quorumAtRisk } from './server-refusals.ts';
 import { disruptionOf, reasonOf } from './server-waves.ts';
+import { WaveBuilder } from './wave-builder.ts';
 
 /**
  * The waves of a restart, rotation, restore or system upgrade. No node joins or changes its role or version. They must also run

@@ -1,10 +1,10 @@
 import { compareVersions } from '../rules/version.ts';
 import type { RefusedCluster } from './cluster-plan.ts';
 import { type ClusterView, inRolloutOrder, type NodeView, needsDemotion } from './cluster-view.ts';
-import type { WaveBuilder } from './course.ts';
 import { whyNotRemoveMember } from './may-server-stop.ts';
 import { noApi, quorumAtRisk, whyNotJoin } from './server-refusals.ts';
 import { lowestServerNow } from './skew.ts';
+import type { WaveBuilder } from './wave-builder.ts';
 
 /** Agents that become servers. They come before servers that become agents, so that the quorum grows before it shrinks. */
 export function promote(view: ClusterView, builder: WaveBuilder): RefusedCluster | undefined {

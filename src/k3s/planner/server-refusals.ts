@@ -1,7 +1,7 @@
 import type { RefusedCluster } from './cluster-plan.ts';
 import type { ClusterView, NodeView } from './cluster-view.ts';
-import type { WaveBuilder } from './course.ts';
 import { refused } from './refusal.ts';
+import type { WaveBuilder } from './wave-builder.ts';
 
 /** Why no server can join now: etcd accepts one new member at a time. */
 export function whyNotJoin(

@@ -11,13 +11,13 @@ import {
   type NodeView,
   needsMigration,
 } from './cluster-view.ts';
-import { WaveBuilder } from './course.ts';
 import { membershipIn } from './identity.ts';
 import { serversToStart } from './lost-quorum.ts';
 import { restartInterruptsApi, whyNotRestart } from './may-server-stop.ts';
 import { isRefused, refused } from './refusal.ts';
 import { demote, promote } from './role-changes.ts';
 import { outOfLimit, quorumAtRisk, whyNotJoin } from './server-refusals.ts';
+import { WaveBuilder } from './wave-builder.ts';
 
 /** The waves of the servers, and the predicted cluster state after them. */
 export interface ServerWaves {
