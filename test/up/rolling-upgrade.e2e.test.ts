@@ -152,9 +152,9 @@ spec:
     const [failed] = failures(up);
     expect(failed?.host).toBe('server-1');
     expect(failed?.error.message).toMatch(
-      /PodDisruptionBudget default\/keep-web .* holds web-\S+ on server-1/,
+      /PodDisruptionBudget default\/keep-web .* blocks the eviction of web-\S+ on server-1/,
     );
-    expect(failed?.error.message).toMatch(/server-1 takes pods again/);
+    expect(failed?.error.message).toMatch(/server-1 was uncordoned/);
     expect(await lab.cordoned()).toEqual([]);
     expect(await lab.versions()).toEqual(all(first));
     await kubectl(lab.cli, 'delete', 'poddisruptionbudget/keep-web', 'deployment/web');
@@ -237,7 +237,7 @@ spec:
     });
     const tolerated = await lab.cli.up({ args: ['--tolerate-down', '--timeout', '10'] });
     expect(ofKind(tolerated.events, 'waves-planned')[0]?.leftOut).toEqual([
-      { host: 'agent-1', because: 'it does not answer' },
+      { host: 'agent-1', because: 'it is unreachable' },
     ]);
     expect(await lab.versions()).toMatchObject({ ...servers, 'agent-2': patch });
 

@@ -104,7 +104,7 @@ describe('a server and an agent', () => {
     const before = await started();
     const refused = await lab.cli.up({ expect: 1 });
     expect(ofKind(refused.events, 'run-failed')[0]?.error.message).toMatch(
-      /disturbs server-1: what it runs with changes/,
+      /does not disrupt server-1: its configuration changes/,
     );
     await lab.cli.up({ args: ['--now'] });
     expect((await started())[0]).not.toEqual(before[0]);

@@ -87,7 +87,7 @@ describe('one server and an agent, root logged in, releases from a server', () =
       await lab.write({ k3s_version: 'latest' });
       const asked = lab.releases.requests.filter(({ path: what }) => what.includes('/channels')).length;
       const plan = await lab.cli.run(['plan', '--diff'], { expect: 2 });
-      expect(plan.stdout).toContain(`${old} is installed, ${next} is wanted`);
+      expect(plan.stdout).toContain(`${old} is installed, the desired version is ${next}`);
       expect(lab.releases.requests.filter(({ path: what }) => what.includes('/channels')).length).toBe(
         asked + 1,
       );

@@ -145,7 +145,7 @@ describe('settings that a cluster cannot change', () => {
     [
       'the name of a node',
       { vars: { hostname: 'other' } },
-      /it is already the node s1 and would join as another one if it were called other/,
+      /the host is already the node s1 and would join as a different node if renamed to other/,
     ],
     [
       'the network of the pods',
