@@ -25,7 +25,7 @@ const args = argumentsOf([], {
 export const k3sAirgapStep = defineStep({
   name: 'k3s_airgap',
   summary:
-    'airgap_dir contains everything that this node needs, undamaged and for the right release, also the images that charts and manifests ask for, and the node has enough space. Checked before anything is sent.',
+    'airgap_dir contains everything that this node needs, undamaged and for the right version, including the images that charts and manifests use, and the node has enough space. Checked before anything is sent.',
   readsOnly: true,
   args,
   examples: ['- k3s_airgap:\n'],
@@ -110,7 +110,7 @@ export const k3sAirgapStep = defineStep({
         `airgap_dir ${airgapDir} cannot serve ${host.name}: ${[...problems, ...lacks].join('; ')}`,
         lacks.length > 0
           ? `Fetch what the inventory needs, on a machine with internet access: ${pull}. If nodes get images from a registry, name its mirror or login in registries_config_yaml.`
-          : `Create the folder on a machine with internet access: fleet airgap pull --version ${observed.wanted.text} --arch ${arch} --out ${airgapDir}`,
+          : `Create the directory on a machine with internet access: fleet airgap pull --version ${observed.wanted.text} --arch ${arch} --out ${airgapDir}`,
       );
     }
     const because = `airgap_dir contains everything that ${host.name} needs${unread === undefined ? '' : `, but ${unread}`}`;

@@ -34,7 +34,7 @@ export const k3sChartsStep = nodeStep({
     if (wrong.length === 0) return unchanged(`${names.join(', ')} are in place`);
     const place = placeOf(host);
     return change(
-      `${wrong.map(baseName).join(', ')} not there, or different`,
+      `${wrong.map(baseName).join(', ')} missing or changed`,
       [makeFolder(place), ...wrong.map((file) => carried(file, place, node, host))],
       {
         after: {

@@ -129,12 +129,12 @@ export function shortcomings(
   const missing = (compared ?? []).filter((image) => !isElsewhere(image));
   // Nodes may have got the images of manifests in other ways, and did so before fleet looked at them.
   const isVital = ({ isSure, from }: DesiredImage): boolean => isSure && from === 'chart';
-  const unknown = needs.unknown.map(({ by, because }) => `those of ${by} are not known: ${because}`);
+  const unknown = needs.unknown.map(({ by, because }) => `the images of ${by} are unknown: ${because}`);
   // Where no archive can be read, nothing could be compared either.
   const isNew = !node.runs && needs.archives.size > 0;
   const unread = [
     ...(compared === undefined ? ['fleet cannot read the names of its images'] : []),
-    ...inWords(elsewhere).map((words) => `${words}, which is not there for ${node.arch}`),
+    ...inWords(elsewhere).map((words) => `${words}, which is missing for ${node.arch}`),
     ...(isNew ? [] : unknown),
   ];
   return {

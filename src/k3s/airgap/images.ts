@@ -12,7 +12,7 @@ import { airgapQueries, carried, desiredImages, imagesFolderOf, type ObservedAir
 export const k3sImagesStep = nodeStep<ObservedAirgap>({
   name: 'k3s_images',
   summary:
-    'The image archives of airgap_dir for the release and architecture of the host are in the folder from which k3s imports them. Those that fleet copied earlier and that are no longer in airgap_dir are removed; archives of others stay. fleet keeps the archives of the running release elsewhere until another release runs well.',
+    'The image archives of airgap_dir for the version and architecture of the host are in the directory from which k3s imports them. Archives that fleet copied earlier and that are no longer in airgap_dir are removed; unmanaged archives stay. fleet backs up the archives of the running version until the new version is healthy.',
   look: (node) => airgapQueries(node),
   plan(observed, node, host): Plan<ObservedAirgap> {
     if (node.settings.airgapDir === undefined) return unchanged('airgap_dir is not set');
@@ -41,7 +41,7 @@ export const k3sImagesStep = nodeStep<ObservedAirgap>({
     );
     return change(
       [
-        ...(missing.length === 0 ? [] : [`${missing.map(baseName).join(', ')} not there, or different`]),
+        ...(missing.length === 0 ? [] : [`${missing.map(baseName).join(', ')} missing or changed`]),
         ...(outdated.length === 0 ? [] : [`${outdated.join(', ')} no longer in airgap_dir`]),
       ].join('; '),
       [

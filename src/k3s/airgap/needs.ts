@@ -157,10 +157,10 @@ function binaryProblems(
 ): readonly string[] {
   const found = inspection.files.get(file.name);
   if (found === undefined) return [];
-  if (found.machine === undefined) return [`${file.name} is not a program`];
+  if (found.machine === undefined) return [`${file.name} is not an executable`];
   if (found.machine !== arch && found.machine !== 'any') {
-    const machine = found.machine === 'other' ? 'another processor' : found.machine;
-    return [`${file.name} is a program for ${machine}, not for ${arch}`];
+    const machine = found.machine === 'other' ? 'another architecture' : found.machine;
+    return [`${file.name} is an executable for ${machine}, not for ${arch}`];
   }
   const named = found.releases ?? [];
   if (named.length === 0 || named.includes(release.text)) return [];
@@ -176,7 +176,7 @@ function damageOf(file: AirgapFile, { files, bundle }: AirgapInspection): readon
   }
   // Others may add files next to a bundle, but the folders of the bundle may only contain listed files.
   const isForeign = bundle !== undefined && found?.published === undefined && isBundlesOwn(file.name);
-  return isForeign ? [`${file.name} is not in the list of the bundle`] : [];
+  return isForeign ? [`${file.name} is not listed in the bundle`] : [];
 }
 
 /** Whether fleet would install the policy from the folder. */

@@ -20,7 +20,7 @@ import { type SystemNames, selinuxTarget } from '../rules/selinux-source.ts';
 
 const args = argumentsOf([], {
   allow_reboot: flag(
-    'If the root file system is read-only, installs the packages for the next boot and reboots the host. Default false: only reports what to do.',
+    'If the root file system is read-only, installs the packages for the next boot and reboots the host. Default false: only reports that a reboot is needed.',
   ),
   reboot_timeout: whole('Seconds that the reboot may take. Default 600.', { minimum: 1 }),
 });
@@ -68,7 +68,7 @@ export const k3sAirgapSelinuxStep = defineStep<typeof args, Observed>({
     if (k3sNode(host).settings.airgapDir === undefined) return unchanged('airgap_dir is not set');
     if (policy.mode === 'disabled') return unchanged('SELinux is off');
     if (policy.installed.includes('k3s-selinux')) return unchanged("k3s' policy is installed");
-    if (!hasPolicyPackage(facts)) return unchanged('there is no SELinux policy of k3s for this system');
+    if (!hasPolicyPackage(facts)) return unchanged('k3s has no SELinux policy for this system');
     const obstacle = readOnlyNotice(policy, facts, { isOffline: true });
     if (obstacle !== undefined) return withoutPolicy(policy, obstacle);
     const packages = packagesFor(folder, facts.os);

@@ -203,15 +203,15 @@ function idleWait(chart: Chart): Wait {
     holds: (run) =>
       'unavailable' in run
         ? run.unavailable
-        : run.isComplete || run.fault !== '' || !run.status.startsWith('pending') || 'Helm is at work',
+        : run.isComplete || run.fault !== '' || !run.status.startsWith('pending') || 'Helm is running',
     deadlineMs: (chart.timeoutS + startsWithinS) * 1000,
   });
 }
 
 function courseOf(run: Exclude<HelmRun, { unavailable: string }>): string {
-  if (!run.hasBegun) return 'k3s has not begun';
+  if (!run.hasBegun) return 'k3s has not created the Helm job yet';
   if (run.fault !== '') return run.fault;
-  return run.status === '' ? 'its job starts' : 'Helm is at work';
+  return run.status === '' ? 'the Helm job is starting' : 'Helm is running';
 }
 
 function runningWait(chart: Chart): Wait {
@@ -226,7 +226,7 @@ function runningWait(chart: Chart): Wait {
     fault: (reason) => ({
       code: 'CHART_NOT_RUNNING',
       message: `Helm has installed ${chart.name}, but not all of its pods run after ${scaled(chart.timeoutS)} s: ${reason}`,
-      fix: `Look at them: kubectl describe pods -n ${chart.namespace}. If they only need longer, raise the timeout of the chart. Then run the same command again: it goes on waiting.`,
+      fix: `Inspect the pods: kubectl describe pods -n ${chart.namespace}. If they only need longer, raise the timeout of the chart. Then run the same command again to resume waiting.`,
     }),
     evidence: troubledPods(chart.namespace),
     deadlineMs: chart.timeoutS * 1000,

@@ -69,7 +69,7 @@ function folderOf(
     throw new FleetError({
       code: 'CHART_FOLDER',
       message: `the chart ${chart.name} names ${path}, which has no Chart.yaml with a name`,
-      fix: 'Name the folder in which Chart.yaml is, or an archive of helm package.',
+      fix: 'Specify the directory that contains Chart.yaml, or an archive created by helm package.',
       blame: 'usage',
     });
   const size = files.reduce((sum, { file }) => sum + file.sizeBytes, 0);
@@ -93,8 +93,8 @@ function bytesForHelm(
 function tooLarge(chart: Chart, path: string, bytes: number): FleetError {
   return new FleetError({
     code: 'CHART_TOO_LARGE',
-    message: `the chart ${chart.name} names ${path} with ${(bytes / 1e6).toFixed(1)} MB, but the cluster takes up to ${largestBytes / 1e6} MB`,
-    fix: 'Pack a folder with helm package, which makes it smaller, or serve the chart from a repository.',
+    message: `the chart ${chart.name} names ${path} with ${(bytes / 1e6).toFixed(1)} MB, but the limit is ${largestBytes / 1e6} MB`,
+    fix: 'Compress the directory with helm package, or serve the chart from a repository.',
     blame: 'usage',
   });
 }

@@ -30,7 +30,7 @@ export async function checkChartFile(named: string, chart: Chart, host: HostView
       throw invalid(
         chart,
         `its ca_file ${named} has no certificate`,
-        'Name a file with certificates in PEM.',
+        'Specify a file with PEM certificates.',
       );
   } else {
     const { base64 } = archiveOf(named, chart, files);
@@ -71,7 +71,7 @@ function checkDirectory({ entries }: Extract<ControlFile, { kind: 'directory' }>
 }
 
 async function checkArchive(bytes: Buffer, named: string, chart: Chart): Promise<void> {
-  const fix = 'Name an archive of helm package, or the directory of the chart.';
+  const fix = 'Specify an archive created by helm package, or the chart directory.';
   const name = '/Chart.yaml\0';
   let [size, tail, hasMetadata] = [0, '', false];
   try {

@@ -8,7 +8,7 @@ export function missingChart(chart: Chart): FleetError {
   return new FleetError({
     code: 'AIRGAP_CHART',
     message: `airgap_dir has no archive of the chart ${chart.name}${version}`,
-    fix: 'Fetch what the inventory needs, on a machine with internet: fleet airgap pull -i INVENTORY; or put the archive into the folder charts/.',
+    fix: 'Fetch what the inventory needs, on a machine with internet: fleet airgap pull -i INVENTORY; or put the archive into the directory charts/.',
     blame: 'usage',
   });
 }
@@ -23,7 +23,7 @@ export function installProblem(chart: Chart, reason: string): Pick<Problem, 'cod
   return {
     code: 'CHART_FAILED',
     message: `Helm could not install ${chart.name}: ${reason}`,
-    fix: `${longer}Correct the chart in the inventory, or what the message names, and run the same command again: Helm goes on from the last revision that worked, and nothing is uninstalled. With kubectl delete helmchart ${chart.name} -n kube-system it begins anew, without its objects and their data.`,
+    fix: `${longer}Correct the chart in the inventory, or fix the reported cause, and run the same command again: Helm resumes from the last revision that worked, and nothing is uninstalled. To start over, which deletes its objects and their data: kubectl delete helmchart ${chart.name} -n kube-system`,
   };
 }
 

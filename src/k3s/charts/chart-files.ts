@@ -55,9 +55,9 @@ export function unreadable(path: string, chart: Chart, file: ControlFile | undef
     code: 'FILE_UNREADABLE',
     message:
       file?.kind === 'directory'
-        ? `the chart ${chart.name} names ${path}, which is a folder`
+        ? `the chart ${chart.name} names ${path}, which is a directory`
         : file?.kind === 'file'
-          ? `the chart ${chart.name} names ${path}, which has more than 1 MiB`
+          ? `the chart ${chart.name} names ${path}, which is larger than 1 MiB`
           : `the chart ${chart.name} names ${path}, which does not exist; searched ${file?.searched.join(', ')}`,
     fix: 'Give a full path, or one relative to the inventory.',
     blame: 'usage',

@@ -7,7 +7,7 @@ export function taken({ name, owner }: HelmChart): Refuse {
   return owner === 'k3s'
     ? refuse(
         `the cluster has a chart ${name}, which k3s itself installs`,
-        `Give your chart another name, or switch off the one of k3s: disable: [${name}]. To set its values, see docs/services.md.`,
+        `Give your chart another name, or disable the packaged chart: disable: [${name}]. To set its values, see docs/services.md.`,
         'CHART_TAKEN',
       )
     : refuse(
@@ -20,7 +20,7 @@ export function taken({ name, owner }: HelmChart): Refuse {
 /** Helm cannot move a release, and k3s would install a second one and forget the first. */
 export function moved({ name, namespace }: Chart, { targetNamespace }: HelmChart): Refuse {
   return refuse(
-    `the chart ${name} is installed in the namespace ${targetNamespace}, and wanted in ${namespace}: Helm cannot move it`,
+    `the chart ${name} is installed in the namespace ${targetNamespace}, but the inventory specifies ${namespace}: Helm cannot move it`,
     `Write namespace: ${targetNamespace}; or uninstall it first, with its data: {name: ${name}, state: absent}.`,
     'CHART_MOVED',
   );
@@ -31,8 +31,8 @@ export function secretsRefused(desired: readonly DesiredChart[]): Refuse {
     secretValues === undefined ? [] : [chart.name],
   );
   return refuse(
-    `the values of ${names.join(', ')} contain secrets, which this release of k3s would show to everybody who may read HelmCharts`,
-    'Upgrade k3s: releases since April 2025 (v1.30.12, v1.31.8, v1.32.4 and all later ones) take them from a Secret. Or let the chart read a Secret that you have made.',
+    `the values of ${names.join(', ')} contain secrets, which this k3s version would expose to anyone who can read HelmCharts`,
+    'Upgrade k3s: versions since April 2025 (v1.30.12, v1.31.8, v1.32.4 and later) read values from a Secret. Or configure the chart to use an existing Secret.',
     'CHART_SECRETS',
   );
 }

@@ -67,12 +67,12 @@ export function goneWait({ name, targetNamespace }: HelmChart): Wait {
     holds: (run) =>
       'unavailable' in run
         ? run.unavailable
-        : !run.isThere || (run.fault === '' ? 'Helm is at work' : run.fault),
+        : !run.isThere || (run.fault === '' ? 'Helm is running' : run.fault),
     deadlineMs: 600_000,
     fault: (reason) => ({
       code: 'CHART_FAILED',
       message: `Helm could not uninstall ${name} within 10 minutes: ${reason}`,
-      fix: `Look at its job: kubectl logs -n kube-system job/helm-delete-${name}. Then run the same command again.`,
+      fix: `Check the job log: kubectl logs -n kube-system job/helm-delete-${name}. Then run the same command again.`,
     }),
   });
 }

@@ -58,7 +58,7 @@ export function valuesIn(path: string, chart: Chart, files: ChartFiles, host: Ho
   const { line, col: column } = lines.linePos(finding?.offset ?? 0);
   throw new FleetError({
     code: 'CHART_VALUES',
-    message: `the values of the chart ${chart.name} are ${finding === undefined ? 'no dict' : `not YAML: ${finding.message}`}`,
+    message: `the values of the chart ${chart.name} are ${finding === undefined ? 'not a dict' : `not YAML: ${finding.message}`}`,
     fix: 'Write them as in a values.yaml of Helm, without templates.',
     where: { file: found, ...(vault === undefined ? { line, column } : {}) },
     blame: 'usage',

@@ -38,7 +38,7 @@ export class ChartWork {
 
   remove(chart: HelmChart, holdings: readonly string[]): void {
     this.actions.push(...removalActions(chart));
-    this.reasons.push(`${chart.name} is no longer wanted`);
+    this.reasons.push(`${chart.name} is no longer in the inventory or is marked absent`);
     this.dangers.push(removalDanger(chart, holdings));
     this.after = this.after.filter((one) => one !== chart);
     this.isOnlyWaiting = false;
@@ -64,9 +64,9 @@ export class ChartWork {
     } else if (there.state === 'failed') {
       this.#change(desired, next, there, chartActions(desired, next, there, true), `failed: ${there.reason}`);
     } else {
-      if (there.state === 'installing') this.#wait(chart, waits(chart), 'Helm is at work');
+      if (there.state === 'installing') this.#wait(chart, waits(chart), 'Helm is running');
       else if (there.isAwaited && chart.wait)
-        this.#wait(chart, runningWaits(chart), 'not all of its pods have run');
+        this.#wait(chart, runningWaits(chart), 'its pods have not all become ready yet');
       this.#login(desired);
     }
     return undefined;
@@ -93,7 +93,7 @@ export class ChartWork {
     const name = accessSecretName(chart.name);
     if (access === undefined || this.secrets.get(name) === secretDigest(access)) return;
     this.actions.push(loginAction(chart.name, access));
-    this.reasons.push(`${chart.name}: another login for its repository`);
+    this.reasons.push(`${chart.name}: the repository credentials changed`);
     this.secrets.set(name, secretDigest(access));
     this.isOnlyWaiting = false;
   }

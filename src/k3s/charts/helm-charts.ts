@@ -29,7 +29,7 @@ import { type DesiredChart, desiredChart } from './wanted-chart.ts';
 const args = argumentsOf([], {
   state: choice(
     ['present', 'checked'],
-    'With `checked` nothing is asked or changed on the cluster: the step fails if a chart or a file that it needs is missing or wrong. Default present.',
+    'With `checked` the cluster is neither queried nor changed: the step fails if a chart or a file that it needs is missing or wrong. Default present.',
   ),
 });
 
@@ -45,7 +45,7 @@ interface Observed {
 export const k3sHelmChartsStep = defineStep<typeof args, Partial<Observed>>({
   name: 'k3s_helm_charts',
   summary:
-    'The Helm charts of the variable charts are installed, in their order. Charts that left it are uninstalled, except for those with volumes or custom resources. After a failed upgrade, nothing is uninstalled.',
+    'The Helm charts of the variable charts are installed, in order. Charts removed from the variable are uninstalled, except for those with volumes or custom resources. After a failed upgrade, nothing is uninstalled.',
   args,
   examples: [
     '- k3s_helm_charts:\n  run_once: true\n',
@@ -84,12 +84,14 @@ export const k3sHelmChartsStep = defineStep<typeof args, Partial<Observed>>({
     const off = present.length > 0 && k3sSetting(server, 'disable-helm-controller') === 'true';
     if (off)
       return refuse(
-        'charts are wanted, but disable-helm-controller switches off the part of k3s that installs them',
+        'the inventory has charts, but disable-helm-controller turns off the controller that installs them',
         'Remove disable-helm-controller from the settings of k3s, or the charts from the inventory.',
         'CHARTS_OFF',
       );
     if (args.state === 'checked' || installed === undefined)
-      return unchanged(present.length === 0 ? 'no charts are wanted' : 'all that they need is there');
+      return unchanged(
+        present.length === 0 ? 'the inventory has no charts' : 'all files for the charts are present',
+      );
     return planned(desired, charts, installed, host);
   },
 });
@@ -105,7 +107,7 @@ function planned(
   if ('unavailable' in found && !isPlan) {
     return charts.length === 0
       ? unchanged(`the API does not answer: ${found.unavailable}`)
-      : refuse(`cannot ask the cluster for its charts: ${found.unavailable}`, 'See fleet status.');
+      : refuse(`cannot list the charts of the cluster: ${found.unavailable}`, 'See fleet status.');
   }
   const there = 'unavailable' in found ? noCharts : found;
   if (!installed.takesSecrets && desired.some(({ secretValues }) => secretValues !== undefined))
@@ -128,7 +130,7 @@ function planned(
   const warning = kept.length === 0 ? undefined : keptNotice(kept, holdings);
   const [first, ...rest] = work.actions;
   if (first === undefined) {
-    const because = desired.length === 0 ? 'no charts are wanted' : 'all charts are installed';
+    const because = desired.length === 0 ? 'the inventory has no charts' : 'all charts are installed';
     return warning === undefined ? unchanged(because) : unchangedBut(because, warning);
   }
   return change(work.reasons.join('; '), [first, ...rest], {

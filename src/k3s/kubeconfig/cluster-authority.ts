@@ -8,7 +8,7 @@ import { authorityOf } from './rules/kubeconfig.ts';
 export const k3sClusterAuthorityStep = nodeStep({
   name: 'k3s_cluster_authority',
   summary:
-    'Reads the certificate of the authority that identifies the cluster in kubeconfigs. `register` keeps it as `authority`. Changes nothing.',
+    'Reads the CA certificate that identifies the cluster in kubeconfigs. `register` keeps it as `authority`. Changes nothing.',
   examples: ['- k3s_cluster_authority:\n  register: cluster\n  run_once: true\n'],
   readsOnly: true,
   look: (node) => ({ kubeconfigs: askEach(node.servers, serverKubeconfig) }),

@@ -56,8 +56,8 @@ export async function fetchKubeconfig(loaded: LoadedCluster, context: OperationC
   if (entry === undefined) {
     throw new FleetError({
       code: 'NO_KUBECONFIG',
-      message: `the kubeconfig of ${host.name} holds no cluster`,
-      fix: 'Look at /etc/rancher/k3s/k3s.yaml there.',
+      message: `the kubeconfig of ${host.name} contains no cluster`,
+      fix: 'Check /etc/rancher/k3s/k3s.yaml on that server.',
       host: host.name,
     });
   }

@@ -49,10 +49,10 @@ interface Observed {
 const args = argumentsOf([], {
   state: choice(
     ['present', 'absent', 'free'],
-    'Whether the file contains the cluster. With `absent`, fleet asks the servers whether the context is theirs; once k3s is removed, `authority` must say so. With `free` nothing is changed, and the step fails if the name belongs to another cluster. Default present.',
+    'Whether the file contains the cluster. With `absent`, fleet identifies the context by the CA of the servers, or by `authority` once k3s is removed. With `free` nothing is changed, and the step fails if the name belongs to another cluster. Default present.',
   ),
   authority: text(
-    'With state: absent, what k3s_cluster_authority read before k3s was removed. May be empty.',
+    'With state: absent, the CA certificate that k3s_cluster_authority read before k3s was removed. May be empty.',
   ),
 });
 
@@ -142,7 +142,7 @@ function whatIsMissing(
   if (text === undefined) return `${path} does not exist`;
   const authority = authorityOf(text.reveal(), name);
   return authority === undefined || authorities.includes(authority)
-    ? `${path} has no context ${name}, or one with other values`
+    ? `${path} has no context ${name}, or its values differ`
     : `the context ${name} in ${path} has another CA, from an earlier installation or before a rotation`;
 }
 
@@ -159,7 +159,7 @@ function contextTaken({ local, taken }: Choice, url: string): [because: string, 
 function calledOtherwise(path: string, name: string, { context, server }: ReachedCluster): Notice {
   return {
     code: 'CONTEXT_NAMED',
-    message: `the context ${context} in ${path} belongs to another cluster, at ${server ?? 'an unknown address'}, so that of this one is called ${name}`,
+    message: `the context ${context} in ${path} belongs to another cluster, at ${server ?? 'an unknown address'}, so this cluster's context is named ${name}`,
     fix: `kubectl --kubeconfig ${quote(path)} --context ${quote(name)} get nodes. To choose the name, set cluster_context.`,
   };
 }
@@ -182,7 +182,7 @@ function withoutContext(observed: Observed, host: HostView, knownAuthority: stri
   if (staying.length > 0) return unchanged(`the cluster continues on ${staying.join(', ')}`);
   if (authorities.length === 0) {
     const { name, path } = there.find(({ isAtOwnAddress }) => isAtOwnAddress) ?? first;
-    return unchangedBut('no server can confirm that the context is of this cluster', {
+    return unchangedBut('no server can confirm that the context belongs to this cluster', {
       code: 'CONTEXT_LEFT',
       message: `${path} still has a context ${name}. fleet kept it, because no server has a kubeconfig any more that shows whether it belongs to this cluster`,
       fix: `If it does: kubectl config delete-context ${name}`,

@@ -21,7 +21,7 @@ export function playbookFolder(
     if (playbookDir === undefined) return dirname(playbook);
     throw usageError({
       code: 'FLAG_MEANINGLESS',
-      message: `--playbook-dir is for commands without a playbook; ${playbook} has a folder of its own`,
+      message: `--playbook-dir is for commands without a playbook; the directory of ${playbook} is used instead`,
       fix: 'Leave out --playbook-dir.',
     });
   }
@@ -29,8 +29,8 @@ export function playbookFolder(
   if (named === undefined || isFolder(resolve(named))) return named;
   throw usageError({
     code: 'PLAYBOOK_DIR',
-    message: `there is no folder ${named}, which ${playbookDir === undefined ? 'ANSIBLE_PLAYBOOK_DIR' : '--playbook-dir'} names`,
-    fix: 'Name the folder that has the group_vars or host_vars of your playbook.',
+    message: `there is no directory ${named}, which ${playbookDir === undefined ? 'ANSIBLE_PLAYBOOK_DIR' : '--playbook-dir'} names`,
+    fix: 'Specify the directory that contains the group_vars or host_vars of your playbook.',
   });
 }
 
@@ -43,8 +43,8 @@ export async function withVarsNearby(fleet: LoadedFleet, cwd = process.cwd()): P
     unclear.map(({ folder, files }) =>
       usageError({
         code: 'VARS_NOT_READ',
-        message: `fleet cannot tell whether these variables are for this cluster, and does not read them: ${files.map((file) => join(folder, file)).join(', ')}`,
-        fix: `Use --playbook-dir ${named(folder)} to read them, or --playbook-dir ${named(found?.folder ?? fleet.folders.at(-1) ?? cwd)} if they are for others.`,
+        message: `fleet cannot determine whether these variables are for this cluster, and does not read them: ${files.map((file) => join(folder, file)).join(', ')}`,
+        fix: `Use --playbook-dir ${named(folder)} to read them, or --playbook-dir ${named(found?.folder ?? fleet.folders.at(-1) ?? cwd)} if they are for another cluster.`,
       }),
     ),
   );

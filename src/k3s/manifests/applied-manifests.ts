@@ -25,7 +25,7 @@ import { parseManifest } from './rules/manifest-objects.ts';
 const args = argumentsOf([], {
   state: choice(
     ['applied', 'checked'],
-    'With `checked` the cluster is not asked: the step fails if k3s could not parse a manifest that is new or changed. Default applied.',
+    'With `checked` the cluster is not queried: the step fails if k3s could not parse a manifest that is new or changed. Default applied.',
   ),
 });
 

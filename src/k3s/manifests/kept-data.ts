@@ -47,7 +47,7 @@ export function keptOf(
   const stays = (object: OwnedObject): boolean => !goes.has(object.uid) || kept.has(object.uid);
   for (const object of objects.filter(({ kind }) => kind === 'CustomResourceDefinition')) {
     const others = (instances.get(object.name) ?? []).filter(stays);
-    if (others.length > 0) keep(object, `defines objects of others (${shown(others)})`);
+    if (others.length > 0) keep(object, `defines other custom resources (${shown(others)})`);
   }
   for (const object of objects.filter(({ kind }) => kind === 'Namespace')) {
     const others = (contents.get(object.name) ?? []).filter(

@@ -31,7 +31,7 @@ const args = argumentsOf([], {
     aliases: ['resource_definition', 'inline'],
   }),
   src: text(
-    "A file or folder on the server instead, or a URL. For a file of the control node use definition: \"{{ lookup('file', 'app.yaml') }}\".",
+    "A file or directory on the server instead, or a URL. For a file of the control node use definition: \"{{ lookup('file', 'app.yaml') }}\".",
   ),
   kind: text('With name, instead of a definition: a Namespace to create, or any object to remove.'),
   name: text('The name of that object.'),
@@ -102,7 +102,7 @@ function planAbsent(
   if (now.objects.length === 0) return unchanged('none of the objects exists', { result: {} });
   const seconds = args.wait_timeout ?? usualWaitSeconds;
   return change(
-    `${namesOf(now)} there`,
+    `${namesOf(now)} present`,
     [
       {
         kind: 'run',
@@ -269,12 +269,12 @@ function namesOf(found: KnownObjects, withVerb = true): string {
 
 function unaskable(why: string, host: HostView): Refuse {
   return refuse(
-    `cannot ask the cluster: ${why}`,
+    `cannot query the cluster: ${why}`,
     // Only root can read the kubeconfig of k3s.
     why.includes('permission denied') ? 'Add become: true to the step or the play.' : atServer(host),
   );
 }
 
 function atServer(host: HostView): string {
-  return `Check the objects, and that k3s runs on a server: \`fleet status\` (asked for ${host.name}).`;
+  return `Check the objects, and that k3s runs on a server: \`fleet status\` (task for ${host.name}).`;
 }

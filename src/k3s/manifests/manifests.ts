@@ -42,7 +42,7 @@ interface Observed {
 export const k3sManifestsStep = nodeStep<Observed>({
   name: 'k3s_manifests',
   summary:
-    'The files of extra_manifests and the manifests of airgap_dir are in server/manifests. k3s applies them whenever they change. Files that fleet wrote earlier and that are no longer wanted are removed, and `k3s_removed_manifests` deletes their objects.',
+    'The files of extra_manifests and the manifests of airgap_dir are in server/manifests. k3s applies them whenever they change. Files that fleet wrote earlier and that are no longer in the inventory are removed, and `k3s_removed_manifests` deletes their objects.',
   look: ({ settings }, host) => ({
     local: askControl(localManifests(settings.extraManifests, host)),
     airgap: askControl(airgapManifests(settings.airgapDir)),
@@ -91,10 +91,10 @@ export const k3sManifestsStep = nodeStep<Observed>({
     const reasons = [
       ...(wrong.length === 0
         ? []
-        : [`${wrong.map(({ path }) => basename(path)).join(', ')} not there, or different`]),
+        : [`${wrong.map(({ path }) => basename(path)).join(', ')} missing or changed`]),
       ...(old.removed.length === 0 ? [] : [`${old.removed.join(', ')} no longer in the inventory`]),
       ...old.setAside.map(
-        (name) => `${name}, written by an earlier release, conflicts with ${rivalOf(name)}`,
+        (name) => `${name}, written by an earlier fleet version, conflicts with ${rivalOf(name)}`,
       ),
     ];
     const there = new Map([...observed.there].filter(([name]) => !gone.includes(name)));

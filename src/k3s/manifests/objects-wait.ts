@@ -6,7 +6,7 @@ import type { FoundObjects } from './facts/kubernetes.ts';
 
 export const usualWaitSeconds = 120;
 
-const ignored = 'Ignored: kubectl on the server has its own access.';
+const ignored = 'Ignored: kubectl on the server uses the kubeconfig of k3s.';
 
 /** The arguments that `kubectl` and `k8s_info` share. */
 export const waiting = {

@@ -40,7 +40,7 @@ const nothing: RemovedAddons = {
 export const k3sRemovedManifestsStep = nodeStep<Observed>({
   name: 'k3s_removed_manifests',
   summary:
-    'The objects of manifests that fleet wrote earlier, and that have left the inventory, are deleted. Objects with data (volumes, namespaces with other content, definitions with objects of others) stay, and a warning names them.',
+    'The objects of manifests that fleet wrote earlier, and that have left the inventory, are deleted. Objects with data (volumes, namespaces with other content, CRDs with other custom resources) stay, and a warning names them.',
   examples: ['- k3s_removed_manifests:\n  run_once: true\n'],
   look: (node, host) => ({
     local: askControl(localManifests(node.settings.extraManifests, host)),
@@ -291,6 +291,6 @@ function keptNotice(kept: readonly KeptObject[]): Notice {
     message: `objects of ${addons} left the inventory, but fleet deletes no data: ${kept
       .map(({ object, because }) => `${shown([object])} ${because}`)
       .join('; ')}`,
-    fix: `If nobody needs them: ${commands.join('; ')}`,
+    fix: `If they are no longer needed: ${commands.join('; ')}`,
   };
 }

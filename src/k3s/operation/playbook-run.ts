@@ -118,7 +118,7 @@ function requireTagged(plays: readonly CompiledPlay[], tags: readonly string[]):
   throw usageError({
     code: 'TAGS_UNKNOWN',
     message: `no step has the tag ${tags.map((tag) => JSON.stringify(tag)).join(' or ')}`,
-    fix: 'See --list-tags for those that there are.',
+    fix: 'See --list-tags for the available tags.',
   });
 }
 

@@ -160,7 +160,7 @@ async function withTimeout(
     const error = new FleetError({
       code: 'HOST_UNREACHABLE',
       message: `${host} has not answered for ${formatDeadline(timeoutMs)}`,
-      fix: `See whether it is up (fleet ping ${host}). ${slowHostAdvice}`,
+      fix: `Check that it is up (fleet ping ${host}). ${slowHostAdvice}`,
       host,
     });
     timedOut.resolve(new QueryResult(host, new Map(), timeoutMs, error));

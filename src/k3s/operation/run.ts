@@ -73,7 +73,7 @@ export async function confirmAndApply(
   if (confirm === undefined) {
     throw usageError({
       code: 'NOBODY_TO_ASK',
-      message: `fleet ${prepared.command} asks before it acts, and there is no terminal to ask on`,
+      message: `fleet ${prepared.command} needs confirmation, but there is no terminal to ask on`,
       fix: `Add --yes to act, or run \`fleet ${prepared.command} --check\` to see what would change.`,
     });
   }

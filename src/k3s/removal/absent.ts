@@ -20,7 +20,7 @@ import { defaultDataFolder, uninstallPath } from '../rules/paths.ts';
 export const k3sAbsentStep = nodeStep({
   name: 'k3s_absent',
   summary:
-    'k3s, its data, its configuration and its pod network are removed from the host. Files of others, links and mount points stay.',
+    'k3s, its data, its configuration and its pod network are removed from the host. Unmanaged files, links and mount points stay.',
   look: (node) => ({ traces: ask(k3sTraces(placesOf(node))) }),
   plan({ traces }, node) {
     const places = placesOf(node);

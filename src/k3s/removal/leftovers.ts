@@ -60,7 +60,7 @@ true`,
 export const k3sLeftoversStep = nodeStep({
   name: 'k3s_leftovers',
   summary:
-    'Reports what is still on the host after k3s was removed, because others may use it or only a reboot removes it. Changes nothing.',
+    'Reports the files, network devices and processes that remain after k3s was removed, because other programs may use them or only a reboot removes them. Changes nothing.',
   examples: ['- k3s_leftovers:\n  when: not ansible_check_mode\n'],
   look: (node, host) => ({
     left: ask(k3sLeftovers(node.settings.k3sServerLocation, loginName(host))),
@@ -77,7 +77,7 @@ export const k3sLeftoversStep = nodeStep({
     return unchangedBut(`left: ${found.join(', ')}`, {
       code: 'LEFT_BEHIND',
       message: `${host.name} still has ${found.join(', ')}`,
-      fix: 'fleet keeps these, because others may use them. Remove files by hand if you do not need them. Devices and processes end with a reboot. Snapshots and token files contain secrets of the cluster.',
+      fix: 'fleet keeps these, because other programs may use them. Remove files by hand if you do not need them. Devices and processes end with a reboot. Snapshots and token files contain secrets of the cluster.',
     });
   },
 });

@@ -117,7 +117,7 @@ export const k3sNodeAbsentStep = defineStep<typeof args, Observed>({
 function losesPods(node: string, pods: readonly BarePod[]): Notice {
   return {
     code: 'REMOVAL_DELETES_PODS',
-    message: `removing ${node} deletes ${pods.map(({ name }) => name).join(', ')} for good: no controller creates them again`,
+    message: `removing ${node} deletes ${pods.map(({ name }) => name).join(', ')} permanently: no controller recreates them`,
     fix: 'Give them a Deployment or another controller first.',
   };
 }

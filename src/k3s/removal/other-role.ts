@@ -60,14 +60,14 @@ export const k3sOtherRoleStep = nodeStep<Observed>({
     );
     if (answering === undefined) {
       return refuse(
-        `${host.name} is a k3s ${was} and is to become ${becomes}, but no other server answers that could remove it from its cluster first`,
+        `${host.name} is a k3s ${was} and must become ${becomes}, but no other server answers that could remove it from its cluster first`,
         'Start another server of the inventory first (see fleet status), or move the host back to its old group.',
       );
     }
     const hindrance = was === 'server' ? whyNotRemoveNode(answering.nodes, name) : undefined;
     if (hindrance !== undefined) {
       return refuse(
-        `${host.name} is a server and is to become an agent, but ${hindrance}`,
+        `${host.name} is a server and must become an agent, but ${hindrance}`,
         'Bring the other servers back first, or add a server. Until then move the host back to its old group.',
       );
     }
@@ -90,7 +90,7 @@ export const k3sOtherRoleStep = nodeStep<Observed>({
       ...kubeletSwapFile(node),
     ];
     if (first === undefined) return unchanged(`nothing is left of the ${was}`);
-    return change(`it is a k3s ${was} and is to become ${becomes}`, [first, ...rest], {
+    return change(`it is a k3s ${was} and must become ${becomes}`, [first, ...rest], {
       dangers: [k3sLost(traces, node.settings.k3sServerLocation)],
       touches: 'everything',
       after: {

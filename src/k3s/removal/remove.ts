@@ -42,7 +42,7 @@ export async function removeNodes(
     const node = observed.nodeNameOf(host);
     note(
       context,
-      `${oneLine(host.name)} does not answer: ${node === undefined ? 'the cluster has no Node of it' : `its Node ${node} is removed`}, and what is installed on it stays there.`,
+      `${oneLine(host.name)} does not answer: ${node === undefined ? 'it has no Node in the cluster' : `its Node ${node} is removed`}, and k3s stays installed on it.`,
     );
   }
   const endpoint = leaving.find(isEndpoint);
@@ -79,7 +79,7 @@ function namedIn(words: readonly string[], { fleet }: LoadedCluster, cluster: Cl
       if (!cluster.nodes.includes(host)) {
         throw usage(
           'NOT_A_K3S_NODE',
-          `${host.name} is no node of the cluster ${cluster.name}`,
+          `${host.name} is not a node of the cluster ${cluster.name}`,
           'See `fleet inventory --graph`.',
         );
       }
@@ -166,7 +166,7 @@ function removalOf(named: Named, cluster: Cluster, observed: Observed, isGone: b
     throw new FleetError({
       code: 'NO_SERVER_ANSWERS',
       message: 'none of the remaining servers answers, so nothing can be removed from the cluster',
-      fix: `Bring the servers up first: fleet start. If most of them are gone for good, restore a snapshot on the rest: fleet snapshot restore NAME${unreachableServers.map(({ name }) => ` --gone ${name}`).join('')}`,
+      fix: `Bring the servers up first: fleet start. If most of them are permanently lost, restore a snapshot on the rest: fleet snapshot restore NAME${unreachableServers.map(({ name }) => ` --gone ${name}`).join('')}`,
     });
   }
   const leaving = named.hosts.filter((host) => observed.errorOf(host) === undefined);
@@ -198,7 +198,7 @@ function unmanagedNode(word: string, nodes: readonly K3sNode[], isGone: boolean)
       ? `${word} is a node of the cluster, but not in the inventory`
       : `${word} is neither in the inventory nor a node of the cluster`,
     isNode
-      ? 'Add --gone to remove it from the cluster; what is installed on it stays there.'
+      ? 'Add --gone to remove it from the cluster; k3s stays installed on it.'
       : `The cluster has ${count(nodes.length, 'node')}: ${nameList(
           nodes.map(({ name }) => name),
           12,

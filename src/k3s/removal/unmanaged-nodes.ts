@@ -24,7 +24,7 @@ import { whyNotRemoveNode } from '../planner/may-server-stop.ts';
 
 const args = argumentsOf([], {
   prune: flag(
-    'Whether these nodes are drained and removed instead of only reported. k3s stays installed on them.',
+    'Whether nodes that are missing from the inventory are drained and removed instead of only reported. k3s stays installed on them.',
   ),
 });
 

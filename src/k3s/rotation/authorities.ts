@@ -18,7 +18,7 @@ import { noOwnAuthorities, type OwnAuthorities, ownAuthorities } from './facts/o
 export const k3sAuthoritiesStep = nodeStep({
   name: 'k3s_authorities',
   summary:
-    'A new cluster starts with the certificate authorities of ca_dir. An existing one keeps its own; the step warns if they differ.',
+    'A new cluster starts with the certificate authorities of ca_dir. An existing cluster keeps its CAs; the step warns if they differ.',
   alters: ['there'],
   look({ settings, role, servers }, host) {
     const { caDir, k3sServerLocation } = settings;
@@ -41,12 +41,11 @@ export const k3sAuthoritiesStep = nodeStep({
       .map(([name]) => name);
     const holder = [...servers].find(([, data]) => data !== undefined && data.datastore !== 'none')?.[0];
     if (holder !== undefined) {
-      if (holder !== host.name || differ.length === 0)
-        return unchanged('the cluster has its authorities already');
-      return unchangedBut('the cluster has its authorities already', {
+      if (holder !== host.name || differ.length === 0) return unchanged('the cluster already has its CAs');
+      return unchangedBut('the cluster already has its CAs', {
         code: 'CA_DIFFERS',
         message: `${differ.join(', ')} of the cluster differ from those in ca_dir, which are only used for a new cluster`,
-        fix: `To replace those of the cluster: fleet rotate ca --path ${own.folder}. To keep them, remove ca_dir.`,
+        fix: `To replace the CAs of the cluster: fleet rotate ca --path ${own.folder}. To keep them, remove ca_dir.`,
       });
     }
     const { kind } = membershipOf(
@@ -56,12 +55,12 @@ export const k3sAuthoritiesStep = nodeStep({
       node.settings.forceBootstrap,
     );
     if (kind !== 'init' && kind !== 'single' && kind !== 'external')
-      return unchanged('it gets them from the first server');
-    if (differ.length === 0) return unchanged('they are in place');
+      return unchanged('this server gets the CAs from the first server');
+    if (differ.length === 0) return unchanged('the CAs are in place');
     const folder = `${node.settings.k3sServerLocation}/server/tls`;
     const service = own.serviceKey;
     return change(
-      'the new cluster is to use the authorities of ca_dir',
+      'the new cluster will use the CAs in ca_dir',
       [
         // Everybody may open the data folder of k3s, but only root the folders in it, as k3s creates them.
         makeFolder(node.settings.k3sServerLocation),

@@ -8,7 +8,7 @@ import { noOwnAuthorities, type OwnAuthorities, ownAuthorities } from './facts/o
 import { rootReached } from './rules/authorities.ts';
 
 const args = argumentsOf([], {
-  path: text('A folder of this machine with the new authorities. Default: the server creates them.'),
+  path: text('A local directory with the new CAs. Default: the server creates them.'),
 });
 
 interface Observed {
@@ -24,7 +24,7 @@ interface Observed {
 export const k3sCaRotatableStep = defineStep<typeof args, Observed>({
   name: 'k3s_ca_rotatable',
   summary:
-    'The certificate authorities of the cluster can be replaced: those in `path` lead to the current roots, or this server can sign new ones with the keys of these roots. Changes nothing.',
+    'The certificate authorities of the cluster can be replaced: the CAs in `path` chain to the current roots, or this server can sign new ones with the keys of these roots. Changes nothing.',
   readsOnly: true,
   args,
   examples: ['- k3s_ca_rotatable:\n', '- k3s_ca_rotatable: {path: /home/me/ca}\n'],
@@ -37,7 +37,7 @@ export const k3sCaRotatableStep = defineStep<typeof args, Observed>({
     };
   },
   plan({ rotation, server, own }, _args, host): Plan<Observed> {
-    if (rotation === 'loaded') return unchanged('an interrupted rotation will continue with its authorities');
+    if (rotation === 'loaded') return unchanged('an interrupted rotation will continue with its CAs');
     return own === undefined ? madeOnServer(server, host.name) : brought(server, own);
   },
 });
@@ -47,15 +47,15 @@ function madeOnServer({ authorities, openssl }: ServerAuthorities, host: string)
   const keyless = [...authorities].filter(([, { bundle, keys }]) => bundle.length > 1 && keys < 2);
   if (keyless.length > 0) {
     return refuse(
-      `the key of the root above ${keyless.map(([name]) => name).join(', ')} is not on ${host}: the authorities of the cluster were created elsewhere, and new ones can only be signed with that key`,
-      'Create new authorities below the same root or below one of its intermediates, and name their folder: fleet rotate ca --path FOLDER. See docs/certificates.md#your-own-authorities.',
+      `the key of the root above ${keyless.map(([name]) => name).join(', ')} is not on ${host}: the CAs of the cluster were created elsewhere, and new ones can only be signed with that key`,
+      'Issue new CAs from the same root or one of its intermediates, and specify their directory: fleet rotate ca --path FOLDER. See docs/certificates.md#your-own-authorities.',
       'CA_BROUGHT',
     );
   }
-  if (openssl) return unchanged('the server can sign new ones with its roots');
+  if (openssl) return unchanged('the server can sign new CAs with its root keys');
   return refuse(
-    `openssl is not installed on ${host}, which needs it to create the authorities`,
-    'Install it there, or provide authorities that were created elsewhere: fleet rotate ca --path FOLDER.',
+    `openssl is not installed on ${host}, which needs it to create the CAs`,
+    'Install it there, or provide CAs that were created elsewhere: fleet rotate ca --path FOLDER.',
   );
 }
 
@@ -65,7 +65,7 @@ function brought({ authorities }: ServerAuthorities, own: OwnAuthorities): Plan<
   );
   if (isTheSame)
     return refuse(
-      `the cluster already has the authorities of ${own.folder}`,
+      `the cluster already has the CAs in ${own.folder}`,
       'There is nothing to do. If a node does not use them yet: fleet restart.',
       'CA_IN_USE',
     );
@@ -76,10 +76,10 @@ function brought({ authorities }: ServerAuthorities, own: OwnAuthorities): Plan<
     return refuse(
       bundle.length === 1
         ? `${name}.crt in ${own.folder} is a single certificate, but k3s needs the whole chain up to the root`
-        : `${name}.crt in ${own.folder} does not lead to the current root of the cluster (${roots.join('') || 'there is none'})`,
-      'Sign the new authorities below that root, or sign the new root with it, and add all certificates of the chain to the file. Otherwise no node, pod or kubeconfig could connect any more: see docs/certificates.md#your-own-authorities.',
+        : `${name}.crt in ${own.folder} does not chain to the current root of the cluster (${roots.join('') || 'there is none'})`,
+      'Issue the new CAs from that root, or cross-sign the new root with it, and add all certificates of the chain to the file. Otherwise no node, pod or kubeconfig could connect any more: see docs/certificates.md#your-own-authorities.',
       'CA_NOT_TRUSTED',
     );
   }
-  return unchanged(`the authorities in ${own.folder} lead to the current roots of the cluster`);
+  return unchanged(`the CAs in ${own.folder} chain to the current roots of the cluster`);
 }

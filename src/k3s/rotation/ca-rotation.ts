@@ -17,7 +17,7 @@ import { tokenHashOf } from './rules/authorities.ts';
 
 const args = argumentsOf([], {
   path: text(
-    'A folder of this machine with the new authorities, named as k3s documents. Default: the server creates them.',
+    'A local directory with the new CAs, with the file names that k3s documents. Default: the server creates them.',
   ),
 });
 
@@ -54,7 +54,7 @@ export const k3sCaRotationStep = defineStep<typeof args, Observed>({
     const node = k3sNode(host);
     const folder = node.settings.k3sServerLocation;
     if (rotation === 'loaded')
-      return unchanged('the new authorities are in the datastore, and nodes are getting them');
+      return unchanged('the new CAs are in the datastore, and nodes are getting them');
     if (service.state !== 'active')
       return refuse(`k3s does not run on ${host.name}`, 'Start the servers first: fleet start.');
     const make: Action = {
@@ -73,16 +73,13 @@ export const k3sCaRotationStep = defineStep<typeof args, Observed>({
       script: loadedScript(node),
     } as const satisfies Action;
     if (own !== undefined) {
-      return change(
-        `the cluster is to use the authorities of ${own.folder}`,
-        [...stagedAnew(own, folder), load],
-        { touches: ['k3s:server-data:*', 'k3s:authorities:*'], after: { rotation: 'loaded' } },
-      );
+      return change(`the cluster will use the CAs in ${own.folder}`, [...stagedAnew(own, folder), load], {
+        touches: ['k3s:server-data:*', 'k3s:authorities:*'],
+        after: { rotation: 'loaded' },
+      });
     }
     return change(
-      rotation === 'made'
-        ? 'the new authorities exist, but are not in the datastore yet'
-        : 'new authorities were requested',
+      rotation === 'made' ? 'the new CAs exist, but are not in the datastore yet' : 'new CAs were requested',
       rotation === 'made' ? [load] : [make, load],
       { touches: ['k3s:server-data:*'], after: { rotation: 'loaded' } },
     );
@@ -180,12 +177,12 @@ interface ObservedRotation {
 export const k3sCaRotationEndStep = nodeStep<ObservedRotation>({
   name: 'k3s_ca_rotation_end',
   summary:
-    'All nodes have the new authorities. The files that the rotation used are removed, and the next `k3s_ca_rotation` creates new ones.',
+    'All nodes have the new CAs. The files that the rotation used are removed, and the next `k3s_ca_rotation` creates new ones.',
   look: (node) => ({ rotation: ask(caRotation(node.settings.k3sServerLocation)) }),
   plan(observed, node): Plan<ObservedRotation> {
     if (observed.rotation === 'none') return unchanged('there is no rotation to finish');
     return change(
-      'all nodes have the new authorities',
+      'all nodes have the new CAs',
       [
         {
           kind: 'remove',
@@ -202,15 +199,15 @@ export const k3sCaRotationEndStep = nodeStep<ObservedRotation>({
 /** Servers whose tokens name different authorities would look like two clusters. */
 export const k3sCaRotationOverStep = nodeStep({
   name: 'k3s_ca_rotation_over',
-  summary: 'No rotation of the authorities was interrupted before all nodes had them.',
+  summary: 'No CA rotation was interrupted before all nodes had the new CAs.',
   readsOnly: true,
   look: (node) => ({ servers: askEach(node.servers, inDataFolder(node, caRotation)) }),
   plan({ servers }) {
     const [on] = [...servers].find(([, state]) => state === 'loaded') ?? [];
-    if (on === undefined) return unchanged('no rotation of the authorities was interrupted');
+    if (on === undefined) return unchanged('no CA rotation was interrupted');
     return refuse(
-      `a rotation of the cluster’s authorities was interrupted on ${on}, and not all nodes have the new ones`,
-      'Finish it: fleet rotate ca. It continues with the authorities that exist.',
+      `a CA rotation was interrupted on ${on}, and not all nodes have the new CAs`,
+      'Finish it: fleet rotate ca. It resumes with the CAs that were already created.',
       'CA_ROTATION_BROKEN_OFF',
     );
   },

@@ -86,7 +86,7 @@ export const k3sEncryptionBegunStep = nodeStep<ObservedEncryption>({
   plan(observed, node) {
     const { status } = observed;
     if ('unavailable' in status ? status.needsRestart : status.stage !== '')
-      return unchanged('the configuration is there');
+      return unchanged('the encryption configuration exists');
     return (
       whyNotKeys(observed, node) ??
       change(

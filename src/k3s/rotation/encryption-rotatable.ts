@@ -48,14 +48,14 @@ export function whyNotKeys({ status, installed }: ObservedEncryption, node: K3sN
   if (isUnencrypted(status)) {
     if (version !== undefined && !beginsEncryptionLater(version)) {
       return refuse(
-        `Secrets are not encrypted in this cluster, and ${version.text} cannot begin it later`,
+        `Secrets are not encrypted in this cluster, and ${version.text} cannot enable encryption on an existing cluster`,
         upgradeForEncryption,
         'NOT_ENCRYPTED',
       );
     }
     if (k3sSetting(node, 'secrets-encryption') === 'true') return undefined;
     return refuse(
-      'Secrets are not encrypted in this cluster, and the inventory does not ask for it',
+      'Secrets are not encrypted in this cluster, and the inventory does not enable encryption',
       'To begin, write `secrets-encryption: true` into server_config_yaml of all servers, then run fleet rotate encryption-keys.',
       'NOT_ENCRYPTED',
     );

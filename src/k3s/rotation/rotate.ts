@@ -83,7 +83,7 @@ export async function rotateCa(
   options: PlaybookOptions & { readonly path?: string },
   context: OperationContext,
 ): Promise<RunOutcome> {
-  requireWholeCluster(loaded, 'a node that does not know the new authorities could not come back');
+  requireWholeCluster(loaded, 'a node that does not trust the new CAs could not reconnect');
   const servers = await queryServers(loaded, context);
   refuseWhile(
     'token',
@@ -98,8 +98,8 @@ export async function rotateCa(
   };
   const question =
     path === undefined
-      ? 'Give the cluster new authorities, signed by the old ones, and restart every node with them?'
-      : `Give the cluster the authorities of ${path}, and restart every node with them?`;
+      ? 'Give the cluster new CAs, signed by the old ones, and restart every node with them?'
+      : `Give the cluster the CAs in ${path}, and restart every node with them?`;
   return confirmPlaybook(
     loaded,
     { command: 'rotate', playbook: 'rotate-ca', vars, question },
@@ -117,7 +117,7 @@ function refuseWhile(other: 'ca' | 'token', isUnderWay: boolean): void {
   if (!isUnderWay) return;
   throw new FleetError({
     code: 'ROTATION_UNDER_WAY',
-    message: `fleet rotate ${other} was interrupted, and not every node has the new ${other === 'ca' ? 'authorities' : 'token'}`,
+    message: `fleet rotate ${other} was interrupted, and not every node has the new ${other === 'ca' ? 'CAs' : 'token'}`,
     fix: `Finish it first: fleet rotate ${other}.`,
   });
 }

@@ -18,9 +18,7 @@ import { configPath, unitName } from '../rules/paths.ts';
 
 const args = argumentsOf(['from'], {
   from: text('The server whose cluster this node joins, with the current token.'),
-  token: secretText(
-    'The token itself, if no server has it yet: that of the snapshot that is being restored.',
-  ),
+  token: secretText('The token itself, if no server has it yet, as during a snapshot restore.'),
 });
 
 interface Observed {
@@ -81,7 +79,7 @@ export const k3sTokenHeldStep = defineStep<typeof args, Observed>({
     }
     // Without a setting, a server uses the token in its data folder, which is up to date here.
     if (has === undefined && node.role === 'server' && host.name === args.from && args.token === undefined) {
-      return unchanged('the token in its data folder is up to date');
+      return unchanged('the token in its data directory is up to date');
     }
     return planWrite(observed, node, host, place, desired);
   },

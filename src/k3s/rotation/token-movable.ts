@@ -13,7 +13,7 @@ import { configPath } from '../rules/paths.ts';
 const args = argumentsOf(['from'], {
   from: text('The server that creates the new token, or has created it.'),
   full: flag(
-    'Whether only tokens with a CA hash are refused, because new authorities change only that part. Default: false.',
+    'Whether only tokens with a CA hash are refused, because new CAs change only that part. Default: false.',
   ),
 });
 

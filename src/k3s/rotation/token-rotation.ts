@@ -112,9 +112,9 @@ export const k3sTokenNotedStep = defineStep({
     if (args.path === '') return unchanged('the inventory contains no token');
     if (observed.data.token === undefined) return refuse('the server has no token', 'See fleet status.');
     const desired = `${passwordOf(observed.data.token)}\n`;
-    if (observed.noted?.reveal() === desired) return unchanged(`${args.path} holds it`);
+    if (observed.noted?.reveal() === desired) return unchanged(`${args.path} contains the token`);
     return change(
-      `${args.path} does not contain it`,
+      `${args.path} does not contain the token`,
       [{ kind: 'save', path: args.path, content: new Secret(desired), mode: '0600' }],
       { after: { noted: new Secret(desired) } },
     );

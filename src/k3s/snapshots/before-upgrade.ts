@@ -28,7 +28,7 @@ interface Observed {
 export const k3sSavedBeforeStep = nodeStep<Observed>({
   name: 'k3s_saved_before',
   summary:
-    'Before k3s is upgraded, and before SQLite is converted to etcd, the database is saved, as one snapshot for the cluster and release.',
+    'Before k3s is upgraded, and before SQLite is converted to etcd, the database is saved, as one snapshot per cluster and version.',
   alters: ['snapshots'],
   look(node, host) {
     const { servers, settings, role } = node;
@@ -45,7 +45,7 @@ export const k3sSavedBeforeStep = nodeStep<Observed>({
   plan(observed, node, host): Plan<Observed> {
     const own = observed.servers.get(host.name);
     if (node.role !== 'server' || own === undefined || own.datastore === 'none')
-      return unchanged('it has no data of a cluster');
+      return unchanged('the host has no cluster data');
     if (!own.running) return unchanged('k3s does not run, so its files do not change');
     const name = nodeNameOf(node, observed.hostName.inUse);
     const running = parseVersion(nodeNamed(observed.nodes.get(host.name), name)?.version ?? '');

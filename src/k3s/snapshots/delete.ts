@@ -32,7 +32,7 @@ export async function deleteSnapshot(
   };
   return confirmAndApply(
     await prepareStep(loaded, task, options, context),
-    'Delete it for good?',
+    'Delete it permanently?',
     options,
     context,
   );

@@ -84,7 +84,7 @@ async function storeOf(
   if ('because' in store || because !== undefined) {
     throw new FleetError({
       code: 'OBJECT_STORE_UNKNOWN',
-      message: `${location} is in the object store alone, and fleet cannot fetch it: ${because}`,
+      message: `${location} is only in the object store, and fleet cannot fetch it: ${because}`,
       fix: 'Fetch it with the tools of the object store.',
     });
   }
@@ -93,7 +93,7 @@ async function storeOf(
 }
 
 function whyUnreadable({ endpoint, endpointCa = '/' }: ObjectStore): string | undefined {
-  if (!endpointCa.startsWith('/')) return 'etcd-s3-endpoint-ca is no file on the server';
+  if (!endpointCa.startsWith('/')) return 'etcd-s3-endpoint-ca is not a file on the server';
   return endpoint.startsWith('s3express-') ? 'S3 Express needs a session for every download' : undefined;
 }
 

@@ -76,7 +76,7 @@ async function fetchFile(session: HostSession, from: SnapshotSource, to: string)
     if (sent.code !== 0 || sum !== arrived || (from.sizeBytes > 0 && bytes !== from.sizeBytes)) {
       throw new FleetError({
         code: 'FETCH_DAMAGED',
-        message: `${from.what} did not arrive whole: ${sent.stderr.trim() || `${bytes} bytes of ${from.sizeBytes}, sha256 ${arrived}, there ${sum}`}`,
+        message: `${from.what} was not downloaded intact: ${sent.stderr.trim() || `${bytes} bytes of ${from.sizeBytes}, sha256 ${arrived}, expected ${sum}`}`,
         host: session.host,
         fix: 'Run it again. If it is in an object store, check the etcd-s3 settings first.',
       });

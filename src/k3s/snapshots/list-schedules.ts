@@ -59,7 +59,7 @@ export async function listSchedules(
     if (lacksTimer)
       warnings.push({
         code: 'NO_SCHEDULE',
-        message: `${host.name} uses SQLite, and does not save snapshots by itself yet`,
+        message: `${host.name} uses SQLite, and has no scheduled snapshots yet`,
         fix: 'Run fleet up.',
       });
     if (exposed.length > 0)

@@ -42,7 +42,7 @@ export function tokenForEmptyServer(token: Secret | undefined, snapshot: string,
   if (token !== undefined) return new Secret(passwordOf(token));
   throw usageError({
     code: 'NO_TOKEN',
-    message: `${snapshot} opens only with the token of its cluster, and neither ${server}, the inventory nor an agent has one`,
+    message: `${snapshot} can be decrypted only with the token of its cluster, and neither ${server}, the inventory nor an agent has one`,
     fix: 'Give --token FILE, with the .token.age file of fleet snapshot get or a copy of server/token. Or set the variable `token` in the inventory.',
   });
 }

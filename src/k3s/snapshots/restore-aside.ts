@@ -17,7 +17,7 @@ import { endMove, serverDataFunctions, setAsideFromServer } from '../node/set-as
 import { refuseUnlessStopped } from './restore-stopped.ts';
 
 const args = argumentsOf(['stamp'], {
-  stamp: text('The suffix of the folder that receives the database: `server/db-before-restore-STAMP`.'),
+  stamp: text('The suffix of the directory that receives the database: `server/db-before-restore-STAMP`.'),
 });
 
 interface Observed {
@@ -35,7 +35,7 @@ interface Observed {
 export const k3sRestoreAsideStep = defineStep<typeof args, Observed>({
   name: 'k3s_restore_aside',
   summary:
-    'The old database of a server that will join the restored one is moved to server/db-before-restore-STAMP, with its authorities, credentials and tokens. Its snapshots stay.',
+    'The old database of a server that will join the restored one is moved to server/db-before-restore-STAMP, with its CAs, credentials and tokens. Its snapshots stay.',
   args,
   examples: ['- k3s_restore_aside: {stamp: 20261121-003000}\n'],
   look(_args, host) {

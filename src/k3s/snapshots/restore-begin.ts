@@ -43,9 +43,11 @@ const noLocalSnapshot: ControlFact<LocalSnapshot | undefined> = {
 };
 
 const args = argumentsOf(['snapshot', 'stamp'], {
-  snapshot: text('The name of the snapshot in the snapshot folder of the server.'),
+  snapshot: text('The name of the snapshot in the snapshot directory of the server.'),
   file: text('A file of the control node that is first copied there under that name.'),
-  stored: flag('Whether the snapshot is in the object store of the server’s config, instead of the folder.'),
+  stored: flag(
+    'Whether the snapshot is in the object store of the server’s config, instead of the snapshot directory.',
+  ),
   empty: flag('Whether no server has data of the cluster. k3s may then be installed afterwards.'),
   gone: list('Hosts whose Nodes `k3s_restore_end` will delete. The plan names them.'),
   stamp: text('Identifies this restore and what it moves, `20261121-003000`.'),

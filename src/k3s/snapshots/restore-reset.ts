@@ -51,7 +51,7 @@ ${stored ? sh`[ "\${keep-}" = yes ] || rm -f ${unpacked}` : sh`rm -f ${alias} ${
 }
 
 const args = argumentsOf(['snapshot', 'stamp'], {
-  snapshot: text('The name of the snapshot in the snapshot folder.'),
+  snapshot: text('The name of the snapshot in the snapshot directory.'),
   stored: flag('Whether it is in the object store of the server’s config.'),
   stamp: text('Identifies this restore, `20261121-003000`.'),
 });

@@ -23,13 +23,11 @@ import { laterChangesLost } from './restore-begin.ts';
 import { refuseUnlessStopped } from './restore-stopped.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
 
-const snapshot = text('The name of the snapshot in the snapshot folder.');
+const snapshot = text('The name of the snapshot in the snapshot directory.');
 
 const unpackArgs = argumentsOf(['snapshot'], {
   snapshot,
-  token: secretText(
-    'The token of the snapshot. Default: that of the server, which the snapshot must have too.',
-  ),
+  token: secretText('The token of the snapshot. Default: the server’s token, which must match the snapshot.'),
 });
 
 /** Beside the database, so that its files only need to be renamed. */
@@ -51,8 +49,7 @@ export const k3sRestoreUnpackedStep = defineStep<
   { state: RestoreState; data: ServerData }
 >({
   name: 'k3s_restore_unpacked',
-  summary:
-    'A snapshot of SQLite is unpacked beside the database. Its checksums are right, and the token opens it.',
+  summary: 'A SQLite snapshot is unpacked next to the database. Its checksums and its token are verified.',
   args: unpackArgs,
   examples: ['- k3s_restore_unpacked: {snapshot: nightly-server-1-1763682000.sqlite.tar}\n'],
   look(_args, host) {
@@ -112,7 +109,7 @@ interface Observed {
 export const k3sRestoreSqliteStep = defineStep<typeof restoreArgs, Observed>({
   name: 'k3s_restore_sqlite',
   summary:
-    'The server has the SQLite database of the snapshot that k3s_restore_unpacked unpacked. The old one is kept as server/db-before-restore-STAMP, with its authorities, credentials and token.',
+    'The server has the SQLite database of the snapshot that k3s_restore_unpacked unpacked. The old one is kept as server/db-before-restore-STAMP, with its CAs, credentials and token.',
   args: restoreArgs,
   examples: [
     '- k3s_restore_sqlite: {snapshot: nightly-server-1-1763682000.sqlite.tar, stamp: 20261121-003000}\n',

@@ -28,7 +28,7 @@ const refused = 'Node password rejected';
 export const k3sRestoreStartedStep = nodeStep<Observed>({
   name: 'k3s_restore_started',
   summary:
-    'k3s starts with the restored database. The node passwords in it are deleted, because machines that were replaced since have others.',
+    'k3s starts with the restored database. The restored node passwords are deleted, because machines that were replaced since the snapshot have new passwords.',
   look: (node) => ({ hostName: ask(hostName), service: askService(node) }),
   plan(observed, node): Plan<Observed> {
     const { role, settings } = node;

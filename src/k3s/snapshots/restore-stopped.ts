@@ -41,7 +41,7 @@ export const k3sRestoreStoppedStep = defineStep<typeof args, Observed>({
     if (pending?.isOnEmpty === true && pending.phase === 'begun' && observed.service.enabled) {
       const disable = disableAction(unit);
       return change(
-        'after a reboot it would begin a new cluster',
+        'after a reboot k3s would create a new cluster',
         isStopped(observed.service) ? [disable] : [disable, stopAction(unit)],
         {
           touches: ['k3s:server-data:*'],

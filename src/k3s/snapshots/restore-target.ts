@@ -35,8 +35,8 @@ export function restoreTargetOf(
   if (given === undefined) {
     throw usageError({
       code: 'MISSING_ARGUMENT',
-      message: 'which snapshot is to be restored?',
-      fix: 'Name it, or a file: fleet snapshot ls shows those on the servers.',
+      message: 'no snapshot was specified',
+      fix: 'Specify a snapshot name or a file: fleet snapshot ls lists the snapshots on the servers.',
     });
   }
   const file = !stored && existsSync(given) ? resolve(given) : undefined;
@@ -52,7 +52,7 @@ export function restoreTargetOf(
     const near = nearest(snapshot, names);
     throw usageError({
       code: 'SNAPSHOT_UNKNOWN',
-      message: `${JSON.stringify(given)} is no file here, and no server has a snapshot of that name`,
+      message: `${JSON.stringify(given)} is not a local file, and no server has a snapshot of that name`,
       fix: near === undefined ? 'See fleet snapshot ls.' : `Did you mean ${near}? See fleet snapshot ls.`,
     });
   }
@@ -99,8 +99,8 @@ export function refuseOtherDatastore(snapshot: string, { data, host, node }: Ser
   throw new FleetError({
     code: 'OTHER_DATASTORE',
     message: isOfSqlite
-      ? `${oneLine(snapshot)} is a snapshot of SQLite, and ${host.name} uses etcd`
-      : `${oneLine(snapshot)} is no snapshot of SQLite, which ${host.name} uses`,
+      ? `${oneLine(snapshot)} is a SQLite snapshot, but ${host.name} uses etcd`
+      : `${oneLine(snapshot)} is not a SQLite snapshot, but ${host.name} uses SQLite`,
     fix:
       data?.datastore === 'none'
         ? 'Take cluster-init out of server_config_yaml and restore. To move to etcd afterwards, set it again and run fleet up.'

@@ -122,8 +122,8 @@ async function participants(
 ): Promise<{ readonly servers: readonly ServerState[]; readonly withoutK3s: readonly string[] }> {
   refuseLimit(
     loaded,
-    'a restore is about the whole cluster',
-    'Leave out --limit; name machines that are gone for good with --gone.',
+    'a restore applies to the whole cluster',
+    'Leave out --limit; name machines that are permanently lost with --gone.',
   );
   const servers = presentServers(loaded, await queryServers(loaded, context), gone);
   // Halfway through a restore a server has no database, as if it were external.
@@ -155,15 +155,15 @@ function presentServers(
   const names = loaded.cluster().nodes.map(({ name }) => name);
   const unknown = gone.find((name) => !names.includes(name));
   if (unknown !== undefined) {
-    throw usage('HOST_UNKNOWN', `${unknown} is no host of the cluster`, 'See fleet inventory --graph.');
+    throw usage('HOST_UNKNOWN', `${unknown} is not a host of the cluster`, 'See fleet inventory --graph.');
   }
   const servers = states.filter(({ host }) => !gone.includes(host.name));
   const unreachable = servers.filter(({ failed }) => failed !== undefined);
   if (unreachable.length > 0) {
     throw new FleetError({
       code: 'SERVERS_SILENT',
-      message: `${nameList(unreachable.map(({ host }) => host.name))} cannot be asked (${unreachable[0]?.failed?.message}): a server that still runs would keep the old database beside the restored one`,
-      fix: `Bring the machines back; or, if they are off and gone for good: ${unreachable.map(({ host }) => `--gone ${host.name}`).join(' ')}`,
+      message: `${nameList(unreachable.map(({ host }) => host.name))} cannot be reached (${unreachable[0]?.failed?.message}): a server that still runs would keep the old database beside the restored one`,
+      fix: `Bring the machines back; or, if they are off and permanently lost: ${unreachable.map(({ host }) => `--gone ${host.name}`).join(' ')}`,
     });
   }
   const reachable = gone.find((name) =>
@@ -172,7 +172,7 @@ function presentServers(
   if (reachable !== undefined) {
     throw usage(
       'HOST_ALIVE',
-      `${reachable} answers, so it is not gone`,
+      `${reachable} is reachable, so it is not gone`,
       `Leave out --gone ${reachable}: it takes part in the restore.`,
     );
   }

@@ -28,7 +28,7 @@ export async function saveSnapshot(
   if (name !== undefined && !/^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/.test(name)) {
     throw usageError({
       code: 'SNAPSHOT_NAME',
-      message: `${JSON.stringify(name)} cannot be the name of a snapshot`,
+      message: `${JSON.stringify(name)} is not a valid snapshot name`,
       fix: 'Use letters, digits, dots and dashes.',
     });
   }
@@ -63,7 +63,7 @@ function notUploaded({ host, node, data }: ServerState): Problem | undefined {
   if (!usesObjectStore(node) || commandsUseObjectStore(node)) return undefined;
   return {
     code: 'NOT_IN_OBJECT_STORE',
-    message: `${host.name} has etcd-s3 among its arguments, where k3s finds it only for the snapshots that it makes by itself: this one is not in the object store`,
+    message: `${host.name} has etcd-s3 among its arguments, which k3s uses only for scheduled snapshots: this snapshot is not in the object store`,
     fix: 'Move the etcd-s3 settings to server_config_yaml.',
   };
 }

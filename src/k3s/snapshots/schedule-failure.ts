@@ -17,7 +17,7 @@ export function scheduleError(host: string, { at, reason }: FailedSnapshot): Fle
   return new FleetError({
     code: 'SNAPSHOT_SCHEDULE_FAILED',
     message: `the last scheduled snapshot failed${when}: ${reason}`,
-    fix: 'Remove the cause, and save a snapshot now: fleet snapshot save. This error ends with the next scheduled snapshot that succeeds.',
+    fix: 'Remove the cause, and save a snapshot now: fleet snapshot save. This error clears when a scheduled snapshot succeeds.',
     host,
   });
 }

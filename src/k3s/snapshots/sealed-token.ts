@@ -36,7 +36,7 @@ export async function sealToken(token: Secret, seal: Seal): Promise<string> {
   } catch (cause) {
     throw usageError({
       code: 'FLAG_VALUE',
-      message: '--recipient takes the public key of age, age1…',
+      message: '--recipient takes an age public key, age1…',
       fix: 'Make one with: age-keygen.',
       cause,
     });
@@ -67,8 +67,8 @@ export async function openToken(
   } catch (cause) {
     throw usageError({
       code: 'PASSPHRASE_WRONG',
-      message: `${path} does not open with that ${identity === undefined ? 'passphrase' : 'identity'}`,
-      fix: 'Check which one it was encrypted with; age --decrypt tells the same.',
+      message: `${path} cannot be decrypted with that ${identity === undefined ? 'passphrase' : 'identity'}`,
+      fix: 'Check which one it was encrypted with; you can test it with age --decrypt.',
       where: { file: path },
       cause,
     });
@@ -86,6 +86,6 @@ function noPassphrase(why: string): FleetError {
   return usageError({
     code: 'NO_PASSPHRASE',
     message: `${why}, and no passphrase was given`,
-    fix: 'Give --passphrase-file FILE, or set FLEET_SNAPSHOT_PASSPHRASE; see `fleet help snapshot` for age keys and for going without.',
+    fix: 'Give --passphrase-file FILE, or set FLEET_SNAPSHOT_PASSPHRASE; see `fleet help snapshot` for age keys and for skipping the token.',
   });
 }

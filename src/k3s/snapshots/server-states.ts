@@ -104,7 +104,7 @@ export function readyServer(servers: readonly ServerState[]): ServerState {
   throw new FleetError({
     code: 'NO_SERVER_ANSWERS',
     message: `no server's API is ready${first === undefined ? '' : ` (${first})`}`,
-    fix: 'Bring the servers up first: fleet start. If the quorum is lost for good: fleet snapshot restore.',
+    fix: 'Bring the servers up first: fleet start. If the quorum is permanently lost: fleet snapshot restore.',
   });
 }
 

@@ -55,7 +55,7 @@ export function sqliteNotStored(node: K3sNodeView, host: string): Notice | undef
   if (!usesObjectStore(node)) return undefined;
   return {
     code: 'NOT_IN_OBJECT_STORE',
-    message: `etcd-s3 has no effect on ${host}: snapshots of SQLite are not sent to an object store`,
+    message: `etcd-s3 has no effect on ${host}: SQLite snapshots are not sent to an object store`,
     fix: 'Fetch them regularly from another machine: fleet snapshot get. Or convert the server to etcd with `cluster-init: true` in server_config_yaml.',
   };
 }
@@ -64,7 +64,7 @@ export function sqliteNotStored(node: K3sNodeView, host: string): Notice | undef
 export const k3sSnapshotScheduleStep = defineStep<typeof args, Observed>({
   name: 'k3s_snapshot_schedule',
   summary:
-    'A server on SQLite saves snapshots by itself, as the settings for etcd say: with a systemd timer, or with cron. On etcd k3s does so.',
+    'A server on SQLite saves scheduled snapshots with a systemd timer or cron, using the etcd-snapshot settings. On etcd, k3s schedules them.',
   args,
   examples: ['- k3s_snapshot_schedule:\n', '- k3s_snapshot_schedule: {state: absent}\n'],
   look(_args, host) {
@@ -85,7 +85,7 @@ export const k3sSnapshotScheduleStep = defineStep<typeof args, Observed>({
     const when = cronSchedule(cron);
     if (when === undefined) {
       return refuse(
-        `etcd-snapshot-schedule-cron: ${JSON.stringify(cron)} is no schedule`,
+        `etcd-snapshot-schedule-cron: ${JSON.stringify(cron)} is not a valid cron schedule`,
         'Write five fields, `0 */12 * * *`, or a name such as `@daily`.',
       );
     }
@@ -94,7 +94,7 @@ export const k3sSnapshotScheduleStep = defineStep<typeof args, Observed>({
     if ('because' in desired) {
       return unchangedBut('no snapshots are scheduled', {
         code: 'NO_SCHEDULE',
-        message: `${host.name} saves no snapshots by itself: ${desired.because}`,
+        message: `${host.name} has no scheduled snapshots: ${desired.because}`,
         fix: desired.fix,
       });
     }

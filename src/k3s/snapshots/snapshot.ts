@@ -38,7 +38,7 @@ export function noSnapshots(
 export const k3sSnapshotStep = defineStep({
   name: 'k3s_snapshot',
   summary:
-    'There is a new snapshot of the cluster’s database in the snapshot folder of the server, and that of etcd also in its object store if it uses one.',
+    'There is a new snapshot of the cluster’s database in the snapshot directory of the server. An etcd snapshot is also uploaded to the object store, if one is configured.',
   args,
   examples: ['- k3s_snapshot: {name: before-migration}\n'],
   look: (_args, host) => ({

@@ -53,15 +53,15 @@ export async function certificateStatus(
     code: 'CERTIFICATE_ENDS',
     message:
       days < 0
-        ? `certificates of ${host} ended ${-days} days ago`
-        : `certificates of ${host} end in ${days} days`,
+        ? `certificates of ${host} expired ${-days} days ago`
+        : `certificates of ${host} expire in ${days} days`,
     fix: 'k3s renews them when it starts: fleet restart. For new keys too: fleet rotate certs.',
   }));
   if (nodes.some(({ authorities: [first] }) => first !== undefined && first.days < 12 * expiryWarningDays)) {
     warnings.push({
       code: 'AUTHORITY_ENDS',
-      message: 'an authority of the cluster ends within a year, and is not renewed by itself',
-      fix: 'Give the cluster others in time: fleet rotate ca; where you brought them yourself, fleet rotate ca --path FOLDER.',
+      message: 'a CA certificate of the cluster expires within a year, and is not renewed automatically',
+      fix: 'Rotate the CAs before then: fleet rotate ca; for custom CAs, fleet rotate ca --path FOLDER.',
     });
   }
   const errors = queried.flatMap(({ result }) => result.failed ?? []);

@@ -96,13 +96,13 @@ export function nodeStatus(input: {
   const moved = result.of(facts.moved);
   const reason =
     moved !== undefined
-      ? `${movedEvidence(moved.from)} (fleet check says what to do)`
+      ? `${movedEvidence(moved.from)} (run fleet check for the fix)`
       : service === undefined || nodes === undefined
         ? undefined
         : role === 'agent' && runs && own !== undefined && 'unavailable' in own
           ? `the API does not answer: ${own.unavailable}`
           : input.isElsewhere
-            ? 'it has a cluster of its own'
+            ? 'it belongs to a separate cluster'
             : withNetworkHint(whyNotReady(node, service), view);
   return {
     host: host.name,

@@ -27,7 +27,7 @@ export function healthProblems(observed: ObservedCluster): readonly string[] {
         ? []
         : `${address} is on ${heldBy && heldBy.length > 1 ? 'several servers' : 'no server'}`,
     ),
-    ...(servicesError === undefined ? [] : [`the API does not tell what runs: ${servicesError}`]),
+    ...(servicesError === undefined ? [] : [`the API cannot list the workloads: ${servicesError}`]),
     ...(services?.charts ?? []).flatMap(({ name, state, reason }) =>
       state === 'deployed'
         ? []

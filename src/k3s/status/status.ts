@@ -75,7 +75,7 @@ export async function clusterStatus(
     if (!observer.reachesApi)
       throw usageError({
         code: 'FLAG_MEANINGLESS',
-        message: '--wait asks a server of the cluster, and --limit leaves out all of them',
+        message: '--wait needs a server to query, but --limit excludes all servers',
         fix: 'Leave --limit out, or add a server to it.',
       });
     return untilHealthy(observer, { forMs: waitMs, signal: context.signal }, (text) => note(context, text));
@@ -133,8 +133,8 @@ function reportOf(loaded: LoadedCluster, observed: ObservedCluster, drift: Drift
 function stillUnhealthy(problems: readonly string[], waitMs: number): FleetError {
   return new FleetError({
     code: 'NOT_WELL',
-    message: `the cluster is not well after ${formatDeadline(waitMs)}:\n${atMost(problems.map(oneLine), 'fault').join('\n')}`,
-    fix: 'Mend what is named, then run the same command again. --timeout 30m waits longer.',
+    message: `the cluster is still unhealthy after ${formatDeadline(waitMs)}:\n${atMost(problems.map(oneLine), 'problem').join('\n')}`,
+    fix: 'Fix these problems, then run the same command again. --timeout 30m waits longer.',
   });
 }
 

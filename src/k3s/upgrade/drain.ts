@@ -16,7 +16,7 @@ import { compareVersions, type K3sVersion, parseVersion } from '../rules/version
 
 const args = argumentsOf([], {
   reboot: flag(
-    'Whether the node is about to reboot. Default false: the reason is an upgrade to the wanted release.',
+    'Whether the node is about to reboot. Default false: the reason is an upgrade to the desired version.',
   ),
 });
 
@@ -66,8 +66,8 @@ export const k3sDrainStep = defineStep<typeof args, Observed>({
     const lost = (observed.barePods.get(server) ?? []).filter((pod) => pod.node === name);
     return change(
       wanted === undefined
-        ? 'its pods move before it reboots'
-        : `${own.version} runs, ${wanted.text} is wanted`,
+        ? 'its pods are evicted before the reboot'
+        : `the node is upgraded from ${own.version} to ${wanted.text}`,
       [drainAction(node, own, purpose, server === host.name ? undefined : server)],
       {
         ...(lost.length === 0 ? {} : { warning: losesPods(name, lost), dangers: [podsLost(name, lost)] }),
@@ -104,7 +104,7 @@ function notDrained(node: string): Notice {
 function losesPods(node: string, pods: readonly BarePod[]): Notice {
   return {
     code: 'DRAIN_DELETES_PODS',
-    message: `draining ${node} deletes ${pods.map(({ name }) => name).join(', ')} for good: no controller creates them again`,
+    message: `draining ${node} deletes ${pods.map(({ name }) => name).join(', ')} permanently: no controller recreates them`,
     fix: 'Give them a Deployment or another controller, or set drain_force: false.',
   };
 }
@@ -127,7 +127,7 @@ function whyPodsStay(
   if (kept !== undefined) return kept;
   const purpose = desired?.text ?? forReboot;
   if (own.unschedulable && own.drainedFor === purpose) return `it has been drained for ${purpose}`;
-  if (!own.ready) return `${own.name} is not Ready, so that its kubelet could not end the pods`;
+  if (!own.ready) return `${own.name} is not Ready, so its kubelet could not terminate the pods`;
   if (node.servers.length === 0) return own.unschedulable ? 'it is cordoned' : undefined;
   if (!nodes.some((other) => other.name !== own.name && other.ready && !other.unschedulable))
     return 'no other node can take its pods';
@@ -140,7 +140,7 @@ function whyPodsSurvive(
   desired: K3sVersion,
 ): string | undefined {
   if (running === undefined || compareVersions(running, desired) === 0)
-    return `${running?.text ?? 'an unknown release'} runs`;
+    return `${running?.text ?? 'an unknown version'} runs`;
   return drain === 'minor' && running.major === desired.major && running.minor === desired.minor
     ? 'pods keep running during a patch upgrade'
     : undefined;

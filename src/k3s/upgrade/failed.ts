@@ -15,7 +15,7 @@ interface FailedAs {
 }
 
 const args = argumentsOf(['error'], {
-  error: anything('What failed: `ansible_failed_result.error`.') as TUnsafe<FailedAs>,
+  error: anything('The error: `ansible_failed_result.error`.') as TUnsafe<FailedAs>,
   rollback: anything('The result of k3s_rollback from `register`.'),
 });
 
@@ -34,7 +34,7 @@ export const k3sFailedStep = defineStep<typeof args, Record<never, never>>({
   look: () => ({}),
   plan(_seen, { error, rollback }: Static<typeof args>): Plan<Record<never, never>> {
     const { changed, put_back: paths, version } = (rollback ?? {}) as Readonly<Record<string, unknown>>;
-    const fix = error.fix ?? 'Correct what the message names, then run the same command again.';
+    const fix = error.fix ?? 'Fix the reported cause, then run the same command again.';
     const origin = {
       step: error.step,
       where: error.where,

@@ -14,7 +14,7 @@ export const k3sKeepStep = nodeStep({
   name: 'k3s_keep',
   onlyFiles: true,
   summary:
-    'The binary, configuration, unit and environment with which k3s runs well are saved on the node, where only root can read them. k3s_rollback can restore them.',
+    'The binary, configuration, unit and environment of a healthy k3s are saved on the node, where only root can read them. k3s_rollback can restore them.',
   look: (node) => ({
     service: askService(node),
     kept: ask(kept(node.role, node.settings.systemdDir)),

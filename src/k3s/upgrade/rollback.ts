@@ -35,7 +35,7 @@ export const rejectedFolder = `${keptFolder}/rejected`;
 export const k3sRollbackStep = defineStep<typeof args, Observed>({
   name: 'k3s_rollback',
   summary:
-    'If the node does not run well with the files on disk, those that k3s_keep saved are restored, and the step waits until the node is Ready (and its etcd member votes). Nothing changes if the node runs well or nothing is saved.',
+    'If the node is unhealthy with the files on disk, the files that k3s_keep saved are restored, and the step waits until the node is Ready (and its etcd member votes). Nothing changes if the node is healthy or nothing is saved.',
   args,
   examples: ['- k3s_rollback:\n', '- k3s_rollback:\n    failure: "{{ ansible_failed_result.msg }}"\n'],
   look(_args, host) {
@@ -50,13 +50,13 @@ export const k3sRollbackStep = defineStep<typeof args, Observed>({
     const node = k3sNode(host);
     const { service } = observed;
     const name = nodeNameOf(node, observed.hostName.inUse);
-    if (observed.kept === undefined) return unchanged('nothing is saved, because k3s never ran well here');
+    if (observed.kept === undefined) return unchanged('nothing is saved, because k3s was never healthy here');
     const { differs, version, invocation } = observed.kept;
     if (differs.length === 0) return unchanged('the files on disk are the saved ones');
     const answer = observed.nodes.get(serverToAsk(node, host.name, observed.nodes));
     const isReady = nodeIsReady(node, name, answer, false, service);
     if (service.state === 'active' && service.newerThanStart.length === 0 && isReady === true)
-      return unchanged(`${name} runs well with the files on disk`);
+      return unchanged(`${name} is healthy with the files on disk`);
     // The process that ran well when the files were saved still has all of them in memory.
     const restarts = service.state !== 'active' || service.invocation !== invocation;
     const putBack: Action = {
@@ -68,7 +68,7 @@ export const k3sRollbackStep = defineStep<typeof args, Observed>({
 ${putBackImages(imagesFolderOf(node), version)}`,
     };
     return change(
-      `${name} ran well before ${differs.join(', ')} changed`,
+      `${name} was healthy before ${differs.join(', ')} changed`,
       restarts
         ? [
             putBack,

@@ -22,7 +22,7 @@ export const k3sStageStep = nodeStep<ObservedBinary>({
   name: 'k3s_stage',
   onlyFiles: true,
   summary:
-    'The binary of the release in k3s_version is on the host and verified: installed, or next to the installed one, so that k3s_binary only has to rename it.',
+    'The binary of the version in k3s_version is on the host and verified: installed, or next to the installed one, so that k3s_binary only has to rename it.',
   look: (node) => binaryQueries(node),
   plan(observed, node, host): Plan<ObservedBinary> {
     const { installed, wanted } = observed;
@@ -55,7 +55,7 @@ export const k3sStageStep = nodeStep<ObservedBinary>({
 /** After a cancelled upgrade, the nodes that were not upgraded still have its staged binary. */
 function tidied(desired: K3sVersion): Plan<ObservedBinary> {
   return change(
-    `${desired.text} is installed, and another release is still staged`,
+    `${desired.text} is installed, and another version is still staged`,
     [{ kind: 'run', what: `remove ${stagedFolder}`, danger: 'none', script: sh`rm -rf ${stagedFolder}` }],
     { after: { staged: new Map() } },
   );

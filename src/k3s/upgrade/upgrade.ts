@@ -60,7 +60,7 @@ export async function upgradeCluster(
     const question = later.length > 0 ? `Do it, and the ${later.length} after it?` : 'Do it?';
     const current = await confirmAndApply(run, question, own, context);
     if (options.dryRun && later.length > 0)
-      note(context, `These releases follow, each with a plan of its own: ${later.join(', ')}.`);
+      note(context, `These versions follow, each with a separate plan: ${later.join(', ')}.`);
     if (options.dryRun || !succeeded(current)) return current;
     if (!isCovered) outcome = current;
   }
@@ -96,8 +96,8 @@ async function versionsToInstall(
     if (stop.accepts(release)) return release;
     throw new FleetError({
       code: 'UPGRADE_PATH',
-      message: `the way to ${to.text} cannot lead through ${name}: ${readyEtcd}`,
-      fix: `Name another release instead: ${stop.release}.`,
+      message: `the upgrade to ${to.text} cannot go through ${name}: ${readyEtcd}`,
+      fix: `Specify another version instead: ${stop.release}.`,
       blame: 'usage',
     });
   });
@@ -105,7 +105,7 @@ async function versionsToInstall(
 }
 
 const readyEtcd =
-  'only etcd 3.5.26 can be upgraded to 3.6. From others, servers that were removed from the cluster come back as members of etcd';
+  'only etcd 3.5.26 can be upgraded to 3.6. From other versions, servers that were removed from the cluster reappear as etcd members';
 
 function intermediateVersionsNeeded({ from, between, to }: UpgradePath): FleetError {
   const releases = [...between.map(({ minor, release }) => release ?? minor), to.text].join(', ');
@@ -116,9 +116,9 @@ function intermediateVersionsNeeded({ from, between, to }: UpgradePath): FleetEr
     code: 'UPGRADE_PATH',
     message:
       ahead > 1
-        ? `the servers run ${from.text}, and ${to.text} is ${ahead} minor versions ahead; a control plane takes them one at a time: ${releases}${why}`
-        : `the servers run ${from.text}, and the way to ${to.text} leads through another release${why}`,
-    fix: `Let fleet do them one after the other with --upgrade-path auto, or name the releases: --upgrade-path ${ready ?? `${between[0]?.minor}.2+k3s1`}.`,
+        ? `the servers run ${from.text}, and ${to.text} is ${ahead} minor versions ahead; a control plane is upgraded one minor version at a time: ${releases}${why}`
+        : `the servers run ${from.text}, and the upgrade to ${to.text} needs an intermediate version${why}`,
+    fix: `Let fleet do them one after the other with --upgrade-path auto, or specify the versions: --upgrade-path ${ready ?? `${between[0]?.minor}.2+k3s1`}.`,
   });
 }
 

@@ -319,12 +319,12 @@ describe('the check of an airgap folder before anything is sent', () => {
     [
       'has a program for another processor',
       { more: { k3s: { machine: 'arm64' } } },
-      /k3s is a program for arm64, not for amd64/,
+      /k3s is an executable for arm64, not for amd64/,
     ],
     [
       'has an error page under the name',
       { names: [...names.slice(1), 'k3s-amd64'], more: { 'k3s-amd64': {} } },
-      /k3s-amd64 is not a program/,
+      /k3s-amd64 is not an executable/,
     ],
     [
       'was tampered with',
@@ -419,7 +419,7 @@ describe('the check of an airgap folder before anything is sent', () => {
       const images = [desired('chart', 'quay.io/shop/arm:1')];
       expect(await checked({ names: all, needs: { archives, images } })).toEqual({
         verdict: 'unchanged',
-        because: expect.stringContaining('quay.io/shop/arm:1, which is not there for amd64'),
+        because: expect.stringContaining('quay.io/shop/arm:1, which is missing for amd64'),
       });
     });
 
@@ -470,7 +470,7 @@ describe('the check of an airgap folder before anything is sent', () => {
         because: expect.stringContaining('cannot read the names'),
       });
       const unknown = [{ by: 'the chart shop', because: 'there is no Helm on this machine' }];
-      const said = expect.stringContaining('the chart shop are not known: there is no Helm');
+      const said = expect.stringContaining('the chart shop are unknown: there is no Helm');
       expect(await checked({ names: all, needs: { archives, unknown } })).toMatchObject({
         warning: { message: said },
       });

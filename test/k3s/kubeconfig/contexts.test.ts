@@ -74,7 +74,7 @@ describe('a cluster without a cluster_context', () => {
       warning: {
         code: 'CONTEXT_NAMED',
         message: expect.stringMatching(
-          `k3s-ansible in ${path} belongs to .*10\\.9\\.9\\.9.* is called ${own}$`,
+          `k3s-ansible in ${path} belongs to .*10\\.9\\.9\\.9.* is named ${own}$`,
         ),
       },
     });
@@ -105,7 +105,7 @@ describe('a cluster without a cluster_context', () => {
   });
 
   it.each([
-    ['keeps the usual name that it has, at whatever address', '10.0.0.77', 'T1VSUw==', 'other values'],
+    ['keeps the usual name that it has, at whatever address', '10.0.0.77', 'T1VSUw==', 'its values differ'],
     ['replaces what an earlier installation left at its address', '10.0.0.1', 'QkVGT1JF', 'another CA'],
   ])('%s', async (_what, address, ca, because) => {
     const before = kubeconfigOf(['k3s-ansible', address, ca]);

@@ -69,7 +69,7 @@ describe('kubectl', () => {
         diff: same,
         now: { objects: [{ kind: 'Namespace', metadata: { name: 'web' } }] },
       }),
-    ).toMatchObject({ because: 'Namespace web is there', actions: [{ kind: 'run' }] });
+    ).toMatchObject({ because: 'Namespace web is present', actions: [{ kind: 'run' }] });
   });
 
   test('refuses objects that the server rejects, and contradictory arguments', () => {

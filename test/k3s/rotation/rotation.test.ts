@@ -275,7 +275,7 @@ describe('a new encryption key', () => {
     );
     expect(await check(never, 'v1.35.0+k3s1')).toMatchObject({
       verdict: 'refuse',
-      because: expect.stringMatching(/v1\.35\.0\+k3s1 cannot begin it later/),
+      because: expect.stringMatching(/v1\.35\.0\+k3s1 cannot enable encryption on an existing cluster/),
       fix: expect.stringMatching(/Upgrade first/),
     });
     expect(await check(never, 'v1.36.3+k3s1', {})).toMatchObject({

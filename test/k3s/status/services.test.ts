@@ -18,7 +18,7 @@ const chart = (name: string, more: Partial<ObservedChart> = {}): ObservedChart =
 
 const stuck = (name: string, more: Partial<NotRunning> = {}): NotRunning => ({
   ...{ kind: 'Deployment', namespace: 'shop', name, ready: 0, wanted: 2 },
-  ...{ reason: 'it ends with exit code 1 (3 restarts)', isStarting: false, ...more },
+  ...{ reason: 'it exits with code 1 (3 restarts)', isStarting: false, ...more },
 });
 
 const node: NodeStatus = {
@@ -74,7 +74,7 @@ describe('below the nodes', () => {
     const lines = shown(seen({ pods })).slice(1);
     expect(lines).toHaveLength(11);
     expect(lines[0]).toBe('Pods       2 workloads: the node agent-1 is not ready');
-    expect(lines[1]).toBe('           shop/web-0: 0 of 2 run, it ends with exit code 1 (3 restarts)');
+    expect(lines[1]).toBe('           shop/web-0: 0 of 2 run, it exits with code 1 (3 restarts)');
     expect(lines[10]).toBe('           and 2 more workloads');
   });
 
@@ -126,7 +126,7 @@ describe('--wait', () => {
       'server-1 is not ready: its k3s is inactive',
       '10.0.0.10 is on no server',
       'the chart metallb is being installed',
-      'shop/new: 0 of 2 run, it ends with exit code 1 (3 restarts)',
+      'shop/new: 0 of 2 run, it exits with code 1 (3 restarts)',
       'the load balancer shop/web has no address',
     ]);
     expect(healthProblems(seen({ charts: [chart('metallb')] }))).toEqual([]);
@@ -142,9 +142,7 @@ describe('--wait', () => {
       (text) => void told.push(text),
     );
     expect(healthProblems(last)).toEqual([]);
-    expect(told).toEqual([
-      'waiting for up to 1m: shop/web: 0 of 2 run, it ends with exit code 1 (3 restarts)',
-    ]);
+    expect(told).toEqual(['waiting for up to 1m: shop/web: 0 of 2 run, it exits with code 1 (3 restarts)']);
   });
 
   it.each([

@@ -78,7 +78,7 @@ describe('draining', () => {
 
   it.each(['minor', 'agents', 'all', true])('precedes a reboot with drain: %s', async (word) => {
     const { plan, all, view } = await drain({ vars: { drain: word } }, { reboot: true });
-    expect(plan).toMatchObject({ verdict: 'change', because: 'its pods move before it reboots' });
+    expect(plan).toMatchObject({ verdict: 'change', because: 'its pods are evicted before the reboot' });
     expect(settled(k3sDrainStep, all, view, { reboot: true }).verdict).toBe('unchanged');
   });
 
@@ -94,7 +94,7 @@ describe('draining', () => {
     expect((await drain({ bare, vars: { drain_force: true } })).plan).toMatchObject({
       warning: {
         code: 'DRAIN_DELETES_PODS',
-        message: expect.stringMatching(/deletes default\/debug for good/),
+        message: expect.stringMatching(/deletes default\/debug permanently/),
       },
     });
   });

@@ -198,7 +198,7 @@ export function parseHelmCharts(answer: Answer): HelmCharts {
     const release = releases.get(key);
     const told = linesOf(stdout, `of ${key}`);
     const problem = (): string | undefined => {
-      if (row.unmanaged === 'fleet') return 'a run of fleet ended while it repaired it';
+      if (row.unmanaged === 'fleet') return 'a fleet run was interrupted while repairing the chart';
       if (row.failed === 'True') return row.failure;
       if (release?.status === 'failed') return wordsOf(told, 'because') ?? 'Helm gives no reason';
       const pod = pods.find((one) => one.namespace === namespace && one.chart === name);
@@ -243,7 +243,7 @@ function podError({
   const isStuck = Number(restarts) > 0 || /BackOff|Err/.test(waitingReason);
   return phase === 'Succeeded' || !isStuck
     ? undefined
-    : waitingMessage || waitingReason || 'Helm fails again and again';
+    : waitingMessage || waitingReason || 'the Helm job keeps failing';
 }
 
 /** A text that `told` has printed, which is escaped as in JSON. */

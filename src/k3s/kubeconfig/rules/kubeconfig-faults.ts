@@ -33,12 +33,12 @@ export function kubeconfigProblem(document: Document, text: string): string | un
   for (const [list, field] of Object.entries(kubeconfigLists)) {
     const items = document.get(list);
     if (!isSeq(items)) {
-      if (isNode(items)) return `${list} is no list (${line(items)})`;
+      if (isNode(items)) return `${list} is not a list (${line(items)})`;
       continue;
     }
     const before = new Map<string, Node>();
     for (const item of items.items) {
-      if (!isMap(item)) return `${list} has an item that is no entry (${line(item)})`;
+      if (!isMap(item)) return `${list} has an item that is not a mapping (${line(item)})`;
       const name = String(item.get('name') ?? '');
       const isWrong = (node: unknown): boolean => isScalar(node) && !isText(node);
       if (isWrong(item.get('name', true)))
@@ -49,7 +49,7 @@ export function kubeconfigProblem(document: Document, text: string): string | un
       before.set(name, item);
       const body = item.get(field);
       if (!isMap(body)) {
-        if (isNode(body) && !isAlias(body)) return `${field} of ${name} is no mapping (${line(body)})`;
+        if (isNode(body) && !isAlias(body)) return `${field} of ${name} is not a mapping (${line(body)})`;
         continue;
       }
       const wrong = texts[list]?.find((one) => isWrong(body.get(one, true)));

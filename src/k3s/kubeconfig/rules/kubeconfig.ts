@@ -205,7 +205,7 @@ function listIn(document: Document, name: string): YAMLSeq {
   const there = document.get(name);
   if (isSeq(there)) return there;
   const isEmpty = isMap(there) ? there.items.length === 0 : isNothing(String(there ?? ''));
-  if (!isEmpty) throw new Error(`${name} is no list`);
+  if (!isEmpty) throw new Error(`${name} is not a list`);
   const added = document.createNode([]) as YAMLSeq;
   document.set(name, added);
   return added;

@@ -69,7 +69,7 @@ export function manifestErrors({ path, content }: LocalManifest): readonly Fleet
     usageError({
       code: 'MANIFEST_INVALID',
       message: `k3s could not apply the manifest ${basename(path)}: ${because}`,
-      fix: 'Correct the file. Each document in it needs apiVersion, kind and metadata.name; templates are not filled in.',
+      fix: 'Correct the file. Each document in it needs apiVersion, kind and metadata.name; templates are not rendered.',
       where: source.place(offset),
     }),
   );

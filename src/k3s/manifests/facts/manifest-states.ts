@@ -96,7 +96,7 @@ function parseManifestStates(answer: Answer, directory: string): ManifestStates 
     if (isCurrent) return failed(logged.failure);
     if (event?.failure !== undefined && event.atS > modifiedS) return failed(event.failure);
     return nowS - modifiedS > overdueS
-      ? failed('its Addon has another checksum than the file, and k3s reports no error')
+      ? failed('the checksum of its Addon differs from the file, and k3s reports no error')
       : { name, state: 'pending', reason: '' };
   });
   return { manifests };

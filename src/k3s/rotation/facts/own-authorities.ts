@@ -88,10 +88,7 @@ async function authorityIn(folder: string, name: AuthorityName): Promise<OwnAuth
   }
   const root = rootReached(bundle, bundle.filter(isRoot));
   if (root === undefined)
-    throw faulty(
-      folder,
-      `${name}.crt has no root certificate, or one between the first and the root is missing`,
-    );
+    throw faulty(folder, `${name}.crt has no root certificate, or an intermediate certificate is missing`);
   const expired = bundle.find(({ validTo }) => new Date(validTo).getTime() < Date.now());
   if (expired !== undefined)
     throw faulty(folder, `a certificate in ${name}.crt expired at ${expired.validTo}`);
@@ -109,7 +106,7 @@ function faulty(folder: string, because: string, cause?: unknown): FleetError {
   return new FleetError(
     {
       code: 'CA_FOLDER',
-      message: `the authorities in ${folder} cannot be used: ${because}`,
+      message: `the CAs in ${folder} cannot be used: ${because}`,
       where: { file: folder },
       fix: 'Put server-ca, client-ca, request-header-ca, etcd/peer-ca and etcd/server-ca there, each as .crt (with its issuers, up to the root) and .key: docs/certificates.md#your-own-authorities.',
       blame: 'usage',

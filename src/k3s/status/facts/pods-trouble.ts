@@ -65,7 +65,9 @@ export function podTrouble(pod: ServedObject, nowS: number): PodTrouble | undefi
     return problem([status.reason ?? 'it has failed', status.message ?? []].flat().join(': '));
   const scheduled = condition('PodScheduled');
   if (scheduled?.status === 'False')
-    return problem(`no node takes it: ${withoutPreemption(scheduled.message ?? scheduled.reason ?? '')}`);
+    return problem(
+      `it cannot be scheduled: ${withoutPreemption(scheduled.message ?? scheduled.reason ?? '')}`,
+    );
 
   const containers = [...(status.initContainerStatuses ?? []), ...(status.containerStatuses ?? [])];
   for (const { state = {}, lastState, image = '', restartCount = 0 } of containers) {
@@ -87,7 +89,7 @@ export function podTrouble(pod: ServedObject, nowS: number): PodTrouble | undefi
   const runs = status.containerStatuses?.every(({ state }) => state?.running !== undefined) === true;
   if (runs)
     return {
-      reason: 'it runs, but does not report that it is ready',
+      reason: 'it is running, but not ready',
       isFault: false,
       forS: since(secondsOf(ready?.lastTransitionTime)),
     };
@@ -121,6 +123,6 @@ function endingOf(ended: Ended | undefined, restarts: number): string {
   const how =
     reason === 'OOMKilled'
       ? 'it needs more memory than its limit'
-      : `it ends${exitCode === undefined ? '' : ` with exit code ${exitCode}`}`;
+      : `it exits${exitCode === undefined ? '' : ` with code ${exitCode}`}`;
   return restarts === 0 ? how : `${how} (${restarts} restart${restarts === 1 ? '' : 's'})`;
 }

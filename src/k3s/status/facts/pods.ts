@@ -94,15 +94,18 @@ function withoutTrouble(
 ): Why {
   const refused = status.conditions?.find((one) => one.type === 'ReplicaFailure' && one.status === 'True');
   if (refused !== undefined)
-    return { reason: `its pods cannot be made: ${refused.message ?? 'ReplicaFailure'}`, isStarting: false };
+    return {
+      reason: `its pods cannot be created: ${refused.message ?? 'ReplicaFailure'}`,
+      isStarting: false,
+    };
   const ending = pods.find(({ endsAtS }) => endsAtS !== undefined);
   if (ending !== undefined) {
     if (unreadyNodes.has(ending.nodeName)) return onNode(ending.nodeName);
     const isLate = nowS - (ending.endsAtS ?? nowS) >= usualStartS;
-    return { reason: `the pod ${ending.metadata.name} has not ended yet`, isStarting: !isLate };
+    return { reason: `the pod ${ending.metadata.name} is still terminating`, isStarting: !isLate };
   }
   return missing > 0 && nowS - madeAtS >= usualStartS
-    ? { reason: 'its pods have not been made', isStarting: false }
+    ? { reason: 'its pods have not been created', isStarting: false }
     : { reason: 'it is starting', isStarting: true };
 }
 

@@ -166,7 +166,7 @@ describe('a file that kubectl refuses', () => {
     ['users:\n- name: x\n  user: {token: 12}\n', /^token of x in users .* \(line 3\)/],
     ['apiVersion: v2\n', /apiVersion is "v2"/],
     ['kind: List\n', /kind is "List"/],
-    ['clusters: {a: {server: x}}\n', /clusters is no list/],
+    ['clusters: {a: {server: x}}\n', /clusters is not a list/],
     ['clusters:\n- name: a\n  cluster: {certificate-authority-data: "!!"}\n', /is not base64 \(line 3\)/],
     ['kind: Config\n---\nkind: Config\n', /several YAML documents/],
   ])('is named: %j', (text, because) => {

@@ -102,7 +102,12 @@ describe('the state of a manifest', () => {
       'applied',
       '',
     ],
-    ['ignored for minutes', { writtenAgoS: 600 }, 'failed', expect.stringContaining('another checksum')],
+    [
+      'ignored for minutes',
+      { writtenAgoS: 600 },
+      'failed',
+      expect.stringContaining('checksum of its Addon differs'),
+    ],
     [
       'a Secret without a kind',
       {

@@ -42,7 +42,7 @@ describe('why a pod does not run', () => {
     [
       'a program that fails',
       container({ waiting: { reason: 'CrashLoopBackOff' } }, { restartCount: 7, lastState: ended }),
-      'it ends with exit code 3 (7 restarts)',
+      'it exits with code 3 (7 restarts)',
       true,
     ],
     [
@@ -74,14 +74,14 @@ describe('why a pod does not run', () => {
           } as never,
         ],
       },
-      'no node takes it: 0/3 nodes are available: 3 Insufficient memory',
+      'it cannot be scheduled: 0/3 nodes are available: 3 Insufficient memory',
       true,
     ],
     ['a start', container({ waiting: { reason: 'ContainerCreating' } }), 'it is starting', false],
     [
       'a failing readiness probe',
       container({ running: { startedAt: ago(300) } }),
-      'it runs, but does not report that it is ready',
+      'it is running, but not ready',
       false,
     ],
   ])('%s', (_what, status, reason, isFault) => {
@@ -96,7 +96,7 @@ describe('why a pod does not run', () => {
           ...isReady,
         },
       });
-    expect(podTrouble(restarted(2), nowS)).toMatchObject({ reason: 'it ends with exit code 3 (5 restarts)' });
+    expect(podTrouble(restarted(2), nowS)).toMatchObject({ reason: 'it exits with code 3 (5 restarts)' });
     expect(podTrouble(restarted(60), nowS)).toBeUndefined();
   });
 });
@@ -153,11 +153,11 @@ describe('what does not run', () => {
       conditions: [{ type: 'ReplicaFailure', status: 'True', message: quota }],
     });
     expect(notRunning([refused])).toMatchObject([
-      { reason: `its pods cannot be made: ${quota}`, isStarting: false },
+      { reason: `its pods cannot be created: ${quota}`, isStarting: false },
     ]);
     const silent = served('StatefulSet', 'db', { status: { replicas: 0 } });
     expect(notRunning([silent])).toMatchObject([
-      { reason: 'its pods have not been made', isStarting: false },
+      { reason: 'its pods have not been created', isStarting: false },
     ]);
   });
 
