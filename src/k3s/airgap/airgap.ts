@@ -38,7 +38,7 @@ export const k3sAirgapStep = defineStep({
       selinux: ask(selinuxPolicy),
       facts: ask(hostFacts),
       needs: askControl(needsOfCluster(node, host)),
-      // Of a cluster that runs, nodes may have the images of manifests already.
+      // In a running cluster, nodes may already have the images of manifests.
       servers: askEach(node.servers, installedBinary),
       served: askEach(isOfTechnoTim(host.vars) ? node.servers : [], playbookServices),
     };
@@ -114,7 +114,7 @@ export const k3sAirgapStep = defineStep({
       );
     }
     const because = `airgap_dir contains everything that ${host.name} needs${unread === undefined ? '' : `, but ${unread}`}`;
-    // What the first server says is true for the others.
+    // The warning is the same for all nodes, so only the first server reports it.
     if (doubts.length === 0 || host.name !== node.servers[0]) return unchanged(because);
     return unchangedBut(because, {
       code: 'AIRGAP_IMAGES',

@@ -14,13 +14,13 @@ import { localHelm, ownArch } from './facts/local-helm.ts';
 import { isConfigured } from './rules/configured-registries.ts';
 import { type ClusterNeeds, chartWords, clusterNeeds, type DesiredImage } from './wanted-images.ts';
 
-/** What the charts and manifests of a cluster need, and what the folder has of it. */
+/** The dependencies of a cluster's charts and manifests, and the images in airgap_dir. */
 export interface FolderNeeds extends ClusterNeeds {
-  /** The images in each archive, by the name of its file; none for an archive that cannot be read here. */
+  /** The images in each archive, by file name. Unreadable archives are omitted. */
   readonly archives: ReadonlyMap<string, ReadonlySet<string>>;
 }
 
-/** Reads the charts and manifests of the cluster's first server, which are those of all its servers. */
+/** Reads the charts and manifests of the first server; all servers have the same ones. */
 export function needsOfCluster(node: K3sNodeView, host: HostView): ControlFact<FolderNeeds> {
   const [name = host.name] = node.servers;
   const { airgapDir } = node.settings;
@@ -54,7 +54,7 @@ export function needsOfCluster(node: K3sNodeView, host: HostView): ControlFact<F
   };
 }
 
-/** The same without charts in whose place the cluster has something else. @param served see `playbookServices` */
+/** Drops charts whose services techno-tim's playbook has already installed. @param served see `playbookServices` */
 export function withoutServed(needs: FolderNeeds, served: readonly string[]): FolderNeeds {
   const words = served.map(chartWords);
   return {
@@ -65,7 +65,7 @@ export function withoutServed(needs: FolderNeeds, served: readonly string[]): Fo
   };
 }
 
-/** k3s' images for this machine, from which a program may be run because a published sum is right. */
+/** k3s' image archive for this machine, only if it matches its published checksum: a binary from it is executed. */
 function helmArchive(
   files: readonly AirgapFile[],
   inspection: AirgapInspection,
@@ -95,7 +95,6 @@ async function archivedImages(
   return new Map(found.flat());
 }
 
-/** A node, as far as images matter. */
 interface NodeImages {
   readonly files: readonly AirgapFile[];
   readonly arch: K3sArch;
@@ -105,29 +104,29 @@ interface NodeImages {
 }
 
 interface Shortcomings {
-  /** What is missing for sure. */
+  /** Definitely missing. */
   readonly lacks: readonly string[];
-  /** What may be missing, or may not be needed. */
+  /** Possibly missing, or possibly not needed. */
   readonly doubts: readonly string[];
-  /** What could not be compared. */
+  /** Images that could not be checked. */
   readonly unread: string | undefined;
 }
 
 /**
- * What the folder lacks of the things that a node will ask for.
- * @param node.runs whether the cluster runs already: then images that cannot be known are no reason for a warning
+ * The charts and images that a node needs and airgap_dir lacks.
+ * @param node.runs whether the cluster is already running; if so, unknown images cause no warning
  */
 export function shortcomings(
   needs: FolderNeeds,
   node: NodeImages & { readonly runs: boolean; readonly isServer: boolean },
 ): Shortcomings {
   const compared = missingImages(needs, node);
-  // The folder has them as far as somebody publishes them: their pods run on other nodes.
+  // An image that airgap_dir has only for another architecture is not published for this one: its pods run on other nodes.
   const isElsewhere = ({ name }: DesiredImage): boolean =>
     [...needs.archives.values()].some((names) => isAmong(names, parseImageName(name)));
   const elsewhere = (compared ?? []).filter(isElsewhere);
   const missing = (compared ?? []).filter((image) => !isElsewhere(image));
-  // Nodes may have got the images of manifests in other ways, and did so before fleet looked at them.
+  // Only a warning for manifests: nodes may get their images in other ways, and did before fleet had this check.
   const isVital = ({ isSure, from }: DesiredImage): boolean => isSure && from === 'chart';
   const unknown = needs.unknown.map(({ by, because }) => `the images of ${by} are unknown: ${because}`);
   // Where no archive can be read, nothing could be compared either.

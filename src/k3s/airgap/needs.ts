@@ -25,7 +25,6 @@ import { carriedBy } from '../node/upload-options.ts';
 import { binaryName, type K3sArch, type K3sVersion } from '../rules/version.ts';
 import { packagesFor, transactionalProblem } from './selinux.ts';
 
-/** A file of the folder with its sha256. */
 export interface CarriedFile extends AirgapFile {
   readonly sha256: string;
 }
@@ -50,12 +49,12 @@ export function airgapQueries(node: K3sNodeView): Queries<ObservedAirgap> {
   };
 }
 
-/** The folder from which k3s imports images when it starts. @see https://docs.k3s.io/installation/airgap */
+/** The directory from which k3s imports images when it starts. @see https://docs.k3s.io/installation/airgap */
 export function imagesFolderOf({ settings }: Pick<K3sNodeView, 'settings'>): string {
   return `${settings.k3sServerLocation}/agent/images`;
 }
 
-/** Sends a file of the folder to a folder of the node. */
+/** Uploads a file from airgap_dir to a directory on the node. */
 export function carried(file: CarriedFile, to: string, node: K3sNodeView, host: HostView): Upload {
   return {
     kind: 'upload',
@@ -82,16 +81,16 @@ export function desiredImages(
   return withSums(imagesIn(folder, arch, release), inspection);
 }
 
-/** What is known about the folder and one node before anything is sent. */
+/** The state of airgap_dir and of one node before any upload. */
 export interface AirgapSituation {
   readonly folder: readonly AirgapFile[];
   readonly inspection: AirgapInspection;
   readonly release: K3sVersion;
   readonly arch: K3sArch;
-  /** The installed release. A node that already has the wanted one needs no binary. */
+  /** A node that already has the desired version needs no binary. */
   readonly installed: K3sVersion | undefined;
   readonly archives: ImageArchives;
-  /** The target of the archives. */
+  /** Where the archives are uploaded. */
   readonly imagesFolder: string;
   readonly freeForImages: FreeSpaceKiB;
   readonly freeForBinary: FreeSpaceKiB;
@@ -108,7 +107,7 @@ export interface AirgapSituation {
   readonly hasRegistry: boolean;
 }
 
-/** All reasons why the folder cannot serve this node, with the names of the files. */
+/** All reasons why airgap_dir is insufficient for this node, with the file names. */
 export function airgapProblems(situation: AirgapSituation): readonly string[] {
   const { folder, inspection, release, arch } = situation;
   const { bundle } = inspection;
@@ -174,19 +173,19 @@ function damageOf(file: AirgapFile, { files, bundle }: AirgapInspection): readon
       `${file.name} has sha256 ${found.sha256}, but ${found.published.by} says ${found.published.sha256}`,
     ];
   }
-  // Others may add files next to a bundle, but the folders of the bundle may only contain listed files.
+  // Users may add files next to a bundle, but the bundle's directories may contain only listed files.
   const isForeign = bundle !== undefined && found?.published === undefined && isBundlesOwn(file.name);
   return isForeign ? [`${file.name} is not listed in the bundle`] : [];
 }
 
-/** Whether fleet would install the policy from the folder. */
+/** Whether fleet would install the SELinux policy from airgap_dir. */
 function needsPolicy(situation: AirgapSituation): boolean {
   const { selinux } = situation;
   if (selinux.mode === 'disabled' || selinux.installed.includes('k3s-selinux')) return false;
   return hasPolicyPackage(situation) && installerOf(selinux, situation) !== 'rpm-ostree';
 }
 
-/** All policy packages, whatever system they are for: root installs them, so none may have been replaced. */
+/** The policy packages for all systems. Root installs them, so all are checked for tampering. */
 function policyFilesIn(folder: readonly AirgapFile[]): readonly AirgapFile[] {
   return folder.filter(({ name }) => name.startsWith('selinux/') || name.endsWith('.rpm'));
 }

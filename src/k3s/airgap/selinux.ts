@@ -41,8 +41,8 @@ const transactionalFix =
 /** On a tmpfs, only for the transaction. */
 const packagesFolder = '/run/fleet/airgap-rpms';
 /**
- * A snapshot has its own /run and /tmp, but shares this folder with the host in all versions of transactional-update
- * that have `--continue`.
+ * A snapshot has separate /run and /tmp, but shares this directory with the host in all versions of transactional-update that have
+ * `--continue`.
  */
 const snapshotPackagesFolder = '/var/cache/fleet-airgap-rpms';
 
@@ -143,7 +143,7 @@ export function policyReboot(timeoutS = 600): Reboot {
   };
 }
 
-/** Sends the packages and keys to a folder of the host, and installs them with a script. */
+/** Uploads the packages and keys to a directory on the host, and installs them with a script. */
 function installation(
   folder: readonly AirgapFile[],
   packages: readonly AirgapFile[],
@@ -181,7 +181,7 @@ function installation(
   ];
 }
 
-/** The keys of a bundle for this system, and those directly in the folder. */
+/** The bundle's keys for this system, and the keys at the top level of airgap_dir. */
 function keysFor(folder: readonly AirgapFile[], os: SystemNames): readonly AirgapFile[] {
   const shared = folder.filter(({ name }) => !name.includes('/'));
   return [...selinuxFilesIn(folder, selinuxTarget(os)), ...shared].filter((file) =>
@@ -222,8 +222,8 @@ function releaseOf({ name }: AirgapFile): string | undefined {
 }
 
 /**
- * `is_signed KEYRING FILE`: whether a package has a good signature by a key of the keyring. `$said` is what rpm answers. The summary without
- * -v differs between versions (`rsa sha1 (md5) pgp md5 OK`, `digests signatures OK`), and rpm also accepts packages without any signature.
+ * `is_signed KEYRING FILE`: whether a package has a valid signature from a key in the keyring. `$said` holds rpm's output. The summary
+ * without -v differs between versions (`rsa sha1 (md5) pgp md5 OK`, `digests signatures OK`), and rpm also accepts unsigned packages.
  */
 export const isSigned: ShellScript = raw(`is_signed() {
   # Header V3 RSA/SHA256 Signature, key ID f4a80eb5: OK
@@ -231,9 +231,9 @@ export const isSigned: ShellScript = raw(`is_signed() {
 }`);
 
 /**
- * Installs the packages of a folder that are missing or older on the host, in one transaction that is tested first. If
- * there are keys (`*.key`), each package must be signed by one of them or by a key of the distribution. The keys go to
- * a separate keyring, so that the one of the host does not change.
+ * Installs the packages in a directory that are missing or older on the host, in one transaction that is tested first. If there are
+ * keys (`*.key`), each package must be signed by one of them or by a key of the distribution. The keys go to a separate keyring, so
+ * that the host's keyring does not change.
  */
 export function rpmTransaction(folder: string): ShellScript {
   return sh`folder=${folder}; cd "$folder" || exit 1
@@ -263,10 +263,10 @@ rpm -U --test "$@" && rpm -U "$@"`;
 }
 
 /**
- * Installs the packages for the next boot. `--continue` adds to changes that already wait for a reboot instead of
- * dropping them. `--no-selfupdate` and `run` (not `pkg install`) keep transactional-update from contacting
- * repositories. The exit status of `run` differs between releases, so the new system itself prints that it has the
- * package, in words that are not part of the script, because transactional-update prints that too.
+ * Installs the packages for the next boot. `--continue` keeps changes that are already waiting for a reboot. `--no-selfupdate` and
+ * `run` (not `pkg install`) keep transactional-update from contacting repositories. The exit status of `run` differs between versions,
+ * so the new snapshot prints a success line instead. That line must not appear literally in the script, which transactional-update
+ * echoes.
  * @see https://kubic.opensuse.org/documentation/man-pages/transactional-update.8.html
  */
 function snapshotTransaction(folder: string): ShellScript {

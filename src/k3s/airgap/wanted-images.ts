@@ -16,44 +16,44 @@ import {
   valuesIn,
 } from './rules/object-images.ts';
 
-/** An image that a chart or manifest of a cluster asks for. */
+/** An image that a chart or manifest uses. */
 export interface DesiredImage extends NamedImage {
   /** `the chart shop`, `shop.yaml`. */
   readonly by: string;
   readonly from: 'chart' | 'manifest';
 }
 
-/** The name by which people read of a chart in the inventory. */
+/** How messages refer to a chart. */
 export function chartWords(name: string): string {
   return `the chart ${name}`;
 }
 
-/** What the charts and manifests of a cluster need besides k3s itself. */
+/** The dependencies of a cluster's charts and manifests, besides k3s itself. */
 export interface ClusterNeeds {
   readonly images: readonly DesiredImage[];
-  /** Charts that the folder does not have, with their version: `shop 1.4.0`. */
+  /** Charts that are missing from airgap_dir, with their version: `shop 1.4.0`. */
   readonly missingCharts: readonly { readonly name: string; readonly shown: string }[];
   /** Charts whose images cannot be known, and why. */
   readonly unknown: readonly { readonly by: string; readonly because: string }[];
-  /** Charts that a manifest has k3s install from the network of the nodes, with their address or name. */
+  /** HelmCharts in manifests that the nodes download, with their URL or name. */
   readonly online: readonly { readonly by: string; readonly chart: string }[];
 }
 
 export interface NeedsSource {
   readonly charts: readonly Chart[];
-  /** Manifests of the inventory and of the folder. */
+  /** Manifests from the inventory and from airgap_dir. */
   readonly manifests: readonly { readonly path: string; readonly content: string }[];
-  /** The files of the airgap folder. */
+  /** The files in airgap_dir. */
   readonly files: readonly AirgapFile[];
   readonly release: string | undefined;
   readonly host: HostView;
-  /** A Helm program; asked for if a chart has to be rendered. */
+  /** Finds a Helm binary. Called only if a chart has to be rendered. */
   readonly helm: () => Promise<string | undefined>;
 }
 
 const nothing: ClusterNeeds = { images: [], missingCharts: [], unknown: [], online: [] };
 
-/** Finds the images that the cluster will ask for. @throws FleetError for files of the inventory that are not there */
+/** Finds the images that the cluster will pull. @throws FleetError if a file that the inventory references is missing */
 export async function clusterNeeds(source: NeedsSource): Promise<ClusterNeeds> {
   const local = await chartFiles(source.charts, source.host).read();
   const parts = await Promise.all([
@@ -117,7 +117,7 @@ function shownChart({ name, source }: Chart): string {
   return desired.version === undefined ? called : `${called} ${desired.version}`;
 }
 
-/** An object in a manifest that makes k3s install a chart. The servers offer the charts of the folder at an address of their own. */
+/** For a HelmChart object in a manifest. The servers serve the charts of airgap_dir under `/static/charts`. */
 async function needsOfHelmChart(
   object: KubernetesObject,
   by: string,
@@ -138,7 +138,7 @@ async function needsOfHelmChart(
   if (file === undefined)
     return { ...nothing, online: [{ by, chart: [spec.repo, chart].filter(Boolean).join(' ') }] };
   const path = chartsIn(source.files).find((one) => baseName(one) === file)?.path;
-  // Otherwise it is a chart that k3s brings along.
+  // Otherwise the chart is packaged with k3s.
   if (path === undefined) return nothing;
   const namespace = String(spec.targetNamespace ?? 'default');
   const values = valuesIn(object).reduce(mergedValues, {});

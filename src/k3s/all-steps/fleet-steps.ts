@@ -1,4 +1,4 @@
-/** Every step that fleet brings. Whatever is exported here is in the library. */
+/** All built-in steps. Every export of this file is in the step library. */
 export { aptStep } from '../../ansible/steps/apt.ts';
 export { assertStep } from '../../ansible/steps/assert.ts';
 export { authorizedKeyStep } from '../../ansible/steps/authorized-key.ts';

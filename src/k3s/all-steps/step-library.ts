@@ -2,7 +2,7 @@ import { shortStepName } from '../../ansible/playbook/step-library.ts';
 import type { AnyStep } from '../../engine/step.ts';
 import * as fleetSteps from './fleet-steps.ts';
 
-/** Every step that fleet brings, sorted by name. */
+/** All built-in steps, sorted by name. */
 export const allSteps: readonly AnyStep[] = Object.values<AnyStep>(fleetSteps).sort((a, b) =>
   a.name < b.name ? -1 : 1,
 );

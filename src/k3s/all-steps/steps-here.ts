@@ -7,8 +7,8 @@ import type { AnyStep } from '../../engine/step.ts';
 import { allSteps, stepNamed } from './step-library.ts';
 
 /**
- * The steps that fleet has, and those in `steps/*.mjs` of a project's folder: the current one by default.
- * @throws FleetErrors with file and line for step files that cannot be used
+ * The built-in steps, and the custom steps in `steps/*.mjs` of a project directory.
+ * @throws FleetErrors with file and line for invalid step files
  */
 export async function stepsHere(folder = process.cwd()): Promise<StepLibrary> {
   return withUserSteps({ allSteps, stepNamed }, await userSteps(folder, stepKit));

@@ -15,10 +15,10 @@ import { helmWorkloads, troubledPods } from './facts/helm-workloads.ts';
 import { accessSecretName, type DesiredChart, type SecretData } from './wanted-chart.ts';
 
 const inSystem = raw('-n kube-system');
-/** Stands in the text of a HelmChart for the job that there was before it. */
+/** Placeholder in the HelmChart's JSON for the uid of the previous job. */
 const jobBefore = 'the job before';
 
-/** Has k3s bring a chart to its next state, or try again what has failed, and waits for it. */
+/** Installs, upgrades or retries a chart, and waits for the result. */
 export function chartActions(
   desired: DesiredChart,
   next: NextSpec,
@@ -45,7 +45,7 @@ export function chartActions(
   ];
 }
 
-/** Gives Helm another login for the next time. Nothing is upgraded for it. */
+/** Updates the repository credentials without triggering an upgrade. */
 export function loginAction(chart: string, access: SecretData): Action {
   return {
     kind: 'run',
@@ -55,7 +55,7 @@ export function loginAction(chart: string, access: SecretData): Action {
   };
 }
 
-/** Waits for what an earlier run has begun. */
+/** Waits for Helm, and then for the pods. */
 export function waits(chart: Chart): readonly Action[] {
   return [installWait(chart), ...(chart.wait ? [runningWait(chart), noLongerAwaited(chart)] : [])];
 }
@@ -102,7 +102,7 @@ function applying(desired: DesiredChart, next: NextSpec, there: HelmChart | unde
     ...secrets,
     isAtRest ? forgettingFailures(chart) : holding(chart),
     sh`job=$(${kubectl} get jobs.batch ${`helm-install-${name}`} ${inSystem} --ignore-not-found ${onlyField(stringAt('.metadata.uid'))}) || exit 1`,
-    // Fields that this release of k3s does not know are left out.
+    // Fields that this k3s version does not know are dropped.
     there === undefined
       ? sh`${send} | ${kubectl} create --validate=false -f - > /dev/null || exit 1`
       : sh`${send} | ${kubectl} patch helmcharts.helm.cattle.io ${name} ${inSystem} --type=merge --patch-file=/dev/stdin > /dev/null || exit 1`,
@@ -111,16 +111,16 @@ function applying(desired: DesiredChart, next: NextSpec, there: HelmChart | unde
 }
 
 /**
- * Helm goes on from the last good revision, or installs anew and takes over the objects that are there. Nothing is uninstalled.
- * k3s does neither as long as the newest revision is a failed one.
+ * Deletes failed revisions, which block k3s. Helm then resumes from the last good revision, or installs again and adopts the existing
+ * objects. Nothing is uninstalled.
  */
 function forgettingFailures({ name, namespace }: Chart): ShellScript {
   return sh`${kubectl} delete secrets -n ${namespace} -l ${`owner=helm,name=${name},status=failed`} --ignore-not-found > /dev/null || exit 1`;
 }
 
 /**
- * Ends the job of a chart and forgets its failures, without k3s coming in between: a job that fails starts again by itself, and would go on
- * with the old settings.
+ * Pauses k3s' controller for the chart, then deletes its job and failed revisions. Otherwise a failing job would restart with the old
+ * settings.
  */
 function holding(chart: Chart): ShellScript {
   const { name } = chart;
@@ -133,7 +133,7 @@ ${kubectl} delete pods ${inSystem} -l ${`${jobLabel}=${name}`} ${inTime} > /dev/
   );
 }
 
-/** Has k3s try the same again. */
+/** Retries with an unchanged spec. */
 function tryingAgain(chart: Chart): ShellScript {
   return lines(
     holding(chart),
@@ -158,11 +158,11 @@ function deletingOldSecrets(chart: string, current: string): ShellScript {
   return sh`${kubectl} delete secrets ${inSystem} -l ${`${chartMark}=${chart}`} --field-selector ${others} > /dev/null`;
 }
 
-/** How long Helm may need besides its own timeout, for the image of its job and the chart. */
+/** Added to Helm's timeout, for pulling the job's image and the chart. */
 const startsWithinS = 300;
-/** Between two tries, so that what a chart needs can start. */
+/** The delay between retries, so that the chart's dependencies can start. */
 const retryEveryMs = 10_000;
-/** k3s makes no new job for a change that is none for Helm. */
+/** k3s creates no new job if a change does not affect Helm, so stop waiting for one after this time. */
 const beginsWithinMs = 60_000;
 
 function installWait(chart: Chart): Wait {
@@ -233,7 +233,7 @@ function runningWait(chart: Chart): Wait {
   });
 }
 
-/** Until then later runs wait for the pods too. */
+/** Until the annotation is removed, later runs wait for the pods too. */
 function noLongerAwaited({ name }: Chart): Action {
   return {
     kind: 'run',

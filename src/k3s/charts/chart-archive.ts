@@ -8,10 +8,10 @@ import { readGoYaml } from '../rules/config-yaml.ts';
 import { yamlTextOf } from '../rules/local-text.ts';
 import { type ChartFiles, unreadable } from './chart-files.ts';
 
-/** The API takes objects of up to 1.5 MB, and the archive is in one as base64. */
+/** The API accepts objects of up to 1.5 MB, and the archive is embedded as base64. */
 const largestBytes = 1_000_000;
 
-/** A chart as an archive, which becomes a part of its HelmChart. */
+/** A chart archive to embed in a HelmChart. */
 export interface ChartArchive {
   readonly base64: string;
   readonly version: string | undefined;
@@ -23,8 +23,8 @@ interface PackedFile {
 }
 
 /**
- * Makes the objects of its values, and nothing else. Every cluster has the same bytes. `toYaml` prints texts as they are: braces in them
- * are no templates.
+ * A chart that only renders the objects in its values, byte-identical for every cluster. `toYaml` prints strings verbatim, so braces
+ * in them are not evaluated as templates.
  */
 export const objectsArchive: ChartArchive = {
   base64: packed([
@@ -37,7 +37,7 @@ export const objectsArchive: ChartArchive = {
   version: undefined,
 };
 
-/** An archive of `helm package`, or a folder with a chart. @throws FleetError FILE_UNREADABLE, CHART_FOLDER, CHART_TOO_LARGE */
+/** Reads an archive from `helm package`, or packs a chart directory. @throws FleetError FILE_UNREADABLE, CHART_FOLDER, CHART_TOO_LARGE */
 export function archiveOf(path: string, chart: Chart, files: ChartFiles): ChartArchive {
   const found = files.get(path);
   if (found?.kind === 'directory') return folderOf(found, chart);
@@ -100,8 +100,8 @@ function tooLarge(chart: Chart, path: string, bytes: number): FleetError {
 }
 
 /**
- * A .tgz that is the same wherever it is packed: not compressed, because the result of a compression depends on the machine, and a changed
- * archive would be a Helm upgrade.
+ * A reproducible .tgz. It is not compressed, because compressed output depends on the machine, and a changed archive would trigger a
+ * Helm upgrade.
  */
 function packed(files: readonly PackedFile[]): string {
   const tar = Buffer.concat([

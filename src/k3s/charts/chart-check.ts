@@ -17,8 +17,8 @@ import { caTextOf } from './wanted-chart.ts';
 const maxUnpackedBytes = 100 * 1024 * 1024;
 
 /**
- * Reads one file that a chart names as a run does, and checks what Helm would refuse when it loads a local chart. Templates are not
- * rendered.
+ * Reads one of a chart's files as a run would, and reports the errors that Helm would raise when loading a local chart. Templates are
+ * not rendered.
  * @throws FleetError
  */
 export async function checkChartFile(named: string, chart: Chart, host: HostView): Promise<void> {

@@ -1,7 +1,6 @@
 import { FleetError, type Problem } from '../../core/errors.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
 
-/** A chart that a cluster without internet cannot get. */
 export function missingChart(chart: Chart): FleetError {
   const { source } = chart;
   const version = 'version' in source && source.version !== undefined ? ` ${source.version}` : '';
@@ -13,7 +12,6 @@ export function missingChart(chart: Chart): FleetError {
   });
 }
 
-/** What Helm could not do, in its own words, and what helps. */
 export function installProblem(chart: Chart, reason: string): Pick<Problem, 'code' | 'message' | 'fix'> {
   // FLEET_TIMEOUT_FACTOR does not apply to Helm's own timeout. The exception is kubectl's message when the API is unreachable.
   const isTimeout = /timed out|deadline exceeded/i.test(reason) && !reason.startsWith('Unable to connect');
@@ -27,33 +25,32 @@ export function installProblem(chart: Chart, reason: string): Pick<Problem, 'cod
   };
 }
 
-/** Failures that end by themselves, or when something else has started. */
+/** Transient errors, which clear by themselves or once a dependency has started. */
 const passing =
   /failed calling webhook|no endpoints available|certificate signed by unknown authority|connection (?:refused|reset)|i\/o timeout|TLS handshake timeout|no such host|server misbehaving|unexpected EOF|network is unreachable|no route to host|50[0234] |Too Many Requests|etcdserver|currently unable|apiserver not ready|leader changed|the object has been modified/i;
 
-/** Failures of a chart or its values: they come again however often Helm tries. */
+/** Permanent errors in a chart or its values. */
 const lasting =
   /no chart version found|not found in \S+ (?:index|repository)|40[134] |manifest unknown|values don't meet|error (?:parsing|converting) YAML|is invalid:|is immutable|cannot be imported|missing in charts\/ directory|cannot load (?:Chart|values)\.yaml|UnsupportedVersion|has no deployed releases/i;
 
-/** Whether another try can help. */
 export function mayPass(problem: string): boolean {
   return passing.test(problem);
 }
 
-/** Errors of a chart's templates. They may quote any text, so other words in them mean nothing. Only `lookup` asks the API. */
+/** Template errors. They may quote any text, so the other patterns do not apply to them. Only `lookup` calls the API. */
 const rendering =
   /(?:parse|execution) error|executing "[^"]*" at <|render error|chart requires kubeVersion|library charts are not installable|validation: chart\.|Chart\.yaml file is missing|gzipped archive/i;
 
 /** The kubelet starts a failed container again at once, and then after 10 s and 20 s. */
 const enoughFailures = 4;
 
-/** Whether it is certain that no other try helps. */
+/** Whether a retry is certain to fail. */
 export function willLast(problem: string): boolean {
   if (rendering.test(problem) && !problem.includes('error calling lookup')) return true;
   return lasting.test(problem) && !passing.test(problem);
 }
 
-/** Whether an error of unknown kind has come so often that waiting is pointless. Another chart may still bring a missing kind. */
+/** Whether an unclassified error has recurred too often to keep waiting. Another chart may still install a missing CRD. */
 export function keepsFailing(run: {
   readonly fault: string;
   readonly failures: number;

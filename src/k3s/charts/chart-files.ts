@@ -4,7 +4,7 @@ import type { ControlFact } from '../../engine/fact.ts';
 import type { HostView } from '../../engine/step.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
 
-/** Files and folders of this machine that charts name, by the path as it is written. */
+/** The local files and directories that charts reference, by the path as written in the inventory. */
 export type ChartFiles = ReadonlyMap<string, ControlFile>;
 
 type Searching = Pick<HostView, 'vars' | 'searchPath'>;

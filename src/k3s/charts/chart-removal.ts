@@ -6,17 +6,17 @@ import { kubectl } from '../rules/paths.ts';
 import { chartMark, type HelmChart, jobLabel } from './facts/helm-charts.ts';
 import { helmRun } from './facts/helm-run.ts';
 
-/** Charts of fleet that are no longer wanted. */
+/** Charts that fleet installed and that have left the inventory. */
 export interface Leaving {
   /** In the order in which they are uninstalled. */
   readonly removed: readonly HelmChart[];
-  /** Those that would take data with them. */
+  /** Charts whose removal would delete data. */
   readonly kept: readonly HelmChart[];
 }
 
 /**
- * @param absent names of charts that shall go with all that they have
- * @param holdings volumes and definitions, by chart
+ * @param absent names of charts to uninstall together with their data
+ * @param holdings volumes and CRDs, by chart
  */
 export function leaving(
   left: readonly HelmChart[],
@@ -25,14 +25,14 @@ export function leaving(
 ): Leaving {
   const holds = (chart: HelmChart): boolean => !absent.has(chart.name) && holdings.has(chart.name);
   const holders = left.filter(holds);
-  // `metallb-addresses` has the settings of `metallb`, and goes with it.
+  // `metallb-addresses` configures `metallb`, so both are kept or removed together.
   const isKept = (chart: HelmChart): boolean =>
     !absent.has(chart.name) &&
     (holds(chart) || holders.some(({ name }) => chart.name.startsWith(`${name}-`)));
   return {
     removed: left
       .filter((chart) => !isKept(chart))
-      // What was installed later may need what was there before.
+      // Newest first: later charts may depend on earlier ones.
       .toSorted((one, other) => (one.createdAt < other.createdAt ? 1 : -1)),
     kept: left.filter(isKept),
   };
@@ -45,7 +45,7 @@ export function removalActions(chart: HelmChart): readonly Action[] {
       kind: 'run',
       what: `uninstall the chart ${name}`,
       danger: 'none',
-      // With the label, the wait below finds it.
+      // The wait below finds the HelmChart by this label.
       script: sh`${kubectl} label helmcharts.helm.cattle.io ${name} -n kube-system --overwrite ${`${jobLabel}=${name}`} > /dev/null || exit 1
 ${kubectl} delete helmcharts.helm.cattle.io ${name} -n kube-system --wait=false > /dev/null`,
       deadlineMs: 60_000,

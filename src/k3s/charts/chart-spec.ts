@@ -12,27 +12,25 @@ import { contentDigest, type DesiredChart, secretDigest, valuesKey } from './wan
 type Spec = Readonly<Record<string, unknown>>;
 
 /**
- * How k3s treats failures. No difference in it is worth a change, because each change of a HelmChart is a Helm upgrade.
- *
- * `reinstall`, the default, uninstalls a chart after a failed upgrade. `retry` (from v1.36.3 on) upgrades it every 16 s for ever, with all its
- * hooks and whatever it generates anew. With `abort` k3s waits, and fleet has it try again.
+ * The failure policy. A difference here alone is not applied, because each change of a HelmChart is a Helm upgrade.
+ * `reinstall`, the default, uninstalls a chart after a failed upgrade. `retry` (since v1.36.3) upgrades it every 16 s forever,
+ * rerunning its hooks and regenerating its generated values. With `abort` k3s waits, and fleet triggers the retry.
  */
 export const policy: Spec = { failurePolicy: 'abort', forceConflicts: true };
 
-/** Fields that are no reason for a change, some of which the cluster fills in by itself. */
+/** Ignored when specs are compared. The cluster sets defaults for some of them. */
 const policyFields = ['failurePolicy', 'forceConflicts', 'serverSide', 'driver', 'timeout'];
 
-/** Helm takes the old values where it is given none, so that a chart without values keeps an empty one once it had some. */
+/** Helm reuses the old values if it gets none, so a chart whose values were all removed gets this placeholder. */
 const noValues = '{"global": {}}';
 
-/** A HelmChart as it shall be. */
 export interface NextSpec {
   readonly spec: Spec;
-  /** The Secret with values that the spec names, if it must be written. */
+  /** The name of the values Secret, if it must be written. */
   readonly newSecret: string | undefined;
 }
 
-/** @param secrets their digests by name */
+/** @param secrets the digests of the Secrets, by name */
 export function nextSpec(
   { chart, spec, openValues, secretValues }: DesiredChart,
   there: HelmChart | undefined,
@@ -44,7 +42,7 @@ export function nextSpec(
   if (secretValues === undefined) return { spec: withValues, newSecret: undefined };
   const before = valuesSecretOf(there);
   const isSame = before !== undefined && secrets.get(before) === secretDigest(secretValues);
-  // k3s upgrades a chart as soon as its Secret changes, so that new values are in a new Secret.
+  // k3s upgrades a chart as soon as its Secret changes, so new values go into a new Secret.
   const number = Number(/-(\d+)$/.exec(before ?? '')?.[1] ?? 0) + 1;
   const name = isSame ? before : `fleet-chart-${chart.name}-${number}`;
   return {
@@ -58,12 +56,12 @@ function valuesSecretOf(there: HelmChart | undefined): string | undefined {
   return isDict(first) && typeof first.name === 'string' ? first.name : undefined;
 }
 
-/** Whether a HelmChart says what it shall say, in whatever words. */
+/** Compares specs semantically, ignoring formatting and empty fields. */
 export function isSameSpec(next: Spec, there: HelmChart): boolean {
   return isDeepStrictEqual(comparable(withDigest(next)), comparable(there.spec));
 }
 
-/** The fields as `installedCharts` tells them. */
+/** The spec in the form that `installedCharts` returns. */
 export function withDigest(spec: Spec): Spec {
   return typeof spec.chartContent === 'string'
     ? { ...spec, chartContent: contentDigest(spec.chartContent) }
@@ -82,19 +80,19 @@ function comparable(spec: Spec): Spec {
   );
 }
 
-/** k3s takes these for missing fields. */
+/** k3s treats these values as unset. */
 function isEmpty(value: unknown): boolean {
   if (value === false || value === '' || value === null || value === undefined) return true;
   return typeof value === 'object' && Object.keys(value).length === 0;
 }
 
-/** The fields that a HelmChart has and shall not have, as a merge patch removes them. */
+/** A merge patch that removes the fields that are no longer in the desired spec. */
 export function removedFields(next: Spec, there: HelmChart): Spec {
   const gone = Object.keys(there.spec).filter((key) => !(key in next) && !policyFields.includes(key));
   return Object.fromEntries(gone.map((key) => [key, null]));
 }
 
-/** The difference between what is there and what is wanted, with secrets hidden. */
+/** The diff between the current and the desired spec, with secrets masked. */
 export function specDiff(
   desired: DesiredChart,
   { spec, newSecret }: NextSpec,
@@ -107,13 +105,13 @@ export function specDiff(
   const values = readGoYaml(String(there.spec.valuesContent ?? '')).value;
   const open = isDict(values) ? values : {};
   const hadSecret = valuesSecretOf(there) !== undefined;
-  // Secrets are never read from the cluster: both sides show the places of the wanted ones.
+  // Secrets are never read from the cluster: both sides show placeholders for the desired secrets.
   const before = shown(there.spec, hadSecret ? mergedValues(onlyHidden(hidden), open) : open);
   const note = hadSecret && newSecret !== undefined ? '# secret values differ\n' : '';
   return { subject, before, after: `${after}${note}` };
 }
 
-/** Only the places of secrets. */
+/** Keeps only the masked values. */
 function onlyHidden(values: Values): Values {
   return Object.fromEntries(
     Object.entries(values).flatMap(([key, value]): readonly (readonly [string, unknown])[] => {
@@ -142,5 +140,5 @@ function shown(spec: Spec, values: Values): string {
   return Object.keys(values).length === 0 ? about : `${about}${dumpYaml({ values }, { flow: 'block' })}`;
 }
 
-/** Fields that say nothing of their own to a person. */
+/** Implementation details that a diff omits. */
 const ownFields = ['valuesContent', 'valuesSecrets', 'createNamespace'];

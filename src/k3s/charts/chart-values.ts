@@ -15,8 +15,8 @@ import { yamlTextOf } from '../rules/local-text.ts';
 import { type ChartFiles, fileOf } from './chart-files.ts';
 
 /**
- * The values of a chart: its files in order, and then what the inventory says. Objects of the inventory are values too, so that no text
- * in them is taken for a template.
+ * Merges a chart's values files in order, then its inline values. Inline objects are passed as values too, so that Helm does not
+ * evaluate their strings as templates.
  * @throws FleetError CHART_VALUES, FILE_UNREADABLE
  */
 export function valuesOf(chart: Chart, files: ChartFiles, host: HostView): Values {
@@ -65,7 +65,7 @@ export function valuesIn(path: string, chart: Chart, files: ChartFiles, host: Ho
   });
 }
 
-/** The order in which they stand does not matter to Helm, so that it is no change. */
+/** Keyed by kind, namespace and name, so that reordering the objects is not a change. */
 function byIdentity(objects: readonly Values[]): Values {
   return Object.fromEntries(
     objects.map((object, index) => {
@@ -76,7 +76,7 @@ function byIdentity(objects: readonly Values[]): Values {
   );
 }
 
-/** Values that anybody may see, and those that belong into a Secret. Helm merges them again. */
+/** Values split into a plain and a secret part. Helm merges them again. */
 export interface PartedValues {
   readonly open: Values;
   readonly secret: Values;

@@ -15,7 +15,7 @@ export type KnownCharts = Exclude<HelmCharts, { unavailable: string }>;
 
 export const noCharts: KnownCharts = { charts: [], releases: new Map(), secrets: new Map() };
 
-/** What is to be done, chart by chart. */
+/** Collects the actions, reasons, diffs and dangers of all charts. */
 export class ChartWork {
   readonly actions: Action[] = [];
   readonly reasons: string[] = [];
@@ -44,7 +44,7 @@ export class ChartWork {
     this.isOnlyWaiting = false;
   }
 
-  /** @returns the reason if nothing may be done */
+  /** @returns a refusal if the chart must not be changed */
   add(desired: DesiredChart): Refuse | undefined {
     const { chart } = desired;
     const found = this.there.charts.find(
@@ -72,7 +72,7 @@ export class ChartWork {
     return undefined;
   }
 
-  /** A level that somebody has chosen stays. */
+  /** An existing Pod Security level is never overwritten. */
   #labelNamespace(chart: Chart): void {
     if (!needsPrivilegedNamespace(chart) || this.withSecurityLevel.has(chart.namespace)) return;
     this.actions.push(allowPrivilegedPods(chart.namespace));

@@ -37,7 +37,7 @@ interface Observed {
   readonly installed: InstalledCharts;
   readonly files: ChartFiles;
   readonly folder: readonly AirgapFile[];
-  /** Charts for what techno-tim's playbook has installed: that stays as it is. */
+  /** Charts for services that techno-tim's playbook has already installed. They are skipped. */
   readonly served: readonly string[];
 }
 
@@ -150,6 +150,6 @@ function planned(
 }
 
 function hasSecrets({ values, valuesFiles, source }: Chart): boolean {
-  // What is in a file is known only later.
+  // Values files have not been read yet, and may contain secrets.
   return valuesFiles.length > 0 || secretsIn([values, source]).length > 0;
 }

@@ -11,18 +11,18 @@ import { missingChart } from './chart-faults.ts';
 import { type ChartFiles, fileOf } from './chart-files.ts';
 import { parted, valuesOf } from './chart-values.ts';
 
-/** A chart of the inventory as k3s takes it. */
+/** An inventory chart, converted to the input of k3s' Helm controller. */
 export interface DesiredChart {
   readonly chart: Chart;
-  /** The fields of the HelmChart that the inventory decides, without those that name the values. */
+  /** The HelmChart fields that come from the inventory, except those for values. */
   readonly spec: Readonly<Record<string, unknown>>;
-  /** With Secrets. */
+  /** Includes secret values. */
   readonly values: Values;
   /** For `valuesContent`; `undefined` without values. */
   readonly openValues: string | undefined;
-  /** The data of the Secret with the other values; `undefined` if there are none. */
+  /** The data of the Secret that holds the secret values; `undefined` if there are none. */
   readonly secretValues: SecretData | undefined;
-  /** The data of the Secret with the login for the repository or registry. */
+  /** The data of the Secret with the repository or registry credentials. */
   readonly access: SecretData | undefined;
 }
 
@@ -31,14 +31,14 @@ export type SecretData = Readonly<Record<string, string>>;
 
 export const valuesKey = 'values.yaml';
 
-/** What charts are made of besides the inventory. */
+/** The inputs of charts besides the inventory. */
 export interface ChartSources {
   readonly files: ChartFiles;
   /** The content of airgap_dir; `undefined` where the cluster has internet. */
   readonly airgap: readonly AirgapFile[] | undefined;
 }
 
-/** @throws FleetError if a file of this machine is missing or wrong */
+/** @throws FleetError if a local file is missing or invalid */
 export function desiredChart(chart: Chart, { files, airgap }: ChartSources, host: HostView): DesiredChart {
   const { access } = chart;
   const values = valuesOf(chart, files, host);
@@ -117,18 +117,18 @@ function loginOf({ access, source }: Chart): SecretData | undefined {
   return { '.dockerconfigjson': base64Of(JSON.stringify({ auths })) };
 }
 
-/** What `installedCharts` tells of a Secret with this data. */
+/** The digest that `installedCharts` returns for a Secret with this data. */
 export function secretDigest(data: SecretData): string {
   const sorted = Object.entries(data).sort(([one], [other]) => (one < other ? -1 : 1));
   return sha256Of(JSON.stringify(Object.fromEntries(sorted)));
 }
 
-/** What `installedCharts` tells of a `chartContent`. awk ends it with a line break. */
+/** The digest that `installedCharts` returns for a `chartContent`. awk appends the newline. */
 export function contentDigest(base64: string): string {
   return sha256Of(`${base64}\n`);
 }
 
-/** As Go prints a duration: k3s' controller writes the HelmChart again in this form. */
+/** Go's duration format, in which k3s' controller rewrites the HelmChart. */
 export function durationOf(seconds: number): string {
   const [hours, minutes] = [Math.floor(seconds / 3600), Math.floor(seconds / 60) % 60];
   return `${hours > 0 ? `${hours}h` : ''}${hours + minutes > 0 ? `${minutes}m` : ''}${seconds % 60}s`;

@@ -4,7 +4,7 @@ import { nodeStep } from '../node/node-step.ts';
 import { serverKubeconfig } from './facts/kubeconfig.ts';
 import { authorityOf } from './rules/kubeconfig.ts';
 
-/** `k3s_kubeconfig` needs it to recognize the context of a cluster that has been removed by then. */
+/** `k3s_kubeconfig` needs the CA to recognize the context after the cluster has been removed. */
 export const k3sClusterAuthorityStep = nodeStep({
   name: 'k3s_cluster_authority',
   summary:

@@ -13,9 +13,9 @@ import { type LocalKubeconfig, localOf } from './facts/local-kubeconfig.ts';
 import { authorityOf, hasEntry } from './rules/kubeconfig.ts';
 import { type ReachedCluster, reachedThrough } from './rules/kubeconfig-clusters.ts';
 
-/** What a kubeconfig can know a cluster by. */
+/** The attributes that identify a cluster in a kubeconfig. */
 export interface Identity {
-  /** The names that its context can have, the best one first. */
+  /** Candidate context names, in order of preference. */
   readonly names: readonly string[];
   /** Its CAs in base64. */
   readonly authorities: readonly string[];
@@ -35,18 +35,18 @@ export function identityOf(node: K3sNodeView, host: HostView, authorities: reado
 }
 
 export interface Choice {
-  /** `undefined` if other clusters have all names. */
+  /** `undefined` if other clusters use all candidate names. */
   readonly name: string | undefined;
   /** The file to which the context belongs. */
   readonly local: LocalKubeconfig;
-  /** The other cluster that has the best name. */
+  /** The other cluster that uses the preferred name. */
   readonly taken: ReachedCluster | undefined;
 }
 
 /**
- * The name under which a cluster is in the kubeconfig, or can be added to it without a change to the way to another cluster. Other
- * clusters are known by their CA. But a cluster that was installed anew has a new one too: so an entry with one of this cluster's own
- * addresses is taken for its own, from before.
+ * The context name that a cluster has in the kubeconfig, or can take without affecting access to another cluster. Clusters are
+ * identified by their CA. A reinstalled cluster has a new CA too, so an entry with one of this cluster's addresses counts as a stale
+ * entry of this cluster.
  */
 export function chooseContext(all: LocalKubeconfig, identity: Identity): Choice {
   const found = identity.names.map((name, index) => {
@@ -62,8 +62,8 @@ export function chooseContext(all: LocalKubeconfig, identity: Identity): Choice 
 }
 
 /**
- * How well a name suits that no other cluster has. A context that the user made for this cluster may have one of the lesser names: it
- * is left alone while the best name is free, unless it looks like one that fleet wrote.
+ * Ranks a name that no other cluster uses. A context that the user created for this cluster may have a fallback name: it is left alone
+ * while the preferred name is free, unless it looks like one that fleet wrote.
  */
 function rankOf(reached: readonly ReachedCluster[], identity: Identity, isBest: boolean): number {
   const isOwn = reached.some((one) => hasAuthority(one, identity));

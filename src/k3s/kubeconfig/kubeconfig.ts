@@ -97,7 +97,7 @@ export const k3sKubeconfigStep = defineStep<typeof args, Observed>({
     if (describes(text?.reveal(), { ...entry, name }, mayBeCurrent))
       return unchanged(`${path} has the context ${name}`);
     const merged = (now: Secret | undefined): Secret => {
-      // Another run may have added its cluster since. Then the step decides anew.
+      // Another run may have added its cluster in the meantime. The step is then planned again.
       const still = chooseContext(withSaved(observed.local, path, now), identity);
       if (still.name !== name) {
         const [message, fix, code] = contextTaken(still, url);
@@ -164,9 +164,7 @@ function calledOtherwise(path: string, name: string, { context, server }: Reache
   };
 }
 
-/**
- * Keeps contexts of the same names that belong to other clusters, and that of this cluster as long as one of its servers stays.
- */
+/** Keeps same-named contexts of other clusters, and keeps this cluster's context while one of its servers remains. */
 function withoutContext(observed: Observed, host: HostView, knownAuthority: string): Plan<Observed> {
   const node = k3sNode(host);
   const { clusterContext } = node.settings;

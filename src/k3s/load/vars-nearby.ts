@@ -8,8 +8,7 @@ import { quote } from '../../core/shell.ts';
 import type { InventoryOptions } from '../operation/loaded-cluster.ts';
 
 /**
- * The folder of the playbook as the user named it: the one of a custom playbook, or `--playbook-dir`. `undefined` if it must be
- * searched.
+ * The directory of the user's playbook, or `--playbook-dir`. `undefined` if fleet must search for it.
  * @throws FleetError (usage)
  */
 export function playbookFolder(
@@ -34,7 +33,7 @@ export function playbookFolder(
   });
 }
 
-/** The inventory with the variables beside the user's playbook, and with warnings of variables that may be meant for it too. */
+/** Adds the variables beside the user's playbook, and warns about other variable files that may belong to this inventory. */
 export async function withVarsNearby(fleet: LoadedFleet, cwd = process.cwd()): Promise<LoadedFleet> {
   const { found, unclear } = playbookNearby(fleet, fleet.folders, cwd);
   const read = found === undefined ? fleet : await fleet.beside(found.folder);

@@ -63,7 +63,7 @@ export const k3sAppliedManifestsStep = defineStep<typeof args, Observed>({
     const desired = [...local, ...airgap];
     if (desired.length === 0) return unchanged('there are no extra manifests');
     if (states === undefined) {
-      // For a file that is in place already, k3s' verdict counts.
+      // Files that are already on the server are not validated here: k3s reports their errors.
       const changed = desired.filter(({ path, sha256 }) => digests?.get(basename(path)) !== sha256);
       const [error] = changed.flatMap(manifestErrors);
       if (error !== undefined) throw error;
@@ -85,7 +85,7 @@ export const k3sAppliedManifestsStep = defineStep<typeof args, Observed>({
     return change(
       describedManifests(unapplied),
       [
-        // k3s ignores a file whose time is unchanged, even if its Addon was deleted. And earlier failures no longer count.
+        // k3s ignores a file whose mtime is unchanged, even if its Addon was deleted. A new mtime also discards earlier failures.
         {
           kind: 'run',
           what: `have k3s apply ${unapplied.map(({ name }) => name).join(', ')}`,

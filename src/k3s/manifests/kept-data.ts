@@ -3,11 +3,11 @@ import type { OwnedObject, RemovedAddons } from './facts/removed-addons.ts';
 /** An object that is not deleted, because a user's data would go with it. */
 export interface KeptObject {
   readonly object: OwnedObject;
-  /** What it holds: `has content of others (Secret db)`. */
+  /** For example `has other content (Secret db)`. */
   readonly because: string;
 }
 
-/** Objects whose deletion can delete data of others. */
+/** Kinds whose deletion can delete data that is not in the manifest. */
 export const dataKinds = [
   'persistentvolumeclaims',
   'persistentvolumes',
@@ -20,9 +20,9 @@ const madeByKubernetes = new Set(['ConfigMap/kube-root-ca.crt', 'ServiceAccount/
 const kindsMadeByKubernetes = new Set(['Endpoints', 'EndpointSlice', 'Event', 'Lease']);
 
 /**
- * The objects whose deletion would delete data: volumes and their claims, what owns claims (a StatefulSet or database that deletes them
- * with itself, a Helm release that has installed them), namespaces with other content, and definitions with objects of others.
- * @param objects those that would be deleted
+ * The objects whose deletion would delete data: volumes and claims, owners of claims (a StatefulSet, a database or a Helm release),
+ * namespaces with other content, and CRDs with other custom resources.
+ * @param objects the candidates for deletion
  */
 export function keptOf(
   objects: readonly OwnedObject[],
@@ -53,7 +53,7 @@ export function keptOf(
     const others = (contents.get(object.name) ?? []).filter(
       (one) =>
         stays(one) &&
-        // What belongs to another object goes or stays with it.
+        // An owned object is kept or deleted with its owner.
         (one.owners.length === 0 || one.kind === 'PersistentVolumeClaim') &&
         !kindsMadeByKubernetes.has(one.kind) &&
         !madeByKubernetes.has(`${one.kind}/${one.name}`),

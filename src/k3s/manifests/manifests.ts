@@ -36,8 +36,8 @@ interface Observed {
 }
 
 /**
- * Written to every server, so that none is lost with the first one. @see
- * https://docs.k3s.io/installation/packaged-components
+ * Written to every server, so that losing the first server loses no manifest.
+ * @see https://docs.k3s.io/installation/packaged-components
  */
 export const k3sManifestsStep = nodeStep<Observed>({
   name: 'k3s_manifests',
@@ -132,11 +132,11 @@ export function whyNotManifests(node: K3sNodeView, fileNames: readonly string[])
 }
 
 interface OldFiles {
-  /** Files of fleet that are no longer wanted. */
+  /** Files that fleet wrote and that have left the inventory. */
   readonly removed: readonly string[];
-  /** Files of earlier releases, which kept no record, that replace an add-on of k3s or of the inventory. */
+  /** Unrecorded files from older fleet versions that override an add-on of k3s or of the inventory. */
   readonly setAside: readonly string[];
-  /** Paths in the record whose add-on another file has now, so that k3s deletes what is not in that file. */
+  /** Recorded paths whose add-on now belongs to another file. k3s prunes the objects that are not in that file. */
   readonly forgotten: readonly string[];
   /** Add-ons that lose one of their files and keep another one. */
   readonly contested: readonly string[];
@@ -185,7 +185,7 @@ function oldFiles(
 /** The namespace is last, because `read` skips an empty column. */
 const names = new ObjectTable({ kind: identity.kind, name: identity.name, namespace: identity.namespace });
 
-/** k3s deletes the objects that a changed file no longer contains, unless they have this label: a volume, a whole namespace. */
+/** k3s prunes objects that a changed file no longer contains, even volumes and namespaces, unless they have the label `prune=false`. */
 function keepingData(addons: readonly string[]): readonly Action[] {
   return addons.map((addon) => ({
     kind: 'run',
@@ -199,7 +199,7 @@ done`,
   }));
 }
 
-/** With this label k3s finds the objects of an add-on. */
+/** The label value by which k3s selects the objects of an add-on. */
 function ownerHash(addon: string): string {
   return createHash('sha1').update(`k3s.cattle.io/v1, Kind=Addon${addon}kube-system`).digest('hex');
 }
@@ -220,13 +220,13 @@ function editedNotice(folder: string, name: string, host: HostView): Notice {
   };
 }
 
-/** k3s ignores a file beside which there is one with `.skip` after its name. The content is kept for its owner. */
+/** k3s ignores FILE if FILE.skip exists. Renaming keeps the content for the user. */
 function settingAside(folder: string, name: string): Action {
   const path = `${folder}/${name}`;
   return { kind: 'run', what: `rename ${path} to ${name}.skip`, script: sh`mv -f ${path} ${`${path}.skip`}` };
 }
 
-/** k3s applies a file again if its time has changed and another file was applied under the same name since. */
+/** k3s reapplies a file if its mtime has changed and another file has since been applied under the same add-on name. */
 function applyingAgain(folder: string, addons: readonly string[]): readonly Action[] {
   if (addons.length === 0) return [];
   return [
@@ -245,8 +245,8 @@ function rivalOf(name: string): string {
 }
 
 /**
- * The files in a folder that belong to root and have mode 0600, by name: releases of fleet that kept no record wrote all manifests so,
- * and a file that somebody copies there by hand is usually readable by all.
+ * The names of root's files with mode 0600 in a directory. Older fleet versions kept no record and wrote all manifests that way, while
+ * files copied by hand are usually world-readable.
  */
 function privateFiles(folder: string): Fact<ReadonlySet<string>> {
   return {

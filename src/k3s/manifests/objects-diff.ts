@@ -12,9 +12,7 @@ export function diffOf(text: string): { readonly diff?: readonly [Diff] } {
   return { diff: [{ subject: 'objects', before: `${side('+')}\n`, after: `${side('-')}\n` }] };
 }
 
-/**
- * If the API cannot compare (it has no dry run), checks whether the existing objects contain everything that is wanted.
- */
+/** Fallback for an API without dry run: checks that the live objects contain all desired fields. */
 export function comparedHere(diff: ObjectsDiff, now: KnownObjects, { objects }: ObjectsQuery): ObjectsDiff {
   if (diff.kind !== 'error' || !/support dry-run/.test(diff.message) || !('text' in objects)) return diff;
   const desired = parseAllDocuments(objects.text).map((document) =>
@@ -27,7 +25,7 @@ export function comparedHere(diff: ObjectsDiff, now: KnownObjects, { objects }: 
   return desired.every(isThere) ? { kind: 'same' } : { kind: 'different', diff: '' };
 }
 
-/** A Secret as the API stores it, with its texts in base64. */
+/** Converts `stringData` to base64 `data`, as the API stores a Secret. */
 function withData(object: KubernetesObject): KubernetesObject {
   const { stringData, ...rest } = object as KubernetesObject & {
     readonly stringData?: Readonly<Record<string, unknown>>;

@@ -40,12 +40,12 @@ interface Waiting {
 
 export type KnownObjects = Extract<FoundObjects, { objects: unknown }>;
 
-/** Why the found objects are not ready, if the arguments say that they must be. */
+/** Why the objects are not ready; `undefined` if they are, or if `wait` is off. */
 export function notReadyYet(found: KnownObjects, args: Waiting): string | undefined {
   return args.wait === true ? firstNotReady(found, conditionOf(args)) : undefined;
 }
 
-/** @param missing why to wait while no object is found; without it, no object is success */
+/** @param missing the reason shown while no object is found; if omitted, finding no object ends the wait */
 export function objectsWait(
   what: string,
   fact: Fact<FoundObjects>,

@@ -81,7 +81,7 @@ export const k3sRemovedManifestsStep = nodeStep<Observed>({
         .flatMap(({ content }) => parseManifest(content).objects)
         .map(identityOf),
     );
-    // A wanted manifest has the object too, such as a renamed file: k3s gives it to that add-on within seconds.
+    // Skip objects that a desired manifest also contains, as after a rename: k3s moves them to that add-on within seconds.
     const objects = all.objects.filter(
       (one) =>
         (addons.has(one.addon) || (changed.includes(one.addon) && isDataKind(one.kind))) &&
@@ -118,7 +118,7 @@ export const k3sRemovedManifestsStep = nodeStep<Observed>({
       [first, ...more],
       {
         ...(deleted.length + returned.length === 0 ? { changesNothing: true as const } : {}),
-        // k3s needs some seconds to take its objects back.
+        // k3s needs a few seconds to restore its packaged objects.
         ...(returned.length > 0 ? { imperative: true as const } : {}),
         ...(warning === undefined ? {} : { warning }),
         dangers:
@@ -131,7 +131,7 @@ export const k3sRemovedManifestsStep = nodeStep<Observed>({
   },
 });
 
-/** Whether an object has the name of one that k3s itself applies, all of which are in kube-system or without a namespace. */
+/** Whether an object matches a packaged one. Packaged objects are all in kube-system or cluster-scoped. */
 function isSame(own: PackagedObject, { kind, namespace, name }: OwnedObject): boolean {
   return own.kind === kind && own.name === name && (namespace === '' || namespace === 'kube-system');
 }
@@ -151,7 +151,7 @@ function returning(objects: readonly PackagedObject[], host: HostView): readonly
 interface Removed {
   /** Removed manifests whose add-on is on no server any more. */
   readonly files: readonly string[];
-  /** Add-ons whose file was changed. k3s itself deletes what it no longer contains, except for protected objects. */
+  /** Add-ons whose file was changed. k3s prunes the objects that left the file, except for protected ones. */
   readonly changed: readonly string[];
 }
 
@@ -185,7 +185,7 @@ function serversLeftOut({ removed }: Observed, host: HostView, names: readonly s
   );
 }
 
-/** Without the version of the API, which may have changed. An object without a namespace is in `default`, or has none. */
+/** Omits the API version, which may have changed. An empty namespace means `default` or cluster-scoped. */
 function identityOf({ kind, namespace, name }: Pick<OwnedObject, 'kind' | 'namespace' | 'name'>): string {
   return `${kind} ${namespace === 'default' ? '' : namespace} ${name}`;
 }
@@ -204,7 +204,7 @@ function merged(answers: readonly RemovedAddons[]): RemovedAddons {
   };
 }
 
-/** Definitions and namespaces go last, because their objects go with them. */
+/** CRDs and namespaces are deleted last, because their deletion cascades. */
 const lastKinds = ['CustomResourceDefinition', 'Namespace'];
 
 function deletion(objects: readonly OwnedObject[], addons: readonly string[]): readonly Action[] {
@@ -238,7 +238,7 @@ function deletion(objects: readonly OwnedObject[], addons: readonly string[]): r
       what: objects.length === 0 ? `delete the add-on ${addons.join(', ')}` : `delete ${shown(objects)}`,
       danger: 'none',
       checksFirst: true,
-      // An object that somebody has made anew under the same name is not the one of the manifest.
+      // Compare uids: an object that was recreated under the same name does not belong to the manifest.
       script: sh`${objects.length === 0 ? sh`present=` : sh`present=$(${present}) || exit 1`}
 for uid in $present; do case ${` ${uids.join(' ')} `} in *" $uid "*) ;; *) exit ${changedMeanwhile} ;; esac; done
 ${kubectlOnObjects(['delete', '--ignore-not-found', '--wait=false'], listOf(items))}`,
@@ -255,13 +255,13 @@ function forgettingContent(addons: readonly string[]): readonly Action[] {
   }));
 }
 
-/** k3s skips a file with the content that its add-on had last: without this, it would not apply the file again. */
+/** k3s skips a file whose checksum matches its Addon. Clearing the checksum makes k3s apply the file again. */
 function withoutChecksum(addon: string): ShellScript {
   const patch = JSON.stringify({ spec: { checksum: '' } });
   return sh`${kubectl} patch addons.k3s.cattle.io ${addon} -n kube-system --type=merge -p ${patch} > /dev/null`;
 }
 
-/** On every server that has a record of them. */
+/** Removes the files from the record of written files on every server. */
 function forgetting({ removed }: Observed, names: readonly string[], host: HostView): readonly Action[] {
   return [...removed].flatMap(([server, told]) => {
     const known = (told?.files ?? []).map(({ name }) => name).filter((name) => names.includes(name));

@@ -45,7 +45,7 @@ export async function prepareClusterRun(
   const settings = settingsOf(firstNodeOf(cluster));
   return {
     ...run,
-    // Their locks allow one run at a time per cluster, also if this one is limited to a part of it.
+    // The locks on all servers allow one run at a time per cluster, even with --limit.
     leaders: wholeCluster(loaded.fleet, cluster).servers.map((host) => host.name),
     cluster: uniqueName(loaded.fleet, cluster),
     clusterName: settings.clusterContext,
@@ -53,7 +53,7 @@ export async function prepareClusterRun(
   };
 }
 
-/** Plans a bundled playbook, asks the question, and applies it. */
+/** Plans a bundled playbook, asks for confirmation, and applies it. */
 export async function confirmPlaybook(
   loaded: LoadedCluster,
   playbook: BundledPlaybook & { readonly question?: string },

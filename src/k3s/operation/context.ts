@@ -13,7 +13,7 @@ export type OperationNotice =
 export interface PlanReady {
   readonly kind: 'plan-ready';
   readonly events: readonly StampedEvent[];
-  /** `result`: a dry run ends here. `confirm`: a question follows, unless nothing would change. `apply`: it matches a saved plan. */
+  /** `result`: a dry run ends here. `confirm`: a prompt follows, unless nothing would change. `apply`: it matches a saved plan. */
   readonly purpose: 'result' | 'confirm' | 'apply';
 }
 
@@ -32,7 +32,7 @@ export interface ConfirmRequest {
 export interface OperationContext {
   readonly emit: (event: OperationEvent) => void;
   readonly confirm?: (request: ConfirmRequest) => Promise<boolean | string>;
-  /** Running actions finish, and no other one starts. */
+  /** On abort, running actions finish and no new one starts. */
   readonly signal: AbortSignal;
   /** Whether a rollout continues after `pause_after: ask`. */
   readonly confirmPause?: (question: string) => Promise<boolean>;

@@ -1,4 +1,4 @@
-/** Tasks of the bundled playbooks that `fleet up` runs, by the names that they had in earlier releases: scripts pass them to `--start-at`. */
+/** Maps former task names in the playbooks of `fleet up` to the current ones, because scripts pass them to `--start-at`. */
 export const earlierTaskNames: ReadonlyMap<string, string> = new Map([
   ['Newest packages, and a reboot', 'Newest packages'],
   ['No k3s of the other role', 'Remove k3s of the previous role'],

@@ -8,8 +8,8 @@ import { originOf } from '../../engine/event.ts';
 const quoting = /^(?:INI|YAML)_|_YAML$/;
 
 /**
- * Masks the secrets that a syntax error quotes. A password with an open quote, a blank or a brace
- * becomes part of such a message before anything knows that it is a password; its line in the file shows that.
+ * Masks the secrets that a syntax error quotes. A password with an unclosed quote, a space or a brace ends up in the message before
+ * the redactor knows it, so the source line is used to recognize it.
  */
 function withoutQuotedSecrets(problem: Problem): Problem {
   const { code, message, where } = problem;
@@ -22,7 +22,7 @@ function withoutQuotedSecrets(problem: Problem): Problem {
     // An alias (`*name`) is quoted as its anchor.
     const part = quoted.replace(/^[&*]/, '');
     if (part === '' || !secret.includes(part) || isNameIn(secret, part)) return false;
-    // A host or variable before the secret may have the same name. The first quotation is of the place itself.
+    // A host or variable before the secret may have the same name. The first quoted string is the one at the error position.
     if (before.includes(part) && isQuoted) return false;
     isQuoted = true;
     return true;

@@ -23,7 +23,7 @@ export type PreparedRun = Omit<RunOptions, 'emit' | 'signal'>;
 export interface ApprovalOptions {
   /** Plan only. */
   readonly dryRun?: boolean;
-  /** Apply without a plan and a question. With the `Approval` of an earlier plan, the run stops before any other danger. */
+  /** Apply without a plan or confirmation. With the `Approval` of an earlier plan, the run stops before any danger that it lacks. */
   readonly approved?: boolean | Approval;
   /** Operations that destroy a cluster's data need its name: here, or as the answer of `confirm`. */
   readonly clusterName?: string;
@@ -125,7 +125,7 @@ function requireName(clusterName: string, answer: string | boolean): void {
   });
 }
 
-/** Plans, and applies without a question unless `verify` throws because the plan is not the approved one. */
+/** Plans, and applies without confirmation unless `verify` throws because the plan is not the approved one. */
 export function verifyAndApply(
   prepared: PreparedRun,
   verify: (plan: readonly StampedEvent[]) => void,

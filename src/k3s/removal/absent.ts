@@ -34,7 +34,7 @@ export const k3sAbsentStep = nodeStep({
   },
 });
 
-/** What a person must know of before k3s is removed: what goes, and what stays. */
+/** The danger of removing k3s: lists the deleted and the kept data. */
 export function k3sLost(traces: K3sTraces, dataFolder: string): Danger {
   const { paths, linked, volumes, kept } = traces;
   const top = dataFolder === defaultDataFolder ? posix.dirname(dataFolder) : dataFolder;

@@ -10,13 +10,13 @@ import { pluginDevices } from '../rules/network-plugins.ts';
 import { binaryPath } from '../rules/paths.ts';
 import { keptPhrases } from './absent.ts';
 
-/** What is left on a host after k3s was removed: files that could belong to other programs, and what only a reboot removes. */
+/** Left on a host after k3s was removed: files that other programs may own, and devices and processes that last until a reboot. */
 interface K3sLeftovers {
-  /** Folders that are not empty. */
+  /** Non-empty directories. */
   readonly paths: readonly string[];
   /** Network devices. */
   readonly devices: readonly string[];
-  /** Processes started from the data folder of k3s. */
+  /** Processes started from the k3s data directory. */
   readonly processes: readonly string[];
 }
 

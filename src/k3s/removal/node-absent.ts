@@ -88,7 +88,7 @@ export const k3sNodeAbsentStep = defineStep<typeof args, Observed>({
     const [deletion, ...rest] = deleteNode(name, answering.server, sameNode(name, answering));
     const mayStop = whyNotStop(membersAmong(answering.nodes), [name]) === undefined;
     const quieting = isOwn ? quieted(host, observed.service, mayStop) : [];
-    // Its host did not answer. The API calls a node Ready for 40 s after it died, and a drain would wait for its pods in vain.
+    // The host is unreachable. The API shows a dead node as Ready for 40 s, and a drain would wait for its pods in vain.
     const isDead =
       !isOwn &&
       answering.nodes.some(

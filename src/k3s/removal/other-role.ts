@@ -108,7 +108,7 @@ function formerPlaces(node: K3sNodeView): K3sPlaces {
   return { ...placesOf(node), formerRole: node.role === 'server' ? 'agent' : 'server' };
 }
 
-/** An agent ends at a setting that only servers know, and k3s reads no file with another ending. */
+/** An agent exits on a server-only setting. k3s ignores config files with another extension. */
 function disableServerConfig({ kept }: K3sTraces): readonly Action[] {
   return kept
     .filter(({ kind, path }) => kind === 'file' && /\/config\.yaml(?:\.d\/[^/]+\.ya?ml)?$/.test(path))

@@ -139,7 +139,7 @@ function nodeOf(
   return nodes.find((node) => node.addresses.includes(addressOf(view)))?.name;
 }
 
-/** The hosts and nodes to remove, by what has to be done to them. */
+/** The hosts and Nodes to remove, grouped by how they are removed. */
 interface Removal {
   /** The reachable servers that stay. */
   readonly staying: readonly string[];

@@ -11,8 +11,8 @@ import { type ServerAuthorities, serverAuthorities } from './facts/authorities.t
 import { noOwnAuthorities, type OwnAuthorities, ownAuthorities } from './facts/own-authorities.ts';
 
 /**
- * When the first server of a cluster starts for the first time, k3s uses the authorities in `server/tls` instead of
- * creating its own. The other servers get them from the datastore.
+ * On the first start of the first server, k3s uses the CAs in `server/tls` instead of generating them. The other servers get them from
+ * the datastore.
  * @see https://docs.k3s.io/cli/certificate#using-custom-ca-certificates
  */
 export const k3sAuthoritiesStep = nodeStep({
@@ -62,7 +62,7 @@ export const k3sAuthoritiesStep = nodeStep({
     return change(
       'the new cluster will use the CAs in ca_dir',
       [
-        // Everybody may open the data folder of k3s, but only root the folders in it, as k3s creates them.
+        // Same modes as k3s: the data directory is world-readable, its subdirectories are for root only.
         makeFolder(node.settings.k3sServerLocation),
         ...ownAuthoritiesWritten(own, folder),
         ...(service === undefined ? [] : [rootFile(`${folder}/service.key`, service)]),
@@ -81,7 +81,7 @@ function asBrought(own: OwnAuthorities, { openssl }: ServerAuthorities): ServerA
   };
 }
 
-/** Writes authorities to a folder as k3s expects them in `server/tls`. */
+/** Writes CAs to a directory in the layout of `server/tls`. */
 export function ownAuthoritiesWritten(
   own: Pick<OwnAuthorities, 'authorities'>,
   folder: string,

@@ -18,7 +18,7 @@ interface Observed {
 }
 
 /**
- * k3s writes only to its log why it refuses authorities, so fleet checks them before the snapshot.
+ * k3s reports only in its log why it rejects CAs, so fleet checks them before the snapshot.
  * @see https://docs.k3s.io/cli/certificate#rotating-custom-ca-certificates
  */
 export const k3sCaRotatableStep = defineStep<typeof args, Observed>({

@@ -27,13 +27,13 @@ interface Observed {
   readonly own: OwnAuthorities | undefined;
 }
 
-/** As in the example of k3s. Authorities that k3s itself creates are valid for ten years. */
+/** As in k3s' example script. CAs that k3s itself creates are valid for ten years. */
 const validDays = 7300;
 
 /**
- * As k3s documents: a new root that is self-signed and also signed by the old root, and below it the authority that
- * signs certificates. Clients that trust the old root accept the new certificates until the old root expires. The keys
- * are created on the server. They leave it only in the datastore, where k3s encrypts them.
+ * As k3s documents: a new self-signed root that the old root cross-signs, and below it the issuing CA. Clients that trust the old root
+ * accept the new certificates until the old root expires. The keys are created on the server, and leave it only through the datastore,
+ * where k3s encrypts them.
  * @see https://docs.k3s.io/cli/certificate#rotating-self-signed-ca-certificates
  */
 export const k3sCaRotationStep = defineStep<typeof args, Observed>({
@@ -87,8 +87,8 @@ export const k3sCaRotationStep = defineStep<typeof args, Observed>({
 });
 
 /**
- * Removes files of earlier attempts, which k3s would also read. The new ones are not marked as `made`, so that a later
- * run without the folder does not use authorities that k3s has refused.
+ * Removes the files of earlier attempts, which k3s would also read. The new files get no `made` marker, so that a later run without
+ * `--path` does not use CAs that k3s has rejected.
  */
 function stagedAnew(own: OwnAuthorities, folder: string): readonly [Action, ...Action[]] {
   const staged = caRotationFolder(folder);
@@ -107,7 +107,7 @@ function stagedAnew(own: OwnAuthorities, folder: string): readonly [Action, ...A
   ];
 }
 
-/** Uses plain openssl commands, because its CA database would need a folder of its own. */
+/** Avoids `openssl ca`, whose database would need a separate directory. */
 function madeScript(folder: string): ShellScript {
   const staged = caRotationFolder(folder);
   return sh`umask 077; set -e
@@ -196,7 +196,7 @@ export const k3sCaRotationEndStep = nodeStep<ObservedRotation>({
   },
 });
 
-/** Servers whose tokens name different authorities would look like two clusters. */
+/** Guards `up`: servers whose tokens have different CA hashes would look like two clusters. */
 export const k3sCaRotationOverStep = nodeStep({
   name: 'k3s_ca_rotation_over',
   summary: 'No CA rotation was interrupted before all nodes had the new CAs.',

@@ -61,8 +61,8 @@ export const k3sEncryptionKeysStep = nodeStep<ObservedEncryption>({
 });
 
 /**
- * k3s encrypts within the request. Its client gives up after 90 seconds, but the server continues. For other errors the client has
- * only a number, and the reason is in the log of the server.
+ * k3s re-encrypts within the request. Its client gives up after 90 seconds, but the server continues. For other errors the client gets
+ * only an error ID, and the reason is in the server log.
  */
 function rotationScript(server: OwnServer): ShellScript {
   const unit = unitName('server');

@@ -77,7 +77,7 @@ export const k3sTokenHeldStep = defineStep<typeof args, Observed>({
         `Move the token from ${place.where} to the variable \`token\`, run fleet up once, and try again.`,
       );
     }
-    // Without a setting, a server uses the token in its data folder, which is up to date here.
+    // Without a setting, a server uses the token in its data directory, which is up to date here.
     if (has === undefined && node.role === 'server' && host.name === args.from && args.token === undefined) {
       return unchanged('the token in its data directory is up to date');
     }
@@ -123,7 +123,7 @@ function held(place: Place, observed: Observed): Secret | undefined {
   }
 }
 
-/** Whether two tokens open the same cluster: their passwords are the same, and the CA hashes too if both have one. */
+/** Two tokens are equivalent if their passwords match, and their CA hashes too if both have one. */
 function opensTheSame(has: Secret, desired: Secret): boolean {
   const [mine, theirs] = [caHashOf(has), caHashOf(desired)];
   return (

@@ -21,8 +21,8 @@ interface Observed {
 }
 
 /**
- * A minor upgrade can only be undone with an earlier snapshot. One for the cluster and release is enough: the first
- * server takes it while all still run the old release.
+ * A minor upgrade can only be undone with an earlier snapshot. One per cluster and version is enough: the first server takes it while
+ * all servers still run the old version.
  * @see https://docs.k3s.io/upgrades/manual and https://docs.k3s.io/datastore/backup-restore
  */
 export const k3sSavedBeforeStep = nodeStep<Observed>({

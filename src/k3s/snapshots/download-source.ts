@@ -98,8 +98,8 @@ function whyUnreadable({ endpoint, endpointCa = '/' }: ObjectStore): string | un
 }
 
 /**
- * The proxy that k3s uses for the store: the one of etcd-s3-proxy, else those among the variables of the service. Without either, the
- * environment of the login counts.
+ * The proxy that k3s uses for the store: etcd-s3-proxy, else the proxy variables of the service. Without either, the login environment
+ * applies.
  */
 function proxySettings({ proxy }: ObjectStore, service: ReadonlyMap<string, string>): ShellScript {
   const names = ['http_proxy', 'https_proxy', 'no_proxy'];
@@ -122,7 +122,7 @@ function storedSource(
   environment: ShellScript,
 ): SnapshotSource {
   const bucket = `s3://${store.bucket}/`;
-  // k3s records where it has put a snapshot. The folder may have changed since.
+  // Prefer the location that k3s recorded, because etcd-s3-folder may have changed since.
   const url = location.startsWith(bucket)
     ? presignedUrl({ ...store, folder: '' }, location.slice(bucket.length), new Date(), presignedS)
     : presignedUrl(store, name, new Date(), presignedS);

@@ -27,7 +27,7 @@ export interface ServerSchedule {
   readonly exposed: readonly string[];
 }
 
-/** When each server saves snapshots by itself. */
+/** The snapshot schedule of each server. */
 export async function listSchedules(
   loaded: LoadedCluster,
   context: OperationContext,

@@ -30,7 +30,7 @@ export async function survivingToken(
     installed: installation('agent', nodeViewOf(loaded, host).settings.systemdDir),
   }));
   const held = agents.flatMap(({ facts }) => facts.installed?.env.get('K3S_TOKEN') ?? []);
-  // A token for agents alone has the user `node`, and opens no snapshot.
+  // An agent token has the user `node`, and cannot decrypt a snapshot.
   return held.find((one) => !/^K10[0-9a-f]{64}::(?!server:)/.test(one.reveal())) ?? token;
 }
 

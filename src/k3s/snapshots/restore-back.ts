@@ -41,7 +41,7 @@ export const k3sRestoreBackStep = defineStep({
     }
     const aside = asideFolder(folder, args.stamp);
     const next = nextDatabase(folder);
-    // A reset that failed may have written the password of the snapshot's token there. k3s takes the file from the database if it is missing.
+    // A failed reset may have written the snapshot token's password to this file. k3s recreates it from the database if it is missing.
     const written = isTarget ? [`${folder}/server/cred/passwd`] : [];
     return change(
       'the restore was abandoned',
@@ -92,7 +92,7 @@ rm -f ${restoreMarker(folder)}; sync`,
   },
 });
 
-/** All that the server has was made by the restore, and would look like a cluster to `fleet up`. */
+/** Deletes the data that the restore created on an empty server, which `fleet up` would mistake for a cluster. */
 function emptyAgain(dataFolder: string): ShellScript {
   return sh`for shared in ${[...sharedOfCluster]}; do server_kind "$shared"; delete_own "$kind" ${dataFolder}/server/"$shared"; done
 delete_own database ${dataFolder}/server/db`;

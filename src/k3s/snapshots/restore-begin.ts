@@ -129,7 +129,7 @@ export const k3sRestoreBeginStep = defineStep<typeof args, Observed>({
   },
 });
 
-/** What a person must know of before a restore. The steps that replace the database name it too, because a restore can be resumed. */
+/** The steps that replace the database declare this danger too, because a restore can be resumed. */
 export function laterChangesLost(snapshot: string): Danger {
   return {
     kind: 'removes',
@@ -138,7 +138,7 @@ export function laterChangesLost(snapshot: string): Danger {
   };
 }
 
-/** A removal of k3s knows a snapshot by the time at the end of its name, or by fleet's record. */
+/** Uninstalling k3s recognizes a snapshot by the timestamp in its name, or else by fleet's record of written files. */
 function upload(file: string, folder: string, name: string): readonly Action[] {
   const path = posix.join(folder, name);
   const record: Action = {

@@ -60,12 +60,12 @@ export const k3sRestoreEndStep = defineStep({
   },
 });
 
-/** By the names of the hosts, so that the plan can say it at the beginning, when no API knows their Nodes. */
+/** Uses host names, because the plan is shown before any API can list the Nodes. */
 export function goneNodesDeleted(gone: readonly string[] = []): readonly Danger[] {
   return gone.map((host) => ({ kind: 'removes', what: `delete the Node of ${host}`, cluster: true }));
 }
 
-/** Servers whose databases were moved would wait for each other. */
+/** Guards `up`: servers whose databases were moved aside would wait for each other forever. */
 export const k3sRestoreOverStep = nodeStep({
   name: 'k3s_restore_over',
   summary: 'No restore was interrupted before the snapshot was restored.',

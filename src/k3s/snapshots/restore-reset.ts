@@ -21,18 +21,18 @@ import { laterChangesLost } from './restore-begin.ts';
 import { refuseUnlessStopped } from './restore-stopped.ts';
 import { snapshotFolderOf, usesObjectStore } from './snapshot-folder.ts';
 
-/** How k3s finds a snapshot, and what surrounds its start for that. */
+/** The restore path for k3s, with the setup and cleanup scripts that it needs. */
 interface SnapshotPath {
-  /** As k3s takes it: a complete path, or the name in the object store. */
+  /** An absolute path, or the name in the object store. */
   readonly path: string;
   readonly before: ShellScript;
   readonly after: ShellScript;
 }
 
 /**
- * k3s looks for a compressed snapshot below its snapshot folder even if the path is complete, and unpacks it there. For that time the
- * folder has a link that leads back to the root's folder, and the snapshot another name, so that no other file is overwritten.
- * Source: `Restore` and `decompressSnapshot` in pkg/etcd of k3s.
+ * k3s looks for a compressed snapshot below its snapshot directory even if the path is absolute, and unpacks it there. As a
+ * workaround, a temporary symlink there points to the path's top-level directory, and the snapshot gets an alias so that no other file
+ * is overwritten. Source: `Restore` and `decompressSnapshot` in pkg/etcd of k3s.
  */
 function snapshotPath(snapshot: string, stored: boolean, folder: string): SnapshotPath {
   const path = stored ? snapshot : posix.join(folder, snapshot);

@@ -36,14 +36,14 @@ function unpackedFolder(dataFolder: string): string {
 }
 
 /**
- * k3s keeps the authorities and encryption keys of the cluster in the database, encrypted with the token, under a key that is the
- * beginning of the token's sha256.
+ * k3s stores the cluster's CAs and encryption keys in the database, encrypted with the token. The database key is a prefix of the
+ * token's sha256.
  */
 function bootstrapKey(token: string): string {
   return `/bootstrap/${createHash('sha256').update(passwordOf(token)).digest('hex').slice(0, 12)}`;
 }
 
-/** Runs while k3s still does, so that a damaged snapshot, a wrong token or a full disk stops nothing. */
+/** Runs before k3s is stopped, so that a damaged snapshot, a wrong token or a full disk causes no downtime. */
 export const k3sRestoreUnpackedStep = defineStep<
   typeof unpackArgs,
   { state: RestoreState; data: ServerData }
@@ -140,8 +140,8 @@ export const k3sRestoreSqliteStep = defineStep<typeof restoreArgs, Observed>({
           kind: 'run',
           what: `put the database of ${args.snapshot} in place`,
           survives: true,
-          // After an interruption it runs again. What is in the way then was made by a k3s that started meanwhile: old files are in
-          // `aside` completely, or not at all.
+          // Safe to rerun after an interruption. The old files move to `aside` atomically, so any files found in their place were
+          // created by a k3s that started in the meantime.
           danger: 'none',
           deadlineMs: 900_000,
           script: sh`${serverDataFunctions}

@@ -20,9 +20,8 @@ interface Observed {
 const refused = 'Node password rejected';
 
 /**
- * The snapshot contains the node passwords of its time, and machines that were replaced since have others. If this one is refused by its own
- * API, its password is deleted, and k3s tries again by itself. Then all others are deleted: k3s stores the present one of each node when the
- * node connects again.
+ * The snapshot contains old node passwords, which replaced machines no longer match. If this server's own API rejects it, its password
+ * is deleted and k3s retries. Then all other passwords are deleted: k3s stores each node's current password when the node reconnects.
  * @see https://docs.k3s.io/architecture#how-agent-node-registration-works
  */
 export const k3sRestoreStartedStep = nodeStep<Observed>({

@@ -217,7 +217,7 @@ function refuseWithoutObjectStore({ node, host }: ServerState): void {
   );
 }
 
-/** The token that opens the snapshot, if it differs from the cluster's. */
+/** The token that decrypts the snapshot, if it differs from the cluster's. */
 async function tokenFor(request: RestoreTarget, options: RestoreOptions): Promise<Secret | undefined> {
   if (options.tokenFile !== undefined) return openToken(options.tokenFile, options);
   if (request.file !== undefined) {
@@ -257,7 +257,7 @@ export async function undoRestore(
   const begun = servers.filter(({ restore }) => restore?.pending !== undefined);
   const [target] = begun;
   const pending = target?.restore?.pending;
-  // The other servers of etcd have joined the restored one, but a single one on SQLite can always return.
+  // After a reset, the other etcd servers have joined the restored one. Only a single SQLite server can still be rolled back.
   if (
     target === undefined ||
     pending === undefined ||

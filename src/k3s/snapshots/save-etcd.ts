@@ -4,16 +4,14 @@ import type { K3sNodeView } from '../node/node.ts';
 import { ownServerOf } from '../node/own-server.ts';
 import { type OwnServer, ownServerCommand } from '../rules/own-server.ts';
 
-/** Stands for the data folder while the authorities are rotated. Only root can read it. */
+/** A substitute data directory during a CA rotation. Only root can read it. */
 const tokenFolder = '/run/fleet/etcd-snapshot';
 
 /**
- * Saves a snapshot of etcd.
- *
- * Until the authorities are rotated completely, the token in the data folder can have the hash of the new authority while the server
- * still shows the old one, and `k3s etcd-snapshot` refuses that. It accepts the token without the hash, and reads nothing else from its
- * data folder but its own programs.
- * @param name the beginning of its name; k3s adds the node and the time
+ * During a CA rotation, the token in the data directory can have the hash of the new CA while the server still presents the old one,
+ * which `k3s etcd-snapshot` rejects. It accepts a token without the hash, and otherwise reads only its binaries from the data
+ * directory.
+ * @param name the prefix of the snapshot name; k3s adds the node and the time
  */
 export function saveEtcd(node: K3sNodeView, name: string | undefined): ShellScript {
   const server = ownServerOf(node);

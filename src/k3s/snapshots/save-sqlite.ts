@@ -4,18 +4,16 @@ import { sqliteSuffix } from './rules/sqlite-snapshot.ts';
 import { k3sSetting, snapshotFolderOf } from './snapshot-folder.ts';
 
 /**
- * How often the database is copied again because SQLite began its log anew meanwhile. With k3s idle, it does so about once a minute.
- * Then k3s is paused for the copy.
+ * How often the copy is retried because SQLite restarted its WAL, which happens about once a minute with k3s idle. After that, k3s is
+ * paused for the copy.
  */
 const attempts = 20;
 
 /**
  * Saves SQLite as one file while k3s runs. k3s has no command for it, and few hosts have `sqlite3`.
- *
- * SQLite changes `state.db` only by moving pages there from its log, `state.db-wal`. So a database that was copied first and a log
- * that was copied afterwards are consistent together, provided that SQLite did not begin the log anew in between: the log has every
- * page that changed during the copy, and SQLite replays it when the copy is opened. A log that begins anew has other random numbers in its
- * first 32 bytes. `state.db-shm` is made again from the log.
+ * SQLite changes `state.db` only by checkpointing pages from its WAL, `state.db-wal`. So copying the database first and the WAL second
+ * is consistent unless the WAL was restarted in between: the WAL has every page that changed during the copy, and SQLite replays it
+ * when the copy is opened. A restarted WAL has a new salt in its first 32 bytes. `state.db-shm` is rebuilt from the WAL.
  * @see https://www.sqlite.org/fileformat2.html#walformat
  * @param prefix the name without the time, NAME-NODE
  */

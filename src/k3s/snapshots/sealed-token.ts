@@ -26,7 +26,7 @@ export async function sealFrom({ recipients = [], passphrase }: TokenKeys): Prom
   throw noPassphrase('Without its token a snapshot can be restored only on the cluster it was made on');
 }
 
-/** The token as an age file in its text form: `age --decrypt` opens it too. */
+/** The token as an ASCII-armored age file, which `age --decrypt` can read too. */
 export async function sealToken(token: Secret, seal: Seal): Promise<string> {
   const { armor, Encrypter } = await import('age-encryption');
   const encrypter = new Encrypter();
@@ -45,7 +45,7 @@ export async function sealToken(token: Secret, seal: Seal): Promise<string> {
 }
 
 /**
- * The token in a file that `sealToken` or age itself made, or in one that has nothing else, such as `server/token`.
+ * Reads a token from a file written by `sealToken` or age, or from a plain file such as `server/token`.
  * @throws FleetError NO_PASSPHRASE, PASSPHRASE_WRONG or FILE_UNREADABLE
  */
 export async function openToken(

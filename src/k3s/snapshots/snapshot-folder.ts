@@ -4,7 +4,7 @@ import { effectiveSetting } from '../rules/effective-setting.ts';
 
 export { k3sSetting };
 
-/** The folder in which a server keeps its snapshots. @see https://docs.k3s.io/cli/etcd-snapshot */
+/** @see https://docs.k3s.io/cli/etcd-snapshot */
 export function snapshotFolderOf(node: K3sNodeView): string {
   return k3sSetting(node, 'etcd-snapshot-dir') ?? `${node.settings.k3sServerLocation}/server/db/snapshots`;
 }

@@ -50,7 +50,7 @@ export function scheduleOf(node: K3sNodeView, datastore: ServerData['datastore']
   };
 }
 
-/** k3s sends its snapshots there itself, and it makes none of SQLite. */
+/** k3s uploads only the snapshots that it takes, and it takes none of SQLite. */
 export function sqliteNotStored(node: K3sNodeView, host: string): Notice | undefined {
   if (!usesObjectStore(node)) return undefined;
   return {
@@ -230,7 +230,7 @@ function without({ schedule }: Observed, { settings }: K3sNodeView): Plan<Observ
     kind: 'run',
     what: `stop ${scheduledUnit}.timer`,
     danger: 'none',
-    // systemd keeps the stamp of a persistent timer, by which a later timer of that name would catch up at once.
+    // systemd keeps the stamp file of a persistent timer, which would make a later timer of that name fire at once.
     script: sh`systemctl disable --quiet --now ${scheduledUnit}.timer 2> /dev/null
 rm -f ${unit}.timer ${unit}.service /var/lib/systemd/timers/stamp-${scheduledUnit}.timer; systemctl daemon-reload`,
   };

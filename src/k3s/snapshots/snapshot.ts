@@ -70,7 +70,7 @@ export const k3sSnapshotStep = defineStep({
 
 /**
  * @param prefix of the snapshot's name, which continues with the node and the time
- * @param place where a plan says that it is saved
+ * @param place the destination, as shown in the plan
  */
 export function saveAction(
   node: K3sNodeView,

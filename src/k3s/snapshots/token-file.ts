@@ -13,8 +13,8 @@ import type { ServerState } from './server-states.ts';
 const folder = '.fleet';
 
 /**
- * The file for a token that the user has to put into the inventory; empty if the inventory has no token. A file with the token of another
- * cluster is never taken: it may be the only copy.
+ * The file for a token that the user has to copy into the inventory; empty if the inventory has no token. A file with another
+ * cluster's token is never overwritten: it may be the only copy.
  */
 export function tokenFileOf(
   { node: { settings }, data, oldTokens }: Pick<ServerState, 'node' | 'data' | 'oldTokens'>,

@@ -33,7 +33,7 @@ export interface ObservedCluster {
   readonly unmanagedNodes: readonly string[];
   readonly several: SeveralClusters | undefined;
   readonly failures: readonly FleetError[];
-  /** Of servers whose last scheduled snapshot has failed. */
+  /** One error for each server whose last scheduled snapshot failed. */
   readonly snapshotErrors?: readonly FleetError[];
   readonly quorum?: Problem | undefined;
   readonly api: ApiAddress;
@@ -53,7 +53,7 @@ export type ObservedChart = Pick<
 export interface ObservedServices {
   readonly charts: readonly ObservedChart[];
   readonly manifests?: readonly ManifestState[];
-  /** Workloads of which not all pods run. */
+  /** Workloads with pods that are not running. */
   readonly pods: readonly NotRunning[];
   readonly addresses: readonly ServedAddress[];
 }

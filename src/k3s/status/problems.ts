@@ -89,7 +89,7 @@ export function podLines(
   });
 }
 
-/** Of pods and addresses; the others are counted. */
+/** The limit for lists of pods and addresses; further lines are only counted. */
 const mostLines = 10;
 
 /** The first lines, and how many others there are. */

@@ -24,11 +24,11 @@ interface Observed extends ObservedNodes {
   readonly service: InUse;
   /** Absent before a reboot. */
   readonly wanted?: K3sVersion;
-  /** By server. Asked only if `drain_force` lets them be deleted. */
+  /** By server. Queried only if `drain_force` allows deleting them. */
   readonly barePods: ReadonlyMap<string, readonly BarePod[] | undefined>;
 }
 
-/** The mark of a drain whose reason is no release. */
+/** Recorded on the Node instead of a version when it is drained for a reboot. */
 const forReboot = 'reboot';
 
 /**
@@ -111,7 +111,7 @@ function losesPods(node: string, pods: readonly BarePod[]): Notice {
 
 /**
  * Why a node is not drained; `undefined` if it must be.
- * @param desired the release of an upgrade; `undefined` before a reboot, which ends all pods
+ * @param desired the target version of an upgrade; `undefined` before a reboot, which terminates all pods
  */
 function whyPodsStay(
   node: K3sNodeView,
@@ -146,7 +146,7 @@ function whyPodsSurvive(
     : undefined;
 }
 
-/** Decides only from the mark on the Node, so that it also repairs what an interrupted run left. */
+/** Relies only on fleet's marker on the Node, so that it also cleans up after an interrupted run. */
 export const k3sUncordonStep = nodeStep<ObservedNodes>({
   name: 'k3s_uncordon',
   summary:

@@ -54,9 +54,9 @@ export const k3sKeepStep = nodeStep({
 });
 
 /**
- * Uses two folders in turn, and a file with the name of the valid one that is replaced by rename, so that there is
- * always one complete set. The binary is a hard link if the file system allows it: this needs no space, and keeps the
- * old file when a new one is renamed over it. The image archives of earlier releases are then removed.
+ * Alternates between two directories and atomically replaces a file that names the valid one, so that there is always one complete
+ * set. The binary is a hard link if the file system allows it: this needs no space, and keeps the old file when a new one is renamed
+ * over it. The image archives of earlier versions are then removed.
  */
 function keepScript(role: Role, systemdFolder: string, invocation: string, imagesFolder: string) {
   return sh`set -e; umask 077

@@ -57,7 +57,7 @@ export const k3sRollbackStep = defineStep<typeof args, Observed>({
     const isReady = nodeIsReady(node, name, answer, false, service);
     if (service.state === 'active' && service.newerThanStart.length === 0 && isReady === true)
       return unchanged(`${name} is healthy with the files on disk`);
-    // The process that ran well when the files were saved still has all of them in memory.
+    // No restart is needed if the process that was healthy with the saved files is still running.
     const restarts = service.state !== 'active' || service.invocation !== invocation;
     const putBack: Action = {
       kind: 'run',

@@ -2,16 +2,14 @@ import { sh } from '../../core/shell.ts';
 import type { Run } from '../../engine/action.ts';
 
 /**
- * Has k3s begin to unpack its programs, which otherwise takes several seconds of its first start. Nothing waits for it: k3s holds a lock
- * meanwhile, and a start that comes before the end waits for that. Any command that needs the programs unpacks them.
- *
- * Not where k3s has already unpacked a release, because that one may be running and uses the links that this replaces. Not with SELinux
- * either: the files would get the labels of the login instead of those of the service.
- * @param binary k3s
+ * Makes k3s extract its binaries in the background, which otherwise adds several seconds to its first start. Any command that needs
+ * them triggers the extraction. No wait is needed: k3s holds a lock, and an early start blocks on it.
+ * Skipped if k3s has already extracted a version, which may be running and uses the symlinks that this replaces. Also skipped with
+ * SELinux: the files would get the labels of the login session instead of the service's.
  * @see https://github.com/k3s-io/k3s/blob/main/cmd/k3s/main.go (`extract`)
  */
 export function beginToUnpack(binary: string, dataFolder: string): Run {
-  // Nearly all memory of the unpacking is in use until its end, so that Go's collection of garbage only costs time: a seventh of it.
+  // The extraction frees almost no memory before it ends, so Go's garbage collector only adds time: about a seventh.
   const memory = sh`GOGC=off GOMEMLIMIT=256MiB`;
   const command = sh`umask 022; ${memory} HOME=/run/k3s/fleet-kubectl K3S_DATA_DIR=${dataFolder} exec ${binary} kubectl version --client`;
   return {

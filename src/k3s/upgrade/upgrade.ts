@@ -79,7 +79,7 @@ async function versionsToInstall(
   if (cluster.servers.length === 0) return [k3sVersion];
   const to = await desiredRelease(k3sVersion, channelsUrl, airgapDir).read();
   const { running, hasEtcd } = await runningVersions(loaded, context);
-  // The run resolves the channel again, for each node, and never goes back.
+  // The run resolves the channel again for each node, and never downgrades.
   if (isChannel(k3sVersion) && running.some((from) => compareVersions(from, to) >= 0)) return [k3sVersion];
   const backwards = running.map((from) => whyNotUpgrade(from, to)).find((why) => why?.isBackwards);
   const path = upgradePath(running, to, hasEtcd);

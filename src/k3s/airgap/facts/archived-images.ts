@@ -4,7 +4,7 @@ import { unpacked } from '../../../core/unpacked.ts';
 import { readSize, textsIn } from '../../../engine/transfer/local-file.ts';
 import { type ImageName, imageText, parseImageName } from '../../rules/image-name.ts';
 
-/** As containerd and OCI tools write it. */
+/** `index.json` of an OCI image layout, as containerd and OCI tools write it. */
 interface Index {
   readonly manifests?: readonly {
     readonly digest?: string;
@@ -13,15 +13,15 @@ interface Index {
 }
 
 /**
- * The names by which pods find the images in an archive, also those with a digest. Kept until the archive changes.
- * @throws Error if it cannot be read
+ * The references of the images in an archive, by tag and by digest. Cached until the archive changes.
+ * @throws Error if the archive cannot be read
  */
 export function imagesInArchive(path: string): Promise<readonly string[]> {
   return textsIn(path, 'images', async () => {
     const names: string[] = [];
     for await (const { name, content } of filesInArchive(path)) {
       if (name === 'index.json') names.push(...namesInIndex(JSON.parse(await textOf(content)) as Index));
-      // Where both are there, this one is the last.
+      // If an archive has both files, manifest.json comes last.
       if (name !== 'manifest.json') continue;
       const images = JSON.parse(await textOf(content)) as readonly { RepoTags?: readonly string[] | null }[];
       names.push(...images.flatMap(({ RepoTags }) => RepoTags ?? []).flatMap(fullName));
@@ -55,7 +55,7 @@ function fullName(name: string): readonly string[] {
   }
 }
 
-/** Whether a pod with this image finds it among the names of archives. With a digest the tag does not matter. */
+/** Whether the archives contain an image. With a digest, the tag is ignored. */
 export function isAmong(names: ReadonlySet<string>, image: ImageName): boolean {
   return names.has(imageText(image.digest === undefined ? image : { ...image, tag: undefined }));
 }

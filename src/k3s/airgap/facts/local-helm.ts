@@ -10,18 +10,18 @@ import { localFile, textsIn } from '../../../engine/transfer/local-file.ts';
 import { archOf, type K3sArch } from '../../rules/version.ts';
 import { filesInArchive } from './archived-images.ts';
 
-/** Where the image for k3s' Helm jobs has the program, since 2024. */
+/** The path of the binary in the image of k3s' Helm jobs, since 2024. */
 const placeInImage = 'usr/bin/helm';
 const smallestLayerBytes = 1024 * 1024;
 
-/** The architecture for which a program of an image must be to run here; `undefined` on other systems than Linux. */
+/** The architecture of this machine; `undefined` unless it runs Linux, which binaries from images need. */
 export function ownArch(): K3sArch | undefined {
   return process.platform === 'linux' ? archOf(process.arch === 'x64' ? 'amd64' : process.arch) : undefined;
 }
 
 /**
- * A Helm that runs on this machine: an installed one, or that of k3s' own Helm jobs, which is in the images of every release.
- * @param archive the path of k3s' images for `ownArch`, whose sum was checked
+ * The installed Helm, or else the binary from k3s' Helm job image, which the airgap images of every version include.
+ * @param archive the path of k3s' images for `ownArch`, with a verified checksum
  */
 export async function localHelm(archive: string | undefined): Promise<string | undefined> {
   return (await findProgram('helm')) ?? (archive === undefined ? undefined : helmIn(archive));
@@ -29,7 +29,7 @@ export async function localHelm(archive: string | undefined): Promise<string | u
 
 const unpacking = new Map<string, Promise<string | undefined>>();
 
-/** Several charts may need the program at once: they share one unpacking. */
+/** Several charts may need the binary at once, so they share one extraction. */
 function helmIn(archive: string): Promise<string | undefined> {
   return kept(unpacking, archive, () => unpackedOnce(archive).finally(() => unpacking.delete(archive)));
 }
@@ -37,7 +37,7 @@ function helmIn(archive: string): Promise<string | undefined> {
 async function unpackedOnce(archive: string): Promise<string | undefined> {
   const path = join(cacheFolder(), 'programs', `helm-${(await localFile(archive)).sha256}`);
   if (await isExecutable(path)) return path;
-  // That an archive has none is remembered too, because reading it takes seconds.
+  // A negative result is cached too, because reading the archive takes seconds.
   const [found] = await textsIn(archive, 'helm', async () =>
     (await unpack(archive, path)) ? ['there'] : [],
   );

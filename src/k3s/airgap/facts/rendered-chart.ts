@@ -8,15 +8,15 @@ import { jsonText } from '../../../core/whole-number.ts';
 
 const longestMs = 60_000;
 
-/** What Helm needs to write the manifests of a chart. */
+/** The input of `helm template`. */
 export interface Rendering {
-  /** An archive or a folder. */
+  /** An archive or a directory. */
   readonly path: string;
   readonly name: string;
   readonly namespace: string;
   /** May hold Secrets. */
   readonly values: Readonly<Record<string, unknown>>;
-  /** The release of k3s, which charts may ask for. */
+  /** The k3s version, passed as `--kube-version`. */
   readonly release: string | undefined;
 }
 

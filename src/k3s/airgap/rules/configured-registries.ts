@@ -2,8 +2,8 @@ import { asDict, type Dict } from '../../../core/dict.ts';
 import type { ImageName } from '../../rules/image-name.ts';
 
 /**
- * Whether registries.yaml tells nodes where to get images of this registry: from a mirror, or with a password or certificate of its own.
- * @param registries the mapping in the file
+ * Whether registries.yaml has a mirror, credentials or TLS settings for the image's registry.
+ * @param registries the parsed file
  * @see https://docs.k3s.io/installation/private-registry
  */
 export function isConfigured(registries: Dict, { registry }: ImageName): boolean {

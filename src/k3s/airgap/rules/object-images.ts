@@ -8,7 +8,7 @@ import { imageText, parseImageName } from '../../rules/image-name.ts';
 export interface NamedImage {
   /** The full name: `docker.io/library/busybox:1.36`. */
   readonly name: string;
-  /** False if the text may also mean something else, or pods may never need it. */
+  /** False if the string may not be an image reference, or pods may never need the image. */
   readonly isSure: boolean;
 }
 
@@ -26,8 +26,8 @@ export function objectsIn(manifest: string): readonly KubernetesObject[] {
 }
 
 /**
- * The images that Kubernetes objects ask for: those of containers and custom resources, and those that operators are told of in
- * arguments, environment variables and ConfigMaps.
+ * The images that Kubernetes objects reference: in containers and custom resources, and in the arguments, environment variables and
+ * ConfigMaps of operators.
  */
 export function imagesOf(objects: readonly KubernetesObject[]): readonly NamedImage[] {
   const found = objects.flatMap((object): readonly NamedImage[] => {
@@ -39,7 +39,7 @@ export function imagesOf(objects: readonly KubernetesObject[]): readonly NamedIm
   return [...new Set(found.map(({ name }) => name))].sort().map((name) => ({ name, isSure: sure.has(name) }));
 }
 
-/** The values in a HelmChart or HelmChartConfig: written as text, and as YAML, which wins. */
+/** The values in a HelmChart or HelmChartConfig: `valuesContent`, then `values`, which takes precedence. */
 export function valuesIn({ spec }: KubernetesObject): readonly KubernetesObject[] {
   const { valuesContent, values } = isDict(spec) ? spec : {};
   const written: unknown =
@@ -64,7 +64,7 @@ function imagesBelow(value: unknown): readonly NamedImage[] {
   ];
 }
 
-/** Values of charts, and some custom resources, have an image in parts. One without a tag follows the version of its chart. */
+/** Chart values and some custom resources split an image into registry, repository and tag. Without a tag, the chart version decides. */
 function assembled({ registry, repository, tag }: KubernetesObject): string | undefined {
   if (typeof repository !== 'string' || !['string', 'number'].includes(typeof tag)) return undefined;
   return `${typeof registry === 'string' && registry !== '' ? `${registry}/` : ''}${repository}:${String(tag)}`;
@@ -85,7 +85,7 @@ function imagesInText(text: string): readonly NamedImage[] {
   );
 }
 
-/** An image with its tag or digest, after a name that announces it. Without such a name it must also have its registry. */
+/** An image reference with a tag or digest. Unless `name` contains "image", the reference must also have a registry. */
 function announced(name: string, value: unknown): readonly NamedImage[] {
   if (typeof value !== 'string' || isSecretName(name)) return [];
   if (!/^[^\s:]+(?::\d+\/[^\s:]+)?(?::[^\s/]+|@sha256:\w+)$/.test(value)) return [];
@@ -93,7 +93,7 @@ function announced(name: string, value: unknown): readonly NamedImage[] {
   return /^[\w-]+(\.[\w-]+)+(:\d+)?\//.test(value) ? imageNamed(value, false) : [];
 }
 
-/** None for texts such as `auto`, which a service mesh replaces. */
+/** Empty for placeholders such as `auto`, which a service mesh replaces. */
 function imageNamed(text: string, isSure: boolean): readonly NamedImage[] {
   if (text === 'auto') return [];
   try {

@@ -19,37 +19,35 @@ import { lastError } from '../../facts/last-error.ts';
 import { isAddonOfK3s } from '../../rules/addons.ts';
 import { helmError, helmPodFields } from './helm-job-log.ts';
 
-/** A HelmChart of the cluster, and how far k3s is with it. */
+/** A HelmChart in the cluster, with its installation state. */
 export interface HelmChart {
   readonly name: string;
-  /** Where the HelmChart object is. Those of fleet and of k3s are in kube-system. */
+  /** The namespace of the HelmChart object: kube-system for the charts of fleet and k3s. */
   readonly namespace: string;
-  /** Where Helm installs it. */
   readonly targetNamespace: string;
-  /** The name of the chart in its repository, or the address of its archive; empty for one that is in the object itself. */
+  /** The chart name in its repository, or the URL of its archive; empty for a chart embedded in `chartContent`. */
   readonly chart: string;
-  /** `undefined` if nothing tells it. */
+  /** `undefined` if neither the spec nor the release has a version. */
   readonly version: string | undefined;
   readonly state: 'deployed' | 'installing' | 'failed' | 'removing';
-  /** What is wrong, in the words of Helm or Kubernetes; empty if nothing is. */
+  /** The error from Helm or Kubernetes; empty if there is none. */
   readonly reason: string;
-  /** Who wrote the object. */
   readonly owner: 'fleet' | 'k3s' | 'others';
-  /** Whether fleet has not seen its pods run since it was changed, and shall. */
+  /** Whether fleet still has to wait for the pods after the last change. */
   readonly isAwaited: boolean;
-  /** For the order in which charts were installed. */
+  /** Gives the order of installation. */
   readonly createdAt: string;
-  /** Whether a revision of its release was ever in use. */
+  /** Whether any revision of its release was ever deployed. */
   readonly hasSucceeded: boolean;
-  /** Instead of `chartContent` its `contentDigest`. */
+  /** `chartContent` is replaced by its `contentDigest`. */
   readonly spec: Readonly<Record<string, unknown>>;
 }
 
-/** The charts in the order of their names, or why the API did not tell. */
+/** The charts sorted by name, or the API error. */
 export type HelmCharts =
   | {
       readonly charts: readonly HelmChart[];
-      /** Releases by namespace and name, with the status of the newest revision. Others than those of `charts` are Helm's own. */
+      /** Releases by namespace and name, with the status of the newest revision. Includes releases without a HelmChart. */
       readonly releases: ReadonlyMap<string, Release>;
       /** The `secretDigest` of Secrets that fleet has written for charts, by name. */
       readonly secrets: ReadonlyMap<string, string>;
@@ -64,9 +62,9 @@ export interface Release {
 
 /** Set on the HelmCharts that fleet writes, and as a label on their Secrets. */
 export const chartMark = 'fleet.k3s/chart';
-/** Set on those whose pods fleet still has to wait for. */
+/** Annotation on HelmCharts whose pods fleet still has to wait for. */
 export const awaitedMark = 'fleet.k3s/awaited';
-/** k3s deletes the job of a chart with this annotation, and does no more for it. Set by fleet during a repair, as `fleet`. */
+/** k3s deletes the job of a chart with this annotation and stops reconciling it. fleet sets it to `fleet` during a repair. */
 export const unmanagedMark = 'helmcharts.helm.cattle.io/unmanaged';
 /** Set by k3s on the jobs of a chart and their pods, and by fleet on its HelmCharts. */
 export const jobLabel = 'helmcharts.helm.cattle.io/chart';
@@ -115,7 +113,7 @@ export const releaseWords: ShellScript = sh`told() {
       s/^.*"chart":\\{"metadata":\\{("[a-zA-Z]+":("([^"\\\\]|\\\\.)*"|\\[[^]]*\\]),)*"version":"([^"]*)".*/version \\4/p'
 }`;
 
-/** Prints a chart without its content, and then the sum of that. */
+/** Prints a HelmChart without its `chartContent`, followed by the sha256 of that content. */
 const withoutContent = raw(`awk '{
   if (match($0, /"chartContent":"[^"]*"/)) {
     content = substr($0, RSTART + 16, RLENGTH - 17)
@@ -125,16 +123,14 @@ const withoutContent = raw(`awk '{
   } else print
 }'`);
 
-/** The newest revision of each release, and whether one was ever in use. For `kubectl get secrets -L name,status,version`. */
+/** The newest revision of each release, and whether any was ever deployed. Reads `kubectl get secrets -L name,status,version`. */
 export const newestReleases: ShellScript = raw(`awk '{
   key = $1 " " $(NF - 2)
   if ($NF + 0 > top[key] + 0) { top[key] = $NF; status[key] = $(NF - 1) }
   if ($(NF - 1) == "deployed" || $(NF - 1) == "superseded") used[key] = "used"
 } END { for (key in top) print key, top[key], status[key], used[key] }'`);
 
-/**
- * Prints the charts for `parseHelmCharts`. Later scripts can use `told` and the variables `found` and `releases`.
- */
+/** Prints the charts for `parseHelmCharts`. Later scripts can use the function `told` and the variables `found` and `releases`. */
 export const askCharts: ShellScript = sh`${releaseWords}
 ${helmError}
 found=$(${kubectlGet('helmcharts.helm.cattle.io')} -A ${chartTable.output} 2>&1) || {
@@ -176,7 +172,6 @@ export const helmCharts: Fact<HelmCharts> = {
   volatile: true,
 };
 
-/** The parser of `helmCharts`. */
 export function parseHelmCharts(answer: Answer): HelmCharts {
   const { stdout, code } = answer;
   if (code !== 0) return { unavailable: lastError(answer) };
@@ -233,7 +228,7 @@ export function parseHelmCharts(answer: Answer): HelmCharts {
   };
 }
 
-/** Why the pod in which Helm runs does not succeed. */
+/** Why the Helm job's pod is failing. */
 function podError({
   phase,
   restarts,
@@ -246,7 +241,7 @@ function podError({
     : waitingMessage || waitingReason || 'the Helm job keeps failing';
 }
 
-/** A text that `told` has printed, which is escaped as in JSON. */
+/** A JSON-escaped field in the output of the shell function `told`. */
 export function wordsOf(told: readonly string[], word: string): string | undefined {
   const [text] = linesOf(told.join('\n'), word);
   return text && parseJson(`"${text}"`, text).trim();

@@ -28,32 +28,32 @@ const claims = new ObjectTable({
 });
 const enforcing = new ObjectTable({ name: identity.name }, 'enforces');
 
-/** The charts of a cluster, and what would be lost with those of fleet that are no longer wanted. */
+/** The charts of a cluster, and the data that uninstalling fleet's removed charts would delete. */
 export interface InstalledCharts {
   readonly found: HelmCharts;
-  /** By chart: volumes and definitions, `PersistentVolumeClaim data-web-0`. */
+  /** Volumes and CRDs by chart: `PersistentVolumeClaim data-web-0`. */
   readonly holdings: ReadonlyMap<string, readonly string[]>;
-  /** Whether a HelmChart can have values in a Secret. Releases before April 2025 cannot. */
+  /** Whether a HelmChart can read values from a Secret. k3s versions before April 2025 cannot. */
   readonly takesSecrets: boolean;
-  /** The namespaces that enforce a Pod Security level, whichever it is; none unless they were asked for. */
+  /** The namespaces that enforce any Pod Security level; empty unless queried. */
   readonly withSecurityLevel?: readonly string[];
 }
 
 export const securityLevelLabel = 'pod-security.kubernetes.io/enforce';
 
-/** There once fleet has written a chart through this server, until it is rebooted. */
+/** Marker file: fleet has written a chart through this server since its last boot. */
 export const chartsWrittenMark = '/run/k3s/fleet-charts';
 
-/** In the text of a release: a kind in YAML, or in JSON that is escaped in it, and files in `crds/`. */
+/** Matches data in a Helm release: a kind in YAML or in escaped JSON, and files in `crds/`. */
 const kept =
   'kind(\\\\")?: ?(\\\\")?(PersistentVolumeClaim|PersistentVolume|CustomResourceDefinition)|volumeClaimTemplates|"name":"crds/[^"]*"';
 
 /**
- * A cluster without charts of fleet costs one short question if none is wanted, and a new one none.
- * @param folder `server` in the data folder of k3s
- * @param desired names of charts that stay
- * @param usesSecrets asks for `takesSecrets`, if no chart does so already
- * @param asksSecurityLevels asks for `withSecurityLevel`
+ * If neither the inventory nor the cluster has fleet charts, this costs one short API request, and none on a new cluster.
+ * @param folder `server` in the k3s data directory
+ * @param desired names of the charts to keep
+ * @param usesSecrets whether to query `takesSecrets`, unless an installed chart already uses a Secret
+ * @param asksSecurityLevels whether to query `withSecurityLevel`
  */
 export function installedCharts(
   folder: string,

@@ -15,21 +15,21 @@ import { lastError } from '../../facts/last-error.ts';
 import { chartMark, jobLabel, newestReleases, releaseWords, wordsOf } from './helm-charts.ts';
 import { helmError, helmPodFields } from './helm-job-log.ts';
 
-/** How far k3s is with one HelmChart of fleet. */
+/** The progress of a HelmChart that fleet manages. */
 export type HelmRun =
   | {
       readonly isThere: boolean;
-      /** Whether the job is for the HelmChart as it is now. k3s makes a new one for each change. */
+      /** Whether the job belongs to the current spec. k3s creates a new job for each change. */
       readonly hasBegun: boolean;
-      /** Whether the job that there is has ended well. */
+      /** Whether the existing job has succeeded. */
       readonly isComplete: boolean;
       /** The status of the newest revision; empty without a release. */
       readonly status: string;
-      /** What Helm or Kubernetes said of the last failure; empty if there was none. */
+      /** The last error from Helm or Kubernetes; empty if there was none. */
       readonly fault: string;
       /** How often Helm has failed in this job; 0 while it runs. */
       readonly failures: number;
-      /** Whether the job of another chart is unfinished. Asked only after a failure. */
+      /** Whether the job of another chart is unfinished. Queried only after a failure. */
       readonly areOthersBusy: boolean;
     }
   | { readonly unavailable: string };
@@ -39,7 +39,7 @@ const objects = new ObjectTable(
     kind: identity.kind,
     name: identity.name,
     uid: stringAt('.metadata.uid'),
-    /** Of a HelmChart: the uid of the job that it had before fleet changed it. */
+    /** On a HelmChart: the uid of its job before fleet's last change. */
     previousJob: annotation(chartMark),
     complete: condition('Complete', 'status'),
     ...helmPodFields,
@@ -53,7 +53,7 @@ const objects = new ObjectTable(
 const jobs = new ObjectTable({ name: identity.name, succeeded: jsonAt('.status.succeeded', 0) }, 'job');
 
 /**
- * Helm's reason is in the release if it has made one, else in the log of its pod.
+ * Helm's error is in the release if one was created, else in the pod log.
  * @param namespace of the release
  */
 export function helmRun(name: string, namespace: string): Fact<HelmRun> {

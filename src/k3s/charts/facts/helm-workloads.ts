@@ -5,7 +5,7 @@ import { annotation, identity, jsonAt, kubectlGet, ObjectTable } from '../../fac
 import { lastError } from '../../facts/last-error.ts';
 import type { ObjectWithStatus } from '../../rules/object-readiness.ts';
 
-/** The Deployments, StatefulSets and DaemonSets of a release, or why the API did not tell. */
+/** The Deployments, StatefulSets and DaemonSets of a release, or the API error. */
 export type HelmWorkloads =
   | { readonly workloads: readonly ObjectWithStatus[] }
   | { readonly unavailable: string };
@@ -20,8 +20,8 @@ const table = new ObjectTable({
 });
 
 /**
- * Helm gives each of its objects this label, and names the release in annotations.
- * @param namespace of the release; its objects may be in others
+ * Helm labels its objects with `managed-by`, and records the release in annotations.
+ * @param namespace of the release; its objects may be in other namespaces
  */
 export function helmWorkloads(name: string, namespace: string): Fact<HelmWorkloads> {
   return {

@@ -46,7 +46,7 @@ export function localKubeconfig(files: readonly string[], context: string): Cont
   };
 }
 
-/** The file of another context. */
+/** Selects the file for a different context. */
 export function localOf(context: string, { files, path, text, ...more }: LocalKubeconfig): LocalKubeconfig {
   return files === undefined ? { path, text, ...more } : fileOf(context, files);
 }

@@ -5,9 +5,9 @@ import type { Fact } from '../../../engine/fact.ts';
 export interface UserKubectl {
   readonly group: string;
   readonly home: string;
-  /** Of ~/.kube/config; empty if there is none. */
+  /** Empty if ~/.kube/config does not exist. */
   readonly configSha256: string;
-  /** ~/.kube/config has a cluster that is not the one of this server. */
+  /** ~/.kube/config also has a cluster other than this server's. */
   readonly hasOtherClusters?: true;
   /** The text of ~/.bashrc. */
   readonly profile: string;

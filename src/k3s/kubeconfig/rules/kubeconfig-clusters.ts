@@ -2,7 +2,6 @@ import { type Fields, wholeKubeconfig } from './whole-kubeconfig.ts';
 
 /** A cluster as a kubeconfig describes it. */
 export interface ReachedCluster {
-  /** The context that leads to it. */
   readonly context: string;
   readonly server: string | undefined;
   /** Its CA in base64. */
@@ -10,8 +9,8 @@ export interface ReachedCluster {
 }
 
 /**
- * The clusters whose contexts use an entry of this name: as the context itself, or as its cluster or user. A change of the entry changes
- * all these contexts. Empty for a text that is no kubeconfig.
+ * The clusters whose contexts use an entry of this name, as the context itself or as its cluster or user. Changing the entry affects
+ * all these contexts. Empty for an invalid kubeconfig.
  */
 export function reachedThrough(kubeconfig: string, name: string): readonly ReachedCluster[] {
   // Reading a file with thousands of clusters takes seconds, and most names are not in it.

@@ -3,7 +3,7 @@ import { type Document, isAlias, isMap, isNode, isScalar, isSeq, type Node, pars
 /** The lists of a kubeconfig, and the field in which each item has its settings. */
 export const kubeconfigLists = { clusters: 'cluster', contexts: 'context', users: 'user' } as const;
 
-/** Fields that must be text. Source: `Cluster`, `Context` and `AuthInfo` in tools/clientcmd/api/v1 of client-go. */
+/** Fields that must be strings. Source: `Cluster`, `Context` and `AuthInfo` in tools/clientcmd/api/v1 of client-go. */
 const texts: Readonly<Record<string, readonly string[]>> = {
   clusters: ['server', 'tls-server-name', 'certificate-authority', 'proxy-url'],
   contexts: ['cluster', 'user', 'namespace'],
@@ -16,8 +16,8 @@ const encoded: readonly string[] = [
 ];
 
 /**
- * Why kubectl refuses a whole kubeconfig, with the lines of its text; `undefined` if it does not. Names entries and fields, never values.
- * @param document parsed from the text; nodes that are new since are right
+ * Why kubectl rejects a kubeconfig, with line numbers; `undefined` if it is valid. Names entries and fields, never values.
+ * @param document parsed from `text`; nodes added since then are assumed valid
  */
 export function kubeconfigProblem(document: Document, text: string): string | undefined {
   const line = (node: unknown): string =>
@@ -75,11 +75,11 @@ function isBase64(value: unknown): boolean {
 }
 
 /**
- * Whether kubectl reads an unquoted value as text. It reads YAML 1.1, where `no` is false and `1_000` a number, but dates and times stay
- * text.
+ * Whether kubectl parses an unquoted value as a string. It uses YAML 1.1, where `no` is false and `1_000` is a number, but dates and
+ * times stay strings.
  */
 export function isReadAsText(plain: string): boolean {
-  // Most names and addresses: a parser for each would take long where a file has hundreds of clusters.
+  // Fast path for most names and addresses: parsing each one is slow with hundreds of clusters.
   if (/^[A-Za-z](?:[\w.:/@-]*[\w/])?$/.test(plain) && !/^(?:y|n|yes|no|on|off|true|false|null)$/i.test(plain))
     return true;
   const value: unknown = parse(plain, { version: '1.1' });

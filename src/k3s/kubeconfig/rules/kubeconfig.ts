@@ -84,7 +84,7 @@ export function describes(
   }
 }
 
-/** The same for a file without faults, quickly: it is read once for all clusters. */
+/** Fast path of `describes` for a valid file, which is parsed once for all clusters. */
 function isKnownToDescribe(existing: string, entry: KubeconfigEntry, mayBeCurrent: boolean): boolean {
   const { fault, current, ...lists } = wholeKubeconfig(existing);
   if (fault !== undefined || (mayBeCurrent && isNothing(current))) return false;
@@ -115,7 +115,7 @@ export function authorityOf(existing: string, name: string): string | undefined 
   return typeof authority === 'string' ? authority : undefined;
 }
 
-/** Whether a kubeconfig has a cluster, a context or a user of this name. `false` for a text that is none. */
+/** Whether a kubeconfig has a cluster, context or user of this name. `false` for an invalid kubeconfig. */
 export function hasEntry(existing: string, name: string): boolean {
   const { clusters, contexts, users } = wholeKubeconfig(existing);
   return [clusters, contexts, users].some((list) => list.has(name));
@@ -144,7 +144,7 @@ function emptyKubeconfig(): Document {
   );
 }
 
-/** Indents lists and ends lines as the text did before. */
+/** Preserves the list indentation and line endings of the original. */
 function textOf(document: Document, before = ''): string {
   const indentSeq = !/^(?:clusters|contexts|users):[ \t]*\r?\n(?:#.*\n)*-/m.test(before);
   const isJson = before.trimStart().startsWith('{"');
@@ -247,8 +247,8 @@ function named(sequence: YAMLSeq, name: string): readonly YAMLMap[] {
 }
 
 /**
- * Removes entries that repeat an earlier one.
- * @param own the name of entries that are written anew, so that the later ones need not be equal
+ * Removes duplicate entries.
+ * @param own the name of the entry being rewritten, whose duplicates are removed even if they differ
  */
 function removeRepeated(sequence: unknown, own: string): void {
   if (!isSeq(sequence)) return;

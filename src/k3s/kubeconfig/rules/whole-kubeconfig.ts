@@ -10,7 +10,7 @@ import {
 import { forLongText } from '../../../core/once-per.ts';
 import { kubeconfigLists, kubeconfigProblem } from './kubeconfig-faults.ts';
 
-/** All scalars stay the text that they are, so that writing the file changes no number and no `yes` of others. */
+/** Keeps all scalars as strings, so that rewriting the file changes no number or `yes` in other entries. */
 export const asWritten: ParseOptions & DocumentOptions & SchemaOptions = { schema: 'failsafe' };
 
 /** @throws Error if the text is not a kubeconfig */
@@ -25,7 +25,7 @@ export function kubeconfigDocument(text: string): Document.Parsed<YAMLMap.Parsed
   return document as Document.Parsed<YAMLMap.Parsed>;
 }
 
-/** The settings of an entry, as text. */
+/** The fields of an entry. Scalars are strings. */
 export type Fields = Readonly<Record<string, unknown>>;
 
 /** A kubeconfig with its entries by name. */
@@ -33,11 +33,11 @@ export interface WholeKubeconfig
   extends Readonly<Record<keyof typeof kubeconfigLists, ReadonlyMap<string, Fields>>> {
   /** Empty if there is none. */
   readonly current: string;
-  /** Why kubectl refuses it. */
+  /** Why kubectl rejects the file. */
   readonly fault: string | undefined;
 }
 
-/** Without entries for a text that is no kubeconfig. A file of a thousand clusters takes a quarter of a second. */
+/** Has no entries for an invalid kubeconfig. Parsing a thousand clusters takes a quarter of a second. */
 export const wholeKubeconfig = forLongText((text): WholeKubeconfig => {
   try {
     const document = kubeconfigDocument(text);

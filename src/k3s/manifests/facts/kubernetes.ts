@@ -6,7 +6,7 @@ import { lastError } from '../../facts/last-error.ts';
 import type { ObjectWithStatus } from '../../rules/object-readiness.ts';
 import { kubectl } from '../../rules/paths.ts';
 
-/** Wanted objects of a cluster: a text, or a file on the server. */
+/** Inline YAML, or a file on the server. */
 type DesiredObjects = { readonly text: string } | { readonly path: string };
 
 /** Objects for `kubectl`, and the namespace for those without one. */
@@ -29,7 +29,7 @@ function keyOf(query: ObjectsQuery): string {
   return `${query.namespace ?? ''} ${subject}`;
 }
 
-/** The difference between wanted and present objects. The API server compares them, including its defaults. */
+/** The diff between desired and live objects, computed by the API server with its defaults applied. */
 export type ObjectsDiff =
   | { readonly kind: 'same' }
   | { readonly kind: 'different'; readonly diff: string }
@@ -45,18 +45,17 @@ export function objectsDiff(query: ObjectsQuery): Fact<ObjectsDiff> {
   };
 }
 
-/** The parser of `objectsDiff`. Status 1 means "different", and in some versions of kubectl also "no such namespace". */
+/** Exit code 1 means "different", and in some kubectl versions also "no such namespace". */
 export function parseObjectsDiff(answer: Answer): ObjectsDiff {
   const { code, stdout, stderr } = answer;
   if (code === 0) return { kind: 'same' };
   const said = stderr.trim();
-  // The text itself creates the namespace, so its objects do not exist yet.
+  // The manifest itself creates the namespace, so its objects do not exist yet.
   if (/namespaces "[^"]*" not found/.test(said)) return { kind: 'different', diff: stdout };
   if (code === 1 && (stdout.trim() !== '' || said === '')) return { kind: 'different', diff: stdout };
   return { kind: 'error', message: lastError(answer) };
 }
 
-/** An object from the API. */
 export interface KubernetesObject extends ObjectWithStatus {
   readonly apiVersion?: string;
 }
@@ -65,7 +64,7 @@ export type FoundObjects =
   | { readonly objects: readonly KubernetesObject[] }
   | { readonly unavailable: string };
 
-/** The present state of the wanted objects, without those that do not exist. Source: `kubectl get -o json`. */
+/** The live state of the desired objects; missing objects are omitted. Source: `kubectl get -o json`. */
 export function objectsNow(query: ObjectsQuery): Fact<FoundObjects> {
   return {
     key: `kubernetes:now ${keyOf(query)}`,

@@ -49,7 +49,7 @@ function isRelative(path: string): boolean {
   return !isAbsolute(path) && !path.startsWith('~/');
 }
 
-/** The manifests of an airgap folder. @throws FleetError AIRGAP_DIR, FILE_UNREADABLE */
+/** @throws FleetError AIRGAP_DIR, FILE_UNREADABLE */
 export function airgapManifests(folder: string | undefined): ControlFact<LocalManifests> {
   return {
     key: `manifests-of:${folder ?? ''}`,
@@ -76,7 +76,7 @@ export function manifestErrors({ path, content }: LocalManifest): readonly Fleet
   return errors.map((error) => explainedError(error, source));
 }
 
-/** k3s accepts a byte order mark before an object. It stays there, so that such a file on the servers does not count as changed. */
+/** k3s accepts a byte order mark before an object. The mark is kept, so that a file already on the servers does not count as changed. */
 function contentOf(bytes: Buffer, path: string): string {
   const text = yamlTextOf(bytes, path);
   const hasMark = bytes.toString('utf8', 0, 3) === '\ufeff';

@@ -6,7 +6,7 @@ import { identity, kubectlGet, ObjectTable, secondsOf, stringAt, timeAt } from '
 import { lastError } from '../../facts/last-error.ts';
 import { addonOf, isManifest, packagedFiles } from '../../rules/addons.ts';
 
-/** A file in `server/manifests`, and how far k3s' deploy controller is with it. */
+/** A file in `server/manifests`, and its state in k3s' deploy controller. */
 export interface ManifestState {
   /** The file name. */
   readonly name: string;

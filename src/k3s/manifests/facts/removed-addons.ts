@@ -8,23 +8,23 @@ import { writtenRecord } from '../../facts/written-files.ts';
 import { packagedFiles } from '../../rules/addons.ts';
 import { kubectl } from '../../rules/paths.ts';
 
-/** An object of the cluster, with what says whose it is. */
+/** A cluster object with its ownership metadata. */
 export interface OwnedObject {
   readonly apiVersion: string;
   readonly kind: string;
-  /** Empty for objects without one. */
+  /** Empty for cluster-scoped objects. */
   readonly namespace: string;
   readonly name: string;
   readonly uid: string;
   /** The add-on of k3s that applied it, which has the name of the manifest up to the first dot; empty for other objects. */
   readonly addon: string;
-  /** The uids of the objects that it belongs to. It is deleted with the last of them. */
+  /** The uids of its owners. It is garbage-collected with the last owner. */
   readonly owners: readonly string[];
   /** The Helm release that it was installed with; empty without one. */
   readonly release: string;
 }
 
-/** A manifest on one server. `edited`: it is there, with another content than fleet gave it. */
+/** A manifest on one server. `edited`: the file exists, but differs from what fleet wrote. */
 export interface RemovedFile {
   readonly name: string;
   readonly state: 'gone' | 'there' | 'edited';
@@ -35,14 +35,14 @@ export interface PackagedObject extends Pick<OwnedObject, 'kind' | 'name'> {
   readonly file: string;
 }
 
-/** What remains of manifests that fleet wrote and that are no longer wanted. */
+/** The remaining files and objects of manifests that have left the inventory. */
 export interface RemovedAddons {
   readonly files: readonly RemovedFile[];
   readonly objects: readonly OwnedObject[];
   readonly claims: readonly OwnedObject[];
   /** By namespace, for the namespaces in `objects`. */
   readonly contents: ReadonlyMap<string, readonly OwnedObject[]>;
-  /** By name of the definition, for the definitions in `objects`. */
+  /** Custom resources by CRD name, for the CRDs in `objects`. */
   readonly instances: ReadonlyMap<string, readonly OwnedObject[]>;
   /** Objects in the manifests of k3s itself. A user's manifest may have taken them over. */
   readonly packaged: readonly PackagedObject[];
@@ -65,8 +65,8 @@ const addonKinds = new ObjectTable({ name: identity.name, kinds: annotation('add
 const protectedKinds = raw('PersistentVolumeClaim PersistentVolume Namespace CustomResourceDefinition');
 
 /**
- * Asks the API only if the record of this server has manifests that are not wanted. k3s notes in each Addon which kinds it applied, and
- * in each object which Addon it belongs to; it deletes neither when the file is removed.
+ * Queries the API only if this server's record lists manifests that have left the inventory. k3s records the applied kinds in each
+ * Addon and the owning Addon in each object; it deletes neither when the file is removed.
  * @param folder `server/manifests`
  * @param desired file names
  */

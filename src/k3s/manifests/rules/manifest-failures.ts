@@ -1,6 +1,6 @@
 import type { ManifestObject } from './manifest-objects.ts';
 
-/** What else is being installed, and may still create a namespace or a kind that a manifest needs. */
+/** Other manifests and charts, which may still create a namespace or CRD that a manifest needs. */
 export interface Surroundings {
   /** The objects of the other manifests. */
   readonly others: readonly ManifestObject[];
@@ -8,7 +8,7 @@ export interface Surroundings {
   readonly hasTraefik: boolean;
 }
 
-/** Two more attempts of k3s. */
+/** Long enough for two more retries by k3s. */
 const brieflyS = 35;
 
 const unreachable =
@@ -19,10 +19,10 @@ const missingKind = /could not find the requested resource|no matches for kind/;
 const traefikGroups = /^(?:(?:hub\.)?traefik\.io|traefik\.containo\.us|gateway\.networking\.k8s\.io)\//;
 
 /**
- * For how many seconds a manifest may fail for this reason and still be applied later. k3s applies the files in alphabetical order and
- * retries those that fail, so a failure is normal while something that a file needs is on its way.
+ * The grace period in seconds for a manifest that fails for this reason. k3s applies files in alphabetical order and retries failed
+ * ones, so a failure is normal while a dependency is still being installed.
  * @param own the objects of the manifest
- * @returns `Infinity` if only the timeout can decide
+ * @returns `Infinity` to wait until the timeout
  */
 export function failureGraceS(
   reason: string,
@@ -31,7 +31,7 @@ export function failureGraceS(
 ): number {
   const all = [...own, ...others];
   const helmCharts = all.filter(({ kind }) => kind === 'HelmChart');
-  // An operator may create namespaces and definitions when it starts.
+  // An operator may create namespaces and CRDs when it starts.
   const mayHaveOperator =
     hasCharts || helmCharts.length > 0 || others.some(({ kind }) => kind === 'Deployment');
   const unprovidedS = mayHaveOperator ? brieflyS : 0;

@@ -1,7 +1,7 @@
 import { asDict, isDict } from '../../../core/dict.ts';
 import { readGoYaml } from '../../rules/config-yaml.ts';
 
-/** An object of a manifest. Texts that it does not have are empty. */
+/** An object in a manifest. Missing string fields are empty. */
 export interface ManifestObject {
   readonly apiVersion: string;
   readonly kind: string;
@@ -11,7 +11,7 @@ export interface ManifestObject {
   readonly fields: Fields;
 }
 
-/** Why k3s cannot parse or apply a manifest, whatever the cluster has. Never quotes values, which may be secret. */
+/** Why k3s cannot parse or apply a manifest, regardless of cluster state. Never quotes values, which may be secret. */
 export interface ManifestProblem {
   readonly because: string;
   /** In characters from 0. */
@@ -19,7 +19,7 @@ export interface ManifestProblem {
 }
 
 export interface ParsedManifest {
-  /** Also those that lack an apiVersion or a name. Lists are replaced by their items. */
+  /** Includes objects without an apiVersion or a name. Lists are replaced by their items. */
   readonly objects: readonly ManifestObject[];
   readonly problems: readonly ManifestProblem[];
 }
@@ -38,7 +38,7 @@ export function parseManifest(
   const problems: ManifestProblem[] = [];
   let start = 0;
   for (const part of text.split(/(?<=^|\n)(?=---)/)) {
-    // Blanks keep the offsets.
+    // Pad with spaces to preserve offsets.
     const document = part.replace(/^---[ \t]*(?:#.*)?(?=\r?\n|$)/, (line) => ' '.repeat(line.length));
     const first = document.search(/^[ \t]*[^\s#]/m);
     if (first >= 0 && isRelevant(document)) {

@@ -18,7 +18,7 @@ export interface ServerAuthorities {
 
 const mark = '--- fleet: authority ';
 
-/** The certificates of a cluster's authorities, and the number of their private keys. No key is read. */
+/** A cluster's CA certificates, and the number of their private keys. No key is read. */
 export function serverAuthorities(dataFolder: string): Fact<ServerAuthorities> {
   return {
     key: `k3s:authorities:${dataFolder}`,

@@ -14,9 +14,8 @@ import {
   rootReached,
 } from '../rules/authorities.ts';
 
-/** A certificate authority of the user. */
 interface OwnAuthority {
-  /** The text of its file. */
+  /** The PEM content of its certificate file. */
   readonly text: string;
   /** Includes its root. */
   readonly bundle: Bundle;
@@ -24,7 +23,7 @@ interface OwnAuthority {
   readonly key: Secret;
 }
 
-/** Checked authorities on the control node: the keys match the certificates, and none has expired. */
+/** Validated CAs on the control node: the keys match the certificates, and none has expired. */
 export interface OwnAuthorities {
   /** Has the same files as `server/tls`. */
   readonly folder: string;
@@ -33,13 +32,13 @@ export interface OwnAuthorities {
   readonly serviceKey: Secret | undefined;
 }
 
-/** The example script of k3s writes to `server/tls` below its folder. */
+/** k3s' example script writes to the subdirectory `server/tls`. */
 const below = ['', 'tls', 'server/tls'];
 
 /**
- * Reads authorities in the form that k3s documents for custom ones.
- * @param candidates possible paths of the folder, best first
- * @throws FleetError CA_FOLDER if a file is missing or wrong
+ * Reads custom CAs in the layout that k3s documents.
+ * @param candidates possible paths of the directory, in order of preference
+ * @throws FleetError CA_FOLDER if a file is missing or invalid
  * @see https://docs.k3s.io/cli/certificate#using-custom-ca-certificates
  */
 export function ownAuthorities(candidates: readonly string[]): ControlFact<OwnAuthorities> {
@@ -59,7 +58,6 @@ export function ownAuthorities(candidates: readonly string[]): ControlFact<OwnAu
   };
 }
 
-/** Used if there are none. */
 export const noOwnAuthorities: ControlFact<undefined> = {
   key: 'own-authorities:',
   read: async () => undefined,

@@ -14,17 +14,17 @@ export const authorityNames = [
 
 export type AuthorityName = (typeof authorityNames)[number];
 
-/** The certificates of one file: the authority, then its issuers. */
+/** The certificates in one file: the CA, then its issuers. */
 export type Bundle = readonly X509Certificate[];
 
 const pemCertificate = /-----BEGIN CERTIFICATE-----[\s\S]*?-----END CERTIFICATE-----/g;
 
-/** The certificates in a PEM text, one text each. */
+/** Splits PEM into one string per certificate. */
 export function certificateTexts(pem: string): readonly string[] {
   return pem.match(pemCertificate) ?? [];
 }
 
-/** Whether a certificate is signed by itself. */
+/** Whether a certificate is self-signed. */
 export function isRoot(certificate: X509Certificate): boolean {
   return isIssuedBy(certificate, certificate);
 }
@@ -34,8 +34,8 @@ function isIssuedBy(certificate: X509Certificate, by: X509Certificate): boolean 
 }
 
 /**
- * The nearest trusted root in the chain of a bundle's first certificate. The chain can use certificates of the bundle and trusted
- * ones. k3s requires such a root before it accepts new authorities.
+ * The nearest trusted root in the chain of a bundle's first certificate. The chain can use both bundled and trusted certificates. k3s
+ * requires such a root before it accepts new CAs.
  */
 export function rootReached(bundle: Bundle, trusted: Bundle): X509Certificate | undefined {
   const roots = new Set(trusted.filter(isRoot).map(({ fingerprint256 }) => fingerprint256));

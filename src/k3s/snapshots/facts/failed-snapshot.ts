@@ -85,7 +85,7 @@ function inLogOfK3s(lines: readonly string[], prefix: string): FailedSnapshot | 
   return failed;
 }
 
-/** systemd forgets the result at a reboot, and a journal may keep nothing, so that both count. */
+/** Checks both the unit's result, which a reboot resets, and the journal, which may not be persistent. */
 function inJournalOfTimer(lines: readonly string[]): FailedSnapshot | undefined {
   if (!lines.includes('LoadState=loaded')) return undefined;
   const entries = lines.flatMap((line) => {

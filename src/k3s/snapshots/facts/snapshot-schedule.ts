@@ -8,10 +8,10 @@ export const scheduledUnit = 'fleet-k3s-snapshot';
 /** The stderr of cron's last run, if that failed. On a tmpfs, because a full disk is the usual cause. */
 export const cronErrorFile = `/run/${scheduledUnit}.error`;
 
-/** How the host saves snapshots of SQLite by itself. */
+/** The timer or cron job for SQLite snapshots on a host. */
 export interface SnapshotSchedule {
   readonly manager: 'systemd' | 'openrc' | 'none';
-  /** The texts of the script, the service and the timer; empty where there is none. */
+  /** The contents of the script, the service and the timer; empty for a missing file. */
   readonly script: string;
   readonly service: string;
   readonly timer: string;

@@ -11,15 +11,14 @@ interface SnapshotFile {
   readonly at: Date;
 }
 
-/** A server's folder for snapshots, and its files. */
 export interface SnapshotFolder {
   readonly folder: string;
   readonly files: readonly SnapshotFile[];
 }
 
 /**
- * The snapshots in a server's folder, oldest first. Read from the disk, because `k3s etcd-snapshot ls` needs the API, which may be
- * down when a snapshot is needed.
+ * The snapshots in a server's snapshot directory, oldest first. Read from disk, because `k3s etcd-snapshot ls` needs the API, which
+ * may be down when a snapshot is needed.
  * @see https://docs.k3s.io/cli/etcd-snapshot
  */
 export function snapshotFolder(folder: string): Fact<SnapshotFolder> {

@@ -1,4 +1,4 @@
-/** What ends the name of a snapshot of SQLite. A snapshot of etcd has no such ending, or `.zip`. */
+/** etcd snapshots have no suffix, or `.zip`. */
 export function sqliteSuffix(isCompressed: boolean): string {
   return isCompressed ? '.sqlite.tar.gz' : '.sqlite.tar';
 }

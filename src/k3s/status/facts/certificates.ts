@@ -9,11 +9,11 @@ export interface Expiry {
 
 const mark = '--- fleet: certificate ';
 
-/** The certificates of a node, those that expire first at the start. */
+/** The certificates of a node, sorted by expiry. */
 export interface NodeCertificates {
-  /** k3s renews these if it starts less than 120 days before they expire (90 in older releases). */
+  /** k3s renews these if it starts less than 120 days before they expire (90 in older versions). */
   readonly renewed: readonly Expiry[];
-  /** The cluster's authorities. They are valid for ten years, and k3s never renews them. */
+  /** The cluster's CAs. They are valid for ten years, and k3s never renews them. */
   readonly authorities: readonly Expiry[];
 }
 
@@ -53,7 +53,7 @@ function isAuthority(path: string): boolean {
   return /(?:-ca|\/ca|-ca\.nochain)\.crt$/.test(path);
 }
 
-/** The certificate that expires first, without authorities; `undefined` if the node has none. */
+/** The certificate that expires first, excluding CAs; `undefined` if the node has none. */
 export function certificateExpiry(dataFolder: string): Fact<Expiry | undefined> {
   const all = nodeCertificates(dataFolder);
   return {

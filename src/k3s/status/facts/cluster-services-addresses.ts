@@ -6,15 +6,15 @@ export interface ServedAddress {
   readonly kind: 'Ingress' | 'Service';
   readonly namespace: string;
   readonly name: string;
-  /** What to open: `https://shop.example.org`; `10.0.0.40:5432` for a port that is not of the web. */
+  /** `https://shop.example.org`; `10.0.0.40:5432` for a non-HTTP port. */
   readonly urls: readonly string[];
-  /** Addresses that the load balancer or the ingress controller has told; none while it has not. */
+  /** The addresses that the load balancer or ingress controller has assigned; empty while pending. */
   readonly addresses: readonly string[];
 }
 
 type Balancer = { readonly ingress?: readonly { readonly ip?: string; readonly hostname?: string }[] };
 
-/** In the order of their names. */
+/** Sorted by namespace and name. */
 export function servedAddresses({ objects }: ClusterServices): readonly ServedAddress[] {
   const served = objects.flatMap((object): ServedAddress[] => {
     const { kind, metadata, status } = object;
@@ -47,14 +47,14 @@ function isEncrypted({ spec, routerTls, entryPoints }: ServedObject, host = ''):
   return covered.some((hosts) => hosts.length === 0 || hosts.some((one) => names.includes(one)));
 }
 
-/** The path, if there is one that is no pattern. */
+/** The path, if the rule has exactly one and it is not a pattern. */
 function onlyPath(paths: readonly { readonly path?: string }[]): string {
   const [first, ...more] = paths;
   const path = first?.path ?? '/';
   return more.length === 0 && path !== '/' && /^\/[\w./~-]+$/.test(path) ? path : '';
 }
 
-/** At the first address, because a service has each port at all of them. */
+/** Uses only the first address, because a Service exposes every port on all of them. */
 function serviceUrls({ spec }: ServedObject, [address]: readonly string[]): readonly string[] {
   if (address === undefined) return [];
   return spec.ports.map(({ name = '', port, protocol = 'TCP', appProtocol }) => {

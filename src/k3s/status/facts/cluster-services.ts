@@ -39,7 +39,7 @@ export type ServedSpec = {
   }[];
 };
 
-/** What is read of a workload, pod, service or ingress. Texts that it does not have are empty. */
+/** The queried fields of a workload, pod, Service or Ingress. Missing string fields are empty. */
 export interface ServedObject extends ObjectWithStatus {
   readonly kind: string;
   readonly metadata: {
@@ -57,19 +57,16 @@ export interface ServedObject extends ObjectWithStatus {
   readonly endsAtS: number | undefined;
   readonly nodeName: string;
   readonly restartPolicy: string;
-  /** Traefik's own ways to ask for TLS. */
+  /** Traefik's annotations that enable TLS. */
   readonly routerTls: string;
   readonly entryPoints: string;
 }
 
-/** What a cluster serves, and what shows whether that works. */
+/** The workloads, pods, Services and Ingresses of a cluster. */
 export interface ClusterServices {
   /** The time on the server that answered, in seconds since 1970. */
   readonly nowS: number;
-  /**
-   * All Deployments, StatefulSets, DaemonSets, Ingresses and services with a load balancer. Of the pods only those that are not ready or
-   * were restarted.
-   */
+  /** All Deployments, StatefulSets, DaemonSets, Ingresses and LoadBalancer Services, and the pods that are not ready or have restarted. */
   readonly objects: readonly ServedObject[];
 }
 
@@ -103,14 +100,14 @@ const objects = new ObjectTable(
   'object',
 );
 
-/** Healthy pods, which are most objects, and Services without a load balancer stay on the node. */
+/** Filters out healthy pods, which are most objects, and Services without a load balancer, before the transfer. */
 const withoutHealthy = sh`awk -F '\\t' '
 ${objects.awk('kind')} == "Service" && ${objects.awk('serviceType')} != "LoadBalancer" { next }
 ${objects.awk('kind')} != "Pod" { print; next }
 ${objects.awk('phase')} == "Succeeded" { next }
 ${objects.awk('phase')} != "Running" || ${objects.awk('ready')} != "True" || ${objects.awk('restarts')} ~ /[1-9]/'`;
 
-/** Asks the API of a server once for all of it. */
+/** Lists all kinds with one kubectl call. */
 export const clusterServices: Fact<ClusterServices | { readonly unavailable: string }> = {
   key: 'kubernetes:services',
   sh: sh`echo "now $(date +%s)"
@@ -119,7 +116,6 @@ export const clusterServices: Fact<ClusterServices | { readonly unavailable: str
   volatile: true,
 };
 
-/** The parser of `clusterServices`. */
 export function parseClusterServices(answer: Answer): ClusterServices | { readonly unavailable: string } {
   const { stdout, stderr } = answer;
   const code = Number(linesOf(stdout, 'ended').at(-1) ?? answer.code);

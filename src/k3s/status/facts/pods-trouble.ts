@@ -1,12 +1,12 @@
 import { secondsOf } from '../../facts/kubectl-get.ts';
 import type { ServedObject } from './cluster-services.ts';
 
-/** Why a pod does not run, in words. */
+/** Why a pod is not running. */
 export interface PodTrouble {
   readonly reason: string;
-  /** Whether something is wrong. Otherwise it is starting or has just started again. */
+  /** False if the pod is merely starting or has just restarted. */
   readonly isFault: boolean;
-  /** How long this has been so. */
+  /** Seconds in this state. */
   readonly forS: number;
 }
 
@@ -35,9 +35,9 @@ interface PodStatus {
   readonly containerStatuses?: readonly Container[];
 }
 
-/** A container that failed counts as running after this time: most that cannot run end sooner. */
+/** A restarted container counts as healthy after this time: most broken containers exit sooner. */
 const provenAfterS = 20;
-/** From this restart on, the next one is no accident. */
+/** This many restarts count as a crash loop. */
 const manyRestarts = 3;
 
 const usualWaits: ReadonlySet<string | undefined> = new Set([
@@ -100,7 +100,7 @@ export function podTrouble(pod: ServedObject, nowS: number): PodTrouble | undefi
   };
 }
 
-/** What a pod waits for that reports no fault. The scheduler gives it no node before its volumes are made. */
+/** Why a pod without errors is still pending. The scheduler assigns no node before its volumes are provisioned. */
 function startOf(pod: ServedObject, sandbox: Readonly<Record<string, string>> | undefined): string {
   if (pod.nodeName === '') return 'it waits for a node or for its volumes';
   return sandbox?.status === 'False' ? 'it waits for its volumes or its network' : 'it is starting';

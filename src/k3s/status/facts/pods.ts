@@ -3,7 +3,7 @@ import { objectReady } from '../../rules/object-readiness.ts';
 import type { ClusterServices, ServedObject } from './cluster-services.ts';
 import { type PodTrouble, podTrouble } from './pods-trouble.ts';
 
-/** A workload of which not all pods run, or a pod without one. */
+/** A workload with pods that are not running, or such a pod without a workload. */
 export interface NotRunning {
   readonly kind: string;
   readonly namespace: string;
@@ -11,28 +11,26 @@ export interface NotRunning {
   /** How many pods are ready, and how many there should be; `undefined` if that is not known. */
   readonly ready?: number;
   readonly wanted?: number;
-  /** In words. */
   readonly reason: string;
   /** The node that is not ready, if that is the reason. */
   readonly node?: string;
-  /** Whether it only starts, as each pod does that was just made or replaced. */
+  /** Whether it is merely starting, as is normal for a new or replaced pod. */
   readonly isStarting: boolean;
 }
 
-/** A pod that needs longer than this has a problem, even if nothing says which. */
+/** A pod that takes longer to start counts as a problem, even without a reported error. */
 const usualStartS = 60;
 
 const workloadKinds: ReadonlySet<string> = new Set(['Deployment', 'StatefulSet', 'DaemonSet']);
 
-/** What the state of a pod is judged by. */
 interface Now {
   readonly nowS: number;
   readonly unreadyNodes: ReadonlySet<string>;
 }
 
 /**
- * What does not run, as `kubectl rollout status` sees it, with the reason of the pod that is worst off. Pods that have ended by themselves
- * and those that are being replaced are no fault. Those in which k3s runs Helm are told with their charts.
+ * The workloads that `kubectl rollout status` would consider incomplete, each with the reason of its worst pod. Completed pods and
+ * pods being replaced are ignored. Pods of Helm jobs are reported with their charts.
  * @param unreadyNodes names of nodes that are not ready
  */
 export function podsNotRunning(
@@ -109,7 +107,7 @@ function withoutTrouble(
     : { reason: 'it is starting', isStarting: true };
 }
 
-/** Who updates pods only by hand, or only some of them, does not wait for the others. */
+/** For a paused, `OnDelete` or partitioned rollout, outdated pods are intended and count as updated. */
 function updatedAsFarAsWanted(workload: ServedObject): ServedObject {
   const { spec, status } = workload;
   const { type, rollingUpdate } = spec.updateStrategy;
@@ -124,7 +122,7 @@ function updatedAsFarAsWanted(workload: ServedObject): ServedObject {
   };
 }
 
-/** Why the pod that is worst off does not run: rather its own fault than that of its node. */
+/** The most serious pod problem. A pod's own error ranks above an unready node. */
 function worstOf(pods: readonly ServedObject[], { nowS, unreadyNodes }: Now): Why | undefined {
   const troubles = pods.flatMap((pod): readonly (PodTrouble & { readonly node?: string })[] => {
     if (unreadyNodes.has(pod.nodeName)) return [{ ...onNode(pod.nodeName), isFault: true, forS: 0 }];
@@ -151,7 +149,7 @@ function isWanted({ endsAtS, status }: ServedObject): boolean {
   return endsAtS === undefined && status.phase !== 'Failed';
 }
 
-/** Whether a pod without a workload counts. One that may end, as those of a Job, has ended when it has failed. */
+/** Whether a pod without a workload counts. A failed pod is ignored unless its restart policy is `Always`. */
 function shouldRun({ endsAtS, status, restartPolicy }: ServedObject): boolean {
   return endsAtS === undefined && (status.phase !== 'Failed' || restartPolicy === 'Always');
 }
@@ -167,7 +165,7 @@ function keyOf({ namespace, name, kind }: Named): string {
 }
 
 /**
- * What makes a pod: for one of a Deployment the Deployment, although its ReplicaSet stands between them.
+ * The controller of a pod. A ReplicaSet resolves to its Deployment.
  * @param workloads by `keyOf`
  */
 function ownerOf({ metadata }: ServedObject, workloads: ReadonlySet<string>): Named {
@@ -175,11 +173,11 @@ function ownerOf({ metadata }: ServedObject, workloads: ReadonlySet<string>): Na
   const owner = ownerReferences.find(({ controller }) => controller === true);
   const kind = String(owner?.kind ?? 'Pod');
   const name = String(owner?.name ?? metadata.name);
-  // Its name ends with a hash of the pods' template.
+  // A ReplicaSet's name ends with the pod template hash.
   const deployment = { kind: 'Deployment', namespace, name: name.replace(/-[^-]+$/, '') };
   if (kind === 'ReplicaSet' && workloads.has(keyOf(deployment))) return deployment;
-  // A CronJob names its Jobs by the minute.
+  // A CronJob appends the scheduled time in minutes to its Job names.
   if (kind === 'Job') return { kind, namespace, name: name.replace(/-\d{8,}$/, '') };
-  // The kubelet makes static pods.
+  // Static pods are owned by their Node.
   return kind === 'Node' ? { kind: 'Pod', namespace, name: metadata.name } : { kind, namespace, name };
 }
