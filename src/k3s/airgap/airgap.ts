@@ -14,7 +14,7 @@ import { whyNotManifests } from '../manifests/manifests.ts';
 import { k3sNode } from '../node/node.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { archOf } from '../rules/version.ts';
-import { needsOfCluster, shortcomings, withoutServed } from './cluster-needs.ts';
+import { airgapGaps, needsOfCluster, withoutServed } from './cluster-needs.ts';
 import { airgapProblems, airgapQueries, imagesFolderOf } from './needs.ts';
 
 const args = argumentsOf([], {
@@ -84,13 +84,13 @@ export const k3sAirgapStep = defineStep({
       os: observed.facts.os,
       packageManager: observed.facts.packageManager,
       isServer: node.role === 'server',
-      hasOwnScript: node.settings.k3sInstallScript !== undefined,
+      hasCustomScript: node.settings.k3sInstallScript !== undefined,
       hasRegistry:
         node.settings.registriesConfigYaml !== undefined ||
         k3sSetting(node, 'system-default-registry') !== undefined,
     });
     const runs = [...observed.servers.values()].some((binary) => binary?.version !== undefined);
-    const { lacks, doubts, unread } = shortcomings(
+    const { lacks, possiblyMissing, unread } = airgapGaps(
       withoutServed(
         observed.needs,
         [...observed.served.values()].flatMap((names) => names ?? []),
@@ -115,10 +115,10 @@ export const k3sAirgapStep = defineStep({
     }
     const because = `airgap_dir contains everything that ${host.name} needs${unread === undefined ? '' : `, but ${unread}`}`;
     // The warning is the same for all nodes, so only the first server reports it.
-    if (doubts.length === 0 || host.name !== node.servers[0]) return unchanged(because);
+    if (possiblyMissing.length === 0 || host.name !== node.servers[0]) return unchanged(because);
     return unchangedBut(because, {
       code: 'AIRGAP_IMAGES',
-      message: `airgap_dir ${airgapDir} may lack images: ${doubts.join('; ')}`,
+      message: `airgap_dir ${airgapDir} may lack images: ${possiblyMissing.join('; ')}`,
       fix: `If nodes cannot get them elsewhere, fetch them on a machine with internet access and Helm: ${pull}`,
     });
   },

@@ -7,7 +7,7 @@ import { k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askAirgapFolder } from '../node/questions.ts';
 import { makeFolder } from '../node/root-files.ts';
-import { carried, withSums } from './needs.ts';
+import { uploadAction, withSums } from './needs.ts';
 
 /**
  * The API of a server offers these files to everybody in the cluster. Charts that are no longer in airgap_dir stay,
@@ -35,7 +35,7 @@ export const k3sChartsStep = nodeStep({
     const place = placeOf(host);
     return change(
       `${wrong.map(baseName).join(', ')} missing or changed`,
-      [makeFolder(place), ...wrong.map((file) => carried(file, place, node, host))],
+      [makeFolder(place), ...wrong.map((file) => uploadAction(file, place, node, host))],
       {
         after: {
           there: new Map([...observed.there, ...wrong.map((file) => [baseName(file), file.sha256] as const)]),

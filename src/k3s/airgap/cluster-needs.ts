@@ -12,7 +12,7 @@ import type { K3sArch } from '../rules/version.ts';
 import { imagesInArchive, isAmong } from './facts/archived-images.ts';
 import { localHelm, ownArch } from './facts/local-helm.ts';
 import { isConfigured } from './rules/configured-registries.ts';
-import { type ClusterNeeds, chartWords, clusterNeeds, type DesiredImage } from './wanted-images.ts';
+import { type ClusterNeeds, chartLabel, clusterNeeds, type DesiredImage } from './wanted-images.ts';
 
 /** The dependencies of a cluster's charts and manifests, and the images in airgap_dir. */
 export interface FolderNeeds extends ClusterNeeds {
@@ -56,7 +56,7 @@ export function needsOfCluster(node: K3sNodeView, host: HostView): ControlFact<F
 
 /** Drops charts whose services techno-tim's playbook has already installed. @param served see `playbookServices` */
 export function withoutServed(needs: FolderNeeds, served: readonly string[]): FolderNeeds {
-  const words = served.map(chartWords);
+  const words = served.map(chartLabel);
   return {
     ...needs,
     images: needs.images.filter(({ by }) => !isServed(by, words)),
@@ -103,11 +103,11 @@ interface NodeImages {
   readonly registries: string | undefined;
 }
 
-interface Shortcomings {
+interface AirgapGaps {
   /** Definitely missing. */
   readonly lacks: readonly string[];
   /** Possibly missing, or possibly not needed. */
-  readonly doubts: readonly string[];
+  readonly possiblyMissing: readonly string[];
   /** Images that could not be checked. */
   readonly unread: string | undefined;
 }
@@ -116,10 +116,10 @@ interface Shortcomings {
  * The charts and images that a node needs and airgap_dir lacks.
  * @param node.runs whether the cluster is already running; if so, unknown images cause no warning
  */
-export function shortcomings(
+export function airgapGaps(
   needs: FolderNeeds,
   node: NodeImages & { readonly runs: boolean; readonly isServer: boolean },
-): Shortcomings {
+): AirgapGaps {
   const compared = missingImages(needs, node);
   // An image that airgap_dir has only for another architecture is not published for this one: its pods run on other nodes.
   const isElsewhere = ({ name }: DesiredImage): boolean =>
@@ -127,21 +127,24 @@ export function shortcomings(
   const elsewhere = (compared ?? []).filter(isElsewhere);
   const missing = (compared ?? []).filter((image) => !isElsewhere(image));
   // Only a warning for manifests: nodes may get their images in other ways, and did before fleet had this check.
-  const isVital = ({ isSure, from }: DesiredImage): boolean => isSure && from === 'chart';
+  const isRequired = ({ isSure, from }: DesiredImage): boolean => isSure && from === 'chart';
   const unknown = needs.unknown.map(({ by, because }) => `the images of ${by} are unknown: ${because}`);
   // Where no archive can be read, nothing could be compared either.
   const isNew = !node.runs && needs.archives.size > 0;
   const unread = [
     ...(compared === undefined ? ['fleet cannot read the names of its images'] : []),
-    ...inWords(elsewhere).map((words) => `${words}, which is missing for ${node.arch}`),
+    ...describeImages(elsewhere).map((words) => `${words}, which is missing for ${node.arch}`),
     ...(isNew ? [] : unknown),
   ];
   return {
     lacks: [
-      ...(node.isServer ? needs.missingCharts : []).map(({ shown }) => `${chartWords(shown)} is missing`),
-      ...inWords(missing.filter(isVital)).map((words) => `${words} for ${node.arch}`),
+      ...(node.isServer ? needs.missingCharts : []).map(({ shown }) => `${chartLabel(shown)} is missing`),
+      ...describeImages(missing.filter(isRequired)).map((words) => `${words} for ${node.arch}`),
     ],
-    doubts: [...inWords(missing.filter((image) => !isVital(image))), ...(isNew ? unknown : [])],
+    possiblyMissing: [
+      ...describeImages(missing.filter((image) => !isRequired(image))),
+      ...(isNew ? unknown : []),
+    ],
     unread: unread.length === 0 ? undefined : unread.join('; '),
   };
 }
@@ -163,7 +166,7 @@ function missingImages(
 }
 
 /** For each chart and manifest: `the chart shop needs the images docker.io/shop/web:2, docker.io/shop/api:2`. */
-function inWords(images: readonly DesiredImage[]): readonly string[] {
+function describeImages(images: readonly DesiredImage[]): readonly string[] {
   return [...new Set(images.map(({ by }) => by))].map((by) => {
     const names = new Set(images.flatMap((image) => (image.by === by ? [image.name] : [])));
     return `${by} needs the ${names.size === 1 ? 'image' : 'images'} ${[...names].join(', ')}`;

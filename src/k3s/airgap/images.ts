@@ -7,7 +7,7 @@ import { isRelease } from '../node/binary.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { makeFolder } from '../node/root-files.ts';
 import { archOf } from '../rules/version.ts';
-import { airgapQueries, carried, desiredImages, imagesFolderOf, type ObservedAirgap } from './needs.ts';
+import { airgapQueries, desiredImages, imagesFolderOf, type ObservedAirgap, uploadAction } from './needs.ts';
 
 export const k3sImagesStep = nodeStep<ObservedAirgap>({
   name: 'k3s_images',
@@ -56,7 +56,7 @@ export const k3sImagesStep = nodeStep<ObservedAirgap>({
               } as const,
             ]
           : []),
-        ...missing.map((file) => carried(file, target, node, host)),
+        ...missing.map((file) => uploadAction(file, target, node, host)),
         ...outdated.map((name): Action => ({ kind: 'remove', path: `${target}/${name}`, danger: 'none' })),
         {
           kind: 'run',

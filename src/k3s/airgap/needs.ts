@@ -25,7 +25,7 @@ import { carriedBy } from '../node/upload-options.ts';
 import { binaryName, type K3sArch, type K3sVersion } from '../rules/version.ts';
 import { packagesFor, transactionalProblem } from './selinux.ts';
 
-export interface CarriedFile extends AirgapFile {
+export interface ChecksummedFile extends AirgapFile {
   readonly sha256: string;
 }
 
@@ -55,7 +55,7 @@ export function imagesFolderOf({ settings }: Pick<K3sNodeView, 'settings'>): str
 }
 
 /** Uploads a file from airgap_dir to a directory on the node. */
-export function carried(file: CarriedFile, to: string, node: K3sNodeView, host: HostView): Upload {
+export function uploadAction(file: ChecksummedFile, to: string, node: K3sNodeView, host: HostView): Upload {
   return {
     kind: 'upload',
     source: { from: 'file', path: file.path, sha256: file.sha256 },
@@ -67,7 +67,10 @@ export function carried(file: CarriedFile, to: string, node: K3sNodeView, host: 
   };
 }
 
-export function withSums(files: readonly AirgapFile[], inspection: AirgapInspection): readonly CarriedFile[] {
+export function withSums(
+  files: readonly AirgapFile[],
+  inspection: AirgapInspection,
+): readonly ChecksummedFile[] {
   return files.map((file) => ({ ...file, sha256: inspection.files.get(file.name)?.sha256 ?? '' }));
 }
 
@@ -77,7 +80,7 @@ export function desiredImages(
   inspection: AirgapInspection,
   arch: K3sArch,
   release: string,
-): readonly CarriedFile[] {
+): readonly ChecksummedFile[] {
   return withSums(imagesIn(folder, arch, release), inspection);
 }
 
@@ -102,7 +105,7 @@ export interface AirgapSituation {
   /** Only servers need charts and manifests. */
   readonly isServer: boolean;
   /** Whether the inventory names an install script. */
-  readonly hasOwnScript: boolean;
+  readonly hasCustomScript: boolean;
   /** Whether images can come from a registry. */
   readonly hasRegistry: boolean;
 }
@@ -122,11 +125,11 @@ export function airgapProblems(situation: AirgapSituation): readonly string[] {
   const used = [
     ...(needsBinary && binary !== undefined ? [binary] : []),
     ...images,
-    ...(isNew && !situation.hasOwnScript && script !== undefined ? [script] : []),
+    ...(isNew && !situation.hasCustomScript && script !== undefined ? [script] : []),
     ...(situation.isServer ? [...chartsIn(folder), ...manifestsIn(folder)] : []),
     ...(needsPolicy(situation) ? policyFilesIn(folder) : []),
   ];
-  const damaged = used.flatMap((file) => damageOf(file, inspection));
+  const damaged = used.flatMap((file) => checksumProblems(file, inspection));
   return [
     ...(needsBinary && binary === undefined
       ? [`${binaryName(arch)}, the binary for ${arch}, is missing`]
@@ -139,7 +142,7 @@ export function airgapProblems(situation: AirgapSituation): readonly string[] {
     !images.some((file) => baseName(file).startsWith('k3s-airgap-images-'))
       ? [`k3s-airgap-images-${arch}.tar.zst, the images for ${arch}, is missing`]
       : []),
-    ...(isNew && script === undefined && !situation.hasOwnScript
+    ...(isNew && script === undefined && !situation.hasCustomScript
       ? ['k3s-install.sh, the install script, is missing']
       : []),
     ...selinuxProblems(situation),
@@ -166,7 +169,7 @@ function binaryProblems(
   return [`${file.name} is ${named.join(' or ')}, not ${release.text}`];
 }
 
-function damageOf(file: AirgapFile, { files, bundle }: AirgapInspection): readonly string[] {
+function checksumProblems(file: AirgapFile, { files, bundle }: AirgapInspection): readonly string[] {
   const found = files.get(file.name);
   if (found?.published !== undefined && found.published.sha256 !== found.sha256) {
     return [
@@ -201,7 +204,7 @@ function selinuxProblems(situation: AirgapSituation): readonly string[] {
 function spaceProblems(
   situation: AirgapSituation,
   binary: AirgapFile | undefined,
-  images: readonly CarriedFile[],
+  images: readonly ChecksummedFile[],
 ): readonly string[] {
   const { archives, inspection, freeForImages, freeForBinary, imagesFolder } = situation;
   const missing = images.filter((file) => archives.get(baseName(file))?.sha256 !== file.sha256);
@@ -211,17 +214,19 @@ function spaceProblems(
     0,
   );
   return [
-    ...tooFull(
+    ...spaceShortage(
       imagesFolder,
       packed + unpacked,
       freeForImages,
       'the image archives and the images in them need',
     ),
-    ...(binary === undefined ? [] : tooFull('/usr/local/bin', binary.sizeBytes, freeForBinary, 'k3s needs')),
+    ...(binary === undefined
+      ? []
+      : spaceShortage('/usr/local/bin', binary.sizeBytes, freeForBinary, 'k3s needs')),
   ];
 }
 
-function tooFull(folder: string, bytes: number, free: FreeSpaceKiB, what: string): readonly string[] {
+function spaceShortage(folder: string, bytes: number, free: FreeSpaceKiB, what: string): readonly string[] {
   if (free === undefined || bytes <= free * 1024) return [];
   return [`${what} ${mebibytes(bytes)} in ${folder}, and ${mebibytes(free * 1024)} are free`];
 }

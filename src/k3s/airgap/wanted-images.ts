@@ -24,7 +24,7 @@ export interface DesiredImage extends NamedImage {
 }
 
 /** How messages refer to a chart. */
-export function chartWords(name: string): string {
+export function chartLabel(name: string): string {
   return `the chart ${name}`;
 }
 
@@ -81,7 +81,7 @@ export async function clusterNeeds(source: NeedsSource): Promise<ClusterNeeds> {
 
 async function needsOfChart(chart: Chart, local: ChartFiles, source: NeedsSource): Promise<ClusterNeeds> {
   const { name, namespace } = chart;
-  const by = chartWords(name);
+  const by = chartLabel(name);
   if (chart.source.from === 'objects') {
     const objects = withSecretsAs(chart.source.objects, (secret) => secret.plain);
     return withImages(imagesOf(objects as readonly KubernetesObject[]), by, 'chart');

@@ -6,17 +6,23 @@ import { onlyField, stringAt } from '../facts/kubectl-get.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
 import { objectReady } from '../rules/object-readiness.ts';
 import { kubectl } from '../rules/paths.ts';
-import { installProblem, keepsFailing, mayPass, willLast } from './chart-faults.ts';
+import { installProblem, isPermanent, isTransient, keepsFailing } from './chart-faults.ts';
 import { type NextSpec, policy, removedFields } from './chart-spec.ts';
-import { awaitedMark, chartMark, type HelmChart, jobLabel, unmanagedMark } from './facts/helm-charts.ts';
-import { chartsWrittenMark } from './facts/helm-holdings.ts';
+import {
+  awaitedAnnotation,
+  chartAnnotation,
+  type HelmChart,
+  jobLabel,
+  unmanagedAnnotation,
+} from './facts/helm-charts.ts';
+import { chartsWrittenMarker } from './facts/helm-holdings.ts';
 import { type HelmRun, helmRun } from './facts/helm-run.ts';
 import { helmWorkloads, troubledPods } from './facts/helm-workloads.ts';
 import { accessSecretName, type DesiredChart, type SecretData } from './wanted-chart.ts';
 
 const inSystem = raw('-n kube-system');
 /** Placeholder in the HelmChart's JSON for the uid of the previous job. */
-const jobBefore = 'the job before';
+const previousJobPlaceholder = 'the job before';
 
 /** Installs, upgrades or retries a chart, and waits for the result. */
 export function chartActions(
@@ -38,10 +44,10 @@ export function chartActions(
             ? `try the chart ${name} again`
             : `upgrade the chart ${name}`,
       danger: 'none',
-      script: applying(desired, next, there),
+      script: applyScript(desired, next, there),
       deadlineMs: 300_000,
     },
-    ...waits(chart),
+    ...installWaits(chart),
   ];
 }
 
@@ -56,24 +62,24 @@ export function loginAction(chart: string, access: SecretData): Action {
 }
 
 /** Waits for Helm, and then for the pods. */
-export function waits(chart: Chart): readonly Action[] {
-  return [installWait(chart), ...(chart.wait ? [runningWait(chart), noLongerAwaited(chart)] : [])];
+export function installWaits(chart: Chart): readonly Action[] {
+  return [installWait(chart), ...(chart.wait ? [runningWait(chart), clearAwaited(chart)] : [])];
 }
 
 /** Waits for the pods of a chart that is installed. */
 export function runningWaits(chart: Chart): readonly Action[] {
-  return [runningWait(chart), noLongerAwaited(chart)];
+  return [runningWait(chart), clearAwaited(chart)];
 }
 
-function applying(desired: DesiredChart, next: NextSpec, there: HelmChart | undefined): ShellScript {
+function applyScript(desired: DesiredChart, next: NextSpec, there: HelmChart | undefined): ShellScript {
   const { chart, secretValues, access } = desired;
   const { name } = chart;
   const { newSecret } = next;
-  const isAtRest = there === undefined || there.state === 'deployed';
+  const isSettled = there === undefined || there.state === 'deployed';
   const notes = {
-    [chartMark]: jobBefore,
-    [awaitedMark]: chart.wait ? 'yes' : null,
-    [unmanagedMark]: null,
+    [chartAnnotation]: previousJobPlaceholder,
+    [awaitedAnnotation]: chart.wait ? 'yes' : null,
+    [unmanagedAnnotation]: null,
   };
   const set = Object.fromEntries(
     Object.entries(notes).filter(([, note]) => there !== undefined || note !== null),
@@ -89,7 +95,7 @@ function applying(desired: DesiredChart, next: NextSpec, there: HelmChart | unde
           spec,
         }
       : { metadata, spec: { ...removedFields(spec, there), ...spec } };
-  const [before = '', after = ''] = jsonText(object).split(jobBefore);
+  const [before = '', after = ''] = jsonText(object).split(previousJobPlaceholder);
   const send = sh`printf '%s%s%s' ${before} "\${job:-none}" ${after}`;
   const secrets = [
     ...(newSecret === undefined || secretValues === undefined
@@ -98,15 +104,15 @@ function applying(desired: DesiredChart, next: NextSpec, there: HelmChart | unde
     ...(access === undefined ? [] : [putSecret(accessSecretName(name), name, access)]),
   ];
   return lines(
-    sh`mkdir -p /run/k3s && touch ${chartsWrittenMark} || exit 1`,
+    sh`mkdir -p /run/k3s && touch ${chartsWrittenMarker} || exit 1`,
     ...secrets,
-    isAtRest ? forgettingFailures(chart) : holding(chart),
+    isSettled ? deleteFailedRevisions(chart) : pauseAndReset(chart),
     sh`job=$(${kubectl} get jobs.batch ${`helm-install-${name}`} ${inSystem} --ignore-not-found ${onlyField(stringAt('.metadata.uid'))}) || exit 1`,
     // Fields that this k3s version does not know are dropped.
     there === undefined
       ? sh`${send} | ${kubectl} create --validate=false -f - > /dev/null || exit 1`
       : sh`${send} | ${kubectl} patch helmcharts.helm.cattle.io ${name} ${inSystem} --type=merge --patch-file=/dev/stdin > /dev/null || exit 1`,
-    ...(newSecret === undefined ? [] : [deletingOldSecrets(name, newSecret)]),
+    ...(newSecret === undefined ? [] : [deleteOldSecrets(name, newSecret)]),
   );
 }
 
@@ -114,7 +120,7 @@ function applying(desired: DesiredChart, next: NextSpec, there: HelmChart | unde
  * Deletes failed revisions, which block k3s. Helm then resumes from the last good revision, or installs again and adopts the existing
  * objects. Nothing is uninstalled.
  */
-function forgettingFailures({ name, namespace }: Chart): ShellScript {
+function deleteFailedRevisions({ name, namespace }: Chart): ShellScript {
   return sh`${kubectl} delete secrets -n ${namespace} -l ${`owner=helm,name=${name},status=failed`} --ignore-not-found > /dev/null || exit 1`;
 }
 
@@ -122,22 +128,22 @@ function forgettingFailures({ name, namespace }: Chart): ShellScript {
  * Pauses k3s' controller for the chart, then deletes its job and failed revisions. Otherwise a failing job would restart with the old
  * settings.
  */
-function holding(chart: Chart): ShellScript {
+function pauseAndReset(chart: Chart): ShellScript {
   const { name } = chart;
   const inTime = sh`--ignore-not-found --timeout=${scaled(90)}s`;
   return lines(
-    sh`${kubectl} annotate helmcharts.helm.cattle.io ${name} ${inSystem} --overwrite ${`${unmanagedMark}=fleet`} > /dev/null || exit 1
+    sh`${kubectl} annotate helmcharts.helm.cattle.io ${name} ${inSystem} --overwrite ${`${unmanagedAnnotation}=fleet`} > /dev/null || exit 1
 ${kubectl} delete jobs.batch ${`helm-install-${name}`} ${inSystem} ${inTime} > /dev/null || exit 1
 ${kubectl} delete pods ${inSystem} -l ${`${jobLabel}=${name}`} ${inTime} > /dev/null || exit 1`,
-    forgettingFailures(chart),
+    deleteFailedRevisions(chart),
   );
 }
 
 /** Retries with an unchanged spec. */
-function tryingAgain(chart: Chart): ShellScript {
+function retryScript(chart: Chart): ShellScript {
   return lines(
-    holding(chart),
-    sh`${kubectl} annotate helmcharts.helm.cattle.io ${chart.name} ${inSystem} ${`${unmanagedMark}-`} > /dev/null`,
+    pauseAndReset(chart),
+    sh`${kubectl} annotate helmcharts.helm.cattle.io ${chart.name} ${inSystem} ${`${unmanagedAnnotation}-`} > /dev/null`,
   );
 }
 
@@ -145,7 +151,7 @@ function putSecret(name: string, chart: string, data: SecretData): ShellScript {
   const secret = {
     apiVersion: 'v1',
     kind: 'Secret',
-    metadata: { name, namespace: 'kube-system', labels: { [chartMark]: chart } },
+    metadata: { name, namespace: 'kube-system', labels: { [chartAnnotation]: chart } },
     data,
   };
   // `apply` would keep a second copy in an annotation.
@@ -153,9 +159,9 @@ function putSecret(name: string, chart: string, data: SecretData): ShellScript {
 printf %s ${jsonText(secret)} | ${kubectl} "$verb" -f - > /dev/null || exit 1`;
 }
 
-function deletingOldSecrets(chart: string, current: string): ShellScript {
+function deleteOldSecrets(chart: string, current: string): ShellScript {
   const others = `metadata.name!=${current},metadata.name!=${accessSecretName(chart)}`;
-  return sh`${kubectl} delete secrets ${inSystem} -l ${`${chartMark}=${chart}`} --field-selector ${others} > /dev/null`;
+  return sh`${kubectl} delete secrets ${inSystem} -l ${`${chartAnnotation}=${chart}`} --field-selector ${others} > /dev/null`;
 }
 
 /** Added to Helm's timeout, for pulling the job's image and the chart. */
@@ -176,19 +182,19 @@ function installWait(chart: Chart): Wait {
       if ('unavailable' in run) return run.unavailable;
       const isInstalled = run.isComplete && run.status === 'deployed';
       if (isInstalled && (run.hasBegun || Date.now() - since > scaled(beginsWithinMs))) return true;
-      return courseOf(run);
+      return progressOf(run);
     },
     hopeless: (run) => {
-      if ('unavailable' in run || !run.hasBegun || run.fault === '') return undefined;
-      const isOver = run.status === 'failed' && !mayPass(run.fault);
-      return isOver || willLast(run.fault) || keepsFailing(run) ? run.fault : undefined;
+      if ('unavailable' in run || !run.hasBegun || run.error === '') return undefined;
+      const isOver = run.status === 'failed' && !isTransient(run.error);
+      return isOver || isPermanent(run.error) || keepsFailing(run) ? run.error : undefined;
     },
     retry: (run) => {
       if ('unavailable' in run || !run.hasBegun || run.status !== 'failed') return undefined;
       const now = Date.now();
       if (now < retryAt) return undefined;
       retryAt = now + retryEveryMs;
-      return tryingAgain(chart);
+      return retryScript(chart);
     },
     fault: (reason) => installProblem(chart, reason),
     deadlineMs: (chart.timeoutS + startsWithinS) * 1000,
@@ -203,14 +209,14 @@ function idleWait(chart: Chart): Wait {
     holds: (run) =>
       'unavailable' in run
         ? run.unavailable
-        : run.isComplete || run.fault !== '' || !run.status.startsWith('pending') || 'Helm is running',
+        : run.isComplete || run.error !== '' || !run.status.startsWith('pending') || 'Helm is running',
     deadlineMs: (chart.timeoutS + startsWithinS) * 1000,
   });
 }
 
-function courseOf(run: Exclude<HelmRun, { unavailable: string }>): string {
+function progressOf(run: Exclude<HelmRun, { unavailable: string }>): string {
   if (!run.hasBegun) return 'k3s has not created the Helm job yet';
-  if (run.fault !== '') return run.fault;
+  if (run.error !== '') return run.error;
   return run.status === '' ? 'the Helm job is starting' : 'Helm is running';
 }
 
@@ -218,9 +224,9 @@ function runningWait(chart: Chart): Wait {
   return waitUntil({
     what: `the pods of ${chart.name} to run`,
     fact: helmWorkloads(chart.name, chart.namespace),
-    holds: (told) => {
-      if ('unavailable' in told) return told.unavailable;
-      const waiting = told.workloads.map((one) => objectReady(one)).find((one) => one !== true);
+    holds: (result) => {
+      if ('unavailable' in result) return result.unavailable;
+      const waiting = result.workloads.map((one) => objectReady(one)).find((one) => one !== true);
       return waiting ?? true;
     },
     fault: (reason) => ({
@@ -234,11 +240,11 @@ function runningWait(chart: Chart): Wait {
 }
 
 /** Until the annotation is removed, later runs wait for the pods too. */
-function noLongerAwaited({ name }: Chart): Action {
+function clearAwaited({ name }: Chart): Action {
   return {
     kind: 'run',
     what: `note that ${name} runs`,
     danger: 'none',
-    script: sh`${kubectl} annotate helmcharts.helm.cattle.io ${name} ${inSystem} ${`${awaitedMark}-`} > /dev/null`,
+    script: sh`${kubectl} annotate helmcharts.helm.cattle.io ${name} ${inSystem} ${`${awaitedAnnotation}-`} > /dev/null`,
   };
 }

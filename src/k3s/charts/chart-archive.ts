@@ -9,7 +9,7 @@ import { yamlTextOf } from '../rules/local-text.ts';
 import { type ChartFiles, unreadable } from './chart-files.ts';
 
 /** The API accepts objects of up to 1.5 MB, and the archive is embedded as base64. */
-const largestBytes = 1_000_000;
+const maxArchiveBytes = 1_000_000;
 
 /** A chart archive to embed in a HelmChart. */
 export interface ChartArchive {
@@ -42,7 +42,7 @@ export function archiveOf(path: string, chart: Chart, files: ChartFiles): ChartA
   const found = files.get(path);
   if (found?.kind === 'directory') return folderOf(found, chart);
   if (found?.kind !== 'file') throw unreadable(path, chart, found);
-  if (found.bytes === undefined || found.bytes.length > largestBytes)
+  if (found.bytes === undefined || found.bytes.length > maxArchiveBytes)
     throw tooLarge(chart, found.path, found.sizeBytes);
   return {
     base64: found.bytes.toString('base64'),
@@ -73,7 +73,7 @@ function folderOf(
       blame: 'usage',
     });
   const size = files.reduce((sum, { file }) => sum + file.sizeBytes, 0);
-  if (size > largestBytes) throw tooLarge(chart, path, size);
+  if (size > maxArchiveBytes) throw tooLarge(chart, path, size);
   const all = files.map((one) => ({
     name: `${name}/${one.name}`,
     bytes: bytesForHelm(one.name, one.file),
@@ -93,7 +93,7 @@ function bytesForHelm(
 function tooLarge(chart: Chart, path: string, bytes: number): FleetError {
   return new FleetError({
     code: 'CHART_TOO_LARGE',
-    message: `the chart ${chart.name} names ${path} with ${(bytes / 1e6).toFixed(1)} MB, but the limit is ${largestBytes / 1e6} MB`,
+    message: `the chart ${chart.name} names ${path} with ${(bytes / 1e6).toFixed(1)} MB, but the limit is ${maxArchiveBytes / 1e6} MB`,
     fix: 'Compress the directory with helm package, or serve the chart from a repository.',
     blame: 'usage',
   });

@@ -7,24 +7,24 @@ import type { Chart } from '../inventory/charts/chart.ts';
 /** The local files and directories that charts reference, by the path as written in the inventory. */
 export type ChartFiles = ReadonlyMap<string, ControlFile>;
 
-type Searching = Pick<HostView, 'vars' | 'searchPath'>;
+type SearchContext = Pick<HostView, 'vars' | 'searchPath'>;
 
 /** A relative path means a file beside the inventory, or else one on the search path of the playbook. */
-function placesOf({ vars, searchPath }: Searching): readonly string[] {
+function placesOf({ vars, searchPath }: SearchContext): readonly string[] {
   const folder = vars.get('inventory_dir');
   return [...(typeof folder === 'string' ? [folder] : []), ...searchPath];
 }
 
-export function chartFile(path: string, host: Searching): ControlFact<ControlFile> {
+export function chartFile(path: string, host: SearchContext): ControlFact<ControlFile> {
   return controlFile(path, placesOf(host), 'files');
 }
 
 /** Where `chartFile` searches, in order. */
-export function chartFileCandidates(path: string, host: Searching): readonly string[] {
+export function chartFileCandidates(path: string, host: SearchContext): readonly string[] {
   return candidatesFor(path, placesOf(host), 'files');
 }
 
-export function chartFiles(charts: readonly Chart[], host: Searching): ControlFact<ChartFiles> {
+export function chartFiles(charts: readonly Chart[], host: SearchContext): ControlFact<ChartFiles> {
   const facts = [...new Set(charts.filter(({ state }) => state === 'present').flatMap(pathsOf))].map(
     (path) => [path, chartFile(path, host)] as const,
   );

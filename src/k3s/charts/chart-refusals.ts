@@ -3,7 +3,7 @@ import type { Chart } from '../inventory/charts/chart.ts';
 import type { HelmChart } from './facts/helm-charts.ts';
 import type { DesiredChart } from './wanted-chart.ts';
 
-export function taken({ name, owner }: HelmChart): Refuse {
+export function chartTakenRefusal({ name, owner }: HelmChart): Refuse {
   return owner === 'k3s'
     ? refuse(
         `the cluster has a chart ${name}, which k3s itself installs`,
@@ -18,7 +18,7 @@ export function taken({ name, owner }: HelmChart): Refuse {
 }
 
 /** Helm cannot move a release, and k3s would install a second one and forget the first. */
-export function moved({ name, namespace }: Chart, { targetNamespace }: HelmChart): Refuse {
+export function chartMovedRefusal({ name, namespace }: Chart, { targetNamespace }: HelmChart): Refuse {
   return refuse(
     `the chart ${name} is installed in the namespace ${targetNamespace}, but the inventory specifies ${namespace}: Helm cannot move it`,
     `Write namespace: ${targetNamespace}; or uninstall it first, with its data: {name: ${name}, state: absent}.`,

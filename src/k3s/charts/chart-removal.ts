@@ -3,11 +3,11 @@ import { type Action, type Wait, waitUntil } from '../../engine/action.ts';
 import type { Danger } from '../../engine/approval/danger.ts';
 import type { Notice } from '../../engine/step.ts';
 import { kubectl } from '../rules/paths.ts';
-import { chartMark, type HelmChart, jobLabel } from './facts/helm-charts.ts';
+import { chartAnnotation, type HelmChart, jobLabel } from './facts/helm-charts.ts';
 import { helmRun } from './facts/helm-run.ts';
 
 /** Charts that fleet installed and that have left the inventory. */
-export interface Leaving {
+export interface ChartRemovals {
   /** In the order in which they are uninstalled. */
   readonly removed: readonly HelmChart[];
   /** Charts whose removal would delete data. */
@@ -18,17 +18,17 @@ export interface Leaving {
  * @param absent names of charts to uninstall together with their data
  * @param holdings volumes and CRDs, by chart
  */
-export function leaving(
+export function planRemovals(
   left: readonly HelmChart[],
   absent: ReadonlySet<string>,
   holdings: ReadonlyMap<string, readonly string[]>,
-): Leaving {
+): ChartRemovals {
   const holds = (chart: HelmChart): boolean => !absent.has(chart.name) && holdings.has(chart.name);
-  const holders = left.filter(holds);
+  const withData = left.filter(holds);
   // `metallb-addresses` configures `metallb`, so both are kept or removed together.
   const isKept = (chart: HelmChart): boolean =>
     !absent.has(chart.name) &&
-    (holds(chart) || holders.some(({ name }) => chart.name.startsWith(`${name}-`)));
+    (holds(chart) || withData.some(({ name }) => chart.name.startsWith(`${name}-`)));
   return {
     removed: left
       .filter((chart) => !isKept(chart))
@@ -55,7 +55,7 @@ ${kubectl} delete helmcharts.helm.cattle.io ${name} -n kube-system --wait=false 
       kind: 'run',
       what: `delete the Secrets of ${name}`,
       danger: 'none',
-      script: sh`${kubectl} delete secrets -n kube-system -l ${`${chartMark}=${name}`} > /dev/null`,
+      script: sh`${kubectl} delete secrets -n kube-system -l ${`${chartAnnotation}=${name}`} > /dev/null`,
     },
   ];
 }
@@ -67,7 +67,7 @@ export function goneWait({ name, targetNamespace }: HelmChart): Wait {
     holds: (run) =>
       'unavailable' in run
         ? run.unavailable
-        : !run.isThere || (run.fault === '' ? 'Helm is running' : run.fault),
+        : !run.isThere || (run.error === '' ? 'Helm is running' : run.error),
     deadlineMs: 600_000,
     fault: (reason) => ({
       code: 'CHART_FAILED',
@@ -86,11 +86,13 @@ export function keptNotice(
   kept: readonly HelmChart[],
   holdings: ReadonlyMap<string, readonly string[]>,
 ): Notice {
-  const said = kept.map(({ name }) => `${name} (${(holdings.get(name) ?? ['belongs to it']).join(', ')})`);
+  const descriptions = kept.map(
+    ({ name }) => `${name} (${(holdings.get(name) ?? ['belongs to it']).join(', ')})`,
+  );
   const entries = kept.map(({ name }) => `- {name: ${name}, state: absent}`);
   return {
     code: 'CHART_KEPT',
-    message: `${said.join(', ')} left the inventory, but stays, because its data would be deleted with it`,
+    message: `${descriptions.join(', ')} left the inventory, but stays, because its data would be deleted with it`,
     fix: `To uninstall it with its data, write it as absent: ${entries.join(' ')}`,
   };
 }

@@ -99,24 +99,24 @@ export function specDiff(
   there: HelmChart | undefined,
 ): Diff {
   const hidden = withSecretsAs(desired.values, String) as Values;
-  const after = shown(withDigest(spec), hidden);
+  const after = specText(withDigest(spec), hidden);
   const subject = `chart ${desired.chart.name}`;
   if (there === undefined) return { subject, before: undefined, after };
   const values = readGoYaml(String(there.spec.valuesContent ?? '')).value;
   const open = isDict(values) ? values : {};
   const hadSecret = valuesSecretOf(there) !== undefined;
   // Secrets are never read from the cluster: both sides show placeholders for the desired secrets.
-  const before = shown(there.spec, hadSecret ? mergedValues(onlyHidden(hidden), open) : open);
+  const before = specText(there.spec, hadSecret ? mergedValues(onlyMasked(hidden), open) : open);
   const note = hadSecret && newSecret !== undefined ? '# secret values differ\n' : '';
   return { subject, before, after: `${after}${note}` };
 }
 
 /** Keeps only the masked values. */
-function onlyHidden(values: Values): Values {
+function onlyMasked(values: Values): Values {
   return Object.fromEntries(
     Object.entries(values).flatMap(([key, value]): readonly (readonly [string, unknown])[] => {
       if (isDict(value)) {
-        const inner = onlyHidden(value);
+        const inner = onlyMasked(value);
         return Object.keys(inner).length === 0 ? [] : [[key, inner]];
       }
       return JSON.stringify(value)?.includes('[secret]') === true ? [[key, value]] : [];
@@ -124,16 +124,16 @@ function onlyHidden(values: Values): Values {
   );
 }
 
-function shown(spec: Spec, values: Values): string {
+function specText(spec: Spec, values: Values): string {
   const { chart, repo, version, targetNamespace, chartContent, ...rest } = comparable(spec);
-  const isOfFleet = chartContent === contentDigest(objectsArchive.base64);
+  const isObjectsChart = chartContent === contentDigest(objectsArchive.base64);
   const fields = {
     chart,
     repository: repo,
     version,
     namespace: targetNamespace,
-    archive: chartContent === undefined || isOfFleet ? undefined : `sha256 ${String(chartContent)}`,
-    ...Object.fromEntries(Object.entries(rest).filter(([key]) => !ownFields.includes(key))),
+    archive: chartContent === undefined || isObjectsChart ? undefined : `sha256 ${String(chartContent)}`,
+    ...Object.fromEntries(Object.entries(rest).filter(([key]) => !hiddenFields.includes(key))),
   };
   const present = Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
   const about = dumpYaml(present, { flow: 'block', sortKeys: false });
@@ -141,4 +141,4 @@ function shown(spec: Spec, values: Values): string {
 }
 
 /** Implementation details that a diff omits. */
-const ownFields = ['valuesContent', 'valuesSecrets', 'createNamespace'];
+const hiddenFields = ['valuesContent', 'valuesSecrets', 'createNamespace'];

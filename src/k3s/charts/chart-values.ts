@@ -77,20 +77,20 @@ function byIdentity(objects: readonly Values[]): Values {
 }
 
 /** Values split into a plain and a secret part. Helm merges them again. */
-export interface PartedValues {
+export interface SplitValues {
   readonly open: Values;
   readonly secret: Values;
 }
 
 /** A list with a secret in it is secret as a whole, because Helm does not merge lists. */
-export function parted(values: Values): PartedValues {
+export function splitSecrets(values: Values): SplitValues {
   const open: Record<string, unknown> = {};
   const secret: Record<string, unknown> = {};
   for (const [key, value] of Object.entries(values)) {
     if (secretsIn(value).length === 0) open[key] = value;
     else if (!isDict(value) || value instanceof Secret) secret[key] = withSecretsRevealed(value);
     else {
-      const inner = parted(value);
+      const inner = splitSecrets(value);
       if (Object.keys(inner.open).length > 0) open[key] = inner.open;
       secret[key] = inner.secret;
     }

@@ -3,8 +3,8 @@ import type { Danger } from '../../engine/approval/danger.ts';
 import type { Diff, Refuse } from '../../engine/step.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
 import { chosenVersion } from '../rules/chart-version.ts';
-import { chartActions, loginAction, runningWaits, waits } from './chart-actions.ts';
-import { moved, taken } from './chart-refusals.ts';
+import { chartActions, installWaits, loginAction, runningWaits } from './chart-actions.ts';
+import { chartMovedRefusal, chartTakenRefusal } from './chart-refusals.ts';
 import { goneWait, removalActions, removalDanger } from './chart-removal.ts';
 import { isSameSpec, type NextSpec, nextSpec, specDiff, withDigest } from './chart-spec.ts';
 import type { HelmChart, HelmCharts } from './facts/helm-charts.ts';
@@ -51,8 +51,9 @@ export class ChartWork {
       ({ name, namespace }) => name === chart.name && namespace === 'kube-system',
     );
     const there = found?.state === 'removing' ? undefined : found;
-    if (there !== undefined && there.owner !== 'fleet') return taken(there);
-    if (there !== undefined && there.targetNamespace !== chart.namespace) return moved(chart, there);
+    if (there !== undefined && there.owner !== 'fleet') return chartTakenRefusal(there);
+    if (there !== undefined && there.targetNamespace !== chart.namespace)
+      return chartMovedRefusal(chart, there);
     if (found?.state === 'removing') this.actions.push(goneWait(found));
     this.#labelNamespace(chart);
     const next = nextSpec(desired, there, this.there.secrets);
@@ -64,7 +65,7 @@ export class ChartWork {
     } else if (there.state === 'failed') {
       this.#change(desired, next, there, chartActions(desired, next, there, true), `failed: ${there.reason}`);
     } else {
-      if (there.state === 'installing') this.#wait(chart, waits(chart), 'Helm is running');
+      if (there.state === 'installing') this.#wait(chart, installWaits(chart), 'Helm is running');
       else if (there.isAwaited && chart.wait)
         this.#wait(chart, runningWaits(chart), 'its pods have not all become ready yet');
       this.#login(desired);

@@ -19,8 +19,8 @@ import { k3sNode } from '../node/node.ts';
 import { askAirgapFolder } from '../node/questions.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { type ChartFiles, chartFiles } from './chart-files.ts';
-import { secretsRefused, taken } from './chart-refusals.ts';
-import { keptNotice, leaving } from './chart-removal.ts';
+import { chartTakenRefusal, secretsRefused } from './chart-refusals.ts';
+import { keptNotice, planRemovals } from './chart-removal.ts';
 import { ChartWork, noCharts } from './chart-work.ts';
 import { type InstalledCharts, installedCharts } from './facts/helm-holdings.ts';
 import { needsPrivilegedNamespace } from './pod-security.ts';
@@ -119,9 +119,9 @@ function planned(
     ({ name, namespace }) => namespace === 'kube-system' && !names.has(name),
   );
   const foreign = others.find(({ name, owner }) => owner !== 'fleet' && absent.has(name));
-  if (foreign !== undefined) return taken(foreign);
+  if (foreign !== undefined) return chartTakenRefusal(foreign);
   const left = others.filter(({ owner }) => owner === 'fleet');
-  const { removed, kept } = leaving(left, absent, holdings);
+  const { removed, kept } = planRemovals(left, absent, holdings);
   for (const chart of removed) work.remove(chart, holdings.get(chart.name) ?? []);
   for (const one of desired) {
     const refused = work.add(one);

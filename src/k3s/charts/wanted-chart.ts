@@ -9,7 +9,7 @@ import { plainTextOf } from '../rules/local-text.ts';
 import { archiveOf, type ChartArchive, objectsArchive } from './chart-archive.ts';
 import { missingChart } from './chart-faults.ts';
 import { type ChartFiles, fileOf } from './chart-files.ts';
-import { parted, valuesOf } from './chart-values.ts';
+import { splitSecrets, valuesOf } from './chart-values.ts';
 
 /** An inventory chart, converted to the input of k3s' Helm controller. */
 export interface DesiredChart {
@@ -42,7 +42,7 @@ export interface ChartSources {
 export function desiredChart(chart: Chart, { files, airgap }: ChartSources, host: HostView): DesiredChart {
   const { access } = chart;
   const values = valuesOf(chart, files, host);
-  const { open, secret } = parted(values);
+  const { open, secret } = splitSecrets(values);
   const name = accessSecretName(chart.name);
   const login = loginOf(chart);
   const isRegistry = chart.source.from === 'registry';

@@ -73,14 +73,14 @@ function rankOf(reached: readonly ReachedCluster[], identity: Identity, isBest: 
 }
 
 /** A context in the kubeconfig that has one of the names of a cluster. */
-export interface ContextThere {
+export interface ExistingContext {
   readonly name: string;
   readonly path: string;
   readonly authority: string | undefined;
   readonly isAtOwnAddress: boolean;
 }
 
-export function contextsThere(all: LocalKubeconfig, identity: Identity): readonly ContextThere[] {
+export function existingContexts(all: LocalKubeconfig, identity: Identity): readonly ExistingContext[] {
   return identity.names.flatMap((name) => {
     const { path, text } = localOf(name, all);
     if (text === undefined || !hasEntry(text.reveal(), name)) return [];

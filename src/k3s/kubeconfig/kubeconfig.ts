@@ -18,9 +18,9 @@ import {
 import { clientUrl, k3sNode } from '../node/node.ts';
 import {
   type Choice,
-  type ContextThere,
   chooseContext,
-  contextsThere,
+  type ExistingContext,
+  existingContexts,
   identityOf,
 } from './context-choice.ts';
 import { serverKubeconfig } from './facts/kubeconfig.ts';
@@ -117,14 +117,14 @@ export const k3sKubeconfigStep = defineStep<typeof args, Observed>({
     };
     try {
       return change(
-        whatIsMissing(chosen.local, name, authoritiesIn([remote])),
+        changeReason(chosen.local, name, authoritiesIn([remote])),
         [{ kind: 'save', path, content: merged, mode: '0600', backup: true }],
         {
           diff: [{ subject: path, before: undefined, after: `context ${name} at ${url}\n` }],
           after: { local: withSaved(observed.local, path, merged(text)) },
           ...(taken === undefined || hasEntry(text?.reveal() ?? '', name)
             ? {}
-            : { warning: calledOtherwise(path, name, taken) }),
+            : { warning: renamedContextNotice(path, name, taken) }),
         },
       );
     } catch (thrown) {
@@ -134,11 +134,7 @@ export const k3sKubeconfigStep = defineStep<typeof args, Observed>({
   },
 });
 
-function whatIsMissing(
-  { path, text }: LocalKubeconfig,
-  name: string,
-  authorities: readonly string[],
-): string {
+function changeReason({ path, text }: LocalKubeconfig, name: string, authorities: readonly string[]): string {
   if (text === undefined) return `${path} does not exist`;
   const authority = authorityOf(text.reveal(), name);
   return authority === undefined || authorities.includes(authority)
@@ -156,7 +152,7 @@ function contextTaken({ local, taken }: Choice, url: string): [because: string, 
   ];
 }
 
-function calledOtherwise(path: string, name: string, { context, server }: ReachedCluster): Notice {
+function renamedContextNotice(path: string, name: string, { context, server }: ReachedCluster): Notice {
   return {
     code: 'CONTEXT_NAMED',
     message: `the context ${context} in ${path} belongs to another cluster, at ${server ?? 'an unknown address'}, so this cluster's context is named ${name}`,
@@ -173,7 +169,7 @@ function withoutContext(observed: Observed, host: HostView, knownAuthority: stri
     ...authoritiesIn([...observed.remote.values()]),
   ];
   const identity = identityOf(node, host, authorities);
-  const there = contextsThere(observed.local, identity);
+  const there = existingContexts(observed.local, identity);
   const [first] = there;
   if (first === undefined) return unchanged(`${observed.local.path} has no context ${clusterContext}`);
   const staying = node.servers.filter((server) => !isInPlay(host, server));
@@ -194,7 +190,7 @@ function withoutContext(observed: Observed, host: HostView, knownAuthority: stri
   );
   if (own === undefined)
     return unchanged(`the context ${first.name} in ${first.path} belongs to another cluster`);
-  const removal = ({ name, path }: ContextThere): Save => ({
+  const removal = ({ name, path }: ExistingContext): Save => ({
     kind: 'save',
     path,
     content: (now) => new Secret(withoutCluster(now?.reveal() ?? '', name) ?? now?.reveal() ?? ''),

@@ -10,24 +10,24 @@ import type { Fleet, Host } from '../../engine/fleet.ts';
 export function learnSecrets(fleet: Fleet, redactor: Redactor): void {
   const names = new Set([...fleet.hosts.keys(), ...fleet.groups.keys()]);
   // Hosts share the values of their groups: each value is examined once, templates once per host.
-  const observed = new Map<string, Set<unknown>>();
-  for (const holder of [fleet, ...fleet.hosts.values()]) learnFrom(holder, redactor, observed, names);
+  const examinedByName = new Map<string, Set<unknown>>();
+  for (const holder of [fleet, ...fleet.hosts.values()]) learnFrom(holder, redactor, examinedByName, names);
   redactor.keepNames(names);
 }
 
 function learnFrom(
   { vars }: Pick<Host, 'vars'>,
   redactor: Redactor,
-  observed: Map<string, Set<unknown>>,
+  examinedByName: Map<string, Set<unknown>>,
   names: Set<string>,
 ): void {
   for (const name of vars.names()) {
     names.add(name);
     const raw = vars.raw(name);
     const isTemplated = isSecretName(name) && hasTemplate(raw);
-    const examined = observed.get(name) ?? new Set();
+    const examined = examinedByName.get(name) ?? new Set();
     if (!examined.has(raw)) {
-      observed.set(name, examined.add(raw));
+      examinedByName.set(name, examined.add(raw));
       learnValue(withSecretPlaces(name, raw), redactor);
     }
     if (!isTemplated) continue;

@@ -24,7 +24,7 @@ const kindsMadeByKubernetes = new Set(['Endpoints', 'EndpointSlice', 'Event', 'L
  * namespaces with other content, and CRDs with other custom resources.
  * @param objects the candidates for deletion
  */
-export function keptOf(
+export function objectsWithData(
   objects: readonly OwnedObject[],
   { claims, contents, instances }: Pick<RemovedAddons, 'claims' | 'contents' | 'instances'>,
 ): readonly KeptObject[] {
@@ -41,13 +41,13 @@ export function keptOf(
       ({ owners, release }) =>
         owners.includes(object.uid) || (object.kind === 'HelmChart' && release === object.name),
     );
-    if (its.length > 0) keep(object, `its volume would be deleted too (${shown(its)})`);
+    if (its.length > 0) keep(object, `its volume would be deleted too (${objectNames(its)})`);
   }
   const goes = new Set(objects.map(({ uid }) => uid));
   const stays = (object: OwnedObject): boolean => !goes.has(object.uid) || kept.has(object.uid);
   for (const object of objects.filter(({ kind }) => kind === 'CustomResourceDefinition')) {
     const others = (instances.get(object.name) ?? []).filter(stays);
-    if (others.length > 0) keep(object, `defines other custom resources (${shown(others)})`);
+    if (others.length > 0) keep(object, `defines other custom resources (${objectNames(others)})`);
   }
   for (const object of objects.filter(({ kind }) => kind === 'Namespace')) {
     const others = (contents.get(object.name) ?? []).filter(
@@ -58,13 +58,13 @@ export function keptOf(
         !kindsMadeByKubernetes.has(one.kind) &&
         !madeByKubernetes.has(`${one.kind}/${one.name}`),
     );
-    if (others.length > 0) keep(object, `has other content (${shown(others)})`);
+    if (others.length > 0) keep(object, `has other content (${objectNames(others)})`);
   }
   return [...kept.values()];
 }
 
 /** `ConfigMap shop/settings`, at most three. */
-export function shown(objects: readonly OwnedObject[]): string {
+export function objectNames(objects: readonly OwnedObject[]): string {
   const names = objects.map(
     ({ kind, namespace, name }) => `${kind} ${namespace === '' ? '' : `${namespace}/`}${name}`,
   );

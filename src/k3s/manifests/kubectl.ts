@@ -23,8 +23,8 @@ import {
   objectsFound,
   objectsNow,
 } from './facts/kubernetes.ts';
-import { comparedHere, diffOf } from './objects-diff.ts';
-import { type KnownObjects, notReadyYet, objectsWait, usualWaitSeconds, waiting } from './objects-wait.ts';
+import { compareLocally, diffOf } from './objects-diff.ts';
+import { defaultWaitSeconds, type KnownObjects, notReadyYet, objectsWait, waiting } from './objects-wait.ts';
 
 const args = argumentsOf([], {
   definition: anything('The objects: YAML text, a map, or a list of maps.', {
@@ -82,7 +82,7 @@ export const kubectlStep = defineStep<typeof args, Observed>({
     if (args.kind !== undefined && args.name === undefined)
       return refuse('name is missing', `Add the name of the ${args.kind}.`);
     const { now } = observed;
-    if ('unavailable' in now) return unaskable(now.unavailable, host);
+    if ('unavailable' in now) return apiUnavailable(now.unavailable, host);
     const server = serverFor(args, host);
     const query = queryOf(args);
     return args.state === 'absent'
@@ -100,7 +100,7 @@ function planAbsent(
   args: KubectlArgs,
 ): Plan<Observed> {
   if (now.objects.length === 0) return unchanged('none of the objects exists', { result: {} });
-  const seconds = args.wait_timeout ?? usualWaitSeconds;
+  const seconds = args.wait_timeout ?? defaultWaitSeconds;
   return change(
     `${namesOf(now)} present`,
     [
@@ -127,8 +127,9 @@ function planPresent(
   args: KubectlArgs,
   host: HostView,
 ): Plan<Observed> {
-  const diff = comparedHere(observed.diff, now, query);
-  if (diff.kind === 'error') return refuse(`the server rejects the objects: ${diff.message}`, atServer(host));
+  const diff = compareLocally(observed.diff, now, query);
+  if (diff.kind === 'error')
+    return refuse(`the server rejects the objects: ${diff.message}`, statusHint(host));
   const result = { result: now.objects.length === 1 ? now.objects[0] : { results: now.objects } };
   const notReady = notReadyYet(now, args);
   if (diff.kind === 'same' && notReady === undefined) return unchanged('the objects are as defined', result);
@@ -186,9 +187,9 @@ export const k8sInfoStep = defineStep<typeof infoArgs, ObservedInfo>({
     `- k8s_info: {kind: Deployment, name: traefik, namespace: kube-system, wait: true, wait_timeout: 300}`,
   ],
   readsOnly: true,
-  look: (args, host) => ({ found: askOn(serverFor(args, host), objectsFound(wordsOf(args))) }),
+  look: (args, host) => ({ found: askOn(serverFor(args, host), objectsFound(kubectlArguments(args))) }),
   plan({ found }, args, host): Plan<ObservedInfo> {
-    if ('unavailable' in found) return unaskable(found.unavailable, host);
+    if ('unavailable' in found) return apiUnavailable(found.unavailable, host);
     const result = { resources: found.objects, api_found: true };
     const missing =
       found.objects.length === 0 ? `there is no ${args.kind} ${args.name ?? ''}`.trim() : undefined;
@@ -199,7 +200,7 @@ export const k8sInfoStep = defineStep<typeof infoArgs, ObservedInfo>({
       [
         objectsWait(
           `${args.kind} ${args.name ?? ''}`.trim(),
-          objectsFound(wordsOf(args)),
+          objectsFound(kubectlArguments(args)),
           serverFor(args, host),
           args,
           missing ?? 'none exists',
@@ -210,7 +211,7 @@ export const k8sInfoStep = defineStep<typeof infoArgs, ObservedInfo>({
   },
 });
 
-function wordsOf(args: Static<typeof infoArgs>): readonly string[] {
+function kubectlArguments(args: Static<typeof infoArgs>): readonly string[] {
   const [group, version] = (args.api_version ?? 'v1').split('/');
   // `Deployment.v1.apps` is the kind with version and group, as kubectl reads it. The core group has no name.
   const kind = version === undefined ? args.kind : `${args.kind}.${version}.${group}`;
@@ -267,14 +268,14 @@ function namesOf(found: KnownObjects, withVerb = true): string {
   return `${names.slice(0, 3).join(', ')}${names.length > 3 ? ` and ${names.length - 3} more` : ''}${withVerb ? verb : ''}`;
 }
 
-function unaskable(why: string, host: HostView): Refuse {
+function apiUnavailable(why: string, host: HostView): Refuse {
   return refuse(
     `cannot query the cluster: ${why}`,
     // Only root can read the kubeconfig of k3s.
-    why.includes('permission denied') ? 'Add become: true to the step or the play.' : atServer(host),
+    why.includes('permission denied') ? 'Add become: true to the step or the play.' : statusHint(host),
   );
 }
 
-function atServer(host: HostView): string {
+function statusHint(host: HostView): string {
   return `Check the objects, and that k3s runs on a server: \`fleet status\` (task for ${host.name}).`;
 }

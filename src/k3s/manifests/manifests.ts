@@ -32,7 +32,7 @@ interface Observed {
   readonly airgap: LocalManifests;
   readonly there: FileDigests;
   readonly written: WrittenFiles;
-  readonly secluded: ReadonlySet<string>;
+  readonly privateNames: ReadonlySet<string>;
 }
 
 /**
@@ -48,7 +48,7 @@ export const k3sManifestsStep = nodeStep<Observed>({
     airgap: askControl(airgapManifests(settings.airgapDir)),
     there: ask(fileDigests(manifestsFolder(host))),
     written: ask(writtenFiles),
-    secluded: ask(privateFiles(manifestsFolder(host))),
+    privateNames: ask(privateFiles(manifestsFolder(host))),
   }),
   plan(observed, node, host) {
     const folder = manifestsFolder(host);
@@ -94,7 +94,7 @@ export const k3sManifestsStep = nodeStep<Observed>({
         : [`${wrong.map(({ path }) => basename(path)).join(', ')} missing or changed`]),
       ...(old.removed.length === 0 ? [] : [`${old.removed.join(', ')} no longer in the inventory`]),
       ...old.setAside.map(
-        (name) => `${name}, written by an earlier fleet version, conflicts with ${rivalOf(name)}`,
+        (name) => `${name}, written by an earlier fleet version, conflicts with ${conflictingAddon(name)}`,
       ),
     ];
     const there = new Map([...observed.there].filter(([name]) => !gone.includes(name)));
@@ -105,11 +105,11 @@ export const k3sManifestsStep = nodeStep<Observed>({
       [
         makeFolder(folder, true),
         ...record.slice(1),
-        ...keepingData(changed),
+        ...protectData(changed),
         ...wrong.map(({ path, content }) => rootFile(`${folder}/${basename(path)}`, content)),
         ...old.removed.map((name): Action => ({ kind: 'remove', path: `${folder}/${name}` })),
-        ...old.setAside.map((name) => settingAside(folder, name)),
-        ...applyingAgain(folder, old.contested),
+        ...old.setAside.map((name) => skipFile(folder, name)),
+        ...reapplyAddons(folder, old.contested),
       ],
       {
         ...more,
@@ -144,7 +144,7 @@ interface OldFiles {
 }
 
 function oldFiles(
-  { there, written, secluded, local, airgap }: Observed,
+  { there, written, privateNames, local, airgap }: Observed,
   desired: readonly string[],
   node: K3sNodeView,
   host: HostView,
@@ -166,7 +166,7 @@ function oldFiles(
     const refused = whyNotManifests(node, [...desired, name]);
     if (refused === undefined) {
       if (stale.includes(name)) warning ??= editedNotice(folder, name, host);
-    } else if (secluded.has(name) || sums.has(sha256)) setAside.push(name);
+    } else if (privateNames.has(name) || sums.has(sha256)) setAside.push(name);
     else warning ??= conflictNotice(folder, name, refused, host);
   }
   const isContested = (name: string): boolean =>
@@ -186,7 +186,7 @@ function oldFiles(
 const names = new ObjectTable({ kind: identity.kind, name: identity.name, namespace: identity.namespace });
 
 /** k3s prunes objects that a changed file no longer contains, even volumes and namespaces, unless they have the label `prune=false`. */
-function keepingData(addons: readonly string[]): readonly Action[] {
+function protectData(addons: readonly string[]): readonly Action[] {
   return addons.map((addon) => ({
     kind: 'run',
     what: `protect data of ${addon}`,
@@ -221,13 +221,13 @@ function editedNotice(folder: string, name: string, host: HostView): Notice {
 }
 
 /** k3s ignores FILE if FILE.skip exists. Renaming keeps the content for the user. */
-function settingAside(folder: string, name: string): Action {
+function skipFile(folder: string, name: string): Action {
   const path = `${folder}/${name}`;
   return { kind: 'run', what: `rename ${path} to ${name}.skip`, script: sh`mv -f ${path} ${`${path}.skip`}` };
 }
 
 /** k3s reapplies a file if its mtime has changed and another file has since been applied under the same add-on name. */
-function applyingAgain(folder: string, addons: readonly string[]): readonly Action[] {
+function reapplyAddons(folder: string, addons: readonly string[]): readonly Action[] {
   if (addons.length === 0) return [];
   return [
     {
@@ -240,7 +240,7 @@ done`,
   ];
 }
 
-function rivalOf(name: string): string {
+function conflictingAddon(name: string): string {
   return `another ${addonOf(name)}`;
 }
 

@@ -13,7 +13,7 @@ export function diffOf(text: string): { readonly diff?: readonly [Diff] } {
 }
 
 /** Fallback for an API without dry run: checks that the live objects contain all desired fields. */
-export function comparedHere(diff: ObjectsDiff, now: KnownObjects, { objects }: ObjectsQuery): ObjectsDiff {
+export function compareLocally(diff: ObjectsDiff, now: KnownObjects, { objects }: ObjectsQuery): ObjectsDiff {
   if (diff.kind !== 'error' || !/support dry-run/.test(diff.message) || !('text' in objects)) return diff;
   const desired = parseAllDocuments(objects.text).map((document) =>
     withData(document.toJS() as KubernetesObject),

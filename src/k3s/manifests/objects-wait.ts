@@ -4,14 +4,14 @@ import type { Fact } from '../../engine/fact.ts';
 import { type DesiredCondition, objectReady } from '../rules/object-readiness.ts';
 import type { FoundObjects } from './facts/kubernetes.ts';
 
-export const usualWaitSeconds = 120;
+export const defaultWaitSeconds = 120;
 
 const ignored = 'Ignored: kubectl on the server uses the kubeconfig of k3s.';
 
 /** The arguments that `kubectl` and `k8s_info` share. */
 export const waiting = {
   wait: optional(flag('Waits until the objects are ready: replicas available, pods Ready, jobs complete.')),
-  wait_timeout: optional(whole(`Seconds to wait. Default ${usualWaitSeconds}.`, { minimum: 1 })),
+  wait_timeout: optional(whole(`Seconds to wait. Default ${defaultWaitSeconds}.`, { minimum: 1 })),
   wait_condition: optional(
     dictionary('Waits for this condition instead: {type: Progressing, status: "True"}.'),
   ),
@@ -62,7 +62,7 @@ export function objectsWait(
       if (found.objects.length === 0 && missing !== undefined) return missing;
       return firstNotReady(found, conditionOf(args)) ?? true;
     },
-    deadlineMs: (args.wait_timeout ?? usualWaitSeconds) * 1000,
+    deadlineMs: (args.wait_timeout ?? defaultWaitSeconds) * 1000,
     everyMs: (args.wait_sleep ?? 1) * 1000,
   });
 }

@@ -17,7 +17,7 @@ import {
   type RemovedAddons,
   removedAddons,
 } from './facts/removed-addons.ts';
-import { dataKinds, type KeptObject, keptOf, shown } from './kept-data.ts';
+import { dataKinds, type KeptObject, objectNames, objectsWithData } from './kept-data.ts';
 import { parseManifest } from './rules/manifest-objects.ts';
 
 interface Observed {
@@ -66,11 +66,11 @@ export const k3sRemovedManifestsStep = nodeStep<Observed>({
       });
     }
     const answers = [...observed.removed.values()].filter((one) => one !== undefined);
-    const silent = answers.find(({ unavailable }) => unavailable !== undefined)?.unavailable;
-    if (silent !== undefined) {
+    const apiError = answers.find(({ unavailable }) => unavailable !== undefined)?.unavailable;
+    if (apiError !== undefined) {
       return unchangedBut('the API does not answer', {
         code: 'MANIFEST_LEFT',
-        message: `${names} left the inventory, and it is not known which objects remain: ${silent}`,
+        message: `${names} left the inventory, and it is not known which objects remain: ${apiError}`,
         fix: 'Run fleet up again when the API answers (fleet status).',
       });
     }
@@ -87,11 +87,11 @@ export const k3sRemovedManifestsStep = nodeStep<Observed>({
         (addons.has(one.addon) || (changed.includes(one.addon) && isDataKind(one.kind))) &&
         !desired.has(identityOf(one)),
     );
-    const kept = keptOf(objects, all);
+    const kept = objectsWithData(objects, all);
     const isKept = new Set(kept.map(({ object }) => object.uid));
     const rest = objects.filter(({ uid }) => !isKept.has(uid));
-    const returned = all.packaged.filter((own) => rest.some((one) => isSame(own, one)));
-    const deleted = rest.filter((one) => !returned.some((own) => isSame(own, one)));
+    const returned = all.packaged.filter((own) => rest.some((one) => isPackagedAs(own, one)));
+    const deleted = rest.filter((one) => !returned.some((own) => isPackagedAs(own, one)));
     const isFinished = (addon: string): boolean => !kept.some(({ object }) => object.addon === addon);
     const finished = [...addons].filter(isFinished);
     const forgotten = [
@@ -101,20 +101,22 @@ export const k3sRemovedManifestsStep = nodeStep<Observed>({
     const warning = kept.length === 0 ? undefined : keptNotice(kept);
     const reset = deleted.length === 0 ? [] : [...addons].filter((addon) => !isFinished(addon));
     const [first, ...more] = [
-      ...returning(returned, host),
+      ...restorePackaged(returned, host),
       ...deletion(deleted, finished),
-      ...forgettingContent(reset),
-      ...forgetting(observed, forgotten, host),
+      ...markChanged(reset),
+      ...forgetFiles(observed, forgotten, host),
     ];
     if (first === undefined) {
       const because = 'only objects with data remain of earlier manifests';
       return warning === undefined ? unchanged(because) : unchangedBut(because, warning);
     }
-    const after = new Map([...observed.removed].map(([server, told]) => [server, told && nothing] as const));
+    const after = new Map(
+      [...observed.removed].map(([server, remains]) => [server, remains && nothing] as const),
+    );
     return change(
       deleted.length === 0
         ? `${names} left the inventory, and nothing remains of it`
-        : `${names} left the inventory, and ${shown(deleted)} remain${deleted.length === 1 ? 's' : ''}`,
+        : `${names} left the inventory, and ${objectNames(deleted)} remain${deleted.length === 1 ? 's' : ''}`,
       [first, ...more],
       {
         ...(deleted.length + returned.length === 0 ? { changesNothing: true as const } : {}),
@@ -122,7 +124,9 @@ export const k3sRemovedManifestsStep = nodeStep<Observed>({
         ...(returned.length > 0 ? { imperative: true as const } : {}),
         ...(warning === undefined ? {} : { warning }),
         dangers:
-          deleted.length === 0 ? [] : [{ kind: 'removes', what: `delete ${shown(deleted)}`, cluster: true }],
+          deleted.length === 0
+            ? []
+            : [{ kind: 'removes', what: `delete ${objectNames(deleted)}`, cluster: true }],
         diff: deleted.length === 0 ? [] : [{ subject: 'objects', before: listed(deleted), after: undefined }],
         touches: ['kubernetes:*'],
         after: { removed: after },
@@ -132,12 +136,12 @@ export const k3sRemovedManifestsStep = nodeStep<Observed>({
 });
 
 /** Whether an object matches a packaged one. Packaged objects are all in kube-system or cluster-scoped. */
-function isSame(own: PackagedObject, { kind, namespace, name }: OwnedObject): boolean {
+function isPackagedAs(own: PackagedObject, { kind, namespace, name }: OwnedObject): boolean {
   return own.kind === kind && own.name === name && (namespace === '' || namespace === 'kube-system');
 }
 
 /** Has k3s apply its own manifests again, which restores objects that a manifest of the user had taken over. */
-function returning(objects: readonly PackagedObject[], host: HostView): readonly Action[] {
+function restorePackaged(objects: readonly PackagedObject[], host: HostView): readonly Action[] {
   return [...new Set(objects.map(({ file }) => file))].map((file) => {
     const addon = addonOf(basename(file));
     return {
@@ -159,7 +163,7 @@ function removedFiles({ local, airgap, removed }: Observed, node: K3sNodeView): 
   const desired = [...local, ...airgap].map(({ path }) => basename(path));
   const disabled = disabledComponents(node.config, node.extraArgs);
   const inUse = new Set(desired.map(addonOf));
-  const files = [...removed.values()].flatMap((told) => told?.files ?? []);
+  const files = [...removed.values()].flatMap((remains) => remains?.files ?? []);
   for (const { name, state } of files) if (state === 'edited') inUse.add(addonOf(name));
   const names = [...new Set(files.map(({ name }) => name))];
   const isUsed = (name: string): boolean => inUse.has(addonOf(name)) || isAddonOfK3s(addonOf(name), disabled);
@@ -177,9 +181,9 @@ function isDataKind(kind: string): boolean {
 function serversLeftOut({ removed }: Observed, host: HostView, names: readonly string[]): readonly string[] {
   const inPlay = host.vars.get('ansible_play_hosts_all');
   if (!Array.isArray(inPlay)) return [];
-  return [...removed].flatMap(([server, told]) =>
+  return [...removed].flatMap(([server, remains]) =>
     !inPlay.includes(server) &&
-    told?.files.some(({ name, state }) => state !== 'gone' && names.includes(name)) === true
+    remains?.files.some(({ name, state }) => state !== 'gone' && names.includes(name)) === true
       ? [server]
       : [],
   );
@@ -235,7 +239,8 @@ function deletion(objects: readonly OwnedObject[], addons: readonly string[]): r
   return [
     {
       kind: 'run',
-      what: objects.length === 0 ? `delete the add-on ${addons.join(', ')}` : `delete ${shown(objects)}`,
+      what:
+        objects.length === 0 ? `delete the add-on ${addons.join(', ')}` : `delete ${objectNames(objects)}`,
       danger: 'none',
       checksFirst: true,
       // Compare uids: an object that was recreated under the same name does not belong to the manifest.
@@ -247,7 +252,7 @@ ${kubectlOnObjects(['delete', '--ignore-not-found', '--wait=false'], listOf(item
   ];
 }
 
-function forgettingContent(addons: readonly string[]): readonly Action[] {
+function markChanged(addons: readonly string[]): readonly Action[] {
   return addons.map((addon) => ({
     kind: 'run',
     what: `mark the add-on ${addon} as changed`,
@@ -262,9 +267,9 @@ function withoutChecksum(addon: string): ShellScript {
 }
 
 /** Removes the files from the record of written files on every server. */
-function forgetting({ removed }: Observed, names: readonly string[], host: HostView): readonly Action[] {
-  return [...removed].flatMap(([server, told]) => {
-    const known = (told?.files ?? []).map(({ name }) => name).filter((name) => names.includes(name));
+function forgetFiles({ removed }: Observed, names: readonly string[], host: HostView): readonly Action[] {
+  return [...removed].flatMap(([server, remains]) => {
+    const known = (remains?.files ?? []).map(({ name }) => name).filter((name) => names.includes(name));
     if (known.length === 0) return [];
     return [
       {
@@ -278,7 +283,7 @@ function forgetting({ removed }: Observed, names: readonly string[], host: HostV
 }
 
 function listed(objects: readonly OwnedObject[]): string {
-  return objects.map((object) => `${shown([object])}\n`).join('');
+  return objects.map((object) => `${objectNames([object])}\n`).join('');
 }
 
 function keptNotice(kept: readonly KeptObject[]): Notice {
@@ -289,7 +294,7 @@ function keptNotice(kept: readonly KeptObject[]): Notice {
   return {
     code: 'MANIFEST_DATA_KEPT',
     message: `objects of ${addons} left the inventory, but fleet deletes no data: ${kept
-      .map(({ object, because }) => `${shown([object])} ${because}`)
+      .map(({ object, because }) => `${objectNames([object])} ${because}`)
       .join('; ')}`,
     fix: `If they are no longer needed: ${commands.join('; ')}`,
   };

@@ -27,7 +27,7 @@ export const k3sAbsentStep = nodeStep({
     const [first, ...rest] = absentActions(traces, places, sparedOn(node));
     if (first === undefined) return unchanged('k3s is not installed here');
     return change(`k3s has files in ${traces.paths.join(', ')}`, [first, ...rest], {
-      dangers: [k3sLost(traces, places.dataFolder)],
+      dangers: [uninstallDanger(traces, places.dataFolder)],
       touches: 'everything',
       after: { traces: { ...noTraces, kept: traces.kept } },
     });
@@ -35,7 +35,7 @@ export const k3sAbsentStep = nodeStep({
 });
 
 /** The danger of removing k3s: lists the deleted and the kept data. */
-export function k3sLost(traces: K3sTraces, dataFolder: string): Danger {
+export function uninstallDanger(traces: K3sTraces, dataFolder: string): Danger {
   const { paths, linked, volumes, kept } = traces;
   const top = dataFolder === defaultDataFolder ? posix.dirname(dataFolder) : dataFolder;
   const removal =
@@ -77,7 +77,7 @@ function uninstallers({ serverUninstaller, agentUninstaller }: K3sTraces): reado
   ];
 }
 
-/** The actions that remove k3s; none if there is nothing to remove. Their dangers are those of `k3sLost`. */
+/** The actions that remove k3s; none if there is nothing to remove. Their dangers are those of `uninstallDanger`. */
 export function absentActions(traces: K3sTraces, places: K3sPlaces, spared: Spared = {}): readonly Action[] {
   if (traces.paths.length === 0) return [];
   return [

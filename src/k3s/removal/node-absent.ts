@@ -78,16 +78,16 @@ export const k3sNodeAbsentStep = defineStep<typeof args, Observed>({
     if (!answering.nodes.some((known) => known.name === name)) {
       return unchanged(`the cluster has no node ${name}`);
     }
-    const hindrance = whyNotRemoveNode(answering.nodes, name);
-    if (hindrance !== undefined) {
+    const obstacle = whyNotRemoveNode(answering.nodes, name);
+    if (obstacle !== undefined) {
       return refuse(
-        hindrance,
+        obstacle,
         'Bring the other servers back first (fleet status shows them); fleet reset removes a whole cluster.',
       );
     }
     const [deletion, ...rest] = deleteNode(name, answering.server, sameNode(name, answering));
     const mayStop = whyNotStop(membersAmong(answering.nodes), [name]) === undefined;
-    const quieting = isOwn ? quieted(host, observed.service, mayStop) : [];
+    const stopping = isOwn ? stopActions(host, observed.service, mayStop) : [];
     // The host is unreachable. The API shows a dead node as Ready for 40 s, and a drain would wait for its pods in vain.
     const isDead =
       !isOwn &&
@@ -101,12 +101,12 @@ export const k3sNodeAbsentStep = defineStep<typeof args, Observed>({
     const lost = (isKept ? [] : (observed.barePods.get(answering.server) ?? [])).filter(
       (pod) => pod.node === name,
     );
-    const [first = deletion, ...others] = [...draining, ...quieting, deletion];
-    return change(becauseOf(name, answering.nodes), [first, ...others, ...rest], {
+    const [first = deletion, ...others] = [...draining, ...stopping, deletion];
+    return change(removalReason(name, answering.nodes), [first, ...others, ...rest], {
       ...(lost.length === 0 ? {} : { warning: losesPods(name, lost), dangers: [podsLost(name, lost)] }),
       after: {
         service:
-          mayStop && quieting.length > 0 ? { ...observed.service, state: 'inactive' } : observed.service,
+          mayStop && stopping.length > 0 ? { ...observed.service, state: 'inactive' } : observed.service,
         nodes: withoutNode(observed.nodes, name),
       },
       ...(mayStop ? {} : { touches: ['k3s:traces:*'] }),
@@ -123,7 +123,7 @@ function losesPods(node: string, pods: readonly BarePod[]): Notice {
 }
 
 /** The reason, with the effect on the quorum. */
-function becauseOf(name: string, nodes: readonly K3sNode[]): string {
+function removalReason(name: string, nodes: readonly K3sNode[]): string {
   const members = membersAmong(nodes);
   const left = members.size - 1;
   if (left === 0 || !members.has(name)) return `${name} is a node of the cluster`;
@@ -133,7 +133,7 @@ function becauseOf(name: string, nodes: readonly K3sNode[]): string {
 }
 
 /** Stops k3s on the node. If its vote is needed for its own removal, only prevents a restart afterwards. */
-function quieted(host: HostView, service: InUse, mayStop: boolean): readonly Action[] {
+function stopActions(host: HostView, service: InUse, mayStop: boolean): readonly Action[] {
   const unit = unitName(k3sNode(host).role);
   if (service.state === 'absent' || isStopped(service)) return [];
   if (mayStop) return [stopAction(unit)];

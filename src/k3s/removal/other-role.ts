@@ -20,7 +20,7 @@ import { askInstallation, askServerData } from '../node/questions.ts';
 import { stopAction } from '../node/start-stop-restart.ts';
 import { membersAmong, whyNotRemoveNode, whyNotStop } from '../planner/may-server-stop.ts';
 import { configPath, unitName } from '../rules/paths.ts';
-import { absentActions, k3sLost } from './absent.ts';
+import { absentActions, uninstallDanger } from './absent.ts';
 
 interface Observed extends ObservedNodes {
   readonly there: Installation;
@@ -64,10 +64,10 @@ export const k3sOtherRoleStep = nodeStep<Observed>({
         'Start another server of the inventory first (see fleet status), or move the host back to its old group.',
       );
     }
-    const hindrance = was === 'server' ? whyNotRemoveNode(answering.nodes, name) : undefined;
-    if (hindrance !== undefined) {
+    const obstacle = was === 'server' ? whyNotRemoveNode(answering.nodes, name) : undefined;
+    if (obstacle !== undefined) {
       return refuse(
-        `${host.name} is a server and must become an agent, but ${hindrance}`,
+        `${host.name} is a server and must become an agent, but ${obstacle}`,
         'Bring the other servers back first, or add a server. Until then move the host back to its old group.',
       );
     }
@@ -91,7 +91,7 @@ export const k3sOtherRoleStep = nodeStep<Observed>({
     ];
     if (first === undefined) return unchanged(`nothing is left of the ${was}`);
     return change(`it is a k3s ${was} and must become ${becomes}`, [first, ...rest], {
-      dangers: [k3sLost(traces, node.settings.k3sServerLocation)],
+      dangers: [uninstallDanger(traces, node.settings.k3sServerLocation)],
       touches: 'everything',
       after: {
         there: { ...observed.there, otherRole: false },

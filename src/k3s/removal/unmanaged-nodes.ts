@@ -60,9 +60,9 @@ export const k3sStrangersStep = defineStep<typeof args, Observed>({
     }
     const answering = answerWithVotes(host, observed.nodes, view.servers);
     if (answering === undefined) return unchanged('no server answers yet');
-    const silent = view.cluster.nodes.filter(({ name }) => observed.hostNames.get(name) === undefined);
-    if (silent.length > 0) {
-      const names = silent.map(({ name }) => name).join(', ');
+    const unreachable = view.cluster.nodes.filter(({ name }) => observed.hostNames.get(name) === undefined);
+    if (unreachable.length > 0) {
+      const names = unreachable.map(({ name }) => name).join(', ');
       return isPruning
         ? refuse(
             `${names} did not answer, so their node names are unknown`,
@@ -75,48 +75,48 @@ export const k3sStrangersStep = defineStep<typeof args, Observed>({
         nodeNameOf(view.peer(one.name), observed.hostNames.get(one.name)?.inUse ?? one.name),
       ),
     );
-    const strangers = answering.nodes.map(({ name }) => name).filter((name) => !known.has(name));
-    if (strangers.length === 0) return unchanged('all nodes are in the inventory');
-    const shown = strangers.join(', ');
+    const unmanaged = answering.nodes.map(({ name }) => name).filter((name) => !known.has(name));
+    if (unmanaged.length === 0) return unchanged('all nodes are in the inventory');
+    const shown = unmanaged.join(', ');
     if (!isPruning) {
       return unchangedBut(`${shown} are missing from the inventory`, {
         code: 'NODE_NOT_IN_INVENTORY',
-        message: `the cluster has ${strangers.length === 1 ? 'a node' : 'nodes'} that the inventory does not contain: ${shown}`,
+        message: `the cluster has ${unmanaged.length === 1 ? 'a node' : 'nodes'} that the inventory does not contain: ${shown}`,
         fix: 'Add the host to the inventory, or remove the node: fleet up --prune, or fleet remove --gone NODE.',
       });
     }
-    return removed(strangers, observed, answering, view);
+    return removed(unmanaged, observed, answering, view);
   },
 });
 
 /** Nodes that are not Ready are removed first, which is safer for etcd. Each removal must leave a quorum. */
 function removed(
-  strangers: readonly string[],
+  unmanaged: readonly string[],
   observed: Observed,
   answering: ServerAnswer,
   view: Parameters<typeof drainBefore>[0],
 ): Plan<Observed> {
   const { server } = answering;
   let { nodes } = answering;
-  let told = observed.nodes;
+  let remaining = observed.nodes;
   const isReady = (name: string): boolean => nodes.some((node) => node.name === name && node.ready);
   const actions: Action[] = [];
-  for (const name of strangers.toSorted((a, b) => Number(isReady(a)) - Number(isReady(b)))) {
-    const hindrance = whyNotRemoveNode(nodes, name);
-    if (hindrance !== undefined) {
-      return refuse(hindrance, 'Bring the other servers back first (fleet status shows them).');
+  for (const name of unmanaged.toSorted((a, b) => Number(isReady(a)) - Number(isReady(b)))) {
+    const obstacle = whyNotRemoveNode(nodes, name);
+    if (obstacle !== undefined) {
+      return refuse(obstacle, 'Bring the other servers back first (fleet status shows them).');
     }
     actions.push(
       ...drainBefore(view, name, { server, nodes }),
       ...deleteNode(name, server, sameNode(name, answering)),
     );
     nodes = nodes.filter((node) => node.name !== name);
-    told = withoutNode(told, name);
+    remaining = withoutNode(remaining, name);
   }
   const [first, ...rest] = actions;
   if (first === undefined) return unchanged('all nodes are in the inventory');
-  return change(`missing from the inventory: ${strangers.join(', ')}`, [first, ...rest], {
-    after: { nodes: told },
+  return change(`missing from the inventory: ${unmanaged.join(', ')}`, [first, ...rest], {
+    after: { nodes: remaining },
   });
 }
 

@@ -8,7 +8,7 @@ import { nodeStep } from '../node/node-step.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
 import { membershipOf } from '../rules/membership.ts';
 import { type ServerAuthorities, serverAuthorities } from './facts/authorities.ts';
-import { noOwnAuthorities, type OwnAuthorities, ownAuthorities } from './facts/own-authorities.ts';
+import { type CustomCas, noCustomCas, ownAuthorities } from './facts/own-authorities.ts';
 
 /**
  * On the first start of the first server, k3s uses the CAs in `server/tls` instead of generating them. The other servers get them from
@@ -22,13 +22,13 @@ export const k3sAuthoritiesStep = nodeStep({
   alters: ['there'],
   look({ settings, role, servers }, host) {
     const { caDir, k3sServerLocation } = settings;
-    const concerns = caDir !== undefined && role === 'server';
+    const applies = caDir !== undefined && role === 'server';
     return {
-      servers: askEach(concerns ? servers : [], serverData(k3sServerLocation)),
-      there: concerns ? ask(serverAuthorities(k3sServerLocation)) : askControl(noOwnAuthorities),
-      own: concerns
+      servers: askEach(applies ? servers : [], serverData(k3sServerLocation)),
+      there: applies ? ask(serverAuthorities(k3sServerLocation)) : askControl(noCustomCas),
+      own: applies
         ? askControl(ownAuthorities(candidatesFor(caDir, host.searchPath, 'files')))
-        : askControl(noOwnAuthorities),
+        : askControl(noCustomCas),
     };
   },
   plan({ servers, there, own }, node, host) {
@@ -64,15 +64,15 @@ export const k3sAuthoritiesStep = nodeStep({
       [
         // Same modes as k3s: the data directory is world-readable, its subdirectories are for root only.
         makeFolder(node.settings.k3sServerLocation),
-        ...ownAuthoritiesWritten(own, folder),
+        ...writeCustomCas(own, folder),
         ...(service === undefined ? [] : [rootFile(`${folder}/service.key`, service)]),
       ],
-      { after: { there: asBrought(own, there) } },
+      { after: { there: asServerCas(own, there) } },
     );
   },
 });
 
-function asBrought(own: OwnAuthorities, { openssl }: ServerAuthorities): ServerAuthorities {
+function asServerCas(own: CustomCas, { openssl }: ServerAuthorities): ServerAuthorities {
   return {
     openssl,
     authorities: new Map(
@@ -82,8 +82,8 @@ function asBrought(own: OwnAuthorities, { openssl }: ServerAuthorities): ServerA
 }
 
 /** Writes CAs to a directory in the layout of `server/tls`. */
-export function ownAuthoritiesWritten(
-  own: Pick<OwnAuthorities, 'authorities'>,
+export function writeCustomCas(
+  own: Pick<CustomCas, 'authorities'>,
   folder: string,
 ): readonly [Action, ...Action[]] {
   return [

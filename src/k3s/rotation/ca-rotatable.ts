@@ -4,7 +4,7 @@ import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type CaRotation, caRotation } from '../facts/ca-rotation.ts';
 import { k3sNode } from '../node/node.ts';
 import { type ServerAuthorities, serverAuthorities } from './facts/authorities.ts';
-import { noOwnAuthorities, type OwnAuthorities, ownAuthorities } from './facts/own-authorities.ts';
+import { type CustomCas, noCustomCas, ownAuthorities } from './facts/own-authorities.ts';
 import { rootReached } from './rules/authorities.ts';
 
 const args = argumentsOf([], {
@@ -14,7 +14,7 @@ const args = argumentsOf([], {
 interface Observed {
   readonly rotation: CaRotation;
   readonly server: ServerAuthorities;
-  readonly own: OwnAuthorities | undefined;
+  readonly own: CustomCas | undefined;
 }
 
 /**
@@ -33,16 +33,16 @@ export const k3sCaRotatableStep = defineStep<typeof args, Observed>({
     return {
       rotation: ask(caRotation(k3sServerLocation)),
       server: ask(serverAuthorities(k3sServerLocation)),
-      own: askControl(path === undefined ? noOwnAuthorities : ownAuthorities([path])),
+      own: askControl(path === undefined ? noCustomCas : ownAuthorities([path])),
     };
   },
   plan({ rotation, server, own }, _args, host): Plan<Observed> {
     if (rotation === 'loaded') return unchanged('an interrupted rotation will continue with its CAs');
-    return own === undefined ? madeOnServer(server, host.name) : brought(server, own);
+    return own === undefined ? checkServerCanSign(server, host.name) : checkCustomCas(server, own);
   },
 });
 
-function madeOnServer({ authorities, openssl }: ServerAuthorities, host: string): Plan<Observed> {
+function checkServerCanSign({ authorities, openssl }: ServerAuthorities, host: string): Plan<Observed> {
   // k3s creates a single self-signed certificate. fleet adds a root above it, and stores its key too.
   const keyless = [...authorities].filter(([, { bundle, keys }]) => bundle.length > 1 && keys < 2);
   if (keyless.length > 0) {
@@ -59,7 +59,7 @@ function madeOnServer({ authorities, openssl }: ServerAuthorities, host: string)
   );
 }
 
-function brought({ authorities }: ServerAuthorities, own: OwnAuthorities): Plan<Observed> {
+function checkCustomCas({ authorities }: ServerAuthorities, own: CustomCas): Plan<Observed> {
   const isTheSame = [...own.authorities].every(
     ([name, { bundle }]) => authorities.get(name)?.bundle[0]?.fingerprint256 === bundle[0]?.fingerprint256,
   );

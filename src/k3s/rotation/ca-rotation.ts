@@ -11,8 +11,8 @@ import { ownServerOf } from '../node/own-server.ts';
 import { askService, inDataFolder } from '../node/questions.ts';
 import { rootFile } from '../node/root-files.ts';
 import { ownServerCommand } from '../rules/own-server.ts';
-import { ownAuthoritiesWritten } from './authorities.ts';
-import { noOwnAuthorities, type OwnAuthorities, ownAuthorities } from './facts/own-authorities.ts';
+import { writeCustomCas } from './authorities.ts';
+import { type CustomCas, noCustomCas, ownAuthorities } from './facts/own-authorities.ts';
 import { tokenHashOf } from './rules/authorities.ts';
 
 const args = argumentsOf([], {
@@ -24,7 +24,7 @@ const args = argumentsOf([], {
 interface Observed {
   readonly service: InUse;
   readonly rotation: CaRotation;
-  readonly own: OwnAuthorities | undefined;
+  readonly own: CustomCas | undefined;
 }
 
 /** As in k3s' example script. CAs that k3s itself creates are valid for ten years. */
@@ -47,7 +47,7 @@ export const k3sCaRotationStep = defineStep<typeof args, Observed>({
     return {
       service: askService(node),
       rotation: ask(caRotation(node.settings.k3sServerLocation)),
-      own: askControl(path === undefined ? noOwnAuthorities : ownAuthorities([path])),
+      own: askControl(path === undefined ? noCustomCas : ownAuthorities([path])),
     };
   },
   plan({ service, rotation, own }, _args, host): Plan<Observed> {
@@ -63,17 +63,17 @@ export const k3sCaRotationStep = defineStep<typeof args, Observed>({
       danger: 'none',
       survives: true,
       deadlineMs: 120_000,
-      script: madeScript(folder),
+      script: createCasScript(folder),
     };
     const load = {
       kind: 'run',
       what: 'let k3s check them and write them to the datastore',
       survives: true,
       deadlineMs: 120_000,
-      script: loadedScript(node),
+      script: loadCasScript(node),
     } as const satisfies Action;
     if (own !== undefined) {
-      return change(`the cluster will use the CAs in ${own.folder}`, [...stagedAnew(own, folder), load], {
+      return change(`the cluster will use the CAs in ${own.folder}`, [...stageCustomCas(own, folder), load], {
         touches: ['k3s:server-data:*', 'k3s:authorities:*'],
         after: { rotation: 'loaded' },
       });
@@ -90,13 +90,13 @@ export const k3sCaRotationStep = defineStep<typeof args, Observed>({
  * Removes the files of earlier attempts, which k3s would also read. The new files get no `made` marker, so that a later run without
  * `--path` does not use CAs that k3s has rejected.
  */
-function stagedAnew(own: OwnAuthorities, folder: string): readonly [Action, ...Action[]] {
+function stageCustomCas(own: CustomCas, folder: string): readonly [Action, ...Action[]] {
   const staged = caRotationFolder(folder);
   const service = `${folder}/server/tls/service.key`;
   const root = own.authorities.get('server-ca')?.root;
   return [
     { kind: 'remove', path: staged, recursive: true, danger: 'none' },
-    ...ownAuthoritiesWritten(own, `${staged}/tls`),
+    ...writeCustomCas(own, `${staged}/tls`),
     // It signs the tokens of service accounts, which this rotation does not change.
     {
       kind: 'run',
@@ -108,7 +108,7 @@ function stagedAnew(own: OwnAuthorities, folder: string): readonly [Action, ...A
 }
 
 /** Avoids `openssl ca`, whose database would need a separate directory. */
-function madeScript(folder: string): ShellScript {
+function createCasScript(folder: string): ShellScript {
   const staged = caRotationFolder(folder);
   return sh`umask 077; set -e
 command -v openssl > /dev/null || { echo 'openssl is not installed' >&2; exit 1; }
@@ -159,7 +159,7 @@ cd ..; rm -rf work; touch made; sync`;
  * Writes the hash of the new root to the token, as k3s does at its next start, so that this node can use it in that
  * start.
  */
-function loadedScript(node: K3sNodeView): ShellScript {
+function loadCasScript(node: K3sNodeView): ShellScript {
   const folder = node.settings.k3sServerLocation;
   const staged = caRotationFolder(folder);
   const token = `${folder}/server/token`;

@@ -10,8 +10,8 @@ import { unitName } from '../rules/paths.ts';
 import {
   encryptionQueries,
   isUnencrypted,
+  keyRotationRefusal,
   type ObservedEncryption,
-  whyNotKeys,
 } from './encryption-rotatable.ts';
 import { type EncryptionStatus, encryptionStatus } from './facts/encryption.ts';
 
@@ -24,8 +24,8 @@ export const k3sEncryptionKeysStep = nodeStep<ObservedEncryption>({
     'All Secrets are encrypted with a new key. Afterwards the servers must be restarted, this one first. No new rotation begins until that has been done.',
   look: encryptionQueries,
   plan(observed, node) {
-    const hindrance = whyNotKeys(observed, node);
-    if (hindrance !== undefined) return hindrance;
+    const obstacle = keyRotationRefusal(observed, node);
+    if (obstacle !== undefined) return obstacle;
     const server = ownServerOf(node);
     const stage = 'unavailable' in observed.status ? '' : observed.status.stage;
     const wait = waitUntil({
@@ -88,7 +88,7 @@ export const k3sEncryptionBegunStep = nodeStep<ObservedEncryption>({
     if ('unavailable' in status ? status.needsRestart : status.stage !== '')
       return unchanged('the encryption configuration exists');
     return (
-      whyNotKeys(observed, node) ??
+      keyRotationRefusal(observed, node) ??
       change(
         'Secrets were never encrypted in this cluster',
         [

@@ -34,10 +34,13 @@ export const k3sEncryptionRotatableStep = nodeStep<ObservedEncryption>({
     'The key for encrypting Secrets can be replaced, or the cluster can begin to encrypt them. Changes nothing.',
   readsOnly: true,
   look: encryptionQueries,
-  plan: (observed, node) => whyNotKeys(observed, node) ?? unchanged('a new key can be created'),
+  plan: (observed, node) => keyRotationRefusal(observed, node) ?? unchanged('a new key can be created'),
 });
 
-export function whyNotKeys({ status, installed }: ObservedEncryption, node: K3sNodeView): Refuse | undefined {
+export function keyRotationRefusal(
+  { status, installed }: ObservedEncryption,
+  node: K3sNodeView,
+): Refuse | undefined {
   const { version } = installed;
   if (version !== undefined && !rotatesInOneStep(version)) {
     return refuse(

@@ -63,12 +63,12 @@ export const k3sTokenHeldStep = defineStep<typeof args, Observed>({
     if (server === undefined) {
       return refuse(`${args.from} has no token`, 'Start that server first: fleet start.');
     }
-    const opening =
+    const agentTokens =
       node.role === 'agent' && observed.source.agentToken !== undefined ? [observed.source.agentToken] : [];
-    const desired = opening[0] ?? server;
+    const desired = agentTokens[0] ?? server;
     const place = placeOf(node, observed.config.text);
     const has = held(place, observed);
-    if (has !== undefined && [server, ...opening].some((token) => opensTheSame(has, token))) {
+    if (has !== undefined && [server, ...agentTokens].some((token) => isEquivalent(has, token))) {
       return unchanged('it has the current token');
     }
     if (place.kind === 'written') {
@@ -124,7 +124,7 @@ function held(place: Place, observed: Observed): Secret | undefined {
 }
 
 /** Two tokens are equivalent if their passwords match, and their CA hashes too if both have one. */
-function opensTheSame(has: Secret, desired: Secret): boolean {
+function isEquivalent(has: Secret, desired: Secret): boolean {
   const [mine, theirs] = [caHashOf(has), caHashOf(desired)];
   return (
     passwordOf(has) === passwordOf(desired) && (mine === undefined || theirs === undefined || mine === theirs)

@@ -81,8 +81,8 @@ function saveOnce(
   name: string,
   label: string,
 ): Plan<Observed> {
-  const has = [...observed.snapshots].find(([, told]) =>
-    told?.files.some((file) => isCalled(file.name, label)),
+  const has = [...observed.snapshots].find(([, folder]) =>
+    folder?.files.some((file) => isCalled(file.name, label)),
   );
   if (has !== undefined) return unchanged(`a snapshot ${label}-… is on ${has[0]}`);
   const isSqlite = observed.servers.get(host.name)?.datastore === 'sqlite';

@@ -70,7 +70,7 @@ if [ -d "$aside" ]; then
   sync; mv "$aside" ${next}
 fi
 ${endMove(folder)}
-${observed.state.pending?.isOnEmpty === true ? emptyAgain(folder) : []}
+${observed.state.pending?.isOnEmpty === true ? deleteRestoredData(folder) : []}
 for name in ${[...rotationFiles]}; do
   from=${folder}/server/$name-before-restore-${args.stamp}
   if [ -e "$from" ]; then mv "$from" ${folder}/server/"$name"; fi
@@ -93,7 +93,7 @@ rm -f ${restoreMarker(folder)}; sync`,
 });
 
 /** Deletes the data that the restore created on an empty server, which `fleet up` would mistake for a cluster. */
-function emptyAgain(dataFolder: string): ShellScript {
+function deleteRestoredData(dataFolder: string): ShellScript {
   return sh`for shared in ${[...sharedOfCluster]}; do server_kind "$shared"; delete_own "$kind" ${dataFolder}/server/"$shared"; done
 delete_own database ${dataFolder}/server/db`;
 }

@@ -93,18 +93,18 @@ function holdsSqlite(file: string): boolean {
  * @throws FleetError OTHER_DATASTORE
  */
 export function refuseOtherDatastore(snapshot: string, { data, host, node }: ServerState): void {
-  const isOfSqlite = isSqliteSnapshot(snapshot);
+  const isSqlite = isSqliteSnapshot(snapshot);
   const willBeEtcd = data?.datastore === 'none' && k3sSetting(node, 'cluster-init') === 'true';
-  if (isOfSqlite ? data?.datastore !== 'etcd' && !willBeEtcd : data?.datastore !== 'sqlite') return;
+  if (isSqlite ? data?.datastore !== 'etcd' && !willBeEtcd : data?.datastore !== 'sqlite') return;
   throw new FleetError({
     code: 'OTHER_DATASTORE',
-    message: isOfSqlite
+    message: isSqlite
       ? `${oneLine(snapshot)} is a SQLite snapshot, but ${host.name} uses etcd`
       : `${oneLine(snapshot)} is not a SQLite snapshot, but ${host.name} uses SQLite`,
     fix:
       data?.datastore === 'none'
         ? 'Take cluster-init out of server_config_yaml and restore. To move to etcd afterwards, set it again and run fleet up.'
-        : isOfSqlite
+        : isSqlite
           ? 'Restore it on a single server without cluster-init: fleet reset, take cluster-init out of server_config_yaml, fleet up, and restore. To return to etcd then, set cluster-init again and run fleet up.'
           : 'Convert the server to etcd first: set `cluster-init: true` in server_config_yaml and run fleet up.',
     blame: 'usage',

@@ -61,7 +61,11 @@ export async function restoreSnapshot(
   refuseOtherDatastore(snapshot, target);
   if (request.stored) refuseWithoutObjectStore(target);
   const token = isLost
-    ? tokenForEmptyServer(await tokenOfLost(loaded, request, options, context), oneLine(snapshot), targetName)
+    ? tokenForEmptyServer(
+        await tokenForLostCluster(loaded, request, options, context),
+        oneLine(snapshot),
+        targetName,
+      )
     : await tokenFor(request, options);
   if (token !== undefined) loaded.options.redactor.add(token);
   const tokenFile = fileForToken(target, loaded, token);
@@ -230,7 +234,7 @@ async function tokenFor(request: RestoreTarget, options: RestoreOptions): Promis
 }
 
 /** The passphrase of a sealed token is optional while the inventory or an agent has a token: a wrong token cannot decrypt the snapshot. */
-async function tokenOfLost(
+async function tokenForLostCluster(
   loaded: LoadedCluster,
   request: RestoreTarget,
   options: RestoreOptions,

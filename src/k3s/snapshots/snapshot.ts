@@ -49,15 +49,15 @@ export const k3sSnapshotStep = defineStep({
   plan(observed, args, host) {
     const node = k3sNode(host);
     const isSqlite = observed.data.datastore === 'sqlite';
-    const hindrance =
+    const obstacle =
       noSnapshots(observed.data.datastore) ??
       (observed.api === true || isSqlite
         ? undefined
         : { because: `the API of ${host.name} is not ready: ${observed.api}`, fix: 'See fleet status.' });
-    if (hindrance !== undefined) {
+    if (obstacle !== undefined) {
       return args.required === false
-        ? unchanged(`no snapshot can be taken: ${hindrance.because}`)
-        : refuse(hindrance.because, hindrance.fix);
+        ? unchanged(`no snapshot can be taken: ${obstacle.because}`)
+        : refuse(obstacle.because, obstacle.fix);
     }
     const place = `to ${snapshotFolderOf(node)}${args.name === undefined ? '' : ` as ${args.name}-…`}`;
     return change(

@@ -42,8 +42,8 @@ function nameOf({ clusterContext }: NodeSettings, unique: string): string {
 function holdsOneOf(path: string, tokens: readonly (Secret | undefined)[]): boolean {
   if (!existsSync(path)) return false;
   try {
-    const noted = readFileSync(path, 'utf8').trim();
-    return tokens.some((token) => token !== undefined && passwordOf(token) === noted);
+    const savedToken = readFileSync(path, 'utf8').trim();
+    return tokens.some((token) => token !== undefined && passwordOf(token) === savedToken);
   } catch (thrown) {
     throw usageError({
       code: 'FILE_UNREADABLE',

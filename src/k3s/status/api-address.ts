@@ -59,10 +59,12 @@ export function apiAddress(
     url,
     ...(server === undefined ? {} : { server: server.name }),
     virtual: virtualAddresses(cluster).map((address) => {
-      const holders = [...held].filter(([, addresses]) => addresses.includes(address)).map(([host]) => host);
+      const vipOwners = [...held]
+        .filter(([, addresses]) => addresses.includes(address))
+        .map(([host]) => host);
       return {
         address: normalAddresses(address),
-        heldBy: holders.length === 0 && !areAllQueried ? undefined : holders,
+        heldBy: vipOwners.length === 0 && !areAllQueried ? undefined : vipOwners,
       };
     }),
   };

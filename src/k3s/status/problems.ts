@@ -1,7 +1,7 @@
 import { FleetError } from '../../core/errors.ts';
 import { groupBy } from '../../core/grouping.ts';
 import { count, oneLine } from '../../core/wording.ts';
-import { willLast } from '../charts/chart-faults.ts';
+import { isPermanent } from '../charts/chart-faults.ts';
 import { describedManifests, manifestFailure } from '../manifests/applied-manifests.ts';
 import type { NotRunning } from './facts/pods.ts';
 import type { ObservedChart, ObservedCluster, ObservedServices } from './observe-cluster.ts';
@@ -53,14 +53,14 @@ export function shownPods(pods: readonly NotRunning[]): readonly NotRunning[] {
 }
 
 /** Whether no retry of Helm can help. In a new cluster, k3s' Traefik fails until its second chart is installed. */
-export function hasFailedForGood({ state, reason }: ObservedChart): boolean {
-  return state === 'failed' && willLast(reason) && !reason.includes('Required CRDs are missing');
+export function hasFailedPermanently({ state, reason }: ObservedChart): boolean {
+  return state === 'failed' && isPermanent(reason) && !reason.includes('Required CRDs are missing');
 }
 
 /** The manifests and charts that have failed, with the whole reason. */
 export function serviceErrors({ charts, manifests = [] }: ObservedServices): readonly FleetError[] {
   const isFailed = (chart: ObservedChart): boolean =>
-    chart.owner === 'k3s' ? hasFailedForGood(chart) : chart.state === 'failed';
+    chart.owner === 'k3s' ? hasFailedPermanently(chart) : chart.state === 'failed';
   return [
     ...manifests
       .filter(({ state }) => state === 'failed')
@@ -90,22 +90,22 @@ export function podLines(
 }
 
 /** The limit for lists of pods and addresses; further lines are only counted. */
-const mostLines = 10;
+const maxLines = 10;
 
 /** The first lines, and how many others there are. */
 export function atMost(lines: readonly string[], noun: string): readonly string[] {
-  const rest = lines.length - mostLines;
+  const rest = lines.length - maxLines;
   return rest <= 0
     ? lines
-    : [...lines.slice(0, mostLines), `and ${rest} more ${noun}${rest === 1 ? '' : 's'}`];
+    : [...lines.slice(0, maxLines), `and ${rest} more ${noun}${rest === 1 ? '' : 's'}`];
 }
 
 /** The longest reason that is shown in full. */
-const longestReason = 160;
+const maxReasonLength = 160;
 
 /** One line, cut in the middle: most reasons begin with the action and end with the cause. */
 export function short(reason: string): string {
   const line = oneLine(reason);
-  if (line.length <= longestReason) return line;
-  return `${line.slice(0, longestReason / 2)} … ${line.slice(-longestReason / 2)}`;
+  if (line.length <= maxReasonLength) return line;
+  return `${line.slice(0, maxReasonLength / 2)} … ${line.slice(-maxReasonLength / 2)}`;
 }

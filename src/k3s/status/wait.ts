@@ -3,7 +3,7 @@ import { formatDeadline } from '../../core/duration-text.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { oneLine } from '../../core/wording.ts';
 import type { ClusterObserver, ObservedCluster } from './observe-cluster.ts';
-import { hasFailedForGood, healthProblems } from './problems.ts';
+import { hasFailedPermanently, healthProblems } from './problems.ts';
 
 export const usualWaitMs = scaled(10 * 60_000);
 /** Each poll costs a server about a second of work. */
@@ -11,13 +11,13 @@ const pollIntervalMs = 3_000;
 /** How long a host may take to respond; kubectl gives up after 10 s. */
 const hostTimeoutMs = scaled(30_000);
 /** Further problems are only counted. */
-const mostReported = 3;
+const maxReported = 3;
 /** Unchanged problems are reported again after this time. */
 const remindEveryMs = 60_000;
 
 /** Whether only a change of the inventory can make the cluster healthy. */
 export function isHopeless({ services }: ObservedCluster): boolean {
-  return services?.charts.some(hasFailedForGood) === true;
+  return services?.charts.some(hasFailedPermanently) === true;
 }
 
 /**
@@ -43,8 +43,8 @@ export async function untilHealthy(
     const now = performance.now();
     const leftMs = deadline - now;
     if (problems.length === 0 || leftMs <= 0 || isHopeless(observed)) return observed;
-    const rest = problems.length - mostReported;
-    const text = `${problems.slice(0, mostReported).map(oneLine).join('; ')}${rest > 0 ? `; and ${rest} more` : ''}`;
+    const rest = problems.length - maxReported;
+    const text = `${problems.slice(0, maxReported).map(oneLine).join('; ')}${rest > 0 ? `; and ${rest} more` : ''}`;
     if (text !== reported.text || now - reported.atMs >= remindEveryMs) {
       report(`waiting for up to ${formatDeadline(Math.ceil(leftMs / 1000) * 1000)}: ${text}`);
       reported = { text, atMs: now };

@@ -6,7 +6,7 @@ import { binaryPath } from '../rules/paths.ts';
 import { rejectedFolder } from './rollback.ts';
 
 /** The content of `ansible_failed_result.error` in a `rescue`. */
-interface FailedAs {
+interface RescuedError {
   readonly code: string;
   readonly message: string;
   readonly fix?: string;
@@ -15,7 +15,7 @@ interface FailedAs {
 }
 
 const args = argumentsOf(['error'], {
-  error: anything('The error: `ansible_failed_result.error`.') as TUnsafe<FailedAs>,
+  error: anything('The error: `ansible_failed_result.error`.') as TUnsafe<RescuedError>,
   rollback: anything('The result of k3s_rollback from `register`.'),
 });
 
@@ -32,7 +32,7 @@ export const k3sFailedStep = defineStep<typeof args, Record<never, never>>({
 `,
   ],
   look: () => ({}),
-  plan(_seen, { error, rollback }: Static<typeof args>): Plan<Record<never, never>> {
+  plan(_observed, { error, rollback }: Static<typeof args>): Plan<Record<never, never>> {
     const { changed, put_back: paths, version } = (rollback ?? {}) as Readonly<Record<string, unknown>>;
     const fix = error.fix ?? 'Fix the reported cause, then run the same command again.';
     const origin = {

@@ -28,7 +28,7 @@ export const k3sStageStep = nodeStep<ObservedBinary>({
     const { installed, wanted } = observed;
     const isFirst = installed.version === undefined && installed.broken === undefined;
     if (isRelease(installed, wanted))
-      return observed.staged.size === 0 ? unchanged(`${wanted.text} is installed`) : tidied(wanted);
+      return observed.staged.size === 0 ? unchanged(`${wanted.text} is installed`) : removeStaged(wanted);
     const fetch = binaryAction(host, observed, binaryPath);
     if ('verdict' in fetch) return fetch;
     const path = stagedPath(fetch, observed);
@@ -53,7 +53,7 @@ export const k3sStageStep = nodeStep<ObservedBinary>({
 });
 
 /** After a cancelled upgrade, the nodes that were not upgraded still have its staged binary. */
-function tidied(desired: K3sVersion): Plan<ObservedBinary> {
+function removeStaged(desired: K3sVersion): Plan<ObservedBinary> {
   return change(
     `${desired.text} is installed, and another version is still staged`,
     [{ kind: 'run', what: `remove ${stagedFolder}`, danger: 'none', script: sh`rm -rf ${stagedFolder}` }],

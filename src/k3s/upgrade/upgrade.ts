@@ -86,9 +86,9 @@ async function versionsToInstall(
   if (backwards !== undefined)
     throw new FleetError({ code: 'UPGRADE_PATH', message: backwards.because, fix: backwards.fix });
   if (path.between.length === 0) return [to.text];
-  const way = options.upgradePath;
-  if (way === undefined) throw intermediateVersionsNeeded(path);
-  const named = way === 'auto' ? [] : way;
+  const requestedPath = options.upgradePath;
+  if (requestedPath === undefined) throw intermediateVersionsNeeded(path);
+  const named = requestedPath === 'auto' ? [] : requestedPath;
   const stops = path.between.map(async (stop) => {
     const name = named.find((text) => text === stop.minor || text.startsWith(`${stop.minor}.`));
     if (name === undefined || name === stop.minor) return releaseAt(stop, channelsUrl, airgapDir);
@@ -96,7 +96,7 @@ async function versionsToInstall(
     if (stop.accepts(release)) return release;
     throw new FleetError({
       code: 'UPGRADE_PATH',
-      message: `the upgrade to ${to.text} cannot go through ${name}: ${readyEtcd}`,
+      message: `the upgrade to ${to.text} cannot go through ${name}: ${etcdUpgradeReason}`,
       fix: `Specify another version instead: ${stop.release}.`,
       blame: 'usage',
     });
@@ -104,14 +104,14 @@ async function versionsToInstall(
   return [...(await Promise.all(stops)), to].map(({ text }) => text);
 }
 
-const readyEtcd =
+const etcdUpgradeReason =
   'only etcd 3.5.26 can be upgraded to 3.6. From other versions, servers that were removed from the cluster reappear as etcd members';
 
 function intermediateVersionsNeeded({ from, between, to }: UpgradePath): FleetError {
   const releases = [...between.map(({ minor, release }) => release ?? minor), to.text].join(', ');
   const ahead = to.minor - from.minor;
   const ready = between.find(({ release }) => release !== undefined)?.release;
-  const why = ready === undefined ? '' : ` (${ready}: ${readyEtcd})`;
+  const why = ready === undefined ? '' : ` (${ready}: ${etcdUpgradeReason})`;
   return new FleetError({
     code: 'UPGRADE_PATH',
     message:

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { keepsFailing, willLast } from '../../../src/k3s/charts/chart-faults.ts';
+import { isPermanent, keepsFailing } from '../../../src/k3s/charts/chart-faults.ts';
 
 // As Helm 4.2 prints them.
 test.each([
@@ -10,18 +10,18 @@ test.each([
   'library charts are not installable',
   'validation: chart.metadata.version is required',
 ])('no other attempt renders the chart: %s', (problem) => {
-  expect(willLast(`Error: INSTALLATION FAILED: ${problem}`)).toBe(true);
+  expect(isPermanent(`Error: INSTALLATION FAILED: ${problem}`)).toBe(true);
 });
 
 test('a lookup may succeed later', () => {
   expect(
-    willLast('executing "a" at <lookup "v1" "Secret" "" "">: error calling lookup: connection refused'),
+    isPermanent('executing "a" at <lookup "v1" "Secret" "" "">: error calling lookup: connection refused'),
   ).toBe(false);
 });
 
 test('a missing kind is final once it has recurred and no other chart is being installed', () => {
-  const run = { fault: 'no matches for kind "Page"', failures: 4, areOthersBusy: false };
-  const others = [{ failures: 3 }, { areOthersBusy: true }, { fault: 'i/o timeout' }];
+  const run = { error: 'no matches for kind "Page"', failures: 4, areOthersBusy: false };
+  const others = [{ failures: 3 }, { areOthersBusy: true }, { error: 'i/o timeout' }];
   expect(keepsFailing(run)).toBe(true);
   expect(others.map((other) => keepsFailing({ ...run, ...other }))).toEqual([false, false, false]);
 });

@@ -28,11 +28,11 @@ interface Given {
   readonly there?: readonly string[];
   /** Files that fleet has recorded with their present content. */
   readonly written?: readonly string[];
-  readonly secluded?: readonly string[];
+  readonly privateNames?: readonly string[];
 }
 
 /** The content of each file is its name. */
-function seenWith({ local = [], airgap = [], there = [], written = [], secluded = [] }: Given) {
+function seenWith({ local = [], airgap = [], there = [], written = [], privateNames = [] }: Given) {
   const file = (where: string) => (name: string) => ({
     path: `${where}/${name}`,
     content: `${name} ${password}`,
@@ -43,7 +43,7 @@ function seenWith({ local = [], airgap = [], there = [], written = [], secluded 
     airgap: airgap.map(file('/srv/airgap/manifests')),
     there: new Map(there.map((name) => [name, sha256Of(name)])),
     written: new Map(written.map((name) => [`${folder}/${name}`, [sha256Of(name)]])),
-    secluded: new Set(secluded),
+    privateNames: new Set(privateNames),
   };
 }
 
@@ -79,7 +79,7 @@ describe('manifests on a server', () => {
 
   it('are removed when they leave the inventory, but not what others put there or have changed', async () => {
     const there = [...both, 'by-hand.yaml', 'traefik.yaml'];
-    const plan = await planned({ local: ['b.yaml'], there, written: both, secluded: there });
+    const plan = await planned({ local: ['b.yaml'], there, written: both, privateNames: there });
     expect(actionsIn(plan).slice(-1)).toEqual([`remove ${folder}/a.yaml`]);
     const edited = seenWith({ there: ['a.yaml'], written: [] });
     const observed = { ...edited, written: new Map([[`${folder}/a.yaml`, ['other']]]) };
@@ -124,7 +124,7 @@ describe('manifests on a server', () => {
 
   it('that an earlier release wrote over an add-on of k3s are set aside, and k3s applies its own again', async () => {
     const there = ['traefik.yaml', 'traefik.yml'];
-    const given = { local: ['traefik-config.yaml'], there, secluded: there };
+    const given = { local: ['traefik-config.yaml'], there, privateNames: there };
     const plan = await planned(given);
     expect(actionsIn(plan).slice(-3)).toEqual([
       `write ${folder}/traefik-config.yaml (0600 root:root)`,
@@ -146,7 +146,10 @@ const object = (kind: string, path: string, more: Partial<OwnedObject> = {}): Ow
 };
 
 describe('objects of manifests that have left the inventory', () => {
-  const told = (more: Partial<RemovedAddons> = {}, state: RemovedFile['state'] = 'gone'): RemovedAddons => ({
+  const state2 = (
+    more: Partial<RemovedAddons> = {},
+    state: RemovedFile['state'] = 'gone',
+  ): RemovedAddons => ({
     files: [{ name: 'app.yaml', state }],
     objects: [],
     claims: [],
@@ -168,8 +171,8 @@ describe('objects of manifests that have left the inventory', () => {
 
   it('are deleted through the API, with the add-on, and forgotten by every server that knew them', async () => {
     const plan = await planOf([
-      told({ files: [] }),
-      told({
+      state2({ files: [] }),
+      state2({
         objects: [object('Namespace', 'shop'), config, object('ConfigMap', 'x/y', { addon: 'other' })],
       }),
       undefined,
@@ -221,8 +224,8 @@ describe('objects of manifests that have left the inventory', () => {
     ],
   ])('with data stay, and are named with the command that deletes them: %s', async (_name, more, command) => {
     const warning = { code: 'MANIFEST_DATA_KEPT', fix: expect.stringContaining(`kubectl delete ${command}`) };
-    expect(await planOf([told(more)])).toMatchObject({ verdict: 'unchanged', warning });
-    const plan = await planOf([told({ ...more, objects: [...(more.objects ?? []), config] })]);
+    expect(await planOf([state2(more)])).toMatchObject({ verdict: 'unchanged', warning });
+    const plan = await planOf([state2({ ...more, objects: [...(more.objects ?? []), config] })]);
     expect(plan).toMatchObject({ verdict: 'change', warning });
     // As long as something remains, it is not forgotten. If the file comes back, k3s must apply it.
     expect(actionsIn(plan)).toEqual(['delete ConfigMap default/settings', 'mark the add-on app as changed']);
@@ -233,7 +236,7 @@ describe('objects of manifests that have left the inventory', () => {
     const observed = {
       local: [{ path: '/inv/renamed.yaml', content, sha256: '' }],
       airgap: [],
-      removed: new Map([['s1', told({ objects: [config, object('Secret', 'default/old')] })]]),
+      removed: new Map([['s1', state2({ objects: [config, object('Secret', 'default/old')] })]]),
     };
     expect(actionsIn(decided(k3sRemovedManifestsStep, observed, (await nodesOf())('s1')))[0]).toBe(
       'delete Secret default/old',
@@ -242,14 +245,14 @@ describe('objects of manifests that have left the inventory', () => {
 
   it('do not keep other manifests from being forgotten', async () => {
     const files = ['app.yaml', 'other.yaml'].map((name) => ({ name, state: 'gone' as const }));
-    const plan = await planOf([told({ files, objects: [claim] })]);
+    const plan = await planOf([state2({ files, objects: [claim] })]);
     expect(plan).toMatchObject({ changesNothing: true, warning: { code: 'MANIFEST_DATA_KEPT' } });
     expect(actionsIn(plan)).toEqual(['delete the add-on other', 'forget other.yaml']);
   });
 
   it('are given back to k3s where they were its own', async () => {
     const plan = await planOf([
-      told({
+      state2({
         objects: [
           object('ConfigMap', 'kube-system/coredns'),
           object('HelmChartConfig', 'kube-system/traefik'),
@@ -271,7 +274,7 @@ describe('objects of manifests that have left the inventory', () => {
       const content = 'kind: ConfigMap\nmetadata: {name: settings}\n';
       const files = [{ name: 'app.changed', state: 'gone' as const }];
       const local = [{ path: '/inv/app.yaml', content, sha256: '' }];
-      const observed = { local, airgap: [], removed: new Map([['s1', told({ files, objects })]]) };
+      const observed = { local, airgap: [], removed: new Map([['s1', state2({ files, objects })]]) };
       return decided(k3sRemovedManifestsStep, observed, (await nodesOf())('s1'));
     };
     expect(await plan([claim, config, object('Secret', 'default/old')])).toMatchObject({
@@ -287,7 +290,7 @@ describe('objects of manifests that have left the inventory', () => {
   });
 
   it('stay while a server that was left out still has the file', async () => {
-    const removed = [told({ objects: [config] }), told({ objects: [config] }, 'there')];
+    const removed = [state2({ objects: [config] }), state2({ objects: [config] }, 'there')];
     expect(await planOf(removed, ['s1'])).toMatchObject({
       verdict: 'unchanged',
       warning: { code: 'MANIFEST_LEFT', message: expect.stringContaining('still on s2') },
@@ -296,7 +299,7 @@ describe('objects of manifests that have left the inventory', () => {
   });
 
   it('stay if the API does not tell which', async () => {
-    expect(await planOf([told({ unavailable: 'timeout' })])).toMatchObject({
+    expect(await planOf([state2({ unavailable: 'timeout' })])).toMatchObject({
       verdict: 'unchanged',
       warning: { code: 'MANIFEST_LEFT' },
     });

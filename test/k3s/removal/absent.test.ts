@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { type K3sTraces, noTraces } from '../../../src/k3s/facts/traces.ts';
 import { placesOf } from '../../../src/k3s/node/k3s-places.ts';
 import { k3sNode } from '../../../src/k3s/node/node.ts';
-import { k3sLost } from '../../../src/k3s/removal/absent.ts';
+import { uninstallDanger } from '../../../src/k3s/removal/absent.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
 
 const data = '/var/lib/rancher/k3s';
@@ -27,7 +27,7 @@ test.each<[string, Partial<K3sTraces>, RegExp]>([
     /; delete the local volumes \/a\/pvc-1 and \/a\/pvc-2; keep what k3s did not make: \/a\/photos; the mount at \/a \(but no file of k3s on it\)$/,
   ],
 ])('a plan that removes k3s says what is lost: %s', (_, traces, said) => {
-  expect(k3sLost({ ...noTraces, ...traces }, data).what).toMatch(said);
+  expect(uninstallDanger({ ...noTraces, ...traces }, data).what).toMatch(said);
 });
 
 test('an agent has its volumes where the servers say, and its kubelet where it says itself', async () => {

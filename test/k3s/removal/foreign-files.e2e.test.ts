@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { K3sPlaces } from '../../../src/k3s/facts/traces.ts';
-import { absentActions, k3sLost } from '../../../src/k3s/removal/absent.ts';
+import { absentActions, uninstallDanger } from '../../../src/k3s/removal/absent.ts';
 import { k3sOtherRoleStep } from '../../../src/k3s/removal/other-role.ts';
 import { k3sRollbackStep } from '../../../src/k3s/upgrade/rollback.ts';
 import { install, onScratchHost, script, scriptsOf, tracesQuery } from '../node/scratch-host.ts';
@@ -24,7 +24,10 @@ function removed(
   const said = onScratchHost(`${host}\n{ ${actions}\n} >&2\n${then}\n${query.text}`);
   expect(query.parse(said).paths).toEqual([]);
   const left = said.split('TRACES')[0]?.split('\n') ?? [];
-  return { plan: k3sLost(before, places.dataFolder).what, left: left.filter((line) => line !== '').sort() };
+  return {
+    plan: uninstallDanger(before, places.dataFolder).what,
+    left: left.filter((line) => line !== '').sort(),
+  };
 }
 
 const files = (where: string): string => `find ${where} ! -type d`;

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { quote } from '../../../src/core/shell.ts';
 import type { AnyStep } from '../../../src/engine/step.ts';
-import { absentActions, k3sLost } from '../../../src/k3s/removal/absent.ts';
+import { absentActions, uninstallDanger } from '../../../src/k3s/removal/absent.ts';
 import { k3sRestoreAsideStep } from '../../../src/k3s/snapshots/restore-aside.ts';
 import { k3sRestoreBackStep } from '../../../src/k3s/snapshots/restore-back.ts';
 import { k3sRestoreSqliteStep } from '../../../src/k3s/snapshots/restore-sqlite.ts';
@@ -164,7 +164,7 @@ ${query.text}`);
       expect(said.match(/^secret .*/gm)).toBeNull();
       expect(absentActions(after, places)).toEqual([]);
       expect(after.kept).toEqual(before.kept);
-      const plan = k3sLost(before, layout.data).what;
+      const plan = uninstallDanger(before, layout.data).what;
       expect(/delete the local volume [^;]*_shop_data/.test(plan)).toBe(!said.includes('volume stays'));
       const keepsWhole = (path: string): boolean =>
         before.kept.some(({ kind }) => path.includes(`/${kind}/`)) ||

@@ -9,7 +9,7 @@ import { k3sCaRotatableStep } from '../../../src/k3s/rotation/ca-rotatable.ts';
 import { k3sCaRotationStep } from '../../../src/k3s/rotation/ca-rotation.ts';
 import type { ServerAuthorities } from '../../../src/k3s/rotation/facts/authorities.ts';
 import { serverAuthorities } from '../../../src/k3s/rotation/facts/authorities.ts';
-import { type OwnAuthorities, ownAuthorities } from '../../../src/k3s/rotation/facts/own-authorities.ts';
+import { type CustomCas, ownAuthorities } from '../../../src/k3s/rotation/facts/own-authorities.ts';
 import { tokenHashOf } from '../../../src/k3s/rotation/rules/authorities.ts';
 import { runIn } from '../../ansible/steps/here.ts';
 import {
@@ -25,13 +25,13 @@ import { makeAuthorities } from '../rules/make-authorities.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'fleet-k3s-authorities-'));
 const data = '/var/lib/rancher/k3s';
-let one: OwnAuthorities;
-let two: OwnAuthorities;
-let other: OwnAuthorities;
+let one: CustomCas;
+let two: CustomCas;
+let other: CustomCas;
 const none: ServerAuthorities = { openssl: true, authorities: new Map() };
 
 beforeAll(async () => {
-  const made = async (name: string, office: string): Promise<OwnAuthorities> => {
+  const made = async (name: string, office: string): Promise<CustomCas> => {
     const tls = join(folder, name, 'server', 'tls');
     await makeAuthorities(tls, join(folder, office));
     return ownAuthorities([tls]).read();
@@ -122,7 +122,7 @@ describe('a new cluster starts with the authorities of its inventory', () => {
 });
 
 describe('the authorities of a cluster can be replaced', () => {
-  const rotatable = async (server: ServerAuthorities, own?: OwnAuthorities, rotation = 'none') =>
+  const rotatable = async (server: ServerAuthorities, own?: CustomCas, rotation = 'none') =>
     k3sCaRotatableStep.plan({ server, own, rotation } as never, {}, (await nodesOf())('s1')) as AnyPlan;
   /** As k3s creates them, and as they are after a rotation by fleet, when the key of the root is there. */
   const selfMade = (): ServerAuthorities => ({
@@ -147,7 +147,7 @@ describe('the authorities of a cluster can be replaced', () => {
     expect((await rotatable(onServer('one'), two)).verdict).toBe('unchanged');
   });
 
-  it.each<[string, () => OwnAuthorities, string]>([
+  it.each<[string, () => CustomCas, string]>([
     ['that are the same', () => one, 'CA_IN_USE'],
     ['below a root that nobody knows', () => other, 'CA_NOT_TRUSTED'],
     [

@@ -11,7 +11,7 @@ import { archOf, type K3sArch } from '../../rules/version.ts';
 import { filesInArchive } from './archived-images.ts';
 
 /** The path of the binary in the image of k3s' Helm jobs, since 2024. */
-const placeInImage = 'usr/bin/helm';
+const pathInImage = 'usr/bin/helm';
 const smallestLayerBytes = 1024 * 1024;
 
 /** The architecture of this machine; `undefined` unless it runs Linux, which binaries from images need. */
@@ -50,7 +50,7 @@ async function unpack(archive: string, path: string): Promise<boolean> {
     if (sizeBytes < smallestLayerBytes) continue;
     try {
       for await (const file of filesInTar(unpacked(content))) {
-        if (file.name !== placeInImage) continue;
+        if (file.name !== pathInImage) continue;
         makeFolder(join(path, '..'), 0o700);
         await writeAtomically(path, file.content, 0o700);
         return true;

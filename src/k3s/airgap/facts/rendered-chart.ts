@@ -6,7 +6,7 @@ import { withSecretsRevealed } from '../../../core/secret.ts';
 import { slowHostAdvice } from '../../../core/timeout-factor.ts';
 import { jsonText } from '../../../core/whole-number.ts';
 
-const longestMs = 60_000;
+const renderTimeoutMs = 60_000;
 
 /** The input of `helm template`. */
 export interface Rendering {
@@ -43,7 +43,7 @@ export async function renderedChart(
     '-',
   ];
   const { stdout, stderr, failure } = await runProgram(helm, args, {
-    timeoutMs: longestMs,
+    timeoutMs: renderTimeoutMs,
     input: jsonText(withSecretsRevealed(values)),
     env: {
       PATH: process.env.PATH,

@@ -53,19 +53,19 @@ function imagesBelow(value: unknown): readonly NamedImage[] {
   if (Array.isArray(value)) return value.flatMap(imagesBelow);
   if (!isDict(value)) return [];
   const { image, command, args, env } = value;
-  const named = isDict(image) ? (image.reference ?? assembled(image)) : image;
+  const named = isDict(image) ? (image.reference ?? joinImageParts(image)) : image;
   return [
     ...(typeof named === 'string' ? imageNamed(named, true) : []),
     ...inArguments([command, args].flat()),
     ...(Array.isArray(env) ? env : []).flatMap((variable) =>
-      isDict(variable) ? announced(String(variable.name), variable.value) : [],
+      isDict(variable) ? imageInValue(String(variable.name), variable.value) : [],
     ),
     ...Object.values(value).flatMap(imagesBelow),
   ];
 }
 
 /** Chart values and some custom resources split an image into registry, repository and tag. Without a tag, the chart version decides. */
-function assembled({ registry, repository, tag }: KubernetesObject): string | undefined {
+function joinImageParts({ registry, repository, tag }: KubernetesObject): string | undefined {
   if (typeof repository !== 'string' || !['string', 'number'].includes(typeof tag)) return undefined;
   return `${typeof registry === 'string' && registry !== '' ? `${registry}/` : ''}${repository}:${String(tag)}`;
 }
@@ -74,19 +74,21 @@ function assembled({ registry, repository, tag }: KubernetesObject): string | un
 function inArguments(words: readonly unknown[]): readonly NamedImage[] {
   return words.flatMap((word, index) => {
     const [, flag, value] = /^(-[^=\s]*)=(.*)$/.exec(String(word)) ?? [];
-    return flag === undefined ? announced(String(words[index - 1] ?? ''), word) : announced(flag, value);
+    return flag === undefined
+      ? imageInValue(String(words[index - 1] ?? ''), word)
+      : imageInValue(flag, value);
   });
 }
 
 /** Lines of a ConfigMap, which often holds the YAML of pods. */
 function imagesInText(text: string): readonly NamedImage[] {
   return [...text.matchAll(/^[\s"'-]*([\w.-]+)["']?\s*:\s*["']?([^\s"',]+)["']?,?\s*$/gm)].flatMap(
-    ([, name = '', value]) => announced(name, value).map((image) => ({ ...image, isSure: false })),
+    ([, name = '', value]) => imageInValue(name, value).map((image) => ({ ...image, isSure: false })),
   );
 }
 
 /** An image reference with a tag or digest. Unless `name` contains "image", the reference must also have a registry. */
-function announced(name: string, value: unknown): readonly NamedImage[] {
+function imageInValue(name: string, value: unknown): readonly NamedImage[] {
   if (typeof value !== 'string' || isSecretName(name)) return [];
   if (!/^[^\s:]+(?::\d+\/[^\s:]+)?(?::[^\s/]+|@sha256:\w+)$/.test(value)) return [];
   if (/image/i.test(name)) return imageNamed(value, value.includes('/'));

@@ -61,11 +61,11 @@ export interface Release {
 }
 
 /** Set on the HelmCharts that fleet writes, and as a label on their Secrets. */
-export const chartMark = 'fleet.k3s/chart';
+export const chartAnnotation = 'fleet.k3s/chart';
 /** Annotation on HelmCharts whose pods fleet still has to wait for. */
-export const awaitedMark = 'fleet.k3s/awaited';
+export const awaitedAnnotation = 'fleet.k3s/awaited';
 /** k3s deletes the job of a chart with this annotation and stops reconciling it. fleet sets it to `fleet` during a repair. */
-export const unmanagedMark = 'helmcharts.helm.cattle.io/unmanaged';
+export const unmanagedAnnotation = 'helmcharts.helm.cattle.io/unmanaged';
 /** Set by k3s on the jobs of a chart and their pods, and by fleet on its HelmCharts. */
 export const jobLabel = 'helmcharts.helm.cattle.io/chart';
 
@@ -78,9 +78,9 @@ export const chartTable = new ObjectTable(
     version: stringAt('.spec.version'),
     createdAt: stringAt('.metadata.creationTimestamp'),
     deletedAt: stringAt('.metadata.deletionTimestamp'),
-    owned: annotation(chartMark),
-    awaited: annotation(awaitedMark),
-    unmanaged: annotation(unmanagedMark),
+    owned: annotation(chartAnnotation),
+    awaited: annotation(awaitedAnnotation),
+    unmanaged: annotation(unmanagedAnnotation),
     addon: annotation('objectset.rio.cattle.io/owner-name'),
     failed: condition('Failed', 'status'),
     failure: condition('Failed', 'message'),
@@ -105,7 +105,7 @@ const secretTable = new ObjectTable({ name: identity.name, data: stringAt('.data
  * Defines `told NAMESPACE RELEASE REVISION`, which prints the description and the version of the chart from the beginning of a release.
  * All else stays on the server, because values can be secret. @see https://pkg.go.dev/helm.sh/helm/v4/pkg/release/v1#Release
  */
-export const releaseWords: ShellScript = sh`told() {
+export const releaseInfoFunction: ShellScript = sh`told() {
   { ${releaseJson(sh`$1`, sh`$2`, sh`$3`)} | head -c 200000; echo; } 2> /dev/null |
     sed -nE 'h
       s/^\\{"name":"[^"]*","info":\\{("[a-z_]+":"[^"]*",)*"description":"(([^"\\\\]|\\\\.)*)".*/because \\2/p
@@ -131,7 +131,7 @@ export const newestReleases: ShellScript = raw(`awk '{
 } END { for (key in top) print key, top[key], status[key], used[key] }'`);
 
 /** Prints the charts for `parseHelmCharts`. Later scripts can use the function `told` and the variables `found` and `releases`. */
-export const askCharts: ShellScript = sh`${releaseWords}
+export const listChartsScript: ShellScript = sh`${releaseInfoFunction}
 ${helmError}
 found=$(${kubectlGet('helmcharts.helm.cattle.io')} -A ${chartTable.output} 2>&1) || {
   case $found in *"have a resource type"*) exit 0 ;; esac
@@ -149,7 +149,7 @@ printf '%s\\n' "$found" | ${withoutContent}
 } &
 secrets=
 case $found in *fleet-chart-*)
-  secrets=$(${kubectlGet('secrets')} -n kube-system -l ${chartMark} ${secretTable.output} | while read -r name data; do
+  secrets=$(${kubectlGet('secrets')} -n kube-system -l ${chartAnnotation} ${secretTable.output} | while read -r name data; do
     echo "secret $name $(printf %s "$data" | sha256sum)"
   done) ;;
 esac
@@ -167,7 +167,7 @@ fi`;
 /** All HelmCharts with their releases. A cluster without k3s' Helm controller has none. */
 export const helmCharts: Fact<HelmCharts> = {
   key: 'kubernetes:helm-charts',
-  sh: askCharts,
+  sh: listChartsScript,
   parse: parseHelmCharts,
   volatile: true,
 };
@@ -191,11 +191,11 @@ export function parseHelmCharts(answer: Answer): HelmCharts {
     const targetNamespace = target || namespace;
     const key = `${targetNamespace} ${name}`;
     const release = releases.get(key);
-    const told = linesOf(stdout, `of ${key}`);
+    const releaseInfo = linesOf(stdout, `of ${key}`);
     const problem = (): string | undefined => {
       if (row.unmanaged === 'fleet') return 'a fleet run was interrupted while repairing the chart';
       if (row.failed === 'True') return row.failure;
-      if (release?.status === 'failed') return wordsOf(told, 'because') ?? 'Helm gives no reason';
+      if (release?.status === 'failed') return releaseField(releaseInfo, 'because') ?? 'Helm gives no reason';
       const pod = pods.find((one) => one.namespace === namespace && one.chart === name);
       return linesOf(stdout, `log ${namespace} ${pod?.name}`).join('\n') || (pod && podError(pod));
     };
@@ -206,7 +206,7 @@ export function parseHelmCharts(answer: Answer): HelmCharts {
       namespace,
       targetNamespace,
       chart,
-      version: version || (/-v?(\d[^/]*)\.tgz$/.exec(chart)?.[1] ?? wordsOf(told, 'version')),
+      version: version || (/-v?(\d[^/]*)\.tgz$/.exec(chart)?.[1] ?? releaseField(releaseInfo, 'version')),
       state: deletedAt !== '' ? 'removing' : reason === undefined ? course : 'failed',
       reason: reason ?? '',
       owner: row.owned !== '' ? 'fleet' : isAddonOfK3s(row.addon, new Set()) ? 'k3s' : 'others',
@@ -242,7 +242,7 @@ function podError({
 }
 
 /** A JSON-escaped field in the output of the shell function `told`. */
-export function wordsOf(told: readonly string[], word: string): string | undefined {
-  const [text] = linesOf(told.join('\n'), word);
+export function releaseField(releaseInfo: readonly string[], word: string): string | undefined {
+  const [text] = linesOf(releaseInfo.join('\n'), word);
   return text && parseJson(`"${text}"`, text).trim();
 }

@@ -12,10 +12,10 @@ import {
   stringAt,
 } from '../../facts/kubectl-get.ts';
 import {
-  askCharts,
-  chartMark,
+  chartAnnotation,
   chartTable,
   type HelmCharts,
+  listChartsScript,
   parseHelmCharts,
   releaseJson,
 } from './helm-charts.ts';
@@ -42,7 +42,7 @@ export interface InstalledCharts {
 export const securityLevelLabel = 'pod-security.kubernetes.io/enforce';
 
 /** Marker file: fleet has written a chart through this server since its last boot. */
-export const chartsWrittenMark = '/run/k3s/fleet-charts';
+export const chartsWrittenMarker = '/run/k3s/fleet-charts';
 
 /** Matches data in a Helm release: a kind in YAML or in escaped JSON, and files in `crds/`. */
 const kept =
@@ -53,20 +53,20 @@ const kept =
  * @param folder `server` in the k3s data directory
  * @param desired names of the charts to keep
  * @param usesSecrets whether to query `takesSecrets`, unless an installed chart already uses a Secret
- * @param asksSecurityLevels whether to query `withSecurityLevel`
+ * @param needsSecurityLevels whether to query `withSecurityLevel`
  */
 export function installedCharts(
   folder: string,
   desired: readonly string[],
   usesSecrets: boolean,
-  asksSecurityLevels = false,
+  needsSecurityLevels = false,
 ): Fact<InstalledCharts> {
   return {
-    key: `kubernetes:installed-charts:${usesSecrets}:${asksSecurityLevels}:${desired.join(':')}`,
-    sh: sh`${desired.length > 0 ? sh`` : sh`[ -e ${chartsWrittenMark} ] || ! ${hasJustBegun(folder)} || exit 0\n${guard}`}
-${askCharts}
+    key: `kubernetes:installed-charts:${usesSecrets}:${needsSecurityLevels}:${desired.join(':')}`,
+    sh: sh`${desired.length > 0 ? sh`` : sh`[ -e ${chartsWrittenMarker} ] || ! ${hasJustBegun(folder)} || exit 0\n${guard}`}
+${listChartsScript}
 ${usesSecrets ? schema : sh``}
-${asksSecurityLevels ? securityLevels : sh``}
+${needsSecurityLevels ? securityLevels : sh``}
 printf '%s\\n' "$found" | awk -F '\\t' '${chartTable.awk('namespace')} == "kube-system" && ${chartTable.awk('owned')} != "" { print ${chartTable.awk('name')}, ${chartTable.awk('target')} }' | while read -r name namespace; do
   for one in ${desired}; do [ "$name" != "$one" ] || continue 2; done
   revision=$(printf '%s\\n' "$releases" | awk -v name="$name" -v space="$namespace" '$1 == space && $2 == name { print $3 }')
@@ -89,7 +89,7 @@ const guard = sh`all=$(${kubectlGet(['--raw', '/apis/helm.cattle.io/v1/namespace
   case $all in *"could not find the requested resource"*) exit 0 ;; esac
   printf '%s\\n' "$all" >&2; exit 1
 }
-case $all in *${chartMark}*) ;; *) exit 0 ;; esac`;
+case $all in *${chartAnnotation}*) ;; *) exit 0 ;; esac`;
 
 const securityLevels = sh`${kubectlGet('namespaces')} -l ${securityLevelLabel} ${enforcing.output} || exit 1`;
 
@@ -110,8 +110,8 @@ function holdingsIn(stdout: string): ReadonlyMap<string, readonly string[]> {
   }
   for (const line of linesOf(stdout, 'in')) {
     const [name = '', ...text] = line.split(' ');
-    const said = text.join(' ');
-    if (/Definition|crds\//.test(said)) add(name, 'definitions of custom resources');
+    const matched = text.join(' ');
+    if (/Definition|crds\//.test(matched)) add(name, 'definitions of custom resources');
     // Claims that exist are named above.
     else if (![...(all.get(name) ?? [])].some((one) => one.startsWith('PersistentVolumeClaim')))
       add(name, 'volumes');

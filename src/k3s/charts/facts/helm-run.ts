@@ -12,7 +12,13 @@ import {
   stringAt,
 } from '../../facts/kubectl-get.ts';
 import { lastError } from '../../facts/last-error.ts';
-import { chartMark, jobLabel, newestReleases, releaseWords, wordsOf } from './helm-charts.ts';
+import {
+  chartAnnotation,
+  jobLabel,
+  newestReleases,
+  releaseField,
+  releaseInfoFunction,
+} from './helm-charts.ts';
 import { helmError, helmPodFields } from './helm-job-log.ts';
 
 /** The progress of a HelmChart that fleet manages. */
@@ -26,7 +32,7 @@ export type HelmRun =
       /** The status of the newest revision; empty without a release. */
       readonly status: string;
       /** The last error from Helm or Kubernetes; empty if there was none. */
-      readonly fault: string;
+      readonly error: string;
       /** How often Helm has failed in this job; 0 while it runs. */
       readonly failures: number;
       /** Whether the job of another chart is unfinished. Queried only after a failure. */
@@ -40,7 +46,7 @@ const objects = new ObjectTable(
     name: identity.name,
     uid: stringAt('.metadata.uid'),
     /** On a HelmChart: the uid of its job before fleet's last change. */
-    previousJob: annotation(chartMark),
+    previousJob: annotation(chartAnnotation),
     complete: condition('Complete', 'status'),
     ...helmPodFields,
     owner: stringAt('.metadata.ownerReferences[*].uid'),
@@ -59,7 +65,7 @@ const jobs = new ObjectTable({ name: identity.name, succeeded: jsonAt('.status.s
 export function helmRun(name: string, namespace: string): Fact<HelmRun> {
   return {
     key: `kubernetes:helm-run:${namespace}/${name}`,
-    sh: sh`${releaseWords}
+    sh: sh`${releaseInfoFunction}
 ${helmError}
 found=$(${kubectlGet('helmcharts.helm.cattle.io,jobs.batch,pods')} -n kube-system -l ${`${jobLabel}=${name}`} ${objects.output}) || exit 1
 printf '%s\\n' "$found"
@@ -102,9 +108,9 @@ function parseHelmRun(answer: Answer, name: string): HelmRun {
     status,
     failures: hasFailed && pod.runningSince === '' ? Number(pod.restarts) + 1 : 0,
     areOthersBusy: jobs.rows(stdout).some((other) => other.name !== current?.name && other.succeeded === 0),
-    fault:
+    error:
       pod.phase === 'Succeeded' && status !== 'failed'
         ? ''
-        : wordsOf(stdout.split('\n'), 'because') || log || podError,
+        : releaseField(stdout.split('\n'), 'because') || log || podError,
   };
 }

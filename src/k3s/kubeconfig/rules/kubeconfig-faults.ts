@@ -4,7 +4,7 @@ import { type Document, isAlias, isMap, isNode, isScalar, isSeq, type Node, pars
 export const kubeconfigLists = { clusters: 'cluster', contexts: 'context', users: 'user' } as const;
 
 /** Fields that must be strings. Source: `Cluster`, `Context` and `AuthInfo` in tools/clientcmd/api/v1 of client-go. */
-const texts: Readonly<Record<string, readonly string[]>> = {
+const stringFields: Readonly<Record<string, readonly string[]>> = {
   clusters: ['server', 'tls-server-name', 'certificate-authority', 'proxy-url'],
   contexts: ['cluster', 'user', 'namespace'],
   users: ['client-certificate', 'client-key', 'token', 'tokenFile', 'username', 'password', 'as', 'as-uid'],
@@ -52,7 +52,7 @@ export function kubeconfigProblem(document: Document, text: string): string | un
         if (isNode(body) && !isAlias(body)) return `${field} of ${name} is not a mapping (${line(body)})`;
         continue;
       }
-      const wrong = texts[list]?.find((one) => isWrong(body.get(one, true)));
+      const wrong = stringFields[list]?.find((one) => isWrong(body.get(one, true)));
       if (wrong !== undefined)
         return `${wrong} of ${name} in ${list} is read as a number, a date, true or false: put it in quotes (${line(body.get(wrong, true))})`;
       const broken = encoded.find((one) => !isBase64(body.get(one)));

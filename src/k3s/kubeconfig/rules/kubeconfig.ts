@@ -58,11 +58,11 @@ export function mergeKubeconfig(
   const document =
     existing === undefined || existing.trim() === '' ? emptyKubeconfig() : kubeconfigDocument(existing);
   for (const list of Object.keys(kubeconfigLists)) removeRepeated(document.get(list), entry.name);
-  put(document, 'clusters', entry.name, entry.cluster, contrary.cluster);
+  put(document, 'clusters', entry.name, entry.cluster, conflictingFields.cluster);
   put(document, 'contexts', entry.name, { cluster: entry.name, user: entry.name });
-  put(document, 'users', entry.name, entry.user, contrary.user);
+  put(document, 'users', entry.name, entry.user, conflictingFields.user);
   const current = document.get('current-context');
-  if (mayBeCurrent && (typeof current !== 'string' || isNothing(current)))
+  if (mayBeCurrent && (typeof current !== 'string' || isYamlNull(current)))
     document.set('current-context', plainOrQuoted(entry.name));
   const problem = kubeconfigProblem(document, existing ?? '');
   if (problem !== undefined) throw new Error(problem);
@@ -76,7 +76,7 @@ export function describes(
   mayBeCurrent = true,
 ): boolean {
   if (existing === undefined) return false;
-  if (isKnownToDescribe(existing, entry, mayBeCurrent)) return true;
+  if (hasEntryFast(existing, entry, mayBeCurrent)) return true;
   try {
     return mergeKubeconfig(existing, entry, mayBeCurrent) === textOf(kubeconfigDocument(existing), existing);
   } catch {
@@ -85,9 +85,9 @@ export function describes(
 }
 
 /** Fast path of `describes` for a valid file, which is parsed once for all clusters. */
-function isKnownToDescribe(existing: string, entry: KubeconfigEntry, mayBeCurrent: boolean): boolean {
-  const { fault, current, ...lists } = wholeKubeconfig(existing);
-  if (fault !== undefined || (mayBeCurrent && isNothing(current))) return false;
+function hasEntryFast(existing: string, entry: KubeconfigEntry, mayBeCurrent: boolean): boolean {
+  const { invalidReason, current, ...lists } = wholeKubeconfig(existing);
+  if (invalidReason !== undefined || (mayBeCurrent && isYamlNull(current))) return false;
   const has = (
     list: ReadonlyMap<string, Fields>,
     desired: Fields,
@@ -103,9 +103,9 @@ function isKnownToDescribe(existing: string, entry: KubeconfigEntry, mayBeCurren
     );
   };
   return (
-    has(lists.clusters, entry.cluster, contrary.cluster) &&
+    has(lists.clusters, entry.cluster, conflictingFields.cluster) &&
     has(lists.contexts, { cluster: entry.name, user: entry.name }) &&
-    has(lists.users, entry.user, contrary.user)
+    has(lists.users, entry.user, conflictingFields.user)
   );
 }
 
@@ -157,7 +157,7 @@ function textOf(document: Document, before = ''): string {
 }
 
 /** Settings that kubectl refuses, or would use instead, beside the certificates and keys that k3s writes. */
-const contrary = {
+const conflictingFields = {
   cluster: ['certificate-authority', 'insecure-skip-tls-verify'],
   user: [
     'client-certificate',
@@ -204,7 +204,7 @@ function put(
 function listIn(document: Document, name: string): YAMLSeq {
   const there = document.get(name);
   if (isSeq(there)) return there;
-  const isEmpty = isMap(there) ? there.items.length === 0 : isNothing(String(there ?? ''));
+  const isEmpty = isMap(there) ? there.items.length === 0 : isYamlNull(String(there ?? ''));
   if (!isEmpty) throw new Error(`${name} is not a list`);
   const added = document.createNode([]) as YAMLSeq;
   document.set(name, added);
@@ -238,7 +238,7 @@ function isText(node: unknown): boolean {
 }
 
 /** `current-context:` without a value, or with one of the values that mean none. */
-function isNothing(text: string): boolean {
+function isYamlNull(text: string): boolean {
   return ['', '~', 'null'].includes(text);
 }
 
@@ -252,13 +252,13 @@ function named(sequence: YAMLSeq, name: string): readonly YAMLMap[] {
  */
 function removeRepeated(sequence: unknown, own: string): void {
   if (!isSeq(sequence)) return;
-  const observed = new Map<string, string>();
+  const firstByName = new Map<string, string>();
   sequence.items = sequence.items.filter((item) => {
     if (!isMap(item)) return true;
     const name = String(item.get('name'));
     const content = JSON.stringify(item);
-    const earlier = observed.get(name);
-    observed.set(name, earlier ?? content);
+    const earlier = firstByName.get(name);
+    firstByName.set(name, earlier ?? content);
     return earlier === undefined || (name !== own && earlier !== content);
   });
 }

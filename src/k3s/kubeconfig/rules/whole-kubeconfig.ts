@@ -34,14 +34,14 @@ export interface WholeKubeconfig
   /** Empty if there is none. */
   readonly current: string;
   /** Why kubectl rejects the file. */
-  readonly fault: string | undefined;
+  readonly invalidReason: string | undefined;
 }
 
 /** Has no entries for an invalid kubeconfig. Parsing a thousand clusters takes a quarter of a second. */
 export const wholeKubeconfig = forLongText((text): WholeKubeconfig => {
   try {
     const document = kubeconfigDocument(text);
-    const fault = kubeconfigProblem(document, text);
+    const invalidReason = kubeconfigProblem(document, text);
     const all = document.toJS() as Readonly<Record<string, unknown>>;
     const entries = (list: keyof typeof kubeconfigLists): ReadonlyMap<string, Fields> => {
       const items = all[list];
@@ -58,10 +58,10 @@ export const wholeKubeconfig = forLongText((text): WholeKubeconfig => {
       contexts: entries('contexts'),
       users: entries('users'),
       current: String(all['current-context'] ?? ''),
-      fault,
+      invalidReason,
     };
   } catch (error) {
     const none = new Map<string, Fields>();
-    return { clusters: none, contexts: none, users: none, current: '', fault: String(error) };
+    return { clusters: none, contexts: none, users: none, current: '', invalidReason: String(error) };
   }
 });

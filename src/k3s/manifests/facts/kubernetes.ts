@@ -49,10 +49,10 @@ export function objectsDiff(query: ObjectsQuery): Fact<ObjectsDiff> {
 export function parseObjectsDiff(answer: Answer): ObjectsDiff {
   const { code, stdout, stderr } = answer;
   if (code === 0) return { kind: 'same' };
-  const said = stderr.trim();
+  const stderrText = stderr.trim();
   // The manifest itself creates the namespace, so its objects do not exist yet.
-  if (/namespaces "[^"]*" not found/.test(said)) return { kind: 'different', diff: stdout };
-  if (code === 1 && (stdout.trim() !== '' || said === '')) return { kind: 'different', diff: stdout };
+  if (/namespaces "[^"]*" not found/.test(stderrText)) return { kind: 'different', diff: stdout };
+  if (code === 1 && (stdout.trim() !== '' || stderrText === '')) return { kind: 'different', diff: stdout };
   return { kind: 'error', message: lastError(answer) };
 }
 
@@ -88,8 +88,10 @@ export function objectsFound(words: readonly string[]): Fact<FoundObjects> {
 export function parseObjects(answer: Answer): FoundObjects {
   const { code, stdout } = answer;
   if (code !== 0) {
-    const said = lastError(answer);
-    return /namespaces "[^"]*" not found|NotFound/.test(said) ? { objects: [] } : { unavailable: said };
+    const stderrText = lastError(answer);
+    return /namespaces "[^"]*" not found|NotFound/.test(stderrText)
+      ? { objects: [] }
+      : { unavailable: stderrText };
   }
   if (stdout.trim() === '') return { objects: [] };
   const parsed = JSON.parse(stdout) as KubernetesObject & { readonly items?: readonly KubernetesObject[] };

@@ -23,13 +23,13 @@ export interface LocalManifest {
 
 export type LocalManifests = readonly LocalManifest[];
 
-type Searching = Pick<HostView, 'vars' | 'searchPath'>;
+type SearchContext = Pick<HostView, 'vars' | 'searchPath'>;
 
 /**
  * Files on the control node.
  * @throws FleetError FILE_UNREADABLE
  */
-export function localManifests(paths: readonly string[], host: Searching): ControlFact<LocalManifests> {
+export function localManifests(paths: readonly string[], host: SearchContext): ControlFact<LocalManifests> {
   const searched = paths.map((path) => manifestCandidates(path, host));
   return {
     key: `manifests:${JSON.stringify(searched)}`,
@@ -38,7 +38,7 @@ export function localManifests(paths: readonly string[], host: Searching): Contr
 }
 
 /** Where a manifest is searched. A relative path means a file beside the inventory, or else one on the search path of the playbook. */
-export function manifestCandidates(path: string, { vars, searchPath }: Searching): readonly string[] {
+export function manifestCandidates(path: string, { vars, searchPath }: SearchContext): readonly string[] {
   if (!isRelative(path)) return candidatesFor(path, [], undefined);
   const folder = vars.get('inventory_dir');
   const places = candidatesFor(path, searchPath, 'files');

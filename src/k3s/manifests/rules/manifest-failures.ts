@@ -1,7 +1,7 @@
 import type { ManifestObject } from './manifest-objects.ts';
 
 /** Other manifests and charts, which may still create a namespace or CRD that a manifest needs. */
-export interface Surroundings {
+export interface PendingDependencies {
   /** The objects of the other manifests. */
   readonly others: readonly ManifestObject[];
   readonly hasCharts: boolean;
@@ -9,7 +9,7 @@ export interface Surroundings {
 }
 
 /** Long enough for two more retries by k3s. */
-const brieflyS = 35;
+const shortGraceS = 35;
 
 const unreachable =
   /failed calling webhook|no endpoints available|connection (?:refused|reset)|timeout|timed out|deadline exceeded|etcdserver|currently unable|not ready|being terminated|too many requests/i;
@@ -27,14 +27,14 @@ const traefikGroups = /^(?:(?:hub\.)?traefik\.io|traefik\.containo\.us|gateway\.
 export function failureGraceS(
   reason: string,
   own: readonly ManifestObject[],
-  { others, hasCharts, hasTraefik }: Surroundings,
+  { others, hasCharts, hasTraefik }: PendingDependencies,
 ): number {
   const all = [...own, ...others];
   const helmCharts = all.filter(({ kind }) => kind === 'HelmChart');
   // An operator may create namespaces and CRDs when it starts.
   const mayHaveOperator =
     hasCharts || helmCharts.length > 0 || others.some(({ kind }) => kind === 'Deployment');
-  const unprovidedS = mayHaveOperator ? brieflyS : 0;
+  const unprovidedS = mayHaveOperator ? shortGraceS : 0;
   const [, namespace] = /namespaces "([^"]+)" not found/.exec(reason) ?? [];
   if (namespace !== undefined) {
     const isProvided =
@@ -51,5 +51,5 @@ export function failureGraceS(
     return isProvided || helmCharts.length > 0 ? Number.POSITIVE_INFINITY : unprovidedS;
   }
   if (invalid.test(reason)) return 0;
-  return unreachable.test(reason) ? Number.POSITIVE_INFINITY : brieflyS;
+  return unreachable.test(reason) ? Number.POSITIVE_INFINITY : shortGraceS;
 }

@@ -36,8 +36,8 @@ done; true`,
         authorities: new Map(
           parts.flatMap((part): [AuthorityName, ServerAuthority][] => {
             const [head = ''] = part.split('\n', 1);
-            const [said, keys] = head.split(' ');
-            const name = authorityNames.find((each) => each === said);
+            const [label, keys] = head.split(' ');
+            const name = authorityNames.find((each) => each === label);
             if (name === undefined) return [];
             const text = part.slice(head.length + 1);
             const bundle = certificateTexts(text).map((each) => new X509Certificate(each));

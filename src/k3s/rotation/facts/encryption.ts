@@ -40,7 +40,7 @@ exit "$code"`,
           unavailable: lastError(answer),
           needsRestart: answer.stdout.trim().endsWith('needs-restart'),
         };
-      const told = JSON.parse(answer.stdout) as {
+      const status = JSON.parse(answer.stdout) as {
         readonly enable?: boolean | null;
         readonly stage?: string;
         readonly hashmatch?: boolean;
@@ -48,10 +48,10 @@ exit "$code"`,
         readonly inactivekeys?: readonly string[] | null;
       };
       return {
-        enabled: told.enable === true,
-        stage: told.stage ?? '',
-        hashesMatch: told.hashmatch === true,
-        hasKeys: Boolean(told.activekey) || (told.inactivekeys ?? []).length > 0,
+        enabled: status.enable === true,
+        stage: status.stage ?? '',
+        hashesMatch: status.hashmatch === true,
+        hasKeys: Boolean(status.activekey) || (status.inactivekeys ?? []).length > 0,
       };
     },
     volatile: true,

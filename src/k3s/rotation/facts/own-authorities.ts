@@ -14,7 +14,7 @@ import {
   rootReached,
 } from '../rules/authorities.ts';
 
-interface OwnAuthority {
+interface CustomCa {
   /** The PEM content of its certificate file. */
   readonly text: string;
   /** Includes its root. */
@@ -24,10 +24,10 @@ interface OwnAuthority {
 }
 
 /** Validated CAs on the control node: the keys match the certificates, and none has expired. */
-export interface OwnAuthorities {
+export interface CustomCas {
   /** Has the same files as `server/tls`. */
   readonly folder: string;
-  readonly authorities: ReadonlyMap<AuthorityName, OwnAuthority>;
+  readonly authorities: ReadonlyMap<AuthorityName, CustomCa>;
   /** Signs the tokens of service accounts. Without it k3s generates one. */
   readonly serviceKey: Secret | undefined;
 }
@@ -41,7 +41,7 @@ const below = ['', 'tls', 'server/tls'];
  * @throws FleetError CA_FOLDER if a file is missing or invalid
  * @see https://docs.k3s.io/cli/certificate#using-custom-ca-certificates
  */
-export function ownAuthorities(candidates: readonly string[]): ControlFact<OwnAuthorities> {
+export function ownAuthorities(candidates: readonly string[]): ControlFact<CustomCas> {
   return {
     key: `own-authorities:${candidates.join(':')}`,
     read: async () => {
@@ -53,43 +53,46 @@ export function ownAuthorities(candidates: readonly string[]): ControlFact<OwnAu
         const service = await textOf(join(folder, 'service.key'));
         return { folder, authorities, serviceKey: service === undefined ? undefined : new Secret(service) };
       }
-      throw faulty(candidates[0] ?? '', `server-ca.crt was not found in ${places.join(', ')}`);
+      throw caDirectoryError(candidates[0] ?? '', `server-ca.crt was not found in ${places.join(', ')}`);
     },
   };
 }
 
-export const noOwnAuthorities: ControlFact<undefined> = {
+export const noCustomCas: ControlFact<undefined> = {
   key: 'own-authorities:',
   read: async () => undefined,
 };
 
-async function authorityIn(folder: string, name: AuthorityName): Promise<OwnAuthority> {
+async function authorityIn(folder: string, name: AuthorityName): Promise<CustomCa> {
   const [text, key] = [await textOf(join(folder, `${name}.crt`)), await textOf(join(folder, `${name}.key`))];
   if (text === undefined || key === undefined)
-    throw faulty(folder, `${name}.${text === undefined ? 'crt' : 'key'} is missing`);
+    throw caDirectoryError(folder, `${name}.${text === undefined ? 'crt' : 'key'} is missing`);
   let bundle: Bundle;
   try {
     bundle = certificateTexts(text).map((each) => new X509Certificate(each));
   } catch (cause) {
-    throw faulty(folder, `${name}.crt is not a list of certificates in PEM`, cause);
+    throw caDirectoryError(folder, `${name}.crt is not a list of certificates in PEM`, cause);
   }
   const [authority] = bundle;
-  if (authority === undefined) throw faulty(folder, `${name}.crt has no certificate`);
+  if (authority === undefined) throw caDirectoryError(folder, `${name}.crt has no certificate`);
   if (!authority.ca)
-    throw faulty(folder, `the first certificate in ${name}.crt is not a certificate authority`);
+    throw caDirectoryError(folder, `the first certificate in ${name}.crt is not a certificate authority`);
   try {
     if (!authority.checkPrivateKey(createPrivateKey(key)))
-      throw faulty(folder, `${name}.key is not the key of the first certificate in ${name}.crt`);
+      throw caDirectoryError(folder, `${name}.key is not the key of the first certificate in ${name}.crt`);
   } catch (cause) {
     if (cause instanceof FleetError) throw cause;
-    throw faulty(folder, `${name}.key is not a private key, or it has a passphrase`);
+    throw caDirectoryError(folder, `${name}.key is not a private key, or it has a passphrase`);
   }
   const root = rootReached(bundle, bundle.filter(isRoot));
   if (root === undefined)
-    throw faulty(folder, `${name}.crt has no root certificate, or an intermediate certificate is missing`);
+    throw caDirectoryError(
+      folder,
+      `${name}.crt has no root certificate, or an intermediate certificate is missing`,
+    );
   const expired = bundle.find(({ validTo }) => new Date(validTo).getTime() < Date.now());
   if (expired !== undefined)
-    throw faulty(folder, `a certificate in ${name}.crt expired at ${expired.validTo}`);
+    throw caDirectoryError(folder, `a certificate in ${name}.crt expired at ${expired.validTo}`);
   return { text, bundle, root, key: new Secret(key) };
 }
 
@@ -100,7 +103,7 @@ function textOf(path: string): Promise<string | undefined> {
   );
 }
 
-function faulty(folder: string, because: string, cause?: unknown): FleetError {
+function caDirectoryError(folder: string, because: string, cause?: unknown): FleetError {
   return new FleetError(
     {
       code: 'CA_FOLDER',

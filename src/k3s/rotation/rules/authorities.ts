@@ -40,12 +40,12 @@ function isIssuedBy(certificate: X509Certificate, by: X509Certificate): boolean 
 export function rootReached(bundle: Bundle, trusted: Bundle): X509Certificate | undefined {
   const roots = new Set(trusted.filter(isRoot).map(({ fingerprint256 }) => fingerprint256));
   const above = [...bundle.slice(1), ...trusted];
-  const observed = new Set<string>();
+  const visited = new Set<string>();
   const waiting = bundle.slice(0, 1);
   for (const certificate of waiting) {
     if (roots.has(certificate.fingerprint256)) return certificate;
-    if (observed.has(certificate.fingerprint256)) continue;
-    observed.add(certificate.fingerprint256);
+    if (visited.has(certificate.fingerprint256)) continue;
+    visited.add(certificate.fingerprint256);
     waiting.push(...above.filter((other) => other !== certificate && isIssuedBy(certificate, other)));
   }
   return undefined;

@@ -60,9 +60,9 @@ function serviceUrls({ spec }: ServedObject, [address]: readonly string[]): read
   return spec.ports.map(({ name = '', port, protocol = 'TCP', appProtocol }) => {
     const at = `${inUrl(address)}:${port}`;
     if (protocol !== 'TCP') return `${at}/${protocol.toLowerCase()}`;
-    const said = appProtocol ?? name;
-    if (port === 443 || /^(https|websecure)$/i.test(said)) return `https://${at.replace(/:443$/, '')}`;
-    if (port === 80 || /^(http|web)$/i.test(said)) return `http://${at.replace(/:80$/, '')}`;
+    const portName = appProtocol ?? name;
+    if (port === 443 || /^(https|websecure)$/i.test(portName)) return `https://${at.replace(/:443$/, '')}`;
+    if (port === 80 || /^(http|web)$/i.test(portName)) return `http://${at.replace(/:80$/, '')}`;
     return at;
   });
 }

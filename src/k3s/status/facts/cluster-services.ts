@@ -16,7 +16,7 @@ import {
 import { lastError } from '../../facts/last-error.ts';
 import type { ObjectWithStatus } from '../../rules/object-readiness.ts';
 
-type Texts = Readonly<Record<string, string>>;
+type StringMap = Readonly<Record<string, string>>;
 
 /** The parts of `spec` that are read, each empty or with its default where the object has none. */
 export type ServedSpec = {
@@ -46,7 +46,7 @@ export interface ServedObject extends ObjectWithStatus {
     readonly namespace: string;
     readonly name: string;
     readonly generation: number;
-    readonly labels: Texts;
+    readonly labels: StringMap;
     readonly ownerReferences: readonly Readonly<Record<string, unknown>>[];
   };
   readonly spec: ServedSpec;
@@ -87,7 +87,7 @@ const objects = new ObjectTable(
     routerTls: annotation('traefik.ingress.kubernetes.io/router.tls'),
     entryPoints: annotation('traefik.ingress.kubernetes.io/router.entrypoints'),
     generation: jsonAt('.metadata.generation', 0),
-    labels: jsonAt<Texts>('.metadata.labels', {}),
+    labels: jsonAt<StringMap>('.metadata.labels', {}),
     ownerReferences: jsonAt<ServedObject['metadata']['ownerReferences']>('.metadata.ownerReferences', []),
     replicas: jsonAt('.spec.replicas', 1),
     paused: jsonAt<boolean>('.spec.paused', false),

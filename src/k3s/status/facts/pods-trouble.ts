@@ -5,7 +5,7 @@ import type { ServedObject } from './cluster-services.ts';
 export interface PodTrouble {
   readonly reason: string;
   /** False if the pod is merely starting or has just restarted. */
-  readonly isFault: boolean;
+  readonly isError: boolean;
   /** Seconds in this state. */
   readonly forS: number;
 }
@@ -36,11 +36,11 @@ interface PodStatus {
 }
 
 /** A restarted container counts as healthy after this time: most broken containers exit sooner. */
-const provenAfterS = 20;
+const stableAfterS = 20;
 /** This many restarts count as a crash loop. */
 const manyRestarts = 3;
 
-const usualWaits: ReadonlySet<string | undefined> = new Set([
+const normalWaitReasons: ReadonlySet<string | undefined> = new Set([
   undefined,
   'ContainerCreating',
   'PodInitializing',
@@ -59,7 +59,7 @@ export function podTrouble(pod: ServedObject, nowS: number): PodTrouble | undefi
   const condition = (type: string): Readonly<Record<string, string>> | undefined =>
     status.conditions?.find((one) => one.type === type);
   const since = (from: number | undefined): number => Math.max(0, nowS - (from ?? pod.madeAtS));
-  const problem = (reason: string): PodTrouble => ({ reason, isFault: true, forS: since(undefined) });
+  const problem = (reason: string): PodTrouble => ({ reason, isError: true, forS: since(undefined) });
 
   if (status.phase === 'Failed')
     return problem([status.reason ?? 'it has failed', status.message ?? []].flat().join(': '));
@@ -76,13 +76,17 @@ export function podTrouble(pod: ServedObject, nowS: number): PodTrouble | undefi
       return problem(`the image ${image} cannot be pulled${pullError(waiting?.message ?? '')}`);
     const ended = terminated ?? lastState?.terminated;
     const hasFailed = terminated !== undefined && terminated.exitCode !== 0;
-    if (waiting?.reason === 'CrashLoopBackOff' || hasFailed) return problem(endingOf(ended, restartCount));
-    if (!usualWaits.has(waiting?.reason))
+    if (waiting?.reason === 'CrashLoopBackOff' || hasFailed) return problem(exitReason(ended, restartCount));
+    if (!normalWaitReasons.has(waiting?.reason))
       return problem(`it cannot start: ${waiting?.message || waiting?.reason}`);
     const runsForS = since(secondsOf(running?.startedAt));
-    const isProven = runsForS >= provenAfterS || ended === undefined || ended.exitCode === 0;
+    const isProven = runsForS >= stableAfterS || ended === undefined || ended.exitCode === 0;
     if (running !== undefined && !isProven)
-      return { reason: endingOf(ended, restartCount), isFault: restartCount >= manyRestarts, forS: runsForS };
+      return {
+        reason: exitReason(ended, restartCount),
+        isError: restartCount >= manyRestarts,
+        forS: runsForS,
+      };
   }
   const ready = condition('Ready');
   if (ready?.status === 'True') return undefined;
@@ -90,18 +94,18 @@ export function podTrouble(pod: ServedObject, nowS: number): PodTrouble | undefi
   if (runs)
     return {
       reason: 'it is running, but not ready',
-      isFault: false,
+      isError: false,
       forS: since(secondsOf(ready?.lastTransitionTime)),
     };
   return {
-    reason: startOf(pod, condition('PodReadyToStartContainers')),
-    isFault: false,
+    reason: pendingReason(pod, condition('PodReadyToStartContainers')),
+    isError: false,
     forS: since(undefined),
   };
 }
 
 /** Why a pod without errors is still pending. The scheduler assigns no node before its volumes are provisioned. */
-function startOf(pod: ServedObject, sandbox: Readonly<Record<string, string>> | undefined): string {
+function pendingReason(pod: ServedObject, sandbox: Readonly<Record<string, string>> | undefined): string {
   if (pod.nodeName === '') return 'it waits for a node or for its volumes';
   return sandbox?.status === 'False' ? 'it waits for its volumes or its network' : 'it is starting';
 }
@@ -118,7 +122,7 @@ function pullError(message: string): string {
   return cause === undefined ? '' : `: ${cause.trim()}`;
 }
 
-function endingOf(ended: Ended | undefined, restarts: number): string {
+function exitReason(ended: Ended | undefined, restarts: number): string {
   const { exitCode, reason } = ended ?? {};
   const how =
     reason === 'OOMKilled'

@@ -64,12 +64,12 @@ export function podsNotRunning(
 
 function ofWorkload(workload: ServedObject, pods: readonly ServedObject[], now: Now): NotRunning | undefined {
   const worst = worstOf(pods.filter(isWanted), now);
-  if (worst === undefined && objectReady(updatedAsFarAsWanted(workload)) === true) return undefined;
+  if (worst === undefined && objectReady(ignoringManualUpdates(workload)) === true) return undefined;
   const { kind, metadata, status, spec } = workload;
   const isDaemon = kind === 'DaemonSet';
   const ready = Number((isDaemon ? status.numberReady : status.readyReplicas) ?? 0);
   const wanted = Number((isDaemon ? status.desiredNumberScheduled : spec.replicas) ?? 0);
-  const made = Number((isDaemon ? status.currentNumberScheduled : status.replicas) ?? 0);
+  const created = Number((isDaemon ? status.currentNumberScheduled : status.replicas) ?? 0);
   const { namespace, name } = metadata;
   return {
     kind,
@@ -77,14 +77,14 @@ function ofWorkload(workload: ServedObject, pods: readonly ServedObject[], now: 
     name,
     ready,
     wanted,
-    ...(worst ?? withoutTrouble(workload, pods, wanted - made, now)),
+    ...(worst ?? incompleteReason(workload, pods, wanted - created, now)),
   };
 }
 
 type Why = Pick<NotRunning, 'reason' | 'node' | 'isStarting'>;
 
 /** Why a workload is not complete although none of its pods has a problem. */
-function withoutTrouble(
+function incompleteReason(
   { status, madeAtS }: ServedObject,
   pods: readonly ServedObject[],
   missing: number,
@@ -108,7 +108,7 @@ function withoutTrouble(
 }
 
 /** For a paused, `OnDelete` or partitioned rollout, outdated pods are intended and count as updated. */
-function updatedAsFarAsWanted(workload: ServedObject): ServedObject {
+function ignoringManualUpdates(workload: ServedObject): ServedObject {
   const { spec, status } = workload;
   const { type, rollingUpdate } = spec.updateStrategy;
   if (spec.paused !== true && type !== 'OnDelete' && !rollingUpdate?.partition) return workload;
@@ -125,19 +125,19 @@ function updatedAsFarAsWanted(workload: ServedObject): ServedObject {
 /** The most serious pod problem. A pod's own error ranks above an unready node. */
 function worstOf(pods: readonly ServedObject[], { nowS, unreadyNodes }: Now): Why | undefined {
   const troubles = pods.flatMap((pod): readonly (PodTrouble & { readonly node?: string })[] => {
-    if (unreadyNodes.has(pod.nodeName)) return [{ ...onNode(pod.nodeName), isFault: true, forS: 0 }];
+    if (unreadyNodes.has(pod.nodeName)) return [{ ...onNode(pod.nodeName), isError: true, forS: 0 }];
     const trouble = podTrouble(pod, nowS);
     return trouble === undefined ? [] : [trouble];
   });
   const [worst] = troubles.sort(
     (one, other) =>
-      Number(other.isFault) - Number(one.isFault) ||
+      Number(other.isError) - Number(one.isError) ||
       Number(one.node !== undefined) - Number(other.node !== undefined) ||
       other.forS - one.forS,
   );
   if (worst === undefined) return undefined;
-  const { reason, node, isFault, forS } = worst;
-  return { reason, ...(node === undefined ? {} : { node }), isStarting: !isFault && forS < usualStartS };
+  const { reason, node, isError, forS } = worst;
+  return { reason, ...(node === undefined ? {} : { node }), isStarting: !isError && forS < usualStartS };
 }
 
 function onNode(node: string): Why & { readonly node: string } {

@@ -24,8 +24,8 @@ function chartLine(fields: {
 }
 
 function chartsIn(...lines: readonly string[]): readonly HelmChart[] {
-  const told = parseHelmCharts({ code: 0, stdout: lines.join('\n'), stderr: '' });
-  return 'charts' in told ? told.charts : [];
+  const releaseInfo = parseHelmCharts({ code: 0, stdout: lines.join('\n'), stderr: '' });
+  return 'charts' in releaseInfo ? releaseInfo.charts : [];
 }
 
 test('the newest revision of a release says whether its chart is deployed', () => {

@@ -84,8 +84,8 @@ describe('why a pod does not run', () => {
       'it is running, but not ready',
       false,
     ],
-  ])('%s', (_what, status, reason, isFault) => {
-    expect(podTrouble(podOfWeb({ status }), nowS)).toMatchObject({ reason, isFault });
+  ])('%s', (_what, status, reason, isError) => {
+    expect(podTrouble(podOfWeb({ status }), nowS)).toMatchObject({ reason, isError });
   });
 
   it('is unknown for a restarted pod only until it has proven itself', () => {
