@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { crc32 } from 'node:zlib';
 import type { ControlFile } from '../../ansible/facts/control-file.ts';
-import { FleetError } from '../../core/errors.ts';
+import { type FleetError, usageError } from '../../core/errors.ts';
 import { tarEnd, tarHeader, tarPadding } from '../../core/tar.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
 import { readGoYaml } from '../rules/config-yaml.ts';
@@ -66,11 +66,10 @@ function folderOf(
     readonly version?: unknown;
   };
   if (typeof name !== 'string')
-    throw new FleetError({
+    throw usageError({
       code: 'CHART_FOLDER',
       message: `the chart ${chart.name} names ${path}, which has no Chart.yaml with a name`,
       fix: 'Specify the directory that contains Chart.yaml, or an archive created by helm package.',
-      blame: 'usage',
     });
   const size = files.reduce((sum, { file }) => sum + file.sizeBytes, 0);
   if (size > maxArchiveBytes) throw tooLarge(chart, path, size);
@@ -91,11 +90,10 @@ function bytesForHelm(
 }
 
 function tooLarge(chart: Chart, path: string, bytes: number): FleetError {
-  return new FleetError({
+  return usageError({
     code: 'CHART_TOO_LARGE',
     message: `the chart ${chart.name} names ${path} with ${(bytes / 1e6).toFixed(1)} MB, but the limit is ${maxArchiveBytes / 1e6} MB`,
     fix: 'Compress the directory with helm package, or serve the chart from a repository.',
-    blame: 'usage',
   });
 }
 

@@ -1,14 +1,13 @@
-import { FleetError, type Problem } from '../../core/errors.ts';
+import { type FleetError, type Problem, usageError } from '../../core/errors.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
 
 export function missingChart(chart: Chart): FleetError {
   const { source } = chart;
   const version = 'version' in source && source.version !== undefined ? ` ${source.version}` : '';
-  return new FleetError({
+  return usageError({
     code: 'AIRGAP_CHART',
     message: `airgap_dir has no archive of the chart ${chart.name}${version}`,
     fix: 'Fetch what the inventory needs, on a machine with internet: fleet airgap pull -i INVENTORY; or put the archive into the directory charts/.',
-    blame: 'usage',
   });
 }
 

@@ -1,5 +1,5 @@
 import { type ControlFile, candidatesFor, controlFile } from '../../ansible/facts/control-file.ts';
-import { FleetError } from '../../core/errors.ts';
+import { type FleetError, usageError } from '../../core/errors.ts';
 import type { ControlFact } from '../../engine/fact.ts';
 import type { HostView } from '../../engine/step.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
@@ -51,7 +51,7 @@ export function fileOf(
 }
 
 export function unreadable(path: string, chart: Chart, file: ControlFile | undefined): FleetError {
-  return new FleetError({
+  return usageError({
     code: 'FILE_UNREADABLE',
     message:
       file?.kind === 'directory'
@@ -60,6 +60,5 @@ export function unreadable(path: string, chart: Chart, file: ControlFile | undef
           ? `the chart ${chart.name} names ${path}, which is larger than 1 MiB`
           : `the chart ${chart.name} names ${path}, which does not exist; searched ${file?.searched.join(', ')}`,
     fix: 'Give a full path, or one relative to the inventory.',
-    blame: 'usage',
   });
 }

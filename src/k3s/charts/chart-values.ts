@@ -1,7 +1,7 @@
 import { secretly, withSecretPlaces } from '../../ansible/jinja/secretly.ts';
 import { openedVault } from '../../ansible/steps/local-source.ts';
 import { isDict } from '../../core/dict.ts';
-import { FleetError } from '../../core/errors.ts';
+import { usageError } from '../../core/errors.ts';
 import { Secret, secretsIn, withSecretsRevealed } from '../../core/secret.ts';
 import { tidyText } from '../../core/user-text.ts';
 import type { HostView } from '../../engine/step.ts';
@@ -56,12 +56,11 @@ export function valuesIn(path: string, chart: Chart, files: ChartFiles, host: Ho
   if (finding === undefined && isDict(value))
     return withSecretPlaces('values', vault === undefined ? value : secretly(value)) as Values;
   const { line, col: column } = lines.linePos(finding?.offset ?? 0);
-  throw new FleetError({
+  throw usageError({
     code: 'CHART_VALUES',
     message: `the values of the chart ${chart.name} are ${finding === undefined ? 'not a dict' : `not YAML: ${finding.message}`}`,
     fix: 'Write them as in a values.yaml of Helm, without templates.',
     where: { file: found, ...(vault === undefined ? { line, column } : {}) },
-    blame: 'usage',
   });
 }
 

@@ -2,6 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDict } from '../../core/dict.ts';
 import { usageError } from '../../core/errors.ts';
+import { orElse } from '../../core/or-else.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import type { StampedEvent } from '../../engine/event.ts';
 
@@ -22,13 +23,8 @@ export function lastJournal(): string {
 }
 
 function journals(): string[] {
-  try {
-    return readdirSync(journalFolder)
-      .filter((name) => name.endsWith('.jsonl'))
-      .sort();
-  } catch {
-    return [];
-  }
+  const names = orElse(() => readdirSync(journalFolder), []);
+  return names.filter((name) => name.endsWith('.jsonl')).sort();
 }
 
 /** A run can be named by its identifier. */
@@ -63,11 +59,7 @@ export function readJournal(path: string): StampedEvent[] {
 }
 
 function parseEvent(line: string): StampedEvent | undefined {
-  try {
-    const value: unknown = JSON.parse(line);
-    const isEvent = isDict(value) && 'kind' in value && typeof value.at === 'string';
-    return isEvent ? (value as StampedEvent) : undefined;
-  } catch {
-    return undefined;
-  }
+  const value: unknown = orElse(() => JSON.parse(line), undefined);
+  const isEvent = isDict(value) && 'kind' in value && typeof value.at === 'string';
+  return isEvent ? (value as StampedEvent) : undefined;
 }

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import type { Problem } from '../../core/errors.ts';
+import { orElse } from '../../core/or-else.ts';
 import type { Redactor } from '../../core/secret.ts';
 import { isSecretName, MASK, secretSpans } from '../../core/secret-places.ts';
 import { originOf } from '../../engine/event.ts';
@@ -43,12 +44,8 @@ function isNameIn(line: string, word: string): boolean {
 
 /** A line of a file, split where its first secret begins. All of the rest may be secret. */
 function secretIn(file: string, line: number): readonly [before: string, secret: string] | readonly [] {
-  let text: string;
-  try {
-    text = readFileSync(file, 'utf8');
-  } catch {
-    return [];
-  }
+  const text = orElse(() => readFileSync(file, 'utf8'), undefined);
+  if (text === undefined) return [];
   const lines = text.split('\n');
   const start = lines.slice(0, line - 1).reduce((sum, one) => sum + one.length + 1, 0);
   const row = lines[line - 1] ?? '';

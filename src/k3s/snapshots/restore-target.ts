@@ -1,7 +1,7 @@
 import { closeSync, existsSync, openSync, readSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
 import { constants, gunzipSync } from 'node:zlib';
-import { FleetError, usageError } from '../../core/errors.ts';
+import { usageError } from '../../core/errors.ts';
 import { nearest } from '../../core/nearest.ts';
 import { oneLine } from '../../core/wording.ts';
 import { k3sSetting } from '../node/written-settings.ts';
@@ -96,7 +96,7 @@ export function refuseOtherDatastore(snapshot: string, { data, host, node }: Ser
   const isSqlite = isSqliteSnapshot(snapshot);
   const willBeEtcd = data?.datastore === 'none' && k3sSetting(node, 'cluster-init') === 'true';
   if (isSqlite ? data?.datastore !== 'etcd' && !willBeEtcd : data?.datastore !== 'sqlite') return;
-  throw new FleetError({
+  throw usageError({
     code: 'OTHER_DATASTORE',
     message: isSqlite
       ? `${oneLine(snapshot)} is a SQLite snapshot, but ${host.name} uses etcd`
@@ -107,6 +107,5 @@ export function refuseOtherDatastore(snapshot: string, { data, host, node }: Ser
         : isSqlite
           ? 'Restore it on a single server without cluster-init: fleet reset, take cluster-init out of server_config_yaml, fleet up, and restore. To return to etcd then, set cluster-init again and run fleet up.'
           : 'Convert the server to etcd first: set `cluster-init: true` in server_config_yaml and run fleet up.',
-    blame: 'usage',
   });
 }

@@ -1,4 +1,4 @@
-import { FleetError } from '../../core/errors.ts';
+import { FleetError, usageError } from '../../core/errors.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { type CaRotation, caRotation } from '../facts/ca-rotation.ts';
 import { type Installation, installation } from '../facts/installation.ts';
@@ -114,10 +114,9 @@ export function serversWith(servers: readonly ServerState[], name: string): read
 }
 
 export function unknownSnapshot(name: string): FleetError {
-  return new FleetError({
+  return usageError({
     code: 'SNAPSHOT_UNKNOWN',
     message: `no server has a snapshot called ${JSON.stringify(name)}`,
     fix: 'See fleet snapshot ls.',
-    blame: 'usage',
   });
 }

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { type HostName, hostName } from '../../ansible/facts/host-name.ts';
 import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { withJob } from '../../ansible/steps/cron.ts';
@@ -98,7 +99,7 @@ export const k3sSnapshotScheduleStep = defineStep<typeof args, Observed>({
         fix: desired.fix,
       });
     }
-    if (isSame(desired, observed.schedule)) return unchanged('its snapshots are scheduled');
+    if (isDeepStrictEqual(desired, observed.schedule)) return unchanged('its snapshots are scheduled');
     const warning = sqliteNotStored(node, host.name);
     return change(
       `a snapshot is saved at ${JSON.stringify(cron)}, and the last ${keep} are kept`,
@@ -183,16 +184,6 @@ WantedBy=timers.target
   return { ...now, script, crontab: next };
 }
 
-function isSame(one: SnapshotSchedule, other: SnapshotSchedule): boolean {
-  return (
-    one.script === other.script &&
-    one.service === other.service &&
-    one.timer === other.timer &&
-    one.enabled === other.enabled &&
-    one.crontab === other.crontab
-  );
-}
-
 function actionsFor(desired: SnapshotSchedule, { settings }: K3sNodeView): readonly Action[] {
   const script = rootFile(scheduledScript, desired.script);
   if (desired.crontab !== undefined) return [script, writeCrontab(desired.crontab)];
@@ -224,7 +215,7 @@ function without({ schedule }: Observed, { settings }: K3sNodeView): Plan<Observ
       ? undefined
       : withJob(schedule.crontab, { ...job, state: 'absent' }, undefined);
   const desired = { ...schedule, script: '', service: '', timer: '', enabled: false, crontab };
-  if (isSame(desired, schedule)) return unchanged('fleet schedules no snapshots here');
+  if (isDeepStrictEqual(desired, schedule)) return unchanged('fleet schedules no snapshots here');
   const unit = `${settings.systemdDir}/${scheduledUnit}`;
   const stop: Action = {
     kind: 'run',

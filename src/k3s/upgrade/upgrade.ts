@@ -1,4 +1,4 @@
-import { FleetError, FleetErrors } from '../../core/errors.ts';
+import { FleetError, FleetErrors, usageError } from '../../core/errors.ts';
 import { k3sNodes } from '../../k3s/facts/nodes.ts';
 import { desiredRelease, releaseAt } from '../../k3s/facts/release.ts';
 import { serverData } from '../../k3s/facts/server-data.ts';
@@ -94,11 +94,10 @@ async function versionsToInstall(
     if (name === undefined || name === stop.minor) return releaseAt(stop, channelsUrl, airgapDir);
     const release = mustParseVersion(name);
     if (stop.accepts(release)) return release;
-    throw new FleetError({
+    throw usageError({
       code: 'UPGRADE_PATH',
       message: `the upgrade to ${to.text} cannot go through ${name}: ${etcdUpgradeReason}`,
       fix: `Specify another version instead: ${stop.release}.`,
-      blame: 'usage',
     });
   });
   return [...(await Promise.all(stops)), to].map(({ text }) => text);

@@ -1,4 +1,5 @@
 import { createReadStream } from 'node:fs';
+import { orElse } from '../../../core/or-else.ts';
 import { filesInTar, textOf } from '../../../core/tar.ts';
 import { unpacked } from '../../../core/unpacked.ts';
 import { readSize, textsIn } from '../../../engine/transfer/local-file.ts';
@@ -47,12 +48,8 @@ function namesInIndex({ manifests = [] }: Index): readonly string[] {
 }
 
 function fullName(name: string): readonly string[] {
-  try {
-    return [imageText(parseImageName(name))];
-  } catch {
-    // Old docker writes `<none>:<none>`.
-    return [];
-  }
+  // Old docker writes `<none>:<none>`.
+  return orElse(() => [imageText(parseImageName(name))], []);
 }
 
 /** Whether the archives contain an image. With a digest, the tag is ignored. */

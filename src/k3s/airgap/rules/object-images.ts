@@ -1,5 +1,6 @@
 import { parseDocument, stringify } from 'yaml';
-import { isDict } from '../../../core/dict.ts';
+import { asDict, isDict } from '../../../core/dict.ts';
+import { orElse } from '../../../core/or-else.ts';
 import { isSecretName } from '../../../core/secret-places.ts';
 import { parseManifest } from '../../manifests/rules/manifest-objects.ts';
 import { imageText, parseImageName } from '../../rules/image-name.ts';
@@ -41,7 +42,7 @@ export function imagesOf(objects: readonly KubernetesObject[]): readonly NamedIm
 
 /** The values in a HelmChart or HelmChartConfig: `valuesContent`, then `values`, which takes precedence. */
 export function valuesIn({ spec }: KubernetesObject): readonly KubernetesObject[] {
-  const { valuesContent, values } = isDict(spec) ? spec : {};
+  const { valuesContent, values } = asDict(spec);
   const written: unknown =
     typeof valuesContent === 'string'
       ? parseDocument(valuesContent, { logLevel: 'error' }).toJS()
@@ -98,9 +99,5 @@ function imageInValue(name: string, value: unknown): readonly NamedImage[] {
 /** Empty for placeholders such as `auto`, which a service mesh replaces. */
 function imageNamed(text: string, isSure: boolean): readonly NamedImage[] {
   if (text === 'auto') return [];
-  try {
-    return [{ name: imageText(parseImageName(text)), isSure }];
-  } catch {
-    return [];
-  }
+  return orElse(() => [{ name: imageText(parseImageName(text)), isSure }], []);
 }

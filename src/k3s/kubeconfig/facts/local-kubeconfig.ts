@@ -83,17 +83,15 @@ async function textOf(path: string): Promise<Secret | undefined> {
     return new Secret(decodeWhole(await readFile(path)));
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw new FleetError(
-      {
-        code: 'FILE_UNREADABLE',
-        message: `cannot read ${path}: ${cause instanceof NotText ? `it is ${cause.message}` : whyFailed(cause)}`,
-        where: { file: path },
-        fix:
-          cause instanceof NotText
-            ? cause.fix
-            : 'Check the file and its permissions, or set kubeconfig to another path.',
-      },
-      { cause },
-    );
+    throw new FleetError({
+      code: 'FILE_UNREADABLE',
+      message: `cannot read ${path}: ${cause instanceof NotText ? `it is ${cause.message}` : whyFailed(cause)}`,
+      where: { file: path },
+      fix:
+        cause instanceof NotText
+          ? cause.fix
+          : 'Check the file and its permissions, or set kubeconfig to another path.',
+      cause,
+    });
   }
 }

@@ -10,6 +10,7 @@ import {
   type YAMLMap,
   type YAMLSeq,
 } from 'yaml';
+import { orElse } from '../../../core/or-else.ts';
 import { isReadAsText, kubeconfigLists, kubeconfigProblem } from './kubeconfig-faults.ts';
 import { asWritten, type Fields, kubeconfigDocument, wholeKubeconfig } from './whole-kubeconfig.ts';
 
@@ -37,11 +38,7 @@ function parsed(text: string): {
   clusters?: { name?: unknown; cluster?: Record<string, unknown> }[];
   users?: { user?: Record<string, unknown> }[];
 } | null {
-  try {
-    return parse(text);
-  } catch {
-    return null;
-  }
+  return orElse(() => parse(text), null);
 }
 
 /**

@@ -3,7 +3,7 @@ import { basename, isAbsolute, resolve } from 'node:path';
 import { candidatesFor } from '../../../ansible/facts/control-file.ts';
 import { sha256Of } from '../../../ansible/facts/file.ts';
 import { isFile, isFolder } from '../../../ansible/inventory/control-machine.ts';
-import { FleetError, usageError } from '../../../core/errors.ts';
+import { type FleetError, usageError } from '../../../core/errors.ts';
 import { explainedError } from '../../../core/look-alikes.ts';
 import { SourceText } from '../../../core/source-text.ts';
 import { whyFailed } from '../../../core/system-failure.ts';
@@ -102,10 +102,9 @@ async function readManifest(named: string, candidates: readonly string[]): Promi
       message: `extra_manifests: ${named} is a directory`,
       fix: 'List each file in it.',
     });
-  throw new FleetError({
+  throw usageError({
     code: 'FILE_UNREADABLE',
     message: `extra_manifests: ${named} was not found; searched ${candidates.join(', ')}`,
     fix: 'Give full paths, or paths relative to the inventory.',
-    blame: 'usage',
   });
 }

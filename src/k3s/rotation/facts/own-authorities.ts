@@ -1,7 +1,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { FleetError } from '../../../core/errors.ts';
+import { FleetError, usageError } from '../../../core/errors.ts';
 import { Secret } from '../../../core/secret.ts';
 import type { ControlFact } from '../../../engine/fact.ts';
 import { plainTextOf } from '../../rules/local-text.ts';
@@ -104,14 +104,11 @@ function textOf(path: string): Promise<string | undefined> {
 }
 
 function caDirectoryError(folder: string, because: string, cause?: unknown): FleetError {
-  return new FleetError(
-    {
-      code: 'CA_FOLDER',
-      message: `the CAs in ${folder} cannot be used: ${because}`,
-      where: { file: folder },
-      fix: 'Put server-ca, client-ca, request-header-ca, etcd/peer-ca and etcd/server-ca there, each as .crt (with its issuers, up to the root) and .key: docs/certificates.md#your-own-authorities.',
-      blame: 'usage',
-    },
-    { cause },
-  );
+  return usageError({
+    code: 'CA_FOLDER',
+    message: `the CAs in ${folder} cannot be used: ${because}`,
+    where: { file: folder },
+    fix: 'Put server-ca, client-ca, request-header-ca, etcd/peer-ca and etcd/server-ca there, each as .crt (with its issuers, up to the root) and .key: docs/certificates.md#your-own-authorities.',
+    cause,
+  });
 }
