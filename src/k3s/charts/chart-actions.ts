@@ -63,7 +63,7 @@ export function loginAction(chart: string, access: SecretData): Action {
 
 /** Waits for Helm, and then for the pods. */
 export function installWaits(chart: Chart): readonly Action[] {
-  return [installWait(chart), ...(chart.wait ? [runningWait(chart), clearAwaited(chart)] : [])];
+  return [installWait(chart), ...(chart.wait ? runningWaits(chart) : [])];
 }
 
 /** Waits for the pods of a chart that is installed. */

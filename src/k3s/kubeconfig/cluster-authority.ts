@@ -2,7 +2,7 @@ import { askEach } from '../../engine/fact.ts';
 import { unchanged } from '../../engine/step.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { serverKubeconfig } from './facts/kubeconfig.ts';
-import { authorityOf } from './rules/kubeconfig.ts';
+import { authoritiesIn } from './kubeconfig.ts';
 
 /** `k3s_kubeconfig` needs the CA to recognize the context after the cluster has been removed. */
 export const k3sClusterAuthorityStep = nodeStep({
@@ -13,9 +13,7 @@ export const k3sClusterAuthorityStep = nodeStep({
   readsOnly: true,
   look: (node) => ({ kubeconfigs: askEach(node.servers, serverKubeconfig) }),
   plan({ kubeconfigs }) {
-    const [authority] = [...kubeconfigs.values()].flatMap((text) =>
-      text === undefined ? [] : (authorityOf(text.reveal(), 'default') ?? []),
-    );
+    const [authority] = authoritiesIn([...kubeconfigs.values()]);
     return authority === undefined
       ? unchanged('no server has a kubeconfig')
       : unchanged('a server has a kubeconfig', { authority });

@@ -212,7 +212,7 @@ function withoutContext(observed: Observed, host: HostView, knownAuthority: stri
   });
 }
 
-function authoritiesIn(kubeconfigs: readonly (Secret | undefined)[]): readonly string[] {
+export function authoritiesIn(kubeconfigs: readonly (Secret | undefined)[]): readonly string[] {
   return kubeconfigs.flatMap((text) =>
     text === undefined ? [] : (authorityOf(text.reveal(), 'default') ?? []),
   );

@@ -67,9 +67,7 @@ export function objectsWait(
   });
 }
 
-function conditionOf(args: {
-  readonly wait_condition?: Readonly<Record<string, unknown>>;
-}): DesiredCondition | undefined {
+function conditionOf(args: Waiting): DesiredCondition | undefined {
   const { type, status } = args.wait_condition ?? {};
   if (type === undefined) return undefined;
   // YAML reads True as a boolean.

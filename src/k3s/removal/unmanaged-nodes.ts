@@ -12,6 +12,7 @@ import {
   unchangedBut,
 } from '../../engine/step.ts';
 import { k3sNodes } from '../facts/nodes.ts';
+import { companions } from '../host/companions.ts';
 import {
   answerWithVotes,
   type NodesByServer,
@@ -43,7 +44,7 @@ export const k3sStrangersStep = defineStep<typeof args, Observed>({
   alters: ['nodes'],
   look(_args, host) {
     const { cluster, servers } = k3sNode(host);
-    const isWhole = hostsLeftOut(host).length === 0;
+    const isWhole = isWholeClusterInPlay(host);
     return {
       nodes: askEach(servers, k3sNodes),
       // With --limit, fleet connects to no other hosts.
@@ -53,7 +54,7 @@ export const k3sStrangersStep = defineStep<typeof args, Observed>({
   plan(observed, args, host): Plan<Observed> {
     const view = k3sNode(host);
     const isPruning = args.prune === true;
-    if (hostsLeftOut(host).length > 0) {
+    if (!isWholeClusterInPlay(host)) {
       return isPruning
         ? refuse('only part of the cluster is selected', 'Leave out --limit.')
         : unchanged('only part of the cluster is selected');
@@ -120,9 +121,6 @@ function removed(
   });
 }
 
-/** Hosts of the cluster that the play does not include. */
-function hostsLeftOut(host: HostView): readonly string[] {
-  const inPlay = host.vars.get('ansible_play_hosts_all');
-  const names = k3sNode(host).cluster.nodes.map(({ name }) => name);
-  return Array.isArray(inPlay) ? names.filter((name) => !inPlay.includes(name)) : [];
+function isWholeClusterInPlay(host: HostView): boolean {
+  return companions(host).length === k3sNode(host).cluster.nodes.length;
 }

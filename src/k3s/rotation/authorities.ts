@@ -33,12 +33,7 @@ export const k3sAuthoritiesStep = nodeStep({
   },
   plan({ servers, there, own }, node, host) {
     if (own === undefined || there === undefined) return unchanged('ca_dir is not set, or this is an agent');
-    const differ = [...own.authorities]
-      .filter(
-        ([name, { bundle }]) =>
-          there.authorities.get(name)?.bundle[0]?.fingerprint256 !== bundle[0]?.fingerprint256,
-      )
-      .map(([name]) => name);
+    const differ = differingCas(own, there);
     const holder = [...servers].find(([, data]) => data !== undefined && data.datastore !== 'none')?.[0];
     if (holder !== undefined) {
       if (holder !== host.name || differ.length === 0) return unchanged('the cluster already has its CAs');
@@ -93,4 +88,10 @@ export function writeCustomCas(
       rootFile(`${folder}/${name}.key`, key),
     ]),
   ];
+}
+
+export function differingCas(custom: CustomCas, { authorities }: ServerAuthorities): readonly string[] {
+  return [...custom.authorities].flatMap(([name, { bundle }]) =>
+    authorities.get(name)?.bundle[0]?.fingerprint256 === bundle[0]?.fingerprint256 ? [] : [name],
+  );
 }

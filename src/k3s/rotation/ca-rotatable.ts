@@ -3,6 +3,7 @@ import { ask, askControl } from '../../engine/fact.ts';
 import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type CaRotation, caRotation } from '../facts/ca-rotation.ts';
 import { k3sNode } from '../node/node.ts';
+import { differingCas } from './authorities.ts';
 import { type ServerAuthorities, serverAuthorities } from './facts/authorities.ts';
 import { type CustomCas, noCustomCas, ownAuthorities } from './facts/own-authorities.ts';
 import { rootReached } from './rules/authorities.ts';
@@ -59,18 +60,15 @@ function checkServerCanSign({ authorities, openssl }: ServerAuthorities, host: s
   );
 }
 
-function checkCustomCas({ authorities }: ServerAuthorities, own: CustomCas): Plan<Observed> {
-  const isTheSame = [...own.authorities].every(
-    ([name, { bundle }]) => authorities.get(name)?.bundle[0]?.fingerprint256 === bundle[0]?.fingerprint256,
-  );
-  if (isTheSame)
+function checkCustomCas(server: ServerAuthorities, own: CustomCas): Plan<Observed> {
+  if (differingCas(own, server).length === 0)
     return refuse(
       `the cluster already has the CAs in ${own.folder}`,
       'There is nothing to do. If a node does not use them yet: fleet restart.',
       'CA_IN_USE',
     );
   for (const [name, { bundle }] of own.authorities) {
-    const today = authorities.get(name)?.bundle ?? [];
+    const today = server.authorities.get(name)?.bundle ?? [];
     if (bundle.length > 1 && rootReached(bundle, today) !== undefined) continue;
     const roots = today.slice(-1).map(({ subject }) => subject.replaceAll('\n', ', '));
     return refuse(

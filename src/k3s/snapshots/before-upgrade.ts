@@ -7,10 +7,11 @@ import type { NodesByServer } from '../node/cluster-nodes.ts';
 import { type K3sNodeView, nodeNameOf } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askRelease } from '../node/questions.ts';
+import { k3sSetting } from '../node/written-settings.ts';
 import { compareVersions, type K3sVersion, parseVersion } from '../rules/version.ts';
 import { type SnapshotFolder, snapshotFolder } from './facts/snapshots.ts';
 import { saveAction } from './snapshot.ts';
-import { k3sSetting, snapshotFolderOf } from './snapshot-folder.ts';
+import { snapshotFolderOf } from './snapshot-folder.ts';
 
 interface Observed {
   readonly hostName: HostName;

@@ -3,7 +3,7 @@ import { curlWord } from '../../ansible/steps/download.ts';
 import { FleetError } from '../../core/errors.ts';
 import { Secret } from '../../core/secret.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
-import { writtenSettings } from '../node/written-settings.ts';
+import { k3sSetting, writtenSettings } from '../node/written-settings.ts';
 import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
@@ -14,7 +14,6 @@ import { s3Secret } from './facts/s3-secret.ts';
 import type { StoredSnapshot } from './facts/snapshots.ts';
 import type { ServerState } from './server-states.ts';
 import { serversWith, unknownSnapshot } from './server-states.ts';
-import { k3sSetting } from './snapshot-folder.ts';
 
 /** Where a snapshot is read from, on a server. */
 export interface SnapshotSource {

@@ -1,4 +1,5 @@
 import type { FleetError, Problem } from '../../core/errors.ts';
+import { k3sSetting } from '../node/written-settings.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
@@ -6,7 +7,7 @@ import type { FailedSnapshot } from './facts/failed-snapshot.ts';
 import { snapshotSchedule } from './facts/snapshot-schedule.ts';
 import { scheduleError, scheduleFailureOf } from './schedule-failure.ts';
 import { queryServers, refuseWithoutSnapshots } from './server-states.ts';
-import { k3sSetting, usesObjectStore } from './snapshot-folder.ts';
+import { usesObjectStore } from './snapshot-folder.ts';
 import { scheduleOf, sqliteNotStored } from './snapshot-schedule.ts';
 
 /** Every user of a node can read its flags, in the unit and in /proc. */

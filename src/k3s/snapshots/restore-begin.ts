@@ -37,11 +37,6 @@ function localSnapshot(path: string): ControlFact<LocalSnapshot> {
   };
 }
 
-const noLocalSnapshot: ControlFact<LocalSnapshot | undefined> = {
-  key: 'local-snapshot:',
-  read: async () => undefined,
-};
-
 const args = argumentsOf(['snapshot', 'stamp'], {
   snapshot: text('The name of the snapshot in the snapshot directory of the server.'),
   file: text('A file of the control node that is first copied there under that name.'),
@@ -57,7 +52,7 @@ interface Observed {
   readonly state: RestoreState;
   readonly there: Installation;
   readonly snapshots: SnapshotFolder;
-  readonly local: LocalSnapshot | undefined;
+  readonly local?: LocalSnapshot | undefined;
 }
 
 export const k3sRestoreBeginStep = defineStep<typeof args, Observed>({
@@ -72,7 +67,7 @@ export const k3sRestoreBeginStep = defineStep<typeof args, Observed>({
       state: ask(restoreState(node.settings.k3sServerLocation)),
       there: askInstallation(node),
       snapshots: ask(snapshotFolder(snapshotFolderOf(node))),
-      local: askControl(args.file === undefined ? noLocalSnapshot : localSnapshot(args.file)),
+      ...(args.file === undefined ? {} : { local: askControl(localSnapshot(args.file)) }),
     };
   },
   plan(observed, args, host): Plan<Observed> {

@@ -45,12 +45,12 @@ export const k3sRestoreEndStep = defineStep({
       path: restoreMarker(settings.k3sServerLocation),
       danger: 'none',
     };
-    const [first = remove, ...rest] = deletions;
+    const [first = remove, ...rest] = [...deletions, remove];
     const because =
       stale.length === 0
         ? 'the restore is finished'
         : `machines that no longer exist: ${stale.map(({ name }) => name).join(', ')}`;
-    return change(because, deletions.length === 0 ? [remove] : [first, ...rest, remove], {
+    return change(because, [first, ...rest], {
       ...(deletions.length === 0 ? { changesNothing: true } : { dangers: goneNodesDeleted(args.gone) }),
       after: {
         state: { ...observed.state, pending: undefined },

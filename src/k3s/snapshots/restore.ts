@@ -3,6 +3,7 @@ import { FleetError } from '../../core/errors.ts';
 import type { Secret } from '../../core/secret.ts';
 import { nameList, oneLine } from '../../core/wording.ts';
 import { installation } from '../facts/installation.ts';
+import { k3sSetting } from '../node/written-settings.ts';
 import { prepareClusterRun } from '../operation/cluster-run.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf, refuseLimit } from '../operation/loaded-cluster.ts';
@@ -17,7 +18,7 @@ import { type RestoreTarget, refuseOtherDatastore, restoreTargetOf } from './res
 import { isSqliteSnapshot } from './rules/sqlite-snapshot.ts';
 import { openToken, type TokenKeys, tokenSuffix } from './sealed-token.ts';
 import { queryServers, refuseWithoutSnapshots, type ServerState } from './server-states.ts';
-import { k3sSetting, usesObjectStore } from './snapshot-folder.ts';
+import { usesObjectStore } from './snapshot-folder.ts';
 import { tokenFileOf } from './token-file.ts';
 
 export interface RestoreOptions extends PlaybookOptions, TokenKeys {

@@ -1,7 +1,8 @@
 import { type ShellScript, sh } from '../../core/shell.ts';
 import type { K3sNodeView } from '../node/node.ts';
+import { k3sSetting } from '../node/written-settings.ts';
 import { sqliteSuffix } from './rules/sqlite-snapshot.ts';
-import { k3sSetting, snapshotFolderOf } from './snapshot-folder.ts';
+import { snapshotFolderOf } from './snapshot-folder.ts';
 
 /**
  * How often the copy is retried because SQLite restarted its WAL, which happens about once a minute with k3s idle. After that, k3s is

@@ -2,8 +2,6 @@ import type { K3sNodeView } from '../node/node.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 
-export { k3sSetting };
-
 /** @see https://docs.k3s.io/cli/etcd-snapshot */
 export function snapshotFolderOf(node: K3sNodeView): string {
   return k3sSetting(node, 'etcd-snapshot-dir') ?? `${node.settings.k3sServerLocation}/server/db/snapshots`;

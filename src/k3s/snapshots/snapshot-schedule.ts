@@ -18,6 +18,7 @@ import type { ServerData } from '../facts/server-data.ts';
 import { type K3sNodeView, k3sNode, nodeNameOf } from '../node/node.ts';
 import { askServerData } from '../node/questions.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
+import { k3sSetting } from '../node/written-settings.ts';
 import { type CronSchedule, cronSchedule } from '../rules/cron-schedule.ts';
 import { fleetFolder } from '../rules/paths.ts';
 import {
@@ -28,7 +29,7 @@ import {
   snapshotSchedule,
 } from './facts/snapshot-schedule.ts';
 import { saveSqlite } from './save-sqlite.ts';
-import { k3sSetting, usesObjectStore } from './snapshot-folder.ts';
+import { usesObjectStore } from './snapshot-folder.ts';
 
 const args = argumentsOf([], {
   state: choice(['present', 'absent'], 'Whether snapshots are scheduled. Default present.'),

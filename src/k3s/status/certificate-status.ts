@@ -2,10 +2,9 @@ import type { FleetError, Problem } from '../../core/errors.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf, selectedNodes } from '../operation/loaded-cluster.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
-import { type Expiry, nodeCertificates } from './facts/certificates.ts';
+import { daysUntil, type Expiry, nodeCertificates } from './facts/certificates.ts';
 import type { NodeStatus } from './node-status.ts';
 
-const DAY_MS = 24 * 60 * 60 * 1000;
 export const expiryWarningDays = 30;
 
 interface CertificateExpiry {
@@ -70,5 +69,5 @@ export async function certificateStatus(
 }
 
 function expiryOf({ path, at }: Expiry): CertificateExpiry {
-  return { path, ends: at.toISOString(), days: Math.floor((at.getTime() - Date.now()) / DAY_MS) };
+  return { path, ends: at.toISOString(), days: daysUntil(at) };
 }

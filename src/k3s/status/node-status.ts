@@ -17,7 +17,7 @@ import { movedEvidence } from '../preflight/moved-findings.ts';
 import type { Role } from '../rules/paths.ts';
 import type { FailedSnapshot } from '../snapshots/facts/failed-snapshot.ts';
 import { scheduleFailureOf } from '../snapshots/schedule-failure.ts';
-import { certificateExpiry } from './facts/certificates.ts';
+import { certificateExpiry, daysUntil } from './facts/certificates.ts';
 
 /** One node, as the inventory, the host and the API describe it. */
 export interface NodeStatus {
@@ -43,8 +43,6 @@ export interface NodeStatus {
   readonly errorCode?: string;
   readonly fix?: string;
 }
-
-const DAY_MS = 24 * 60 * 60 * 1000;
 
 /** The facts that `status` queries on a host. */
 export interface StatusFacts {
@@ -115,8 +113,7 @@ export function nodeStatus(input: {
     ...(reason === undefined ? {} : { reason }),
     voter: runs ? node?.etcdVoter : undefined,
     cordoned: node?.unschedulable ?? false,
-    certificateDays:
-      expiry === undefined ? undefined : Math.floor((expiry.at.getTime() - Date.now()) / DAY_MS),
+    certificateDays: expiry && daysUntil(expiry.at),
     drift: undefined,
     ...(result.failed === undefined
       ? {}

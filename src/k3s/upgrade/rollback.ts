@@ -74,7 +74,7 @@ ${putBackImages(imagesFolderOf(node), version)}`,
             putBack,
             startAction(unitName(node.role), true),
             afterFailure(startWait(node, service), failure),
-            afterFailure(nodeWait(node, nodeNameOf(node, observed.hostName.inUse)), failure),
+            afterFailure(nodeWait(node, name), failure),
           ]
         : [putBack],
       {

@@ -62,3 +62,9 @@ export function certificateExpiry(dataFolder: string): Fact<Expiry | undefined> 
     parse: (answer) => all.parse(answer).renewed[0],
   };
 }
+
+const dayMs = 24 * 60 * 60 * 1000;
+
+export function daysUntil(at: Date): number {
+  return Math.floor((at.getTime() - Date.now()) / dayMs);
+}
