@@ -6,8 +6,9 @@ import { onlyField, stringAt } from '../facts/kubectl-get.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
 import { objectReady } from '../rules/object-readiness.ts';
 import { kubectl } from '../rules/paths.ts';
-import { installProblem, isPermanent, isTransient, keepsFailing } from './chart-faults.ts';
+import { installProblem, isPermanent, isTransient, keepsFailing } from './chart-errors.ts';
 import { type NextSpec, policy, removedFields } from './chart-spec.ts';
+import { accessSecretName, type DesiredChart, type SecretData } from './desired-chart.ts';
 import {
   awaitedAnnotation,
   chartAnnotation,
@@ -15,10 +16,9 @@ import {
   jobLabel,
   unmanagedAnnotation,
 } from './facts/helm-charts.ts';
-import { chartsWrittenMarker } from './facts/helm-holdings.ts';
 import { type HelmRun, helmRun } from './facts/helm-run.ts';
 import { helmWorkloads, troubledPods } from './facts/helm-workloads.ts';
-import { accessSecretName, type DesiredChart, type SecretData } from './wanted-chart.ts';
+import { chartsWrittenMarker } from './facts/installed-charts.ts';
 
 const inSystem = raw('-n kube-system');
 /** Placeholder in the HelmChart's JSON for the uid of the previous job. */

@@ -11,7 +11,7 @@ import { yamlTextOf } from '../rules/local-text.ts';
 import { archiveOf } from './chart-archive.ts';
 import { chartFile } from './chart-files.ts';
 import { valuesIn } from './chart-values.ts';
-import { caTextOf } from './wanted-chart.ts';
+import { caTextOf } from './desired-chart.ts';
 
 /** Helm's own limit for an unpacked chart. */
 const maxUnpackedBytes = 100 * 1024 * 1024;

@@ -1,7 +1,7 @@
 import { type Refuse, refuse } from '../../engine/step.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
+import type { DesiredChart } from './desired-chart.ts';
 import type { HelmChart } from './facts/helm-charts.ts';
-import type { DesiredChart } from './wanted-chart.ts';
 
 export function chartTakenRefusal({ name, owner }: HelmChart): Refuse {
   return owner === 'k3s'

@@ -6,8 +6,8 @@ import type { Diff } from '../../engine/step.ts';
 import { mergedValues, type Values } from '../inventory/charts/merged-values.ts';
 import { readGoYaml } from '../rules/config-yaml.ts';
 import { objectsArchive } from './chart-archive.ts';
+import { contentDigest, type DesiredChart, secretDigest, valuesKey } from './desired-chart.ts';
 import type { HelmChart } from './facts/helm-charts.ts';
-import { contentDigest, type DesiredChart, secretDigest, valuesKey } from './wanted-chart.ts';
 
 type Spec = Readonly<Record<string, unknown>>;
 

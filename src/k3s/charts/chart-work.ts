@@ -7,9 +7,9 @@ import { chartActions, installWaits, loginAction, runningWaits } from './chart-a
 import { chartMovedRefusal, chartTakenRefusal } from './chart-refusals.ts';
 import { goneWait, removalActions, removalDanger } from './chart-removal.ts';
 import { isSameSpec, type NextSpec, nextSpec, specDiff, withDigest } from './chart-spec.ts';
+import { accessSecretName, type DesiredChart, secretDigest } from './desired-chart.ts';
 import type { HelmChart, HelmCharts } from './facts/helm-charts.ts';
 import { allowPrivilegedPods, needsPrivilegedNamespace } from './pod-security.ts';
-import { accessSecretName, type DesiredChart, secretDigest } from './wanted-chart.ts';
 
 export type KnownCharts = Exclude<HelmCharts, { unavailable: string }>;
 

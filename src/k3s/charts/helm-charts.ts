@@ -22,9 +22,9 @@ import { type ChartFiles, chartFiles } from './chart-files.ts';
 import { chartTakenRefusal, secretsRefused } from './chart-refusals.ts';
 import { keptNotice, planRemovals } from './chart-removal.ts';
 import { ChartWork, noCharts } from './chart-work.ts';
-import { type InstalledCharts, installedCharts } from './facts/helm-holdings.ts';
+import { type DesiredChart, desiredChart } from './desired-chart.ts';
+import { type InstalledCharts, installedCharts } from './facts/installed-charts.ts';
 import { needsPrivilegedNamespace } from './pod-security.ts';
-import { type DesiredChart, desiredChart } from './wanted-chart.ts';
 
 const args = argumentsOf([], {
   state: choice(

@@ -3,7 +3,7 @@ import type { Action } from '../../engine/action.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
 import { hasChart } from '../inventory/charts/known/has-chart.ts';
 import { kubectl } from '../rules/paths.ts';
-import { securityLevelLabel } from './facts/helm-holdings.ts';
+import { securityLevelLabel } from './facts/installed-charts.ts';
 
 /**
  * Whether the namespace of a chart needs the Pod Security level `privileged`. Namespaces that every cluster has are left alone: the

@@ -1,7 +1,7 @@
 import { FleetError } from '../../core/errors.ts';
 import { groupBy } from '../../core/grouping.ts';
 import { count, oneLine } from '../../core/wording.ts';
-import { isPermanent } from '../charts/chart-faults.ts';
+import { isPermanent } from '../charts/chart-errors.ts';
 import { describedManifests, manifestFailure } from '../manifests/applied-manifests.ts';
 import type { NotRunning } from './facts/pods.ts';
 import type { ObservedChart, ObservedCluster, ObservedServices } from './observe-cluster.ts';

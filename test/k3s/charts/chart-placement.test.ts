@@ -3,7 +3,7 @@ import type { HostFacts } from '../../../src/ansible/facts/host.ts';
 import { clusterNeeds } from '../../../src/k3s/airgap/wanted-images.ts';
 import type { ChartFiles } from '../../../src/k3s/charts/chart-files.ts';
 import { valuesOf } from '../../../src/k3s/charts/chart-values.ts';
-import type { InstalledCharts } from '../../../src/k3s/charts/facts/helm-holdings.ts';
+import type { InstalledCharts } from '../../../src/k3s/charts/facts/installed-charts.ts';
 import { k3sHelmChartsStep } from '../../../src/k3s/charts/helm-charts.ts';
 import type { Values } from '../../../src/k3s/inventory/charts/merged-values.ts';
 import { settingsOf } from '../../../src/k3s/inventory/settings.ts';

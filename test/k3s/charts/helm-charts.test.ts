@@ -6,10 +6,10 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { Secret } from '../../../src/core/secret.ts';
 import type { HostView } from '../../../src/engine/step.ts';
 import { chartFiles } from '../../../src/k3s/charts/chart-files.ts';
+import { desiredChart, durationOf } from '../../../src/k3s/charts/desired-chart.ts';
 import type { HelmChart } from '../../../src/k3s/charts/facts/helm-charts.ts';
-import type { InstalledCharts } from '../../../src/k3s/charts/facts/helm-holdings.ts';
+import type { InstalledCharts } from '../../../src/k3s/charts/facts/installed-charts.ts';
 import { k3sHelmChartsStep } from '../../../src/k3s/charts/helm-charts.ts';
-import { desiredChart, durationOf } from '../../../src/k3s/charts/wanted-chart.ts';
 import { settingsOf } from '../../../src/k3s/inventory/settings.ts';
 import {
   type AnyPlan,

@@ -11,7 +11,7 @@ import {
   type YAMLSeq,
 } from 'yaml';
 import { orElse } from '../../../core/or-else.ts';
-import { isReadAsText, kubeconfigLists, kubeconfigProblem } from './kubeconfig-faults.ts';
+import { isReadAsText, kubeconfigLists, kubeconfigProblem } from './kubeconfig-errors.ts';
 import { asWritten, type Fields, kubeconfigDocument, wholeKubeconfig } from './whole-kubeconfig.ts';
 
 /** One cluster in a kubeconfig; its cluster, context and user have the same name. */

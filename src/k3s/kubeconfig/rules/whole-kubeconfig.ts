@@ -8,7 +8,7 @@ import {
   type YAMLMap,
 } from 'yaml';
 import { forLongText } from '../../../core/once-per.ts';
-import { kubeconfigLists, kubeconfigProblem } from './kubeconfig-faults.ts';
+import { kubeconfigLists, kubeconfigProblem } from './kubeconfig-errors.ts';
 
 /** Keeps all scalars as strings, so that rewriting the file changes no number or `yes` in other entries. */
 export const asWritten: ParseOptions & DocumentOptions & SchemaOptions = { schema: 'failsafe' };

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { isPermanent, keepsFailing } from '../../../src/k3s/charts/chart-faults.ts';
+import { isPermanent, keepsFailing } from '../../../src/k3s/charts/chart-errors.ts';
 
 // As Helm 4.2 prints them.
 test.each([

@@ -7,7 +7,7 @@ import type { Chart } from '../inventory/charts/chart.ts';
 import type { Values } from '../inventory/charts/merged-values.ts';
 import { plainTextOf } from '../rules/local-text.ts';
 import { archiveOf, type ChartArchive, objectsArchive } from './chart-archive.ts';
-import { missingChart } from './chart-faults.ts';
+import { missingChart } from './chart-errors.ts';
 import { type ChartFiles, fileOf } from './chart-files.ts';
 import { splitSecrets, valuesOf } from './chart-values.ts';
 
