@@ -1,3 +1,4 @@
+import { asDict, type Dict } from '../../core/dict.ts';
 import type { ControlFact } from '../../engine/fact.ts';
 import { type HostView, viewOf } from '../../engine/step.ts';
 import { type AirgapFile, airgapFolder, imagesIn } from '../facts/airgap-folder.ts';
@@ -7,11 +8,10 @@ import { isServed } from '../facts/techno-tim-services.ts';
 import { airgapManifests, localManifests } from '../manifests/facts/local-manifests.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import { configOf } from '../rules/config-text.ts';
-import { parseImageName } from '../rules/image-name.ts';
+import { type ImageName, parseImageName } from '../rules/image-name.ts';
 import type { K3sArch } from '../rules/version.ts';
 import { imagesInArchive, isAmong } from './facts/archived-images.ts';
 import { localHelm, ownArch } from './facts/local-helm.ts';
-import { isConfigured } from './rules/configured-registries.ts';
 import { type ClusterNeeds, chartLabel, clusterNeeds, type DesiredImage } from './wanted-images.ts';
 
 /** The dependencies of a cluster's charts and manifests, and the images in airgap_dir. */
@@ -171,4 +171,16 @@ function describeImages(images: readonly DesiredImage[]): readonly string[] {
     const names = new Set(images.flatMap((image) => (image.by === by ? [image.name] : [])));
     return `${by} needs the ${names.size === 1 ? 'image' : 'images'} ${[...names].join(', ')}`;
   });
+}
+
+/**
+ * Whether registries.yaml has a mirror, credentials or TLS settings for the image's registry.
+ * @param registries the parsed file
+ * @see https://docs.k3s.io/installation/private-registry
+ */
+function isConfigured(registries: Dict, { registry }: ImageName): boolean {
+  const { mirrors, configs } = registries;
+  const mirror = asDict(mirrors)[registry] ?? asDict(mirrors)['*'];
+  const endpoints = asDict(mirror).endpoint;
+  return (Array.isArray(endpoints) && endpoints.length > 0) || Object.hasOwn(asDict(configs), registry);
 }
