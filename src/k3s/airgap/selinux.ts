@@ -190,9 +190,8 @@ function keysFor(folder: readonly AirgapFile[], os: SystemNames): readonly Airga
 }
 
 /**
- * The packages for this system: those of a bundle, else those whose release names match (`.el9`, `.fc40`, `.sle`) or
- * are for any system. k3s' policy is built for few systems, so its own release name can differ from that of the others:
- * Fedora takes the one for `el8`.
+ * The packages for this system: the bundle's, else RPMs with a matching dist tag (`.el9`, `.fc40`, `.sle`) or with none. k3s' policy
+ * is built for few systems, so its dist tag can differ from the other packages': Fedora uses `el8`.
  */
 export function packagesFor(folder: readonly AirgapFile[], os: SystemNames): readonly AirgapFile[] {
   const { id, like, version } = os;

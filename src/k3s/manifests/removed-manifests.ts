@@ -140,7 +140,7 @@ function isPackagedAs(own: PackagedObject, { kind, namespace, name }: OwnedObjec
   return own.kind === kind && own.name === name && (namespace === '' || namespace === 'kube-system');
 }
 
-/** Has k3s apply its own manifests again, which restores objects that a manifest of the user had taken over. */
+/** Makes k3s reapply its packaged manifests, which restores objects that a user's manifest had taken over. */
 function restorePackaged(objects: readonly PackagedObject[], host: HostView): readonly Action[] {
   return [...new Set(objects.map(({ file }) => file))].map((file) => {
     const addon = addonOf(basename(file));

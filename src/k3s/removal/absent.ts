@@ -77,7 +77,7 @@ function uninstallers({ serverUninstaller, agentUninstaller }: K3sTraces): reado
   ];
 }
 
-/** The actions that remove k3s; none if there is nothing to remove. Their dangers are those of `uninstallDanger`. */
+/** The actions that remove k3s; none if there is nothing to remove. `uninstallDanger` describes their danger. */
 export function absentActions(traces: K3sTraces, places: K3sPlaces, spared: Spared = {}): readonly Action[] {
   if (traces.paths.length === 0) return [];
   return [

@@ -105,7 +105,7 @@ function afterFailure(wait: Action, failure: string | undefined): Action {
  * @param anew gives the files a new timestamp, so that k3s is restarted even if this run is interrupted; otherwise they
  * keep their timestamps, because the running process has read them
  */
-function putBackScript(paths: readonly string[], anew: boolean): ShellScript {
+function putBackScript(paths: readonly string[], refreshMtime: boolean): ShellScript {
   const files = paths.filter((path) => path !== binaryPath);
   return sh`${ownFileFunctions}
 ${readRecord}
@@ -121,7 +121,7 @@ for path in ${files}; do
   fi
   if [ -f "$from/files$path" ]; then
     mkdir -p "\${path%/*}"; temporary="\${path%/*}/.fleet-kept~"
-    cp -p "$from/files$path" "$temporary"; ${anew ? sh`touch "$temporary"` : sh`:`}
+    cp -p "$from/files$path" "$temporary"; ${refreshMtime ? sh`touch "$temporary"` : sh`:`}
     sync "$temporary" 2> /dev/null || sync
     mv -f "$temporary" "$path"
   else rm -f "$path"; fi
@@ -131,7 +131,7 @@ ${
   paths.includes(binaryPath)
     ? sh`temporary=${`${binaryPath.slice(0, binaryPath.lastIndexOf('/'))}/.fleet-kept~`}; rm -f "$temporary"
 ln "$from/k3s" "$temporary" 2> /dev/null || cp -p "$from/k3s" "$temporary"
-${anew ? sh`touch "$temporary"` : sh`:`}
+${refreshMtime ? sh`touch "$temporary"` : sh`:`}
 sync "$temporary" 2> /dev/null || sync
 mv -f "$temporary" ${binaryPath}`
     : sh`:`

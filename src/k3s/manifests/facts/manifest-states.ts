@@ -38,7 +38,7 @@ const events = new ObjectTable(
 /**
  * The manifests of a server, except those of k3s itself and skipped ones. k3s writes a file's checksum to its Addon once all objects are
  * applied. The reason for a failure comes from the log, and from events only if the log has none: Kubernetes throttles the events of an
- * object that fails for some minutes. Without manifests the API is not asked.
+ * object that fails for some minutes. Without manifests the API is not queried.
  * @param directory `server/manifests`
  * @see https://github.com/k3s-io/k3s/blob/master/pkg/deploy/controller.go
  */

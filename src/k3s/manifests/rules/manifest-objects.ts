@@ -68,7 +68,7 @@ function parseDocument(document: string, first: number): ParsedManifest {
   return { objects: items.map(objectOf), problems: because === undefined ? [] : refused(because).problems };
 }
 
-/** The items of a list, or else the object itself. Those of a typed list inherit its type. */
+/** The items of a list, or else the object itself. Items of a typed list inherit its type. */
 function itemsOf(value: Fields): readonly Fields[] {
   const kind = textOf(value.kind);
   const isList = Array.isArray(value.items) || (kind.endsWith('List') && value.metadata === undefined);
