@@ -334,7 +334,7 @@ describe('the check of an airgap folder before anything is sent', () => {
     [
       'had something slipped in',
       { bundle, names: [...names, `${release}/evil.tar`] },
-      /evil\.tar is not in the list/,
+      /evil\.tar is not listed in the bundle/,
     ],
     [
       'had a package slipped in for a node with SELinux',
@@ -343,7 +343,7 @@ describe('the check of an airgap folder before anything is sent', () => {
         names: [...names, 'selinux/el9/k3s-selinux-9-1.el9.noarch.rpm'],
         selinux: { mode: 'enforcing', installed: [] },
       },
-      /selinux\/el9\/k3s-selinux-9.*rpm is not in the list/,
+      /selinux\/el9\/k3s-selinux-9.*rpm is not listed in the bundle/,
     ],
     [
       'had a chart exchanged',
