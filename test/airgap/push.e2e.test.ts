@@ -110,7 +110,7 @@ describe('a Debian server, a Rocky and an openSUSE agent, and a folder', () => {
             await rm(path.join(at, name));
         },
         {},
-        /k3s is a program for arm64, not for amd64; k3s-install\.sh, the install script, is missing/,
+        /k3s is an executable for arm64, not for amd64; k3s-install\.sh, the install script, is missing/,
       ],
     ])('%s', async (_what, spoil, vars, because) => {
       await isRefused({ airgap_dir: await spoilt(spoil), ...vars }, because);

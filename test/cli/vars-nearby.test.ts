@@ -70,7 +70,7 @@ test('ANSIBLE_PLAYBOOK_DIR is heeded like the flag, and a folder that does not e
   expect(JSON.parse(fleet(args, { cwd, env: { ANSIBLE_PLAYBOOK_DIR: 'play' } }).out)).toMatchObject({ x: 1 });
   const { code, err } = fleet(args, { cwd, env: { ANSIBLE_PLAYBOOK_DIR: 'plays' } });
   expect(code).toBe(64);
-  expect(err).toContain('there is no folder plays, which ANSIBLE_PLAYBOOK_DIR names');
+  expect(err).toContain('there is no directory plays, which ANSIBLE_PLAYBOOK_DIR names');
 });
 
 test('fleet play reads the variables beside its playbook, and takes no other folder', () => {

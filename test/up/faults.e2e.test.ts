@@ -183,7 +183,7 @@ describe('three servers and two agents', () => {
     );
     const status = await lab.cli.run(['status'], { expect: 1 });
     expect(status.stdout).toMatch(/^server-2 +server +ready .* voter /m);
-    expect(status.stderr).toContain('server-1 is not ready: it has a cluster of its own.');
+    expect(status.stderr).toContain('server-1 is not ready: it belongs to a separate cluster.');
     const refused = await lab.cli.run(['up', '--yes', '--output', 'json'], { expect: 1 });
     expect(endedAs(refused.events, 'changed')).toEqual([]);
     for (const { stdout, stderr } of [status, refused])

@@ -87,7 +87,7 @@ echo 'level=fatal msg="this build cannot start"' >&2; exit 1
   test('skipped minor versions are refused, with the versions in between', async () => {
     const refused = await lab.cli.run(['upgrade', '--to', third, '--yes'], { expect: 1 });
     expect(refused.stderr + refused.stdout).toContain(
-      `takes them one at a time: ${channelOf(second)}, ${third}`,
+      `is upgraded one minor version at a time: ${channelOf(second)}, ${third}`,
     );
     expect(refused.stderr + refused.stdout).toMatch(/--upgrade-path auto/);
     expect(await lab.versions()).toEqual(all(first));
@@ -293,7 +293,7 @@ spec:
     await write({ k3s_version: third });
     await exchange('server-3', 'agent-1');
     const plan = await lab.cli.run(['plan', '--diff'], { expect: 2 });
-    expect(plan.stdout).toMatch(/it is a k3s agent and is to become a server/);
+    expect(plan.stdout).toMatch(/it is a k3s agent and must become a server/);
     await lab.cli.up();
     const nodes = await clusterNodes(lab.cli);
     expect(nodes['agent-1']).toMatchObject({ ready: true, voter: true, cordoned: false });

@@ -68,7 +68,7 @@ describe('three servers and an agent', () => {
       `openssl req -x509 -newkey rsa:2048 -nodes -keyout /dev/null -subj /CN=soon -days 20 -out ${data}/server/tls/soon.crt 2> /dev/null`,
     );
     const { stderr } = await lab.cli.run(['certs'], { expect: 0 });
-    expect(stderr).toContain('certificates of server-2 end in 19 days');
+    expect(stderr).toContain('certificates of server-2 expire in 19 days');
     await on(lab, 'server-2', `rm ${data}/server/tls/soon.crt`);
   });
 

@@ -119,7 +119,7 @@ describe('one server on SQLite and an agent', () => {
   test('on a server that has etcd it is refused', async () => {
     await lab.cli.up({ args: ['-e', JSON.stringify({ server_config_yaml: 'cluster-init: true' })] });
     const refused = await lab.cli.run(['snapshot', 'restore', saved, ...confirmed]);
-    expect(refused.stderr).toContain('is a snapshot of SQLite, and server-1 uses etcd');
+    expect(refused.stderr).toContain('is a SQLite snapshot, but server-1 uses etcd');
     await areWell();
   });
 });

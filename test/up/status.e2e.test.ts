@@ -65,7 +65,7 @@ test('it names what does not run and what has no address; nodes alone decide abo
   await give(['apply'], web({ disk: 'ssd' }));
   await give(['apply'], service);
   const { stdout } = await lab.cli.run(['status'], { expect: 0 });
-  expect(stdout).toMatch(/^Pods +default\/web: 0 of 2 run, no node takes it: /m);
+  expect(stdout).toMatch(/^Pods +default\/web: 0 of 2 run, it cannot be scheduled: /m);
   expect(stdout).toMatch(/^(Addresses)? +default\/web: no address yet$/m);
   const late = await lab.cli.run(['status', '--wait', '--timeout', '1s', '--output', 'json'], { expect: 1 });
   expect(JSON.parse(late.stdout)).toMatchObject({

@@ -68,7 +68,7 @@ describe('removing a node', () => {
     };
     expect(await warningWith({})).toBeUndefined();
     for (const vars of [{ drain: false }, { drain_force: true }])
-      expect(await warningWith(vars)).toContain('removing a1 deletes default/once for good');
+      expect(await warningWith(vars)).toContain('removing a1 deletes default/once permanently');
   });
 
   it('the first server is deleted through another one, and stopped first if the quorum allows it', async () => {
