@@ -47,8 +47,8 @@ export function unheededAnsibleConfig(
   const keyOf = (name: string): string => name.split('.')[1] ?? name;
   return {
     code: 'ANSIBLE_CFG_NOT_READ',
-    message: `fleet reads no ansible.cfg; this one sets ${said.map(({ name }) => keyOf(name)).join(', ')}`,
-    fix: `Say it to fleet: ${said.map(({ name }) => `${keyOf(name)} is ${settingsElsewhere[name]}`).join('; ')}.`,
+    message: `fleet does not read ansible.cfg, which sets ${said.map(({ name }) => keyOf(name)).join(', ')}`,
+    fix: `Use the fleet equivalents: ${said.map(({ name }) => `for ${keyOf(name)}, ${settingsElsewhere[name]}`).join('; ')}.`,
     where: { file, line: first.line },
     blame: 'usage',
   };

@@ -64,7 +64,7 @@ export function clustersContext(invocation: Invocation, comparison?: Comparison)
               ? one.message
               : problemView(console.withoutSecrets(one.warning), console.errPalette, 'warning'),
           );
-          console.note(`${oneLine(row.name)} said:\n${indent(lines.join('\n'), '  ')}`);
+          console.note(`${oneLine(row.name)} reported:\n${indent(lines.join('\n'), '  ')}`);
         }
         plans?.add(row, plan);
         const redactor = running.get(row.name);

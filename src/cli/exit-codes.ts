@@ -20,19 +20,18 @@ export const exitCodes = [
     code: 3,
     name: 'stopped',
     meaning:
-      'Only with --all: clusters are left that were not begun, because the rule in waves.yml stopped the run, or because a pause was not answered. The next run continues there.',
+      'Only with --all: some clusters were not started, because `stop_after` in waves.yml stopped the run or a pause was not confirmed. The next run resumes there.',
   },
   {
     code: 4,
     name: 'stale',
-    meaning:
-      'Only `up` with a saved plan: the plan does not fit any more. Nothing was changed. Save a new one.',
+    meaning: 'Only `up` with a saved plan: the plan is stale. Nothing was changed. Save a new plan.',
   },
-  { code: 5, name: 'driftKnown', meaning: 'Only `drift`: all drift is known from the last look.' },
+  { code: 5, name: 'driftKnown', meaning: 'Only `drift`: all drift is known from the last check.' },
   {
     code: 6,
     name: 'driftGone',
-    meaning: 'Only `drift`: some drift of the last look is gone, or a cluster is, and none is new.',
+    meaning: 'Only `drift`: drift or a cluster from the last check is gone, and there is no new drift.',
   },
   {
     code: 64,
@@ -42,13 +41,13 @@ export const exitCodes = [
   {
     code: 70,
     name: 'defect',
-    meaning: 'A defect of fleet itself. Run again with FLEET_DEBUG=1 and report what it prints.',
+    meaning: 'A bug in fleet. Run again with FLEET_DEBUG=1 and report the output.',
   },
   {
     code: 130,
     name: 'interrupted',
     meaning:
-      'Ctrl-C. After the first, running actions were finished; after a second, fleet stopped at once. The next run continues from there.',
+      'Ctrl-C. After the first, running actions were finished; after a second, fleet stopped at once. The next run resumes from there.',
   },
 ] as const;
 

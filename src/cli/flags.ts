@@ -22,21 +22,25 @@ export const flagGroups = {
   inventory: [
     {
       flags: '-i, --inventory <path>',
-      description: 'Inventory file, folder, executable or host list `a,b,`. Default: ./inventory.yml.',
+      description: 'Inventory file, directory, executable or host list `a,b,`. Default: ./inventory.yml.',
       repeatable: true,
       completes: 'file',
       env: 'FLEET_INVENTORY',
     },
     {
       flags: '-e, --extra-vars <vars>',
-      description: 'Variables that win over all others: `key=value`, YAML or JSON, or `@file`.',
+      description: 'Variables with the highest precedence: `key=value`, YAML or JSON, or `@file`.',
       repeatable: true,
     },
-    { flags: '-l, --limit <pattern>', description: 'Only the hosts of this pattern.', completes: 'pattern' },
+    {
+      flags: '-l, --limit <pattern>',
+      description: 'Limit the run to hosts that match this pattern.',
+      completes: 'pattern',
+    },
     {
       flags: '--cluster <name>',
       description:
-        'Which cluster, if the inventory has several. With --all a name, a pattern as for --limit, or a label: `site=north`.',
+        'Select a cluster if the inventory has several. With --all: a name, a pattern as for --limit, or a label: `site=north`.',
       completes: 'cluster',
     },
     {
@@ -55,21 +59,21 @@ export const flagGroups = {
     {
       flags: '--playbook-dir <folder>',
       description:
-        'The folder of your playbook, whose group_vars and host_vars are read too. By default fleet looks for it around the inventory.',
+        'Also read group_vars and host_vars from this playbook directory. Default: detected near the inventory.',
       completes: 'folder',
       env: 'ANSIBLE_PLAYBOOK_DIR',
     },
   ],
   connection: [
-    { flags: '-u, --user <name>', description: 'Log in as this user if the inventory names none.' },
+    { flags: '-u, --user <name>', description: 'Log in as this user unless the inventory sets one.' },
     {
       flags: '--private-key <path>',
-      description: 'Log in with this key if the inventory names none.',
+      description: 'Log in with this key unless the inventory sets one.',
       completes: 'file',
     },
     {
       flags: '-c, --connection <type>',
-      description: 'Connection type if the inventory names none: `local` works on this machine itself.',
+      description: 'Connection type, unless the inventory sets one. `local` runs on this machine.',
       choices: ['ssh', 'openssh', 'local'],
     },
     { flags: '-k, --ask-pass', description: 'Ask for the login password.' },
@@ -82,66 +86,66 @@ export const flagGroups = {
     },
     {
       flags: '-f, --forks <number>',
-      description: 'How many hosts at once. Default: all, within safe limits.',
+      description: 'Number of hosts to work on in parallel. Default: all, within safe limits.',
     },
     {
       flags: '--timeout <time>',
-      description: 'Deadline for connecting to a host: `20` (seconds) or `1m`. Default: 20.',
+      description: 'Connection timeout: `20` (seconds) or `1m`. Default: 20.',
     },
   ],
   run: [
-    { flags: '-t, --tags <tags>', description: 'Only steps with one of these tags.', repeatable: true },
-    { flags: '--skip-tags <tags>', description: 'No steps with one of these tags.', repeatable: true },
+    { flags: '-t, --tags <tags>', description: 'Run only steps with one of these tags.', repeatable: true },
+    { flags: '--skip-tags <tags>', description: 'Skip steps with one of these tags.', repeatable: true },
     {
       flags: '-C, --check',
       description: 'Show what would change, and change nothing. Exit code 2 if there are changes.',
     },
     diffFlag,
-    { flags: '-y, --yes', description: 'Act without asking.' },
+    { flags: '-y, --yes', description: 'Skip the confirmation prompt.' },
   ],
   clusters: [
     {
       flags: '--all',
       description:
-        'All clusters. Of a folder that -i names, each file and each folder is an inventory of its own.',
+        'Run on all clusters. If -i names a directory, each file and subdirectory in it is a separate inventory.',
     },
   ],
   waves: [
     {
       flags: '--waves <file>',
       description:
-        'With --all: the order of the clusters, and when to stop. Default: waves.yml beside the inventories.',
+        'With --all: the file with the rollout order and failure limits. Default: waves.yml next to the inventories.',
       completes: 'file',
     },
     {
       flags: '--from-start',
-      description: 'With --all: also the clusters that an earlier run, which did not finish, has done.',
+      description: 'With --all: start over, including the clusters that an unfinished earlier run completed.',
     },
   ],
   changes: [
     {
       flags: '--since <commit>',
       description:
-        'Only clusters that use a file which differs from this commit of git (`origin/main`), as a pull request shows it; uncommitted changes count too.',
+        'Select only clusters that use a file changed since the merge base with this git commit (`origin/main`), including uncommitted changes.',
     },
   ],
   trust: [
     {
       flags: '--no-programs',
       description:
-        'For inventories that nobody has reviewed yet: run no program, and read no environment variable and no file outside of the project. What needs these is named as not checked.',
+        'For untrusted inventories: do not run programs, read environment variables or read files outside the project. Settings that need them are reported as not checked.',
     },
   ],
   output: [
     {
       flags: '-o, --output <format>',
       description:
-        'Text, or JSON on stdout: one event per line during a run, otherwise one document. For plans also `markdown`, a comment for a pull request; for `drift` also `line`, for a chat.',
+        'Text, or JSON on stdout: one event per line during a run, otherwise one document. For plans also `markdown`, a comment for a pull request; for `drift` also `line`, a one-line chat message.',
       choices: ['text', 'json', 'markdown', 'line'],
     },
     {
       flags: '--color <when>',
-      description: 'Colour. Default: auto, honouring NO_COLOR.',
+      description: 'When to use colour. Default: auto, honouring NO_COLOR.',
       choices: ['auto', 'always', 'never'],
     },
     { flags: '-v, --verbose', description: 'Also show steps that changed nothing.' },

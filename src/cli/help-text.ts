@@ -75,7 +75,7 @@ export function flagRow(flag: Flag): readonly [string, string] {
   const notes = [
     ...(flag.choices === undefined ? [] : [`One of ${flag.choices.join(', ')}.`]),
     ...(flag.repeatable === true ? ['Repeatable.'] : []),
-    ...(flag.env === undefined ? [] : [`Or ${flag.env}.`]),
+    ...(flag.env === undefined ? [] : [`Environment: ${flag.env}.`]),
   ];
   return [flag.flags, [flag.description, ...notes].join(' ')];
 }

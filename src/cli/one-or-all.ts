@@ -46,7 +46,7 @@ export function refuseForOne({ flags }: Invocation): void {
   if (given === undefined) return;
   throw usageError({
     code: 'FLAG_MEANINGLESS',
-    message: `${given} is for one cluster`,
+    message: `${given} works only on a single cluster`,
     fix: 'Choose one by its name: --cluster NAME.',
   });
 }

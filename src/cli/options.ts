@@ -79,7 +79,7 @@ function inventorySources({ settings: { inventory }, console }: Invocation): rea
   if (exists) return inventory.length > 0 ? inventory : [defaultInventory];
   throw usageError({
     code: 'INVENTORY_MISSING',
-    message: `there is no ${defaultInventory} here, and no other inventory was named`,
+    message: `${defaultInventory} was not found in the current directory, and no other inventory was given`,
     fix: 'Name one with -i or FLEET_INVENTORY, or write one with: fleet init',
   });
 }

@@ -18,17 +18,17 @@ export interface Parsed {
 
 /** Ansible's flags that have another name here, or are not needed. */
 const insteadOfAnsibles: Readonly<Record<string, string>> = {
-  '--list-tasks': 'That is --list-steps here.',
-  '--start-at-task': 'That is --start-at here.',
+  '--list-tasks': 'Use --list-steps instead.',
+  '--start-at-task': 'Use --start-at instead.',
   '--syntax-check':
     'Leave it out: playbooks are always checked before any connection; --check changes nothing.',
-  '-T': 'That is --timeout here.',
+  '-T': 'Use --timeout instead.',
   '--become-method': 'Write -e ansible_become_method=…',
   '--ssh-common-args': 'Write -e ansible_ssh_common_args=…',
   '--ssh-extra-args': 'Write -e ansible_ssh_extra_args=…',
-  '--flush-cache': 'Leave it out: facts are gathered anew in each run.',
+  '--flush-cache': 'Leave it out: facts are gathered again in every run.',
   '--force-handlers': 'Write force_handlers: true in the play.',
-  '-M': 'Leave it out: steps of your own stand beside the playbook.',
+  '-M': 'Leave it out: custom steps are loaded from steps/ next to the playbook.',
 };
 
 const sharedFlags: readonly Flag[] = Object.values(flagGroups).flat();
@@ -76,7 +76,7 @@ export function parseCommandLine(argv: readonly string[]): Parsed {
   } catch (error) {
     throw error instanceof CommanderError ? parserError(error, findCommand(named ?? '')) : error;
   }
-  if (parsed === undefined) throw new Error('the command line was not taken apart');
+  if (parsed === undefined) throw new Error('the command line was not parsed');
   return parsed;
 }
 

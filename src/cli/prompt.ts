@@ -39,7 +39,7 @@ function readLine(prompt: string, output: NodeJS.WritableStream): Promise<string
     throw usageError({
       code: 'NOBODY_TO_ASK',
       message: `there is no terminal to ask on${prompt === '' ? '' : `: ${prompt.trim()}`}`,
-      fix: 'Give the answer by a flag.',
+      fix: 'Pass the value with a flag.',
     });
   }
   const lines = createInterface({ input: process.stdin, output, terminal: true });
@@ -96,7 +96,7 @@ export async function promptVariable(question: PromptQuestion): Promise<string |
     const answer = await askSecret(question.text);
     if (!question.confirm || answer === (await askSecret(`${question.text} (again)`)))
       return new Secret(answer);
-    process.stderr.write('The two differ.\n');
+    process.stderr.write('The values do not match.\n');
   }
 }
 

@@ -68,7 +68,7 @@ function refuseWavesAlone({ waves, fromStart }: Settings): void {
   if (waves === undefined && !fromStart) return;
   throw usageError({
     code: 'FLAG_MEANINGLESS',
-    message: `${fromStart ? '--from-start' : '--waves'} is about several clusters, and this command works on one`,
+    message: `${fromStart ? '--from-start' : '--waves'} applies only to runs on several clusters`,
     fix: 'Add --all, or leave it out.',
   });
 }
@@ -80,8 +80,8 @@ function requireFolder(): void {
   } catch (cause) {
     throw usageError({
       code: 'FOLDER_GONE',
-      message: 'the current folder does not exist any more',
-      fix: 'Change to an existing folder, then run it again.',
+      message: 'the current directory no longer exists',
+      fix: 'Change to an existing directory, then run it again.',
       cause,
     });
   }

@@ -80,7 +80,7 @@ function refuseOtherPlan({ typed, flags }: Invocation): void {
   if (wrong === undefined) return;
   throw usageError({
     code: 'PLAN_FIXED',
-    message: `${flagOf(wrong)} cannot be given for a saved plan, which runs as it was made`,
+    message: `${flagOf(wrong)} cannot be used with a saved plan, whose options are fixed`,
     fix: `Leave it out, or save a new plan with it: fleet plan ${flagOf(wrong)} … --out FILE`,
   });
 }

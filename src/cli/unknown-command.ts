@@ -26,6 +26,6 @@ export function actionNamed<Action>(
   throw usageError({
     code: 'UNKNOWN_ACTION',
     message: `fleet ${command} cannot ${verb}${JSON.stringify(name)}`,
-    fix: `It can: ${Object.keys(actions).join(', ')}. See \`fleet help ${command}\`.`,
+    fix: `Choose one of ${Object.keys(actions).join(', ')}. See \`fleet help ${command}\`.`,
   });
 }

@@ -101,7 +101,7 @@ async function completedBefore(
   if (done.length > 0)
     note(
       context,
-      `${done.length} of ${count(members.length, 'cluster')} are left out, because an earlier run has done them. To include them: --from-start.`,
+      `${done.length} of ${count(members.length, 'cluster')} are skipped, because an earlier run completed them. To include them: --from-start.`,
     );
   return (member) => record.doneAt(member);
 }
@@ -142,8 +142,8 @@ function endOf(state: ClusterState): End {
 function notRecorded({ name }: Member, error: unknown): Problem {
   return {
     code: 'NO_RECORD',
-    message: `it cannot be kept that ${oneLine(name)} is done: ${whyFailed(error)}`,
-    fix: 'Run fleet where it may write .fleet/waves. Until then the next run works on this cluster again.',
+    message: `cannot record that ${oneLine(name)} is done: ${whyFailed(error)}`,
+    fix: 'Run fleet in a directory where .fleet/waves is writable. Until then the next run works on this cluster again.',
   };
 }
 
@@ -159,12 +159,12 @@ async function pauseAfter(
   if (asks && !ended.isNow) return true;
   if (asks && confirmPause !== undefined) {
     observer.paused(name);
-    if (await confirmPause(`Paused after ${oneLine(name)}. Go on?`)) return true;
-    observer.stopped(`it should not go on after ${name}`);
+    if (await confirmPause(`Paused after ${oneLine(name)}. Continue?`)) return true;
+    observer.stopped(`continuing after ${name} was declined`);
     return false;
   }
   if (durationMs === undefined) {
-    observer.stopped(`nobody can be asked whether to go on after ${name}`);
+    observer.stopped(`there is no terminal to confirm the pause after ${name}`);
     return false;
   }
   const until = ended.at.getTime() + durationMs;

@@ -47,8 +47,8 @@ export function inOrder(
     errors.push(
       usageError({
         code: 'WAVES_FILE',
-        message: `no wave has ${nameList([...left].map(({ name }) => name))}`,
-        fix: 'Add a last wave with what is left: "- clusters: all".',
+        message: `no wave includes ${nameList([...left].map(({ name }) => name))}`,
+        fix: 'Add a last wave for the remaining clusters: "- clusters: all".',
         where: waves.at(-1)?.where,
       }),
     );

@@ -52,7 +52,7 @@ export function certificatesOutcome({
   if (isHealthy) return { status: 'unchanged', report };
   const fault = firstUnreachable(nodes) ?? {
     code: 'CERTIFICATE_ENDED',
-    message: 'its certificates have expired',
+    message: 'certificates have expired',
     fix: 'k3s renews them when it starts: fleet restart.',
     host: nodes.find(({ certificates: [first] }) => first !== undefined && first.days < 0)?.host,
   };
@@ -75,19 +75,19 @@ function nodeProblem(nodes: readonly NodeStatus[], apiAnswers: boolean): Problem
     return {
       code: 'API_AWAY',
       message: 'no API server answers',
-      fix: 'See whether k3s runs on the servers: fleet status. To start it: fleet start.',
+      fix: 'Check whether k3s is running on the servers: fleet status. To start it: fleet start.',
     };
   const unready = nodes.find(({ ready }) => ready !== true);
   if (unready === undefined) return undefined;
   return {
     code: 'NODE_NOT_READY',
-    message: `it is not ready: ${unready.reason ?? 'the reason is unknown'}`,
-    fix: 'Run fleet status for this cluster alone, then fleet up.',
+    message: `the node is not ready: ${unready.reason ?? 'the reason is unknown'}`,
+    fix: 'Run fleet status on this cluster only, then fleet up.',
     host: unready.host,
   };
 }
 
 /** With --wait only: without it, a cluster with ready nodes has not failed. */
 function workloadProblem(message: string): Problem {
-  return { code: 'NOT_WELL', message, fix: 'Run fleet status for this cluster alone, which shows the rest.' };
+  return { code: 'NOT_WELL', message, fix: 'Run fleet status on this cluster only for details.' };
 }

@@ -103,8 +103,8 @@ export async function inventoriesIn(
   if (found.length > 0) return found;
   throw usageError({
     code: 'CLUSTERS_NONE',
-    message: `there is no inventory in the folder ${source}`,
-    fix: 'With --all, each file and each folder in it is the inventory of one cluster or several.',
+    message: `the directory ${source} contains no inventory`,
+    fix: 'With --all, each file and subdirectory in it is the inventory of one or more clusters.',
     where: { file: path },
   });
 }
@@ -213,7 +213,7 @@ function refuseSharedNames(members: readonly Member[]): void {
         usageError({
           code: 'CLUSTER_TWICE',
           message: `two clusters are called "${member.name}": in ${formatPlace(other.where)} and in ${formatPlace(member.where)}`,
-          fix: 'Rename one: a cluster is called like its file or folder, or like its group if the inventory has several.',
+          fix: 'Rename one: a cluster is named after its file or directory, or after its group if the inventory has several.',
           where: member.where,
         }),
       );

@@ -108,6 +108,6 @@ function unexplained(command: string): Problem {
   return {
     code: 'COMMAND_FAILED',
     message: `fleet ${command} failed`,
-    fix: 'Run it for this cluster alone, which shows more.',
+    fix: 'Run the command on this cluster only for details.',
   };
 }

@@ -125,7 +125,7 @@ export function sharedClaims(
         message: `${claim.what} of ${claim.cluster} (${formatPlace(claim.where)}) conflicts with ${other.what} of ${other.cluster} (${formatPlace(other.where)})`,
         fix:
           claim.kind === 'cluster_context'
-            ? 'Give each cluster its own name for the kubeconfig.'
+            ? 'Give each cluster a unique cluster_context.'
             : 'Change one of them, unless the clusters are in separate networks.',
         where: claim.where,
       };

@@ -70,7 +70,7 @@ const waveKeywords: Readonly<Record<string, Keyword>> = {
   },
   batch: {
     schema: amount(
-      'How many clusters of the wave begin before the next pause: a number or a percentage. Default: all.',
+      'How many clusters of the wave are started before the next pause: a number or a percentage. Default: all.',
     ),
     expects: expectsAmount,
   },
@@ -79,12 +79,12 @@ const waveKeywords: Readonly<Record<string, Keyword>> = {
       pattern: '^\\s*(?:ask)?\\s*(?:\\d+(?:\\.\\d+)?\\s*[smhd][a-z]*\\s*)*$',
       minLength: 1,
       description:
-        'What follows each batch: a time (`30m`, `1h`), `ask` for a question on the terminal, or `ask 10m` for a time where nobody can be asked.',
+        'The pause after each batch: a duration (`30m`, `1h`), `ask` to prompt on the terminal, or `ask 10m` to wait that long if there is no terminal.',
     }),
     expects: 'a time with a unit (30m, 1h), ask, or both (ask 10m)',
   },
   stop_after: {
-    schema: amount('The same as for the whole file, but only the failures in this wave count.'),
+    schema: amount('Like the top-level stop_after, but counts only the failures in this wave.'),
     expects: expectsAmount,
   },
 };
@@ -93,20 +93,20 @@ const fileKeywords: Readonly<Record<string, Keyword>> = {
   at_once: {
     schema: Type.Union(
       [Type.Integer({ minimum: 1, maximum: 1000 }), Type.String({ pattern: '^(?:[1-9]\\d{0,2}|1000)$' })],
-      { default: AT_ONCE, description: 'How many clusters are worked on at the same time.' },
+      { default: AT_ONCE, description: 'How many clusters are processed in parallel.' },
     ),
     expects: 'a whole number from 1 to 1000',
   },
   stop_after: {
     schema: amount(
-      'After so many failed clusters, a number or a percentage of all, no other cluster begins. Default: 1.',
+      'Start no further cluster after this many have failed: a number, or a percentage of all clusters. Default: 1.',
     ),
     expects: expectsAmount,
   },
   waves: {
     schema: Type.Array(dictOf(waveKeywords, 'clusters'), {
       minItems: 1,
-      description: 'In this order. Default: one wave with all clusters.',
+      description: 'The waves, in rollout order. Default: one wave with all clusters.',
     }),
     outside: Type.Array(Type.Unknown(), { minItems: 1 }),
     expects: 'a list of waves, each with "clusters:"',
@@ -128,7 +128,7 @@ export function wavesJsonSchema(): object {
   return {
     $schema: 'http://json-schema.org/draft-07/schema#',
     title: 'Waves of fleet',
-    description: 'In which order fleet changes the clusters of a folder, and when it stops.',
+    description: 'The order in which fleet changes the clusters of a directory, and when it stops.',
     ...(JSON.parse(JSON.stringify(dictOf(fileKeywords))) as object),
   };
 }
@@ -192,9 +192,9 @@ function valuesIn(
   keywords: Readonly<Record<string, Keyword>>,
   errors: FleetError[],
 ): Readonly<Record<string, YamlNode | undefined>> {
-  const known = `Known are ${listed(Object.keys(keywords))}.`;
+  const known = `Valid keys are ${listed(Object.keys(keywords))}.`;
   if (node.entries === undefined) {
-    errors.push(wrong(`a dict must stand here, not ${shown(node.value)}`, known, node));
+    errors.push(wrong(`expected a dict, not ${shown(node.value)}`, known, node));
     return {};
   }
   const values: Record<string, YamlNode> = {};
@@ -203,7 +203,7 @@ function valuesIn(
     if (keyword === undefined) {
       const near = nearest(key, Object.keys(keywords));
       errors.push(
-        wrong(`"${key}" is unknown here`, near === undefined ? known : `Did you mean "${near}"?`, keyNode),
+        wrong(`unknown key "${key}"`, near === undefined ? known : `Did you mean "${near}"?`, keyNode),
       );
     } else if (problemsBy(keyword.outside ?? keyword.schema, value.value).length > 0)
       errors.push(unfit(key, keywords, value));

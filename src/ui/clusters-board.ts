@@ -54,7 +54,7 @@ export class ClustersBoard implements LiveContent {
       `${done} done`,
       ...(tally.count('failed') > 0 ? [red(`${tally.count('failed')} failed`)] : []),
       ...(tally.count('postponed') > 0 ? [yellow(`${tally.count('postponed')} postponed`)] : []),
-      ...(toGo > 0 ? [isOver ? `${toGo} not begun` : `${toGo} to go`] : []),
+      ...(toGo > 0 ? [isOver ? `${toGo} not started` : `${toGo} to go`] : []),
       dim(formatDuration((this.#endedAt ?? this.#now()) - this.#since)),
       ...(isOver ? [] : this.#stopping()),
     ];
@@ -72,7 +72,7 @@ export class ClustersBoard implements LiveContent {
         ? [
             {
               state: 'working',
-              text: this.options.palette.dim(`and ${count(more, 'more cluster')} in work`),
+              text: this.options.palette.dim(`and ${count(more, 'more cluster')} in progress`),
             } as const,
           ]
         : []),
@@ -82,8 +82,8 @@ export class ClustersBoard implements LiveContent {
 
   #stopping(): readonly string[] {
     const { yellow } = this.options.palette;
-    if (this.tally.isInterrupted) return [yellow('finishing what is in work, Ctrl-C again stops that too')];
-    return this.tally.rule === undefined ? [] : [yellow(`stopping, as ${oneLine(this.tally.rule)}`)];
+    if (this.tally.isInterrupted) return [yellow('finishing running clusters, Ctrl-C again stops them too')];
+    return this.tally.rule === undefined ? [] : [yellow(`stopping because ${oneLine(this.tally.rule)}`)];
   }
 
   #row(name: string, work: ClusterWork, width: number): Row {
@@ -93,7 +93,7 @@ export class ClustersBoard implements LiveContent {
     const clock = dim(formatDuration(this.#now() - work.since).padStart(6));
     return {
       state: 'working',
-      text: `${bold(short)}  ${clock}  ${work.now().join(dim(' · ')) || 'beginning'}`,
+      text: `${bold(short)}  ${clock}  ${work.now().join(dim(' · ')) || 'starting'}`,
     };
   }
 }

@@ -30,7 +30,7 @@ export class ClustersLines implements ClustersView {
 
   working(name: string): void {
     this.#work.set(name, new ClusterWork(this.#now()));
-    this.#progress(`${this.options.palette.bold(`${oneLine(name)}:`)} begins`);
+    this.#progress(`${this.options.palette.bold(`${oneLine(name)}:`)} started`);
   }
 
   event(name: string, event: StampedEvent): void {
@@ -60,12 +60,12 @@ export class ClustersLines implements ClustersView {
 
   stopping(): void {
     this.#tally.isInterrupted = true;
-    this.#progress('interrupted: no other cluster is begun, and those in work are finished');
+    this.#progress('interrupted: finishing running clusters, starting no others');
   }
 
   stopped(rule: string): void {
     this.#tally.rule = rule;
-    this.#progress(`stopping, as ${oneLine(rule)}: no other cluster is begun`);
+    this.#progress(`stopping because ${oneLine(rule)}: no further cluster is started`);
   }
 
   async end(): Promise<void> {

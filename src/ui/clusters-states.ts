@@ -20,5 +20,5 @@ export const stateWords = {
   postponed: 'postponed',
   working: 'working',
   waiting: 'waiting',
-  well: 'well',
+  well: 'ok',
 } as const satisfies Readonly<Record<ClusterState, string>>;

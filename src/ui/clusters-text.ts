@@ -38,9 +38,9 @@ export function clusterEndView(
 ): string {
   const { bold, dim, red, yellow, green } = palette;
   const words = {
-    waiting: dim('not begun'),
+    waiting: dim('not started'),
     working: yellow('not finished'),
-    well: green(planOnly ? 'well' : 'unchanged'),
+    well: green(planOnly ? 'ok' : 'unchanged'),
     changed: yellow(planOnly ? 'something to change' : 'changed'),
     postponed: yellow('postponed'),
     failed: red(bold('FAILED')),
@@ -105,17 +105,17 @@ function verdictLine(
   const { bold, dim, green, red, yellow } = palette;
   const all = count(tally.all, 'cluster');
   const said = {
-    done: green(bold(planOnly === true ? `Looked at ${all}` : `Done with ${all}`)),
+    done: green(bold(planOnly === true ? `Checked ${all}` : `Done with ${all}`)),
     failed: red(bold(`${tally.count('failed')} of ${all} failed`)),
-    stopped: red(bold(tally.rule === undefined ? 'Stopped' : `Stopped, as ${oneLine(tally.rule)}`)),
+    stopped: red(bold(tally.rule === undefined ? 'Stopped' : `Stopped because ${oneLine(tally.rule)}`)),
     interrupted: yellow(bold('Interrupted')),
   }[tally.verdict];
   const amounts = [
     [tally.count('changed'), planOnly === true ? 'to change' : 'changed'],
-    [tally.count('well'), planOnly === true ? 'well' : 'unchanged'],
+    [tally.count('well'), planOnly === true ? 'ok' : 'unchanged'],
     [tally.count('postponed'), 'postponed'],
     [tally.verdict === 'failed' ? 0 : tally.count('failed'), 'failed'],
-    [tally.left, tally.isInterrupted ? 'not finished' : 'not begun'],
+    [tally.left, tally.isInterrupted ? 'not finished' : 'not started'],
   ] as const;
   const details = amounts.filter(([amount]) => amount > 0).map(([amount, word]) => `${amount} ${word}`);
   return `${said} ${dim(`(${[...details, formatDuration(durationMs)].join(', ')})`)}`;
@@ -133,7 +133,7 @@ function nextLine(tally: ClustersTally, { palette, planOnly }: ClustersOptions):
 export function pauseLine(after: string, until: Date | undefined, now: number): string {
   const goesOn =
     until === undefined
-      ? 'waits for an answer'
+      ? 'waiting for confirmation'
       : `continues at ${clockTime(until, now)}, in ${formatDuration(until.getTime() - now)}`;
   return `paused after ${oneLine(after)}: ${goesOn}`;
 }

@@ -18,5 +18,5 @@ function chosenText(changedFile: string, touched: number, untouched: readonly st
   if (untouched.length === 1) return `1 cluster uses no ${changedFile}, and is left out: ${names}`;
   if (untouched.length > 1)
     return `${count(untouched.length, 'cluster')} use no ${changedFile}, and are left out: ${names}`;
-  return touched === 0 ? 'No cluster is left to look at.' : `Each cluster uses a ${changedFile}.`;
+  return touched === 0 ? 'No cluster is left to check.' : `Each cluster uses a ${changedFile}.`;
 }

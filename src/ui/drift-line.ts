@@ -27,7 +27,7 @@ export function countsOf(
 function failedOf({ errors }: ClusterDrift): string {
   const hosts = new Set(errors.flatMap(({ host }) => (host === undefined ? [] : oneLine(host))));
   const codes = new Set(errors.map(({ code }) => code));
-  return `${hosts.size === 0 ? 'the look' : nameList([...hosts], NAMED)} failed (${nameList([...codes], NAMED)})`;
+  return `${hosts.size === 0 ? 'the check' : nameList([...hosts], NAMED)} failed (${nameList([...codes], NAMED)})`;
 }
 
 function namesOf(news: readonly DriftItem[]): string {
@@ -53,7 +53,7 @@ export function driftLineOfAll(all: readonly ClusterDrift[], left: readonly stri
   const told = [
     ...parts,
     ...(failed.length === 0 ? [] : [`${failed.length} failed (${clustersIn(failed)})`]),
-    ...(left.length === 0 ? [] : [`not there any more: ${nameList(left.map(oneLine), NAMED)}`]),
+    ...(left.length === 0 ? [] : [`no longer present: ${nameList(left.map(oneLine), NAMED)}`]),
   ];
   return `${count(all.length, 'cluster')}: ${told.length === 0 ? 'no drift' : told.join(', ')}`;
 }

@@ -8,7 +8,7 @@ const titles = {
   new: 'New',
   gone: 'Gone',
   known: 'Known',
-  unseen: 'Known before, and not looked at this time',
+  unseen: 'Known, but not checked this time',
 } as const;
 type Kind = keyof typeof titles;
 
@@ -40,8 +40,8 @@ export function driftsView(all: readonly ClusterDrift[], left: readonly string[]
 }
 
 function lastLookOf({ lastLook, inventoryChanged, new: added }: ClusterDrift): string {
-  if (lastLook === undefined) return ' (first look)';
-  const last = `last look ${lastLook.slice(0, 16).replace('T', ' ')} UTC`;
+  if (lastLook === undefined) return ' (first check)';
+  const last = `last check ${lastLook.slice(0, 16).replace('T', ' ')} UTC`;
   if (added.length === 0) return ` (${last})`;
   return ` (${last}; the inventory has ${inventoryChanged === true ? '' : 'not '}changed since)`;
 }

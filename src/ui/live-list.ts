@@ -16,7 +16,7 @@ export interface LiveContent {
 }
 
 /** Shown in the title after the first Ctrl-C. */
-export const STOPPING = 'finishing what runs, Ctrl-C again stops at once';
+export const STOPPING = 'finishing running tasks, Ctrl-C again stops at once';
 
 const DRAW_EVERY_MS = 120;
 const MOST_ROWS = 30;

@@ -60,7 +60,7 @@ export class LookBoard implements LiveContent {
       ...(this.#stopping && !isOver ? [yellow(STOPPING)] : []),
       dim(formatDuration((this.#endedAt ?? this.#now()) - this.#startedAt)),
     ];
-    const title = `${isOver ? 'Looked' : 'Looking'} at ${count(this.#hosts, 'host')}`;
+    const title = `${isOver ? 'Checked' : 'Checking'} ${count(this.#hosts, 'host')}`;
     return `${bold(title)}  ${parts.join(dim(' · '))}`;
   }
 

@@ -78,7 +78,7 @@ export class PlainRenderer implements Renderer {
     'look-finished': (event) => {
       if (!this.options.verbose) return;
       const questions = `${count(event.facts, 'fact')} of ${count(event.hosts, 'host')}`;
-      this.#line(`looked at ${questions} (${formatDuration(event.durationMs)})`);
+      this.#line(`gathered ${questions} (${formatDuration(event.durationMs)})`);
     },
     'play-started': (event) => {
       if (this.options.planOnly === true || event.hosts.length === 0) return;

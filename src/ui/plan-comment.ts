@@ -170,7 +170,7 @@ class Page {
     if (this.#leftOut.length === 0) return this.#parts.join('\n\n');
     const names = this.#leftOut.map((name) => shortened(name, 80));
     const told = (most: number): string =>
-      `**Left out, because a comment must not be longer:** ${asText(nameList(names, most))}.`;
+      `**Left out to fit the comment size limit:** ${asText(nameList(names, most))}.`;
     let most = 20;
     while (most > 1 && bytesOf(told(most)) > RESERVED_BYTES - 2) most -= 1;
     return [...this.#parts, told(most)].join('\n\n');

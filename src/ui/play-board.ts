@@ -192,7 +192,7 @@ export class PlayBoard implements LiveContent {
     if (this.#endedAt === undefined) {
       return {
         state: host.ended === 0 ? 'waiting' : 'done',
-        text: `${name}  ${host.ended === 0 ? dim('waits') : done}`,
+        text: `${name}  ${host.ended === 0 ? dim('waiting') : done}`,
       };
     }
     const took = dim(formatDuration(host.lastAt - (host.startedAt ?? host.lastAt)).padStart(5));
@@ -204,7 +204,7 @@ export class PlayBoard implements LiveContent {
     const atWork = rest.filter((host) => host.atWork.size > 0).length;
     const over = rest.filter((host) => host.atWork.size === 0 && host.ended > 0).length;
     const parts = [
-      ...(atWork > 0 ? [`${atWork} at work`] : []),
+      ...(atWork > 0 ? [`${atWork} running`] : []),
       ...(over > 0 ? [`${over} ${this.#endedAt === undefined ? 'done' : 'changed'}`] : []),
       ...(rest.length - atWork - over > 0 ? [`${rest.length - atWork - over} waiting`] : []),
     ];

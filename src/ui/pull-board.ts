@@ -33,7 +33,9 @@ export class PullBoard {
     if (progress.state !== 'loading') {
       this.#clear();
       const size = formatBytes(progress.doneBytes);
-      this.console.note(`${progress.path}  ${size}${progress.state === 'done' ? '' : ', there already'}`);
+      this.console.note(
+        `${progress.path}  ${size}${progress.state === 'done' ? '' : ', already downloaded'}`,
+      );
     } else if (this.#isWatched && performance.now() - this.#drawnAt > redrawnEveryMs) this.#draw();
   }
 

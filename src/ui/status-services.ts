@@ -35,7 +35,7 @@ function apiLines({ url, server, virtual }: ApiAddress, palette: Palette): reado
   const places = virtual.map(({ address, heldBy }) => {
     const where =
       heldBy === undefined
-        ? palette.yellow('on no server that answers')
+        ? palette.yellow('on no reachable server')
         : heldBy.length === 0
           ? palette.red('on no server')
           : heldBy.length === 1

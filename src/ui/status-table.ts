@@ -36,7 +36,7 @@ function readiness(one: NodeStatus): Cell {
 
 function certificate(days: number | undefined): string | Cell {
   if (days === undefined) return '-';
-  if (days < 0) return { text: `ended ${-days} days ago`, paint: 'red' };
+  if (days < 0) return { text: `expired ${-days} days ago`, paint: 'red' };
   return days < RENEWABLE_DAYS ? { text: `${days} days, restart renews`, paint: 'yellow' } : `${days} days`;
 }
 

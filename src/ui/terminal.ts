@@ -99,7 +99,7 @@ export class TerminalRenderer implements Renderer {
       }
       if (event.output !== undefined && event.output.trim() !== '') {
         const { dim, bold } = this.options.palette;
-        const head = `${bold(`${oneLine(event.host)}:`)} ${dim('what it printed')}`;
+        const head = `${bold(`${oneLine(event.host)}:`)} ${dim('output')}`;
         this.#say(`${head}\n${indent(visible(event.output.trimEnd()), dim('    | '))}`);
       }
     },

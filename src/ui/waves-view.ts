@@ -26,7 +26,7 @@ export function wavesView(event: StampedEventOf<'waves-planned'>, palette: Palet
     event.strangers.length === 0
       ? []
       : [
-          `${yellow('not in the inventory:')} ${nameList(event.strangers.map(oneLine))}; no part of these waves`,
+          `${yellow('not in the inventory:')} ${nameList(event.strangers.map(oneLine))}; not part of these waves`,
         ];
   const rows = [...waves, ...leftOut, ...strangers].map((row) => indent(row, '  '));
   return [`${bold('Order of work')} ${dim(`(${oneLine(event.play)})`)}`, ...rows].join('\n');

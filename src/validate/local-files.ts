@@ -82,8 +82,8 @@ async function errorsOf(
     if (confinement?.leadsOutside(candidates) === true)
       throw usageError({
         code: 'FILE_OUTSIDE',
-        message: `"${variable}": ${named} leads out of the project, and is not read`,
-        fix: 'Put the file itself there, or run `fleet validate` without --no-programs where you trust it.',
+        message: `"${variable}": ${named} is outside the project and was not read`,
+        fix: 'Move the file into the project, or run `fleet validate` without --no-programs if you trust the inventory.',
       });
     if (ifAbsent !== undefined && !candidates.some((path) => existsSync(path)))
       throw usageError({
@@ -124,7 +124,7 @@ function filesOfNode(host: Host, isConfined: boolean): readonly LocalFile[] {
       named: airgap,
       candidates: [resolve(airgap)],
       check: async () => (await airgapManifests(airgap).read()).flatMap(manifestErrors),
-      ifAbsent: 'Correct the path, or fill it before a run: fleet airgap pull',
+      ifAbsent: 'Correct the path, or download the bundle before a run: fleet airgap pull',
     });
   // The check of a pull request has no keys.
   for (const variable of isConfined ? [] : ['ansible_ssh_private_key_file', 'ansible_private_key_file']) {

@@ -46,7 +46,7 @@ describe('an inventory', () => {
     const { code, err } = fleet(args);
     expect({ code, err }).toEqual({
       code: 64,
-      err: expect.stringContaining(`${flag} is about an inventory`),
+      err: expect.stringContaining(`${flag} applies only to fleet airgap pull with -i`),
     });
   });
 });

@@ -162,7 +162,7 @@ it('accepts the same address at another site, behind another jump host', () => {
   const vars = '    ansible_ssh_common_args: -J site-3.invalid\n';
   const cwd = folderWith({ ...shops, 'clusters/shop-3.yml': shop('six', vars, 1) });
   const { code, err } = fleet(['validate', '--all', '-i', 'clusters'], { cwd });
-  expect([code, err]).toEqual([0, expect.stringMatching(/^Looked at 3 clusters \(3 well, /)]);
+  expect([code, err]).toEqual([0, expect.stringMatching(/^Checked 3 clusters \(3 ok, /)]);
 });
 
 it('a wrong path, or no inventory at all, is an error of the command line', () => {

@@ -20,8 +20,8 @@ describe('an ansible.cfg, which fleet does not read', () => {
     );
     expect(unheededAnsibleConfig({}, folder, { inventory: false })).toEqual({
       code: 'ANSIBLE_CFG_NOT_READ',
-      message: 'fleet reads no ansible.cfg; this one sets remote_user, inventory, become',
-      fix: 'Say it to fleet: remote_user is ansible_user or -u; inventory is -i or FLEET_INVENTORY; become is ansible_become.',
+      message: 'fleet does not read ansible.cfg, which sets remote_user, inventory, become',
+      fix: 'Use the fleet equivalents: for remote_user, ansible_user or -u; for inventory, -i or FLEET_INVENTORY; for become, ansible_become.',
       where: { file, line: 3 },
       blame: 'usage',
     });

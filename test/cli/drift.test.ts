@@ -69,7 +69,7 @@ describe('a stored report', () => {
 
   test.each([
     ['cut off', stored.slice(0, 700), 'a-token-of-tests', /^error\[DRIFT_REPORT\].*cut off/],
-    ['about another cluster', stored, 'another-token', /^error\[DRIFT_REPORT_OTHER\].*is about shop/],
+    ['about another cluster', stored, 'another-token', /^error\[DRIFT_REPORT_OTHER\].*belongs to shop/],
   ])('that is %s stays as it is', (_what, text, token, error) => {
     const cwd = folderWith({ 'shop.yml': shop(2, token), 'drift.json': text });
     const { code, out, err } = fleet(driftOf, { cwd });
@@ -114,7 +114,7 @@ describe('--all', () => {
     const alone = fleet(['drift', '-i', 'clusters/two.yml', '--report', 'drift.json'], { cwd });
     expect(alone).toMatchObject({
       code: 64,
-      err: expect.stringContaining('is about one, two, and not about two alone'),
+      err: expect.stringContaining('belongs to one, two, not to two alone'),
     });
 
     // It may be the one that cannot be read now.
@@ -124,7 +124,7 @@ describe('--all', () => {
     expect(reported(cwd)).toEqual(['one', 'two']);
 
     rmSync(join(cwd, 'clusters/three.yml'));
-    expect(line(cwd).out).toBe('1 cluster: 1 failed (two), not there any more: one\n');
+    expect(line(cwd).out).toBe('1 cluster: 1 failed (two), no longer present: one\n');
     expect(line(cwd).out).toBe('1 cluster: 1 failed (two)\n');
   });
 

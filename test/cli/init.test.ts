@@ -44,8 +44,8 @@ describe('fleet init', () => {
   });
 
   test.each([
-    ['stable', 'v1.35.2+k3s1', 'k3s_version is pinned to v1.35.2+k3s1, which stable names now'],
-    ['v1.34', 'v1.34.7+k3s1', 'k3s_version is pinned to v1.34.7+k3s1, which v1.34 names now'],
+    ['stable', 'v1.35.2+k3s1', 'k3s_version is pinned to v1.35.2+k3s1, the current version of stable'],
+    ['v1.34', 'v1.34.7+k3s1', 'k3s_version is pinned to v1.34.7+k3s1, the current version of v1.34'],
     ['v1.99', 'v1.99', 'k3s_version is not pinned, because v1.99 could not be resolved'],
   ])('writes the channel %s as %s, and says so', async (channel, written, note) => {
     const data = [
@@ -87,7 +87,7 @@ describe('fleet init', () => {
     writeFileSync(path, 'mine\n');
     const { code, err } = fleet([...init, '--server', '10.0.0.1'], { cwd });
     expect(code).toBe(64);
-    expect(err).toContain('error[FILE_EXISTS] inventory.yml is already there');
+    expect(err).toContain('error[FILE_EXISTS] inventory.yml already exists');
     expect(readFileSync(path, 'utf8')).toBe('mine\n');
     chmodSync(path, 0o644);
     expect(fleet([...init, '--server', '10.0.0.1', '--force'], { cwd }).code).toBe(0);
@@ -134,7 +134,7 @@ describe('fleet init --ci', () => {
     writeFileSync(path, 'mine\n');
     const { code, err } = fleet(['init', '--ci', 'gitlab', '--out', path], { cwd });
     expect(code).toBe(64);
-    expect(err).toContain(`error[FILE_EXISTS] ${path} is already there`);
+    expect(err).toContain(`error[FILE_EXISTS] ${path} already exists`);
     expect(readFileSync(path, 'utf8')).toBe('mine\n');
     expect(fleet(['init', '--ci', 'gitlab', '--out', path, '--force'], { cwd }).code).toBe(0);
   });

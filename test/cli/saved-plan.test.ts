@@ -59,7 +59,7 @@ describe.each(['show', 'up'])('fleet %s refuses', (command) => {
 
   test('a plan that was cut off', () => {
     expect(refused(folderWith((text) => text.slice(0, 5000)))).toMatch(
-      /PLAN_UNREADABLE.*damaged: it ends too early/,
+      /PLAN_UNREADABLE.*damaged: it is truncated/,
     );
   });
 
@@ -72,7 +72,7 @@ describe.each(['show', 'up'])('fleet %s refuses', (command) => {
     const cwd = emptyFolder();
     writeFileSync(join(cwd, 'inventory.yml'), 'server: {hosts: {a: }}\n');
     const err = refused(cwd, 'inventory.yml');
-    expect(err).toContain('inventory.yml is no saved plan');
+    expect(err).toContain('inventory.yml is not a saved plan');
     expect(err).toContain('-i');
   });
 

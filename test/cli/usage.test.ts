@@ -72,7 +72,7 @@ describe('a mistake on the command line', () => {
 
   test.each([
     ['--frks', 'Did you mean --forks?'],
-    ['--start-at-task', 'That is --start-at here.'],
+    ['--start-at-task', 'Use --start-at instead.'],
   ])('%s ends with 64 and one clear error, never a stack trace', (flag, fix) => {
     expect(fleet(['up', flag, '3'])).toMatchObject({
       code: 64,
@@ -90,14 +90,7 @@ describe('a mistake on the command line', () => {
       'OUTPUT_LOST',
       'no space is left on the disk',
     ],
-    [
-      'a folder that is gone',
-      ['validate'],
-      'rmdir "$PWD"; "$@"',
-      64,
-      'FOLDER_GONE',
-      'does not exist any more',
-    ],
+    ['a folder that is gone', ['validate'], 'rmdir "$PWD"; "$@"', 64, 'FOLDER_GONE', 'no longer exists'],
   ])('%s is one error, not a bug of fleet', (_, args, within, code, name, message) => {
     const ended = fleet(args, { within });
     // sh has something to say of such a folder too.

@@ -159,7 +159,7 @@ describe('waves that do not fit the clusters', () => {
   });
 
   it('are refused if they forget some', () => {
-    expect(refusal('waves:\n  - clusters: tier=canary')).toEqual(['2:15 no wave has a, c, d, e']);
+    expect(refusal('waves:\n  - clusters: tier=canary')).toEqual(['2:15 no wave includes a, c, d, e']);
   });
 });
 

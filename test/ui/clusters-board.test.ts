@@ -41,7 +41,7 @@ describe('clusters on the terminal', () => {
     const { board, at } = boardOf(2);
     const upTo = recordedRun.findIndex((event) => event.kind === 'task-waiting');
     const work = board.working('shop-1');
-    expect(board.rows(10)).toEqual([{ state: 'working', text: 'shop-1    0.0s  beginning' }]);
+    expect(board.rows(10)).toEqual([{ state: 'working', text: 'shop-1    0.0s  starting' }]);
     for (const event of recordedRun.slice(0, 3)) work.handle(event);
     expect(work.now()).toEqual(['2 of 3 hosts reached']);
     for (const event of recordedRun.slice(3, upTo + 1)) work.handle(event);
@@ -59,7 +59,7 @@ describe('clusters on the terminal', () => {
     for (let at = 0; at < 50; at += 1) board.working(`shop-${at}`);
     const rows = board.rows(10);
     expect(rows).toHaveLength(10);
-    expect(rows.at(-1)?.text).toBe('and 41 more clusters in work');
+    expect(rows.at(-1)?.text).toBe('and 41 more clusters in progress');
   });
 
   test('keep the end of long names', () => {
@@ -83,8 +83,8 @@ describe('clusters on the terminal', () => {
   test('tell that they are stopping, and why', () => {
     const { board, tally } = boardOf(2);
     tally.rule = '3 clusters have failed';
-    expect(board.title()).toContain('stopping, as 3 clusters have failed');
+    expect(board.title()).toContain('stopping because 3 clusters have failed');
     tally.isInterrupted = true;
-    expect(board.title()).toContain('finishing what is in work');
+    expect(board.title()).toContain('finishing running clusters');
   });
 });

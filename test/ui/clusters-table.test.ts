@@ -22,8 +22,8 @@ describe('the table of clusters', () => {
       'CLUSTER  STATE    READY  K3S           DRIFT        LABELS      REASON',
       'shop-3   failed   2/3    v1.36.3+k3s1  ?            site=north  DISK_FULL: no room for 68 MB under /usr/local/bin',
       'shop-2   drifted  3/3    v1.36.3+k3s1  4 to change',
-      'shop-9   well     3/3    v1.36.3+k3s1  none         site=north',
-      'shop-10  well     3/3    v1.36.3+k3s1  none         site=north',
+      'shop-9   ok       3/3    v1.36.3+k3s1  none         site=north',
+      'shop-10  ok       3/3    v1.36.3+k3s1  none         site=north',
     ]);
   });
 
@@ -31,7 +31,7 @@ describe('the table of clusters', () => {
     expect(drawn([row('a', { labels: {} })])[0]).toBe('CLUSTER  STATE  READY  K3S           DRIFT');
     expect(drawn([row('a', { labels: {}, nodes: undefined, versions: [], drift: undefined })])).toEqual([
       'CLUSTER  STATE',
-      'a        well',
+      'a        ok',
     ]);
   });
 

@@ -46,23 +46,23 @@ describe('several clusters in a log', () => {
     const { now, pass } = clock();
     await rollout(new ClustersLines({ command: 'up', palette, out, now }), pass);
     expect(out.text).toBe(`fleet up: 4 clusters
-shop-1: begins
+shop-1: started
 shop-1: changed (1m 05s)
 paused after wave 1 of 2: continues at 12:11, in 10m 00s
-shop-2: begins
+shop-2: started
 shop-2: FAILED (12s)
   error[DISK_FULL] server3, Install k3s v1.33.1+k3s1: no room for 68 MB under /usr/local/bin
     at: playbooks/site.yml:12:5
     fix: Free some space: df -h /usr/local/bin
 shop-3: postponed: the next maintenance window opens on Sunday at 02:00
-stopping, as 1 cluster has failed: no other cluster is begun
+stopping because 1 cluster has failed: no further cluster is started
 
 warning[EVEN_SERVERS] shop-2, server2: two servers have no quorum to lose
 Postponed clusters
   OUTSIDE_WINDOW  shop-3
 Failed clusters
   DISK_FULL  shop-2
-Stopped, as 1 cluster has failed (1 changed, 1 postponed, 1 failed, 1 not begun, 11m 17s)
+Stopped because 1 cluster has failed (1 changed, 1 postponed, 1 failed, 1 not started, 11m 17s)
   next: run the same command again to continue (3 clusters left)
 `);
   });
@@ -73,7 +73,7 @@ Stopped, as 1 cluster has failed (1 changed, 1 postponed, 1 failed, 1 not begun,
     await rollout(new ClustersLines({ command: 'up', palette, out, now, quiet: true }), pass);
     expect(out.text).toMatch(/^shop-2: FAILED/);
     expect(out.text).not.toMatch(/begins|shop-1|paused|stopping/);
-    expect(out.text).toContain('Stopped, as 1 cluster has failed');
+    expect(out.text).toContain('Stopped because 1 cluster has failed');
   });
 
   test('tell what came of them in one line if all is well', async () => {
@@ -90,7 +90,7 @@ Stopped, as 1 cluster has failed (1 changed, 1 postponed, 1 failed, 1 not begun,
     view.ended(row('a'));
     view.ended(row('b', { state: 'changed' }));
     await view.end();
-    expect(out.text).toBe('Looked at 2 clusters (1 to change, 1 well, 0.0s)\n');
+    expect(out.text).toBe('Checked 2 clusters (1 to change, 1 ok, 0.0s)\n');
   });
 
   test('count a cluster that was interrupted as not finished', async () => {

@@ -42,7 +42,7 @@ const dead = drift('shop', {
 describe('one cluster', () => {
   test('has its news first, with like hosts together', () => {
     expect(driftView(edited, plain).split('\n')).toEqual([
-      'lab: 3 new, 1 known, 1 gone (last look 2026-12-14 03:00 UTC; the inventory has not changed since)',
+      'lab: 3 new, 1 known, 1 gone (last check 2026-12-14 03:00 UTC; the inventory has not changed since)',
       '  New',
       '    Swap  agent-1, agent-2',
       '      it is on',
@@ -72,7 +72,7 @@ describe('several clusters', () => {
 
   test('are summed up in one line, with those that need a look and those that are not there any more', () => {
     expect(driftLineOfAll(all, ['old'])).toBe(
-      '3 clusters: 3 new (lab), 1 known, 1 gone (lab), 1 failed (shop), not there any more: old',
+      '3 clusters: 3 new (lab), 1 known, 1 gone (lab), 1 failed (shop), no longer present: old',
     );
     expect(driftLineOfAll([drift('quiet')], [])).toBe('1 cluster: no drift');
   });

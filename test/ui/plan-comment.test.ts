@@ -141,7 +141,7 @@ describe('the length of a comment', () => {
     const many = planComment(numbered(letter, 60).map((name) => ({ name, events: large('a', letter) })));
     for (const text of [one, many]) {
       expect(Buffer.byteLength(text)).toBeLessThanOrEqual(65_536);
-      expect(text).toMatch(/\n\n\*\*Left out, because a comment must not be longer:\*\* .*\.$/);
+      expect(text).toMatch(/\n\n\*\*Left out to fit the comment size limit:\*\* .*\.$/);
       expect(text.split('<details>').length).toBe(text.split('</details>').length);
     }
     for (const task of numbered('Task', 40)) expect(one).toContain(`- ⚠️ Remove /srv/${task} on a`);

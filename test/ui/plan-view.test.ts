@@ -89,7 +89,7 @@ describe('a plan', () => {
   2. live  a, b
      no restart
   left out: c: it does not answer
-  not in the inventory: old; no part of these waves
+  not in the inventory: old; not part of these waves
 `);
   });
 

@@ -27,8 +27,8 @@ describe('a play on the terminal', () => {
         state: 'working',
         text: 'server1  6.0s of 5m  k3s service · waiting for server1 to be Ready: it is NotReady',
       },
-      { state: 'waiting', text: 'server2  waits' },
-      { state: 'waiting', text: 'server3  waits' },
+      { state: 'waiting', text: 'server2  waiting' },
+      { state: 'waiting', text: 'server3  waiting' },
     ]);
     expect(board.title()).toContain('batch 1 of 3');
   });
@@ -62,6 +62,6 @@ describe('a play on the terminal', () => {
     const rows = boardOf(stamp(events)).rows(12);
     expect(rows).toHaveLength(12);
     expect(rows.some(({ text }) => text.includes('node299') && text.includes('it broke'))).toBe(true);
-    expect(rows.at(-1)?.text).toBe('and 289 more hosts: 289 at work');
+    expect(rows.at(-1)?.text).toBe('and 289 more hosts: 289 running');
   });
 });

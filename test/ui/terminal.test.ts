@@ -25,7 +25,7 @@ test.skipIf(!existsSync('/usr/bin/script')).each([
   expect(left).toContain('fix: Free some space: df -h /usr/local/bin');
   expect(left).toMatch(/Failed \(2 changed, 1 of 3 hosts failed, 18s\)/);
   // What was drawn on the way is gone, and the cursor is back.
-  expect(left).not.toContain('Looking at');
+  expect(left).not.toContain('Checking');
   expect(stdout.lastIndexOf('\u001b[?25h')).toBeGreaterThan(stdout.lastIndexOf('\u001b[?25l'));
 });
 
@@ -40,7 +40,7 @@ test('text without an event appears once, above the list', () => {
   const [first] = recordedRun;
   if (first !== undefined) renderer.handle(first);
   renderer.print('a new host key\n');
-  expect(screenText(written)).toMatch(/^a new host key *\n *▸ Looking at 3 hosts/);
+  expect(screenText(written)).toMatch(/^a new host key *\n *▸ Checking 3 hosts/);
 });
 
 test('nothing is drawn during a question, and later events are drawn after the answer', async () => {
@@ -53,7 +53,7 @@ test('nothing is drawn during a question, and later events are drawn after the a
   const renderer = new TerminalRenderer({ screen, palette: createPalette(false) });
   const [first, ...others] = recordedRun;
   if (first !== undefined) renderer.handle(first);
-  expect(written).toContain('Looking at 3 hosts');
+  expect(written).toContain('Checking 3 hosts');
   const answer = await renderer.aside(async () => {
     written = '';
     for (const event of others) renderer.handle(event);

@@ -3,12 +3,12 @@ import type { CatalogueEntry } from '../command.ts';
 /** The command for bundles. */
 export const airgapCommand: CatalogueEntry = {
   name: 'airgap',
-  summary: 'Make, check and pack a folder for nodes without internet access',
+  summary: 'Download, verify and pack a bundle for nodes without internet access',
   details:
-    '`pull` downloads releases into a folder for the variable airgap_dir, and on request container images, Helm charts, manifests and ' +
-    'SELinux packages, all verified against published checksums. Only with a written `-i` it reads an inventory, and fetches all that its ' +
-    'clusters need: releases for the architectures of their hosts, charts, and the images of charts and manifests. After an interruption, run it again to continue. `verify` checks every ' +
-    'file of a folder, `ls` lists it, `prune` removes old releases, `pack` writes it into one file or several, and `unpack` restores it.',
+    '`pull` downloads k3s releases into a directory for the variable airgap_dir, and optionally container images, Helm charts, manifests and ' +
+    'SELinux packages, all verified against published checksums. With an explicit `-i` it reads the inventory and downloads everything that its ' +
+    'clusters need: releases for the architectures of their hosts, charts, and the images of charts and manifests. After an interruption, run it again to resume. `verify` checks every ' +
+    'file of a bundle, `ls` lists the files, `prune` removes old versions, `pack` writes the bundle to an archive, and `unpack` extracts one.',
   arguments: [
     {
       name: '<action>',
@@ -17,7 +17,7 @@ export const airgapCommand: CatalogueEntry = {
     },
     {
       name: '[path]',
-      description: 'The folder; for unpack, what pack wrote. Default: airgap.',
+      description: 'The bundle directory; for unpack, the archive. Default: airgap.',
       completes: 'file',
     },
   ],
@@ -26,31 +26,31 @@ export const airgapCommand: CatalogueEntry = {
     {
       flags: '--version <versions>',
       description:
-        'pull: releases (v1.33.4+k3s1), minors (v1.33) or channels (stable), with commas between. Default: those of the inventory with -i, else of the existing bundle, or stable.',
+        'pull: comma-separated versions (v1.33.4+k3s1), minor versions (v1.33) or channels (stable). Default: from the inventory with -i, else from the existing bundle, else stable.',
       repeatable: true,
     },
     {
       flags: '--arch <architectures>',
       description:
-        'pull: amd64, arm64, arm, with commas between. Default: those of the hosts with -i, else of the existing bundle, or amd64.',
+        'pull: comma-separated architectures: amd64, arm64, arm. Default: from the hosts with -i, else from the existing bundle, else amd64.',
       repeatable: true,
     },
     {
       flags: '--upgrade-path',
       description:
-        'pull: also the newest release of every minor between the oldest and the newest version; with -i, from what the hosts run.',
+        'pull: add the latest patch of every minor version between the oldest and the newest one; with -i, starting at the version that the hosts run.',
     },
     {
       flags: '--out <path>',
       description:
-        'pull and unpack: the folder, default airgap; with -i, airgap_dir. pack: the file, default FOLDER.tar.',
+        'pull and unpack: the target directory (default: airgap; with -i, airgap_dir). pack: the archive (default: DIRECTORY.tar).',
       completes: 'file',
     },
-    { flags: '--artifact-url <url>', description: 'pull: a mirror with the folders of the release page.' },
-    { flags: '--channels-url <url>', description: 'pull: where channels and minors are resolved.' },
+    { flags: '--artifact-url <url>', description: 'pull: URL of a mirror of the k3s release downloads.' },
+    { flags: '--channels-url <url>', description: 'pull: URL of the k3s channel server.' },
     {
       flags: '--install-script <path or url>',
-      description: 'pull: where the k3s install script is. Default: https://get.k3s.io.',
+      description: 'pull: path or URL of the k3s install script. Default: https://get.k3s.io.',
       completes: 'file',
     },
     {
@@ -61,20 +61,20 @@ export const airgapCommand: CatalogueEntry = {
     {
       flags: '--images <images or path>',
       description:
-        'pull: container images beside those of k3s, with commas between, or a file that lists them, one a line; for each of --arch.',
+        'pull: additional container images, comma-separated or in a file with one per line. Pulled for every --arch.',
       repeatable: true,
       completes: 'file',
     },
     {
       flags: '--registries <path>',
       description:
-        "pull: mirrors, passwords and CAs of image registries, in the form of k3s' registries.yaml. Default with -i: registries_config_yaml. Credentials of docker login are used too.",
+        "pull: mirrors, passwords and CAs of image registries, in the format of k3s' registries.yaml. Default with -i: registries_config_yaml. Credentials of docker login are used too.",
       completes: 'file',
     },
     {
       flags: '--chart <chart>',
       description:
-        'pull: a Helm chart for the servers: https://HOST/PATH/NAME@VERSION, oci://HOST/PATH/NAME@VERSION, or REPO/NAME@VERSION as helm repo list knows it.',
+        'pull: a Helm chart for the servers: https://HOST/PATH/NAME@VERSION, oci://HOST/PATH/NAME@VERSION, or REPO/NAME@VERSION with a REPO from helm repo list.',
       repeatable: true,
     },
     {
@@ -86,7 +86,7 @@ export const airgapCommand: CatalogueEntry = {
     {
       flags: '--selinux <systems>',
       description:
-        "pull: k3s' SELinux policy and what it needs for el7, el8, el9, coreos, microos or slemicro, with commas between.",
+        'pull: the k3s SELinux policy and its dependencies for these systems, comma-separated: el7, el8, el9, coreos, microos, slemicro.',
       repeatable: true,
     },
     {
@@ -96,39 +96,40 @@ export const airgapCommand: CatalogueEntry = {
     {
       flags: '--rpm-repo <system=url>',
       description:
-        'pull: a repository of the distribution with container-selinux and selinux-policy for a system of --selinux.',
+        'pull: the distribution repository that provides container-selinux and selinux-policy for one --selinux system.',
       repeatable: true,
     },
     {
       flags: '--rpm-key <path or url>',
       description:
-        'pull: a public key that nodes check packages with, beside those of Rancher and of their distribution.',
+        'pull: a public key for verifying packages on the nodes, in addition to the Rancher and distribution keys.',
       repeatable: true,
       completes: 'file',
     },
     {
       flags: '--fleet <path or url>',
       description:
-        'pull: fleet itself as one file, for a machine that runs it without internet: fleet-linux-x64.tar.xz or the like. A fleet that is one file puts itself there.',
+        'pull: the standalone fleet binary for an offline control node, such as fleet-linux-x64.tar.xz. A standalone fleet adds itself automatically.',
       repeatable: true,
       completes: 'file',
     },
-    { flags: '--jobs <number>', description: 'pull: downloads at the same time. Default: 4.' },
+    { flags: '--jobs <number>', description: 'pull: number of parallel downloads. Default: 4.' },
     {
       flags: '--sign-key <path>',
-      description: 'pull: sign the list with this key in PEM, Ed25519 or P-256.',
+      description: 'pull: sign the file list with this private key (Ed25519 or P-256, as PEM).',
       completes: 'file',
     },
     {
       flags: '--verify-key <path>',
       description:
-        'verify: the list must be signed by this public key: Ed25519 or P-256 (cosign) in PEM, or of minisign.',
+        'verify: require a signature of the file list by this public key: Ed25519 or P-256 (cosign) as PEM, or minisign.',
       completes: 'file',
     },
-    { flags: '--keep <number>', description: 'prune: how many releases stay, newest first. Default: 1.' },
+    { flags: '--keep <number>', description: 'prune: number of versions to keep, newest first. Default: 1.' },
     {
       flags: '--split <size>',
-      description: 'pack: in parts of at most this many bytes, with k, M or G: 3900M.',
+      description:
+        'pack: split the archive into parts of at most this size, in bytes or with k, M or G: 3900M.',
     },
   ],
   examples: [

@@ -3,7 +3,7 @@ import { diffFlag, type Flag } from '../flags.ts';
 import { all, allOfSeveral, inWaves, lookingAtSeveral, pattern, tolerateDown } from './in-several.ts';
 
 const startAt: readonly Flag[] = [
-  { flags: '--start-at <task>', description: 'Begin at the first task of this name.' },
+  { flags: '--start-at <task>', description: 'Start at the first task with this name.' },
   { flags: '--step', description: 'Ask before each step.' },
   { flags: '--list-hosts', description: 'Only list the hosts of each play.' },
   { flags: '--list-steps', description: 'Only list the steps.' },
@@ -11,24 +11,24 @@ const startAt: readonly Flag[] = [
 ];
 
 const become: readonly Flag[] = [
-  { flags: '-b, --become', description: 'Act as root if a task names no user.' },
-  { flags: '--become-user <name>', description: 'Act as this user instead.' },
+  { flags: '-b, --become', description: 'Run tasks as root unless they set a user.' },
+  { flags: '--become-user <name>', description: 'Run tasks as this user instead of root.' },
 ];
 
 const forceBootstrap: Flag = {
   flags: '--force-bootstrap',
   description:
-    'Start a new cluster although servers that may hold one do not answer. Use it only if they are gone for good.',
+    'Bootstrap a new cluster even if servers that may hold an existing one are unreachable. Use only if they are permanently lost.',
 };
 
 const now: Flag = {
   flags: '--now',
-  description: 'Restart and upgrade nodes outside of their maintenance_window too.',
+  description: 'Restart and upgrade nodes even outside their maintenance_window.',
 };
 
 const allowRemovedApis: Flag = {
   flags: '--allow-removed-apis',
-  description: 'Continue although extra_manifests use APIs that the release does not serve.',
+  description: 'Continue even if extra_manifests use APIs that the target version does not serve.',
 };
 
 const prune: Flag = {
@@ -39,7 +39,7 @@ const prune: Flag = {
 const commentLabel: Flag = {
   flags: '--label <name>',
   description:
-    'With --output markdown: a name in the first line of the comment, by which several pipelines find their own.',
+    'With --output markdown: a label in the first line of the comment, so that each pipeline can find and update its own comment.',
 };
 
 /** Commands that build, upgrade and inspect a cluster. */
@@ -48,13 +48,13 @@ export const clusterCommands: readonly CatalogueEntry[] = [
     name: 'plan',
     summary: 'Show what `up` would change, and change nothing',
     details:
-      'Tells in short what happens, what is lost or interrupted first; --diff adds every change with its differences. ' +
+      'Prints a summary, with destructive and disruptive changes first; --diff adds every change with its diff. ' +
       'Exit code 0: nothing to do. 2: there are changes. 1: a host failed or the plan is refused.',
     groups: [...inWaves, 'changes'],
     flags: [
       {
         flags: '--out <file>',
-        description: 'Also save the plan, for `fleet up FILE`. It holds no secret.',
+        description: 'Also save the plan, for `fleet up FILE`. The file contains no secrets.',
         completes: 'file',
       },
       ...startAt,
@@ -75,13 +75,13 @@ export const clusterCommands: readonly CatalogueEntry[] = [
   },
   {
     name: 'up',
-    summary: 'Build or change the cluster as the inventory says',
+    summary: 'Create or update the cluster to match the inventory',
     details:
-      'Installs, joins, configures and upgrades k3s, touching only what differs. On a terminal it shows the plan and asks first; ' +
-      '--yes acts at once. After a failure or Ctrl-C, run it again to continue. With a saved plan it does not ask, and does exactly what ' +
-      'the plan says: if that does not fit any more, it shows the difference, changes nothing and ends with exit code 4.',
+      'Installs, joins, configures and upgrades k3s, touching only what differs. On a terminal it shows the plan and asks for confirmation; ' +
+      '--yes skips the prompt. After a failure or Ctrl-C, run it again to resume. A saved plan is applied exactly, without a prompt. ' +
+      'If the saved plan is stale, fleet shows the difference, changes nothing and exits with code 4.',
     arguments: [
-      { name: '[plan]', description: 'A file that `fleet plan --out FILE` saved.', completes: 'file' },
+      { name: '[plan]', description: 'A plan file from `fleet plan --out FILE`.', completes: 'file' },
     ],
     groups: inWaves,
     flags: [...startAt, tolerateDown, forceBootstrap, now, allowRemovedApis, prune],
@@ -90,9 +90,9 @@ export const clusterCommands: readonly CatalogueEntry[] = [
   {
     name: 'show',
     summary: 'Show a saved plan',
-    details: 'As `fleet plan` printed it when it was saved. It asks no host.',
+    details: 'Prints the plan as `fleet plan` did when saving it, without connecting to any host.',
     arguments: [
-      { name: '<plan>', description: 'A file that `fleet plan --out FILE` saved.', completes: 'file' },
+      { name: '<plan>', description: 'A plan file from `fleet plan --out FILE`.', completes: 'file' },
     ],
     groups: ['output'],
     flags: [diffFlag, commentLabel],
@@ -101,17 +101,17 @@ export const clusterCommands: readonly CatalogueEntry[] = [
   },
   {
     name: 'upgrade',
-    summary: 'Bring the cluster to another release of k3s',
+    summary: 'Upgrade the cluster to another k3s version',
     details:
       'Checks that every node is healthy, saves a snapshot, then upgrades the servers one at a time and after them the agents. Without --to, ' +
-      'it uses the release of the inventory, like `up`. Minor versions are never skipped.',
+      'it uses k3s_version from the inventory, like `up`. Minor versions are never skipped.',
     groups: inWaves,
     flags: [
-      { flags: '--to <version>', description: 'The release or channel, whatever k3s_version says.' },
+      { flags: '--to <version>', description: 'The target version or channel. Overrides k3s_version.' },
       {
         flags: '--upgrade-path <path>',
         description:
-          'How to cross several minor versions: `auto` installs the newest release of each, or name the releases, separated by commas.',
+          'How to cross several minor versions: `auto` installs the latest patch of each; or list the intermediate versions, comma-separated.',
       },
       now,
       allowRemovedApis,
@@ -122,29 +122,29 @@ export const clusterCommands: readonly CatalogueEntry[] = [
     name: 'check',
     summary: 'Check the hosts for problems before k3s is installed',
     details:
-      'Asks every node as root: names, machine-ids and clocks that clash, memory, disk, cgroups, ports that are taken, and whether ' +
-      'agents reach the API. Errors end with exit code 1.',
+      'Runs preflight checks on every node as root: duplicate names and machine-ids, clock skew, memory, disk, cgroups, ports in use, and whether ' +
+      'agents can reach the API server. Exit code 1 if a check reports an error.',
     groups: lookingAtSeveral,
     examples: ['fleet check', 'fleet check --output json'],
   },
   {
     name: 'status',
-    summary: 'Show nodes, drift, charts, pods that do not run, and addresses',
+    summary: 'Show nodes, drift, charts, unhealthy pods and service addresses',
     details:
-      'Drift is how many steps `fleet up` would change. Exit code 0: the API answers, every node is ready, and no manifest, chart or scheduled snapshot has failed. 1: there is a problem. ' +
-      'With --wait: 0 if all of it is healthy. ' +
-      'As JSON: `nodes`, with the same fields, `strangers`, the cluster nodes that are missing from the inventory, `api`, `charts`, `manifests`, `pods`, ' +
-      '`addresses`, `errors`, and `missing`, what --wait would wait for.',
+      'Drift is the number of steps that `fleet up` would change. Exit code 0: the API server responds, every node is ready, and no manifest, chart or scheduled snapshot has failed. 1: there is a problem. ' +
+      'With --wait: 0 once everything is healthy. ' +
+      'JSON fields: `nodes`, `strangers` (cluster nodes that are not in the inventory), `api`, `charts`, `manifests`, `pods`, ' +
+      '`addresses`, `errors`, and `missing` (the conditions that --wait would wait for).',
     groups: lookingAtSeveral,
     flags: [
       {
         flags: '--wait',
         description:
-          'Wait until nodes are ready, charts deployed, all pods run, and load balancers have addresses: for 10 minutes, or as long as --timeout says.',
+          'Wait until nodes are ready, charts are deployed, all pods are running and load balancers have addresses. Gives up after 10 minutes, or after --timeout.',
       },
       {
         flags: '--out <file>',
-        description: 'With --all: also write a page of all clusters, to filter and sort in a browser.',
+        description: 'With --all: also write an HTML page of all clusters, with filters and sorting.',
         completes: 'file',
       },
     ],
@@ -157,16 +157,16 @@ export const clusterCommands: readonly CatalogueEntry[] = [
   },
   {
     name: 'drift',
-    summary: 'Tell what has come to differ from the inventory since the last look',
+    summary: 'Report drift from the inventory since the last check',
     details:
-      'Looks like `fleet plan`, changes nothing, and compares with the last look, which it keeps in a file. Exit code 0: no drift. ' +
-      '2: new drift. 5: only known drift. 6: some is gone and none is new. 1: a host failed; its known drift is kept for the next look.',
+      'Checks the hosts like `fleet plan`, changes nothing, and compares the result with the last check, which is stored in a report file. Exit code 0: no drift. ' +
+      '2: new drift. 5: only known drift. 6: some drift is gone and none is new. 1: a host failed; its known drift is kept for the next check.',
     groups: lookingAtSeveral,
     flags: [
       {
         flags: '--report <file>',
         description:
-          'Where the last look is kept; it holds no secret. Made if it is not there. Default: a file of the cluster in .fleet/drift.',
+          'The file that stores the last check; created if missing. It contains no secrets. Default: one file per cluster in .fleet/drift.',
         completes: 'file',
       },
     ],
@@ -185,7 +185,10 @@ export const clusterCommands: readonly CatalogueEntry[] = [
     groups: all,
     flags: [
       { flags: '-m, --module <step>', description: 'The step to run. Default: shell.' },
-      { flags: '-a, --args <args>', description: 'Its arguments: `name=k3s state=restarted`, or YAML.' },
+      {
+        flags: '-a, --args <args>',
+        description: 'Arguments of the step: `name=k3s state=restarted`, or YAML.',
+      },
       ...become,
     ],
     examples: [
@@ -195,7 +198,7 @@ export const clusterCommands: readonly CatalogueEntry[] = [
   },
   {
     name: 'play',
-    summary: 'Run a playbook of your own',
+    summary: 'Run a custom playbook',
     arguments: [{ name: '<file>', description: 'The playbook.', completes: 'file' }],
     groups: all,
     flags: [...startAt, ...become, now],
@@ -203,12 +206,12 @@ export const clusterCommands: readonly CatalogueEntry[] = [
   },
   {
     name: 'kubeconfig',
-    summary: 'Fetch the kubeconfig and merge it into that of kubectl',
+    summary: 'Fetch the kubeconfig of the cluster and merge it into yours',
     details:
-      'Named by `cluster_context`, with the server `https://api_endpoint:api_port`. Other contexts are untouched; a backup is kept. ' +
-      'The file is ~/.kube/config, or the one that kubectl would change if KUBECONFIG names several; the inventory variable `kubeconfig` writes elsewhere.',
+      'The context is named after `cluster_context` and points to `https://api_endpoint:api_port`. Other contexts are untouched; a backup is kept. ' +
+      'The file is ~/.kube/config, or the one that kubectl would change if KUBECONFIG lists several; set the inventory variable `kubeconfig` to write elsewhere.',
     groups: allOfSeveral,
-    flags: [{ flags: '--print', description: 'Print it to stdout, write nothing.' }],
+    flags: [{ flags: '--print', description: 'Print the kubeconfig instead of merging it.' }],
     examples: ['fleet kubeconfig', 'fleet kubeconfig --print > lab.yaml'],
   },
 ];

@@ -5,7 +5,7 @@ export const commandsAboutFleet: readonly CatalogueEntry[] = [
   {
     name: 'doc',
     summary: 'Explain a step and its arguments',
-    arguments: [{ name: '[step]', description: 'The step. Default: a list of all.', completes: 'step' }],
+    arguments: [{ name: '[step]', description: 'The step. Default: list all steps.', completes: 'step' }],
     groups: ['output'],
     examples: ['fleet doc', 'fleet doc service'],
   },
@@ -15,7 +15,7 @@ export const commandsAboutFleet: readonly CatalogueEntry[] = [
     arguments: [
       {
         name: '[name]',
-        description: 'The variable or check. Default: a list of all variables.',
+        description: 'The variable or check. Default: list all variables.',
         completes: 'variable',
       },
     ],
@@ -24,11 +24,11 @@ export const commandsAboutFleet: readonly CatalogueEntry[] = [
   },
   {
     name: 'report',
-    summary: 'Draw a past run as an HTML timeline',
+    summary: 'Render a past run as an HTML timeline',
     arguments: [
       {
         name: '[journal]',
-        description: 'A run or its journal file. Default: the last run.',
+        description: 'A run ID or a journal file. Default: the last run.',
         completes: 'file',
       },
     ],
@@ -36,7 +36,7 @@ export const commandsAboutFleet: readonly CatalogueEntry[] = [
     flags: [
       {
         flags: '--out <path>',
-        description: 'Where to write. Default: stdout, or on a terminal a file beside the journal.',
+        description: 'Output file. Default: stdout, or on a terminal a file next to the journal.',
         completes: 'file',
       },
     ],

@@ -4,7 +4,7 @@ import type { Flag } from '../flags.ts';
 /** The optional host pattern of a command. */
 export const pattern: Argument = {
   name: '[pattern]',
-  description: 'Which hosts, as an Ansible pattern. Default: all.',
+  description: 'An Ansible host pattern. Default: all.',
   completes: 'pattern',
 };
 
@@ -25,5 +25,5 @@ export const inWaves = ['inventory', 'connection', 'run', 'clusters', 'waves', '
 export const tolerateDown: Flag = {
   flags: '--tolerate-down',
   description:
-    'Continue without hosts that cannot be reached: agents, and servers as long as the others keep the quorum. They are listed, and do not count as failures.',
+    'Skip unreachable agents, and unreachable servers as long as the others keep quorum. Skipped hosts are listed and do not count as failures.',
 };

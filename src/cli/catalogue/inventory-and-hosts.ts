@@ -5,25 +5,25 @@ import { looking, pattern } from './in-several.ts';
 export const inventoryCommands: readonly CatalogueEntry[] = [
   {
     name: 'init',
-    summary: 'Write a first inventory, or a pipeline for inventories in git',
+    summary: 'Create an inventory, or a CI pipeline for inventories in git',
     details:
-      'Writes an annotated inventory.yml for the machines that you name, or asks for them on a terminal. ' +
-      'Beside it, it writes a schema with which editors check and complete the inventory. It does not overwrite an inventory. ' +
-      'With --ci it prints a pipeline instead that plans pull requests, runs approved plans and looks for drift.',
+      'Writes an annotated inventory.yml for the machines that you name, or prompts for them on a terminal. ' +
+      'Also writes a JSON schema for validation and completion in editors. An existing inventory is not overwritten. ' +
+      'With --ci it instead prints a pipeline that plans pull requests, applies approved plans and checks for drift.',
     groups: ['output'],
     flags: [
       {
         flags: '--server <user@host:port>',
-        description: 'A server (control plane). The first starts the cluster.',
+        description: 'A server (control plane). The first one bootstraps the cluster.',
         repeatable: true,
       },
       { flags: '--agent <user@host:port>', description: 'An agent (worker).', repeatable: true },
       {
         flags: '--k3s-version <version>',
         description:
-          'A version (v1.33.1+k3s1), a minor (v1.33) or a channel (stable, latest). Default: stable. A minor or channel is pinned to the version that it names now.',
+          'A version (v1.33.1+k3s1), a minor version (v1.33) or a channel (stable, latest). Default: stable. A minor version or channel is resolved now and pinned.',
       },
-      { flags: '--channels-url <url>', description: 'Where channels and minors are resolved.' },
+      { flags: '--channels-url <url>', description: 'URL of the k3s channel server.' },
       { flags: '--token <token>', description: 'The token that nodes join with. Default: a new random one.' },
       { flags: '--token-from-env', description: 'Keep the token out of the file: read it from FLEET_TOKEN.' },
       {
@@ -32,12 +32,12 @@ export const inventoryCommands: readonly CatalogueEntry[] = [
       },
       {
         flags: '--ci <platform>',
-        description: 'Print a pipeline for this platform, and write no inventory.',
+        description: 'Print a pipeline for this platform instead of writing an inventory.',
         choices: ['github', 'gitlab', 'gitea'],
       },
       {
         flags: '--out <path>',
-        description: 'Where to write. Default: inventory.yml; with --ci nowhere.',
+        description: 'Output file. Default: inventory.yml; with --ci, stdout.',
         completes: 'file',
       },
       { flags: '--force', description: 'Overwrite an existing file.' },
@@ -63,11 +63,11 @@ export const inventoryCommands: readonly CatalogueEntry[] = [
     summary: 'Show hosts, groups and variables of the inventory',
     groups: ['inventory', 'output'],
     flags: [
-      { flags: '--list', description: 'Everything as JSON, in the form of `ansible-inventory --list`.' },
+      { flags: '--list', description: 'Everything as JSON, in the format of `ansible-inventory --list`.' },
       { flags: '--graph', description: 'Groups and hosts as a tree (the default).' },
       { flags: '--host <name>', description: 'The variables of one host.', completes: 'pattern' },
       { flags: '--resolve', description: 'With --host: the values with templates resolved.' },
-      { flags: '--yaml', description: 'YAML in place of JSON.' },
+      { flags: '--yaml', description: 'Print YAML instead of JSON.' },
       { flags: '--reveal', description: 'Show secret values instead of [secret].' },
     ],
     examples: ['fleet inventory --graph', 'fleet inventory --host server1'],

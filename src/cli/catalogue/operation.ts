@@ -6,7 +6,7 @@ export const operationCommands: readonly CatalogueEntry[] = [
   {
     name: 'reset',
     summary: 'Remove k3s from the hosts',
-    details: 'Asks for the name of the cluster. With --yes the name must be given by --confirm.',
+    details: 'Prompts for the cluster name as confirmation. With --yes, pass the name with --confirm.',
     groups: all,
     flags: [
       { flags: '--confirm <cluster>', description: 'The name of the cluster, for use without a terminal.' },
@@ -17,8 +17,8 @@ export const operationCommands: readonly CatalogueEntry[] = [
     name: 'remove',
     summary: 'Remove hosts from the cluster and uninstall k3s there',
     details:
-      'For one host after the other: drains the node, deletes it, waits until its etcd member is gone, uninstalls k3s and undoes the ' +
-      'preparation of the host. Refuses to remove the last server or to lose the quorum. For a dead host, only its Node is removed.',
+      'For each host in turn: drains the node, deletes it, waits until its etcd member is gone, uninstalls k3s and reverts the ' +
+      'host preparation. Refuses to remove the last server or to lose etcd quorum. For a dead host, only its Node object is deleted.',
     arguments: [
       {
         name: '<host...>',
@@ -31,7 +31,7 @@ export const operationCommands: readonly CatalogueEntry[] = [
       {
         flags: '--gone',
         description:
-          'Remove nodes that cannot be reached or are not in the inventory. Their installation of k3s stays.',
+          'Remove nodes that are unreachable or not in the inventory. k3s stays installed on them.',
       },
     ],
     examples: ['fleet remove agent-3', 'fleet remove server-3 --yes', 'fleet remove --gone old-agent'],
@@ -41,7 +41,7 @@ export const operationCommands: readonly CatalogueEntry[] = [
     summary: 'Stop k3s, agents before servers',
     details:
       'k3s stays stopped until `fleet start`, `fleet up` or the next boot. Containers keep running unless --pods is given. With --limit, it ' +
-      'refuses to stop so many servers that the others lose the quorum.',
+      'refuses to stop so many servers that the others lose quorum.',
     groups: inWaves,
     flags: [{ flags: '--pods', description: 'Also kill the containers, without a graceful shutdown.' }],
     examples: ['fleet stop', 'fleet stop --pods --yes', 'fleet stop --limit agent-2'],
@@ -56,7 +56,7 @@ export const operationCommands: readonly CatalogueEntry[] = [
     name: 'restart',
     summary: 'Restart k3s, servers one at a time',
     details:
-      'Each server restarts after the previous one is ready and a voter again; then the agents, in batches of `agent_batch`.',
+      'Each server restarts after the previous one is ready and an etcd voting member again; then the agents restart in batches of `agent_batch`.',
     groups: inWaves,
     examples: ['fleet restart', 'fleet restart --limit server --yes'],
   },
@@ -73,14 +73,14 @@ export const operationCommands: readonly CatalogueEntry[] = [
     name: 'reboot',
     summary: 'Reboot the nodes, servers one at a time',
     details:
-      'Each node is drained before it reboots, as before an upgrade, and takes pods again once it is ready. ' +
-      'The variable `drain: false` leaves the pods where they are.',
+      'Each node is drained before it reboots, as before an upgrade, and is uncordoned once it is ready. ' +
+      'Set `drain: false` to skip the drain.',
     groups: inWaves,
     flags: [
       {
         flags: '--if-needed',
         description:
-          'Only the nodes that wait for a reboot: for a new kernel, or because their package manager asks for it.',
+          'Reboot only nodes that need it: for a new kernel, or because the package manager requires it.',
       },
       tolerateDown,
     ],
@@ -88,11 +88,11 @@ export const operationCommands: readonly CatalogueEntry[] = [
   },
   {
     name: 'snapshot',
-    summary: 'Save, fetch and restore snapshots of the cluster’s database',
+    summary: 'Save, fetch and restore snapshots of the cluster datastore',
     details:
-      '`save` makes a snapshot on a server, with --all in every cluster, `ls` lists those of all servers (even if no API answers), `get` fetches one with the encrypted ' +
-      'token that opens it, `delete` removes one, `schedule` shows when they are made by themselves. `restore` resets the whole cluster to a snapshot: ' +
-      'it asks for the name of the cluster, keeps the current databases, and continues after an interruption if it is run again.',
+      '`save` takes a snapshot on a server (with --all, in every cluster). `ls` lists the snapshots of all servers, even if the API server is down. `get` downloads one with the encrypted ' +
+      'cluster token that a restore needs. `delete` removes one. `schedule` shows the automatic snapshot schedule. `restore` resets the whole cluster to a snapshot: ' +
+      'it prompts for the cluster name, keeps a copy of the current datastores, and resumes after an interruption when run again.',
     arguments: [
       {
         name: '<action>',
@@ -101,7 +101,7 @@ export const operationCommands: readonly CatalogueEntry[] = [
       },
       {
         name: '[snapshot]',
-        description: 'Its name; for save the beginning of the name, for restore also a file.',
+        description: 'The snapshot name. For save, a name prefix; for restore, a name or a local file.',
         completes: 'file',
       },
     ],
@@ -109,39 +109,40 @@ export const operationCommands: readonly CatalogueEntry[] = [
     flags: [
       {
         flags: '--to <folder>',
-        description: 'get: the target folder. Default: the current one.',
+        description: 'get: the target directory. Default: the current directory.',
         completes: 'folder',
       },
       {
         flags: '--passphrase-file <path>',
         description:
-          'get and restore: a file with the passphrase of the token. Default: FLEET_SNAPSHOT_PASSPHRASE, or asked for.',
+          'get and restore: a file with the passphrase of the token. Default: FLEET_SNAPSHOT_PASSPHRASE, or a prompt.',
         completes: 'file',
       },
       {
         flags: '--recipient <key>',
-        description: 'get: encrypt the token for this age key (age1…), not with a passphrase.',
+        description: 'get: encrypt the token for this age recipient (age1…) instead of with a passphrase.',
         repeatable: true,
       },
       {
         flags: '--without-token',
-        description: 'get: only the snapshot. Without its token it can be restored only on the same cluster.',
+        description:
+          'get: skip the token. Without it, the snapshot can be restored only on the same cluster.',
       },
       {
         flags: '--token <path>',
         description:
-          'restore: a file with the token, encrypted by `get` or plain. Default: SNAPSHOT.token.age beside the file.',
+          'restore: a file with the token, encrypted by `get` or plain. Default: SNAPSHOT.token.age next to the snapshot.',
         completes: 'file',
       },
       {
         flags: '--identity <path>',
-        description: 'restore: the age key file that opens the token.',
+        description: 'restore: the age identity file that decrypts the token.',
         completes: 'file',
       },
       { flags: '--s3', description: 'restore: the snapshot is in the object store of server_config_yaml.' },
       {
         flags: '--gone <host>',
-        description: 'restore: this machine is off for good; its node leaves the cluster.',
+        description: 'restore: a host that is permanently lost; its node is removed from the cluster.',
         repeatable: true,
       },
       { flags: '--back', description: 'restore: undo a restore that failed before it replaced any data.' },
@@ -160,19 +161,19 @@ export const operationCommands: readonly CatalogueEntry[] = [
   },
   {
     name: 'certs',
-    summary: 'Show how long the certificates of every node are valid',
+    summary: 'Show when the certificates of every node expire',
     details:
-      'Warns about certificates that expire within 30 days. Exit code 1 if one has expired or a node does not answer.',
+      'Warns about certificates that expire within 30 days. Exit code 1 if one has expired or a node is unreachable.',
     groups: lookingAtSeveral,
     examples: ['fleet certs', 'fleet certs --output json'],
   },
   {
     name: 'rotate',
-    summary: 'Replace certificates, their authorities, the token or the encryption keys, in the right order',
+    summary: 'Rotate certificates, CAs, the token or the secrets encryption keys',
     details:
       '`certs`: new certificates and keys for every node, then a new kubeconfig. `token`: k3s generates a new token, and every node restarts ' +
-      'with it. `encryption-keys`: all Secrets are encrypted with a new key, or for the first time. `ca`: new authorities, signed by the old ones so that they stay ' +
-      'trusted, or your own with `--path`. A snapshot is saved first; servers restart one at a time.',
+      'with it. `encryption-keys`: all Secrets are encrypted with a new key, or for the first time. `ca`: new CAs, signed by the old ones so that they stay ' +
+      'trusted, or custom CAs with `--path`. A snapshot is saved first; servers restart one at a time.',
     arguments: [
       {
         name: '<what>',
@@ -185,7 +186,7 @@ export const operationCommands: readonly CatalogueEntry[] = [
       {
         flags: '--path <folder>',
         description:
-          'With `ca`: a folder with authorities of your own, as for `k3s certificate rotate-ca`: server-ca.crt, server-ca.key and the four others.',
+          'With `ca`: a directory with custom CAs, as for `k3s certificate rotate-ca`: server-ca.crt, server-ca.key and the four other CAs.',
         completes: 'folder',
       },
     ],

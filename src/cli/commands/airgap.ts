@@ -37,7 +37,7 @@ function refuseInventoryFlags({ typed }: Invocation): void {
   if (meaningless === undefined) return;
   throw usageError({
     code: 'FLAG_MEANINGLESS',
-    message: `--${flagName(meaningless)} is about an inventory, which only fleet airgap pull reads, and only with -i`,
+    message: `--${flagName(meaningless)} applies only to fleet airgap pull with -i`,
     fix: 'Leave it out, or write for example fleet airgap pull -i inventory.yml.',
   });
 }
@@ -111,15 +111,15 @@ async function verify({
       { text: state, paint: paint[state] },
       because,
     ]);
-    console.result(columnText(['FILE', 'STATE', 'BECAUSE'], rows, console.outPalette));
+    console.result(columnText(['FILE', 'STATE', 'REASON'], rows, console.outPalette));
     if (verdict.signature !== undefined) console.result(`signature: ${verdict.signature}`);
   }
   if (verdict.isRight) return exit.ok;
   const areFilesRight = verdict.files.every(({ state }) => state === 'right');
   console.note(
     areFilesRight
-      ? `The files of ${path} are right, but its list is not signed by that key. Each pull takes the signature away: sign it after the last one, with --sign-key.`
-      : `${path} is not right. Mend a bundle by the same fleet airgap pull again: only what is missing or damaged is fetched.`,
+      ? `The files of ${path} are intact, but the file list is not signed by that key. Every pull removes the signature, so pass --sign-key to the last one.`
+      : `${path} failed verification. To repair it, repeat the same fleet airgap pull: it downloads only missing or damaged files.`,
   );
   return exit.failed;
 }
@@ -138,7 +138,7 @@ async function ls({ arguments: [, path = defaultFolder], settings, console }: In
     const of = entry?.version ?? entry?.image ?? entry?.system ?? entry?.platform ?? '';
     return [name, entry?.kind ?? '', of, entry?.arch ?? '', formatBytes(sizeBytes)];
   });
-  console.result(columnText(['FILE', 'KIND', 'OF', 'ARCH', 'SIZE'], rows, console.outPalette));
+  console.result(columnText(['FILE', 'KIND', 'FOR', 'ARCH', 'SIZE'], rows, console.outPalette));
   return exit.ok;
 }
 
@@ -173,12 +173,12 @@ async function pack({
 
 async function unpack({ arguments: [, path], flags, settings, console }: Invocation): Promise<ExitCode> {
   if (path === undefined)
-    throw misuse('unpack needs what fleet airgap pack wrote', 'fleet airgap unpack k3s.tar');
+    throw misuse('unpack needs an archive from fleet airgap pack', 'fleet airgap unpack k3s.tar');
   const folder = flags.text('out') ?? defaultFolder;
   await unpackBundle(path, folder);
   const verdict = await verifyFolder(folder);
   if (settings.output === 'json') console.json({ folder, ...verdict });
-  else console.result(`${folder} ${verdict.isRight ? 'is whole' : 'is not right'}`);
+  else console.result(`${folder} ${verdict.isRight ? 'is intact' : 'failed verification'}`);
   return verdict.isRight ? exit.ok : exit.failed;
 }
 

@@ -35,7 +35,7 @@ export const certs: RunCommand = (invocation) => {
         async ({ inventory }, context) =>
           certificatesOutcome(await certificateStatus(await loadCluster(inventory, context), context)),
         {
-          head: ['DAYS LEFT', 'OF AUTHORITIES'],
+          head: ['DAYS LEFT', 'CA DAYS LEFT'],
           cells: ({ nodes }) =>
             (['certificates', 'authorities'] as const).map((kind) => {
               const days = nodes.flatMap((node) => node[kind].map((one) => one.days));
@@ -59,7 +59,7 @@ function certificatesTable(nodes: readonly NodeCertificateStatus[], palette: Pal
       authority === undefined ? '-' : { text: `${authority.days} days`, paint: paintOf(authority.days) },
     ],
   );
-  return columnText(['HOST', 'ROLE', 'FIRST TO END', 'ENDS', 'DAYS', 'AUTHORITIES'], rows, palette);
+  return columnText(['HOST', 'ROLE', 'FIRST TO EXPIRE', 'EXPIRES', 'DAYS', 'CA'], rows, palette);
 }
 
 function paintOf(days: number): 'red' | 'yellow' | 'green' {

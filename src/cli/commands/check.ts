@@ -46,5 +46,5 @@ function findingsText(findings: readonly Finding[], palette: Parameters<typeof c
     one.check,
     `${one.evidence}. ${one.fix}`,
   ]);
-  return columnText(['HOST', 'SEVERITY', 'CHECK', 'WHAT'], rows, palette);
+  return columnText(['HOST', 'SEVERITY', 'CHECK', 'DETAILS'], rows, palette);
 }

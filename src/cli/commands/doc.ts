@@ -47,7 +47,7 @@ function stepText(step: AnyStep, palette: Palette): string {
     `${palette.bold(step.name)}: ${step.summary}`,
     ...(schema.description === undefined ? [] : [schema.description]),
     ...(step.aliases === undefined ? [] : [palette.dim(`Also called ${step.aliases.join(', ')}.`)]),
-    ...(step.freeForm === undefined ? [] : [palette.dim(`A bare text stands for ${step.freeForm}.`)]),
+    ...(step.freeForm === undefined ? [] : [palette.dim(`A free-form string sets ${step.freeForm}.`)]),
     '',
     palette.bold('Arguments:'),
     ...(args.length === 0 ? ['  none'] : args),

@@ -54,9 +54,7 @@ function showDrift(
 ): void {
   console.asIs(output === 'json' ? safeJson(as.json(), 2) : output === 'line' ? as.line() : as.text());
   if (output === 'text' && all.some((drift) => drift.new.length + drift.known.length > 0))
-    console.note(
-      'To see each difference: fleet plan --diff. To make the hosts as the inventory says: fleet up.',
-    );
+    console.note('To see each difference: fleet plan --diff. To apply the inventory: fleet up.');
 }
 
 /** @param isLeft whether a cluster of the last report is not there any more */

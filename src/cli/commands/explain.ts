@@ -33,7 +33,7 @@ export const explain: RunCommand = async ({ arguments: [name], settings, console
     const near = nearest(name, [...allVariables().map((one) => one.name), ...checks]);
     throw usageError({
       code: 'VARIABLE_UNKNOWN',
-      message: `fleet itself reads no variable ${JSON.stringify(name)}; templates may use any`,
+      message: `${JSON.stringify(name)} is not a fleet setting`,
       fix:
         near === undefined
           ? 'See `fleet explain` for all of them.'

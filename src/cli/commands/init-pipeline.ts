@@ -17,7 +17,7 @@ const aboutInventories = {
 
 /** What is left to do, until the platform's pages are opened. */
 const next = {
-  github: 'an environment `fleet` for the default branch alone, with the secrets',
+  github: 'an environment `fleet` for the default branch only, with the secrets',
   gitlab: 'the protected variables',
   gitea: 'a runner `fleet`, and the secrets',
 };
@@ -33,28 +33,28 @@ export async function givePipeline(
   if (misplaced !== undefined) {
     throw usageError({
       code: 'FLAG_MEANINGLESS',
-      message: `--ci gives a pipeline, and ${misplaced[1]} describes an inventory`,
-      fix: 'Run `fleet init` once for each.',
+      message: `${misplaced[1]} describes an inventory and cannot be combined with --ci`,
+      fix: 'Run `fleet init` once for the inventory and once for the pipeline.',
     });
   }
   const path = flags.text('out');
-  const settings = `add ${next[platform]}: docs/automation.md says how.`;
+  const settings = `add ${next[platform]}: see docs/automation.md.`;
   if (path === undefined) {
     console.asIs(pipeline(platform).trimEnd());
     console.note(
-      `${platform} reads it as ${pipelineFiles[platform]}, where --out writes it. Then ${settings}`,
+      `${platform} expects the pipeline in ${pipelineFiles[platform]}: write it there with --out. Then ${settings}`,
     );
     return exit.ok;
   }
   if (existsSync(path) && !flags.has('force')) {
     throw usageError({
       code: 'FILE_EXISTS',
-      message: `${path} is already there`,
+      message: `${path} already exists`,
       fix: 'Leave out --out to print the pipeline, and compare the two, or overwrite the file with --force.',
     });
   }
   await saveFile({ kind: 'save', path, content: pipeline(platform), mode: '0644' });
   console.note(`Wrote ${path}.`);
-  console.note(`Next: add known_hosts and the package of fleet to the repository, then ${settings}`);
+  console.note(`Next: add known_hosts and the fleet package to the repository, then ${settings}`);
   return exit.ok;
 }

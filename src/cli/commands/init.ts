@@ -31,7 +31,7 @@ export const init: RunCommand = async ({ flags, console }) => {
   if (existsSync(path) && !flags.has('force')) {
     throw usageError({
       code: 'FILE_EXISTS',
-      message: `${path} is already there`,
+      message: `${path} already exists`,
       fix: 'Choose another name with --out, or overwrite it with --force.',
     });
   }
@@ -47,9 +47,9 @@ export const init: RunCommand = async ({ flags, console }) => {
   console.note(`Wrote ${path} for ${nodes} node${nodes === 1 ? '' : 's'}${secret}.`);
   if (note !== undefined) console.note(note);
   console.note(
-    `Editors that know yaml-language-server check it by ${schemaBeside} beside it: keep the two together.`,
+    `Editors with yaml-language-server validate it against ${schemaBeside}: keep both files in one directory.`,
   );
-  console.note(`Next: look through it, then  fleet plan -i ${path}  and  fleet up -i ${path}`);
+  console.note(`Next: review it, then  fleet plan -i ${path}  and  fleet up -i ${path}`);
   return exit.ok;
 };
 
@@ -68,7 +68,7 @@ async function pinned(
     const exact = releaseOn(parseChannels(text, url), version).text;
     return {
       version: exact,
-      note: `k3s_version is pinned to ${exact}, which ${version} names now. To upgrade, change that line.`,
+      note: `k3s_version is pinned to ${exact}, the current version of ${version}. To upgrade, change that line.`,
     };
   } catch (thrown) {
     const [{ message }] = asFleetErrors(thrown);

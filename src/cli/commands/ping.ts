@@ -30,7 +30,7 @@ export const ping: RunCommand = async (invocation) => {
       identity?.user ?? '',
       formatDuration(durationMs),
     ]);
-    console.result(columnText(['HOST', 'ANSWER', 'AS', 'TOOK'], rows, console.outPalette));
+    console.result(columnText(['HOST', 'STATUS', 'USER', 'TIME'], rows, console.outPalette));
     console.errors(errors);
   }
   return errors.length === 0 ? exit.ok : exit.failed;

@@ -29,6 +29,6 @@ async function save(invocation: Invocation, path: string): Promise<ExitCode> {
         operation: (loaded, options, context) => savePlan(loaded, { ...options, ...stored }, context),
       });
   if (code !== exit.interrupted)
-    invocation.console.note(`Saved ${path}. To carry out exactly this: fleet up ${path}`);
+    invocation.console.note(`Saved ${path}. To apply exactly this plan: fleet up ${path}`);
   return code;
 }

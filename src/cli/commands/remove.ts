@@ -13,7 +13,7 @@ export const remove: RunCommand = (invocation) => {
       if (hosts.length === 0 || settings.output !== 'text') return;
       console.note(
         `Now take ${nameList(hosts.map(oneLine), 12)} out of the inventory and run fleet up: ` +
-          `as long as ${hosts.length === 1 ? 'it stands' : 'they stand'} there, fleet up puts ${hosts.length === 1 ? 'it' : 'them'} back.`,
+          `otherwise fleet up adds ${hosts.length === 1 ? 'it' : 'them'} again.`,
       );
     },
   });

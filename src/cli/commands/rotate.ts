@@ -55,8 +55,8 @@ function ca(invocation: Invocation): Promise<ExitCode> {
     onSuccess: () =>
       invocation.console.note(
         path === undefined
-          ? 'Other copies of the kubeconfig work until the old authorities expire. Replace copies of the full token (K10…) by the new one in server/token.'
-          : 'Kubeconfigs and full tokens (K10…) elsewhere go on working where the root is the same as before.',
+          ? 'Other copies of the kubeconfig work until the old CAs expire. Replace copies of the full token (K10…) with the new one in server/token.'
+          : 'Other copies of the kubeconfig and of the full token (K10…) keep working if the root CA is unchanged.',
       ),
   });
 }

@@ -115,8 +115,8 @@ async function get(invocation: Invocation): Promise<ExitCode> {
   console.result(path);
   console.note(
     tokenFile === undefined
-      ? 'The token of the cluster is not with it: without that token the snapshot opens nowhere else.'
-      : `${tokenFile} holds the token that opens it, encrypted. It restores with: fleet snapshot restore ${path}`,
+      ? 'The cluster token was not downloaded. Without it, the snapshot cannot be restored on another cluster.'
+      : `${tokenFile} holds the encrypted cluster token. To restore: fleet snapshot restore ${path}`,
   );
   return exit.ok;
 }
@@ -149,7 +149,11 @@ async function schedule(invocation: Invocation): Promise<ExitCode> {
       ];
     });
     console.result(
-      columnText(['HOST', 'SCHEDULE', 'KEEPS', 'LAST', 'OBJECT STORE', 'FOLDER'], rows, console.outPalette),
+      columnText(
+        ['HOST', 'SCHEDULE', 'KEEPS', 'LAST', 'OBJECT STORE', 'DIRECTORY'],
+        rows,
+        console.outPalette,
+      ),
     );
     console.note(
       'Change it in server_config_yaml (etcd-snapshot-schedule-cron, etcd-snapshot-retention, etcd-s3 …), then run fleet up.',
@@ -213,7 +217,7 @@ function tokenKeys({ flags, console }: Invocation): TokenKeys {
     for (;;) {
       const typed = await askSecret('Passphrase for the token of the cluster');
       if (typed !== '' && typed === (await askSecret('The same passphrase again'))) return new Secret(typed);
-      console.note('The two differ, or are empty.');
+      console.note('The passphrases do not match, or are empty.');
     }
   };
   return { recipients: flags.list('recipient'), identityFile: flags.text('identity'), passphrase };

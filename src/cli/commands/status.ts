@@ -40,8 +40,8 @@ export const status: RunCommand = (invocation) => {
     if (page === undefined) return;
     throw usageError({
       code: 'FLAG_MEANINGLESS',
-      message: '--out writes a page of all clusters, and this shows one',
-      fix: 'Add --all, or leave --out out.',
+      message: '--out writes a page of all clusters and cannot be used for a single cluster',
+      fix: 'Add --all, or remove --out.',
     });
   };
   if (!settings.all) refusePage();
@@ -82,8 +82,7 @@ function printStatus(console: Console, { report, observed, isDriftKnown }: Clust
   const below = servicesText(observed, console.outPalette);
   if (below !== '') console.result(`\n${below}`);
   if (!report.apiAnswers) remark('No API server answers.');
-  if (servicesError !== undefined)
-    remark(`The API does not tell what runs in the cluster: ${servicesError}.`);
+  if (servicesError !== undefined) remark(`Cannot list the workloads of the cluster: ${servicesError}.`);
   for (const { host, reason } of report.nodes)
     if (reason !== undefined) remark(`${host} is not ready: ${reason}.`);
   if (!isDriftKnown) remark('The drift is unknown; `fleet plan` shows why.');

@@ -26,7 +26,7 @@ export const tryOut: RunCommand = async (invocation) => {
   throw usageError({
     code: 'UNKNOWN_ACTION',
     message: `fleet try cannot ${JSON.stringify(action)}`,
-    fix: 'It makes a cluster without a word after it, and removes it with: fleet try down',
+    fix: 'Run `fleet try` to create a cluster, or `fleet try down` to remove it.',
   });
 };
 
@@ -84,7 +84,7 @@ function nameFrom(flags: OwnFlags): string {
   if (/^[a-z0-9][a-z0-9-]{0,39}$/.test(name)) return name;
   throw usageError({
     code: 'FLAG_VALUE',
-    message: `--name takes up to 40 small letters, digits and hyphens, not ${JSON.stringify(name)}`,
+    message: `--name takes up to 40 lowercase letters, digits and hyphens, not ${JSON.stringify(name)}`,
     fix: 'Write for example --name lab.',
   });
 }

@@ -35,7 +35,7 @@ export function unpackedProgram(program: Program, bytes: () => Uint8Array): stri
   throw new FleetError({
     code: 'PROGRAM_NOT_UNPACKED',
     message: `fleet cannot unpack its own files: ${failures.join('; ')}`,
-    fix: 'Set FLEET_CACHE to a folder of yours that may be written to.',
+    fix: 'Set FLEET_CACHE to a writable directory that you own.',
   });
 }
 

@@ -84,8 +84,8 @@ export function reportOfOthers(path: string, { clusters }: DriftReport, instead:
   const about = nameList(clusters.map(({ name }) => name));
   return usageError({
     code: 'DRIFT_REPORT_OTHER',
-    message: `the drift report ${path} is about ${about}, and not about ${instead}`,
-    fix: 'Name another file with --report, or look at all clusters that it is about: --all. If the cluster has only a new name or new machines, delete the file: then all drift counts as new.',
+    message: `the drift report ${path} belongs to ${about}, not to ${instead}`,
+    fix: 'Name another file with --report, or check all of its clusters with --all. If the cluster was only renamed or has new machines, delete the file: then all drift counts as new.',
     where: { file: path },
   });
 }
@@ -109,7 +109,7 @@ function noReport(path: string, why: string): FleetError {
   return usageError({
     code: 'DRIFT_REPORT',
     message: `the drift report ${path} cannot be used: ${why}`,
-    fix: 'Put the last good copy in its place, or delete it: then all drift counts as new.',
+    fix: 'Restore the last good copy, or delete the file: then all drift counts as new.',
     where: { file: path },
   });
 }

@@ -13,7 +13,7 @@ import { problemIn } from '../../engine/event-error.ts';
 import { decisionKey } from '../decision-key.ts';
 import type { PlannedCluster } from './format.ts';
 
-const words = { new: 'new', gone: 'not needed any more', other: 'would do something else' } as const;
+const words = { new: 'new', gone: 'not needed any more', other: 'changed since the plan' } as const;
 
 /** How a plan that was just made differs from the saved one, a sentence for each kind of difference; empty if both do the same. */
 export function differencesFrom(saved: PlannedCluster, now: PlannedCluster): readonly string[] {
@@ -27,12 +27,12 @@ export function differencesFrom(saved: PlannedCluster, now: PlannedCluster): rea
         ),
       ),
     ].map(oneLine);
-  if (saved.tokenDigest !== now.tokenDigest) return ['the cluster has another token in the inventory'];
+  if (saved.tokenDigest !== now.tokenDigest) return ['the token in the inventory has changed'];
   const [before, after] = [decisionsOf(saved.events), decisionsOf(now.events)];
   const decisions = compareDecisions(before, after);
   if (before.length > 0 && after.length === 0)
     return [
-      'nothing is left to change: another run has done it, or the inventory does not ask for it any more',
+      'nothing is left to change: another run has applied the changes, or the inventory no longer requires them',
     ];
   const differences = [
     ...tasksText(withoutConsequences(decisions, after)),
@@ -81,7 +81,7 @@ function orderText(before: Planned | undefined, now: Planned | undefined): reado
     (planned?.waves ?? []).map(({ wave, hosts }) => `${wave} ${hosts.join(', ')}`).join('; then '),
   );
   return [
-    ...(earlier === later ? [] : [`another order: ${later || 'nothing'}, not ${earlier || 'nothing'}`]),
+    ...(earlier === later ? [] : [`different order: ${later || 'nothing'}, not ${earlier || 'nothing'}`]),
     ...changedNames(before?.strangers, now?.strangers, 'in the cluster, but not in the inventory'),
     ...changedNames(hostsIn(before), hostsIn(now), 'left out'),
   ].map(oneLine);
@@ -111,5 +111,5 @@ function settingsText(saved: PlannedCluster, now: PlannedCluster): readonly stri
   );
   return changed.length === 0
     ? []
-    : [`other values, which tasks read that are decided during the run: ${nameList(changed)}`];
+    : [`changed variables, which may affect tasks that are known only after apply: ${nameList(changed)}`];
 }

@@ -98,10 +98,10 @@ export async function readPlan(path: string): Promise<SavedPlan> {
   if (!isHeader(found)) {
     const isCut = text.startsWith('{"format":');
     throw isCut
-      ? damaged(path, 'it ends too early')
+      ? damaged(path, 'it is truncated')
       : usageError({
           code: 'PLAN_UNREADABLE',
-          message: `${path} is no saved plan`,
+          message: `${path} is not a saved plan`,
           fix: 'Name a file that `fleet plan --out FILE` wrote. An inventory is named with -i.',
           where: { file: path },
         });
@@ -148,7 +148,8 @@ function eventProblem({ clusters }: SavedPlan): string | undefined {
   for (const { name, events } of clusters)
     for (const event of events) {
       const schema = schemas.get(event.kind);
-      const problem = schema === undefined ? `there is no event ${event.kind}` : schemaProblem(schema, event);
+      const problem =
+        schema === undefined ? `unknown event kind ${event.kind}` : schemaProblem(schema, event);
       if (problem !== undefined) return `event ${event.sequence} of ${name}: ${problem}`;
     }
   return undefined;

@@ -70,7 +70,7 @@ export function notSaved(path: string, reason: string): FleetError {
   return new FleetError({
     code: 'PLAN_NOT_SAVED',
     message: `${path} was not written, because ${reason}`,
-    fix: 'Mend the errors and run it again. Hosts that are down are left out with --tolerate-down.',
+    fix: 'Fix the errors and run it again. To skip unreachable hosts, add --tolerate-down.',
   });
 }
 
@@ -101,10 +101,10 @@ export function stale(differences: readonly string[], plan: SavedPlan, path: str
   return new FleetError({
     code: 'PLAN_STALE',
     message: [
-      'the saved plan does not fit any more, and nothing was changed:',
+      'the saved plan is stale, and nothing was changed:',
       ...shown.map((one) => `- ${one}`),
       ...(more === 0 ? [] : [`- and ${more} more`]),
     ].join('\n'),
-    fix: `Undo what differs and run it again, or save a new plan and have it approved: ${planCommand(plan, path)}`,
+    fix: `Revert the differences and run it again, or save a new plan and have it approved: ${planCommand(plan, path)}`,
   });
 }

@@ -88,7 +88,7 @@ function plannedMembers(all: readonly Member[], { plan, path }: PlanFile): reado
       all.find((member) => member.isUnread === true && member.inventory === inventory),
   );
   const gone = planned.filter((_, index) => found[index] === undefined).map(({ name }) => oneLine(name));
-  if (gone.length > 0) throw stale([`no inventory any more: ${nameList(gone)}`], plan, path);
+  if (gone.length > 0) throw stale([`inventory no longer exists: ${nameList(gone)}`], plan, path);
   return all.filter((member) => found.includes(member));
 }
 
@@ -116,8 +116,8 @@ export async function applySavedPlans(
   if (results.some(({ thrown }) => thrown.some(({ code }) => code === 'PLAN_STALE')))
     throw new FleetError({
       code: 'PLAN_STALE',
-      message: 'the saved plan does not fit all clusters any more, and none was changed',
-      fix: `Undo what differs and run it again, or save a new plan and have it approved: ${planCommand(plan, path)}`,
+      message: 'the saved plan is stale for some clusters, and no cluster was changed',
+      fix: `Revert the differences and run it again, or save a new plan and have it approved: ${planCommand(plan, path)}`,
     });
   const status = overallStatus(results);
   if (status !== 'would-change' || options.dryRun) return status;
@@ -136,8 +136,8 @@ function orderDifferences(saved: Rollout | undefined, now: Rollout): readonly st
       rollout?.batches.map(({ pause, stopAfter }) => [pause?.asks, pause?.durationMs, stopAfter]),
     ]);
   if (orderIn(saved) !== orderIn(now))
-    return [oneLine(`another order of the clusters: ${orderIn(now)}, not ${orderIn(saved)}`)];
-  return rulesIn(saved) === rulesIn(now) ? [] : ['other pauses or limits in the waves file'];
+    return [oneLine(`different cluster order: ${orderIn(now)}, not ${orderIn(saved)}`)];
+  return rulesIn(saved) === rulesIn(now) ? [] : ['pauses or limits in the waves file have changed'];
 }
 
 /** Reports the saved plans as if they were being made. */

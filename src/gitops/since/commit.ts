@@ -43,13 +43,13 @@ async function howToFetch(top: string, named: string): Promise<string> {
   const of = remotes.find((name) => named.startsWith(`${name}/`));
   if (of !== undefined) {
     const branch = named.slice(of.length + 1);
-    return `If the branch exists, this brings it: ${fetch} ${of} ${quote(`+refs/heads/${branch}:refs/remotes/${named}`)}`;
+    return `If the branch exists, fetch it: ${fetch} ${of} ${quote(`+refs/heads/${branch}:refs/remotes/${named}`)}`;
   }
   // `HEAD~3` and short hashes mean something only to a clone that has the history.
   if (/[~^@{]/.test(named) || /^[0-9a-f]{4,39}$/.test(named))
     return isShallow
-      ? `The clone is shallow. This brings its history: git -C ${quote(top)} fetch --unshallow`
-      : `Correct it, or bring new commits: ${fetch} ${remote}`;
+      ? `The clone is shallow. Fetch its history: git -C ${quote(top)} fetch --unshallow`
+      : `Correct it, or fetch new commits: ${fetch} ${remote}`;
   const next = /^[0-9a-f]{40}$/.test(named) ? '' : ', then use --since FETCH_HEAD';
-  return `If ${remote} has it, this brings it: ${fetch} ${remote} ${quote(named)}${next}`;
+  return `If ${remote} has it, fetch it: ${fetch} ${remote} ${quote(named)}${next}`;
 }

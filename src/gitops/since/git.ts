@@ -40,7 +40,7 @@ function gitError(
   if (kind === 'not-found')
     return usageError({
       code: 'GIT_MISSING',
-      message: '--since asks git what has changed, and there is no program git here',
+      message: '--since needs git, which was not found',
       fix: 'Install git, or leave out --since.',
     });
   const [, owned] =
@@ -54,13 +54,13 @@ function gitError(
   if (/not a git repository|must be run in a work tree/.test(stderr))
     return usageError({
       code: 'GIT_NO_REPOSITORY',
-      message: `${folder} is in no working tree of git, so that --since has nothing to compare`,
+      message: `${folder} is not in a git working tree, so --since has nothing to compare`,
       fix: 'Leave out --since, or name an inventory that is kept in git.',
     });
   const why = kind === 'timeout' ? `it ${reason}. ${slowHostAdvice}` : stderr.trim() || reason;
   return usageError({
     code: 'GIT_FAILED',
-    message: `git cannot tell what has changed: ${why}`,
+    message: `git failed to list the changes: ${why}`,
     fix: `Run it by hand: git -C ${quote(folder)} ${args.map(quote).join(' ')}`,
   });
 }

@@ -53,12 +53,12 @@ async function changesSince(
   if (submodules.length > 0)
     note(
       context,
-      `Files in submodules are not looked at, so each of them counts as changed: ${nameList(submodules.map((path) => oneLine(relative(process.cwd(), path))))}`,
+      `Files in submodules are not compared, so all of them count as changed: ${nameList(submodules.map((path) => oneLine(relative(process.cwd(), path))))}`,
     );
   if (lacksHistory)
     note(
       context,
-      `Git does not know where this branch parted from ${oneLine(commit)}, so that later changes there count too. In a shallow clone, \`git fetch --unshallow\` brings the history.`,
+      `Git found no merge base with ${oneLine(commit)}, so later changes on that branch count too. In a shallow clone, run \`git fetch --unshallow\`.`,
     );
   const gone = await goneInventories(sources, differences, all, (name) => wavesFileNames.includes(name));
   const left = [];

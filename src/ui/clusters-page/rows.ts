@@ -156,7 +156,7 @@ export function pageRows(document: PageWindow['document'], clusters: readonly Pa
       ]);
       const commands = terms('commands', [
         ['See its nodes', command('status')],
-        ...(state === 'well'
+        ...(state === 'ok'
           ? []
           : ([
               ['See what would change', command('plan')],

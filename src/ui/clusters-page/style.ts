@@ -8,7 +8,7 @@ button, input, select { font: inherit; color: inherit; }
 .tiles button { background: var(--card); border: 1px solid var(--line); border-radius: .6rem; padding: .5rem .9rem; min-width: 7rem; text-align: left; color: var(--soft); cursor: pointer; }
 .tiles li { background: none; border: 0; padding: 0; min-width: 0; }
 .tiles button[aria-pressed=true] { border-color: currentColor; box-shadow: inset 0 0 0 1px currentColor; color: var(--ink); }
-.tiles .well b { color: var(--good); } .tiles .drifted b, .tiles .postponed b { color: var(--changed); }
+.tiles .ok b { color: var(--good); } .tiles .drifted b, .tiles .postponed b { color: var(--changed); }
 .tiles .failed b { color: var(--failed); } .tiles .working b { color: var(--skipped); } .tiles .none b { color: var(--unchanged); }
 .tools { display: flex; flex-wrap: wrap; gap: .6rem .75rem; align-items: end; margin: 1rem 0 .5rem; }
 .tools label { display: grid; color: var(--soft); font-size: .8rem; min-width: 0; } .tools label span { overflow: hidden; text-overflow: ellipsis; white-space: nowrap; max-width: 13rem; } .tools > label { flex: 1 1 16rem; }
@@ -33,7 +33,7 @@ button, input, select { font: inherit; color: inherit; }
 .row button.long { display: flex; } .long span { white-space: pre; } .long span:first-child { overflow: hidden; text-overflow: ellipsis; }
 .row .labels, .row .reason, .row .none { color: var(--soft); } .row .short { color: var(--failed); font-weight: 600; }
 .row .state::before { content: ""; display: inline-block; width: .6rem; height: .6rem; border-radius: 50%; margin-right: .45rem; background: var(--unchanged); }
-.row.well .state::before { background: var(--good); } .row.drifted .state::before, .row.postponed .state::before { background: var(--changed); }
+.row.ok .state::before { background: var(--good); } .row.drifted .state::before, .row.postponed .state::before { background: var(--changed); }
 .row.failed .state::before { background: var(--failed); border-radius: 0; } .row.working .state::before { background: var(--skipped); }
 .details { background: var(--card); border-bottom: 1px solid var(--line); padding: .4rem .8rem 1rem; }
 .sides { display: flex; flex-wrap: wrap; gap: 0 4rem; }

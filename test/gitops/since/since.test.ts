@@ -215,7 +215,7 @@ test('files in a submodule are not compared: whoever uses them is chosen', () =>
   commit(cwd);
   const { touched, err } = chosenSince(cwd);
   expect(touched).toEqual({ one: 'vendor/charts' });
-  expect(err).toContain('submodules are not looked at, so each of them counts as changed: vendor/charts');
+  expect(err).toContain('submodules are not compared, so all of them count as changed: vendor/charts');
 });
 
 describe('in a shallow clone', () => {
@@ -275,7 +275,7 @@ describe('without --all', () => {
     for (const named of [[], ['-i', 'inventory.yml']])
       expect(fleet(['plan', '--since', 'main', ...named], { cwd })).toEqual({
         code: 0,
-        out: 'No cluster is left to look at.\ninventory.yml is gone: its cluster was left as it is.\n',
+        out: 'No cluster is left to check.\ninventory.yml is gone: its cluster was left as it is.\n',
         err: '',
       });
     const typo = fleet(['plan', '--since', 'main', '-i', 'inventroy.yml'], { cwd });
