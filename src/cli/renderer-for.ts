@@ -1,7 +1,7 @@
 import { JsonRenderer } from '../ui/json.ts';
 import { PlainRenderer } from '../ui/plain.ts';
 import { QuietRenderer } from '../ui/quiet.ts';
-import type { Renderer } from '../ui/renderer.ts';
+import type { Renderer, RunDisplay } from '../ui/renderer.ts';
 import type { Console } from './console.ts';
 import type { Settings } from './settings.ts';
 
@@ -9,7 +9,7 @@ import type { Settings } from './settings.ts';
 export async function rendererFactory(
   settings: Pick<Settings, 'output' | 'quiet' | 'verbose' | 'diff'>,
   console: Console,
-): Promise<(run: { readonly planOnly: boolean; readonly announces: boolean }) => Renderer> {
+): Promise<(run: RunDisplay) => Renderer> {
   const { out, err, errPalette: palette } = console;
 
   if (settings.output === 'json') return () => new JsonRenderer(out);

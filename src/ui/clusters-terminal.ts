@@ -4,8 +4,7 @@ import { ClustersBoard } from './clusters-board.ts';
 import { ClustersTally } from './clusters-tally.ts';
 import { type ClustersOptions, clusterEndView, clustersRecap } from './clusters-text.ts';
 import type { ClustersView } from './clusters-view.ts';
-import { LiveList } from './live-list.ts';
-import { Queries } from './questions.ts';
+import { LiveScreen } from './live-screen.ts';
 
 /**
  * Several clusters on a terminal: a live list of those in work. A cluster that has failed, or in which a danger was begun, is printed
@@ -15,26 +14,19 @@ export class ClustersTerminal implements ClustersView {
   readonly #tally = new ClustersTally();
   readonly #now: () => number;
   #board: ClustersBoard | undefined;
-  #list: LiveList | undefined;
   #since = 0;
-  readonly #questions = new Queries<string>({
-    clear: () => {
-      this.#list?.remove();
-      this.#list = undefined;
-    },
-    draw: () => this.#draw(),
-    show: (text) => this.print(text),
-  });
+  readonly #screen: LiveScreen;
 
   constructor(private readonly options: ClustersOptions & { readonly screen: NodeJS.WriteStream }) {
     this.#now = options.now ?? Date.now;
+    this.#screen = new LiveScreen(options.screen, options.palette);
   }
 
   begin(names: readonly string[]): void {
     this.#since = this.#now();
     this.#tally.begin(names.length);
     this.#board = new ClustersBoard(this.#tally, this.options);
-    this.#draw();
+    this.#screen.open(this.#board);
   }
 
   working(name: string): void {
@@ -69,25 +61,17 @@ export class ClustersTerminal implements ClustersView {
   }
 
   async end(): Promise<void> {
-    await this.#questions.answered();
+    await this.#screen.answered();
     this.#board?.close();
-    this.#list?.remove();
-    this.#list = undefined;
+    this.#screen.close('remove');
     this.print(`${clustersRecap(this.#tally, this.#now() - this.#since, this.options)}\n`);
   }
 
   print(text: string): void {
-    if (this.#questions.delay(text)) return;
-    if (this.#list === undefined) this.options.screen.write(text);
-    else this.#list.above(text);
+    if (!this.#screen.delay(() => this.print(text))) this.#screen.print(text);
   }
 
   aside<Answer>(ask: () => Promise<Answer>): Promise<Answer> {
-    return this.#questions.ask(ask);
-  }
-
-  #draw(): void {
-    const { screen, palette } = this.options;
-    this.#list = this.#board && new LiveList(this.#board, screen, palette);
+    return this.#screen.ask(ask);
   }
 }

@@ -13,23 +13,20 @@ import {
   dispatch,
   type EventHandlers,
   type Renderer,
+  type RunDisplay,
   type Sink,
   type StampedEventOf,
   taskKey,
 } from './renderer.ts';
 import { pausedLine, wavesView } from './waves-view.ts';
 
-export interface PlainOptions {
+export interface PlainOptions extends RunDisplay {
   readonly out: Sink;
   readonly palette: Palette;
   /** Also shows unchanged and skipped tasks, and connections. */
   readonly verbose: boolean;
   /** Shows diffs below each change. */
   readonly diff: boolean;
-  /** The command shows the plan once it is complete; until then only errors are printed. */
-  readonly planOnly?: boolean;
-  /** No plan was shown, so that each danger is printed when it begins. */
-  readonly announces?: boolean;
 }
 
 /** An unchanged wait is printed again after this time. */
@@ -40,7 +37,6 @@ const REMIND_EVERY_MS = 30_000;
  * so that `grep server2:` finds them.
  */
 export class PlainRenderer implements Renderer {
-  readonly #out: Sink;
   readonly #faults: ShownProblem[] = [];
   readonly #dangers: HostDanger[] = [];
   /** The heading of a play that has printed nothing yet. A play without output has no heading. */
@@ -50,9 +46,7 @@ export class PlainRenderer implements Renderer {
   /** Per host and task: the last text about its wait or progress, and its time. */
   readonly #said = new Map<string, { readonly text: string; readonly at: number }>();
 
-  constructor(private readonly options: PlainOptions) {
-    this.#out = options.out;
-  }
+  constructor(private readonly options: PlainOptions) {}
 
   handle(event: StampedEvent): void {
     const begun = dangersBegun(event);
@@ -210,9 +204,9 @@ export class PlainRenderer implements Renderer {
   }
 
   #line(text: string): void {
-    if (this.#heading !== undefined) this.#out.write(`${this.#heading}\n`);
+    if (this.#heading !== undefined) this.options.out.write(`${this.#heading}\n`);
     this.#heading = undefined;
-    this.#out.write(`${text}\n`);
+    this.options.out.write(`${text}\n`);
   }
 }
 

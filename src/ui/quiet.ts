@@ -6,20 +6,15 @@ import type { Renderer, Sink } from './renderer.ts';
 
 /** Prints only the errors, when the run has ended. */
 export class QuietRenderer implements Renderer {
-  readonly #out: Sink;
-  readonly #palette: Palette;
   readonly #faults: ShownProblem[] = [];
 
-  constructor(options: { readonly out: Sink; readonly palette: Palette }) {
-    this.#out = options.out;
-    this.#palette = options.palette;
-  }
+  constructor(private readonly options: { readonly out: Sink; readonly palette: Palette }) {}
 
   handle(event: StampedEvent): void {
     const problem = problemIn(event);
     if (problem !== undefined) this.#faults.push(problem);
     if (event.kind !== 'run-finished' || this.#faults.length === 0) return;
-    this.#out.write(`${problemsView(this.#faults, this.#palette)}\n`);
+    this.options.out.write(`${problemsView(this.#faults, this.options.palette)}\n`);
     this.#faults.length = 0;
   }
 

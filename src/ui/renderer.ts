@@ -29,6 +29,13 @@ export const untoldProgress = {
   'run-failed': nothing,
 } satisfies Partial<EventHandlers>;
 
+export interface RunDisplay {
+  /** The command prints the plan once it is complete; until then only progress and errors are shown. */
+  readonly planOnly?: boolean;
+  /** Prints each danger when it starts, because no plan was shown. */
+  readonly announces?: boolean;
+}
+
 /** Shows a run from its events alone. */
 export interface Renderer {
   handle(event: StampedEvent): void;

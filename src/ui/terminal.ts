@@ -6,22 +6,17 @@ import { problemIn, type ShownProblem } from '../engine/event-error.ts';
 import type { Palette } from './color.ts';
 import { dangersBegun, dangersView } from './dangers.ts';
 import { problemView } from './fault-view.ts';
-import { LiveList } from './live-list.ts';
+import { LiveScreen } from './live-screen.ts';
 import { LookBoard } from './look-board.ts';
 import { PlayBoard } from './play-board.ts';
-import { Queries } from './questions.ts';
 import { recapView } from './recap.ts';
-import { dispatch, type EventHandlers, type Renderer, untoldProgress } from './renderer.ts';
+import { dispatch, type EventHandlers, type Renderer, type RunDisplay, untoldProgress } from './renderer.ts';
 import { pausedLine } from './waves-view.ts';
 
-export interface TerminalOptions {
+export interface TerminalOptions extends RunDisplay {
   /** The terminal to draw on, which is stderr. */
   readonly screen: NodeJS.WriteStream;
   readonly palette: Palette;
-  /** The command shows the plan once it is complete; until then only its progress is drawn. */
-  readonly planOnly?: boolean;
-  /** No plan was shown, so that each danger is printed when it begins. */
-  readonly announces?: boolean;
   readonly now?: () => number;
 }
 
@@ -34,23 +29,16 @@ export class TerminalRenderer implements Renderer {
   readonly #faults: ShownProblem[] = [];
   readonly #dangers: HostDanger[] = [];
   #board: PlayBoard | LookBoard | undefined;
-  #list: LiveList | undefined;
   #isStopping = false;
-  readonly #questions = new Queries<StampedEvent>({
-    clear: () => {
-      this.#list?.remove();
-      this.#list = undefined;
-    },
-    draw: () => this.#drawBoard(),
-    show: (event) => this.handle(event),
-  });
+  readonly #screen: LiveScreen;
 
   constructor(private readonly options: TerminalOptions) {
     this.#now = options.now ?? Date.now;
+    this.#screen = new LiveScreen(options.screen, options.palette);
   }
 
   handle(event: StampedEvent): void {
-    if (this.#questions.delay(event)) return;
+    if (this.#screen.delay(() => this.handle(event))) return;
     const problem = problemIn(event);
     if (problem !== undefined) this.#faults.push(problem);
     const begun = dangersBegun(event);
@@ -62,7 +50,7 @@ export class TerminalRenderer implements Renderer {
   }
 
   async end(): Promise<void> {
-    await this.#questions.answered();
+    await this.#screen.answered();
     this.#closeBoard(this.#now());
   }
 
@@ -72,12 +60,11 @@ export class TerminalRenderer implements Renderer {
   }
 
   print(text: string): void {
-    if (this.#list === undefined) this.options.screen.write(text);
-    else this.#list.above(text);
+    this.#screen.print(text);
   }
 
   aside<Answer>(ask: () => Promise<Answer>): Promise<Answer> {
-    return this.#questions.ask(ask);
+    return this.#screen.ask(ask);
   }
 
   readonly #handlers: EventHandlers = {
@@ -123,21 +110,16 @@ export class TerminalRenderer implements Renderer {
   #openBoard(board: PlayBoard | LookBoard): void {
     if (this.#isStopping) board.stopping();
     this.#board = board;
-    this.#drawBoard();
-  }
-
-  #drawBoard(): void {
-    const { screen, palette } = this.options;
-    this.#list = this.#board && new LiveList(this.#board, screen, palette);
+    this.#screen.open(board);
   }
 
   #closeBoard(at: number): void {
     this.#board?.close(at);
     // The line about looking stays only if the run does nothing else.
-    if (this.#board instanceof LookBoard && this.options.planOnly !== true) this.#list?.remove();
-    else this.#list?.finish();
+    this.#screen.close(
+      this.#board instanceof LookBoard && this.options.planOnly !== true ? 'remove' : 'finish',
+    );
     this.#board = undefined;
-    this.#list = undefined;
   }
 
   #say(text: string): void {
