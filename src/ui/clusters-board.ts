@@ -5,7 +5,7 @@ import { count, oneLine } from '../core/wording.ts';
 import type { ClustersTally } from './clusters-tally.ts';
 import { type ClustersOptions, pauseLine } from './clusters-text.ts';
 import { ClusterWork } from './clusters-work.ts';
-import type { LiveContent, Row } from './live-list.ts';
+import { alignRows, type LiveContent, type NamedRow, type Row } from './live-list.ts';
 
 const WIDEST_NAME = 32;
 
@@ -64,10 +64,12 @@ export class ClustersBoard implements LiveContent {
   rows(most: number): readonly Row[] {
     const all = [...this.work];
     const shown = all.length <= most ? all : all.slice(0, most - 1);
-    const width = Math.min(WIDEST_NAME, Math.max(0, ...shown.map(([name]) => oneLine(name).length)));
     const more = all.length - shown.length;
     return [
-      ...shown.map(([name, work]) => this.#row(name, work, width)),
+      ...alignRows(
+        shown.map(([name, work]) => this.#row(name, work)),
+        this.options.palette,
+      ),
       ...(more > 0
         ? [
             {
@@ -86,14 +88,14 @@ export class ClustersBoard implements LiveContent {
     return this.tally.rule === undefined ? [] : [yellow(`stopping because ${oneLine(this.tally.rule)}`)];
   }
 
-  #row(name: string, work: ClusterWork, width: number): Row {
-    const { bold, dim } = this.options.palette;
-    // Names of many clusters often differ at their end.
-    const short = cliTruncate(oneLine(name), width, { position: 'middle' }).padEnd(width);
+  #row(name: string, work: ClusterWork): NamedRow {
+    const { dim } = this.options.palette;
     const clock = dim(formatDuration(this.#now() - work.since).padStart(6));
     return {
       state: 'working',
-      text: `${bold(short)}  ${clock}  ${work.now().join(dim(' · ')) || 'starting'}`,
+      // Cluster names often differ only at the end.
+      name: cliTruncate(oneLine(name), WIDEST_NAME, { position: 'middle' }),
+      text: `${clock}  ${work.now().join(dim(' · ')) || 'starting'}`,
     };
   }
 }

@@ -1,10 +1,24 @@
 import cliTruncate from 'cli-truncate';
 import { createLogUpdate } from 'log-update';
 import type { Palette } from './color.ts';
+import { alignColumns } from './table.ts';
 
 export interface Row {
   readonly state: 'waiting' | 'working' | 'done' | 'failed';
   readonly text: string;
+}
+
+export interface NamedRow extends Row {
+  readonly name: string;
+}
+
+/** Puts the names in a column before the texts. */
+export function alignRows(rows: readonly NamedRow[], palette: Palette): readonly Row[] {
+  const lines = alignColumns(
+    rows.map(({ name, text }) => [{ text: name, paint: 'bold' }, text]),
+    palette,
+  );
+  return rows.map(({ state }, index) => ({ state, text: lines[index] ?? '' }));
 }
 
 /** What a live list shows. Read at every drawing, so a thousand events cost no more than one. */

@@ -3,8 +3,8 @@ import { kept } from '../core/once-per.ts';
 import { count, formatBytes, oneLine, taskTitle } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import type { Palette } from './color.ts';
-import { type LiveContent, type Row, STOPPING } from './live-list.ts';
-import { dispatch, type EventHandlers, type StampedEventOf, untoldProgress } from './renderer.ts';
+import { alignRows, type LiveContent, type Row, STOPPING } from './live-list.ts';
+import { dispatch, type EventHandlers, type StampedEventOf, taskKey, untoldProgress } from './renderer.ts';
 
 type Finished = StampedEventOf<'task-finished'>;
 type AtWork = StampedEventOf<'task-started' | 'task-waiting' | 'task-progress'>;
@@ -88,16 +88,16 @@ export class PlayBoard implements LiveContent {
   rows(most: number): readonly Row[] {
     const all = [...this.#hosts.values()];
     const telling = this.#endedAt === undefined ? all : all.filter((host) => isTelling(host));
-    if (telling.length === 0) return [];
-    const width = Math.min(32, Math.max(...telling.map(({ name }) => oneLine(name).length)));
-    if (telling.length <= most) return telling.map((host) => this.#row(host, width));
+    const aligned = (hosts: readonly HostState[]): readonly Row[] =>
+      alignRows(
+        hosts.map((host) => ({ name: oneLine(host.name), ...this.#row(host) })),
+        this.palette,
+      );
+    if (telling.length <= most) return aligned(telling);
     // Failed hosts first, then those that have worked longest, then finished ones, then waiting ones.
     const chosen = new Set([...telling].sort((a, b) => this.#rank(a) - this.#rank(b)).slice(0, most - 1));
     const rest = telling.filter((host) => !chosen.has(host));
-    return [
-      ...telling.filter((host) => chosen.has(host)).map((host) => this.#row(host, width)),
-      this.#restRow(rest),
-    ];
+    return [...aligned(telling.filter((host) => chosen.has(host))), this.#restRow(rest)];
   }
 
   readonly #handlers: EventHandlers = {
@@ -174,30 +174,26 @@ export class PlayBoard implements LiveContent {
     }));
   }
 
-  #row(host: HostState, width: number): Row {
-    const { dim, red, yellow, bold } = this.palette;
-    const name = bold(oneLine(host.name).padEnd(width));
-    if (host.failure !== undefined) return { state: 'failed', text: `${name}  ${red(host.failure)}` };
+  #row(host: HostState): Row {
+    const { dim, red, yellow } = this.palette;
+    if (host.failure !== undefined) return { state: 'failed', text: red(host.failure) };
     const [work] = [...host.atWork.values()].slice(-1);
     if (work !== undefined && this.#endedAt === undefined) {
       const clock = formatDuration(this.#now() - work.since);
       const until = work.deadlineMs === undefined ? clock : `${clock} of ${formatDeadline(work.deadlineMs)}`;
       const detail = work.detail === undefined ? '' : ` ${dim('·')} ${work.detail}`;
-      return { state: 'working', text: `${name}  ${dim(until.padStart(5))}  ${work.title}${detail}` };
+      return { state: 'working', text: `${dim(until.padStart(5))}  ${work.title}${detail}` };
     }
     const done = [
       ...(host.changes.length > 0 ? [yellow(`${host.changes.length} changed`)] : []),
       ...(host.unchanged > 0 ? [`${host.unchanged} unchanged`] : []),
     ].join(dim(', '));
     if (this.#endedAt === undefined) {
-      return {
-        state: host.ended === 0 ? 'waiting' : 'done',
-        text: `${name}  ${host.ended === 0 ? dim('waiting') : done}`,
-      };
+      return host.ended === 0 ? { state: 'waiting', text: dim('waiting') } : { state: 'done', text: done };
     }
     const took = dim(formatDuration(host.lastAt - (host.startedAt ?? host.lastAt)).padStart(5));
     const changes = host.changes.length > MOST_CHANGES ? '' : `${dim(':')} ${host.changes.join(dim(', '))}`;
-    return { state: 'done', text: `${name}  ${took}  ${yellow(`${host.changes.length} changed`)}${changes}` };
+    return { state: 'done', text: `${took}  ${yellow(`${host.changes.length} changed`)}${changes}` };
   }
 
   #restRow(rest: readonly HostState[]): Row {
@@ -225,10 +221,6 @@ export class PlayBoard implements LiveContent {
 /** Whether the row of a host stays after the play. */
 function isTelling(host: HostState): boolean {
   return host.changes.length > 0 || host.failure !== undefined;
-}
-
-function taskKey(event: { task: string; item?: string }): string {
-  return JSON.stringify([event.task, event.item]);
 }
 
 /** `uploading █████░░░░░ 34.0 MB of 68.0 MB` */

@@ -2,23 +2,30 @@ import { formatDeadline } from '../core/duration-text.ts';
 import { indent, nameList, oneLine } from '../core/wording.ts';
 import type { Palette } from './color.ts';
 import type { StampedEventOf } from './renderer.ts';
+import { alignColumns } from './table.ts';
 
 /**
  * The order of a rolling play: each wave with its hosts, its reason, what users may notice, and the conditions for the next wave; then
  * the hosts that are left out.
  */
 export function wavesView(event: StampedEventOf<'waves-planned'>, palette: Palette): string {
-  const { bold, dim, cyan, yellow } = palette;
-  const width = String(event.waves.at(-1)?.number ?? 1).length;
-  const waves = event.waves.map(({ number, wave, hosts, because, awaits, disruption }) => {
-    const head = `${String(number).padStart(width)}. ${bold(oneLine(wave))}  ${cyan(nameList(hosts.map(oneLine)))}`;
-    return [
-      head,
-      `   ${oneLine(because)}`,
-      ...(isNothing(disruption) ? [] : [`   notice: ${oneLine(disruption)}`]),
-      ...(awaits.length === 0 ? [] : [dim(`   then waits for: ${awaits.map(oneLine).join('; ')}`)]),
-    ].join('\n');
-  });
+  const { bold, dim, yellow } = palette;
+  const heads = alignColumns(
+    event.waves.map(({ number, wave, hosts }) => [
+      { text: `${number}.`, align: 'right' },
+      { text: oneLine(wave), paint: 'bold' },
+      { text: nameList(hosts.map(oneLine)), paint: 'cyan' },
+    ]),
+    palette,
+  );
+  const waves = event.waves.map(({ because, awaits, disruption }, index) =>
+    [
+      heads[index],
+      `    ${oneLine(because)}`,
+      ...(isNothing(disruption) ? [] : [`    notice: ${oneLine(disruption)}`]),
+      ...(awaits.length === 0 ? [] : [dim(`    then waits for: ${awaits.map(oneLine).join('; ')}`)]),
+    ].join('\n'),
+  );
   const leftOut = event.leftOut.map(
     ({ host, because }) => `${yellow('left out:')} ${oneLine(host)}: ${oneLine(because)}`,
   );

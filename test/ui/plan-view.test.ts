@@ -82,12 +82,12 @@ describe('a plan', () => {
       strangers: ['old'],
     };
     expect(inFull(stamp([waves]))).toContain(`Order of work (Servers and agents)
-  1. restart  server1
-     what it runs with changes
-     notice: the API of server1 is away for some seconds; server2 serves
-     then waits for: server1 Ready; /readyz ok on server1, server2
-  2. live  a, b
-     no restart
+  1.  restart  server1
+      what it runs with changes
+      notice: the API of server1 is away for some seconds; server2 serves
+      then waits for: server1 Ready; /readyz ok on server1, server2
+  2.  live     a, b
+      no restart
   left out: c: it does not answer
   not in the inventory: old; not part of these waves
 `);
