@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Problem } from '../core/errors.ts';
+import { orElse } from '../core/or-else.ts';
 
 /** Settings of ansible.cfg that decide which hosts are reached and as which user, with their equivalent in fleet. */
 const settingsElsewhere: Readonly<Record<string, string>> = {
@@ -32,12 +33,7 @@ export function unheededAnsibleConfig(
   named: { readonly inventory: boolean },
 ): Problem | undefined {
   const file = resolve(folder, env.ANSIBLE_CONFIG || 'ansible.cfg');
-  let text: string;
-  try {
-    text = readFileSync(file, 'utf8');
-  } catch {
-    return undefined;
-  }
+  const text = orElse(() => readFileSync(file, 'utf8'), '');
   const said = settingsIn(text).filter(
     ({ name }) =>
       Object.hasOwn(settingsElsewhere, name) && !(named.inventory && name === 'defaults.inventory'),

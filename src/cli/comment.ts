@@ -11,17 +11,13 @@ import type { Settings } from './settings.ts';
 /** @throws FleetError for a label that would end the mark in the comment */
 export function refuseLabel({ own }: Parsed): void {
   const label = own.text('label');
-  if (label !== undefined && !isLabel(label)) {
+  if (label !== undefined && !/^[\w./]+(?:-[\w./]+)*$/.test(label)) {
     throw usageError({
       code: 'FLAG_VALUE',
       message: `--label takes letters, digits, dots, slashes and single hyphens, not ${JSON.stringify(label)}`,
       fix: 'Write for example --label production.',
     });
   }
-}
-
-function isLabel(text: string): boolean {
-  return /^[\w./]+(?:-[\w./]+)*$/.test(text);
 }
 
 export async function writeComment(invocation: Invocation, events: readonly StampedEvent[]): Promise<void> {

@@ -3,7 +3,7 @@ import { type FleetError, usageError } from '../core/errors.ts';
 import { nearest } from '../core/nearest.ts';
 import type { Command } from './command.ts';
 import { commands, findCommand, flagsOf } from './commands.ts';
-import { type Flag, flagGroups, flagKey, flagName, OwnFlags } from './flags.ts';
+import { type Flag, flagGroups, flagKey, flagName, OwnFlags, takesValue } from './flags.ts';
 import { unknownCommand } from './unknown-command.ts';
 
 export interface Parsed {
@@ -101,9 +101,7 @@ function optionOf(flag: Flag): Option {
 /** Checked before commander parses the line, which would report an unknown command as an excess argument. */
 function rejectUnknownCommand(words: readonly string[]): void {
   const valued = new Set(
-    sharedFlags
-      .filter(({ flags }) => flags.includes('<'))
-      .flatMap(({ flags }) => flags.match(/--?[A-Za-z-]+/g) ?? []),
+    sharedFlags.filter(takesValue).flatMap(({ flags }) => flags.match(/--?[A-Za-z-]+/g) ?? []),
   );
   for (let index = 0; index < words.length; index += 1) {
     const word = words[index] ?? '';

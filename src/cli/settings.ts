@@ -16,9 +16,7 @@ export function settingsFrom(options: Readonly<Record<string, unknown>>, env: En
   const flags = new OwnFlags(options);
   const inventory = flags.list('inventory');
   const vaultPasswordFiles = flags.list('vaultPasswordFile');
-  const forks = numberIn('--forks', flags.text('forks'), 'a whole number from 1', (text) =>
-    /^[1-9][0-9]{0,5}$/.test(text),
-  );
+  const forks = forksOf(flags.text('forks'));
   const timeout = secondsOf('--timeout', flags.text('timeout'));
   return {
     /** As named on the command line or by FLEET_INVENTORY; empty means the default. */
@@ -74,17 +72,12 @@ function secondsOf(flag: string, text: string | undefined): number | undefined {
   });
 }
 
-function numberIn(
-  flag: string,
-  text: string | undefined,
-  desired: string,
-  isRight: (text: string) => boolean,
-): number | undefined {
+function forksOf(text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
-  if (isRight(text)) return Number(text);
+  if (/^[1-9][0-9]{0,5}$/.test(text)) return Number(text);
   throw usageError({
     code: 'FLAG_VALUE',
-    message: `${flag} takes ${desired}, not ${JSON.stringify(text)}`,
-    fix: `Write for example ${flag} 20.`,
+    message: `--forks takes a whole number from 1, not ${JSON.stringify(text)}`,
+    fix: 'Write for example --forks 20.',
   });
 }

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Static, Type } from '@sinclair/typebox';
+import { orElse } from '../core/or-else.ts';
 import { writeWhole } from '../engine/actions/save.ts';
 import { schemaProblem } from '../k3s/facts/schema-fault.ts';
 import type { Member } from './member.ts';
@@ -75,10 +76,6 @@ function digest(text: string): string {
 }
 
 function doneIn(text: string): Static<typeof doneSchema> | undefined {
-  try {
-    const found: unknown = JSON.parse(text);
-    return schemaProblem(doneSchema, found) === undefined ? (found as Static<typeof doneSchema>) : undefined;
-  } catch {
-    return undefined;
-  }
+  const found = orElse((): unknown => JSON.parse(text), undefined);
+  return schemaProblem(doneSchema, found) === undefined ? (found as Static<typeof doneSchema>) : undefined;
 }

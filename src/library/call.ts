@@ -1,5 +1,4 @@
 import { asFleetErrors, FleetErrors, type Problem, usageError } from '../core/errors.ts';
-import { groupBy } from '../core/grouping.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import {
   Interrupted,
@@ -10,6 +9,7 @@ import {
 import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
 import { maskProblem } from '../k3s/operation/quoted-secrets.ts';
 import type { RunOutcome } from '../k3s/operation/run.ts';
+import { withoutRepeats } from '../ui/fault-view.ts';
 import { summarizePlan } from '../ui/plan-summary.ts';
 import type { Confirm, FleetEvent, OperationOptions, Plan } from './api.ts';
 import { type ErrorDetails, FleetError } from './fleet-error.ts';
@@ -106,8 +106,6 @@ function publicEvent(event: Exclude<OperationEvent, PlanReady>, inventory: Inven
 
 export function planOf(events: readonly StampedEvent[]): Plan {
   const { dangers, faults } = summarizePlan(events);
-  // A failed task and its failed host report the same error.
-  const errors = groupBy(faults, ({ code, host, message }) => JSON.stringify([code, host, message]));
   return {
     changes: events.flatMap((event) =>
       event.kind === 'task-finished' && (event.status === 'would-change' || event.status === 'changed')
@@ -121,7 +119,7 @@ export function planOf(events: readonly StampedEvent[]): Plan {
         : [],
     ),
     dangers: dangers.map(({ kind, text }) => ({ kind, description: text })),
-    errors: errors.map(([{ code, message, fix, host, step, where }]) => ({
+    errors: withoutRepeats(faults).map(({ code, message, fix, host, step, where }) => ({
       code,
       message,
       fix,

@@ -2,6 +2,7 @@ import cliTruncate from 'cli-truncate';
 import type { ClusterRow } from '../clusters/cluster-row.ts';
 import { oneLine } from '../core/wording.ts';
 import { stateOrder, statePaints, stateWords } from './clusters-states.ts';
+import { driftCell } from './status-table.ts';
 import type { Cell } from './table.ts';
 
 interface Column {
@@ -33,13 +34,7 @@ const columns: readonly Column[] = [
           },
   },
   { title: 'K3S', least: 12, cell: ({ versions }) => ({ text: versions.join(', ') || '-' }) },
-  {
-    title: 'DRIFT',
-    cell: ({ drift }) => {
-      if (drift === undefined) return { text: '?' };
-      return drift === 0 ? { text: 'none', paint: 'green' } : { text: `${drift} to change`, paint: 'yellow' };
-    },
-  },
+  { title: 'DRIFT', cell: ({ drift }) => driftCell(drift) },
   {
     title: 'LABELS',
     least: 10,

@@ -44,7 +44,7 @@ export function sortProblems(problems: readonly ShownProblem[]): ShownProblem[] 
 }
 
 /** A failed task and its failed host report the same fault. The one with the step is kept. */
-function withoutRepeats(problems: readonly ShownProblem[]): ShownProblem[] {
+export function withoutRepeats(problems: readonly ShownProblem[]): ShownProblem[] {
   const observed = new Map<string, ShownProblem>();
   for (const problem of problems) {
     const key = JSON.stringify([problem.code, problem.host, problem.message]);

@@ -1,10 +1,11 @@
+import { formatPlace } from '../core/errors.ts';
 import { groupBy } from '../core/grouping.ts';
 import { allHosts } from '../core/host-names.ts';
 import { count, nameList } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
-import { problemIn, type ShownProblem } from '../engine/event-error.ts';
+import type { ShownProblem } from '../engine/event-error.ts';
 import { createPalette } from './color.ts';
-import { sortProblems } from './fault-view.ts';
+import { sortProblems, withoutRepeats } from './fault-view.ts';
 import { asAdvice, asHtml, asText, bytesOf, fenced, folded, MOST_BYTES, table } from './markdown.ts';
 import { type PlanSummary, summarizePlan } from './plan-summary.ts';
 import { countsText, detailViews } from './plan-view.ts';
@@ -97,18 +98,12 @@ interface Plan {
 function planOf({ name, events, fault }: PlannedCluster): Plan {
   const summary = summarizePlan(events);
   const { toChange, undecided } = summary.counts;
-  const found = [
-    ...new Map(events.flatMap((event) => problemIn(event) ?? []).map((one) => [keyOf(one), one])).values(),
-  ];
+  const found = withoutRepeats(summary.faults);
   const faults = found.length === 0 && fault !== undefined ? [fault] : sortProblems(found);
   const isQuiet = toChange + undecided + faults.length === 0;
   const counted = countsText(summary.counts, plain).replace(/^Plan: |\.$/g, '');
   const state = isQuiet ? 'nothing to change' : toChange + undecided === 0 ? 'failed' : counted;
   return { name, events, summary, faults, state };
-}
-
-function keyOf({ code, host, message }: ShownProblem): string {
-  return JSON.stringify([code, host, message]);
 }
 
 function headingOf(plans: readonly Plan[], problems: readonly ShownProblem[]): string {
@@ -125,10 +120,7 @@ function headingOf(plans: readonly Plan[], problems: readonly ShownProblem[]): s
 function problemLines(problems: readonly ShownProblem[], cluster?: string, mark = '❌'): readonly string[] {
   return problems.map(({ code, host, step, message, fix, where }) => {
     const subject = [cluster, host, step].flatMap((part) => (part === undefined ? [] : asText(part)));
-    const place =
-      where === undefined
-        ? ''
-        : ` (${asText([where.file, where.line, where.column].filter(Boolean).join(':'))})`;
+    const place = where === undefined ? '' : ` (${asText(formatPlace(where))})`;
     return `- ${mark} **${asText(code)}** ${subject.length === 0 ? '' : `${subject.join(', ')}: `}${asText(message)}${place}${fix === undefined ? '' : `<br>${asAdvice(fix)}`}`;
   });
 }

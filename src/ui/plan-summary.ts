@@ -146,7 +146,7 @@ const MOST_DIFFERENT = 2;
 const LONGEST_REASON = 160;
 
 /** What tasks change, told once for hosts that are alike. Only commands are always told one by one: their names say nothing for certain. */
-export function changeLines(ends: readonly TaskEnd[]): readonly PlanLine[] {
+function changeLines(ends: readonly TaskEnd[]): readonly PlanLine[] {
   const tasks = groupBy(ends, ({ play, task }) => JSON.stringify([play, task])).map((same) => ({
     title: oneLine(same[0].task),
     hosts: [...new Set(same.map(({ host }) => host))],

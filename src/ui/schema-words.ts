@@ -46,7 +46,7 @@ function simpleWords(type: string, schema: ShownSchema): string {
 }
 
 function choiceWords(values: readonly unknown[]): string {
-  const words = values.map((value) => (typeof value === 'string' ? value : JSON.stringify(value)));
+  const words = values.map(valueWords);
   return words.length === 1 ? (words[0] ?? '') : `one of ${words.join(', ')}`;
 }
 

@@ -18,7 +18,7 @@ export function statusTable(statuses: readonly NodeStatus[], palette: Palette): 
     { text: one.service, paint: one.service === 'active' ? 'green' : 'red' },
     one.voter === undefined ? '-' : one.voter ? 'voter' : { text: 'learner', paint: 'yellow' },
     certificate(one.certificateDays),
-    drift(one.drift),
+    driftCell(one.drift),
   ]);
   return columnText(
     ['HOST', 'ROLE', 'READY', 'RUNNING', 'INSTALLED', 'SERVICE', 'ETCD', 'CERTIFICATES', 'DRIFT'],
@@ -40,7 +40,7 @@ function certificate(days: number | undefined): string | Cell {
   return days < RENEWABLE_DAYS ? { text: `${days} days, restart renews`, paint: 'yellow' } : `${days} days`;
 }
 
-function drift(steps: number | undefined): string | Cell {
-  if (steps === undefined) return '?';
+export function driftCell(steps: number | undefined): Cell {
+  if (steps === undefined) return { text: '?' };
   return steps === 0 ? { text: 'none', paint: 'green' } : { text: `${steps} to change`, paint: 'yellow' };
 }

@@ -27,12 +27,13 @@ export async function completions(words: readonly string[]): Promise<readonly An
   const known = flagsOf(findCommand(operandsOf(before)[0] ?? ''));
   const last = before.at(-1);
   const flag = last === undefined ? undefined : known.find((one) => matches(one, last));
-  if (flag !== undefined && takesValue(flag)) return startingWith(current, await valuesOf(flag, before));
+  if (flag !== undefined && takesValue(flag))
+    return startingWith(current, await valuesOf(flag.choices ?? flag.completes, before));
   const [, joined = '', value = ''] = /^(--[a-z-]+=)(.*)$/s.exec(current) ?? [];
   const joinedFlag = known.find((one) => joined === `--${flagName(one)}=`);
   if (joinedFlag !== undefined) {
-    return startingWith(value, await valuesOf(joinedFlag, before)).map(([word, text]) =>
-      word.startsWith(':') ? [word] : [joined + word, text ?? ''],
+    return startingWith(value, await valuesOf(joinedFlag.choices ?? joinedFlag.completes, before)).map(
+      ([word, text]) => (word.startsWith(':') ? [word] : [joined + word, text ?? '']),
     );
   }
   if (current.startsWith('-')) {
@@ -44,7 +45,7 @@ export async function completions(words: readonly string[]): Promise<readonly An
   const [name, ...operands] = operandsOf(before);
   if (name === undefined) return startingWith(current, commandAnswers());
   const argument = findCommand(name)?.arguments[operands.length];
-  return argument === undefined ? [] : startingWith(current, await argumentAnswers(argument, before));
+  return startingWith(current, await valuesOf(argument?.completes, before));
 }
 
 /** The words that are neither flags nor their values. */
@@ -67,16 +68,10 @@ function matches(flag: Flag, word: string): boolean {
     .includes(word);
 }
 
-async function valuesOf(flag: Flag, before: readonly string[]): Promise<readonly Answer[]> {
-  if (flag.choices !== undefined) return flag.choices.map((choice) => [choice]);
-  if (flag.completes === 'file' || flag.completes === 'folder') return [[`:${flag.completes}`]];
-  if (flag.completes === 'pattern') return patternAnswers(before);
-  if (flag.completes === 'cluster') return (await import('../inventory-names.ts')).clusterNames(before);
-  return [];
-}
-
-async function argumentAnswers(argument: Argument, before: readonly string[]): Promise<readonly Answer[]> {
-  const { completes } = argument;
+async function valuesOf(
+  completes: (Argument | Flag)['completes'],
+  before: readonly string[],
+): Promise<readonly Answer[]> {
   switch (completes) {
     case undefined:
       return [];
@@ -86,7 +81,9 @@ async function argumentAnswers(argument: Argument, before: readonly string[]): P
     case 'command':
       return commandAnswers();
     case 'pattern':
-      return patternAnswers(before);
+      return (await import('../inventory-names.ts')).inventoryNames(before);
+    case 'cluster':
+      return (await import('../inventory-names.ts')).clusterNames(before);
     case 'step': {
       // With steps of the user's own, all have to be loaded.
       const steps = existsSync('steps')
@@ -105,12 +102,6 @@ async function argumentAnswers(argument: Argument, before: readonly string[]): P
 
 function commandAnswers(): readonly Answer[] {
   return commands.filter((command) => command.hidden !== true).map(({ name, summary }) => [name, summary]);
-}
-
-/** Hosts and groups of the named inventory, or of the default one. A broken inventory completes nothing. */
-async function patternAnswers(before: readonly string[]): Promise<readonly Answer[]> {
-  const { inventoryNames } = await import('../inventory-names.ts');
-  return inventoryNames(before);
 }
 
 function startingWith(current: string, answers: readonly Answer[]): readonly Answer[] {

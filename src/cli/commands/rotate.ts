@@ -1,4 +1,4 @@
-import { FleetError } from '../../core/errors.ts';
+import { usageError } from '../../core/errors.ts';
 import {
   rotateCa,
   rotateCertificates,
@@ -22,11 +22,10 @@ const subjects: Readonly<Record<string, RunCommand>> = {
 export const rotate: RunCommand = async (invocation) => {
   const [name = ''] = invocation.arguments;
   if (name !== 'ca' && invocation.flags.text('path') !== undefined) {
-    throw new FleetError({
+    throw usageError({
       code: 'FLAG_MEANINGLESS',
       message: `--path is only for fleet rotate ca`,
       fix: 'Leave it out, or run fleet rotate ca.',
-      blame: 'usage',
     });
   }
   return actionNamed('rotate', subjects, name, 'rotate ')(invocation);

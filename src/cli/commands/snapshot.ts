@@ -1,4 +1,4 @@
-import { FleetError, usageError } from '../../core/errors.ts';
+import { usageError } from '../../core/errors.ts';
 import { readNamedFile } from '../../core/readable.ts';
 import { Secret } from '../../core/secret.ts';
 import { formatBytes, nameList } from '../../core/wording.ts';
@@ -43,11 +43,10 @@ export const snapshot: RunCommand = async (invocation) => {
 
 function nameFrom({ arguments: [, name] }: Invocation): string {
   if (name !== undefined) return name;
-  throw new FleetError({
+  throw usageError({
     code: 'MISSING_ARGUMENT',
     message: 'no snapshot was named',
     fix: 'Name one: fleet snapshot ls lists them.',
-    blame: 'usage',
   });
 }
 

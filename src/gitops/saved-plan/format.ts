@@ -2,6 +2,7 @@ import { type Static, Type } from '@sinclair/typebox';
 import { isDict } from '../../core/dict.ts';
 import { type FleetError, usageError } from '../../core/errors.ts';
 import { version } from '../../core/fleet-version.ts';
+import { orElse } from '../../core/or-else.ts';
 import { readNamedFile } from '../../core/readable.ts';
 import { quote } from '../../core/shell.ts';
 import { jsonText } from '../../core/whole-number.ts';
@@ -94,7 +95,7 @@ export async function readPlan(path: string): Promise<SavedPlan> {
     path,
     'Name a file that `fleet plan --out FILE` wrote. Hosts are chosen with --limit.',
   );
-  const found = parsed(text);
+  const found = orElse((): unknown => JSON.parse(text), undefined);
   if (!isHeader(found)) {
     const isCut = text.startsWith('{"format":');
     throw isCut
@@ -125,14 +126,6 @@ function damaged(path: string, problem: string): FleetError {
     fix: 'Fetch it again, or save a new one with `fleet plan --out FILE`.',
     where: { file: path },
   });
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }
 
 function isHeader(value: unknown): value is { readonly format: unknown; readonly fleet: unknown } {

@@ -3,6 +3,7 @@ import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { isFolder, realPath } from '../../ansible/inventory/control-machine.ts';
 import { globMatcher } from '../../core/glob.ts';
 import { pathKey, portablePath } from '../../core/local-system.ts';
+import { orElse } from '../../core/or-else.ts';
 import { beginningOf } from './commit.ts';
 import { git } from './git.ts';
 
@@ -207,11 +208,7 @@ export class ChangedFiles {
 
 /** Most words of a variable are no path, and some cannot be one. */
 function isLink(path: string): boolean {
-  try {
-    return lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
-  } catch {
-    return false;
-  }
+  return orElse(() => lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true, false);
 }
 
 /** The path, or the folder above it that is in the set. */

@@ -64,11 +64,7 @@ async function inventoriesBefore(folder: string, deleted: readonly string[]): Pr
   return found;
 }
 
-function realPathOf(path: string): string {
-  return isFolder(path) ? realPath(path) : realFolderOf(path);
-}
-
 /** Git names files by the real path of their folder. */
-function realFolderOf(path: string): string {
-  return join(realPath(dirname(path)), basename(path));
+function realPathOf(path: string): string {
+  return isFolder(path) ? realPath(path) : join(realPath(dirname(path)), basename(path));
 }
