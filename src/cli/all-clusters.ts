@@ -26,13 +26,13 @@ import type { OwnFlags } from './flags.ts';
 import { inventoryOptions, noticeContext } from './options.ts';
 import { printComparison } from './since.ts';
 
-/** Columns for a report, which replace those about nodes. */
+/** Table columns of a report, shown instead of the node columns. */
 interface Columns<Report> {
   readonly head: readonly string[];
   readonly cells: (report: Report) => readonly string[];
 }
 
-/** The clusters of `--all`, and the ways to run a command on them. */
+/** Runs a command on the clusters that `--all` selects. */
 export class AllClusters {
   readonly context: ClustersContext;
 
@@ -140,7 +140,7 @@ function reportsText(
   );
 }
 
-/** Flags that permit something and do not change the result. A run with them resumes where one without them stopped. */
+/** Flags that only override a check. They are not in the fingerprint, so a run with them resumes one that stopped without them. */
 const permissions = ['now', 'tolerateDown', 'forceBootstrap', 'allowRemovedApis'];
 
 function decidingFlags({ values }: OwnFlags): readonly (readonly [string, unknown])[] {

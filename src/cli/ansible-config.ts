@@ -4,7 +4,7 @@ import type { Problem } from '../core/errors.ts';
 import { orElse } from '../core/or-else.ts';
 
 /** Settings of ansible.cfg that decide which hosts are reached and as which user, with their equivalent in fleet. */
-const settingsElsewhere: Readonly<Record<string, string>> = {
+const fleetEquivalents: Readonly<Record<string, string>> = {
   'defaults.inventory': '-i or FLEET_INVENTORY',
   'defaults.playbook_dir': '--playbook-dir or ANSIBLE_PLAYBOOK_DIR',
   'defaults.remote_user': 'ansible_user or -u',
@@ -24,27 +24,27 @@ const settingsElsewhere: Readonly<Record<string, string>> = {
 };
 
 /**
- * Warns that fleet ignores ansible.cfg, if the one that Ansible would use (ANSIBLE_CONFIG, or the one in the current folder) has such
- * settings. Its `inventory` counts only if no inventory was `named`.
+ * Warns that fleet ignores ansible.cfg (ANSIBLE_CONFIG, or the file in the current directory) if it has such settings.
+ * Its `inventory` setting counts only if no inventory was `named`.
  */
-export function unheededAnsibleConfig(
+export function ignoredAnsibleConfig(
   env: Readonly<Record<string, string | undefined>>,
   folder: string,
   named: { readonly inventory: boolean },
 ): Problem | undefined {
   const file = resolve(folder, env.ANSIBLE_CONFIG || 'ansible.cfg');
   const text = orElse(() => readFileSync(file, 'utf8'), '');
-  const said = settingsIn(text).filter(
+  const settings = settingsIn(text).filter(
     ({ name }) =>
-      Object.hasOwn(settingsElsewhere, name) && !(named.inventory && name === 'defaults.inventory'),
+      Object.hasOwn(fleetEquivalents, name) && !(named.inventory && name === 'defaults.inventory'),
   );
-  const [first] = said;
+  const [first] = settings;
   if (first === undefined) return undefined;
   const keyOf = (name: string): string => name.split('.')[1] ?? name;
   return {
     code: 'ANSIBLE_CFG_NOT_READ',
-    message: `fleet does not read ansible.cfg, which sets ${said.map(({ name }) => keyOf(name)).join(', ')}`,
-    fix: `Use the fleet equivalents: ${said.map(({ name }) => `for ${keyOf(name)}, ${settingsElsewhere[name]}`).join('; ')}.`,
+    message: `fleet does not read ansible.cfg, which sets ${settings.map(({ name }) => keyOf(name)).join(', ')}`,
+    fix: `Use the fleet equivalents: ${settings.map(({ name }) => `for ${keyOf(name)}, ${fleetEquivalents[name]}`).join('; ')}.`,
     where: { file, line: first.line },
     blame: 'usage',
   };

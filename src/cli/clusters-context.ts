@@ -21,15 +21,15 @@ import type { Console } from './console.ts';
 import { listenForInterrupts } from './interrupts.ts';
 import { noticeContext } from './options.ts';
 import { canAsk, confirmChange, confirmContinue } from './prompt.ts';
-import { isWatched } from './renderer-for.ts';
+import { isInteractive } from './renderer-for.ts';
 
-/** Shows operations on several clusters on this terminal, asks their questions, and stops them on Ctrl-C. */
+/** Connects an operation on several clusters to this terminal: progress, prompts and Ctrl-C. */
 export function clustersContext(invocation: Invocation, comparison?: Comparison): ClustersContext {
   const { settings, console } = invocation;
   const [stopStarting, stopRunning] = [new AbortController(), new AbortController()];
   setMaxListeners(0, stopRunning.signal);
   const observe = async (pass: Pass): Promise<PassObserver> => {
-    // `--since` has said already that no cluster is left.
+    // `--since` has already reported that no cluster is left.
     const isEmpty = settings.output === 'text' && comparison !== undefined && pass.batches.length === 0;
     const view = isEmpty ? undefined : await viewFor(invocation, pass);
     const plans = pass.kind === 'plan' && !isEmpty ? planPrinter(invocation, pass, comparison) : undefined;
@@ -42,7 +42,7 @@ export function clustersContext(invocation: Invocation, comparison?: Comparison)
           'Press Ctrl-C again to stop after the running actions, and a third time to stop at once.',
         );
     };
-    // Without changes nothing has to be finished: the first Ctrl-C ends fleet.
+    // A read-only pass needs no graceful stop: the first Ctrl-C exits.
     const stopListening = listenForInterrupts(
       ...(pass.kind === 'change' ? [onFirstInterrupt, () => stopRunning.abort()] : []),
     );
@@ -104,15 +104,15 @@ async function viewFor(
     return kind === 'query' ? undefined : new ClustersJson({ out: console.out, command });
   const planOnly = kind !== 'change';
   const options = { command, planOnly, palette: console.errPalette };
-  if (isWatched(console) && !settings.quiet) {
+  if (isInteractive(console) && !settings.quiet) {
     const { ClustersTerminal } = await import('../ui/clusters-terminal.ts');
     return new ClustersTerminal({ ...options, screen: process.stderr });
   }
-  // After a plan, a table shows the rest.
+  // A plan prints no progress lines, because a table follows.
   return new ClustersLines({ ...options, out: console.err, quiet: settings.quiet || planOnly });
 }
 
-/** Prints the order of the clusters, each plan when it is ready, and a table; or all of it as one comment. */
+/** Prints the rollout order, each plan when it is ready, and a table; with `--output markdown`, one comment instead. */
 function planPrinter(
   invocation: Invocation,
   pass: Pass,

@@ -6,28 +6,27 @@ import type { Settings } from './settings.ts';
 /** A command as data: parsing, help, completion and the reference page are generated from it. Its code is in `commandLoaders`. */
 export interface Command {
   readonly name: string;
-  /** One sentence without a full stop at the start of the help. */
+  /** The first line of the help: one sentence without a full stop. */
   readonly summary: string;
-  /** More, for `fleet help NAME`. */
+  /** Shown by `fleet help NAME`. */
   readonly details?: string;
   readonly arguments: readonly Argument[];
   /** The words after `--`, if the command takes any. */
   readonly trailing?: Argument;
   readonly groups: readonly FlagGroup[];
-  /** Besides those of its groups. */
+  /** In addition to the flags of its groups. */
   readonly flags: readonly Flag[];
   readonly examples: readonly string[];
-  /** Values of `--output` that only some commands know. */
+  /** Values of `--output` that it accepts besides `text` and `json`. */
   readonly formats?: readonly string[];
   readonly hidden?: true;
 }
 
-/** A command in the catalogue, which leaves out what it does not take. */
 export type CatalogueEntry = Omit<Command, 'arguments' | 'flags'> &
   Partial<Pick<Command, 'arguments' | 'flags'>>;
 
 export interface Argument {
-  /** `<file>` must be given, `[pattern]` may be. */
+  /** `<file>` is required, `[pattern]` is optional. */
   readonly name: string;
   readonly description: string;
   readonly completes?: 'file' | 'folder' | 'pattern' | 'command' | 'step' | 'variable' | readonly string[];
@@ -42,15 +41,15 @@ export interface Invocation {
   readonly settings: Settings;
   /** The shared flags by key, as they were typed: without defaults and the environment. */
   readonly typed: Readonly<Record<string, unknown>>;
-  /** The command's own flags. */
+  /** The flags that are specific to the command. */
   readonly flags: OwnFlags;
   readonly console: Console;
 }
 
 export type RunCommand = (invocation: Invocation) => Promise<ExitCode>;
 
-/** A command that only tells of fleet itself, and needs no settings for it: see `plainAnswer`. */
-export type AboutFleet = (
+/** A command that needs no settings, such as `help`: see `runFastPath`. */
+export type StandaloneCommand = (
   asked: Pick<Invocation, 'arguments' | 'trailing'> & {
     readonly console: Pick<Console, 'outPalette' | 'result'>;
   },

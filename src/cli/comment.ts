@@ -6,9 +6,9 @@ import type { Console } from './console.ts';
 import type { Parsed } from './parse.ts';
 import type { Settings } from './settings.ts';
 
-/** `--output markdown`: plans, and why there is none, as a comment for a pull request. */
+/** `--output markdown`: plans or their errors as a pull request comment. */
 
-/** @throws FleetError for a label that would end the mark in the comment */
+/** @throws FleetError for a label that could close the HTML comment that marks the plan */
 export function refuseLabel({ own }: Parsed): void {
   const label = own.text('label');
   if (label !== undefined && !/^[\w./]+(?:-[\w./]+)*$/.test(label)) {
@@ -36,18 +36,18 @@ export async function writePlansComment(
   console.asIs(planComment(plans, { label: flags.text('label'), remarks }));
 }
 
-export type TellErrors = (errors: readonly FleetError[]) => Promise<void>;
+export type ReportErrors = (errors: readonly FleetError[]) => Promise<void>;
 
-/** Errors that end a command before there is a plan belong into the comment too, since its readers see no log. */
+/** Errors that occur before there is a plan go into the comment too, because its readers see no log. */
 export function commentOnErrors(
   { command, own }: Parsed,
   { output }: Settings,
   console: Console,
-): TellErrors {
+): ReportErrors {
   return async (errors) => {
     if (output !== 'markdown' || command.formats?.includes('markdown') !== true) return;
     const { planComment } = await import('../ui/plan-comment.ts');
-    const faults = errors.map((error) => console.withoutSecrets(error.toFault()));
-    console.asIs(planComment([], { label: own.text('label'), faults }));
+    const problems = errors.map((error) => console.withoutSecrets(error.toFault()));
+    console.asIs(planComment([], { label: own.text('label'), errors: problems }));
   };
 }

@@ -16,7 +16,7 @@ export interface Outlet extends Sink {
   readonly columns?: number;
 }
 
-/** Where a command speaks: results to stdout, everything else to stderr. Known secrets are masked on both. */
+/** The output of a command: results to stdout, everything else to stderr. Known secrets are masked on both. */
 export class Console {
   readonly out: Outlet;
   readonly err: Outlet;
@@ -24,9 +24,9 @@ export class Console {
   readonly errPalette: Palette;
   /** Masks the secrets known so far in everything that is written. */
   readonly redactor = new Redactor();
-  /** Those of the clusters in work, from any of which an unexpected error may come. */
+  /** The redactors of running clusters: an unexpected error may come from any of them. */
   readonly redactorsInWork = new Set<Redactor>();
-  /** Asks for the passphrase of a private key, with the drawing of a run suspended. Always the same function: see `keysOpenedBy`. */
+  /** Prompts for the passphrase of a private key while the live display is paused. Must stay one function object: see `keysOpenedBy`. */
   readonly askPassphrase = (question: string): Promise<Secret> =>
     this.aside(async () => new Secret(await askSecret(question)));
   readonly #quiet: boolean;
@@ -54,14 +54,13 @@ export class Console {
     this.#renderer = renderer;
   }
 
-  /** Asks the user a question, with the drawing of a run suspended meanwhile. */
+  /** Pauses the live display during a prompt. */
   aside<Answer>(ask: () => Promise<Answer>): Promise<Answer> {
     return this.#renderer?.aside === undefined ? ask() : this.#renderer.aside(ask);
   }
 
   /**
-   * A secret that the user types. It is asked once per command, so that a run of hours does not stop later at a question that was
-   * answered at its start.
+   * Prompts for a secret once per command, so that a long run does not block later on the same prompt.
    * @throws FleetError NOBODY_TO_ASK
    */
   async secretOnce(
@@ -88,7 +87,7 @@ export class Console {
     );
   }
 
-  /** A result in which secrets are hidden in their places already, so that names that look like one stay. */
+  /** Prints a result whose secrets are already masked by field, so that names which resemble a secret stay readable. */
   asIs(text: string): void {
     this.out.write(`${text}\n`);
   }
@@ -98,7 +97,7 @@ export class Console {
     this.out.write(text);
   }
 
-  /** A remark, to stderr; left out with --quiet. */
+  /** Prints to stderr, unless --quiet is set. */
   note(text: string): void {
     if (!this.#quiet) this.#print(text);
   }
@@ -109,12 +108,11 @@ export class Console {
     this.#print(problemsView(problems, this.errPalette));
   }
 
-  /** An error or warning as it may be shown. */
   withoutSecrets(problem: Problem): Problem {
     return maskProblem(problem, this.redactor, ...this.redactorsInWork);
   }
 
-  /** The stack of an error as it may be shown. */
+  /** The stack trace with secrets masked. */
   stack(thrown: unknown): string {
     return [this.redactor, ...this.redactorsInWork].reduce(
       (masked, redactor) => redactor.mask(masked),

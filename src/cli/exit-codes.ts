@@ -59,7 +59,7 @@ export const exit = Object.fromEntries(exitCodes.map(({ name, code }) => [name, 
   readonly [Name in ExitName]: Extract<(typeof exitCodes)[number], { name: Name }>['code'];
 };
 
-/** A defect of fleet outranks all other errors. Usage errors decide only if there is no other. */
+/** A bug in fleet outranks all other errors. The exit code is `usage` only if all errors are usage errors. */
 export function exitCodeOf(errors: readonly FleetError[]): ExitCode {
   if (errors.some(({ blame }) => blame === 'fleet')) return exit.defect;
   if (errors.some(({ code }) => code === 'PLAN_STALE')) return exit.stale;

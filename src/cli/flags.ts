@@ -1,4 +1,4 @@
-/** A flag as data: the parser, `--help`, shell completion and docs/reference/commands.md are all drawn from it. */
+/** A flag as data: the parser, `--help`, shell completion and docs/reference/commands.md are generated from it. */
 export interface Flag {
   /** As written on the command line: `-l, --limit <pattern>`. */
   readonly flags: string;
@@ -6,9 +6,9 @@ export interface Flag {
   /** May be given several times; its value is a list. */
   readonly repeatable?: true;
   readonly choices?: readonly string[];
-  /** What completion offers for its value. */
+  /** The kind of value that shell completion offers. */
   readonly completes?: 'file' | 'folder' | 'pattern' | 'cluster';
-  /** The environment variable that stands in for it. */
+  /** The environment variable that provides its default. */
   readonly env?: string;
 }
 
@@ -171,7 +171,7 @@ export function takesValue(flag: Flag): boolean {
   return flag.flags.includes('<');
 }
 
-/** Typed reading of a command's own flags. */
+/** Typed access to parsed flags. */
 export class OwnFlags {
   constructor(readonly values: Readonly<Record<string, unknown>>) {}
 

@@ -5,7 +5,7 @@ import { commands } from './commands.ts';
 import { exitCodes } from './exit-codes.ts';
 import { type Flag, flagGroups } from './flags.ts';
 
-/** What `fleet help` prints. */
+/** The output of `fleet help`. */
 export function overviewText(palette: Palette): string {
   const shown = commands.filter((command) => command.hidden !== true);
   return [
@@ -22,7 +22,7 @@ export function overviewText(palette: Palette): string {
   ].join('\n');
 }
 
-/** What `fleet help NAME` prints. */
+/** The output of `fleet help NAME`. */
 export function commandText(command: Command, palette: Palette): string {
   const usage = ['fleet', command.name, ...command.arguments.map(({ name }) => name), '[flags]'];
   if (command.trailing !== undefined) usage.push('--', `<${command.trailing.name}>`);

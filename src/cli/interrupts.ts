@@ -5,9 +5,8 @@ const signals = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGBREAK'] as const;
 const SHOW_CURSOR = '\u001b[?25h';
 
 /**
- * Ctrl-C during a run: the first calls the first function, which stops the run gracefully, and so on; the one after the last function
- * ends fleet at once.
- * @returns a function that restores the usual meaning of Ctrl-C
+ * Handles Ctrl-C during a run: each press calls the next of `steps`, and the press after the last one exits immediately.
+ * @returns a function that removes the handlers
  */
 export function listenForInterrupts(...steps: readonly (() => void)[]): () => void {
   let pressed = 0;

@@ -4,7 +4,7 @@ import { clustersOf } from '../k3s/inventory/cluster.ts';
 
 type Names = readonly (readonly [name: string, what: string])[];
 
-/** Hosts and groups for completion. It never asks and never prints: a broken inventory completes nothing. */
+/** Hosts and groups for completion. Never prompts or prints: a broken inventory completes nothing. */
 export function inventoryNames(words: readonly string[]): Promise<Names> {
   return fromInventory(words, (fleet) => [
     ...[...fleet.groups.values()].map(({ name, hosts }) => [name, `group of ${hosts.length}`] as const),
@@ -12,7 +12,7 @@ export function inventoryNames(words: readonly string[]): Promise<Names> {
   ]);
 }
 
-/** The clusters of the inventory, for completion. With --all, those that a file or folder of their own names. */
+/** Cluster names for completion. With --all, the names of the inventory files and directories. */
 export async function clusterNames(words: readonly string[]): Promise<Names> {
   if (words.includes('--all')) {
     const { inventoriesIn } = await import('../clusters/read-members.ts');

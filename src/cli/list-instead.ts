@@ -9,11 +9,11 @@ import { type ExitCode, exit } from './exit-codes.ts';
 import { onlyOne } from './one-or-all.ts';
 import { noticeContext, runOptions } from './options.ts';
 
-export function listsInstead({ flags }: Invocation): boolean {
+export function wantsListing({ flags }: Invocation): boolean {
   return ['listHosts', 'listSteps', 'listTags'].some((key) => flags.has(key));
 }
 
-/** Lists the playbook of `up`. */
+/** Lists the hosts, steps or tags of the playbook behind `up`. */
 export function listSteps(invocation: Invocation, command: 'plan' | 'up'): Promise<ExitCode> {
   const one = async (inventory: InventoryOptions): Promise<ExitCode> => {
     const context = noticeContext(invocation);

@@ -18,12 +18,12 @@ export async function oneOrAll(
     const [first] = all.set.chosen;
     const isNamed = first !== undefined && first.name === settings.cluster && settings.output !== 'json';
     if (isNamed) return one(inventoryOfMember(all.set.inventory, first, console.redactor));
-    refuseForOne(invocation);
+    refuseSingleClusterFlags(invocation);
     return several(all);
   });
 }
 
-/** The code for several clusters is loaded only here. */
+/** Imports the multi-cluster code lazily, to keep start-up fast. */
 export async function withAllClusters(
   invocation: Invocation,
   use: (all: AllClusters) => Promise<ExitCode>,
@@ -32,8 +32,8 @@ export async function withAllClusters(
   return use(await loadAll(invocation));
 }
 
-/** Flags that ask or print for one cluster, by key. */
-const forOneOnly: Readonly<Record<string, string>> = {
+/** Flags that work only on a single cluster, by key. */
+const singleClusterFlags: Readonly<Record<string, string>> = {
   step: '--step',
   listHosts: '--list-hosts',
   listSteps: '--list-steps',
@@ -41,8 +41,8 @@ const forOneOnly: Readonly<Record<string, string>> = {
   print: '--print',
 };
 
-export function refuseForOne({ flags }: Invocation): void {
-  const [, given] = Object.entries(forOneOnly).find(([key]) => flags.has(key)) ?? [];
+export function refuseSingleClusterFlags({ flags }: Invocation): void {
+  const [, given] = Object.entries(singleClusterFlags).find(([key]) => flags.has(key)) ?? [];
   if (given === undefined) return;
   throw usageError({
     code: 'FLAG_MEANINGLESS',
@@ -51,7 +51,7 @@ export function refuseForOne({ flags }: Invocation): void {
   });
 }
 
-/** For the flags in `forOneOnly`, which `oneOrAll` refuses for several clusters. */
+/** For the flags in `singleClusterFlags`, which `oneOrAll` refuses for several clusters. */
 export function onlyOne(
   invocation: Invocation,
   one: (inventory: InventoryOptions) => Promise<ExitCode>,

@@ -30,11 +30,11 @@ import { rendererFactory } from './renderer-for.ts';
 interface Presentation {
   /** Replaces the renderer that the flags choose, except for plans. */
   readonly renderer?: Renderer;
-  /** The name of the cluster is asked for even with `--output json`. */
+  /** Prompts for the cluster name even with `--output json`. */
   readonly asksForName?: boolean;
 }
 
-/** Runs an operation on this terminal: draws its runs, shows its plans, asks its questions, and stops it on Ctrl-C. */
+/** Connects an operation to this terminal: progress, plans, prompts and Ctrl-C. */
 export async function operate<Result>(
   invocation: Invocation,
   operation: (context: OperationContext) => Promise<Result>,
@@ -45,10 +45,10 @@ export async function operate<Result>(
   const notices = noticeContext(invocation);
   const abort = new AbortController();
   let renderer: Renderer | undefined;
-  // Dangers are announced as they begin if no plan has shown them: also in the later runs of an upgrade.
+  // Dangers that no plan has shown are printed when they start. That includes the later runs of an upgrade.
   let announces = runOptions(invocation).approved === true;
   let stopListening: (() => void) | undefined;
-  // Some events take a moment to show. Later events and questions wait for them.
+  // Some events are shown asynchronously. Later events and prompts wait for them.
   let shown: Promise<void> = Promise.resolve();
 
   const onInterrupt = (): void => {
@@ -109,13 +109,13 @@ export async function operate<Result>(
   }
 }
 
-/** As JSON, a plan was printed while it was made. */
+/** Prints nothing with `--output json`, where the events of the plan were already streamed. */
 export async function showPlan(
   invocation: Invocation,
   { events, purpose }: Omit<PlanReady, 'kind'>,
 ): Promise<void> {
   const { settings, console } = invocation;
-  // To stderr, like the question that follows.
+  // To stderr, like the prompt that follows.
   if (purpose === 'confirm') console.err.write(`\n${planText(events, settings, console.errPalette)}\n`);
   else if (settings.output === 'markdown') await writeComment(invocation, events);
   else if (settings.output !== 'text') return;
@@ -133,7 +133,7 @@ interface ChangeCommand<Outcome> extends Presentation {
     context: OperationContext,
   ) => Promise<Outcome>;
   readonly requirements?: InventoryRequirements;
-  /** Prints what is left to do, after one cluster was changed. */
+  /** Prints the next steps after a single cluster was changed. */
   readonly onSuccess?: (outcome: Outcome) => void;
 }
 
@@ -168,5 +168,5 @@ async function changeOne<Outcome extends RunOutcome>(
   return exitCodeOfRun(outcome.status);
 }
 
-/** For commands that only stop or take apart an existing cluster. */
+/** For commands that only stop or dismantle an existing cluster. */
 export const existingCluster: InventoryRequirements = { tolerates: toleratedByExisting };

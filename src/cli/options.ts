@@ -4,11 +4,9 @@ import type { ConnectionDefaults } from '../engine/hosts/access.ts';
 import type { OperationContext } from '../k3s/operation/context.ts';
 import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
 import type { UpOptions } from '../k3s/up/up.ts';
-import { unheededAnsibleConfig } from './ansible-config.ts';
+import { ignoredAnsibleConfig } from './ansible-config.ts';
 import type { Invocation } from './command.ts';
 import { canAsk } from './prompt.ts';
-
-/** The shared flags as options of operations. */
 
 export const defaultInventory = 'inventory.yml';
 
@@ -74,7 +72,7 @@ export function runOptions({ settings, flags }: Invocation): UpOptions {
 /** The inventories that the flags name, or else the default. Warns of an ansible.cfg that names others. @throws FleetError INVENTORY_MISSING */
 function inventorySources({ settings: { inventory }, console }: Invocation): readonly string[] {
   const exists = inventory.length > 0 || existsSync(defaultInventory);
-  const ignored = unheededAnsibleConfig(process.env, process.cwd(), { inventory: exists });
+  const ignored = ignoredAnsibleConfig(process.env, process.cwd(), { inventory: exists });
   if (ignored !== undefined) console.warn(ignored);
   if (exists) return inventory.length > 0 ? inventory : [defaultInventory];
   throw usageError({
@@ -101,7 +99,7 @@ async function typedPasswords({
   };
 }
 
-/** The context for operations that show no run: only their notices are printed. */
+/** The context for operations without a progress display: only their notices are printed. */
 export function noticeContext({
   settings,
   console,
@@ -109,7 +107,7 @@ export function noticeContext({
   return {
     emit: (event) => {
       if (event.kind === 'note') console.note(event.message);
-      // A connection that fails in the end is an error anyway.
+      // Retries are shown only with --verbose: a connection that finally fails is reported as an error.
       else if (event.kind === 'notice' && (event.warning.code !== 'CONNECT_RETRIED' || settings.verbose))
         console.warn(event.warning);
     },

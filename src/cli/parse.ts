@@ -10,14 +10,14 @@ export interface Parsed {
   readonly command: Command;
   readonly arguments: readonly string[];
   readonly trailing: readonly string[] | undefined;
-  /** The shared flags by key, unchecked but for choices. */
+  /** The shared flags by key. Only their choices are validated. */
   readonly shared: Readonly<Record<string, unknown>>;
   readonly own: OwnFlags;
   readonly wantsHelp: boolean;
 }
 
 /** Ansible's flags that have another name here, or are not needed. */
-const insteadOfAnsibles: Readonly<Record<string, string>> = {
+const ansibleFlagHints: Readonly<Record<string, string>> = {
   '--list-tasks': 'Use --list-steps instead.',
   '--start-at-task': 'Use --start-at instead.',
   '--syntax-check':
@@ -34,8 +34,8 @@ const insteadOfAnsibles: Readonly<Record<string, string>> = {
 const sharedFlags: readonly Flag[] = Object.values(flagGroups).flat();
 
 /**
- * Parses a command line. Shared flags may stand before or after the command.
- * @throws FleetError (usage) naming what is wrong and the nearest right flag or command.
+ * Parses a command line. Shared flags may come before or after the command.
+ * @throws FleetError (usage), which suggests the nearest valid flag or command
  */
 export function parseCommandLine(argv: readonly string[]): Parsed {
   // Split at `--` first, so that flags of CMD in `run -- CMD` are not taken for fleet's.
@@ -141,7 +141,6 @@ function check(parsed: Parsed): void {
   }
 }
 
-/** What `--output` can be. */
 function formatsOf(command: Command | undefined): readonly string[] {
   return ['text', 'json', ...(command?.formats ?? [])];
 }
@@ -160,7 +159,7 @@ function parserError(error: CommanderError, command: Command | undefined): Fleet
         'UNKNOWN_FLAG',
         `${name} has no flag ${quoted}`,
         command,
-        insteadOfAnsibles[flag] ?? (near && `Did you mean ${near}?`),
+        ansibleFlagHints[flag] ?? (near && `Did you mean ${near}?`),
       );
     }
     case 'commander.optionMissingArgument':

@@ -1,15 +1,15 @@
 import { createPalette, wantsColor } from '../ui/color.ts';
-import type { AboutFleet } from './command.ts';
+import type { StandaloneCommand } from './command.ts';
 import type { ExitCode } from './exit-codes.ts';
 
 /**
- * Answers a question about fleet itself. People and, at every Tab, shells ask them, so nothing is loaded here that only other commands
- * need: the parser of the command line, YAML, and what hides secrets.
- * @returns undefined for all other command lines, also those that `runCommandLine` answers with the same text or an error
+ * Fast path for help and completion, which shells call at every Tab. It does not load the command-line parser, YAML or the
+ * redactor.
+ * @returns undefined for all other command lines, which `runCommandLine` handles
  */
-export async function plainAnswer(argv: readonly string[]): Promise<ExitCode | undefined> {
+export async function runFastPath(argv: readonly string[]): Promise<ExitCode | undefined> {
   const { stdout, env } = process;
-  const console: Parameters<AboutFleet>[0]['console'] = {
+  const console: Parameters<StandaloneCommand>[0]['console'] = {
     outPalette: createPalette(wantsColor({ choice: 'auto', env, isTerminal: stdout.isTTY === true })),
     result: (text) => stdout.write(`${text}\n`),
   };
@@ -29,7 +29,7 @@ export async function plainAnswer(argv: readonly string[]): Promise<ExitCode | u
   return help({ arguments: names, trailing: undefined, console });
 }
 
-/** What `fleet help` is asked for by `help`, `help up`, `--help` or `up --help`; undefined if it is not asked. */
+/** The arguments of `fleet help` for `help`, `help up`, `--help` or `up --help`; otherwise undefined. */
 function helpNames(first: string, second: string | undefined): readonly string[] | undefined {
   const isFlag = (word: string | undefined): boolean => word === '--help' || word === '-h';
   if (second === undefined) return isFlag(first) || first === 'help' ? [] : undefined;

@@ -6,12 +6,12 @@ import { Secret } from '../core/secret.ts';
 import { oneLine } from '../core/wording.ts';
 import { Interrupted } from '../k3s/operation/context.ts';
 
-/** Whether there is a terminal to ask on. Questions go to stderr, so stdout may be redirected. */
+/** Whether there is a terminal to prompt on. Prompts go to stderr, so stdout may be redirected. */
 export function canAsk(): boolean {
   return process.stdin.isTTY === true && process.stderr.isTTY === true;
 }
 
-/** Reads one line; Enter alone gives the preset. @throws FleetError without a terminal, Interrupted on Ctrl-C */
+/** Reads one line; an empty one returns `preset`. @throws FleetError without a terminal, Interrupted on Ctrl-C */
 export async function ask(question: string, preset?: string): Promise<string> {
   const answer = await readLine(`${question}${preset === undefined ? '' : ` [${preset}]`}: `, process.stderr);
   return answer.trim() === '' && preset !== undefined ? preset : answer.trim();
@@ -100,7 +100,7 @@ export async function promptVariable(question: PromptQuestion): Promise<string |
   }
 }
 
-/** The question after a plan. */
+/** The confirmation prompt after a plan. */
 export async function confirmChange(
   console: { note(text: string): void },
   question: string,

@@ -15,7 +15,7 @@ export async function rendererFactory(
   if (settings.output === 'json') return () => new JsonRenderer(out);
   if (settings.quiet) return () => new QuietRenderer({ out: err, palette });
   // The live list has no room for unchanged steps and differences.
-  if (isWatched(console) && !settings.verbose && !settings.diff) {
+  if (isInteractive(console) && !settings.verbose && !settings.diff) {
     // Only a stream of the process itself can be a terminal.
     const { TerminalRenderer } = await import('../ui/terminal.ts');
     return (run) => new TerminalRenderer({ screen: process.stderr, palette, ...run });
@@ -30,7 +30,7 @@ export async function rendererFactory(
     });
 }
 
-/** Whether a person sees the output at once, so that it may be redrawn. */
-export function isWatched({ out, err }: Console): boolean {
+/** Whether the output is an interactive terminal, which may be redrawn. */
+export function isInteractive({ out, err }: Console): boolean {
   return out.isTTY === true && err.isTTY === true && process.env.TERM !== 'dumb' && !process.env.CI;
 }

@@ -1,7 +1,7 @@
 import { FleetError } from '../core/errors.ts';
 import { whyFailed } from '../core/system-failure.ts';
 import { type ExitCode, exit } from './exit-codes.ts';
-import { plainAnswer } from './plain-answer.ts';
+import { runFastPath } from './plain-answer.ts';
 
 /** Runs one command line and ends the process with its exit code. Only a second Ctrl-C ends it elsewhere. */
 export async function runCli(argv: readonly string[]): Promise<void> {
@@ -12,17 +12,17 @@ export async function runCli(argv: readonly string[]): Promise<void> {
       if (error.code !== 'EPIPE' && error.code !== 'ERR_STREAM_DESTROYED') unwritten ??= error;
     });
   }
-  const code = await codeOf(argv);
+  const code = await runForExitCode(argv);
   await Promise.all([drained(process.stdout), drained(process.stderr)]);
   process.exit(unwritten === undefined ? code : await endWithoutOutput(unwritten));
 }
 
-async function codeOf(argv: readonly string[]): Promise<ExitCode> {
+async function runForExitCode(argv: readonly string[]): Promise<ExitCode> {
   try {
-    const code = await plainAnswer(argv);
+    const code = await runFastPath(argv);
     if (code !== undefined) return code;
   } catch {
-    // It has printed nothing yet. `runCommandLine` meets the same error and tells it.
+    // Nothing was printed yet. `runCommandLine` hits the same error and reports it.
   }
   const { runCommandLine } = await import('./run-command-line.ts');
   return runCommandLine(argv);

@@ -1,6 +1,6 @@
 import { asFleetErrors, usageError } from '../core/errors.ts';
 import { Interrupted } from '../k3s/operation/context.ts';
-import { commentOnErrors, refuseLabel, type TellErrors } from './comment.ts';
+import { commentOnErrors, type ReportErrors, refuseLabel } from './comment.ts';
 import { Console } from './console.ts';
 import { type ExitCode, exit, exitCodeOf } from './exit-codes.ts';
 import { commandText } from './help-text.ts';
@@ -8,29 +8,29 @@ import { commandLoaders } from './load-command.ts';
 import { parseCommandLine } from './parse.ts';
 import { type Settings, settingsFrom } from './settings.ts';
 
-/** The console of the command that runs, which knows its secrets. */
+/** The console of the running command, which can mask its secrets. */
 let current: Console | undefined;
 
-/** Runs any command, and tells its errors. */
+/** Runs any command and reports its errors. */
 export async function runCommandLine(argv: readonly string[]): Promise<ExitCode> {
-  // Warnings of Node and of libraries are for fleet's developers, and would stand among the messages for its users.
+  // Warnings from Node and libraries are meant for fleet's developers, not for its users.
   if (!wantsDebug(argv)) process.removeAllListeners('warning');
-  for (const kind of ['uncaughtException', 'unhandledRejection'] as const) process.on(kind, endForDefect);
+  for (const kind of ['uncaughtException', 'unhandledRejection'] as const) process.on(kind, exitOnBug);
   let settings: Pick<Settings, 'color' | 'quiet' | 'debug'> = {
     color: 'auto',
     quiet: false,
     debug: wantsDebug(argv),
   };
   let console = new Console(settings, process);
-  let tellInComment: TellErrors = async () => {};
+  let reportInComment: ReportErrors = async () => {};
   try {
-    requireFolder();
+    requireWorkingDirectory();
     const parsed = parseCommandLine(argv);
     const all = settingsFrom(parsed.shared, process.env);
     settings = all;
     console = new Console(all, process);
     current = console;
-    tellInComment = commentOnErrors(parsed, all, console);
+    reportInComment = commentOnErrors(parsed, all, console);
     if (parsed.wantsHelp && parsed.command.name !== 'help') {
       console.result(commandText(parsed.command, console.outPalette));
       return exit.ok;
@@ -47,7 +47,7 @@ export async function runCommandLine(argv: readonly string[]): Promise<ExitCode>
       typed: parsed.shared,
       console,
     };
-    if (!all.all) refuseWavesAlone(all);
+    if (!all.all) refuseWavesWithoutAll(all);
     if (!all.all && all.since !== undefined) {
       const { isTouched } = await import('./since.ts');
       if (!(await isTouched(invocation, all.since))) return exit.ok;
@@ -57,14 +57,14 @@ export async function runCommandLine(argv: readonly string[]): Promise<ExitCode>
     if (thrown instanceof Interrupted) return exit.interrupted;
     const errors = asFleetErrors(thrown);
     console.errors(errors);
-    await tellInComment(errors);
+    await reportInComment(errors);
     if (settings.debug) process.stderr.write(`${console.stack(thrown)}\n`);
     return exitCodeOf(errors);
   }
 }
 
-/** @throws FleetError for flags that only --all gives a meaning */
-function refuseWavesAlone({ waves, fromStart }: Settings): void {
+/** @throws FleetError for flags that apply only with --all */
+function refuseWavesWithoutAll({ waves, fromStart }: Settings): void {
   if (waves === undefined && !fromStart) return;
   throw usageError({
     code: 'FLAG_MEANINGLESS',
@@ -73,8 +73,8 @@ function refuseWavesAlone({ waves, fromStart }: Settings): void {
   });
 }
 
-/** @throws FleetError if the current folder was deleted, because every relative path would fail with another error */
-function requireFolder(): void {
+/** @throws FleetError if the current directory was deleted, because every relative path would fail with a misleading error */
+function requireWorkingDirectory(): void {
   try {
     process.cwd();
   } catch (cause) {
@@ -88,7 +88,7 @@ function requireFolder(): void {
 }
 
 /** Reports an uncaught error in one line, or with its stack if FLEET_DEBUG is set. */
-function endForDefect(thrown: unknown): void {
+function exitOnBug(thrown: unknown): void {
   const console = current ?? new Console({ color: 'auto', quiet: false }, process);
   console.errors(asFleetErrors(thrown));
   if (wantsDebug(process.argv)) process.stderr.write(`${console.stack(thrown)}\n`);

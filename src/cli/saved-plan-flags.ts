@@ -15,16 +15,16 @@ import { defaultInventory } from './options.ts';
 import { settingsFrom } from './settings.ts';
 
 /**
- * The flags that decide what a plan does, by key. How fleet logs in and opens vaults is not saved: it may differ on the machine that
- * runs the plan.
+ * The flags that determine a plan, by key. Login and vault flags are not saved: they may differ on the machine that
+ * applies the plan.
  */
 const shared = ['limit', 'cluster', 'playbookDir', 'all', 'waves', 'tags', 'skipTags'];
-/** The plan names the clusters that this chose. It is only repeated in advice. */
-const choosing = ['since'];
-const ofPlan = ['startAt', 'tolerateDown', 'forceBootstrap', 'now', 'allowRemovedApis', 'prune'];
+/** Saved only to be repeated in fixes: the plan already lists the selected clusters. */
+const selectionFlags = ['since'];
+const planFlags = ['startAt', 'tolerateDown', 'forceBootstrap', 'now', 'allowRemovedApis', 'prune'];
 
-/** Those that may be given again: for a checkout that has moved, or to run a plan outside of the maintenance window. */
-const givenAgain = ['playbookDir', 'now'];
+/** Flags that may be overridden: for a checkout that has moved, or to apply a plan outside the maintenance window. */
+const overridable = ['playbookDir', 'now'];
 
 /** The flags of a plan as they are saved. */
 export async function optionsOf({ typed, flags, settings }: Invocation): Promise<PlanOptions> {
@@ -37,8 +37,8 @@ export async function optionsOf({ typed, flags, settings }: Invocation): Promise
     ),
   );
   const given = Object.entries({
-    ...chosen(typed, [...shared, ...choosing]),
-    ...chosen(flags.values, ofPlan),
+    ...chosen(typed, [...shared, ...selectionFlags]),
+    ...chosen(flags.values, planFlags),
   }).map(([key, value]) => [key, ['playbookDir', 'waves'].includes(key) ? portable(String(value)) : value]);
   return {
     inventory: inventory.map(portable),
@@ -54,7 +54,7 @@ function chosen(
   return Object.fromEntries(keys.flatMap((key) => (values[key] === undefined ? [] : [[key, values[key]]])));
 }
 
-/** A path within the current folder, relative to it: the plan may run in another checkout. */
+/** Makes a path inside the current directory relative, because the plan may be applied in another checkout. */
 function portable(path: string): string {
   if (path.includes(',')) return path;
   if (!isAbsolute(path)) return portablePath(path);
@@ -62,7 +62,7 @@ function portable(path: string): string {
   return inside === '' ? '.' : inside.startsWith('..') ? path : portablePath(inside);
 }
 
-/** The names of the variables in an argument of `-e` that is no file. */
+/** The variable names in an inline `-e` argument. */
 async function namesIn(argument: string): Promise<readonly string[]> {
   const reader = new InventoryReader(realFiles, new Vault([]), new Findings());
   return [...(await readExtraVars([argument], reader)).keys()];
@@ -72,11 +72,11 @@ function isForLogin(variable: string): boolean {
   return variableInfo(variable)?.scope === 'connection';
 }
 
-/** @throws FleetError if a flag beside the name of a saved plan would change what it does */
-function refuseOtherPlan({ typed, flags }: Invocation): void {
+/** @throws FleetError if a flag would change what the saved plan does */
+function refuseFixedFlags({ typed, flags }: Invocation): void {
   const given = { ...typed, ...flags.values };
-  const fixed = [...shared, ...ofPlan, 'step', 'fromStart', 'listHosts', 'listSteps', 'listTags'];
-  const wrong = fixed.find((key) => given[key] !== undefined && !givenAgain.includes(key));
+  const fixed = [...shared, ...planFlags, 'step', 'fromStart', 'listHosts', 'listSteps', 'listTags'];
+  const wrong = fixed.find((key) => given[key] !== undefined && !overridable.includes(key));
   if (wrong === undefined) return;
   throw usageError({
     code: 'PLAN_FIXED',
@@ -86,11 +86,11 @@ function refuseOtherPlan({ typed, flags }: Invocation): void {
 }
 
 /**
- * The command line of the plan, with the flags that say how to log in, to open vaults and to show the run.
+ * The command line of the saved plan, plus the current login, vault and output flags.
  * @throws FleetError if a flag would change the plan, or if a variable of `-e` is missing
  */
-export async function asPlanned(invocation: Invocation, plan: SavedPlan): Promise<Invocation> {
-  refuseOtherPlan(invocation);
+export async function plannedInvocation(invocation: Invocation, plan: SavedPlan): Promise<Invocation> {
+  refuseFixedFlags(invocation);
   const { typed, flags } = invocation;
   const extraVars = await extraVarsFor(plan, invocation.settings.extraVars);
   return {
@@ -100,7 +100,7 @@ export async function asPlanned(invocation: Invocation, plan: SavedPlan): Promis
       { ...chosen(plan.options, ['inventory', ...shared]), ...typed, extraVars },
       process.env,
     ),
-    flags: new OwnFlags({ ...chosen(plan.options, ofPlan), ...flags.values }),
+    flags: new OwnFlags({ ...chosen(plan.options, planFlags), ...flags.values }),
   };
 }
 

@@ -10,7 +10,7 @@ export type Settings = Readonly<ReturnType<typeof settingsFrom>>;
 
 type Env = Readonly<Record<string, string | undefined>>;
 
-/** @throws FleetError (usage) for a value that its flag cannot have. Choices were checked by the parser. */
+/** @throws FleetError (usage) for an invalid flag value. The parser has already checked choices. */
 export function settingsFrom(options: Readonly<Record<string, unknown>>, env: Env) {
   checkTimeoutFactor(env.FLEET_TIMEOUT_FACTOR);
   const flags = new OwnFlags(options);
@@ -27,9 +27,9 @@ export function settingsFrom(options: Readonly<Record<string, unknown>>, env: En
     all: flags.has('all'),
     waves: flags.text('waves'),
     fromStart: flags.has('fromStart'),
-    /** A commit of git: only clusters that use a file which differs from it. */
+    /** Selects only clusters that use a file changed since this git commit. */
     since: flags.text('since'),
-    /** The inventory may neither run programs nor read what is outside of its project. */
+    /** The inventory may neither run programs nor read files outside its project. */
     noPrograms: flags.has('noPrograms'),
     vaultIds: flags.list('vaultId'),
     vaultPasswordFiles:

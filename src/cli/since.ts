@@ -6,7 +6,7 @@ import { safeJson } from '../ui/json.ts';
 import type { Invocation } from './command.ts';
 import { defaultInventory, inventoryOptions, noticeContext } from './options.ts';
 
-/** Prints the comparison before the output of the command. A command with one JSON document has it in there. */
+/** Prints the comparison before the output of the command, unless that is one JSON document, which includes it. */
 export function printComparison(
   { settings, console }: Invocation,
   comparison: Comparison,
@@ -23,7 +23,7 @@ export function printComparison(
   }
 }
 
-/** `--since` for one inventory: whether there is something to do. If not, it prints why. */
+/** `--since` for one inventory: whether it uses a changed file. If not, prints the comparison. */
 export async function isTouched(invocation: Invocation, commit: string): Promise<boolean> {
   const { settings, console, command } = invocation;
   const inventory = inventoryOptions(

@@ -1,6 +1,6 @@
 import { allVariables } from '../k3s/inventory/variables.ts';
 
-/** Every variable that fleet reads, with the first sentence of its description. The build puts the result here. */
+/** Every variable that fleet reads, with the first sentence of its description. The build inlines the result. */
 export const variableTexts: readonly { readonly name: string; readonly summary: string }[] =
   allVariables().map(({ name, description }) => ({
     name,

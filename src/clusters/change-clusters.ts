@@ -12,7 +12,7 @@ import { type ClustersContext, observed, overallStatus, type PassObserver } from
 import { inspectClusters } from './inspect-clusters.ts';
 import { type ClusterOrder, filterOrder, membersOf } from './load-clusters.ts';
 import type { Member } from './member.ts';
-import { type Batch, failuresMeant } from './order.ts';
+import { type Batch, failureLimit } from './order.ts';
 import type { DoneRecord } from './record.ts';
 import { type End, rollOut } from './roll-out.ts';
 import { type MemberOperation, runOnMember } from './run-on-member.ts';
@@ -25,7 +25,7 @@ export interface ChangeOptions {
   readonly record?: DoneRecord;
   /** Ignore the record. */
   readonly fromStart?: boolean;
-  /** Change without plans and a question. */
+  /** Skip the plans and the confirmation prompt. */
   readonly approved?: boolean;
 }
 
@@ -56,7 +56,7 @@ export async function changeClusters(
     rollOut({
       batches,
       atOnce: waves.atOnce,
-      ...(waves.stopAfter === undefined ? {} : { stopAfter: failuresMeant(waves.stopAfter, members.length) }),
+      ...(waves.stopAfter === undefined ? {} : { stopAfter: failureLimit(waves.stopAfter, members.length) }),
       doneAt,
       work: async (member) => {
         const approval = approvals.get(member.name);
@@ -106,7 +106,7 @@ async function completedBefore(
   return (member) => record.doneAt(member);
 }
 
-/** Plans all clusters and asks once. @param approvals receives the dangers of each plan, by cluster */
+/** Plans all clusters and prompts once. @param approvals receives the dangers of each plan, by cluster */
 async function confirmPlans(
   order: ClusterOrder,
   operation: MemberOperation,
@@ -138,7 +138,7 @@ function endOf(state: ClusterState): End {
   return state === 'failed' || state === 'postponed' ? state : 'done';
 }
 
-/** Without its record a cluster only runs again, which is no reason to stop. */
+/** Only a warning: an unrecorded cluster just runs again. */
 function notRecorded({ name }: Member, error: unknown): Problem {
   return {
     code: 'NO_RECORD',
@@ -155,7 +155,7 @@ async function pauseAfter(
   observer: PassObserver,
   { confirmPause, signal }: ClustersContext,
 ): Promise<boolean> {
-  // Running the command again counts as the answer.
+  // Running the command again counts as confirmation.
   if (asks && !ended.isNow) return true;
   if (asks && confirmPause !== undefined) {
     observer.paused(name);

@@ -5,9 +5,8 @@ import { nameList } from '../core/wording.ts';
 import type { Member } from './member.ts';
 
 /**
- * The clusters that `--cluster` selects with `--all`, in their original order: the one with exactly this name, or else those of a
- * pattern as for `--limit`, which may contain names, groups and labels (`site=north`). An inventory that could not be read may hold
- * one of them, and is chosen too.
+ * The clusters that `--cluster` selects with `--all`, in their original order: the exact name, or else the matches of a `--limit`-style
+ * pattern of names, groups and labels (`site=north`). An unreadable inventory might match, so it is selected too.
  * @throws FleetError CLUSTER_UNKNOWN
  */
 export function chooseClusters(members: readonly Member[], pattern: string): readonly Member[] {
@@ -23,7 +22,7 @@ export function chooseClusters(members: readonly Member[], pattern: string): rea
       fix: `Known clusters: ${nameList([...hosts.keys()])}.${labels.length === 0 ? '' : ` Known labels: ${nameList(labels)}.`}`,
     });
   };
-  // A label may have blanks and colons in its value, which separate patterns.
+  // Try an exact label first: its value may contain spaces and colons, which separate patterns.
   const whole = groups.get(pattern)?.hosts;
   const chosen = new Set(
     whole ?? selectHosts({ hosts, groups, unknown }, pattern).map((member) => member.name),
@@ -31,14 +30,14 @@ export function chooseClusters(members: readonly Member[], pattern: string): rea
   return members.filter(({ name, isUnread }) => chosen.has(name) || isUnread === true);
 }
 
-/** The clusters of each label and of each other name. */
+/** The clusters of each label and alias. */
 function groupsOf(
   members: readonly Member[],
 ): ReadonlyMap<string, { readonly name: string; readonly hosts: readonly string[] }> {
   const groups = new Map<string, { readonly name: string; readonly hosts: string[] }>();
   for (const { name, labels, otherNames } of members) {
-    const own = [...Object.entries(labels).map(([label, value]) => `${label}=${value}`), ...otherNames];
-    for (const group of new Set(own))
+    const aliases = [...Object.entries(labels).map(([label, value]) => `${label}=${value}`), ...otherNames];
+    for (const group of new Set(aliases))
       kept(groups, group, () => ({ name: group, hosts: [] })).hosts.push(name);
   }
   return groups;

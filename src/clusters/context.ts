@@ -6,7 +6,7 @@ import type { RunOutcome } from '../k3s/operation/run.ts';
 import type { ClusterRow } from './cluster-row.ts';
 import type { ClusterOrder } from './load-clusters.ts';
 
-/** One pass over the clusters. `query` runs no plan, or does not show it. */
+/** One pass over the clusters. A `query` pass shows no plan. */
 export interface Pass extends ClusterOrder {
   readonly kind: 'query' | 'plan' | 'change';
 }
@@ -17,19 +17,19 @@ export interface PassObserver {
   started(name: string, redactor: Redactor): void;
   event(name: string, event: StampedEvent): void;
   ended(result: MemberResult<unknown>, details: MemberDetails): void;
-  /** @param until absent if somebody must answer */
+  /** @param until absent if the pause waits for confirmation */
   paused(after: string, until?: Date): void;
-  /** No other cluster starts. @param rule for users: `3 clusters have failed` */
+  /** No further cluster starts. @param rule the reason for users: `3 clusters have failed` */
   stopped(rule: string): void;
   end(): Promise<void>;
 }
 
-/** How an operation on several clusters talks to its caller. */
+/** The callbacks and signals of an operation on several clusters. */
 export interface ClustersContext extends Pick<OperationContext, 'emit' | 'confirmPause'> {
   readonly observe: (pass: Pass) => Promise<PassObserver>;
   /** Called after the plans of all clusters were observed. */
   readonly confirm?: (question: string) => Promise<boolean>;
-  /** No other cluster starts. */
+  /** Prevents further clusters from starting. */
   readonly signal: AbortSignal;
   /** Also stops the running clusters, after their running actions. */
   readonly stopRunning: AbortSignal;
@@ -70,7 +70,7 @@ export interface MemberDetails {
   readonly exception: unknown;
 }
 
-/** A postponed cluster is no failure. */
+/** A postponed cluster does not count as failed. */
 export function overallStatus(
   results: readonly MemberResult<unknown>[],
 ): 'failed' | 'would-change' | 'unchanged' {

@@ -9,9 +9,9 @@ import type { Host } from '../engine/fleet.ts';
 import type { Cluster } from '../k3s/inventory/cluster.ts';
 import { allVariables } from '../k3s/inventory/variables.ts';
 
-/** Variables whose levels add up. */
-const summed = ['node_labels', 'node_taints'];
-/** Variables that name files and folders of this machine. */
+/** Variables that are merged across precedence levels. */
+const mergedVariables = ['node_labels', 'node_taints'];
+/** Variables that name paths on the control node. */
 export const controlPaths: readonly string[] = [
   'extra_manifests',
   'k3s_install_script',
@@ -39,26 +39,28 @@ export function inputsOf(cluster: Cluster, folder: string, commandLine: unknown)
 function settingOf(host: Host, name: string, folder: string): unknown {
   const plain = withSecretsRevealed(writtenSetting(host, name));
   if (!controlPaths.includes(name)) return plain;
-  return [plain, [plain].flat().map((path) => stampOf(String(path), folder))];
+  return [plain, [plain].flat().map((path) => fingerprintOf(String(path), folder))];
 }
 
-/** The value of a variable. A template that needs facts of the host counts as it is written. */
+/** The value of a variable. A template that needs host facts is returned unrendered. */
 export function writtenSetting({ vars }: Host, name: string): unknown {
-  return ifReadable(() => (summed.includes(name) ? vars.levels(name) : vars.get(name))) ?? vars.raw(name);
+  return (
+    ifReadable(() => (mergedVariables.includes(name) ? vars.levels(name) : vars.get(name))) ?? vars.raw(name)
+  );
 }
 
-/** Larger files, such as images, are known by their size and time. */
+/** Larger files, such as images, are identified by size and mtime. */
 const READ_UP_TO_BYTES = 4 * 1024 * 1024;
 
-/** Identifies a local file or folder that a variable names. `undefined` if it cannot be read. */
-function stampOf(path: string, folder: string): string | undefined {
+/** A fingerprint of a local file or directory. `undefined` if it cannot be read. */
+function fingerprintOf(path: string, folder: string): string | undefined {
   const named = expandHome(path);
   for (const candidate of [resolve(folder, named), resolve(named)]) {
     try {
       const isFolder = statSync(candidate).isDirectory();
-      if (!isFolder) return stampOfFile(candidate);
+      if (!isFolder) return fileFingerprint(candidate);
       const names = readdirSync(candidate).sort();
-      return JSON.stringify(names.map((name) => [name, stampOfFile(join(candidate, name))]));
+      return JSON.stringify(names.map((name) => [name, fileFingerprint(join(candidate, name))]));
     } catch {
       // The operation reports missing files.
     }
@@ -66,8 +68,8 @@ function stampOf(path: string, folder: string): string | undefined {
   return undefined;
 }
 
-/** By its content, because `git checkout` gives every file a new time. */
-function stampOfFile(path: string): string | undefined {
+/** Hashes the content, because `git checkout` changes the mtime of every file. */
+function fileFingerprint(path: string): string | undefined {
   const found = statSync(path, { throwIfNoEntry: false });
   if (found === undefined || found.isDirectory()) return undefined;
   if (!found.isFile() || found.size > READ_UP_TO_BYTES) return `${found.size} ${found.mtimeMs}`;

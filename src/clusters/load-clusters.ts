@@ -12,10 +12,10 @@ export interface ClusterSet {
   readonly command: string;
   readonly inventory: InventoryOptions;
   readonly all: readonly Member[];
-  /** Those that the operation runs on. */
+  /** The clusters that the operation runs on. */
   readonly chosen: readonly Member[];
   readonly waves: Waves;
-  /** Whether the clusters are going to be changed. Then all inventories were validated. */
+  /** Whether the clusters will be changed. If so, all inventories were validated. */
   readonly changes: boolean;
 }
 
@@ -63,7 +63,7 @@ export interface ClusterOrder extends Pick<ClusterSet, 'command' | 'inventory' |
   readonly batches: readonly Batch[];
 }
 
-/** @throws FleetErrors if the waves do not fit; before a change also if any chosen inventory has an error */
+/** @throws FleetErrors if the waves do not match the clusters; before a change also if any chosen inventory has an error */
 export function orderClusters({ command, inventory, all, chosen, waves, changes }: ClusterSet): ClusterOrder {
   if (changes) {
     // A file that several inventories share is reported once.

@@ -2,7 +2,7 @@ import type { FleetError, Place, Problem } from '../core/errors.ts';
 import { Redactor } from '../core/secret.ts';
 import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
 
-/** A cluster of a command over several. Thousands of them are kept, so it holds nothing of the loaded inventory. */
+/** One cluster of an `--all` command. There may be thousands, so it keeps no reference to the loaded inventory. */
 export interface Member {
   /** Unique within the command. */
   readonly name: string;
@@ -22,9 +22,9 @@ export interface Member {
   readonly changedFile?: string;
   /** Errors that prevent any operation. */
   readonly errors: readonly FleetError[];
-  /** Conflicts with other clusters, if they were compared: machines are errors, addresses and names warnings. */
+  /** Conflicts with other clusters, if compared: a shared machine is an error, a shared address or name a warning. */
   readonly conflicts?: { readonly errors: readonly FleetError[]; readonly warnings: readonly Problem[] };
-  /** The inventory could not be read: which clusters it has, and their labels, is unknown. */
+  /** The inventory could not be read, so its clusters and their labels are unknown. */
   readonly isUnread?: true;
 }
 

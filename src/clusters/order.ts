@@ -14,7 +14,7 @@ export interface Batch {
   readonly wave: number;
   readonly clusters: readonly Member[];
   readonly pause?: RolloutPause;
-  /** After so many failures in the wave no other cluster starts. */
+  /** No further cluster starts after this many failures in the wave. */
   readonly stopAfter?: number;
 }
 
@@ -40,7 +40,7 @@ export function inOrder(
       wave: index + 1,
       clusters,
       ...(pause === undefined ? {} : { pause }),
-      ...(stopAfter === undefined ? {} : { stopAfter: failuresMeant(stopAfter, members.length) }),
+      ...(stopAfter === undefined ? {} : { stopAfter: failureLimit(stopAfter, members.length) }),
     }));
   });
   if (left.size > 0 && errors.length === 0)
@@ -56,7 +56,7 @@ export function inOrder(
   return batches;
 }
 
-/** A typing error in the name of the canary must not send all clusters off at once. */
+/** An unknown name is an error: a typo in the canary's name must not start all clusters at once. */
 function membersOf(
   { clusters, where }: Wave,
   all: readonly Member[],
@@ -71,8 +71,8 @@ function membersOf(
   }
 }
 
-/** The number of failures that `3` or `5%` of so many clusters means: rounded up, at least one. */
-export function failuresMeant(limit: string, clusters: number): number {
+/** Converts a limit such as `3` or `5%` to a number of failures: rounded up, at least one. */
+export function failureLimit(limit: string, clusters: number): number {
   const amount = Number.parseFloat(limit);
   return limit.endsWith('%') ? Math.max(1, Math.ceil((clusters * amount) / 100)) : amount;
 }

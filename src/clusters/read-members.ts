@@ -30,7 +30,7 @@ import { type Machine, Machines, machineOf } from './shared-machines.ts';
 /** Concurrent loads: some inventories are programs that query a server. */
 const LOADED_AT_ONCE = 8;
 
-/** Checks and hashes for each cluster, before the first operation starts. */
+/** The validation and hashing to do for each cluster before the first operation starts. */
 export interface ReadOptions {
   /** Whether settings are checked too, as for a command that changes clusters. */
   readonly checks: boolean;
@@ -38,7 +38,7 @@ export interface ReadOptions {
   readonly tolerates: readonly string[];
   /** Whether addresses and names are compared between the clusters. */
   readonly compares?: boolean;
-  /** The waves file that is followed, which is no inventory. */
+  /** The waves file in use, which must not be read as an inventory. */
   readonly wavesFile?: string;
   /** The options that affect the result, for `Member.inputs`. Absent if no record is kept. */
   readonly fingerprint?: unknown;
@@ -47,8 +47,8 @@ export interface ReadOptions {
 }
 
 /**
- * Every cluster of `-i … --all`: each file and each folder directly in a folder is one inventory, and every cluster of it is a member.
- * @throws FleetErrors if two have the same name
+ * Every cluster of `-i … --all`. Each file and subdirectory of a directory is one inventory, which may hold several clusters.
+ * @throws FleetErrors if two clusters have the same name
  */
 export async function readMembers(
   options: InventoryOptions,
@@ -76,7 +76,7 @@ export async function readMembers(
       warnings: warnings.get(member.name) ?? [],
     },
   }));
-  // A wrong path on the command line is no broken inventory.
+  // A wrong path on the command line fails the whole command, unlike a broken inventory.
   const errors = all.flatMap((member) => member.errors);
   FleetErrors.throwIfAny(errors.filter(({ code }) => code === 'INVENTORY_NOT_FOUND'));
   refuseSharedNames(all);
@@ -95,11 +95,11 @@ export async function inventoriesIn(
   files: InventoryFiles = realFiles,
 ): Promise<readonly Inventory[]> {
   const path = expandHome(source);
-  if ((await files.kind(path)) !== 'folder') return [{ path: source, name: withoutEnding(source) }];
+  if ((await files.kind(path)) !== 'folder') return [{ path: source, name: withoutExtension(source) }];
   const found: Inventory[] = [];
   for await (const { name, path: at, kind } of folderEntries(path, files))
     if (kind !== 'skipped' && !wavesFileNames.includes(name))
-      found.push({ path: at, name: kind === 'folder' ? name : withoutEnding(name) });
+      found.push({ path: at, name: kind === 'folder' ? name : withoutExtension(name) });
   if (found.length > 0) return found;
   throw usageError({
     code: 'CLUSTERS_NONE',
@@ -109,7 +109,7 @@ export async function inventoriesIn(
   });
 }
 
-function withoutEnding(path: string): string {
+function withoutExtension(path: string): string {
   const name = basename(path);
   return basename(name, extname(name));
 }
@@ -124,12 +124,14 @@ async function membersIn(
   { path: inventory, name }: Inventory,
   reading: ReadOptions,
 ): Promise<readonly ReadMember[]> {
-  const own = inventoryOfMember(options, { inventory });
+  const memberOptions = inventoryOfMember(options, { inventory });
   // Only this redactor knows the secrets of the inventory, which errors may quote.
   const masked = (error: FleetError): FleetError =>
-    new FleetError(maskProblem(error.within({ where: { file: inventory } }).toFault(), own.redactor));
+    new FleetError(
+      maskProblem(error.within({ where: { file: inventory } }).toFault(), memberOptions.redactor),
+    );
   try {
-    const fleet = await readInventory(own);
+    const fleet = await readInventory(memberOptions);
     const clusters = clustersOf(fleet);
     if (clusters.length === 0) throw noCluster(fleet);
 

@@ -7,7 +7,7 @@ import { writeWhole } from '../engine/actions/save.ts';
 import { schemaProblem } from '../k3s/facts/schema-fault.ts';
 import type { Member } from './member.ts';
 
-/** Where records are kept, below the folder in which fleet is run. */
+/** Relative to the working directory. */
 const recordFolder = '.fleet/waves';
 
 /** A pause between waves may take a week. */
@@ -23,8 +23,8 @@ const doneSchema = Type.Object({
 });
 
 /**
- * The completed clusters of an unfinished rollout. Each has a separate file, written atomically: a
- * killed run leaves no half of one, and runs at the same time do not overwrite each other.
+ * The completed clusters of an unfinished rollout. Each has a separate file, written atomically, so that a killed run
+ * leaves no partial file and concurrent runs do not overwrite each other.
  */
 export class DoneRecord {
   readonly #folder: string;
@@ -36,8 +36,8 @@ export class DoneRecord {
   }
 
   /**
-   * Reads the record, unless nothing was added for two weeks: then the rollout starts over. Files that cannot be read
-   * count as not there: their clusters run again.
+   * Reads the record. If nothing was added for two weeks, the rollout starts over. Unreadable files are ignored, so their
+   * clusters run again.
    */
   async read(now = new Date()): Promise<void> {
     const names = await readdir(this.#folder).catch((): string[] => []);

@@ -3,15 +3,15 @@ import type { RolloutPause } from '../k3s/inventory/rollout-pauses.ts';
 import type { Member } from './member.ts';
 import type { Batch } from './order.ts';
 
-/** How work on a cluster ended, as far as it decides about the others. */
+/** The outcome of a cluster, which decides whether the rollout continues. */
 export type End = 'done' | 'failed' | 'postponed' | 'interrupted';
 
 export interface RollOutOptions {
   readonly batches: readonly Batch[];
   readonly atOnce: number;
-  /** After so many failures no other cluster starts. */
+  /** No further cluster starts after this many failures. */
   readonly stopAfter?: number;
-  /** When an earlier run finished a cluster; `undefined` for one that is left. */
+  /** When an earlier run completed a cluster; `undefined` if it is pending. */
   readonly doneAt: (member: Member) => Date | undefined;
   readonly work: (member: Member) => Promise<End>;
   /** @param ended when the last cluster of the batch was done, and whether that was in this run. @returns whether to continue */
@@ -27,14 +27,14 @@ export interface RollOutOptions {
 }
 
 /**
- * Works on the clusters that are left, batch by batch and some side by side.
+ * Processes the pending clusters batch by batch, up to `atOnce` in parallel.
  * @returns whether every cluster was started
  */
 export async function rollOut(options: RollOutOptions): Promise<boolean> {
   const { batches, signal, stopAfter = Number.POSITIVE_INFINITY } = options;
   const failures = { all: 0, ofWave: new Map<number, number>() };
-  const isLeft = (member: Member): boolean => options.doneAt(member) === undefined;
-  let notBegun = batches.flatMap(({ clusters }) => clusters).filter(isLeft).length;
+  const isPending = (member: Member): boolean => options.doneAt(member) === undefined;
+  let notStarted = batches.flatMap(({ clusters }) => clusters).filter(isPending).length;
   let isStopped = false;
 
   const workOn = async (member: Member, { wave, stopAfter: inWave = Number.POSITIVE_INFINITY }: Batch) => {
@@ -42,33 +42,33 @@ export async function rollOut(options: RollOutOptions): Promise<boolean> {
     const ofWave = (failures.ofWave.get(wave) ?? 0) + 1;
     failures.ofWave.set(wave, ofWave);
     failures.all += 1;
-    if (isStopped || notBegun === 0 || (failures.all < stopAfter && ofWave < inWave)) return;
+    if (isStopped || notStarted === 0 || (failures.all < stopAfter && ofWave < inWave)) return;
     isStopped = true;
     const failed = failures.all < stopAfter ? ofWave : failures.all;
     options.onStopped(`${count(failed, 'cluster')} ${failed === 1 ? 'has' : 'have'} failed`);
   };
-  const mayBegin = (): boolean => !isStopped && !signal.aborted;
+  const mayStart = (): boolean => !isStopped && !signal.aborted;
 
   for (const batch of batches) {
-    const waiting = batch.clusters.filter(isLeft);
+    const waiting = batch.clusters.filter(isPending);
     const isNow = waiting.length > 0;
     const next = waiting.values();
     const worker = async (): Promise<void> => {
-      while (mayBegin()) {
+      while (mayStart()) {
         const { value: member } = next.next();
         if (member === undefined) return;
-        notBegun -= 1;
+        notStarted -= 1;
         await workOn(member, batch);
       }
     };
     await Promise.all(Array.from({ length: Math.min(options.atOnce, waiting.length) }, worker));
-    if (notBegun === 0) return true;
-    if (!mayBegin()) return false;
+    if (notStarted === 0) return true;
+    if (!mayStart()) return false;
     if (batch.pause === undefined) continue;
     const ended = isNow ? new Date() : latest(batch.clusters.map(options.doneAt));
     if (!(await options.pause(batch.pause, batch, { at: ended, isNow }))) return false;
   }
-  return notBegun === 0;
+  return notStarted === 0;
 }
 
 function latest(times: readonly (Date | undefined)[]): Date {

@@ -17,7 +17,7 @@ import type { ClusterRow, ClusterState } from './cluster-row.ts';
 import type { MemberDetails, MemberOutcome, MemberResult, Pass, PassObserver } from './context.ts';
 import { inventoryOfMember, type Member } from './member.ts';
 
-/** An operation on one of several clusters. It loads the cluster itself, and never asks. */
+/** An operation on one of several clusters. It loads the cluster itself and never prompts. */
 export type MemberOperation<Report = undefined> = (
   target: {
     readonly member: Member;
@@ -27,8 +27,8 @@ export type MemberOperation<Report = undefined> = (
   context: OperationContext,
 ) => Promise<MemberOutcome<Report>>;
 
-/** Error codes of a run that must wait, which is no failure. */
-const postponing: ReadonlySet<string> = new Set(['OUTSIDE_WINDOW', 'PAUSED']);
+/** Error codes that postpone a cluster instead of failing it. */
+const postponingCodes: ReadonlySet<string> = new Set(['OUTSIDE_WINDOW', 'PAUSED']);
 
 /** Runs an operation on one cluster. Its errors become part of the result. */
 export async function runOnMember<Report>(
@@ -56,7 +56,7 @@ export async function runOnMember<Report>(
     if (isNotice(event)) notices.push(event);
     if (isNotice(event) || event.kind === 'plan-ready') return;
     if (isPlan) plan.push(event);
-    if (firstError === undefined || postponing.has(firstError.code))
+    if (firstError === undefined || postponingCodes.has(firstError.code))
       firstError = problemIn(event) ?? firstError;
     if (event.kind === 'warning' && event.code === 'OUTSIDE_WINDOW')
       closedWindow = { code: event.code, message: event.message, fix: event.fix, host: event.host };
@@ -78,7 +78,9 @@ export async function runOnMember<Report>(
   const isPlanned = isPlan && (status === 'unchanged' || status === 'would-change');
   const drift = isPlanned ? countPlan(plan).toChange : figures.drift;
   const fault =
-    status === 'failed' ? (thrown[0] ?? firstError ?? reported ?? unexplained(pass.command)) : closedWindow;
+    status === 'failed'
+      ? (thrown[0] ?? firstError ?? reported ?? genericFailure(pass.command))
+      : closedWindow;
   const row: ClusterRow = {
     name: member.name,
     labels: member.labels,
@@ -100,11 +102,11 @@ export async function runOnMember<Report>(
 
 function stateOf(status: RunOutcome['status'], error: Problem | undefined, drift = 0): ClusterState {
   if (status === 'interrupted') return 'working';
-  if (status === 'failed') return postponing.has(error?.code ?? '') ? 'postponed' : 'failed';
+  if (status === 'failed') return postponingCodes.has(error?.code ?? '') ? 'postponed' : 'failed';
   return status === 'changed' || status === 'would-change' || drift > 0 ? 'changed' : 'well';
 }
 
-function unexplained(command: string): Problem {
+function genericFailure(command: string): Problem {
   return {
     code: 'COMMAND_FAILED',
     message: `fleet ${command} failed`,

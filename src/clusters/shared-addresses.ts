@@ -48,18 +48,18 @@ export function claimsOf({ nodes, servers }: Cluster, inventory: string): readon
         ? []
         : [{ kind, what: `${label} ${text}`, scope: route, range, where }];
     });
-  const ofNodes = nodes.flatMap((host) => {
+  const nodeClaims = nodes.flatMap((host) => {
     const login = ifReadable(() => connectionSettingsOf(host))?.ansible_host ?? host.name;
-    const own = new Set([login, ...(ifReadable(() => new SettingValues(host).list('node_ip')) ?? [])]);
+    const addresses = new Set([login, ...(ifReadable(() => new SettingValues(host).list('node_ip')) ?? [])]);
     return ranges(
       'node',
       `the node ${host.name} at`,
-      [...own].filter((one) => isIP(one) !== 0),
+      [...addresses].filter((one) => isIP(one) !== 0),
       whereOf('ansible_host', host),
     );
   });
   const context = ifReadable(() => values.text('cluster_context'));
-  const virtual = ifReadable(() => values.list('api_vip')) ?? [];
+  const vips = ifReadable(() => values.list('api_vip')) ?? [];
   const { host: endpoint, port = 6443 } = ifReadable(() => apiEndpointOf(values)) ?? {};
   // Agents whose servers are managed elsewhere share an endpoint on purpose.
   const hasEndpoint = servers.length > 0 && endpoint !== undefined && !isLoopback(endpoint);
@@ -70,15 +70,15 @@ export function claimsOf({ nodes, servers }: Cluster, inventory: string): readon
     where: whereOf(kind),
   });
   return [
-    ...ofNodes,
-    ...ranges('api_vip', 'api_vip', virtual, whereOf('api_vip')),
+    ...nodeClaims,
+    ...ranges('api_vip', 'api_vip', vips, whereOf('api_vip')),
     ...ranges(
       'pool',
       "MetalLB's addresses",
       poolsOf(ifReadable(() => chartsOf(first)) ?? []),
       whereOf('charts'),
     ),
-    ...(hasEndpoint && !virtual.includes(endpoint)
+    ...(hasEndpoint && !vips.includes(endpoint)
       ? [named('api_endpoint', `${endpoint.toLowerCase()}:${port}`, route)]
       : []),
     ...(servers.length === 0 || context === undefined || context === variableInfo('cluster_context')?.default
@@ -102,13 +102,13 @@ export interface SharedClaim {
   readonly warning: Problem;
 }
 
-/** Finds copied inventories in which an address or a name was forgotten. Each claim is reported once, with one other cluster. */
+/** Finds copied inventories in which an address or name was not updated. Each claim is reported once, against one other cluster. */
 export function sharedClaims(
   clusters: readonly { readonly name: string; readonly claims: readonly Claim[] }[],
 ): readonly SharedClaim[] {
   const all = clusters.flatMap(({ name, claims }) => claims.map((claim) => ({ ...claim, cluster: name })));
   return groupBy(all, ({ scope }) => scope).flatMap((claims) => {
-    // Machines are compared by how they are reached, so two nodes are not compared here.
+    // Two nodes are not compared here: `Machines` does that, by their connection settings.
     const shared = claims.filter(({ kind }) => kind !== 'node');
     const indexOf = new Map(shared.map((claim, index) => [claim, index]));
     return claims.flatMap((claim): readonly SharedClaim[] => {

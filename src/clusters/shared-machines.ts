@@ -23,21 +23,21 @@ export function machineOf(host: Host, inventory: string): readonly Machine[] {
     ansible_connection: connection,
   } = settings;
   const key =
-    connection === 'local' ? 'local' : JSON.stringify([address.toLowerCase(), port, ...wayOf(settings)]);
+    connection === 'local' ? 'local' : JSON.stringify([address.toLowerCase(), port, ...sshArgsOf(settings)]);
   const where = host.vars.where('ansible_host') ?? host.where ?? { file: inventory };
   return [{ host: host.name, address: connection === 'local' ? 'local' : address, key, where }];
 }
 
-function wayOf(settings: Partial<ConnectionSettings>): readonly unknown[] {
+function sshArgsOf(settings: Partial<ConnectionSettings>): readonly unknown[] {
   return [settings.ansible_ssh_args, settings.ansible_ssh_common_args, settings.ansible_ssh_extra_args];
 }
 
-/** The same for hosts that are reached in the same way, such as through one jump host. */
+/** A key that is equal for hosts with the same SSH route, such as one jump host. */
 export function routeTo(host: Host): string {
-  return JSON.stringify(wayOf(ifReadable(() => connectionSettingsOf(host)) ?? {}));
+  return JSON.stringify(sshArgsOf(ifReadable(() => connectionSettingsOf(host)) ?? {}));
 }
 
-/** Finds copied inventories in which an address was forgotten: two clusters would take turns on one machine. */
+/** Finds copied inventories in which an address was not updated: two clusters would overwrite each other on one machine. */
 export class Machines {
   readonly #known = new Map<string, Machine & { readonly cluster: string }>();
   /** The errors of `add`, by the cluster that had the machine first. */

@@ -28,7 +28,7 @@ export interface Wave {
   /** As for `--cluster`; clusters of earlier waves are left out. */
   readonly clusters: string;
   readonly where?: Place;
-  /** How many at a time, a number or a percentage of the wave; all without it. */
+  /** The batch size: a number or a percentage of the wave. Default: the whole wave. */
   readonly batch?: string;
   /** After each batch. */
   readonly pause?: RolloutPause;
@@ -38,7 +38,7 @@ export interface Wave {
 
 const AT_ONCE = 10;
 
-/** Without a file. */
+/** The default without a waves file. */
 export const oneWave: Waves = { atOnce: AT_ONCE, stopAfter: undefined, waves: [{ clusters: 'all' }] };
 
 interface Keyword {
@@ -133,7 +133,7 @@ export function wavesJsonSchema(): object {
   };
 }
 
-/** The waves file that a command follows: the named one, or that beside the inventories. */
+/** The waves file to use: the named one, or else waves.yml next to the inventories. */
 export function wavesFileOf(named: string | undefined, inventories: readonly string[]): string | undefined {
   if (named !== undefined) return named;
   return inventories
@@ -157,7 +157,7 @@ const problemsBy = ownSchemas();
 /** @throws FleetErrors */
 export function parseWaves(text: string, file: string): Waves {
   const { root, errors: unread, warnings } = readYamlDocument(new SourceText(file, text));
-  // The warnings are keys that are written twice, of which only one would count.
+  // The warnings are about duplicate keys, of which only one would take effect.
   FleetErrors.throwIfAny([...unread, ...warnings].map((problem) => usageError(problem)));
   const errors: FleetError[] = [];
   const read = root === undefined || root.value === null ? {} : valuesIn(root, fileKeywords, errors);
@@ -174,9 +174,9 @@ function waveIn(node: YamlNode, errors: FleetError[]): Wave {
   const before = errors.length;
   const { clusters, batch, pause, stop_after: stopAfter } = valuesIn(node, waveKeywords, errors);
   const length = pause && parsePause(String(pause.value));
-  if (pause !== undefined && length === undefined) errors.push(unfit('pause', waveKeywords, pause));
+  if (pause !== undefined && length === undefined) errors.push(invalidValue('pause', waveKeywords, pause));
   if (clusters === undefined && errors.length === before)
-    errors.push(wrong('this wave has no "clusters"', 'Add one, such as "clusters: all".', node));
+    errors.push(wavesError('this wave has no "clusters"', 'Add one, such as "clusters: all".', node));
   return {
     clusters: String(clusters?.value),
     where: (clusters ?? node).place,
@@ -194,7 +194,7 @@ function valuesIn(
 ): Readonly<Record<string, YamlNode | undefined>> {
   const known = `Valid keys are ${listed(Object.keys(keywords))}.`;
   if (node.entries === undefined) {
-    errors.push(wrong(`expected a dict, not ${shown(node.value)}`, known, node));
+    errors.push(wavesError(`expected a dict, not ${shown(node.value)}`, known, node));
     return {};
   }
   const values: Record<string, YamlNode> = {};
@@ -203,23 +203,23 @@ function valuesIn(
     if (keyword === undefined) {
       const near = nearest(key, Object.keys(keywords));
       errors.push(
-        wrong(`unknown key "${key}"`, near === undefined ? known : `Did you mean "${near}"?`, keyNode),
+        wavesError(`unknown key "${key}"`, near === undefined ? known : `Did you mean "${near}"?`, keyNode),
       );
     } else if (problemsBy(keyword.outside ?? keyword.schema, value.value).length > 0)
-      errors.push(unfit(key, keywords, value));
+      errors.push(invalidValue(key, keywords, value));
     else values[key] = value;
   }
   return values;
 }
 
-function unfit(name: string, keywords: Readonly<Record<string, Keyword>>, node: YamlNode): FleetError {
-  return wrong(
+function invalidValue(name: string, keywords: Readonly<Record<string, Keyword>>, node: YamlNode): FleetError {
+  return wavesError(
     `"${name}" must be ${keywords[name]?.expects}, not ${shown(node.value)}`,
     String(keywords[name]?.schema.description),
     node,
   );
 }
 
-function wrong(message: string, fix: string, node: YamlNode): FleetError {
+function wavesError(message: string, fix: string, node: YamlNode): FleetError {
   return usageError({ code: 'WAVES_FILE', message, fix, where: node.place });
 }

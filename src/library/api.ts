@@ -44,7 +44,7 @@ export interface PlannedChange {
   readonly knownAfterApply: boolean;
 }
 
-/** A change that deletes, interrupts, downgrades or creates a cluster, or a host that is left out. */
+/** A change that deletes data, interrupts service, downgrades or creates a cluster; or a host that is left out. */
 export interface Danger {
   readonly kind: 'removes' | 'interrupts' | 'downgrades' | 'creates' | 'leaves out';
   readonly description: string;

@@ -105,7 +105,7 @@ function publicEvent(event: Exclude<OperationEvent, PlanReady>, inventory: Inven
 }
 
 export function planOf(events: readonly StampedEvent[]): Plan {
-  const { dangers, faults } = summarizePlan(events);
+  const { dangers, errors } = summarizePlan(events);
   return {
     changes: events.flatMap((event) =>
       event.kind === 'task-finished' && (event.status === 'would-change' || event.status === 'changed')
@@ -119,7 +119,7 @@ export function planOf(events: readonly StampedEvent[]): Plan {
         : [],
     ),
     dangers: dangers.map(({ kind, text }) => ({ kind, description: text })),
-    errors: withoutRepeats(faults).map(({ code, message, fix, host, step, where }) => ({
+    errors: withoutRepeats(errors).map(({ code, message, fix, host, step, where }) => ({
       code,
       message,
       fix,

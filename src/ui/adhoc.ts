@@ -19,26 +19,26 @@ export interface AdhocOptions {
 
 /** `fleet run`: each host's output when it is done, with the host's name before every line. */
 export class AdhocRenderer implements Renderer {
-  readonly #faults: ShownProblem[] = [];
+  readonly #errors: ShownProblem[] = [];
 
   constructor(private readonly options: AdhocOptions) {}
 
   handle(event: StampedEvent): void {
     const { err, errPalette } = this.options;
     const problem = problemIn(event);
-    if (problem !== undefined) this.#faults.push(problem);
-    if (event.kind === 'message') this.#say(event.host, event.text);
+    if (problem !== undefined) this.#errors.push(problem);
+    if (event.kind === 'message') this.#print(event.host, event.text);
     else if (event.kind === 'warning') err.write(`${problemView(event, errPalette, 'warning')}\n`);
     else if (event.kind === 'task-finished') {
-      if (event.output !== undefined && event.output.trim() !== '') this.#say(event.host, event.output);
-      else if (event.status !== 'failed') this.#say(event.host, `${event.status}: ${event.because}`);
-    } else if (event.kind === 'run-finished' && this.#faults.length > 0)
-      err.write(`${problemsView(this.#faults, errPalette)}\n`);
+      if (event.output !== undefined && event.output.trim() !== '') this.#print(event.host, event.output);
+      else if (event.status !== 'failed') this.#print(event.host, `${event.status}: ${event.because}`);
+    } else if (event.kind === 'run-finished' && this.#errors.length > 0)
+      err.write(`${problemsView(this.#errors, errPalette)}\n`);
   }
 
   async end(): Promise<void> {}
 
-  #say(host: string, text: string): void {
+  #print(host: string, text: string): void {
     const { out, outPalette, isOneHost } = this.options;
     const prefix = isOneHost ? '' : `${outPalette.bold(`${oneLine(host)}:`)} `;
     for (const line of visible(text).trimEnd().split('\n')) out.write(`${prefix}${line}\n`);

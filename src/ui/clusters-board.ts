@@ -9,7 +9,7 @@ import { alignRows, type LiveContent, type NamedRow, type Row } from './live-lis
 
 const WIDEST_NAME = 32;
 
-/** Clusters in work, a line each, and counts of all others. Read by a live list. */
+/** The content of a live list: a line for each running cluster, and counts of all others. */
 export class ClustersBoard implements LiveContent {
   readonly work = new Map<string, ClusterWork>();
   readonly #now: () => number;

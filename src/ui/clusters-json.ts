@@ -6,10 +6,10 @@ import type { ClustersView } from './clusters-view.ts';
 import { safeJson } from './json.ts';
 import type { Sink } from './renderer.ts';
 
-/** One event per line: those of the runs with the name of their cluster in front, and those of the whole command. */
+/** One JSON event per line: the events of each run, tagged with the cluster name, and the events of the whole command. */
 export class ClustersJson implements ClustersView {
   readonly #tally = new ClustersTally();
-  readonly #begun = new Map<string, number>();
+  readonly #startedAt = new Map<string, number>();
   readonly #now: () => number;
   #since = 0;
   #sequence = 0;
@@ -23,12 +23,12 @@ export class ClustersJson implements ClustersView {
   begin(names: readonly string[]): void {
     this.#since = this.#now();
     this.#tally.begin(names.length);
-    this.#tell({ kind: 'clusters-started', command: this.options.command, clusters: [...names] });
+    this.#emit({ kind: 'clusters-started', command: this.options.command, clusters: [...names] });
   }
 
   working(name: string): void {
-    this.#begun.set(name, this.#now());
-    this.#tell({ cluster: name, kind: 'cluster-started' });
+    this.#startedAt.set(name, this.#now());
+    this.#emit({ cluster: name, kind: 'cluster-started' });
   }
 
   event(name: string, event: StampedEvent): void {
@@ -36,12 +36,12 @@ export class ClustersJson implements ClustersView {
   }
 
   ended(row: ClusterRow): void {
-    const since = this.#begun.get(row.name) ?? this.#now();
-    this.#begun.delete(row.name);
+    const since = this.#startedAt.get(row.name) ?? this.#now();
+    this.#startedAt.delete(row.name);
     this.#tally.ended(row);
     if (row.state === 'waiting' || row.state === 'working') return;
     const { name, state, inventory, labels, versions, nodes, drift, fault } = row;
-    this.#tell({
+    this.#emit({
       cluster: name,
       kind: 'cluster-finished',
       state,
@@ -56,7 +56,7 @@ export class ClustersJson implements ClustersView {
   }
 
   paused(after: string, until?: Date): void {
-    this.#tell({
+    this.#emit({
       kind: 'clusters-paused',
       after,
       ...(until === undefined ? {} : { until: until.toISOString() }),
@@ -65,17 +65,17 @@ export class ClustersJson implements ClustersView {
 
   stopping(): void {
     this.#tally.isInterrupted = true;
-    this.#tell({ kind: 'clusters-stopping' });
+    this.#emit({ kind: 'clusters-stopping' });
   }
 
   stopped(rule: string): void {
     this.#tally.rule = rule;
-    this.#tell({ kind: 'clusters-stopping', rule });
+    this.#emit({ kind: 'clusters-stopping', rule });
   }
 
   async end(): Promise<void> {
     const tally = this.#tally;
-    this.#tell({
+    this.#emit({
       kind: 'clusters-finished',
       status: tally.verdict,
       well: tally.count('well'),
@@ -87,7 +87,7 @@ export class ClustersJson implements ClustersView {
     });
   }
 
-  #tell(event: ClustersEvent): void {
+  #emit(event: ClustersEvent): void {
     this.#sequence += 1;
     this.#write({ ...event, at: new Date(this.#now()).toISOString(), sequence: this.#sequence });
   }

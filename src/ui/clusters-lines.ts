@@ -5,12 +5,12 @@ import { ClustersTally } from './clusters-tally.ts';
 import { type ClustersOptions, clusterEndView, clustersRecap, pauseLine } from './clusters-text.ts';
 import type { ClustersView } from './clusters-view.ts';
 import { ClusterWork } from './clusters-work.ts';
-import { dangersBegun, dangersView } from './dangers.ts';
+import { dangersStarted, dangersView } from './dangers.ts';
 import type { Sink } from './renderer.ts';
 
 /**
- * Several clusters in logs and pipes: a line when a cluster or a danger begins and one when a cluster ends, each with its name in front, errors in full,
- * and a summary. With `quiet` only failed clusters and the summary.
+ * Several clusters in logs and pipes: a line, prefixed with the cluster name, when a cluster or a danger starts and when a cluster
+ * ends, then a summary. With `quiet`, only failed clusters and the summary.
  */
 export class ClustersLines implements ClustersView {
   readonly #tally = new ClustersTally();
@@ -36,7 +36,7 @@ export class ClustersLines implements ClustersView {
   event(name: string, event: StampedEvent): void {
     this.#work.get(name)?.handle(event);
     const { palette } = this.options;
-    for (const danger of dangersBegun(event))
+    for (const danger of dangersStarted(event))
       this.#progress(`${palette.bold(`${oneLine(name)}:`)} ${dangersView([danger], palette)}`);
   }
 
@@ -47,7 +47,7 @@ export class ClustersLines implements ClustersView {
     const durationMs = work === undefined ? 0 : this.#now() - work.since;
     const text = clusterEndView(
       row,
-      { durationMs, faults: work?.faults ?? [], dangers: work?.dangers },
+      { durationMs, errors: work?.errors ?? [], dangers: work?.dangers },
       this.options,
     );
     if (row.state === 'failed') this.#line(text);

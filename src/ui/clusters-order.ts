@@ -3,7 +3,7 @@ import type { Waves } from '../clusters/waves-file.ts';
 import { formatDeadline } from '../core/duration-text.ts';
 import { count, nameList, oneLine } from '../core/wording.ts';
 
-/** The order in which clusters are changed, for a plan and before the question. */
+/** The rollout order, shown in a plan and before the confirmation prompt. */
 export function wavesText(batches: readonly Batch[], { atOnce, stopAfter, waves }: Waves): string {
   const clusters = batches.reduce((sum, batch) => sum + batch.clusters.length, 0);
   const rules = [`${atOnce} at a time`, ...(stopAfter === undefined ? [] : [stopText(stopAfter)])];

@@ -63,7 +63,7 @@ function inScript(data: PageData): string {
 
 function pageData(rows: readonly ClusterRow[]): PageData {
   const clusters = rows.map(pageCluster).sort((a, b) => inOrder.compare(a.name, b.name));
-  // A link to failed clusters works also when none has failed.
+  // These states are always offered, so that a link to `#state=failed` works even if no cluster has failed.
   const present = new Set<ClusterState>(['failed', 'changed', 'well', ...rows.map(({ state }) => state)]);
   return {
     clusters,
@@ -101,7 +101,7 @@ function pageCluster(row: ClusterRow): PageCluster {
 
 const inOrder = new Intl.Collator('en', { numeric: true });
 
-/** Texts that are no versions come last. */
+/** Invalid versions sort last. */
 function newestFirst(a: string, b: string): number {
   const [first, second] = [parseVersion(a), parseVersion(b)];
   if (first === undefined || second === undefined)

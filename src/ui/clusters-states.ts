@@ -1,7 +1,7 @@
 import type { ClusterState } from '../clusters/cluster-row.ts';
 import type { Palette } from './color.ts';
 
-/** The states of clusters with their colours, in the order in which lists show them: what needs a person comes first. */
+/** The colour of each cluster state, in display order: states that need attention come first. */
 export const statePaints = {
   failed: 'red',
   changed: 'yellow',
@@ -13,7 +13,7 @@ export const statePaints = {
 
 export const stateOrder = Object.keys(statePaints) as readonly ClusterState[];
 
-/** How `fleet status` calls the states: it has changed nothing, but found what differs from the inventory. */
+/** State labels for read-only commands, where `changed` means that drift was found. */
 export const stateWords = {
   failed: 'failed',
   changed: 'drifted',

@@ -7,21 +7,21 @@ import type { Cell } from './table.ts';
 
 interface Column {
   readonly title: string;
-  /** It may be cut to this width. */
-  readonly least?: number;
+  /** The minimum width when truncated. */
+  readonly minWidth?: number;
   /** Left out if the others do not fit beside it. */
-  readonly isSpare?: true;
-  /** Where its texts are cut. Names of many clusters often differ at their end only. */
+  readonly isOptional?: true;
+  /** Where cells are truncated. Cluster names often differ only at the end. */
   readonly cut?: 'middle';
   readonly cell: (row: ClusterRow) => Cell;
 }
 
 const GAP = 2;
-/** What stands for a value that there is not. */
+/** Placeholders for an empty cell. */
 const unknown: ReadonlySet<string> = new Set(['', '-', '?']);
 
 const columns: readonly Column[] = [
-  { title: 'CLUSTER', least: 16, cut: 'middle', cell: ({ name }) => ({ text: name }) },
+  { title: 'CLUSTER', minWidth: 16, cut: 'middle', cell: ({ name }) => ({ text: name }) },
   { title: 'STATE', cell: ({ state }) => ({ text: stateWords[state], paint: statePaints[state] }) },
   {
     title: 'READY',
@@ -33,12 +33,12 @@ const columns: readonly Column[] = [
             paint: nodes.ready === nodes.all ? 'green' : 'red',
           },
   },
-  { title: 'K3S', least: 12, cell: ({ versions }) => ({ text: versions.join(', ') || '-' }) },
+  { title: 'K3S', minWidth: 12, cell: ({ versions }) => ({ text: versions.join(', ') || '-' }) },
   { title: 'DRIFT', cell: ({ drift }) => driftCell(drift) },
   {
     title: 'LABELS',
-    least: 10,
-    isSpare: true,
+    minWidth: 10,
+    isOptional: true,
     cell: ({ labels }) => ({
       text: Object.entries(labels)
         .map(([name, value]) => `${name}=${value}`)
@@ -47,15 +47,15 @@ const columns: readonly Column[] = [
   },
   {
     title: 'REASON',
-    least: 15,
+    minWidth: 15,
     cell: ({ fault }) => ({ text: fault === undefined ? '' : `${fault.code}: ${fault.message}` }),
   },
 ];
 
 /**
- * The table of `fleet status --all` and other commands that only look, to be laid out in columns two spaces apart: failed clusters first, then those that differ from their
- * inventory. Columns in which nothing is known are left out.
- * @param width of the terminal: reasons, labels and names are cut until a row fits. Absent for files and pipes
+ * The table of `fleet status --all` and other read-only commands, for `columnText`: failed clusters first, then drifted ones.
+ * Empty columns are omitted.
+ * @param width of the terminal: reasons, labels and names are truncated until a row fits. Absent for files and pipes
  */
 export function clustersTable(
   rows: readonly ClusterRow[],
@@ -70,21 +70,21 @@ export function clustersTable(
         .map((row) => column.cell(row))
         .map((cell) => ({ ...cell, text: oneLine(cell.text) }));
       const widest = cells.reduce((most, { text }) => Math.max(most, text.length), column.title.length);
-      const wanted = cells.every(({ text }) => unknown.has(text)) ? 0 : widest;
-      return { column, cells, wanted, least: Math.min(wanted, column.least ?? wanted) };
+      const fullWidth = cells.every(({ text }) => unknown.has(text)) ? 0 : widest;
+      return { column, cells, fullWidth, minWidth: Math.min(fullWidth, column.minWidth ?? fullWidth) };
     })
-    .filter(({ wanted }) => wanted > 0);
+    .filter(({ fullWidth }) => fullWidth > 0);
   const total = (widths: readonly number[]): number => widths.reduce((sum, each) => sum + each + GAP, -GAP);
-  const isTight = total(filled.map(({ least }) => least)) > width;
-  const shown = filled.filter(({ column }) => !(isTight && column.isSpare === true));
-  let tooWide = total(shown.map(({ wanted }) => wanted)) - width;
+  const isTight = total(filled.map(({ minWidth }) => minWidth)) > width;
+  const shown = filled.filter(({ column }) => !(isTight && column.isOptional === true));
+  let tooWide = total(shown.map(({ fullWidth }) => fullWidth)) - width;
   // The last column is cut first, and the name last.
   const cut = new Map<Column, number>();
-  for (const { column, wanted, least } of shown.toReversed()) {
+  for (const { column, fullWidth, minWidth } of shown.toReversed()) {
     if (tooWide <= 0) break;
-    const given = Math.max(least, wanted - tooWide);
-    if (given < wanted) cut.set(column, given);
-    tooWide -= wanted - given;
+    const given = Math.max(minWidth, fullWidth - tooWide);
+    if (given < fullWidth) cut.set(column, given);
+    tooWide -= fullWidth - given;
   }
   return {
     head: shown.map(({ column }) => column.title),

@@ -3,26 +3,26 @@ import { kept } from '../core/once-per.ts';
 import type { ShownProblem } from '../engine/event-error.ts';
 
 /**
- * What a command over several clusters came to, as its exit code tells it: `stopped` by the rule for stopping or at a pause,
- * `interrupted` by Ctrl-C.
+ * The outcome of a command on several clusters, matching its exit code: `stopped` by `stop_after` or at a pause, `interrupted`
+ * by Ctrl-C.
  */
 export type ClustersVerdict = 'done' | 'failed' | 'stopped' | 'interrupted';
 
 /** Clusters with the same warning. */
 export interface SharedWarning {
-  /** The warning of the first of them. */
+  /** The warning of the first cluster. */
   readonly example: ShownProblem;
   readonly first: string;
   clusters: number;
 }
 
-/** Counts how clusters ended. Of each it keeps no more than the name, and that only if it is left. */
+/** Counts cluster outcomes. Keeps only the names of failed and postponed clusters. */
 export class ClustersTally {
-  /** Names of clusters that are left, by the code of what kept them from being done. */
+  /** Unfinished clusters, by error code. */
   readonly failed = new Map<string, string[]>();
   readonly postponed = new Map<string, string[]>();
   readonly warnings = new Map<string, SharedWarning>();
-  /** The rule for stopping, if it holds. */
+  /** The reason why the rollout was stopped, if it was. */
   rule: string | undefined;
   isInterrupted = false;
   readonly #ended = new Map<ClusterState, number>();
@@ -32,7 +32,7 @@ export class ClustersTally {
     this.#all = clusters;
   }
 
-  /** A cluster that an interrupted run has not finished stays among those that are left. */
+  /** An interrupted cluster still counts as `left`. */
   ended(row: ClusterRow, warnings: ReadonlyMap<string, ShownProblem> = new Map()): void {
     if (row.state !== 'waiting' && row.state !== 'working') {
       this.#ended.set(row.state, this.count(row.state) + 1);
@@ -53,12 +53,12 @@ export class ClustersTally {
     return this.#ended.get(state) ?? 0;
   }
 
-  /** How many have not ended. */
+  /** The number of clusters that have not ended. */
   get left(): number {
     return this.#all - [...this.#ended.values()].reduce((sum, amount) => sum + amount, 0);
   }
 
-  /** Of those that failed, were postponed or have not ended, another run continues. */
+  /** The number of clusters that the next run resumes with. */
   get unfinished(): number {
     return this.left + this.count('failed') + this.count('postponed');
   }

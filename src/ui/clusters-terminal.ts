@@ -7,7 +7,7 @@ import type { ClustersView } from './clusters-view.ts';
 import { LiveScreen } from './live-screen.ts';
 
 /**
- * Several clusters on a terminal: a live list of those in work. A cluster that has failed, or in which a danger was begun, is printed
+ * Several clusters on a terminal: a live list of the running ones. A cluster that failed or started a dangerous change is printed
  * above the list when it ends; the summary comes last.
  */
 export class ClustersTerminal implements ClustersView {
@@ -44,7 +44,7 @@ export class ClustersTerminal implements ClustersView {
     if (row.state !== 'failed' && (work?.dangers.length ?? 0) === 0) return;
     const durationMs = work === undefined ? 0 : this.#now() - work.since;
     this.print(
-      `${clusterEndView(row, { durationMs, faults: work?.faults ?? [], dangers: work?.dangers }, this.options)}\n`,
+      `${clusterEndView(row, { durationMs, errors: work?.errors ?? [], dangers: work?.dangers }, this.options)}\n`,
     );
   }
 

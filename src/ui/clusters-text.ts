@@ -9,7 +9,6 @@ import { dangersView } from './dangers.ts';
 import { problemsView, problemView } from './fault-view.ts';
 import { definitionLines } from './table.ts';
 
-/** What every view over several clusters is told at its start. */
 export interface ClustersOptions {
   /** The fleet command, without its arguments. */
   readonly command: string;
@@ -20,18 +19,18 @@ export interface ClustersOptions {
 }
 
 /**
- * How a cluster ended, on one line, with the dangers and all errors of its run below.
- * @param faults those of its run; without any, the row has what ended it
+ * One line with the outcome of a cluster, followed by its dangers and errors.
+ * @param errors the errors of its run; if empty, the error of the row is shown
  */
 export function clusterEndView(
   row: ClusterRow,
   {
     durationMs,
-    faults,
+    errors,
     dangers = [],
   }: {
     readonly durationMs: number;
-    readonly faults: readonly ShownProblem[];
+    readonly errors: readonly ShownProblem[];
     readonly dangers?: readonly HostDanger[] | undefined;
   },
   { palette, planOnly = false }: ClustersOptions,
@@ -51,11 +50,11 @@ export function clusterEndView(
   const begun = dangers.length === 0 ? '' : `\n${indent(dangersView(dangers, palette), '  ')}`;
   const line = `${bold(`${oneLine(row.name)}:`)} ${words[row.state]}${took}${reason}${begun}`;
   if (row.state !== 'failed') return line;
-  const all = faults.length > 0 ? faults : row.fault === undefined ? [] : [row.fault];
+  const all = errors.length > 0 ? errors : row.fault === undefined ? [] : [row.fault];
   return all.length === 0 ? line : `${line}\n${indent(problemsView(all, palette), '  ')}`;
 }
 
-/** The end of the output: warnings once for all clusters, the failed clusters by error, what came out, and what to do next. */
+/** The final summary: deduplicated warnings, failed clusters by error code, the outcome and the next step. */
 export function clustersRecap(tally: ClustersTally, durationMs: number, options: ClustersOptions): string {
   const { palette } = options;
   const warnings = [...tally.warnings.values()].map(({ example, first, clusters }) => {
@@ -104,7 +103,7 @@ function verdictLine(
 ): string {
   const { bold, dim, green, red, yellow } = palette;
   const all = count(tally.all, 'cluster');
-  const said = {
+  const headline = {
     done: green(bold(planOnly === true ? `Checked ${all}` : `Done with ${all}`)),
     failed: red(bold(`${tally.count('failed')} of ${all} failed`)),
     stopped: red(bold(tally.rule === undefined ? 'Stopped' : `Stopped because ${oneLine(tally.rule)}`)),
@@ -118,10 +117,10 @@ function verdictLine(
     [tally.left, tally.isInterrupted ? 'not finished' : 'not started'],
   ] as const;
   const details = amounts.filter(([amount]) => amount > 0).map(([amount, word]) => `${amount} ${word}`);
-  return `${said} ${dim(`(${[...details, formatDuration(durationMs)].join(', ')})`)}`;
+  return `${headline} ${dim(`(${[...details, formatDuration(durationMs)].join(', ')})`)}`;
 }
 
-/** Nothing is left after a plan, or if all clusters are done. */
+/** The hint to resume. Omitted after a plan, or if all clusters are done. */
 function nextLine(tally: ClustersTally, { palette, planOnly }: ClustersOptions): readonly string[] {
   if (planOnly === true || tally.unfinished === 0) return [];
   return [
@@ -131,11 +130,11 @@ function nextLine(tally: ClustersTally, { palette, planOnly }: ClustersOptions):
 
 /** `paused after wave 1 of 3: continues at 14:05, in 12m 30s` */
 export function pauseLine(after: string, until: Date | undefined, now: number): string {
-  const goesOn =
+  const resumption =
     until === undefined
       ? 'waiting for confirmation'
       : `continues at ${clockTime(until, now)}, in ${formatDuration(until.getTime() - now)}`;
-  return `paused after ${oneLine(after)}: ${goesOn}`;
+  return `paused after ${oneLine(after)}: ${resumption}`;
 }
 
 /** Local time, with the date unless it is today. */

@@ -10,12 +10,12 @@ export interface ClustersView extends Pick<Renderer, 'print' | 'aside'> {
   /** An event of the run in one cluster. */
   event(name: string, event: StampedEvent): void;
   ended(row: ClusterRow): void;
-  /** Nothing runs until a pause is over. @param until absent if somebody must answer */
+  /** A pause has started. @param until absent if it waits for confirmation */
   paused(after: string, until?: Date): void;
   /** Ctrl-C was pressed: running clusters are finished. */
   stopping(): void;
   /** The stop rule applies: no other cluster starts. @param rule for users: `3 clusters have failed` */
   stopped(rule: string): void;
-  /** Resolves when all is on the screen. */
+  /** Resolves when all output is written. */
   end(): Promise<void>;
 }

@@ -4,55 +4,55 @@ import { count, oneLine, taskTitle } from '../core/wording.ts';
 import type { HostDanger } from '../engine/approval/danger-groups.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import { problemIn, type ShownProblem } from '../engine/event-error.ts';
-import { dangersBegun } from './dangers.ts';
+import { dangersStarted } from './dangers.ts';
 import { progressText } from './play-board.ts';
-import { dispatch, type EventHandlers, type StampedEventOf, taskKey, untoldProgress } from './renderer.ts';
+import { dispatch, type EventHandlers, ignoredProgress, type StampedEventOf, taskKey } from './renderer.ts';
 
-type AtWork = StampedEventOf<'task-started' | 'task-waiting' | 'task-progress'>;
+type TaskActivity = StampedEventOf<'task-started' | 'task-waiting' | 'task-progress'>;
 
 const nothing = (): void => {};
 
-/** What is known of a cluster while it is in work: what it does now, its errors, warnings and dangers. Dropped when it has ended. */
+/** The live state of a running cluster: current tasks, errors, warnings and dangers. Discarded when the cluster ends. */
 export class ClusterWork {
-  readonly faults: ShownProblem[] = [];
+  readonly errors: ShownProblem[] = [];
   readonly dangers: HostDanger[] = [];
   /** The first warning of each code. */
   readonly warnings = new Map<string, ShownProblem>();
-  /** What each running task does, by host, task and item. */
+  /** The status text of each running task, by host, task and item. */
   readonly #tasks = new Map<string, { readonly host: string; readonly text: string }>();
   readonly #reached = new Set<string>();
   #hosts = 0;
   #changed = 0;
-  /** The part of the play that runs. */
+  /** The current batch or wave. */
   #part: string | undefined;
-  /** What the next wave waits for. */
+  /** The condition that the next wave waits for. */
   #awaited: string | undefined;
 
   constructor(readonly since: number) {}
 
   handle(event: StampedEvent): void {
     const problem = problemIn(event);
-    if (problem !== undefined) this.faults.push(problem);
-    this.dangers.push(...dangersBegun(event));
+    if (problem !== undefined) this.errors.push(problem);
+    this.dangers.push(...dangersStarted(event));
     dispatch(this.#handlers, event);
   }
 
-  /** How far it is and what it does, each as one short text. */
+  /** Short strings for the progress and the current task. */
   now(): readonly string[] {
     const doing = [...this.#tasks.values()].at(-1)?.text ?? this.#awaited;
-    const looking =
+    const connecting =
       this.#part === undefined && this.#hosts > 0
         ? [`${this.#reached.size} of ${count(this.#hosts, 'host')} reached`]
         : [];
     return [
-      ...(this.#part === undefined || this.#part === '' ? looking : [this.#part]),
+      ...(this.#part === undefined || this.#part === '' ? connecting : [this.#part]),
       ...(this.#changed > 0 ? [`${this.#changed} changed`] : []),
       ...(doing === undefined ? [] : [doing]),
     ];
   }
 
   readonly #handlers: EventHandlers = {
-    ...untoldProgress,
+    ...ignoredProgress,
     'run-started': (event) => {
       // A plan that is confirmed and the run after it are two runs.
       this.#hosts = event.hosts;
@@ -75,15 +75,15 @@ export class ClusterWork {
     'wave-waiting': (event) => {
       this.#awaited = `${oneLine(event.host)}: waiting for ${oneLine(event.what)}: ${oneLine(event.reason)}`;
     },
-    'task-started': (event) => this.#does(event),
+    'task-started': (event) => this.#setActivity(event),
     'task-waiting': (event) => {
       const { what, reason, deadlineMs } = event;
-      this.#does(
+      this.#setActivity(
         event,
         `waiting up to ${formatDeadline(deadlineMs)} for ${oneLine(what)}: ${oneLine(reason)}`,
       );
     },
-    'task-progress': (event) => this.#does(event, progressText(event)),
+    'task-progress': (event) => this.#setActivity(event, progressText(event)),
     'task-finished': (event) => {
       this.#tasks.delete(taskKey(event));
       if (event.status === 'changed' || event.status === 'would-change') this.#changed += 1;
@@ -99,7 +99,7 @@ export class ClusterWork {
     'run-finished': nothing,
   };
 
-  #does(event: AtWork, detail?: string): void {
+  #setActivity(event: TaskActivity, detail?: string): void {
     const text = `${oneLine(event.host)}: ${taskTitle(event)}`;
     this.#tasks.set(taskKey(event), {
       host: event.host,

@@ -33,7 +33,7 @@ export function createPalette(enabled: boolean): Palette {
   const style =
     (format: keyof Palette): Style =>
     (text) =>
-      // Without this, Node would look at the stream and at the environment again.
+      // Otherwise Node would check the stream and the environment again.
       enabled && text !== '' ? styleText(format, text, { validateStream: false }) : text;
   return {
     bold: style('bold'),

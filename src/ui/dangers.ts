@@ -10,8 +10,8 @@ export function dangersOfWave(wave: {
   return (wave.dangers ?? []).flatMap((danger) => wave.hosts.map((host) => ({ ...danger, host })));
 }
 
-/** The dangers that begin with an event of a run. They count from their start, because a task that fails may have deleted something. */
-export function dangersBegun(event: StampedEvent): readonly HostDanger[] {
+/** The dangers that an event starts. They count from the start, because a task that fails may already have deleted something. */
+export function dangersStarted(event: StampedEvent): readonly HostDanger[] {
   if (event.kind === 'wave-started') return dangersOfWave(event);
   return event.kind === 'task-started'
     ? (event.dangers ?? []).map((one) => ({ ...one, host: event.host }))

@@ -5,15 +5,15 @@ import type { ClusterDrift, DriftItem } from '../gitops/drift/cluster-drift.ts';
 /** How many differences, hosts or clusters are named: a message in a chat should stay short. */
 const NAMED = 4;
 
-/** One cluster on one line: `lab: 2 new (Forwarding: agent-1, agent-2), 1 known`. What is known already is only counted. */
+/** One cluster on one line: `lab: 2 new (Forwarding: agent-1, agent-2), 1 known`. Known drift is only counted. */
 export function driftLine(drift: ClusterDrift): string {
-  return `${oneLine(drift.cluster)}: ${countsOf(drift, (news) => ` (${namesOf(news)})`).join(', ')}`;
+  return `${oneLine(drift.cluster)}: ${countsOf(drift, (changes) => ` (${namesOf(changes)})`).join(', ')}`;
 }
 
-/** `2 new`, `1 known`, `1 gone`, or `no drift`. @param named what follows the count of those that are news */
+/** `2 new`, `1 known`, `1 gone`, or `no drift`. @param named the suffix after the counts of new and gone drift */
 export function countsOf(
   drift: ClusterDrift,
-  named: (news: readonly DriftItem[]) => string = () => '',
+  named: (changes: readonly DriftItem[]) => string = () => '',
 ): readonly string[] {
   const counts = (['new', 'known', 'gone'] as const).flatMap((kind) => {
     const items = drift[kind];
@@ -30,8 +30,8 @@ function failedOf({ errors }: ClusterDrift): string {
   return `${hosts.size === 0 ? 'the check' : nameList([...hosts], NAMED)} failed (${nameList([...codes], NAMED)})`;
 }
 
-function namesOf(news: readonly DriftItem[]): string {
-  const names = groupBy(news, ({ play, task }) => JSON.stringify([play, task])).map((group) => {
+function namesOf(changes: readonly DriftItem[]): string {
+  const names = groupBy(changes, ({ play, task }) => JSON.stringify([play, task])).map((group) => {
     const hosts = new Set(group.flatMap(({ host }) => (host === undefined ? [] : oneLine(host))));
     return `${oneLine(group[0].task)}${hosts.size === 0 ? '' : `: ${nameList([...hosts], NAMED)}`}`;
   });
@@ -41,7 +41,7 @@ function namesOf(news: readonly DriftItem[]): string {
 
 /**
  * Several clusters on one line: `20 clusters: 3 new (lab, shop-2), 5 known, 1 failed (shop-9)`.
- * @param left clusters of the last report that are not there any more
+ * @param left clusters of the last report that no longer exist
  */
 export function driftLineOfAll(all: readonly ClusterDrift[], left: readonly string[]): string {
   const parts = (['new', 'known', 'gone'] as const).flatMap((kind) => {
@@ -50,12 +50,12 @@ export function driftLineOfAll(all: readonly ClusterDrift[], left: readonly stri
     return amount === 0 ? [] : `${amount} ${kind}${kind === 'known' ? '' : ` (${clustersIn(having)})`}`;
   });
   const failed = all.filter(({ errors }) => errors.length > 0);
-  const told = [
+  const summary = [
     ...parts,
     ...(failed.length === 0 ? [] : [`${failed.length} failed (${clustersIn(failed)})`]),
     ...(left.length === 0 ? [] : [`no longer present: ${nameList(left.map(oneLine), NAMED)}`]),
   ];
-  return `${count(all.length, 'cluster')}: ${told.length === 0 ? 'no drift' : told.join(', ')}`;
+  return `${count(all.length, 'cluster')}: ${summary.length === 0 ? 'no drift' : summary.join(', ')}`;
 }
 
 function clustersIn(some: readonly ClusterDrift[]): string {

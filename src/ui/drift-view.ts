@@ -12,7 +12,7 @@ const titles = {
 } as const;
 type Kind = keyof typeof titles;
 
-/** A look at one cluster: the counts, then each kind of drift with its hosts. Errors are only counted. */
+/** The drift of one cluster: the counts, then each kind of drift with its hosts. Errors are only counted. */
 export function driftView(
   drift: ClusterDrift,
   palette: Palette,
@@ -20,26 +20,26 @@ export function driftView(
 ): string {
   const head = `${palette.bold(`${oneLine(drift.cluster)}:`)} ${countsOf(drift).join(', ')}`;
   return [
-    `${head}${palette.dim(lastLookOf(drift))}`,
+    `${head}${palette.dim(lastCheckText(drift))}`,
     ...kinds.flatMap((kind) => kindView(kind, drift, palette)),
   ].join('\n');
 }
 
 /**
- * Several clusters: the news of each, a line for those without news, and a sum. Clusters without drift are only counted.
- * @param left clusters of the last report that are not there any more
+ * Several clusters: the counts of each with its new and gone drift, then a total. Clusters without drift appear only in the total.
+ * @param left clusters of the last report that no longer exist
  */
 export function driftsView(all: readonly ClusterDrift[], left: readonly string[], palette: Palette): string {
-  const told = all.filter((drift) =>
+  const notable = all.filter((drift) =>
     (['new', 'gone', 'known', 'errors'] as const).some((kind) => drift[kind].length > 0),
   );
   return [
-    ...told.map((drift) => driftView(drift, palette, ['new', 'gone'])),
+    ...notable.map((drift) => driftView(drift, palette, ['new', 'gone'])),
     palette.bold(driftLineOfAll(all, left)),
   ].join('\n\n');
 }
 
-function lastLookOf({ lastLook, inventoryChanged, new: added }: ClusterDrift): string {
+function lastCheckText({ lastLook, inventoryChanged, new: added }: ClusterDrift): string {
   if (lastLook === undefined) return ' (first check)';
   const last = `last check ${lastLook.slice(0, 16).replace('T', ' ')} UTC`;
   if (added.length === 0) return ` (${last})`;
@@ -50,7 +50,7 @@ function lastLookOf({ lastLook, inventoryChanged, new: added }: ClusterDrift): s
 function kindView(kind: Kind, drift: ClusterDrift, palette: Palette): readonly string[] {
   const items = drift[kind];
   if (items.length === 0) return [];
-  const lines = groupBy(items, sameness).map(([first, ...more]) => {
+  const lines = groupBy(items, groupKey).map(([first, ...more]) => {
     const hosts = [first, ...more].flatMap(({ host }) => (host === undefined ? [] : oneLine(host)));
     const where = hosts.length === 0 ? '' : `  ${palette.cyan(nameList(hosts))}`;
     const since = kind === 'new' ? '' : palette.dim(`  since ${first.since.slice(0, 10)}`);
@@ -61,6 +61,6 @@ function kindView(kind: Kind, drift: ClusterDrift, palette: Palette): readonly s
   return [indent(`${palette.bold(titles[kind])}\n${indent(lines.join('\n'), '  ')}`, '  ')];
 }
 
-function sameness({ play, task, item, because, since }: DriftItem): string {
+function groupKey({ play, task, item, because, since }: DriftItem): string {
   return JSON.stringify([play, task, item, because, since.slice(0, 10)]);
 }

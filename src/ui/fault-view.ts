@@ -43,19 +43,19 @@ export function sortProblems(problems: readonly ShownProblem[]): ShownProblem[] 
   );
 }
 
-/** A failed task and its failed host report the same fault. The one with the step is kept. */
+/** A failed task and its failed host report the same error. Keeps the one that names the step. */
 export function withoutRepeats(problems: readonly ShownProblem[]): ShownProblem[] {
-  const observed = new Map<string, ShownProblem>();
+  const distinct = new Map<string, ShownProblem>();
   for (const problem of problems) {
     const key = JSON.stringify([problem.code, problem.host, problem.message]);
-    const known = observed.get(key);
+    const known = distinct.get(key);
     if (known === undefined || (known.step === undefined && problem.step !== undefined))
-      observed.set(key, problem);
+      distinct.set(key, problem);
   }
-  return [...observed.values()];
+  return [...distinct.values()];
 }
 
-/** Combines equal faults of several hosts into one with all their names. */
+/** Merges equal errors of several hosts into one that names them all. */
 function sharedByHosts(problems: readonly ShownProblem[]): ShownProblem[] {
   return groupBy(problems, ({ host, ...rest }) =>
     JSON.stringify([host === undefined, rest.code, rest.message, rest.fix, rest.step, rest.where]),
@@ -65,7 +65,7 @@ function sharedByHosts(problems: readonly ShownProblem[]): ShownProblem[] {
   });
 }
 
-/** Makes a path below the current folder relative. */
+/** Makes a path inside the current directory relative. */
 function nearby(place: Place): Place {
   const folder = `${process.cwd()}/`;
   return place.file.startsWith(folder) ? { ...place, file: place.file.slice(folder.length) } : place;

@@ -22,8 +22,8 @@ export function htmlReport(events: readonly StampedEvent[]): string {
   const finished = events.findLast((event) => event.kind === 'run-finished');
   // A journal may contain the confirmed plan before the run; the page shows the last of them.
   const from = started === undefined ? 0 : events.indexOf(started);
-  const own = events.slice(from);
-  const ends = own.filter((event) => event.kind === 'task-finished');
+  const runEvents = events.slice(from);
+  const ends = runEvents.filter((event) => event.kind === 'task-finished');
   const status = finished?.status ?? 'broken off';
   const title = `fleet ${started?.command ?? 'run'}: ${status}`;
   return `<!doctype html>
@@ -36,11 +36,11 @@ export function htmlReport(events: readonly StampedEvent[]): string {
 <main>
 <header>
 <h1>fleet ${escapeHtml(started?.command ?? 'run')} <span class="badge ${escapeHtml(status)}">${escapeHtml(status)}</span></h1>
-<p>${headline(started, finished, own)}</p>
+<p>${headline(started, finished, runEvents)}</p>
 ${tiles(ends)}
 </header>
-${problemsSection(own)}
-${timelineSection(own)}
+${problemsSection(runEvents)}
+${timelineSection(runEvents)}
 ${changesSection(ends)}
 ${recapSection(finished)}
 </main>
@@ -48,7 +48,7 @@ ${recapSection(finished)}
 `;
 }
 
-/** Every text from outside of this file must go through this function. */
+/** Every string from outside this file must go through this function. */
 function escapeHtml(text: string): string {
   return visible(text)
     .replaceAll('&', '&amp;')
@@ -87,7 +87,7 @@ function tiles(ends: readonly TaskEnd[]): string {
 }
 
 function problemsSection(events: readonly StampedEvent[]): string {
-  // A task that failed for good ends its host, which names the same error.
+  // A failed task also fails its host, which reports the same error.
   const problems = events.flatMap((event) =>
     event.kind === 'task-finished' ? [] : (problemIn(event) ?? []),
   );
@@ -168,9 +168,9 @@ function playSpans(
 }
 
 function changesSection(ends: readonly TaskEnd[]): string {
-  const telling = ends.filter(({ status }) => status !== 'unchanged' && status !== 'skipped');
-  if (telling.length === 0) return '<section><h2>Changes</h2><p>Nothing had to be changed.</p></section>';
-  const plays = groupBy(telling, ({ play }) => play).map((ofPlay) => {
+  const notable = ends.filter(({ status }) => status !== 'unchanged' && status !== 'skipped');
+  if (notable.length === 0) return '<section><h2>Changes</h2><p>Nothing had to be changed.</p></section>';
+  const plays = groupBy(notable, ({ play }) => play).map((ofPlay) => {
     const changes = groupBy(ofPlay, (end) =>
       JSON.stringify([end.task, end.item, end.status, end.because, end.diff, end.actions, end.output]),
     ).map((group) => changeItem(group));

@@ -13,7 +13,7 @@ export class JsonRenderer implements Renderer {
   async end(): Promise<void> {}
 }
 
-/** JSON that is safe on a terminal: C1 controls and marks that reorder text, which JSON leaves as they are, are escaped too. */
+/** JSON that is safe on a terminal: also escapes C1 controls and bidirectional marks, which `JSON.stringify` leaves alone. */
 export function safeJson(value: unknown, space?: number): string {
   return jsonText(value, space).replace(
     /[\u007f-\u009f\u200b-\u200f\u2028-\u202e\u2060-\u2069\ufeff]/g,

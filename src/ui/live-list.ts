@@ -21,7 +21,7 @@ export function alignRows(rows: readonly NamedRow[], palette: Palette): readonly
   return rows.map(({ state }, index) => ({ state, text: lines[index] ?? '' }));
 }
 
-/** What a live list shows. Read at every drawing, so a thousand events cost no more than one. */
+/** Polled at every redraw, so a thousand events cost no more than one. */
 export interface LiveContent {
   title(): string;
   /** At most `most` rows. */
@@ -34,7 +34,7 @@ export const STOPPING = 'finishing running tasks, Ctrl-C again stops at once';
 
 const DRAW_EVERY_MS = 120;
 const MOST_ROWS = 30;
-/** Rows of the screen that are left free: the title, the cursor's line and some of what was there before. */
+/** Screen rows reserved for the title, the cursor and some earlier output. */
 const FREE_ROWS = 4;
 const SPINNER = '⠋⠙⠹⠸⠼⠴⠦⠧⠇⠏';
 

@@ -6,7 +6,7 @@ import { type LiveContent, type Row, STOPPING } from './live-list.ts';
 import type { StampedEventOf } from './renderer.ts';
 
 /** Shown before the first play: how many hosts are connected and, for a plan, how many steps are decided. */
-export class LookBoard implements LiveContent {
+export class ConnectBoard implements LiveContent {
   readonly #now: () => number;
   readonly #startedAt: number;
   readonly #hosts: number;

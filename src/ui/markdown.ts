@@ -5,8 +5,8 @@ import { oneLine } from '../core/wording.ts';
 export const MOST_BYTES = 65_536;
 
 /**
- * Untrusted text as a part of a line: it is neither markup nor HTML, and it mentions and links nobody. Servers look for mentions after
- * they have removed backslashes and entities, so a space without width separates what would be one.
+ * Escapes untrusted inline text so that it creates no markup, HTML, mentions or links. Code hosts detect mentions after removing
+ * backslashes and entities, so a zero-width space breaks them up.
  */
 export function asText(text: string): string {
   return escaped(oneLine(text));
@@ -19,11 +19,11 @@ function escaped(text: string): string {
       // Only at the start would these begin a list, a line or a heading.
       .replace(/^(\d*)([-+=.)])/, '$1\\$2')
       .replace(/[&<>"]/g, (character) => `&#${character.charCodeAt(0)};`)
-      .replaceAll(APART, '&#8203;')
+      .replaceAll(ZERO_WIDTH_SPACE, '&#8203;')
   );
 }
 
-/** Advice of fleet: commands between backticks can be copied as they are. */
+/** Escapes a fix, but keeps commands in backticks intact so that they can be copied. */
 export function asAdvice(text: string): string {
   return oneLine(text)
     .split(/(`[^`]+`)/)
@@ -31,26 +31,26 @@ export function asAdvice(text: string): string {
     .join('');
 }
 
-/** The same between HTML tags, where Markdown does not apply. */
+/** Like `asText`, for use between HTML tags, where Markdown does not apply. */
 export function asHtml(text: string): string {
   return withoutMentions(oneLine(text))
     .replace(/[&<>"'`*_[\]\\|]/g, (character) => `&#${character.charCodeAt(0)};`)
-    .replaceAll(APART, '&#8203;');
+    .replaceAll(ZERO_WIDTH_SPACE, '&#8203;');
 }
 
-const APART = '\u200b';
+const ZERO_WIDTH_SPACE = '\u200b';
 
-/** Separates `@name`, `#12`, `!12`, `GH-12`, `:smile:`, addresses, and what else GitHub, GitLab and Gitea link. */
+/** Breaks up `@name`, `#12`, `!12`, `GH-12`, `:smile:`, URLs and other patterns that GitHub, GitLab and Gitea autolink. */
 function withoutMentions(text: string): string {
   return text
-    .replaceAll(APART, '')
-    .replace(/([@#!$~%&^])(?=[\w"/[])/g, `$1${APART}`)
-    .replace(/:(?=\/\/|[\w+-]+:)/g, `:${APART}`)
-    .replace(/\b(GH-)(?=\d)/gi, `$1${APART}`)
-    .replace(/\b(www)(?=\.)/gi, `$1${APART}`);
+    .replaceAll(ZERO_WIDTH_SPACE, '')
+    .replace(/([@#!$~%&^])(?=[\w"/[])/g, `$1${ZERO_WIDTH_SPACE}`)
+    .replace(/:(?=\/\/|[\w+-]+:)/g, `:${ZERO_WIDTH_SPACE}`)
+    .replace(/\b(GH-)(?=\d)/gi, `$1${ZERO_WIDTH_SPACE}`)
+    .replace(/\b(www)(?=\.)/gi, `$1${ZERO_WIDTH_SPACE}`);
 }
 
-/** Text of several lines as it is. Its fence is longer than any in the text. */
+/** A code block whose fence is longer than any fence in the text. */
 export function fenced(text: string, language = ''): string {
   const runs = text.match(/`{3,}/g) ?? [];
   const fence = '`'.repeat(Math.max(3, ...runs.map((run) => run.length + 1)));

@@ -5,7 +5,7 @@ import type { HostDanger } from '../engine/approval/danger-groups.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import type { ShownProblem } from '../engine/event-error.ts';
 import type { Palette } from './color.ts';
-import { dangersBegun, dangersView } from './dangers.ts';
+import { dangersStarted, dangersView } from './dangers.ts';
 import { diffView } from './diff-view.ts';
 import { problemView } from './fault-view.ts';
 import { recapView } from './recap.ts';
@@ -37,19 +37,19 @@ const REMIND_EVERY_MS = 30_000;
  * so that `grep server2:` finds them.
  */
 export class PlainRenderer implements Renderer {
-  readonly #faults: ShownProblem[] = [];
+  readonly #errors: ShownProblem[] = [];
   readonly #dangers: HostDanger[] = [];
   /** The heading of a play that has printed nothing yet. A play without output has no heading. */
   #heading: string | undefined;
   /** Per host and task: the reason printed at its start, which is not repeated at its end. */
   readonly #begun = new Map<string, string>();
-  /** Per host and task: the last text about its wait or progress, and its time. */
-  readonly #said = new Map<string, { readonly text: string; readonly at: number }>();
+  /** Per host and task: the last wait or progress message, and its time. */
+  readonly #lastStatus = new Map<string, { readonly text: string; readonly at: number }>();
 
   constructor(private readonly options: PlainOptions) {}
 
   handle(event: StampedEvent): void {
-    const begun = dangersBegun(event);
+    const begun = dangersStarted(event);
     this.#dangers.push(...begun);
     if (this.options.announces === true && begun.length > 0)
       this.#line(dangersView(begun, this.options.palette));
@@ -71,8 +71,8 @@ export class PlainRenderer implements Renderer {
     },
     'look-finished': (event) => {
       if (!this.options.verbose) return;
-      const questions = `${count(event.facts, 'fact')} of ${count(event.hosts, 'host')}`;
-      this.#line(`gathered ${questions} (${formatDuration(event.durationMs)})`);
+      const facts = `${count(event.facts, 'fact')} of ${count(event.hosts, 'host')}`;
+      this.#line(`gathered ${facts} (${formatDuration(event.durationMs)})`);
     },
     'play-started': (event) => {
       if (this.options.planOnly === true || event.hosts.length === 0) return;
@@ -96,7 +96,7 @@ export class PlainRenderer implements Renderer {
     },
     'wave-waiting': (event) => {
       const { host, what, reason, deadlineMs } = event;
-      this.#sayNowAndThen(
+      this.#printThrottled(
         { at: event.at, host, task: `after wave ${event.number}` },
         `waiting for ${oneLine(what)}`,
         `: ${oneLine(reason)} (gives up after ${formatDeadline(deadlineMs)})`,
@@ -108,14 +108,14 @@ export class PlainRenderer implements Renderer {
       this.#hostLine(event.host, `${taskTitle(event)}: ${oneLine(event.because)}`);
     },
     'task-waiting': (event) => {
-      this.#sayNowAndThen(
+      this.#printThrottled(
         event,
         `waiting for ${oneLine(event.what)}`,
         `: ${oneLine(event.reason)} (gives up after ${formatDeadline(event.deadlineMs)})`,
       );
     },
     'task-progress': (event) => {
-      this.#sayNowAndThen(event, oneLine(event.text), progressSuffix(event));
+      this.#printThrottled(event, oneLine(event.text), progressSuffix(event));
     },
     'task-finished': (event) => this.#taskFinished(event),
     message: (event) => {
@@ -126,17 +126,17 @@ export class PlainRenderer implements Renderer {
       this.#line(problemView(event, this.options.palette, 'warning'));
     },
     'host-failed': (event) => {
-      const isKnown = this.#faults.some(
+      const isKnown = this.#errors.some(
         ({ host, message }) => host === event.host && message === event.error.message,
       );
-      this.#faults.push({ host: event.host, ...event.error });
+      this.#errors.push({ host: event.host, ...event.error });
       const { code, message } = event.error;
       // The plan that follows has the complete message.
       const because = isKnown ? '' : `: ${this.options.planOnly === true ? code : oneLine(message)}`;
       this.#hostLine(event.host, `${this.options.palette.red('leaves the run')}${because}`);
     },
     'run-failed': (event) => {
-      this.#faults.push(event.error);
+      this.#errors.push(event.error);
     },
     interrupted: (event) => {
       const running =
@@ -149,7 +149,7 @@ export class PlainRenderer implements Renderer {
       if (this.options.planOnly === true) return;
       this.#heading = undefined;
       this.#line('');
-      this.#line(recapView(event, this.#faults, this.options.palette, this.#dangers));
+      this.#line(recapView(event, this.#errors, this.options.palette, this.#dangers));
     },
   };
 
@@ -158,7 +158,7 @@ export class PlainRenderer implements Renderer {
     const key = taskKey(event);
     const begunFor = this.#begun.get(key);
     this.#begun.delete(key);
-    this.#said.delete(key);
+    this.#lastStatus.delete(key);
     const isQuiet = event.status === 'unchanged' || event.status === 'skipped' || planOnly === true;
     if (isQuiet && !verbose) return;
     const words = {
@@ -177,25 +177,25 @@ export class PlainRenderer implements Renderer {
     if (diff) for (const one of event.diff ?? []) this.#line(indent(diffView(one, palette), '    '));
     if (event.error?.fix !== undefined)
       this.#line(`    ${palette.green('fix:')} ${oneLine(event.error.fix)}`);
-    const isTelling = verbose || event.status === 'failed' || event.status === 'failed-ignored';
-    if (isTelling && event.output !== undefined && event.output.trim() !== '') {
+    const isNotable = verbose || event.status === 'failed' || event.status === 'failed-ignored';
+    if (isNotable && event.output !== undefined && event.output.trim() !== '') {
       this.#line(indent(visible(event.output.trimEnd()), '    | '));
     }
     if (event.error !== undefined && event.status === 'failed' && event.rescued !== true) {
-      this.#faults.push({ ...event.error, host: event.host, step: event.task });
+      this.#errors.push({ ...event.error, host: event.host, step: event.task });
     }
   }
 
-  #sayNowAndThen(
+  #printThrottled(
     event: { readonly at: string; readonly host: string; readonly task: string; readonly item?: string },
     text: string,
     detail: string,
   ): void {
     const at = Date.parse(event.at);
     const key = taskKey(event);
-    const last = this.#said.get(key);
+    const last = this.#lastStatus.get(key);
     if (last !== undefined && last.text === text && at - last.at < REMIND_EVERY_MS) return;
-    this.#said.set(key, { text, at });
+    this.#lastStatus.set(key, { text, at });
     this.#hostLine(event.host, `${taskTitle(event)}: ${text}${detail}`);
   }
 

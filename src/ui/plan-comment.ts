@@ -14,36 +14,36 @@ import { countsText, detailViews } from './plan-view.ts';
 export interface PlannedCluster {
   readonly name: string;
   readonly events: readonly StampedEvent[];
-  /** Why there is no plan, if the events do not say it. */
+  /** The error that prevented a plan, if the events contain none. */
   readonly fault?: ShownProblem;
 }
 
 export interface CommentOptions {
-  /** Tells the comments of several pipelines apart. */
+  /** Distinguishes the comments of several pipelines. */
   readonly label?: string;
   /** Errors that belong to no cluster. */
-  readonly faults?: readonly ShownProblem[];
-  /** What else the reader must know, such as clusters that were not looked at. */
+  readonly errors?: readonly ShownProblem[];
+  /** Additional notes, such as clusters that were skipped. */
   readonly remarks?: readonly string[];
 }
 
 const plain = createPalette(false);
 
-/** For the line that names what was left out. */
+/** Reserved for the last line, which lists the omitted parts. */
 const RESERVED_BYTES = 3000;
 
 /**
- * Plans as a comment on a pull request, in GitHub's Markdown: dangers, what happens, a table, and the differences in folds. What does not fit
- * into a comment is named in its last line. Its first line is a mark by which a pipeline finds its own comment again.
+ * Plans as a pull request comment in GitHub Markdown: dangers, summary, a table and collapsed diffs. The last line lists any parts
+ * that exceed the size limit. The first line is a marker by which a pipeline finds its comment again.
  */
 export function planComment(
   clusters: readonly PlannedCluster[],
-  { label, faults = [], remarks = [] }: CommentOptions = {},
+  { label, errors = [], remarks = [] }: CommentOptions = {},
 ): string {
   const plans = clusters.map((cluster) => planOf(cluster));
   const isOne = plans.length === 1;
   const page = new Page(`<!-- fleet plan${label === undefined ? '' : ` ${label}`} -->`);
-  page.add(`### ${headingOf(plans, faults)}`);
+  page.add(`### ${headingOf(plans, errors)}`);
   page.addLines(
     'dangers',
     '**Lost or interrupted:**',
@@ -54,8 +54,8 @@ export function planComment(
     ),
   );
   page.addLines('errors', '**Errors:**', [
-    ...problemLines(faults),
-    ...plans.flatMap((plan) => problemLines(plan.faults, isOne ? undefined : plan.name)),
+    ...problemLines(errors),
+    ...plans.flatMap((plan) => problemLines(plan.errors, isOne ? undefined : plan.name)),
   ]);
   page.addLines(
     'warnings',
@@ -74,15 +74,15 @@ export function planComment(
     page.addDetails('Every change', only);
     return page.text;
   }
-  const told = plans.filter(({ state }) => state !== 'nothing to change');
+  const notable = plans.filter(({ state }) => state !== 'nothing to change');
   page.addTable(
     ['Cluster', 'Plan'],
-    told.map(({ name, state }) => [asText(name), asText(state)]),
+    notable.map(({ name, state }) => [asText(name), asText(state)]),
   );
-  const quiet = plans.filter((plan) => !told.includes(plan)).map(({ name }) => name);
+  const quiet = plans.filter((plan) => !notable.includes(plan)).map(({ name }) => name);
   if (quiet.length > 0)
     page.addLines('clusters', '', [`Nothing to change: ${asText(nameList(quiet, 100))}.`]);
-  for (const plan of told) page.addDetails(plan.name, plan, workLines(plan.summary).join('\n'));
+  for (const plan of notable) page.addDetails(plan.name, plan, workLines(plan.summary).join('\n'));
   return page.text;
 }
 
@@ -90,7 +90,7 @@ interface Plan {
   readonly name: string;
   readonly events: readonly StampedEvent[];
   readonly summary: PlanSummary;
-  readonly faults: readonly ShownProblem[];
+  readonly errors: readonly ShownProblem[];
   /** `4 to change on 2 hosts, 10 unchanged` */
   readonly state: string;
 }
@@ -98,12 +98,12 @@ interface Plan {
 function planOf({ name, events, fault }: PlannedCluster): Plan {
   const summary = summarizePlan(events);
   const { toChange, undecided } = summary.counts;
-  const found = withoutRepeats(summary.faults);
-  const faults = found.length === 0 && fault !== undefined ? [fault] : sortProblems(found);
-  const isQuiet = toChange + undecided + faults.length === 0;
+  const found = withoutRepeats(summary.errors);
+  const errors = found.length === 0 && fault !== undefined ? [fault] : sortProblems(found);
+  const isQuiet = toChange + undecided + errors.length === 0;
   const counted = countsText(summary.counts, plain).replace(/^Plan: |\.$/g, '');
   const state = isQuiet ? 'nothing to change' : toChange + undecided === 0 ? 'failed' : counted;
-  return { name, events, summary, faults, state };
+  return { name, events, summary, errors, state };
 }
 
 function headingOf(plans: readonly Plan[], problems: readonly ShownProblem[]): string {
@@ -113,7 +113,7 @@ function headingOf(plans: readonly Plan[], problems: readonly ShownProblem[]): s
   if (only === undefined) return problems.length === 0 ? 'fleet plan: nothing to plan' : 'fleet plan: failed';
   if (plans.length === 1) return `fleet plan of ${asText(only.name)}: ${asText(only.state)}${warning}`;
   const changed = plans.filter(({ summary: { counts } }) => counts.toChange + counts.undecided > 0).length;
-  const failed = plans.filter((plan) => plan.faults.length > 0).length;
+  const failed = plans.filter((plan) => plan.errors.length > 0).length;
   return `fleet plan: ${changed} of ${plans.length} clusters to change${failed === 0 ? '' : `, ${failed} failed`}${warning}`;
 }
 
@@ -132,14 +132,14 @@ function workLines({ work, remarks }: PlanSummary): readonly string[] {
   ];
 }
 
-/** Hosts of which a plan says the same are one row. */
+/** Hosts with equal counts share a row. */
 function hostRows(events: readonly StampedEvent[]): readonly (readonly string[])[] {
   const ends = events.filter((event) => event.kind === 'task-finished');
-  const hosts = groupBy(ends, ({ host }) => host).map((own) => {
-    const changes = own.filter(({ status }) => status === 'would-change' || status === 'changed');
+  const hosts = groupBy(ends, ({ host }) => host).map((hostEnds) => {
+    const changes = hostEnds.filter(({ status }) => status === 'would-change' || status === 'changed');
     const later = changes.filter(({ knownAfterApply }) => knownAfterApply === true).length;
-    const unchanged = own.filter(({ status }) => status === 'unchanged').length;
-    return { host: own[0].host, cells: [changes.length - later, later, unchanged].map(String) };
+    const unchanged = hostEnds.filter(({ status }) => status === 'unchanged').length;
+    return { host: hostEnds[0].host, cells: [changes.length - later, later, unchanged].map(String) };
   });
   return groupBy(hosts, ({ cells }) => cells.join()).map((alike) => [
     asText(allHosts(alike.map(({ host }) => host))),
@@ -147,7 +147,7 @@ function hostRows(events: readonly StampedEvent[]): readonly (readonly string[])
   ]);
 }
 
-/** Collects what fits into a comment, and names the rest. */
+/** Builds a comment within the size limit, and lists the omitted parts. */
 class Page {
   readonly #parts: string[];
   readonly #leftOut: string[] = [];
@@ -161,11 +161,11 @@ class Page {
   get text(): string {
     if (this.#leftOut.length === 0) return this.#parts.join('\n\n');
     const names = this.#leftOut.map((name) => shortened(name, 80));
-    const told = (most: number): string =>
+    const omissionNote = (most: number): string =>
       `**Left out to fit the comment size limit:** ${asText(nameList(names, most))}.`;
     let most = 20;
-    while (most > 1 && bytesOf(told(most)) > RESERVED_BYTES - 2) most -= 1;
-    return [...this.#parts, told(most)].join('\n\n');
+    while (most > 1 && bytesOf(omissionNote(most)) > RESERVED_BYTES - 2) most -= 1;
+    return [...this.#parts, omissionNote(most)].join('\n\n');
   }
 
   add(part: string): boolean {
@@ -176,7 +176,7 @@ class Page {
     return true;
   }
 
-  /** @param what how to call lines that do not fit */
+  /** @param what the plural noun for lines that are omitted */
   addLines(what: string, heading: string, lines: readonly string[]): void {
     const [fitting, rest] = this.#split(lines, String, bytesOf(heading) + 2);
     const list = fitting.join('\n');
@@ -190,7 +190,7 @@ class Page {
     if (rest > 0) this.#leftOut.push(`${rest} rows of the table`);
   }
 
-  /** A fold with the short plan, if it is not above, and every change with its differences. */
+  /** Adds a collapsed section with the introduction and every change with its diff. */
   addDetails(title: string, { events, name }: Plan, introduction = ''): void {
     if (this.#room < 1000) {
       this.#leftOut.push(`all differences of ${name}`);
@@ -226,7 +226,7 @@ class Page {
   }
 }
 
-/** Servers colour the lines of a difference by their first character. */
+/** Code hosts colour the lines of a diff by their first character. */
 function colored(text: string): string {
   return text.replace(/^( +)([-+!])(?= )/gm, '$2$1');
 }

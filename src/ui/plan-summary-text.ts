@@ -5,7 +5,7 @@ import { problemsView } from './fault-view.ts';
 import { type PlanSummary, summarizePlan, versionLines } from './plan-summary.ts';
 import { countsText, detailViews, problemsBesideDetails } from './plan-view.ts';
 
-/** A plan as commands show it: in short and, with `diff`, after every change with its differences. */
+/** The summary of a plan; with `diff`, preceded by every change with its diff. */
 export function planText(
   events: readonly StampedEvent[],
   { diff }: { readonly diff: boolean },
@@ -13,11 +13,11 @@ export function planText(
 ): string {
   const summary = summarizePlan(events);
   if (!diff) return summaryText(summary, palette, '--diff shows each.');
-  const short = summaryText({ ...summary, faults: problemsBesideDetails(events) }, palette);
+  const short = summaryText({ ...summary, errors: problemsBesideDetails(events) }, palette);
   return [...detailViews(events, palette), short].join('\n\n');
 }
 
-/** A plan among those of many clusters: only its lines with `!` and its changes of version; empty without any. */
+/** The plan of one of many clusters: only its dangers and version changes; empty without any. */
 export function briefPlanText(events: readonly StampedEvent[], palette: Palette): string {
   return [dangerLines(summarizePlan(events).dangers, palette), ...versionLines(events)]
     .filter((line) => line !== '')
@@ -29,12 +29,12 @@ export function briefPlanText(events: readonly StampedEvent[], palette: Palette)
  * @param hint how to see more, if there is more to see
  */
 function summaryText(summary: PlanSummary, palette: Palette, hint = ''): string {
-  const { dangers, work, remarks, faults, counts } = summary;
+  const { dangers, work, remarks, errors, counts } = summary;
   const isEmpty = counts.toChange + counts.undecided === 0;
   const paragraphs = [
     dangerLines(dangers, palette),
     [...work.flatMap(({ text, more }) => [text, ...more.map((one) => `  ${one}`)]), ...remarks].join('\n'),
-    faults.length === 0 ? '' : problemsView(faults, palette),
+    errors.length === 0 ? '' : problemsView(errors, palette),
     `${countsText(counts, palette)}${isEmpty || hint === '' ? '' : ` ${palette.dim(hint)}`}`,
   ];
   return paragraphs.filter((paragraph) => paragraph !== '').join('\n\n');

@@ -9,23 +9,23 @@ import { countPlan, type PlanCounts } from '../engine/plan-counts.ts';
 import { dangersOfWave } from './dangers.ts';
 import type { StampedEventOf } from './renderer.ts';
 
-/** A plan in few sentences, for a person who must say yes. Text and Markdown are drawn from it. All texts are plain, on one line. */
+/** A short plan for the person who approves it, rendered as text or Markdown. All strings are plain single lines. */
 export interface PlanSummary {
-  /** What is lost or interrupted, with every host. */
+  /** Destructive and disruptive changes, with all their hosts. */
   readonly dangers: readonly ShownDanger[];
-  /** What happens to groups of like hosts. */
+  /** The changes, grouped by similar hosts. */
   readonly work: readonly PlanLine[];
-  /** What is decided later, or left alone. */
+  /** Tasks that are known only after apply, and unmanaged nodes. */
   readonly remarks: readonly string[];
-  readonly faults: readonly ShownProblem[];
-  /** A terminal has shown them while the plan was made. */
+  readonly errors: readonly ShownProblem[];
+  /** On a terminal, these were already printed during planning. */
   readonly warnings: readonly ShownProblem[];
   readonly counts: PlanCounts;
 }
 
 export interface PlanLine {
   readonly text: string;
-  /** Sentences that belong to it. */
+  /** Detail lines below `text`. */
   readonly more: readonly string[];
 }
 
@@ -42,12 +42,12 @@ export function summarizePlan(events: readonly StampedEvent[]): PlanSummary {
   ).flatMap((all) => all.at(-1) ?? []);
   const rolled = new Set(rollouts.flatMap(({ waves }) => waves.flatMap(({ hosts }) => hosts)));
   const changes = ends.filter(({ status }) => status === 'would-change' || status === 'changed');
-  const told = changes.filter(
+  const reported = changes.filter(
     (end) => !(partOfWave.has(end.step) && rolled.has(end.host)) && !isOnlyDanger(end),
   );
-  const undecided = told.filter(({ knownAfterApply }) => knownAfterApply === true);
-  // fleet's own steps on these hosts follow from what the sentence on their wave says.
-  const unsaid = undecided.filter(({ step, host }) => !(step.startsWith('k3s_') && rolled.has(host)));
+  const undecided = reported.filter(({ knownAfterApply }) => knownAfterApply === true);
+  // The line for a wave already implies the built-in k3s steps on its hosts.
+  const unmentioned = undecided.filter(({ step, host }) => !(step.startsWith('k3s_') && rolled.has(host)));
   return {
     dangers: [
       ...groupDangers([
@@ -56,27 +56,32 @@ export function summarizePlan(events: readonly StampedEvent[]): PlanSummary {
       ]),
       ...rollouts.flatMap(leftOutOf),
     ],
-    work: [...rollouts.flatMap(rolloutLines), ...changeLines(told.filter((end) => !undecided.includes(end)))],
+    work: [
+      ...rollouts.flatMap(rolloutLines),
+      ...changeLines(reported.filter((end) => !undecided.includes(end))),
+    ],
     remarks: [
-      ...(unsaid.length === 0 ? [] : [`Decided only after these changes: ${nameList(titlesOf(unsaid))}.`]),
+      ...(unmentioned.length === 0
+        ? []
+        : [`Decided only after these changes: ${nameList(titlesOf(unmentioned))}.`]),
       ...rollouts.flatMap(({ strangers }) =>
         strangers.length === 0 || changes.some(({ step }) => step === 'k3s_strangers')
           ? []
           : [`Not in the inventory, and left alone: ${allHosts(strangers)}.`],
       ),
     ],
-    faults: events.flatMap((event) => problemIn(event) ?? []),
+    errors: events.flatMap((event) => problemIn(event) ?? []),
     warnings: events.filter((event) => event.kind === 'warning'),
     counts: countPlan(events),
   };
 }
 
-/** Whether the dangers say all that a task does. */
+/** Whether the dangers of a task cover all its actions. */
 function isOnlyDanger({ actions = [], dangers = [] }: TaskEnd): boolean {
   return actions.length > 0 && actions.every((action) => dangers.some(({ what }) => action.startsWith(what)));
 }
 
-/** What every installation, upgrade or restart of k3s consists of. The sentence on its wave says it. */
+/** Steps of every k3s installation, upgrade or restart. The line for the wave covers them. */
 const partOfWave: ReadonlySet<string> = new Set([
   'k3s_binary',
   'k3s_drain',
@@ -106,7 +111,7 @@ function leftOutOf({ leftOut }: Waves): readonly ShownDanger[] {
   }));
 }
 
-/** The sentences on the waves that change the version of k3s. */
+/** The summary lines of waves that change the k3s version. */
 export function versionLines(events: readonly StampedEvent[]): readonly string[] {
   const planned = events.findLast((event) => event.kind === 'waves-planned');
   if (planned === undefined) return [];
@@ -138,14 +143,14 @@ function wavesInWords(waves: readonly [PlannedWave, ...PlannedWave[]]): string {
   return `${named}, ${size === 1 ? 'one' : size} at a time`;
 }
 
-/** So many changes are told with their reasons; of more only the names. */
+/** With more changes than this, only the task names are shown. */
 const MOST_REASONS = 6;
-/** So many reasons of one task are told if its hosts or loop items differ in them. */
-const MOST_DIFFERENT = 2;
+/** The limit for distinct reasons shown for one task, across its hosts and loop items. */
+const MAX_REASONS_PER_TASK = 2;
 /** In characters. A longer reason is a list, such as that of all paths of k3s. */
 const LONGEST_REASON = 160;
 
-/** What tasks change, told once for hosts that are alike. Only commands are always told one by one: their names say nothing for certain. */
+/** One line per change, grouped by similar hosts. Commands are always shown in full, because their task names may be misleading. */
 function changeLines(ends: readonly TaskEnd[]): readonly PlanLine[] {
   const tasks = groupBy(ends, ({ play, task }) => JSON.stringify([play, task])).map((same) => ({
     title: oneLine(same[0].task),
@@ -153,23 +158,23 @@ function changeLines(ends: readonly TaskEnd[]): readonly PlanLine[] {
     isCommand: commands.has(same[0].step),
     reasons: [...new Set(same.map((end) => shortened(oneLine(reasonOf(end)))))],
   }));
-  const isTold = ({ isCommand }: (typeof tasks)[number]): boolean =>
+  const showsReason = ({ isCommand }: (typeof tasks)[number]): boolean =>
     isCommand || tasks.length <= MOST_REASONS;
-  const told = tasks.filter(isTold).map(({ title, hosts, reasons }) => {
-    const reason = reasons.length <= MOST_DIFFERENT ? `: ${reasons.join('; ')}` : '.';
+  const detailed = tasks.filter(showsReason).map(({ title, hosts, reasons }) => {
+    const reason = reasons.length <= MAX_REASONS_PER_TASK ? `: ${reasons.join('; ')}` : '.';
     return { text: `${title} on ${hostsInWords(hosts)}${reason}`, more: [] };
   });
   const named = groupBy(
-    tasks.filter((task) => !isTold(task)),
+    tasks.filter((task) => !showsReason(task)),
     ({ hosts }) => JSON.stringify(hosts.toSorted()),
   ).map((alike) => ({
     text: `Change ${hostsInWords(alike[0].hosts)}: ${listed(alike.map(({ title }) => title))}.`,
     more: [],
   }));
-  return [...named, ...told];
+  return [...named, ...detailed];
 }
 
-/** A command runs every time, so only the command itself says something. */
+/** A command always runs, so its command line is more useful than the reason. */
 function reasonOf({ step, because, actions = [] }: TaskEnd): string {
   return commands.has(step) && actions.length > 0 ? actions.join('; ') : because;
 }

@@ -24,7 +24,7 @@ export function problemsBesideDetails(events: readonly StampedEvent[]): readonly
  * The order of the hosts, then the changes of each play with reason, diff and actions. Hosts with equal changes are grouped.
  */
 export function detailViews(events: readonly StampedEvent[], palette: Palette): readonly string[] {
-  const ends = untoldEnds(events.filter((event) => event.kind === 'task-finished'));
+  const ends = withoutRepeatedFailures(events.filter((event) => event.kind === 'task-finished'));
   const waves = events.findLast((event) => event.kind === 'waves-planned');
   const plays = groupBy(
     ends.filter(({ status }) => status === 'would-change' || status === 'changed' || status === 'failed'),
@@ -47,12 +47,12 @@ export function countsText(counts: PlanCounts, palette: Palette): string {
 }
 
 /** Leaves out a failure that a rescue repeats. */
-function untoldEnds(ends: readonly TaskEnd[]): readonly TaskEnd[] {
-  const told = new Set<string>();
+function withoutRepeatedFailures(ends: readonly TaskEnd[]): readonly TaskEnd[] {
+  const reported = new Set<string>();
   return ends.filter(({ status, host, error }) => {
     if (status !== 'failed' || error === undefined) return true;
     const key = JSON.stringify([host, error.code, error.message]);
-    return !told.has(key) && told.add(key);
+    return !reported.has(key) && reported.add(key);
   });
 }
 
@@ -81,7 +81,7 @@ function changeView(group: readonly [TaskEnd, ...TaskEnd[]], hostsInPlay: number
   const head = `${paintMark(mark, palette)} ${palette.bold(taskTitle(first))}  ${palette.cyan(where)}`;
   if (first.status === 'failed') {
     const problem = first.error ?? { code: 'REFUSED', message: first.because };
-    // The heading already names all hosts of the group; the fault has only one of them.
+    // The heading already names all hosts of the group; the error names only one.
     const { host: _host, step: _step, ...shared } = problem;
     return indent([head, indent(problemView(shared, palette), '    ')].join('\n'), '  ');
   }

@@ -4,10 +4,10 @@ import { count, formatBytes, oneLine, taskTitle } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import type { Palette } from './color.ts';
 import { alignRows, type LiveContent, type Row, STOPPING } from './live-list.ts';
-import { dispatch, type EventHandlers, type StampedEventOf, taskKey, untoldProgress } from './renderer.ts';
+import { dispatch, type EventHandlers, ignoredProgress, type StampedEventOf, taskKey } from './renderer.ts';
 
 type Finished = StampedEventOf<'task-finished'>;
-type AtWork = StampedEventOf<'task-started' | 'task-waiting' | 'task-progress'>;
+type TaskActivity = StampedEventOf<'task-started' | 'task-waiting' | 'task-progress'>;
 
 interface HostState {
   readonly name: string;
@@ -26,7 +26,7 @@ const MOST_CHANGES = 6;
 
 const nothing = (): void => {};
 
-/** A running play: each host with its task, what that waits for, and for how long. Gets events and is read by a live list. */
+/** The content of a live list for a running play: each host with its task, wait condition and elapsed time. */
 export class PlayBoard implements LiveContent {
   readonly #play: string;
   readonly #hosts = new Map<string, HostState>();
@@ -53,7 +53,6 @@ export class PlayBoard implements LiveContent {
     dispatch(this.#handlers, event);
   }
 
-  /** The play has ended at this time. */
   close(at: number): void {
     this.#endedAt = at;
   }
@@ -87,21 +86,21 @@ export class PlayBoard implements LiveContent {
 
   rows(most: number): readonly Row[] {
     const all = [...this.#hosts.values()];
-    const telling = this.#endedAt === undefined ? all : all.filter((host) => isTelling(host));
+    const notable = this.#endedAt === undefined ? all : all.filter((host) => isNotable(host));
     const aligned = (hosts: readonly HostState[]): readonly Row[] =>
       alignRows(
         hosts.map((host) => ({ name: oneLine(host.name), ...this.#row(host) })),
         this.palette,
       );
-    if (telling.length <= most) return aligned(telling);
+    if (notable.length <= most) return aligned(notable);
     // Failed hosts first, then those that have worked longest, then finished ones, then waiting ones.
-    const chosen = new Set([...telling].sort((a, b) => this.#rank(a) - this.#rank(b)).slice(0, most - 1));
-    const rest = telling.filter((host) => !chosen.has(host));
-    return [...aligned(telling.filter((host) => chosen.has(host))), this.#restRow(rest)];
+    const chosen = new Set([...notable].sort((a, b) => this.#rank(a) - this.#rank(b)).slice(0, most - 1));
+    const rest = notable.filter((host) => !chosen.has(host));
+    return [...aligned(notable.filter((host) => chosen.has(host))), this.#restRow(rest)];
   }
 
   readonly #handlers: EventHandlers = {
-    ...untoldProgress,
+    ...ignoredProgress,
     'host-lost': (event) => {
       const host = this.#hosts.get(event.host);
       for (const work of host?.atWork.values() ?? [])
@@ -154,7 +153,7 @@ export class PlayBoard implements LiveContent {
     }
   }
 
-  #atWork(event: AtWork) {
+  #atWork(event: TaskActivity) {
     const host = this.#host(event.host);
     const since = Date.parse(event.at);
     host.startedAt ??= since;
@@ -219,7 +218,7 @@ export class PlayBoard implements LiveContent {
 }
 
 /** Whether the row of a host stays after the play. */
-function isTelling(host: HostState): boolean {
+function isNotable(host: HostState): boolean {
   return host.changes.length > 0 || host.failure !== undefined;
 }
 

@@ -7,7 +7,7 @@ const redrawnEveryMs = 200;
 
 /** Shows the progress of downloads: one line that is redrawn on a terminal, otherwise a line per finished file. */
 export class PullBoard {
-  readonly #isWatched: boolean;
+  readonly #isInteractive: boolean;
   readonly #files = new Map<string, PullProgress>();
   readonly #begunAt = performance.now();
   /** Bytes of a file that an earlier run had fetched; they do not count for the speed. */
@@ -20,13 +20,13 @@ export class PullBoard {
       readonly err: Sink & { readonly isTTY?: boolean; readonly columns?: number };
       note(text: string): void;
     },
-    private readonly isSilent: boolean,
+    private readonly isQuiet: boolean,
   ) {
-    this.#isWatched = console.err.isTTY === true && process.env.TERM !== 'dumb' && !process.env.CI;
+    this.#isInteractive = console.err.isTTY === true && process.env.TERM !== 'dumb' && !process.env.CI;
   }
 
   show(progress: PullProgress): void {
-    if (this.isSilent) return;
+    if (this.isQuiet) return;
     this.#files.set(progress.path, progress);
     if (progress.state === 'waiting') return;
     if (!this.#before.has(progress.path)) this.#before.set(progress.path, progress.doneBytes);
@@ -36,7 +36,7 @@ export class PullBoard {
       this.console.note(
         `${progress.path}  ${size}${progress.state === 'done' ? '' : ', already downloaded'}`,
       );
-    } else if (this.#isWatched && performance.now() - this.#drawnAt > redrawnEveryMs) this.#draw();
+    } else if (this.#isInteractive && performance.now() - this.#drawnAt > redrawnEveryMs) this.#draw();
   }
 
   end(): void {
@@ -51,8 +51,8 @@ export class PullBoard {
     const done = all.reduce((sum, { doneBytes }) => sum + doneBytes, 0);
     // Files of unknown size are estimated at the average of the others.
     const sizes = all.flatMap(({ totalBytes }) => (totalBytes === undefined ? [] : [totalBytes]));
-    const told = sizes.reduce((sum, size) => sum + size, 0);
-    const total = Math.max(done, (told / Math.max(1, sizes.length)) * all.length);
+    const knownBytes = sizes.reduce((sum, size) => sum + size, 0);
+    const total = Math.max(done, (knownBytes / Math.max(1, sizes.length)) * all.length);
     const about = sizes.length < all.length ? 'about ' : '';
     const before = [...this.#before.values()].reduce((sum, bytes) => sum + bytes, 0);
     const perMs = (done - before) / (this.#drawnAt - this.#begunAt);

@@ -15,7 +15,7 @@ type Counts = Finished['hosts'][string];
 /** With more hosts than this, hosts with equal counts share a line. */
 const MOST_LINES = 24;
 
-/** The end of a run's output: a line per host, the dangers that were begun, every error with its fix, and the result. */
+/** The end of a run's output: a line per host, the dangers that were started, every error with its fix, and the result. */
 export function recapView(
   event: Finished,
   problems: readonly ShownProblem[],
@@ -79,7 +79,7 @@ function countsKey(counts: Counts): string {
   return (Object.keys(paints) as (keyof typeof paints)[]).map((column) => counts[column]).join();
 }
 
-/** How the last line says each result, and its colour. */
+/** The text and colour of the last line for each result. */
 const verdicts = {
   unchanged: { say: (hosts) => `Nothing to change on ${hosts}`, paint: 'green' },
   changed: { say: (hosts) => `Done on ${hosts}`, paint: 'green' },
@@ -93,9 +93,9 @@ function verdictLine(event: Finished, problems: readonly ShownProblem[], palette
   const all = Object.values(event.hosts);
   const changed = all.reduce((sum, counts) => sum + counts.changed, 0);
   const failed = failedHosts(event, problems).size;
-  // A host that did not answer has neither steps nor round trips.
-  const observed = all.filter((counts) => Object.values(counts).some((number) => number > 0)).length;
-  const leftOut = observed === 0 || failed > 0 || event.status === 'interrupted' ? 0 : all.length - observed;
+  // An unreachable host has neither steps nor round trips.
+  const reached = all.filter((counts) => Object.values(counts).some((number) => number > 0)).length;
+  const leftOut = reached === 0 || failed > 0 || event.status === 'interrupted' ? 0 : all.length - reached;
   const { say, paint } = verdicts[event.status];
   const details = [
     ...(event.status === 'unchanged' || event.status === 'would-change' ? [] : [`${changed} changed`]),

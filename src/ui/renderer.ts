@@ -9,8 +9,8 @@ export type EventHandlers<Result = void> = {
 
 const nothing = (): void => {};
 
-/** For renderers that show results only, and errors at the end. A new kind of event must be added here or in each of them. */
-export const untoldProgress = {
+/** No-op handlers for renderers that show only results. A new kind of event must be added here or in each renderer. */
+export const ignoredProgress = {
   'run-started': nothing,
   'host-connected': nothing,
   'host-lost': nothing,
@@ -45,7 +45,7 @@ export interface Renderer {
   stopping?(): void;
   /** Prints text that belongs to no event, such as a warning. Only needed by renderers that redraw the screen. */
   print?(text: string): void;
-  /** Asks the user something while a run is drawn. Only needed by renderers that redraw the screen. */
+  /** Pauses the display during a prompt. Only needed by renderers that redraw the screen. */
   aside?<Answer>(ask: () => Promise<Answer>): Promise<Answer>;
 }
 

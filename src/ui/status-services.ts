@@ -47,7 +47,7 @@ function apiLines({ url, server, virtual }: ApiAddress, palette: Palette): reado
   return [`${url} ${places.join(', ')}`];
 }
 
-/** Charts that k3s brings along are only shown if something is wrong with them. */
+/** Charts that are packaged with k3s are shown only if they have failed. */
 function chartLines(charts: readonly ObservedChart[], palette: Palette): readonly string[] {
   const shown = charts.filter(({ owner, state }) => owner !== 'k3s' || state === 'failed');
   return groupBy(shown, ({ state, reason }) => `${state} ${reason}`).map((alike) => {
@@ -58,7 +58,7 @@ function chartLines(charts: readonly ObservedChart[], palette: Palette): readonl
   });
 }
 
-/** Applied ones are left out. The reason for a failure is in its error. */
+/** Applied manifests are omitted. The reason for a failure is printed with its error. */
 function manifestLines(manifests: readonly ManifestState[], palette: Palette): readonly string[] {
   return groupBy(
     manifests.filter(({ state }) => state !== 'applied'),

@@ -2,7 +2,7 @@ import type { NodeStatus } from '../k3s/status/node-status.ts';
 import type { Palette } from './color.ts';
 import { type Cell, columnText } from './table.ts';
 
-/** Every release of k3s renews certificates at a restart within this many days before they expire; newer ones do so from 120 days on. */
+/** Every k3s version renews certificates at a restart within this many days of expiry; newer versions do so within 120 days. */
 const RENEWABLE_DAYS = 90;
 
 /** The table that `fleet status` prints. */

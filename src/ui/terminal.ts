@@ -4,13 +4,13 @@ import type { HostDanger } from '../engine/approval/danger-groups.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import { problemIn, type ShownProblem } from '../engine/event-error.ts';
 import type { Palette } from './color.ts';
-import { dangersBegun, dangersView } from './dangers.ts';
+import { dangersStarted, dangersView } from './dangers.ts';
 import { problemView } from './fault-view.ts';
 import { LiveScreen } from './live-screen.ts';
-import { LookBoard } from './look-board.ts';
+import { ConnectBoard } from './look-board.ts';
 import { PlayBoard } from './play-board.ts';
 import { recapView } from './recap.ts';
-import { dispatch, type EventHandlers, type Renderer, type RunDisplay, untoldProgress } from './renderer.ts';
+import { dispatch, type EventHandlers, ignoredProgress, type Renderer, type RunDisplay } from './renderer.ts';
 import { pausedLine } from './waves-view.ts';
 
 export interface TerminalOptions extends RunDisplay {
@@ -21,14 +21,14 @@ export interface TerminalOptions extends RunDisplay {
 }
 
 /**
- * A run on a terminal: one live list at a time, first for connecting and looking, then for each play. The list of a play stays on
- * the screen when the play has ended. Messages and warnings appear at once, above the list; errors and the recap come last.
+ * A run on a terminal: one live list at a time, first for connecting and gathering facts, then for each play. The list of a play
+ * stays on the screen when the play has ended. Messages and warnings appear at once, above the list; errors and the recap come last.
  */
 export class TerminalRenderer implements Renderer {
   readonly #now: () => number;
-  readonly #faults: ShownProblem[] = [];
+  readonly #errors: ShownProblem[] = [];
   readonly #dangers: HostDanger[] = [];
-  #board: PlayBoard | LookBoard | undefined;
+  #board: PlayBoard | ConnectBoard | undefined;
   #isStopping = false;
   readonly #screen: LiveScreen;
 
@@ -40,11 +40,11 @@ export class TerminalRenderer implements Renderer {
   handle(event: StampedEvent): void {
     if (this.#screen.delay(() => this.handle(event))) return;
     const problem = problemIn(event);
-    if (problem !== undefined) this.#faults.push(problem);
-    const begun = dangersBegun(event);
+    if (problem !== undefined) this.#errors.push(problem);
+    const begun = dangersStarted(event);
     this.#dangers.push(...begun);
     if (this.options.announces === true && begun.length > 0)
-      this.#say(dangersView(begun, this.options.palette));
+      this.#line(dangersView(begun, this.options.palette));
     dispatch(this.#handlers, event);
     this.#board?.handle(event);
   }
@@ -68,46 +68,46 @@ export class TerminalRenderer implements Renderer {
   }
 
   readonly #handlers: EventHandlers = {
-    ...untoldProgress,
-    'run-started': (event) => this.#openBoard(new LookBoard(event, this.options.palette, this.#now)),
+    ...ignoredProgress,
+    'run-started': (event) => this.#openBoard(new ConnectBoard(event, this.options.palette, this.#now)),
     'play-started': (event) => {
       if (this.options.planOnly === true) return;
       this.#closeBoard(Date.parse(event.at));
       // A play without hosts: all of them have failed before.
       if (event.hosts.length > 0) this.#openBoard(new PlayBoard(event, this.options.palette, this.#now));
     },
-    'wave-paused': (event) => this.#say(pausedLine(event)),
+    'wave-paused': (event) => this.#line(pausedLine(event)),
     'task-finished': (event) => {
       if (event.status !== 'failed') return;
       if (event.rescued === true) {
         const { bold } = this.options.palette;
         const why = oneLine(event.error?.message ?? event.because);
-        this.#say(`${bold(`${oneLine(event.host)}:`)} ${taskTitle(event)} failed and is rescued: ${why}`);
+        this.#line(`${bold(`${oneLine(event.host)}:`)} ${taskTitle(event)} failed and is rescued: ${why}`);
       }
       if (event.output !== undefined && event.output.trim() !== '') {
         const { dim, bold } = this.options.palette;
         const head = `${bold(`${oneLine(event.host)}:`)} ${dim('output')}`;
-        this.#say(`${head}\n${indent(visible(event.output.trimEnd()), dim('    | '))}`);
+        this.#line(`${head}\n${indent(visible(event.output.trimEnd()), dim('    | '))}`);
       }
     },
     message: (event) => {
       const { bold } = this.options.palette;
       const text = visible(event.text.trimEnd());
-      this.#say(
+      this.#line(
         `${bold(`${oneLine(event.host)}:`)}${text.includes('\n') ? `\n${indent(text, '    ')}` : ` ${text}`}`,
       );
     },
     warning: (event) => {
-      this.#say(problemView(event, this.options.palette, 'warning'));
+      this.#line(problemView(event, this.options.palette, 'warning'));
     },
     'run-finished': (event) => {
       this.#closeBoard(Date.parse(event.at));
       if (this.options.planOnly === true) return;
-      this.#say(`\n${recapView(event, this.#faults, this.options.palette, this.#dangers)}`);
+      this.#line(`\n${recapView(event, this.#errors, this.options.palette, this.#dangers)}`);
     },
   };
 
-  #openBoard(board: PlayBoard | LookBoard): void {
+  #openBoard(board: PlayBoard | ConnectBoard): void {
     if (this.#isStopping) board.stopping();
     this.#board = board;
     this.#screen.open(board);
@@ -115,14 +115,14 @@ export class TerminalRenderer implements Renderer {
 
   #closeBoard(at: number): void {
     this.#board?.close(at);
-    // The line about looking stays only if the run does nothing else.
+    // The line about gathering facts stays only if the run just plans.
     this.#screen.close(
-      this.#board instanceof LookBoard && this.options.planOnly !== true ? 'remove' : 'finish',
+      this.#board instanceof ConnectBoard && this.options.planOnly !== true ? 'remove' : 'finish',
     );
     this.#board = undefined;
   }
 
-  #say(text: string): void {
+  #line(text: string): void {
     this.print(`${text}\n`);
   }
 }

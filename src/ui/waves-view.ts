@@ -5,7 +5,7 @@ import type { StampedEventOf } from './renderer.ts';
 import { alignColumns } from './table.ts';
 
 /**
- * The order of a rolling play: each wave with its hosts, its reason, what users may notice, and the conditions for the next wave; then
+ * The order of a rolling play: each wave with its hosts, reason, expected disruption and the conditions for the next wave; then
  * the hosts that are left out.
  */
 export function wavesView(event: StampedEventOf<'waves-planned'>, palette: Palette): string {
@@ -22,25 +22,25 @@ export function wavesView(event: StampedEventOf<'waves-planned'>, palette: Palet
     [
       heads[index],
       `    ${oneLine(because)}`,
-      ...(isNothing(disruption) ? [] : [`    notice: ${oneLine(disruption)}`]),
+      ...(isNoDisruption(disruption) ? [] : [`    notice: ${oneLine(disruption)}`]),
       ...(awaits.length === 0 ? [] : [dim(`    then waits for: ${awaits.map(oneLine).join('; ')}`)]),
     ].join('\n'),
   );
   const leftOut = event.leftOut.map(
     ({ host, because }) => `${yellow('left out:')} ${oneLine(host)}: ${oneLine(because)}`,
   );
-  const strangers =
+  const unmanaged =
     event.strangers.length === 0
       ? []
       : [
           `${yellow('not in the inventory:')} ${nameList(event.strangers.map(oneLine))}; not part of these waves`,
         ];
-  const rows = [...waves, ...leftOut, ...strangers].map((row) => indent(row, '  '));
+  const rows = [...waves, ...leftOut, ...unmanaged].map((row) => indent(row, '  '));
   return [`${bold('Order of work')} ${dim(`(${oneLine(event.play)})`)}`, ...rows].join('\n');
 }
 
-/** Whether users notice nothing, which needs no line. */
-function isNothing(disruption: string): boolean {
+/** A wave without disruption needs no notice line. */
+function isNoDisruption(disruption: string): boolean {
   return /^(?:none\b|$)/.test(disruption);
 }
 

@@ -25,15 +25,15 @@ import {
 import type { Decrypt } from '../k3s/operation/loaded-cluster.ts';
 import { ownAuthorities } from '../k3s/rotation/facts/own-authorities.ts';
 
-/** A file or directory of this machine that a variable names. */
+/** A file or directory on the control node that a variable names. */
 interface LocalFile {
   readonly variable: string;
   readonly named: string;
-  /** Where a run searches it, in order. */
+  /** The paths that a run tries, in order. */
   readonly candidates: readonly string[];
   /** Reads it as a run does. @throws FleetError */
   readonly check: () => Promise<readonly FleetError[]>;
-  /** For a file that is usually kept out of a repository: how to get it. Then its absence is a warning. */
+  /** The fix for a file that is usually not committed. If set, a missing file is only a warning. */
   readonly ifAbsent?: string;
 }
 
@@ -126,7 +126,7 @@ function filesOfNode(host: Host, isConfined: boolean): readonly LocalFile[] {
       check: async () => (await airgapManifests(airgap).read()).flatMap(manifestErrors),
       ifAbsent: 'Correct the path, or download the bundle before a run: fleet airgap pull',
     });
-  // The check of a pull request has no keys.
+  // With --no-programs, as in a pull request check, SSH keys are not available.
   for (const variable of isConfined ? [] : ['ansible_ssh_private_key_file', 'ansible_private_key_file']) {
     const key = textOf(host, variable);
     // ssh fills in tokens such as %h.
@@ -182,7 +182,7 @@ function filesOfCharts(host: Host, view: HostView): readonly LocalFile[] {
   );
 }
 
-/** For a reader that throws its error. */
+/** Adapts a reader that throws its error instead of returning it. */
 function noErrors(read: () => Promise<unknown>): LocalFile['check'] {
   return () => read().then(() => []);
 }

@@ -3,8 +3,8 @@ import { type FleetError, usageError } from '../core/errors.ts';
 import type { Fleet } from '../engine/fleet.ts';
 import type { ValidationResult } from '../k3s/inventory/validate.ts';
 
-/** Errors about something that is missing. It may be in a file that was not read. */
-const ofMissing: ReadonlySet<string> = new Set([
+/** Errors about a missing setting or host, which may be defined in a file that was not read. */
+const missingCodes: ReadonlySet<string> = new Set([
   'CLUSTER_NONE',
   'CLUSTER_UNKNOWN',
   'HOSTS_NONE',
@@ -12,13 +12,13 @@ const ofMissing: ReadonlySet<string> = new Set([
   'TEMPLATE_UNDEFINED',
 ]);
 
-/** The findings about an inventory of which parts may be unread, because of `--no-programs`. */
+/** The findings for an inventory that may be only partly read, because of `--no-programs`. */
 export interface Checked extends Pick<ValidationResult, 'errors' | 'warnings'> {
   /** Findings that depend on unread files. */
   readonly notChecked: readonly FleetError[];
 }
 
-/** The warnings of the fleet include those of files that were left out. An inventory of which nothing was read is not valid. */
+/** Separates the findings that depend on skipped files, which `fleet.warnings` lists. If no host was read, the inventory is invalid. */
 export function checkedOf(
   { errors, warnings }: Pick<ValidationResult, 'errors' | 'warnings'>,
   { warnings: read, hosts, sources }: Pick<Fleet, 'warnings' | 'hosts' | 'sources'>,
@@ -26,7 +26,7 @@ export function checkedOf(
   const isUnread = ({ code }: FleetError): boolean => unreadCodes.has(code);
   const lacksFiles = read.some(isUnread);
   const isUnsure = (error: FleetError): boolean =>
-    isUnread(error) || (lacksFiles && ofMissing.has(error.code));
+    isUnread(error) || (lacksFiles && missingCodes.has(error.code));
   const unread = read.find(isUnread);
   if (unread !== undefined && hosts.size === 0) {
     const error = usageError({

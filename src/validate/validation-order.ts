@@ -3,7 +3,7 @@ import { inOrder } from '../clusters/order.ts';
 import { oneWave } from '../clusters/waves-file.ts';
 import { FleetErrors } from '../core/errors.ts';
 
-/** @throws FleetErrors if the waves file does not fit, or inventories share a machine */
+/** @throws FleetErrors if the waves file does not match the clusters, or inventories share a machine */
 export function orderForValidation(set: ClusterSet): ClusterOrder {
   const { all, chosen, waves } = set;
   // The labels of an unreadable inventory are unknown.

@@ -103,7 +103,7 @@ describe('a comment', () => {
       message: 'there is no inventory x',
       fix: 'Correct the path.',
     };
-    const text = readable(drawn(planComment([], { faults: [fault] })));
+    const text = readable(drawn(planComment([], { errors: [fault] })));
     expect(text).toContain('fleet plan: failed');
     expect(text).toContain('INVENTORY_NOT_FOUND there is no inventory x');
     expect(text).toContain('Correct the path.');

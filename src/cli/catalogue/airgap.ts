@@ -1,6 +1,5 @@
 import type { CatalogueEntry } from '../command.ts';
 
-/** The command for bundles. */
 export const airgapCommand: CatalogueEntry = {
   name: 'airgap',
   summary: 'Download, verify and pack a bundle for nodes without internet access',

@@ -1,6 +1,13 @@
 import type { CatalogueEntry } from '../command.ts';
 import { diffFlag, type Flag } from '../flags.ts';
-import { all, allOfSeveral, inWaves, lookingAtSeveral, pattern, tolerateDown } from './in-several.ts';
+import {
+  changeClusterGroups,
+  changeGroups,
+  pattern,
+  readOnlyClusterGroups,
+  tolerateDown,
+  waveGroups,
+} from './in-several.ts';
 
 const startAt: readonly Flag[] = [
   { flags: '--start-at <task>', description: 'Start at the first task with this name.' },
@@ -42,7 +49,6 @@ const commentLabel: Flag = {
     'With --output markdown: a label in the first line of the comment, so that each pipeline can find and update its own comment.',
 };
 
-/** Commands that build, upgrade and inspect a cluster. */
 export const clusterCommands: readonly CatalogueEntry[] = [
   {
     name: 'plan',
@@ -50,7 +56,7 @@ export const clusterCommands: readonly CatalogueEntry[] = [
     details:
       'Prints a summary, with destructive and disruptive changes first; --diff adds every change with its diff. ' +
       'Exit code 0: nothing to do. 2: there are changes. 1: a host failed or the plan is refused.',
-    groups: [...inWaves, 'changes'],
+    groups: [...waveGroups, 'changes'],
     flags: [
       {
         flags: '--out <file>',
@@ -83,7 +89,7 @@ export const clusterCommands: readonly CatalogueEntry[] = [
     arguments: [
       { name: '[plan]', description: 'A plan file from `fleet plan --out FILE`.', completes: 'file' },
     ],
-    groups: inWaves,
+    groups: waveGroups,
     flags: [...startAt, tolerateDown, forceBootstrap, now, allowRemovedApis, prune],
     examples: ['fleet up', 'fleet up --yes --diff', 'fleet up --limit agent3', 'fleet up lab.plan'],
   },
@@ -105,7 +111,7 @@ export const clusterCommands: readonly CatalogueEntry[] = [
     details:
       'Checks that every node is healthy, saves a snapshot, then upgrades the servers one at a time and after them the agents. Without --to, ' +
       'it uses k3s_version from the inventory, like `up`. Minor versions are never skipped.',
-    groups: inWaves,
+    groups: waveGroups,
     flags: [
       { flags: '--to <version>', description: 'The target version or channel. Overrides k3s_version.' },
       {
@@ -124,7 +130,7 @@ export const clusterCommands: readonly CatalogueEntry[] = [
     details:
       'Runs preflight checks on every node as root: duplicate names and machine-ids, clock skew, memory, disk, cgroups, ports in use, and whether ' +
       'agents can reach the API server. Exit code 1 if a check reports an error.',
-    groups: lookingAtSeveral,
+    groups: readOnlyClusterGroups,
     examples: ['fleet check', 'fleet check --output json'],
   },
   {
@@ -135,7 +141,7 @@ export const clusterCommands: readonly CatalogueEntry[] = [
       'With --wait: 0 once everything is healthy. ' +
       'JSON fields: `nodes`, `strangers` (cluster nodes that are not in the inventory), `api`, `charts`, `manifests`, `pods`, ' +
       '`addresses`, `errors`, and `missing` (the conditions that --wait would wait for).',
-    groups: lookingAtSeveral,
+    groups: readOnlyClusterGroups,
     flags: [
       {
         flags: '--wait',
@@ -161,7 +167,7 @@ export const clusterCommands: readonly CatalogueEntry[] = [
     details:
       'Checks the hosts like `fleet plan`, changes nothing, and compares the result with the last check, which is stored in a report file. Exit code 0: no drift. ' +
       '2: new drift. 5: only known drift. 6: some drift is gone and none is new. 1: a host failed; its known drift is kept for the next check.',
-    groups: lookingAtSeveral,
+    groups: readOnlyClusterGroups,
     flags: [
       {
         flags: '--report <file>',
@@ -182,7 +188,7 @@ export const clusterCommands: readonly CatalogueEntry[] = [
     summary: 'Run a command, or one step, on hosts',
     arguments: [pattern],
     trailing: { name: 'command', description: 'The command to run on each host.' },
-    groups: all,
+    groups: changeGroups,
     flags: [
       { flags: '-m, --module <step>', description: 'The step to run. Default: shell.' },
       {
@@ -200,7 +206,7 @@ export const clusterCommands: readonly CatalogueEntry[] = [
     name: 'play',
     summary: 'Run a custom playbook',
     arguments: [{ name: '<file>', description: 'The playbook.', completes: 'file' }],
-    groups: all,
+    groups: changeGroups,
     flags: [...startAt, ...become, now],
     examples: ['fleet play harden.yml', 'fleet play harden.yml --check --diff'],
   },
@@ -210,7 +216,7 @@ export const clusterCommands: readonly CatalogueEntry[] = [
     details:
       'The context is named after `cluster_context` and points to `https://api_endpoint:api_port`. Other contexts are untouched; a backup is kept. ' +
       'The file is ~/.kube/config, or the one that kubectl would change if KUBECONFIG lists several; set the inventory variable `kubeconfig` to write elsewhere.',
-    groups: allOfSeveral,
+    groups: changeClusterGroups,
     flags: [{ flags: '--print', description: 'Print the kubeconfig instead of merging it.' }],
     examples: ['fleet kubeconfig', 'fleet kubeconfig --print > lab.yaml'],
   },

@@ -1,6 +1,5 @@
 import type { CatalogueEntry } from '../command.ts';
 
-/** Commands about fleet itself and past runs. */
 export const commandsAboutFleet: readonly CatalogueEntry[] = [
   {
     name: 'doc',

@@ -1,25 +1,23 @@
 import type { Argument } from '../command.ts';
 import type { Flag } from '../flags.ts';
 
-/** The optional host pattern of a command. */
 export const pattern: Argument = {
   name: '[pattern]',
   description: 'An Ansible host pattern. Default: all.',
   completes: 'pattern',
 };
 
-/** The groups of flags of a command that changes hosts. */
-export const all = ['inventory', 'connection', 'run', 'output'] as const;
+/** Flag groups of a command that changes hosts. */
+export const changeGroups = ['inventory', 'connection', 'run', 'output'] as const;
 
-/** The groups of flags of a command that changes nothing. */
-export const looking = ['inventory', 'connection', 'output'] as const;
+export const readOnlyGroups = ['inventory', 'connection', 'output'] as const;
 
-/** The same two for commands that also take several clusters: with --all. */
-export const allOfSeveral = ['inventory', 'connection', 'run', 'clusters', 'output'] as const;
-export const lookingAtSeveral = ['inventory', 'connection', 'clusters', 'output'] as const;
+/** Flag groups of commands that also accept --all. */
+export const changeClusterGroups = ['inventory', 'connection', 'run', 'clusters', 'output'] as const;
+export const readOnlyClusterGroups = ['inventory', 'connection', 'clusters', 'output'] as const;
 
-/** The groups of flags of a command that interrupts clusters, so that several are changed in waves. */
-export const inWaves = ['inventory', 'connection', 'run', 'clusters', 'waves', 'output'] as const;
+/** Flag groups of a disruptive command, which changes several clusters in waves. */
+export const waveGroups = ['inventory', 'connection', 'run', 'clusters', 'waves', 'output'] as const;
 
 /** For commands that touch every node. */
 export const tolerateDown: Flag = {

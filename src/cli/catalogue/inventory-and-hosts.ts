@@ -1,7 +1,6 @@
 import type { CatalogueEntry } from '../command.ts';
-import { looking, pattern } from './in-several.ts';
+import { pattern, readOnlyGroups } from './in-several.ts';
 
-/** Commands about the inventory and its hosts. */
 export const inventoryCommands: readonly CatalogueEntry[] = [
   {
     name: 'init',
@@ -76,14 +75,14 @@ export const inventoryCommands: readonly CatalogueEntry[] = [
     name: 'ping',
     summary: 'Test the login and sudo on every host',
     arguments: [pattern],
-    groups: looking,
+    groups: readOnlyGroups,
     examples: ['fleet ping', 'fleet ping agent'],
   },
   {
     name: 'facts',
     summary: 'Show the facts of the hosts',
     arguments: [pattern],
-    groups: looking,
+    groups: readOnlyGroups,
     examples: ['fleet facts server1', 'fleet facts --output json'],
   },
 ];

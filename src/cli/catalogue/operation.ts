@@ -1,13 +1,18 @@
 import type { CatalogueEntry } from '../command.ts';
-import { all, allOfSeveral, inWaves, lookingAtSeveral, tolerateDown } from './in-several.ts';
+import {
+  changeClusterGroups,
+  changeGroups,
+  readOnlyClusterGroups,
+  tolerateDown,
+  waveGroups,
+} from './in-several.ts';
 
-/** Commands for a running cluster. */
 export const operationCommands: readonly CatalogueEntry[] = [
   {
     name: 'reset',
     summary: 'Remove k3s from the hosts',
     details: 'Prompts for the cluster name as confirmation. With --yes, pass the name with --confirm.',
-    groups: all,
+    groups: changeGroups,
     flags: [
       { flags: '--confirm <cluster>', description: 'The name of the cluster, for use without a terminal.' },
     ],
@@ -26,7 +31,7 @@ export const operationCommands: readonly CatalogueEntry[] = [
         completes: 'pattern',
       },
     ],
-    groups: all,
+    groups: changeGroups,
     flags: [
       {
         flags: '--gone',
@@ -42,14 +47,14 @@ export const operationCommands: readonly CatalogueEntry[] = [
     details:
       'k3s stays stopped until `fleet start`, `fleet up` or the next boot. Containers keep running unless --pods is given. With --limit, it ' +
       'refuses to stop so many servers that the others lose quorum.',
-    groups: inWaves,
+    groups: waveGroups,
     flags: [{ flags: '--pods', description: 'Also kill the containers, without a graceful shutdown.' }],
     examples: ['fleet stop', 'fleet stop --pods --yes', 'fleet stop --limit agent-2'],
   },
   {
     name: 'start',
     summary: 'Start k3s where it is stopped, all servers together',
-    groups: allOfSeveral,
+    groups: changeClusterGroups,
     examples: ['fleet start'],
   },
   {
@@ -57,7 +62,7 @@ export const operationCommands: readonly CatalogueEntry[] = [
     summary: 'Restart k3s, servers one at a time',
     details:
       'Each server restarts after the previous one is ready and an etcd voting member again; then the agents restart in batches of `agent_batch`.',
-    groups: inWaves,
+    groups: waveGroups,
     examples: ['fleet restart', 'fleet restart --limit server --yes'],
   },
   {
@@ -66,7 +71,7 @@ export const operationCommands: readonly CatalogueEntry[] = [
     details:
       'Uncordons nodes that fleet cordoned, releases locks of dead runs, and removes their finished jobs and temporary files. ' +
       '`up` does the same, but keeps partial uploads and resumes them.',
-    groups: all,
+    groups: changeGroups,
     examples: ['fleet repair', 'fleet repair --check'],
   },
   {
@@ -75,7 +80,7 @@ export const operationCommands: readonly CatalogueEntry[] = [
     details:
       'Each node is drained before it reboots, as before an upgrade, and is uncordoned once it is ready. ' +
       'Set `drain: false` to skip the drain.',
-    groups: inWaves,
+    groups: waveGroups,
     flags: [
       {
         flags: '--if-needed',
@@ -105,7 +110,7 @@ export const operationCommands: readonly CatalogueEntry[] = [
         completes: 'file',
       },
     ],
-    groups: allOfSeveral,
+    groups: changeClusterGroups,
     flags: [
       {
         flags: '--to <folder>',
@@ -164,7 +169,7 @@ export const operationCommands: readonly CatalogueEntry[] = [
     summary: 'Show when the certificates of every node expire',
     details:
       'Warns about certificates that expire within 30 days. Exit code 1 if one has expired or a node is unreachable.',
-    groups: lookingAtSeveral,
+    groups: readOnlyClusterGroups,
     examples: ['fleet certs', 'fleet certs --output json'],
   },
   {
@@ -181,7 +186,7 @@ export const operationCommands: readonly CatalogueEntry[] = [
         completes: ['certs', 'token', 'encryption-keys', 'ca'],
       },
     ],
-    groups: all,
+    groups: changeGroups,
     flags: [
       {
         flags: '--path <folder>',

@@ -1,6 +1,5 @@
 import type { CatalogueEntry } from '../command.ts';
 
-/** A cluster of containers. */
 export const tryCommand: CatalogueEntry = {
   name: 'try',
   summary: 'Create a local test cluster in Docker containers',

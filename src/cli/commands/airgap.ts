@@ -22,7 +22,6 @@ import { actionNamed } from '../unknown-command.ts';
 
 const actions: Readonly<Record<string, RunCommand>> = { pull, verify, ls, prune, pack, unpack };
 
-/** Makes, checks and packs folders for nodes without internet access. */
 export const airgap: RunCommand = async (invocation) => {
   const [name = ''] = invocation.arguments;
   const action = actionNamed('airgap', actions, name);
@@ -30,7 +29,7 @@ export const airgap: RunCommand = async (invocation) => {
   return action(invocation);
 };
 
-/** @throws FleetError for flags that only an inventory gives a meaning */
+/** @throws FleetError for flags that apply only with an inventory */
 function refuseInventoryFlags({ typed }: Invocation): void {
   const flags = [...flagGroups.inventory, ...flagGroups.connection];
   const meaningless = flags.find((flag) => typed[flagKey(flag)] !== undefined);
@@ -49,7 +48,7 @@ async function pull(invocation: Invocation): Promise<ExitCode> {
     throw misuse('--jobs takes a whole number from 1', '--jobs 4');
   const context = noticeContext(invocation);
   const connection = { dialTimeoutMs: settings.timeoutMs ?? pullDialTimeoutMs };
-  // Only a typed -i counts: the environment and ansible.cfg must not change what the command does without it.
+  // Only an explicit -i counts: FLEET_INVENTORY and ansible.cfg must not change what is downloaded.
   const loaded =
     typed.inventory === undefined
       ? undefined

@@ -13,7 +13,6 @@ import { exit, exitCodeOfRun } from '../exit-codes.ts';
 import { oneOrAll } from '../one-or-all.ts';
 import { noticeContext } from '../options.ts';
 
-/** Shows when the certificates of every node expire. */
 export const certs: RunCommand = (invocation) => {
   const { settings, console } = invocation;
   return oneOrAll(
@@ -50,13 +49,13 @@ export const certs: RunCommand = (invocation) => {
 
 function certificatesTable(nodes: readonly NodeCertificateStatus[], palette: Palette): string {
   const rows = nodes.map(
-    ({ host, role, certificates: [first], authorities: [authority], error }): (string | Cell)[] => [
+    ({ host, role, certificates: [first], authorities: [ca], error }): (string | Cell)[] => [
       host,
       role,
       error !== undefined ? { text: 'unreachable', paint: 'red' } : (first?.path.split('/').at(-1) ?? '-'),
       first?.ends.slice(0, 10) ?? '-',
       first === undefined ? '-' : { text: String(first.days), paint: paintOf(first.days) },
-      authority === undefined ? '-' : { text: `${authority.days} days`, paint: paintOf(authority.days) },
+      ca === undefined ? '-' : { text: `${ca.days} days`, paint: paintOf(ca.days) },
     ],
   );
   return columnText(['HOST', 'ROLE', 'FIRST TO EXPIRE', 'EXPIRES', 'DAYS', 'CA'], rows, palette);

@@ -9,7 +9,7 @@ import { exitCodeOfRun } from '../exit-codes.ts';
 import { oneOrAll } from '../one-or-all.ts';
 import { noticeContext } from '../options.ts';
 
-/** Finds causes that would make k3s fail or hang. */
+/** Runs the preflight checks, which find problems that would make k3s fail or hang. */
 export const check: RunCommand = (invocation) => {
   const { settings, console } = invocation;
   return oneOrAll(

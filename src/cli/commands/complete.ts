@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import type { AboutFleet, Argument } from '../command.ts';
+import type { Argument, StandaloneCommand } from '../command.ts';
 import { commands, findCommand, flagsOf } from '../commands.ts';
 import { exit } from '../exit-codes.ts';
 import { type Flag, flagGroups, flagName, takesValue } from '../flags.ts';
@@ -8,19 +8,19 @@ import { type Flag, flagGroups, flagName, takesValue } from '../flags.ts';
  * Prints one word per line, with its description after a tab. `:file` and `:folder` make the shell complete paths. A shell that
  * cannot pass an empty word sends `:empty`.
  */
-export const complete: AboutFleet = async ({ trailing = [], console }) => {
-  const answers = await completions(trailing.map((word) => (word === ':empty' ? '' : word)));
-  if (answers.length > 0)
+export const complete: StandaloneCommand = async ({ trailing = [], console }) => {
+  const candidates = await completions(trailing.map((word) => (word === ':empty' ? '' : word)));
+  if (candidates.length > 0)
     console.result(
-      answers.map(([word, text]) => (text === undefined ? word : `${word}\t${text}`)).join('\n'),
+      candidates.map(([word, text]) => (text === undefined ? word : `${word}\t${text}`)).join('\n'),
     );
   return exit.ok;
 };
 
-type Answer = readonly [word: string, text?: string];
+type Candidate = readonly [word: string, text?: string];
 
 /** Completions of the last word. */
-export async function completions(words: readonly string[]): Promise<readonly Answer[]> {
+export async function completions(words: readonly string[]): Promise<readonly Candidate[]> {
   const current = words.at(-1) ?? '';
   const before = words.slice(0, -1);
   if (before.includes('--')) return [];
@@ -43,7 +43,7 @@ export async function completions(words: readonly string[]): Promise<readonly An
     );
   }
   const [name, ...operands] = operandsOf(before);
-  if (name === undefined) return startingWith(current, commandAnswers());
+  if (name === undefined) return startingWith(current, commandCandidates());
   const argument = findCommand(name)?.arguments[operands.length];
   return startingWith(current, await valuesOf(argument?.completes, before));
 }
@@ -71,7 +71,7 @@ function matches(flag: Flag, word: string): boolean {
 async function valuesOf(
   completes: (Argument | Flag)['completes'],
   before: readonly string[],
-): Promise<readonly Answer[]> {
+): Promise<readonly Candidate[]> {
   switch (completes) {
     case undefined:
       return [];
@@ -79,13 +79,13 @@ async function valuesOf(
     case 'folder':
       return [[`:${completes}`]];
     case 'command':
-      return commandAnswers();
+      return commandCandidates();
     case 'pattern':
       return (await import('../inventory-names.ts')).inventoryNames(before);
     case 'cluster':
       return (await import('../inventory-names.ts')).clusterNames(before);
     case 'step': {
-      // With steps of the user's own, all have to be loaded.
+      // Custom steps can be listed only by loading all steps.
       const steps = existsSync('steps')
         ? (await (await import('../../k3s/all-steps/steps-here.ts')).stepsHere()).allSteps
         : (await import('../step-texts.ts')).stepTexts;
@@ -100,10 +100,10 @@ async function valuesOf(
   }
 }
 
-function commandAnswers(): readonly Answer[] {
+function commandCandidates(): readonly Candidate[] {
   return commands.filter((command) => command.hidden !== true).map(({ name, summary }) => [name, summary]);
 }
 
-function startingWith(current: string, answers: readonly Answer[]): readonly Answer[] {
-  return answers.filter(([word]) => word.startsWith(':') || word.startsWith(current));
+function startingWith(current: string, candidates: readonly Candidate[]): readonly Candidate[] {
+  return candidates.filter(([word]) => word.startsWith(':') || word.startsWith(current));
 }

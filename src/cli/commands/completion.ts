@@ -1,9 +1,9 @@
 import { usageError } from '../../core/errors.ts';
-import type { AboutFleet } from '../command.ts';
+import type { StandaloneCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';
 
 /**
- * Scripts that call `fleet __complete` at every Tab, so that commands, flags, hosts and groups are always current. The answer `:file`
+ * Scripts that call `fleet __complete` at every Tab, so that commands, flags, hosts and groups are always current. The output `:file`
  * or `:folder` makes the shell complete paths.
  */
 const scripts: Readonly<Record<string, string>> = {
@@ -49,7 +49,7 @@ compdef _fleet fleet`,
   end
 end
 complete -c fleet -f -a '(__fleet_complete)'`,
-  // Without answers PowerShell completes paths. It would keep a bare -- to itself, and drop an empty word.
+  // Without candidates PowerShell completes paths. It would swallow an unquoted --, and drop an empty word.
   powershell: `Register-ArgumentCompleter -Native -CommandName fleet -ScriptBlock {
   param($word, $line, $cursor)
   [string[]]$words = @($line.CommandElements | Select-Object -Skip 1 |
@@ -64,8 +64,7 @@ complete -c fleet -f -a '(__fleet_complete)'`,
 }`,
 };
 
-/** Prints the completion script of a shell. */
-export const completion: AboutFleet = async ({ arguments: [shell = ''], console }) => {
+export const completion: StandaloneCommand = async ({ arguments: [shell = ''], console }) => {
   const script = scripts[shell];
   if (script === undefined) {
     throw usageError({

@@ -19,7 +19,7 @@ export const drift: RunCommand = (invocation) => {
   const one = async (inventory: InventoryOptions): Promise<ExitCode> => {
     const context = noticeContext(invocation);
     const loaded = await loadCluster(inventory, context);
-    // Nothing has to be finished: the first Ctrl-C ends fleet.
+    // A read-only check needs no graceful stop: the first Ctrl-C exits.
     const { drift: found, saveBaseline } = await checkDrift(loaded, options, context).finally(
       listenForInterrupts(),
     );
@@ -46,7 +46,7 @@ export const drift: RunCommand = (invocation) => {
   });
 };
 
-/** Prints a result as `--output` says. Its secrets are masked already. */
+/** Prints a result in the `--output` format. Its secrets are already masked. */
 function showDrift(
   { settings: { output }, console }: Pick<Invocation, 'settings' | 'console'>,
   all: readonly ClusterDrift[],
@@ -57,12 +57,12 @@ function showDrift(
     console.note('To see each difference: fleet plan --diff. To apply the inventory: fleet up.');
 }
 
-/** @param isLeft whether a cluster of the last report is not there any more */
-function driftCode(all: readonly ClusterDrift[], isLeft = false): ExitCode {
+/** @param isClusterGone whether a cluster of the last report no longer exists */
+function driftCode(all: readonly ClusterDrift[], isClusterGone = false): ExitCode {
   const has = (kind: 'new' | 'known' | 'gone' | 'errors'): boolean =>
     all.some((drift) => drift[kind].length > 0);
   if (has('errors')) return exit.failed;
   if (has('new')) return exit.changes;
-  if (has('gone') || isLeft) return exit.driftGone;
+  if (has('gone') || isClusterGone) return exit.driftGone;
   return has('known') ? exit.driftKnown : exit.ok;
 }

@@ -55,7 +55,7 @@ function checkText(name: string, { seen, why, fix }: Explanation, palette: Palet
   ].join('\n');
 }
 
-/** What a variable applies to, for people. */
+/** The scope of a variable as shown to users. */
 export const scopeWords = {
   connection: 'how a host is reached',
   node: 'every node',
@@ -64,7 +64,7 @@ export const scopeWords = {
   control: 'the machine that fleet runs on',
 } as const satisfies Record<VariableInfo['scope'], string>;
 
-/** The values that are recommended: the first alternative, and words with a meaning of their own (`drain: agents`). */
+/** The recommended type: the first alternative of the schema, plus special keywords (`drain: agents`). */
 export function variableType(info: VariableInfo): string {
   const schema = info.schema as ShownSchema;
   const [usual = schema, ...others] = schema.anyOf ?? [];

@@ -5,8 +5,8 @@ import { type Platform, pipeline, pipelineFiles } from '../../gitops/pipelines/p
 import type { Invocation } from '../command.ts';
 import { type ExitCode, exit } from '../exit-codes.ts';
 
-/** Flags of `fleet init` that describe an inventory, which has nothing to do with a pipeline. */
-const aboutInventories = {
+/** Flags of `fleet init` that describe an inventory, and so conflict with --ci. */
+const inventoryFlags = {
   server: '--server',
   agent: '--agent',
   k3sVersion: '--k3s-version',
@@ -15,7 +15,7 @@ const aboutInventories = {
   clusterName: '--cluster-name',
 };
 
-/** What is left to do, until the platform's pages are opened. */
+/** The manual setup on each platform. */
 const next = {
   github: 'an environment `fleet` for the default branch only, with the secrets',
   gitlab: 'the protected variables',
@@ -23,13 +23,11 @@ const next = {
 };
 
 /** `fleet init --ci PLATFORM`: prints the pipeline, or writes it with `--out`. */
-export async function givePipeline(
+export async function writePipeline(
   platform: Platform,
   { flags, console }: Pick<Invocation, 'flags' | 'console'>,
 ): Promise<ExitCode> {
-  const misplaced = Object.entries(aboutInventories).find(([key]) =>
-    [flags.values[key]].flat().some(Boolean),
-  );
+  const misplaced = Object.entries(inventoryFlags).find(([key]) => [flags.values[key]].flat().some(Boolean));
   if (misplaced !== undefined) {
     throw usageError({
       code: 'FLAG_MEANINGLESS',

@@ -21,12 +21,12 @@ import type { RunCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';
 import type { OwnFlags } from '../flags.ts';
 import { ask, canAsk } from '../prompt.ts';
-import { givePipeline } from './init-pipeline.ts';
+import { writePipeline } from './init-pipeline.ts';
 
-/** Writes a first inventory from flags, or from answers on a terminal; with --ci a pipeline for inventories in git. */
+/** Writes an inventory from flags or prompts; with --ci, a pipeline instead. */
 export const init: RunCommand = async ({ flags, console }) => {
   const platform = flags.text('ci') as Platform | undefined;
-  if (platform !== undefined) return givePipeline(platform, { flags, console });
+  if (platform !== undefined) return writePipeline(platform, { flags, console });
   const path = flags.text('out') ?? 'inventory.yml';
   if (existsSync(path) && !flags.has('force')) {
     throw usageError({
@@ -35,7 +35,7 @@ export const init: RunCommand = async ({ flags, console }) => {
       fix: 'Choose another name with --out, or overwrite it with --force.',
     });
   }
-  const given = flags.list('server').length > 0 ? fromFlags(flags) : await fromAnswers(flags);
+  const given = flags.list('server').length > 0 ? fromFlags(flags) : await fromPrompts(flags);
   const { version, note } = await pinned(given.version, flags);
   const desired = { ...given, version };
   const schema = await readFile(join(packageRoot(), 'schemas', 'inventory.schema.json'), 'utf8');
@@ -53,10 +53,10 @@ export const init: RunCommand = async ({ flags, console }) => {
   return exit.ok;
 };
 
-/** An inventory can be written without internet, so that the channel server gets little time. */
+/** Short, because `fleet init` must also work offline. */
 const channelDeadlineMs = 5_000;
 
-/** The version that a channel names now. With the channel itself in the inventory, any later `fleet up` could be an upgrade. */
+/** Resolves a channel to a version. With the channel itself in the inventory, any later `fleet up` could be an upgrade. */
 async function pinned(
   version: string,
   flags: OwnFlags,
@@ -89,7 +89,7 @@ function fromFlags(flags: OwnFlags): FirstInventory {
   });
 }
 
-async function fromAnswers(flags: OwnFlags): Promise<FirstInventory> {
+async function fromPrompts(flags: OwnFlags): Promise<FirstInventory> {
   if (!canAsk()) {
     throw usageError({
       code: 'MISSING_ARGUMENT',
@@ -122,17 +122,17 @@ function checked(desired: FirstInventory): FirstInventory {
       fix: 'Name one, three or five servers; make the others agents.',
     });
   }
-  const observed = new Set<string>();
+  const addresses = new Set<string>();
   for (const machine of [...desired.servers, ...desired.agents]) {
     const address = `${machine.host}:${machine.port ?? 22}`;
-    if (observed.has(address)) {
+    if (addresses.has(address)) {
       throw usageError({
         code: 'DUPLICATE_ADDRESS',
         message: `${machine.host} is named twice`,
         fix: 'A machine is a server or an agent; a server runs workloads too.',
       });
     }
-    observed.add(address);
+    addresses.add(address);
   }
   return desired;
 }

@@ -21,7 +21,7 @@ export const inventory: RunCommand = async (invocation) => {
   });
   for (const warning of fleet.warnings) console.warn(warning.toFault());
   const reveals = flags.has('reveal');
-  // Names stay as they are. The net is for a secret that a variable with another name repeats.
+  // Names are not masked. This catches a secret that is repeated in a variable with another name.
   const varsOf = (host: Host): Readonly<Record<string, unknown>> => {
     const vars =
       flags.has('resolve') && name !== undefined ? resolved(host, reveals) : hostVariables(host, reveals);

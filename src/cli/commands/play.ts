@@ -4,20 +4,20 @@ import { runPlaybook } from '../../k3s/adhoc/playbook.ts';
 import { loadCluster } from '../../k3s/load/load-cluster.ts';
 import { preparePlaybook } from '../../k3s/operation/playbook-run.ts';
 import type { RunCommand } from '../command.ts';
-import { listsInstead, printListing } from '../list-instead.ts';
+import { printListing, wantsListing } from '../list-instead.ts';
 import { operate, runChange } from '../operate.ts';
 import { inventoryOptions, noticeContext, runOptions } from '../options.ts';
 
-/** The one bundled playbook that has no command of its own. */
+/** The only bundled playbook without a dedicated command. */
 const bundled = 'system-upgrade.yml';
 
-/** Runs a playbook of the user. It asks nothing, like ansible-playbook. */
+/** Runs a custom playbook without a confirmation prompt, like ansible-playbook. */
 export const play: RunCommand = async (invocation) => {
   const [file = ''] = invocation.arguments;
-  const isOurs = file === bundled && !isFile(file);
-  const path = isOurs ? bundledPlaybook(bundled) : file;
+  const isBundled = file === bundled && !isFile(file);
+  const path = isBundled ? bundledPlaybook(bundled) : file;
   const requirements = { playbook: path, needsCluster: false };
-  if (!listsInstead(invocation))
+  if (!wantsListing(invocation))
     return runChange(invocation, {
       requirements,
       operation: (loaded, options, context) => runPlaybook(loaded, { ...options, path }, context),

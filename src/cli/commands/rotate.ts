@@ -18,7 +18,7 @@ const subjects: Readonly<Record<string, RunCommand>> = {
   ca,
 };
 
-/** Replaces certificates, authorities, token or encryption keys, in the order that keeps nodes connected. */
+/** Rotates certificates, CAs, the token or encryption keys, in an order that keeps nodes connected. */
 export const rotate: RunCommand = async (invocation) => {
   const [name = ''] = invocation.arguments;
   if (name !== 'ca' && invocation.flags.text('path') !== undefined) {

@@ -13,7 +13,7 @@ import { inventoryOptions, noticeContext, runOptions } from '../options.ts';
 /** Runs one command, or one step, on the hosts of a pattern. */
 export const run: RunCommand = async (invocation) => {
   const { settings, console } = invocation;
-  const { step, args } = await wantedStep(invocation);
+  const { step, args } = await requestedStep(invocation);
   const problems = checkArguments(step, args);
   if (problems.length > 0) {
     console.errors(problems);
@@ -35,7 +35,7 @@ export const run: RunCommand = async (invocation) => {
 };
 
 /** `-- CMD` is the shell step; `-m STEP -a ARGS` any other. */
-async function wantedStep({ trailing, flags }: Invocation): Promise<{ step: AnyStep; args: unknown }> {
+async function requestedStep({ trailing, flags }: Invocation): Promise<{ step: AnyStep; args: unknown }> {
   const module = flags.text('module');
   const given = flags.text('args');
   if (trailing !== undefined && (module !== undefined || given !== undefined)) {
@@ -58,7 +58,7 @@ async function wantedStep({ trailing, flags }: Invocation): Promise<{ step: AnyS
   return { step, args };
 }
 
-/** Loads the library only here, because it is a quarter of fleet's code and a plain command needs none of it. */
+/** Loads the step library lazily: it is a quarter of fleet's code, and a shell command needs none of it. */
 async function stepNamed(name: string): Promise<AnyStep> {
   const { mustHaveStep, stepsHere } = await import('../../k3s/all-steps/steps-here.ts');
   return mustHaveStep(await stepsHere(), name);

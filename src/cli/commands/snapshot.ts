@@ -166,7 +166,7 @@ async function schedule(invocation: Invocation): Promise<ExitCode> {
 function restore(invocation: Invocation): Promise<ExitCode> {
   const { flags, settings, console } = invocation;
   const gone = flags.list('gone');
-  const own = {
+  const restoreOptions = {
     ...tokenKeys(invocation),
     snapshot: invocation.arguments[1],
     s3: flags.has('s3'),
@@ -176,7 +176,7 @@ function restore(invocation: Invocation): Promise<ExitCode> {
   return runChange<RestoreOutcome>(invocation, {
     asksForName: true,
     operation: (loaded, options, context) =>
-      (flags.has('back') ? undoRestore : restoreSnapshot)(loaded, { ...options, ...own }, context),
+      (flags.has('back') ? undoRestore : restoreSnapshot)(loaded, { ...options, ...restoreOptions }, context),
     onSuccess: ({ restored }) => {
       if (restored === undefined) return;
       const { keptDatabases, undoSnapshot, skippedHosts, tokenFile } = restored;

@@ -14,7 +14,6 @@ import { inventoryOptions, noticeContext } from '../options.ts';
 
 const defaultName = 'fleet-try';
 
-/** Makes a cluster of containers on this machine, or removes it. */
 export const tryOut: RunCommand = async (invocation) => {
   const [action] = invocation.arguments;
   const cluster = nameFrom(invocation.flags);
@@ -48,7 +47,7 @@ async function bringUp(invocation: Invocation, name: string): Promise<ExitCode> 
     board.end(),
   );
   if (succeeded(outcome))
-    console.note(whatNext(name, outcome.inventoryPath, outcome.lastMachine, console.errPalette));
+    console.note(nextSteps(name, outcome.inventoryPath, outcome.lastMachine, console.errPalette));
   return exitCodeOfRun(outcome.status);
 }
 
@@ -63,8 +62,8 @@ function machineCount(flags: OwnFlags, key: 'servers' | 'agents'): number | unde
   });
 }
 
-/** The first commands to try. @param last the machine whose failure does the least harm */
-function whatNext(cluster: string, inventory: string, last: string, palette: Palette): string {
+/** Suggests commands to try. @param last the machine whose failure does the least harm */
+function nextSteps(cluster: string, inventory: string, last: string, palette: Palette): string {
   const again = cluster === defaultName ? 'fleet try' : `fleet try --name ${cluster}`;
   const commands = [
     [`kubectl --context ${cluster} get nodes`, ''],
@@ -78,7 +77,7 @@ function whatNext(cluster: string, inventory: string, last: string, palette: Pal
   return ['', 'The cluster is yours to try things on:', ...lines].join('\n');
 }
 
-/** Docker names containers, a network and volumes after the cluster, and the folder has its name too. */
+/** The name must be valid for Docker containers, networks and volumes, and for a directory. */
 function nameFrom(flags: OwnFlags): string {
   const name = flags.text('name') ?? defaultName;
   if (/^[a-z0-9][a-z0-9-]{0,39}$/.test(name)) return name;

@@ -3,24 +3,24 @@ import { applySavedPlan } from '../../gitops/saved-plan/one-cluster.ts';
 import { applyCluster } from '../../k3s/up/up.ts';
 import type { Invocation, RunCommand } from '../command.ts';
 import { type ExitCode, exitCodeOfRun } from '../exit-codes.ts';
-import { listSteps, listsInstead } from '../list-instead.ts';
+import { listSteps, wantsListing } from '../list-instead.ts';
 import { withAllClusters } from '../one-or-all.ts';
 import { runChange } from '../operate.ts';
 import { runOptions } from '../options.ts';
-import { asPlanned } from '../saved-plan-flags.ts';
+import { plannedInvocation } from '../saved-plan-flags.ts';
 
 /** Brings the cluster to the state that the inventory describes, or applies a saved plan. */
 export const up: RunCommand = (invocation) => {
   const [path] = invocation.arguments;
   if (path !== undefined) return upSaved(invocation, path);
-  return listsInstead(invocation)
+  return wantsListing(invocation)
     ? listSteps(invocation, 'up')
     : runChange(invocation, { operation: applyCluster });
 };
 
 async function upSaved(typed: Invocation, path: string): Promise<ExitCode> {
   const plan = await readPlan(path);
-  const invocation = await asPlanned(typed, plan);
+  const invocation = await plannedInvocation(typed, plan);
   const [saved] = plan.clusters;
   if (plan.rollout === undefined && saved !== undefined)
     return runChange(invocation, {

@@ -1,6 +1,6 @@
-/** What the file without Node holds beside Node: the files of the npm package, one after the other. */
+/** The payload of the standalone binary: the files of the npm package, concatenated. */
 export interface Program {
-  /** Another one for every other content. Names the folder that it is unpacked into. */
+  /** Unique for each content. Names the directory that it is unpacked into. */
   readonly name: string;
   readonly files: readonly ProgramFile[];
 }
@@ -12,6 +12,6 @@ export interface ProgramFile {
   readonly mode: number;
 }
 
-/** The names of these two in the file: the `Program` as JSON, and the bytes. */
+/** Asset names in the binary: the `Program` as JSON, and the file contents. */
 export const programAsset = 'program.json';
 export const bytesAsset = 'program.bytes';

@@ -28,7 +28,7 @@ function start(): void {
   createRequire(about)('./dist/fleet.js');
 }
 
-/** Files of users import `fleet-k3s/steps`. A project with its own copy gets that one, as it does beside a global installation by npm. */
+/** Lets custom steps import `fleet-k3s/steps`. A copy in the project takes precedence, as with a global npm installation. */
 function resolveOwnName(parentURL: string): void {
   registerHooks({
     resolve(specifier, context, next) {

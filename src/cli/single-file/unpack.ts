@@ -7,20 +7,20 @@ import { makeFolder } from '../../core/make-folder.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import type { Program, ProgramFile } from './program.ts';
 
-/** The time of every unpacked file: a changed one is noticed without reading it. Even, because some file systems keep no odd seconds. */
+/** The mtime of every unpacked file, so that a change is detected without reading it. Even, because some file systems round to 2 s. */
 const unpackedAt = new Date('2001-01-01T00:00:00Z');
 /** A run or a `--watch` of an earlier version may still need its files. */
 const keptUnusedMs = 30 * 24 * 3_600_000;
 
-/** Where programs are unpacked, best first. The second is for a home that cannot be written to, or that does not exist. */
+/** Unpack locations, in order of preference. The second is for a home directory that is missing or read-only. */
 const places: readonly (() => string)[] = [
   () => join(resolve(cacheFolder()), 'programs'),
   () => join(tmpdir(), `fleet-${process.getuid?.() ?? 'programs'}`),
 ];
 
 /**
- * The folder with all files of the program. Missing and changed ones are written first, each at once, so that several first starts
- * may do so at the same time.
+ * Returns the directory of the unpacked program. Missing and changed files are written first, each atomically, so that
+ * concurrent first starts are safe.
  * @throws FleetError PROGRAM_NOT_UNPACKED
  */
 export function unpackedProgram(program: Program, bytes: () => Uint8Array): string {
@@ -42,39 +42,39 @@ export function unpackedProgram(program: Program, bytes: () => Uint8Array): stri
 function unpackInto(place: string, { name, files }: Program, bytes: () => Uint8Array): string {
   const folder = join(place, name);
   makeFolder(folder, 0o700);
-  for (const each of [place, folder]) refuseOthers(each);
+  for (const each of [place, folder]) refuseForeignDirectory(each);
   let from = 0;
-  const desired = files.flatMap((file) => {
+  const outdated = files.flatMap((file) => {
     const at = from;
     from += file.bytes;
-    // Each start does this for 500 files: `join` would cost more than the look at the disk.
+    // Runs for 500 files at every start: `join` would cost more than the stat call.
     const path = `${folder}/${file.path}`;
-    return isWhole(path, file) ? [] : [{ ...file, path, at }];
+    return isIntact(path, file) ? [] : [{ ...file, path, at }];
   });
-  if (desired.length > 0) {
+  if (outdated.length > 0) {
     const all = bytes();
-    for (const above of new Set(desired.map(({ path }) => dirname(path)))) makeFolder(above, 0o700);
-    for (const file of desired) writeFile(file, all.subarray(file.at, file.at + file.bytes));
+    for (const above of new Set(outdated.map(({ path }) => dirname(path)))) makeFolder(above, 0o700);
+    for (const file of outdated) writeFile(file, all.subarray(file.at, file.at + file.bytes));
     removeUnused(place, name);
   }
   markUsed(folder);
   return folder;
 }
 
-/** @throws Error if somebody else could have put a program there. Windows gives temporary folders to each user alone. */
-function refuseOthers(folder: string): void {
+/** @throws Error if another user could have put a program there. On Windows, temporary directories are per user. */
+function refuseForeignDirectory(folder: string): void {
   const { uid, mode } = lstatSync(folder);
   if (process.getuid === undefined) return;
   if (uid !== process.getuid() || (mode & 0o022) !== 0)
     throw new Error(`${folder} belongs to another user, or others may write to it`);
 }
 
-function isWhole(path: string, { bytes }: ProgramFile): boolean {
+function isIntact(path: string, { bytes }: ProgramFile): boolean {
   const found = statSync(path, { throwIfNoEntry: false });
   return found?.size === bytes && found.mtimeMs === unpackedAt.getTime();
 }
 
-/** @param file with its whole path */
+/** @param file with an absolute path */
 function writeFile(file: ProgramFile, content: Uint8Array): void {
   const { path, mode } = file;
   const temporary = `${path}.${process.pid}.new`;
@@ -84,8 +84,8 @@ function writeFile(file: ProgramFile, content: Uint8Array): void {
     renameSync(temporary, path);
   } catch (error) {
     rmSync(temporary, { force: true });
-    // Windows replaces no file that another start has just written and reads.
-    if (!isWhole(path, file)) throw error;
+    // Windows cannot replace a file that a concurrent start has just written and still has open.
+    if (!isIntact(path, file)) throw error;
   }
 }
 
@@ -106,6 +106,6 @@ function markUsed(folder: string): void {
   try {
     utimesSync(folder, new Date(), new Date());
   } catch {
-    // Nobody removes a folder that cannot be written to.
+    // A read-only directory cannot be cleaned up either.
   }
 }

@@ -15,8 +15,8 @@ import type { OperationContext } from '../../k3s/operation/context.ts';
 import type { LoadedCluster } from '../../k3s/operation/loaded-cluster.ts';
 import type { ClusterDrift } from './cluster-drift.ts';
 import { compareWithBaseline } from './compare.ts';
-import { detectDrift, isAbout, prepareDrift } from './detect.ts';
-import { type Baseline, driftFolder, readReport, reportOfOthers, writeReport } from './report-file.ts';
+import { detectDrift, isSameCluster, prepareDrift } from './detect.ts';
+import { type Baseline, driftFolder, foreignReportError, readReport, writeReport } from './report-file.ts';
 
 export interface DriftOptions {
   /** Holds the baseline. Default: a file in .fleet/drift. */
@@ -46,8 +46,8 @@ export async function checkDrift(
     clusters: [last, ...others],
   } = report;
   const target = await prepareDrift(loaded, { name, salt, forks }, context);
-  if (others.length > 0) throw reportOfOthers(path, report, `${name} alone`);
-  if (last !== undefined && !isAbout(last, target)) throw reportOfOthers(path, report, name);
+  if (others.length > 0) throw foreignReportError(path, report, `${name} alone`);
+  if (last !== undefined && !isSameCluster(last, target)) throw foreignReportError(path, report, name);
   const { drift, next } = compareWithBaseline(last, await detectDrift(target, context));
   return { drift, saveBaseline: () => writeReport(path, { salt, clusters: [next] }) };
 }
@@ -58,7 +58,7 @@ export interface DriftOfAll extends SavesBaseline {
   readonly left: readonly string[];
 }
 
-/** The same with one report for all clusters. Those that are not chosen keep their part of it. */
+/** Like `checkDrift`, with one report for all clusters. Clusters that are not selected keep their baseline. */
 export async function checkDriftOfAll(
   set: ClusterSet,
   { reportFile, forks }: DriftOptions,
@@ -71,7 +71,7 @@ export async function checkDriftOfAll(
   const { salt } = report;
   const baselines = new Map(report.clusters.map((one) => [one.name, one]));
   const names = set.all.map(({ name }) => name);
-  const foreignReport = (): FleetError => reportOfOthers(path, report, nameList(names));
+  const foreignReport = (): FleetError => foreignReportError(path, report, nameList(names));
   // An unreadable inventory may hold any cluster.
   const areAllKnown = !set.all.some(({ isUnread }) => isUnread === true);
   if (baselines.size > 0 && areAllKnown && !names.some((name) => baselines.has(name))) throw foreignReport();
@@ -80,19 +80,26 @@ export async function checkDriftOfAll(
   const matches = new Set<boolean>();
   const results = await inspectClusters<ClusterDrift>(
     { ...orderClusters(set), kind: 'query' },
-    async ({ member: { name }, inventory }, own) => {
-      const target = await prepareDrift(await loadCluster(inventory, own), { name, salt, forks }, own);
+    async ({ member: { name }, inventory }, memberContext) => {
+      const target = await prepareDrift(
+        await loadCluster(inventory, memberContext),
+        { name, salt, forks },
+        memberContext,
+      );
       const last = baselines.get(name);
-      const isSame = last !== undefined && isAbout(last, target);
+      const isSame = last !== undefined && isSameCluster(last, target);
       if (last !== undefined) matches.add(isSame);
-      const { drift, next } = compareWithBaseline(isSame ? last : undefined, await detectDrift(target, own));
+      const { drift, next } = compareWithBaseline(
+        isSame ? last : undefined,
+        await detectDrift(target, memberContext),
+      );
       updated.set(name, next);
-      const [fault] = drift.errors;
+      const [error] = drift.errors;
       const differences = drift.new.length + drift.known.length;
       return {
-        status: fault === undefined ? 'unchanged' : 'failed',
+        status: error === undefined ? 'unchanged' : 'failed',
         report: drift,
-        summary: { fault, drift: differences },
+        summary: { fault: error, drift: differences },
       };
     },
     context,
@@ -113,7 +120,7 @@ export async function checkDriftOfAll(
   };
 }
 
-/** Nothing is known of a cluster whose inventory has an error. */
+/** The result for a cluster that could not be checked, such as one with an invalid inventory. */
 function unchecked({ name, fault }: ClusterRow, last: Baseline | undefined): ClusterDrift {
   return {
     cluster: name,

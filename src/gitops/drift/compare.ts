@@ -23,7 +23,7 @@ export function compareWithBaseline(
   { found, isOver, errors, ...now }: DriftCheck,
 ): { readonly drift: ClusterDrift; readonly next: Baseline } {
   const before = last?.drift ?? [];
-  // With another token or another fleet every digest differs, which says nothing about the hosts.
+  // A different token or fleet version changes every digest, even without a change on the hosts.
   const hasSameDigests = last?.key === now.key && last.fleet === now.fleet;
   const comparable = (all: readonly Decision[]): readonly Decision[] =>
     hasSameDigests ? all : all.map(({ digest: _digest, ...item }) => item);

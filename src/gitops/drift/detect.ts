@@ -57,15 +57,15 @@ export async function prepareDrift(
 }
 
 /** Identifies machines regardless of the token. Cached, because deriving a key takes about 50 ms. */
-let ofMachines: KeyedDigests | undefined;
+let machineDigests: KeyedDigests | undefined;
 
 function publicDigests(salt: string): KeyedDigests {
-  if (ofMachines?.salt !== salt) ofMachines = new KeyedDigests(salt, '');
-  return ofMachines;
+  if (machineDigests?.salt !== salt) machineDigests = new KeyedDigests(salt, '');
+  return machineDigests;
 }
 
 /** Whether the report is about this cluster: it has one of its machines, or its token. */
-export function isAbout(
+export function isSameCluster(
   last: Baseline,
   { about, run }: Pick<DriftTarget, 'about'> & { readonly run: Pick<ClusterRun, 'digestKey'> },
 ): boolean {
@@ -89,12 +89,12 @@ export async function detectDrift(
     ...about,
     at: new Date().toISOString(),
     found,
-    isOver: overIn(events, { nodes, checked, errors }),
+    isOver: resolvedIn(events, { nodes, checked, errors }),
     errors,
   };
 }
 
-/** Hosts without which the plan was made. */
+/** Errors for the unreachable hosts that the plan skipped. */
 function unreached(events: readonly StampedEvent[], checked: ReadonlySet<string>): readonly ShownProblem[] {
   const reached = new Set(events.flatMap((event) => (event.kind === 'host-connected' ? event.host : [])));
   const errors = new Map<string, Problem>();
@@ -108,7 +108,7 @@ function unreached(events: readonly StampedEvent[], checked: ReadonlySet<string>
 }
 
 /** Warnings about nodes and objects in the cluster that are not in the inventory, and that `fleet up` leaves alone. */
-const leftAlone: ReadonlySet<string> = new Set([
+const unmanagedCodes: ReadonlySet<string> = new Set([
   'CHART_KEPT',
   'MANIFEST_DATA_KEPT',
   'MANIFEST_LEFT',
@@ -117,35 +117,38 @@ const leftAlone: ReadonlySet<string> = new Set([
 ]);
 
 /** Steps that only prepare another change, which is reported by itself. */
-const preparing: ReadonlySet<string> = new Set(['k3s_keep', 'k3s_saved_before', 'k3s_drain']);
+const preparatorySteps: ReadonlySet<string> = new Set(['k3s_keep', 'k3s_saved_before', 'k3s_drain']);
 
-/** Changes that are decided. What is known only after another change is a consequence of that one. */
+/** The definite changes. Tasks that are known only after apply are consequences of those, and do not count as drift. */
 function foundIn(events: readonly StampedEvent[]): readonly FoundItem[] {
-  const own = events.filter((event) => event.kind !== 'task-finished' || !preparing.has(event.step));
+  const relevant = events.filter(
+    (event) => event.kind !== 'task-finished' || !preparatorySteps.has(event.step),
+  );
   const reasons = new Map<string, string>();
-  for (const event of own) if (event.kind === 'task-finished') reasons.set(decisionKey(event), event.because);
-  const changes = decisionsOf(own).filter(({ digest }) => digest !== undefined);
+  for (const event of relevant)
+    if (event.kind === 'task-finished') reasons.set(decisionKey(event), event.because);
+  const changes = decisionsOf(relevant).filter(({ digest }) => digest !== undefined);
   return [
     ...changes.map((change) => ({ ...change, because: reasons.get(decisionKey(change)) ?? '' })),
     ...events.flatMap((event) =>
-      event.kind === 'warning' && leftAlone.has(event.code)
+      event.kind === 'warning' && unmanagedCodes.has(event.code)
         ? { host: '', play: '', task: event.message }
         : [],
     ),
   ];
 }
 
-function overIn(
+function resolvedIn(
   events: readonly StampedEvent[],
   scope: {
-    /** All of the inventory. */
+    /** All nodes of the inventory. */
     readonly nodes: ReadonlySet<string>;
     readonly checked: ReadonlySet<string>;
     readonly errors: readonly ShownProblem[];
   },
 ): (item: Decision) => boolean {
   const isWhole = scope.errors.length === 0;
-  // Without the API nobody knows which nodes and objects the cluster has.
+  // Without the API server, the nodes and objects of the cluster are unknown.
   const startsServers = events.some(
     (event) =>
       event.kind === 'waves-planned' &&

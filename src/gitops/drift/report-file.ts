@@ -8,10 +8,10 @@ import { nameList } from '../../core/wording.ts';
 import { writeWhole } from '../../engine/actions/save.ts';
 import { schemaProblem } from '../../k3s/facts/schema-fault.ts';
 
-/** Where reports are kept without `--report`, below the folder in which fleet is run. */
+/** The default without `--report`, relative to the working directory. */
 export const driftFolder = '.fleet/drift';
 
-/** Counts up when an older fleet could not read the file any more. */
+/** Incremented when older versions of fleet can no longer read the file. */
 const format = 1;
 
 const time = Type.String({ pattern: '^\\d{4}-\\d\\d-\\d\\dT\\d\\d:\\d\\d:\\d\\d' });
@@ -28,7 +28,7 @@ const knownItem = Type.Object({
 
 const baseline = Type.Object({
   name: Type.String(),
-  /** The version of fleet that checked: another one may describe the same change differently. */
+  /** The fleet version of the check: another version may describe the same change differently. */
   fleet: Type.String(),
   at: time,
   /** Digests of its token and of its settings. */
@@ -57,9 +57,10 @@ export type DriftReport = Pick<Static<typeof reportSchema>, 'salt' | 'clusters'>
  * @throws FleetError FILE_UNREADABLE, DRIFT_REPORT or DRIFT_REPORT_FORMAT
  */
 export async function readReport(path: string): Promise<DriftReport> {
-  if (!(await isThere(path))) return { salt: newSalt(), clusters: [] };
+  if (!(await exists(path))) return { salt: newSalt(), clusters: [] };
   const found = parsed(path, await readNamedFile(path));
-  if (!isDict(found) || found.kind !== 'drift') throw noReport(path, 'it was not written by fleet drift');
+  if (!isDict(found) || found.kind !== 'drift')
+    throw unusableReport(path, 'it was not written by fleet drift');
   if (typeof found.format === 'number' && found.format > format)
     throw usageError({
       code: 'DRIFT_REPORT_FORMAT',
@@ -68,19 +69,19 @@ export async function readReport(path: string): Promise<DriftReport> {
       where: { file: path },
     });
   const problem = schemaProblem(reportSchema, found);
-  if (problem !== undefined) throw noReport(path, problem);
+  if (problem !== undefined) throw unusableReport(path, problem);
   const { salt, clusters } = found as Static<typeof reportSchema>;
   return { salt, clusters };
 }
 
-/** Replaces the file as a whole. @throws FleetError FILE_UNWRITABLE */
+/** Replaces the file atomically. @throws FleetError FILE_UNWRITABLE */
 export async function writeReport(path: string, { salt, clusters }: DriftReport): Promise<void> {
   const text = `${JSON.stringify({ kind: 'drift', format, salt, clusters }, null, 1)}\n`;
   await writeWhole(path, '0600', (file) => file.writeFile(text), { keepsAccess: true });
 }
 
 /** The report belongs to other clusters, whose drift must not be lost. */
-export function reportOfOthers(path: string, { clusters }: DriftReport, instead: string): FleetError {
+export function foreignReportError(path: string, { clusters }: DriftReport, instead: string): FleetError {
   const about = nameList(clusters.map(({ name }) => name));
   return usageError({
     code: 'DRIFT_REPORT_OTHER',
@@ -90,7 +91,7 @@ export function reportOfOthers(path: string, { clusters }: DriftReport, instead:
   });
 }
 
-async function isThere(path: string): Promise<boolean> {
+async function exists(path: string): Promise<boolean> {
   return access(path).then(
     () => true,
     (error: NodeJS.ErrnoException) => error.code !== 'ENOENT',
@@ -101,11 +102,11 @@ function parsed(path: string, text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    throw noReport(path, text.trim() === '' ? 'it is empty' : 'it is cut off or damaged');
+    throw unusableReport(path, text.trim() === '' ? 'it is empty' : 'it is cut off or damaged');
   }
 }
 
-function noReport(path: string, why: string): FleetError {
+function unusableReport(path: string, why: string): FleetError {
   return usageError({
     code: 'DRIFT_REPORT',
     message: `the drift report ${path} cannot be used: ${why}`,

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { version } from '../../core/fleet-version.ts';
 import { packageRoot } from '../../core/package-root.ts';
 
-/** The platforms with a pipeline, and where each looks for its file. */
+/** The path of the pipeline file on each supported platform. */
 export const pipelineFiles = {
   github: '.github/workflows/fleet.yml',
   gitlab: '.gitlab-ci.yml',
@@ -13,8 +13,8 @@ export const pipelineFiles = {
 export type Platform = keyof typeof pipelineFiles;
 
 /**
- * The pipeline file of a platform, from the templates in pipelines/. There a line that ends with `#github` or `#gitea` is for that
- * platform alone, and `INCLUDE FILE` stands for the lines of a script.
+ * Renders the pipeline of a platform from the templates in pipelines/. A line that ends with `#github` or `#gitea` applies only to
+ * that platform, and `INCLUDE FILE` inserts a script.
  */
 export function pipeline(platform: Platform): string {
   const template = read(platform === 'gitlab' ? 'gitlab.yml' : 'actions.yml');

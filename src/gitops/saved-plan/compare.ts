@@ -15,11 +15,11 @@ import type { PlannedCluster } from './format.ts';
 
 const words = { new: 'new', gone: 'not needed any more', other: 'changed since the plan' } as const;
 
-/** How a plan that was just made differs from the saved one, a sentence for each kind of difference; empty if both do the same. */
+/** Describes how a fresh plan differs from the saved one, one sentence per kind of difference; empty if they are equivalent. */
 export function differencesFrom(saved: PlannedCluster, now: PlannedCluster): readonly string[] {
   const problems = now.events.flatMap((event) => problemIn(event) ?? []);
   if (problems.length > 0)
-    // Without these hosts all else differs too.
+    // Failed hosts make everything else differ too, so only they are reported.
     return [
       ...new Set(
         problems.map(({ host, message }) =>
@@ -52,7 +52,7 @@ function newDangers(saved: PlannedCluster, now: PlannedCluster): readonly string
   return groupDangers(unnamed).map(({ text }) => `new: ${text}`);
 }
 
-/** One more change may leave all tasks after it undecided, which says nothing about them. */
+/** Hides follow-on differences: one new change may turn all later tasks into "known after apply". */
 function withoutConsequences(
   differences: readonly Difference[],
   now: readonly Decision[],
@@ -104,7 +104,7 @@ function changedNames(
   ];
 }
 
-/** Tasks that are only decided after changes before them have no digests. */
+/** Tasks that are known only after apply have no digests, so the variables are compared instead. */
 function settingsText(saved: PlannedCluster, now: PlannedCluster): readonly string[] {
   const changed = Object.keys({ ...saved.variableDigests, ...now.variableDigests }).filter(
     (name) => saved.variableDigests?.[name] !== now.variableDigests?.[name],

@@ -10,19 +10,19 @@ import { writeWhole } from '../../engine/actions/save.ts';
 import { eventSchemas, type StampedEvent } from '../../engine/event.ts';
 import { schemaProblem } from '../../k3s/facts/schema-fault.ts';
 
-/** Raised when an older fleet would misunderstand a file. This fleet must keep reading all earlier formats. */
+/** Incremented when older versions of fleet would misread the file. All earlier formats must stay readable. */
 const FORMAT = 1;
 
 const names = Type.Array(Type.String());
 
-/** The plan of one cluster. Its decisions and its order of work are in the events. */
+/** The plan of one cluster. The events hold its decisions and its wave order. */
 const clusterSchema = Type.Object({
   name: Type.String(),
   /** As `--output json` prints them, with digests. */
   events: Type.Array(Type.Object({ kind: Type.String(), at: Type.String(), sequence: Type.Integer() })),
   /** A digest that shows whether the token, the key of all digests, is the same. */
   tokenDigest: Type.String(),
-  /** Digests of the variables that the hosts have; only if some tasks are decided after changes before them. */
+  /** Digests of the host variables; only if some tasks are known only after apply. */
   variableDigests: Type.Optional(Type.Record(Type.String(), Type.String())),
 });
 
@@ -57,9 +57,9 @@ const planSchema = Type.Object({
   fleet: Type.String(),
   /** UTC, in ISO 8601. */
   at: Type.String(),
-  /** The flags that it was made with, by key. Of `-e` only files and names. */
+  /** The flags of the plan, by key. For `-e`, only file paths and variable names are saved. */
   options: Type.Record(Type.String(), Type.Union([Type.String(), Type.Literal(true), names])),
-  /** Of all digests in it. */
+  /** The salt of all digests in the plan. */
   salt: Type.String(),
   /** Only with --all. */
   rollout: Type.Optional(rolloutSchema),
@@ -132,7 +132,7 @@ function isHeader(value: unknown): value is { readonly format: unknown; readonly
   return isDict(value) && 'format' in value && 'fleet' in value;
 }
 
-/** By kind. Fields that are unknown here are allowed: a later fleet may add some without another format. */
+/** Event schemas by kind. Unknown fields are allowed: later versions may add some without changing the format. */
 const schemas = new Map<string, object>(
   eventSchemas.map((schema) => [schema.properties.kind.const, { ...schema, additionalProperties: true }]),
 );

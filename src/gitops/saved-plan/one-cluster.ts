@@ -10,7 +10,6 @@ import { differencesFrom } from './compare.ts';
 import { type PlannedCluster, type PlanOptions, planCommand, type SavedPlan, writePlan } from './format.ts';
 import { digestsOfVariables } from './variable-digests.ts';
 
-/** A saved plan, and its file. */
 export interface PlanFile {
   readonly plan: SavedPlan;
   readonly path: string;

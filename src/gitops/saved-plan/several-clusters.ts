@@ -39,11 +39,11 @@ export async function savePlans(
   const plans = new Map<string, PlannedCluster>();
   const results = await inspectClusters(
     { ...order, kind: 'plan' },
-    async ({ member, inventory }, own) => {
+    async ({ member, inventory }, memberContext) => {
       const { outcome, planned } = await planWithDigests(
-        await loadCluster(inventory, own),
+        await loadCluster(inventory, memberContext),
         { ...options, salt },
-        own,
+        memberContext,
       );
       if (planned !== undefined) plans.set(member.name, planned);
       return outcome;
@@ -78,7 +78,7 @@ function rolloutOf({ batches, waves: { atOnce, stopAfter, waves } }: ClusterOrde
   };
 }
 
-/** The clusters of a plan, whatever others there are now. @throws FleetError PLAN_STALE if one is gone */
+/** Selects only the clusters of the plan. @throws FleetError PLAN_STALE if one no longer exists */
 function plannedMembers(all: readonly Member[], { plan, path }: PlanFile): readonly Member[] {
   const planned = plan.rollout?.batches.flatMap(({ clusters }) => clusters) ?? [];
   const found = planned.map(
@@ -103,10 +103,14 @@ export async function applySavedPlans(
   const differences = orderDifferences(plan.rollout, rolloutOf(order));
   if (differences.length > 0) throw stale(differences, plan, path);
   const clusters = new Map(plan.clusters.map((cluster) => [cluster.name, cluster]));
-  const operation: MemberOperation = async ({ member: { name }, inventory, approval }, own) => {
+  const operation: MemberOperation = async ({ member: { name }, inventory, approval }, memberContext) => {
     const saved = clusters.get(name);
     if (saved === undefined) throw new Error(`${name} is not in the plan`);
-    return applySavedPlan(await loadCluster(inventory, own), { ...options, ...approval, saved }, own);
+    return applySavedPlan(
+      await loadCluster(inventory, memberContext),
+      { ...options, ...approval, saved },
+      memberContext,
+    );
   };
   // Clusters that an earlier run of this plan has completed would count as stale.
   const record = new DoneRecord('up', plan.salt);
@@ -152,7 +156,7 @@ export async function replayPlans(
     kind: 'plan' as const,
     command: 'plan',
     inventory: { sources: [], redactor: new Redactor() },
-    // Only their number is shown.
+    // Only the number of waves is shown.
     waves: { atOnce, stopAfter, waves: Array.from({ length: waves }, () => ({ clusters: 'all' })) },
     batches: batches.map(({ clusters, pause, ...batch }) => ({
       ...batch,

@@ -7,15 +7,15 @@ import type { StampedEvent } from '../../engine/event.ts';
 import { allVariables } from '../../k3s/inventory/variables.ts';
 import type { ClusterRun } from '../../k3s/operation/cluster-run.ts';
 
-/** Variables that affect a node. Paths of this machine do not: the files that they name are in the plan. */
-const deciding = allVariables()
+/** Variables that affect a node. Paths on the control node are excluded: the plan already covers those files. */
+const nodeVariables = allVariables()
   .filter(({ scope, name }) => !['connection', 'control'].includes(scope) && name !== 'ansible_connection')
   .map(({ name }) => name)
   .filter((name) => !controlPaths.includes(name));
 
 /**
- * Digests of these variables, each for all hosts, by which a change is found that concerns only tasks that are not decided yet.
- * @returns `undefined` if all tasks are
+ * One digest per variable, over all hosts. They detect changes that affect only tasks which are known after apply.
+ * @returns `undefined` if the plan has no such tasks
  */
 export function digestsOfVariables(
   { fleet, plays, leaders = [] }: ClusterRun,
@@ -26,7 +26,7 @@ export function digestsOfVariables(
   const names = new Set([...leaders, ...plays.flatMap(({ hosts }) => hosts.map(({ name }) => name))]);
   const hosts = [...names].sort().flatMap((name) => fleet.hosts.get(name) ?? []);
   return Object.fromEntries(
-    deciding.flatMap((variable) => {
+    nodeVariables.flatMap((variable) => {
       const values = hosts
         .filter(({ vars }) => vars.has(variable))
         .map((host) => [host.name, writtenSetting(host, variable)]);

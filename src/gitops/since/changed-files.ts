@@ -4,17 +4,17 @@ import { isFolder, realPath } from '../../ansible/inventory/control-machine.ts';
 import { globMatcher } from '../../core/glob.ts';
 import { pathKey, portablePath } from '../../core/local-system.ts';
 import { orElse } from '../../core/or-else.ts';
-import { beginningOf } from './commit.ts';
+import { mergeBaseOf } from './commit.ts';
 import { git } from './git.ts';
 
 /** The differences between a commit and the working trees, with full paths. */
 export interface Differences {
   readonly changed: readonly string[];
-  /** Those that may lead to other files: links, submodules, and repositories that are not a part of this one. */
+  /** Changed paths that may point to other files: symlinks, submodules and nested repositories. */
   readonly leading: readonly string[];
   /** Files that are gone, with their new path if they were only renamed. */
   readonly gone: ReadonlyMap<string, string | undefined>;
-  /** Files and folders that git ignores: nobody knows whether they differ. */
+  /** Paths that git ignores, and so cannot compare. */
   readonly ignored: readonly string[];
   /** Submodules that differ, whose files are not compared. */
   readonly submodules: readonly string[];
@@ -25,17 +25,17 @@ export interface Differences {
 }
 
 /**
- * Compares the working trees of these folders, uncommitted changes included, with the commit in which they parted from the named one.
+ * Compares the working trees of these directories, including uncommitted changes, with their merge base with the named commit.
  * @throws FleetError
  */
 export async function differencesSince(named: string, folders: readonly string[]): Promise<Differences> {
   const tops = new Map<string, string[]>();
   for (const folder of new Set(folders)) {
-    const top = await topOf(folder);
+    const top = await worktreeRootOf(folder);
     tops.set(top, [...(tops.get(top) ?? []), folder]);
   }
   const all = [];
-  for (const [top, own] of tops) all.push(await differencesIn(top, named, own));
+  for (const [top, directories] of tops) all.push(await differencesIn(top, named, directories));
   return {
     changed: all.flatMap(({ changed }) => changed),
     leading: all.flatMap(({ leading }) => leading),
@@ -48,7 +48,7 @@ export async function differencesSince(named: string, folders: readonly string[]
 }
 
 /** The root of the working tree. For a deleted directory, that is found from its parent. */
-async function topOf(folder: string): Promise<string> {
+async function worktreeRootOf(folder: string): Promise<string> {
   let there = folder;
   while (!isFolder(there) && there !== dirname(there)) there = dirname(there);
   // Windows' git writes `C:/shop`.
@@ -56,8 +56,8 @@ async function topOf(folder: string): Promise<string> {
 }
 
 async function differencesIn(top: string, named: string, folders: readonly string[]): Promise<Differences> {
-  const { commit, isLatest } = await beginningOf(top, named);
-  // Only files that were renamed as they are: inventories of different clusters are too alike to be matched.
+  const { commit, isLatest } = await mergeBaseOf(top, named);
+  // Only exact renames: inventories of different clusters are too similar for fuzzy matching.
   const raw = await git(top, 'diff', '--raw', '-z', '--no-ext-diff', '--find-renames=100%', commit, '--');
   const entries = [...entriesOf((raw ?? '').split('\0'))];
   const others = ['ls-files', '--others', '--exclude-standard', '-z'];
@@ -97,7 +97,7 @@ interface Entry {
   readonly status: string;
   /** The old and the new path of a renamed file, otherwise one. */
   readonly paths: readonly string[];
-  /** Before and after, as git writes them. */
+  /** The old and new file mode, as git prints them. */
   readonly modes: string;
 }
 
@@ -115,13 +115,13 @@ function* entriesOf(parts: readonly string[]): Generator<Entry> {
   }
 }
 
-/** Finds the differences in files that somebody may use, through links too. */
+/** Looks up changed files by path, following symlinks. */
 export class ChangedFiles {
-  /** The changed files, and below all others, by `pathKey`. */
+  /** The keys of these maps and sets come from `pathKey`. */
   readonly #changed: ReadonlyMap<string, string>;
   readonly #leading: ReadonlySet<string>;
   readonly #ignored: ReadonlySet<string>;
-  /** A changed file in each folder, its subfolders included. */
+  /** For each directory, one changed file in it or below it. */
   readonly #below = new Map<string, string>();
   readonly #spelled = new Map<string, readonly string[]>();
 
@@ -143,7 +143,7 @@ export class ChangedFiles {
   at(path: string): string | undefined {
     return this.#find(
       path,
-      (spelled) => this.#changed.get(pathKey(spelled)) ?? aboveIn(this.#leading, spelled),
+      (spelled) => this.#changed.get(pathKey(spelled)) ?? ancestorIn(this.#leading, spelled),
     );
   }
 
@@ -152,7 +152,7 @@ export class ChangedFiles {
     return this.at(path) ?? this.#find(path, (spelled) => this.#below.get(pathKey(spelled)));
   }
 
-  /** The changed files below a folder, as they are spelled there. */
+  /** The changed files below a directory, with that directory as their prefix even if it is a symlink. */
   allIn(folder: string): readonly string[] {
     if (this.in(folder) === undefined) return [];
     const real = join(realPath(folder), sep);
@@ -170,7 +170,7 @@ export class ChangedFiles {
     });
   }
 
-  /** The text that a deleted file had. */
+  /** The content of a deleted file at the base commit. */
   async textBefore(path: string): Promise<string> {
     const tops = [...this.differences.commits.keys()].filter((top) => path.startsWith(join(top, sep)));
     // A submodule has its own working tree inside the outer one.
@@ -182,7 +182,7 @@ export class ChangedFiles {
 
   /** Whether git ignores a file, and cannot compare it. */
   isIgnored(path: string): boolean {
-    return this.#find(path, (spelled) => aboveIn(this.#ignored, spelled)) !== undefined;
+    return this.#find(path, (spelled) => ancestorIn(this.#ignored, spelled)) !== undefined;
   }
 
   #find(path: string, ask: (spelled: string) => string | undefined): string | undefined {
@@ -206,13 +206,13 @@ export class ChangedFiles {
   }
 }
 
-/** Most words of a variable are no path, and some cannot be one. */
+/** Never throws: most words of a variable are not paths, and some are invalid as paths. */
 function isLink(path: string): boolean {
   return orElse(() => lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true, false);
 }
 
-/** The path, or the folder above it that is in the set. */
-function aboveIn(set: ReadonlySet<string>, path: string): string | undefined {
+/** The path itself or its nearest ancestor in the set. */
+function ancestorIn(set: ReadonlySet<string>, path: string): string | undefined {
   if (set.size === 0) return undefined;
   for (let at = path; ; at = dirname(at)) {
     if (set.has(pathKey(at))) return at;

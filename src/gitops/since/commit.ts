@@ -3,19 +3,19 @@ import { quote } from '../../core/shell.ts';
 import { git } from './git.ts';
 
 /** The base of a comparison. */
-export interface Beginning {
+export interface MergeBase {
   readonly commit: string;
   /** The history has no merge base, so later changes of other branches count too. */
   readonly isLatest: boolean;
 }
 
 /**
- * The commit in which the current branch parted from the named one, as pull requests show it.
- * @param top the folder of the working tree
+ * The merge base of the current branch and the named commit, as in a pull request diff.
+ * @param top the root of the working tree
  * @throws FleetError GIT_COMMIT
  */
-export async function beginningOf(top: string, named: string): Promise<Beginning> {
-  // It would be a flag of git.
+export async function mergeBaseOf(top: string, named: string): Promise<MergeBase> {
+  // git would parse it as a flag.
   if (named.startsWith('-') || named.trim() === '')
     throw usageError({
       code: 'GIT_COMMIT',
@@ -29,11 +29,11 @@ export async function beginningOf(top: string, named: string): Promise<Beginning
       message: `there is no commit ${JSON.stringify(named)} in ${top}`,
       fix: await howToFetch(top, named),
     });
-  const parted = await git(top, 'merge-base', commit, 'HEAD');
-  return { commit: parted?.trim() ?? commit, isLatest: parted === undefined };
+  const mergeBase = await git(top, 'merge-base', commit, 'HEAD');
+  return { commit: mergeBase?.trim() ?? commit, isLatest: mergeBase === undefined };
 }
 
-/** The command that brings a commit which this clone does not have. */
+/** Advice on how to fetch a commit that is missing from this clone. */
 async function howToFetch(top: string, named: string): Promise<string> {
   const isShallow = (await git(top, 'rev-parse', '--is-shallow-repository'))?.trim() === 'true';
   const remotes = ((await git(top, 'remote')) ?? '').split('\n').filter((name) => name !== '');

@@ -3,28 +3,28 @@ import { type ProgramFailure, runProgram } from '../../core/local-program.ts';
 import { quote } from '../../core/shell.ts';
 import { slowHostAdvice } from '../../core/timeout-factor.ts';
 
-const LONGEST_MS = 120_000;
-const LARGEST_ANSWER = 256 * 1024 * 1024;
+const TIMEOUT_MS = 120_000;
+const MAX_OUTPUT_BYTES = 256 * 1024 * 1024;
 
 /**
- * The variables that git sets for its hooks. The folder of the inventory decides here, unless somebody named a
- * working tree.
+ * Variables that git sets for hooks. They are removed so that the inventory's directory selects the repository, unless
+ * GIT_WORK_TREE is set.
  */
-const ofHooks = ['GIT_DIR', 'GIT_INDEX_FILE', 'GIT_PREFIX', 'GIT_COMMON_DIR', 'GIT_OBJECT_DIRECTORY'];
+const hookVariables = ['GIT_DIR', 'GIT_INDEX_FILE', 'GIT_PREFIX', 'GIT_COMMON_DIR', 'GIT_OBJECT_DIRECTORY'];
 
 function environment(): NodeJS.ProcessEnv {
   const env = { ...process.env };
-  if (env.GIT_WORK_TREE === undefined) for (const name of ofHooks) delete env[name];
-  // It must neither ask for a password nor write to the repository.
+  if (env.GIT_WORK_TREE === undefined) for (const name of hookVariables) delete env[name];
+  // git must neither prompt for a password nor write to the repository.
   return { ...env, LC_ALL: 'C', GIT_TERMINAL_PROMPT: '0', GIT_OPTIONAL_LOCKS: '0' };
 }
 
-/** The output of git in a directory; `undefined` if it ends with exit code 1, which means no. @throws FleetError */
+/** Runs git in a directory and returns stdout; `undefined` on exit code 1, git's "not found". @throws FleetError */
 export async function git(folder: string, ...args: readonly string[]): Promise<string | undefined> {
   const { stdout, stderr, failure } = await runProgram('git', ['-C', folder, ...args], {
     env: environment(),
-    timeoutMs: LONGEST_MS,
-    maxOutputBytes: LARGEST_ANSWER,
+    timeoutMs: TIMEOUT_MS,
+    maxOutputBytes: MAX_OUTPUT_BYTES,
   });
   if (failure === undefined) return stdout;
   if (failure.exitCode === 1 && stderr === '') return undefined;

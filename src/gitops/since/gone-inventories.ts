@@ -5,7 +5,7 @@ import { realFiles } from '../../ansible/inventory/inventory-files.ts';
 import { expandHome } from '../../core/local-system.ts';
 import type { Differences } from './changed-files.ts';
 
-/** An inventory that the commit has and the working tree has not. */
+/** An inventory that exists in the base commit, but not in the working tree. */
 export interface GoneInventory {
   /** As `-i` would name it. */
   readonly inventory: string;
@@ -50,7 +50,7 @@ function goneAt(inventory: string, path: string, gone: Differences['gone']): Gon
   return { inventory, renamedTo: join(dirname(inventory), relative(dirname(path), after)) };
 }
 
-/** The names in a folder that were inventories before their files were deleted. */
+/** The entries of a directory that were inventories before their files were deleted. */
 async function inventoriesBefore(folder: string, deleted: readonly string[]): Promise<readonly string[]> {
   const files = new Set(deleted.filter((path) => dirname(path) === folder).map((path) => basename(path)));
   const names = new Set(deleted.map((path) => relative(folder, path).split(sep)[0] ?? ''));
@@ -64,7 +64,7 @@ async function inventoriesBefore(folder: string, deleted: readonly string[]): Pr
   return found;
 }
 
-/** Git names files by the real path of their folder. */
+/** git reports a file under the real path of its directory. */
 function realPathOf(path: string): string {
   return isFolder(path) ? realPath(path) : join(realPath(dirname(path)), basename(path));
 }

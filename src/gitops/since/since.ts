@@ -19,13 +19,13 @@ import { changedFileOf } from './used-files.ts';
 export interface Comparison {
   /** The commit as it was named. */
   readonly commit: string;
-  /** Clusters that use a changed file, with one of these. */
+  /** For each cluster that uses changed files, one of those files. */
   readonly touched: Readonly<Record<string, string>>;
   readonly untouched: readonly string[];
   readonly gone: readonly GoneInventory[];
 }
 
-/** The folders whose working trees are compared: those of the inventories. A list of hosts has none. */
+/** The directories of the inventories, whose working trees are compared. A host list uses the current directory. */
 function foldersOf(sources: readonly string[]): readonly string[] {
   return sources.map((source) => {
     const path = resolve(expandHome(source));
@@ -66,7 +66,7 @@ async function changesSince(
   return { changed: new ChangedFiles(differences), gone, left };
 }
 
-/** A path that is missing without having been deleted is a typing error, which the command itself reports. */
+/** Whether an inventory source remains. A missing path that git never had is a typo, which the command itself reports. */
 async function isLeft(source: string, gone: readonly GoneInventory[], all: boolean): Promise<boolean> {
   const isGone = gone.some(({ inventory }) => join(inventory, '/').startsWith(join(source, '/')));
   if (!isGone) return true;
@@ -99,7 +99,7 @@ export async function loadClustersSince(
       : [wavesFile];
   const common = commonFile(inventory, changed, wavesFiles);
   const fileOf = (member: Member): string | undefined => {
-    // Of two clusters with one machine, the change may be in the other.
+    // If two clusters share a machine, the change may be in the other one.
     const isUnclear = member.isUnread || member.errors.some(({ code }) => code === 'MACHINE_TWICE');
     return common ?? member.changedFile ?? (isUnclear ? member.inventory : undefined);
   };
@@ -119,7 +119,7 @@ export async function loadClustersSince(
   };
 }
 
-/** A changed file that the options name, which matters to every cluster. */
+/** A changed file among those that the flags name. It affects every cluster. */
 function commonFile(
   { extraVars = [], limit, vaultPasswordFiles = [], vaultIds = [] }: InventoryOptions,
   changed: ChangedFiles,

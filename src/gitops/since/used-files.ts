@@ -12,14 +12,14 @@ import type { Cluster } from '../../k3s/inventory/cluster.ts';
 import { allVariables } from '../../k3s/inventory/variables.ts';
 import type { ChangedFiles } from './changed-files.ts';
 
-/** How far above an inventory the variables of its playbook are searched, and one more. */
-const MOST_ABOVE = 4;
-/** Of Linux, in bytes. */
+/** How many parent directories are searched for playbook variables, plus one. */
+const MAX_PARENT_LEVELS = 4;
+/** PATH_MAX on Linux, in bytes. */
 const LONGEST_PATH = 4096;
 
 /**
- * A changed file that a cluster may use: its inventory, variables, the playbook beside these, and files that variables name or
- * templates read. In doubt it counts; `undefined` means that the change cannot matter.
+ * A changed file that a cluster may use: its inventory, variable files, the playbook next to them, or files that variables name or
+ * templates read. Doubtful files count as used; `undefined` means that no change affects the cluster.
  */
 export async function changedFileOf(
   fleet: LoadedFleet,
@@ -37,7 +37,7 @@ async function inInventory({ sources }: LoadedFleet, changed: ChangedFiles): Pro
   for (const source of sources) {
     const path = resolve(expandHome(source));
     if (stateOf(path).kind === 'missing') continue;
-    // Texts for people are no part of an inventory, but may be named in one.
+    // Markdown files are not part of an inventory. They count only if a variable names them.
     const found = isFolder(path)
       ? changed.allIn(path).find((file) => !file.endsWith('.md'))
       : changed.at(path);
@@ -57,7 +57,7 @@ async function hasProgram(path: string, depth = 0): Promise<boolean> {
   return false;
 }
 
-/** Variables beside the inventory, and wherever those beside a playbook are searched, which may have been there before. */
+/** Checks group_vars and host_vars next to the inventory and in every possible playbook directory, including deleted ones. */
 async function besideInventory(
   { folders, playbookFolder }: LoadedFleet,
   { nodes }: Cluster,
@@ -66,10 +66,10 @@ async function besideInventory(
   const groups = new Set(['all', ...nodes.flatMap((host) => host.groups)]);
   const names = { group_vars: groups, host_vars: new Set(nodes.map(({ name }) => name)) };
   for (const folder of new Set([...folders.flatMap(foldersAbove), playbookFolder])) {
-    for (const [kind, own] of Object.entries(names)) {
+    for (const [kind, entryNames] of Object.entries(names)) {
       const path = join(folder, kind);
       if (changed.in(path) === undefined) continue;
-      const entries = [...own].flatMap((name) =>
+      const entries = [...entryNames].flatMap((name) =>
         ['', '.yml', '.yaml', '.json'].map((ending) => join(path, name + ending)),
       );
       for (const entry of entries) {
@@ -85,7 +85,7 @@ async function besideInventory(
   return undefined;
 }
 
-/** A playbook decides whether the variables beside it count, also one that is gone. */
+/** Adding or deleting a playbook changes whether the variables next to it are loaded. */
 async function isPlaybook(file: string, changed: ChangedFiles): Promise<boolean> {
   if (!/\.ya?ml$/.test(file)) return false;
   const text = isFile(file)
@@ -96,7 +96,7 @@ async function isPlaybook(file: string, changed: ChangedFiles): Promise<boolean>
 
 function foldersAbove(start: string): readonly string[] {
   const folders = [start];
-  for (let folder = start; folders.length <= MOST_ABOVE; folders.push(folder)) {
+  for (let folder = start; folders.length <= MAX_PARENT_LEVELS; folders.push(folder)) {
     if (entriesOf(folder).includes('.git') || folder === dirname(folder)) break;
     folder = dirname(folder);
   }
@@ -107,13 +107,13 @@ function foldersAbove(start: string): readonly string[] {
 function inVariables(fleet: LoadedFleet, { nodes }: Cluster, changed: ChangedFiles): string | undefined {
   const { folders, playbookFolder } = fleet;
   const places = [...new Set([...folders, playbookFolder, join(playbookFolder, 'files'), process.cwd()])];
-  const observed = { paths: new Set<string>(), texts: new Set<string>() };
+  const visited = { paths: new Set<string>(), texts: new Set<string>() };
   for (const { vars } of nodes) {
     for (const { name } of allVariables()) {
       if (!vars.has(name)) continue;
       const value = ifReadable(() => vars.get(name)) ?? vars.raw(name);
       const isPath = name.endsWith('_dir');
-      for (const word of wordsIn(withSecretsRevealed(value), isPath ? observed.paths : observed.texts)) {
+      for (const word of wordsIn(withSecretsRevealed(value), isPath ? visited.paths : visited.texts)) {
         const found = named(word, isPath, places, folders, changed);
         if (found !== undefined) return found;
       }
@@ -126,22 +126,22 @@ function inVariables(fleet: LoadedFleet, { nodes }: Cluster, changed: ChangedFil
   return undefined;
 }
 
-/** The texts in a value and their words, each once: a path may be a part of a text, as in `-F ssh/config`. */
-function* wordsIn(value: unknown, observed: Set<string>, depth = 0): Generator<string> {
+/** Yields each string in a value, and its words, once: a path may be part of a string, as in `-F ssh/config`. */
+function* wordsIn(value: unknown, visited: Set<string>, depth = 0): Generator<string> {
   if (typeof value === 'string') {
-    if (observed.has(value)) return;
+    if (visited.has(value)) return;
     for (const word of [value, ...value.split(/[\s'"=,;]+/)]) {
-      if (word === '' || word.length > LONGEST_PATH || observed.has(word)) continue;
-      observed.add(word);
+      if (word === '' || word.length > LONGEST_PATH || visited.has(word)) continue;
+      visited.add(word);
       yield word;
     }
-    observed.add(value);
+    visited.add(value);
   } else if (value !== null && typeof value === 'object' && depth < 20) {
-    for (const inner of Object.values(value)) yield* wordsIn(inner, observed, depth + 1);
+    for (const inner of Object.values(value)) yield* wordsIn(inner, visited, depth + 1);
   }
 }
 
-/** The changed file that a word names, or one in the folder that it names. */
+/** The changed file that a word names, or one in the directory that it names. */
 function named(
   word: string,
   isPath: boolean,
@@ -153,7 +153,7 @@ function named(
     const path = resolve(place, expandHome(word));
     const file = changed.at(path);
     if (file !== undefined) return file;
-    // `north` is a label more often than a folder, and `.` is no folder of one cluster.
+    // A bare word such as `north` is more often a label than a directory, and `.` contains all clusters.
     const isAbove = inventories.some((folder) => join(folder, sep).startsWith(join(path, sep)));
     if (isAbove || !(isPath || portablePath(word).includes('/'))) continue;
     const below = changed.in(path);

@@ -3,7 +3,7 @@ import { clusterFilter, type PageCluster, type Request } from './filter.ts';
 import { pageList } from './list.ts';
 import { pageRows } from './rows.ts';
 
-/** What the page is made from. */
+/** The JSON that is embedded in the page. */
 export interface PageData {
   readonly clusters: readonly PageCluster[];
   readonly states: readonly string[];
@@ -11,12 +11,12 @@ export interface PageData {
   readonly versions: readonly string[];
 }
 
-/** So many values of a label are offered; the others are found by their text. */
+/** The limit for the values in a label's dropdown; others are found by search. */
 const MOST_VALUES = 200;
-/** Browsers refuse to change the address at every key. */
+/** Browsers rate-limit URL changes, so the URL is not updated on every keystroke. */
 const ADDRESS_DELAY_MS = 250;
 
-/** Connects the controls of the page, its address and its list. */
+/** Keeps the controls, the URL and the list in sync. */
 export function connectControls(window: PageWindow): void {
   const { document } = window;
   const byId = (id: string): PageElement => document.getElementById(id) ?? document.createElement('div');
@@ -111,7 +111,7 @@ export function connectControls(window: PageWindow): void {
     search.focus();
   });
 
-  /** The lists of versions and labels, made at their first use: a link may name a label that no cluster has. */
+  /** The dropdowns for versions and labels, created on first use: a link may name a label that no cluster has. */
   const choosers = new Map<string, PageElement>();
   function chooserOf(name: string): PageElement {
     const known = choosers.get(name);
@@ -137,7 +137,7 @@ export function connectControls(window: PageWindow): void {
     const more = known.length - MOST_VALUES;
     chooser.replaceChildren(
       make('option', { value: '' }, 'all'),
-      // Only a link can choose several.
+      // Only a link can select several values.
       ...(chosen.length > 1
         ? [make('option', { value: 'several', disabled: '' }, chosen.map(titled).join(', '))]
         : []),

@@ -1,4 +1,4 @@
-/** The part of a browser that the page over all clusters uses. The project's own types are those of Node, which has no DOM. */
+/** The subset of the DOM that the clusters page uses. The project compiles with Node's types, which have no DOM. */
 export interface PageElement {
   textContent: string | null;
   className: string;

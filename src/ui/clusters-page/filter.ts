@@ -2,19 +2,19 @@ import type { ClusterRow } from '../../clusters/cluster-row.ts';
 import { orElse } from '../../core/or-else.ts';
 import type { ShownProblem } from '../../engine/event-error.ts';
 
-/** A cluster as the page over all clusters has it. Its texts are safe to show. */
+/** A cluster on the clusters page. Its strings are safe to display. */
 export interface PageCluster extends Pick<ClusterRow, 'name' | 'labels' | 'versions' | 'inventory'> {
   readonly state: string;
   readonly nodes?: ClusterRow['nodes'];
   readonly drift?: number | undefined;
   readonly fault?: ShownProblem | undefined;
-  /** The flags that make a command work on it alone. */
+  /** The flags that select only this cluster. */
   readonly flags: string;
 }
 
-/** What the page is asked to show. Its address says the same: `#state=failed,drifted&site=north&q=disk&sort=-name`. */
+/** The view state of the page, mirrored in its URL: `#state=failed,drifted&site=north&q=disk&sort=-name`. */
 export interface Request {
-  /** Words that all must occur in a cluster. */
+  /** Search words, which must all match. */
   readonly text: string;
   /** The allowed values by filter: `state`, `version`, or the name of a label. An empty value stands for "has none". */
   readonly filters: ReadonlyMap<string, readonly string[]>;
@@ -47,16 +47,16 @@ export function clusterFilter(
   clusters: readonly PageCluster[],
   order: { readonly states: readonly string[]; readonly versions: readonly string[] },
 ): ClusterFilter {
-  const own = ['state', 'version', 'q', 'sort', 'cluster'];
+  const reserved = ['state', 'version', 'q', 'sort', 'cluster'];
   const LABEL = 'label.';
   const labelOf = (filter: string): string =>
     filter.startsWith(LABEL) ? filter.slice(LABEL.length) : filter;
   const labels = [...new Set(clusters.flatMap((cluster) => Object.keys(cluster.labels)))].sort();
-  // A label may have a name that the address uses itself.
+  // A label may have the name of a reserved URL parameter.
   const filters = [
     'state',
     'version',
-    ...labels.map((name) => (own.includes(name) || name.startsWith(LABEL) ? LABEL + name : name)),
+    ...labels.map((name) => (reserved.includes(name) || name.startsWith(LABEL) ? LABEL + name : name)),
   ];
   const texts = clusters.map(({ name, state, inventory, versions, labels: given, fault }) =>
     [
@@ -78,7 +78,7 @@ export function clusterFilter(
     return [Object.hasOwn(cluster.labels, name) ? (cluster.labels[name] ?? '') : ''];
   }
 
-  /** What a column is sorted by: the smallest number comes first. */
+  /** The sort key of a column, ascending. */
   function rankOf(cluster: PageCluster, column: string): number {
     if (column === 'state') return order.states.indexOf(cluster.state);
     if (column === 'version') {
@@ -90,7 +90,7 @@ export function clusterFilter(
     return 0;
   }
 
-  /** The numbers of all clusters in the order that was asked for last: most often only the filters change. */
+  /** Caches the cluster indexes in the last sort order, because usually only the filters change. */
   let inOrder: { readonly sort: string; readonly numbers: readonly number[] } | undefined;
   function sorted(sort: string): readonly number[] {
     if (inOrder?.sort === sort) return inOrder.numbers;
@@ -102,7 +102,7 @@ export function clusterFilter(
       if (isReverse) numbers.reverse();
     } else {
       const factor = isReverse ? -1 : 1;
-      // Equal ones stay in the order of their names.
+      // The sort is stable, so ties stay in name order.
       numbers.sort((a, b) => factor * ((ranks[a] ?? 0) - (ranks[b] ?? 0)));
     }
     inOrder = { sort, numbers };
@@ -187,13 +187,13 @@ export function clusterFilter(
         const cluster = clusters[number];
         const text = texts[number] ?? '';
         if (cluster === undefined || !words.every((word) => text.includes(word))) continue;
-        const refusing = checks.filter(
+        const rejecting = checks.filter(
           ({ isAllowed, of }) =>
             isAllowed !== undefined && of[number]?.some((value) => isAllowed[value]) !== true,
         );
-        if (refusing.length === 0) found.push(cluster);
-        if (refusing.length > 1) continue;
-        for (const { counts, of } of refusing.length === 0 ? checks : refusing) {
+        if (rejecting.length === 0) found.push(cluster);
+        if (rejecting.length > 1) continue;
+        for (const { counts, of } of rejecting.length === 0 ? checks : rejecting) {
           for (const value of of[number] ?? []) counts[value] = (counts[value] ?? 0) + 1;
         }
       }

@@ -1,8 +1,8 @@
 import type { PageElement, PageWindow } from './dom.ts';
 
-/** A list of rows of one height, of which only the visible ones exist. */
+/** A virtual list: rows have equal height, and only the visible ones are in the DOM. */
 export interface PageList<Item> {
-  /** @param open the item whose details stand below its row */
+  /** @param open the item whose details are shown below its row */
   show(items: readonly Item[], open: Item | undefined): void;
   /** Opens or closes the details of one item, which stays where it is on the screen. */
   open(item: Item | undefined, clicked: Item): void;
@@ -11,8 +11,8 @@ export interface PageList<Item> {
 }
 
 /**
- * Draws a long list in the scrolling window.
- * @param draw its first element that takes the focus is the first child of the first child
+ * Renders a virtual list that scrolls with the window.
+ * @param draw the focusable element of a row must be the first child of its first child
  */
 export function pageList<Item>(
   window: PageWindow,
@@ -43,7 +43,7 @@ export function pageList<Item>(
     return Math.floor(above / rowHeight);
   }
 
-  function desired(): readonly number[] {
+  function visibleIndexes(): readonly number[] {
     const top = -box.getBoundingClientRect().top;
     const first = isPrinted ? 0 : Math.max(0, rowAt(top) - SPARE);
     const last = isPrinted
@@ -58,7 +58,7 @@ export function pageList<Item>(
 
   function paint(): void {
     isAwaited = false;
-    const numbers = desired();
+    const numbers = visibleIndexes();
     const kept = new Set(numbers);
     for (const [at, row] of drawn) {
       if (kept.has(at)) continue;

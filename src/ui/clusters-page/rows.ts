@@ -2,14 +2,14 @@ import type { PageElement, PageWindow } from './dom.ts';
 import type { PageCluster } from './filter.ts';
 
 export interface PageColumn {
-  /** What `sort` calls it; absent if it cannot be sorted by it. */
+  /** Its name in `sort`; absent if the column is not sortable. */
   readonly key?: string;
   readonly title: string;
   /** Class of its cells. */
   readonly kind: string;
   readonly width: string;
   readonly text: (cluster: PageCluster) => string;
-  /** A second class: `none` for a value that needs nobody, `short` for one that does. */
+  /** An extra CSS class: `none` dims the value, `short` highlights it. */
   readonly mark?: (cluster: PageCluster) => string;
 }
 
@@ -27,7 +27,7 @@ export interface PageRows {
   details(cluster: PageCluster): PageElement;
 }
 
-/** Makes the elements of one cluster. */
+/** Creates the row and details elements of clusters. */
 export function pageRows(document: PageWindow['document'], clusters: readonly PageCluster[]): PageRows {
   const TAIL = 9;
   const make: PageRows['make'] = (tag, attributes, ...children) => {
@@ -82,7 +82,7 @@ export function pageRows(document: PageWindow['document'], clusters: readonly Pa
     ({ key, text }) => key !== undefined || clusters.some((cluster) => text(cluster) !== ''),
   );
 
-  /** Terms with their texts. */
+  /** A definition list. */
   const terms = (kind: string, rows: readonly (readonly [string, PageElement | string])[]): PageElement =>
     make(
       'dl',
@@ -139,8 +139,12 @@ export function pageRows(document: PageWindow['document'], clusters: readonly Pa
         },
         make('span', { role: 'cell', class: 'name' }, name),
         ...columns.slice(1).map(({ kind, text, mark }) => {
-          const said = text(cluster);
-          return make('span', { role: 'cell', class: `${kind} ${mark?.(cluster) ?? ''}`, title: said }, said);
+          const content = text(cluster);
+          return make(
+            'span',
+            { role: 'cell', class: `${kind} ${mark?.(cluster) ?? ''}`, title: content },
+            content,
+          );
         }),
       );
     },

@@ -1,4 +1,4 @@
-/** What the page over all clusters adds to the style sheet of the HTML report. Narrow windows show each cluster as a card. */
+/** The styles that the clusters page adds to `htmlStyle`. Narrow windows show each cluster as a card. */
 export const clustersPageStyle = `
 main { max-width: 1360px; padding-top: 1.75rem; }
 header p { margin-bottom: 1rem; }
