@@ -1,7 +1,7 @@
 import { FleetError } from '../core/errors.ts';
 import { whyFailed } from '../core/system-failure.ts';
 import { type ExitCode, exit } from './exit-codes.ts';
-import { runFastPath } from './plain-answer.ts';
+import { runFastPath } from './fast-path.ts';
 
 /** Runs one command line and ends the process with its exit code. Only a second Ctrl-C ends it elsewhere. */
 export async function runCli(argv: readonly string[]): Promise<void> {

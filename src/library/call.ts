@@ -9,8 +9,8 @@ import {
 import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
 import { maskProblem } from '../k3s/operation/quoted-secrets.ts';
 import type { RunOutcome } from '../k3s/operation/run.ts';
-import { withoutRepeats } from '../ui/fault-view.ts';
 import { summarizePlan } from '../ui/plan-summary.ts';
+import { withoutRepeats } from '../ui/problem-view.ts';
 import type { Confirm, FleetEvent, OperationOptions, Plan } from './api.ts';
 import { type ErrorDetails, FleetError } from './fleet-error.ts';
 import { isInObject } from './inventory-source.ts';

@@ -3,7 +3,7 @@ import { oneLine } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import { problemIn, type ShownProblem } from '../engine/event-error.ts';
 import type { Palette } from './color.ts';
-import { problemsView, problemView } from './fault-view.ts';
+import { problemsView, problemView } from './problem-view.ts';
 import type { Renderer, Sink } from './renderer.ts';
 
 export interface AdhocOptions {

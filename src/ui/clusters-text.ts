@@ -6,7 +6,7 @@ import type { ShownProblem } from '../engine/event-error.ts';
 import type { ClustersTally } from './clusters-tally.ts';
 import type { Palette } from './color.ts';
 import { dangersView } from './dangers.ts';
-import { problemsView, problemView } from './fault-view.ts';
+import { problemsView, problemView } from './problem-view.ts';
 import { definitionLines } from './table.ts';
 
 export interface ClustersOptions {

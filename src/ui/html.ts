@@ -8,8 +8,8 @@ import type { StampedEvent, TaskStatus } from '../engine/event.ts';
 import { problemIn } from '../engine/event-error.ts';
 import { createPalette } from './color.ts';
 import { diffView } from './diff-view.ts';
-import { sortProblems } from './fault-view.ts';
 import { htmlStyle } from './html-style.ts';
+import { sortProblems } from './problem-view.ts';
 import type { StampedEventOf } from './renderer.ts';
 
 type TaskEnd = StampedEventOf<'task-finished'>;

@@ -7,7 +7,7 @@ import type { ShownProblem } from '../engine/event-error.ts';
 import type { Palette } from './color.ts';
 import { dangersStarted, dangersView } from './dangers.ts';
 import { diffView } from './diff-view.ts';
-import { problemView } from './fault-view.ts';
+import { problemView } from './problem-view.ts';
 import { recapView } from './recap.ts';
 import {
   dispatch,

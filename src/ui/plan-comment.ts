@@ -5,10 +5,10 @@ import { count, nameList } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import type { ShownProblem } from '../engine/event-error.ts';
 import { createPalette } from './color.ts';
-import { sortProblems, withoutRepeats } from './fault-view.ts';
 import { asAdvice, asHtml, asText, bytesOf, fenced, folded, MOST_BYTES, table } from './markdown.ts';
 import { type PlanSummary, summarizePlan } from './plan-summary.ts';
 import { countsText, detailViews } from './plan-view.ts';
+import { sortProblems, withoutRepeats } from './problem-view.ts';
 
 /** The plan of one cluster. */
 export interface PlannedCluster {

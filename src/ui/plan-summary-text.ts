@@ -1,9 +1,9 @@
 import type { StampedEvent } from '../engine/event.ts';
 import type { Palette } from './color.ts';
 import { dangerLines } from './dangers.ts';
-import { problemsView } from './fault-view.ts';
 import { type PlanSummary, summarizePlan, versionLines } from './plan-summary.ts';
 import { countsText, detailViews, problemsBesideDetails } from './plan-view.ts';
+import { problemsView } from './problem-view.ts';
 
 /** The summary of a plan; with `diff`, preceded by every change with its diff. */
 export function planText(

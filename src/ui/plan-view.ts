@@ -5,7 +5,7 @@ import type { ShownProblem } from '../engine/event-error.ts';
 import type { PlanCounts } from '../engine/plan-counts.ts';
 import type { Palette } from './color.ts';
 import { type DiffMark, diffMark, diffView } from './diff-view.ts';
-import { problemView } from './fault-view.ts';
+import { problemView } from './problem-view.ts';
 import type { StampedEventOf } from './renderer.ts';
 import { wavesView } from './waves-view.ts';
 

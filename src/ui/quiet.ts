@@ -1,7 +1,7 @@
 import type { StampedEvent } from '../engine/event.ts';
 import { problemIn, type ShownProblem } from '../engine/event-error.ts';
 import type { Palette } from './color.ts';
-import { problemsView } from './fault-view.ts';
+import { problemsView } from './problem-view.ts';
 import type { Renderer, Sink } from './renderer.ts';
 
 /** Prints only the errors, when the run has ended. */

@@ -5,7 +5,7 @@ import type { HostDanger } from '../engine/approval/danger-groups.ts';
 import type { ShownProblem } from '../engine/event-error.ts';
 import type { Palette } from './color.ts';
 import { dangersView } from './dangers.ts';
-import { problemsView } from './fault-view.ts';
+import { problemsView } from './problem-view.ts';
 import type { StampedEventOf } from './renderer.ts';
 import { alignColumns, type Cell } from './table.ts';
 

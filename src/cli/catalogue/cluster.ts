@@ -7,7 +7,7 @@ import {
   readOnlyClusterGroups,
   tolerateDown,
   waveGroups,
-} from './in-several.ts';
+} from './shared.ts';
 
 const startAt: readonly Flag[] = [
   { flags: '--start-at <task>', description: 'Start at the first task with this name.' },

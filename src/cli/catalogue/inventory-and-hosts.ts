@@ -1,5 +1,5 @@
 import type { CatalogueEntry } from '../command.ts';
-import { pattern, readOnlyGroups } from './in-several.ts';
+import { pattern, readOnlyGroups } from './shared.ts';
 
 export const inventoryCommands: readonly CatalogueEntry[] = [
   {

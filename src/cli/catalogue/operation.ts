@@ -5,7 +5,7 @@ import {
   readOnlyClusterGroups,
   tolerateDown,
   waveGroups,
-} from './in-several.ts';
+} from './shared.ts';
 
 export const operationCommands: readonly CatalogueEntry[] = [
   {

@@ -4,7 +4,7 @@ import { getAsset, getRawAsset } from 'node:sea';
 import { pathToFileURL } from 'node:url';
 import { FleetError } from '../../core/errors.ts';
 import { createPalette, wantsColor } from '../../ui/color.ts';
-import { problemView } from '../../ui/fault-view.ts';
+import { problemView } from '../../ui/problem-view.ts';
 import { exit } from '../exit-codes.ts';
 import { bytesAsset, type Program, programAsset } from './program.ts';
 import { unpackedProgram } from './unpack.ts';

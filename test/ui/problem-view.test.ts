@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { createPalette } from '../../src/ui/color.ts';
-import { problemsView, problemView } from '../../src/ui/fault-view.ts';
+import { problemsView, problemView } from '../../src/ui/problem-view.ts';
 
 const palette = createPalette(false);
 
