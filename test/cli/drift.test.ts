@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { ClusterDrift } from '../../src/gitops/drift/cluster-drift.ts';
-import { isAbout } from '../../src/gitops/drift/detect.ts';
+import { isSameCluster } from '../../src/gitops/drift/detect.ts';
 import { readReport } from '../../src/gitops/drift/report-file.ts';
 import { emptyFolder, fleet } from './run-fleet.ts';
 
@@ -82,7 +82,7 @@ describe('a stored report', () => {
   test('is that of the same cluster if only the token or only some machines are new', () => {
     const known = { name: 'a', fleet: '1', at: '', key: 'k', settings: '', machines: ['m', 'n'], drift: [] };
     const isKnown = (key: string, machines: readonly string[], token = 'secret'): boolean =>
-      isAbout(known, { about: { ...known, key, machines: [...machines] }, run: { digestKey: token } });
+      isSameCluster(known, { about: { ...known, key, machines: [...machines] }, run: { digestKey: token } });
     expect(isKnown('new', ['n', 'o'])).toBe(true);
     expect(isKnown('k', ['o'])).toBe(true);
     expect(isKnown('new', ['o'])).toBe(false);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Member } from '../../src/clusters/member.ts';
-import { failuresMeant, inOrder } from '../../src/clusters/order.ts';
+import { failureLimit, inOrder } from '../../src/clusters/order.ts';
 import { type End, type RollOutOptions, rollOut } from '../../src/clusters/roll-out.ts';
 import { parseWaves } from '../../src/clusters/waves-file.ts';
 import { asFleetErrors } from '../../src/core/errors.ts';
@@ -26,7 +26,7 @@ async function told(
   const areAllBegun = await rollOut({
     batches: inOrder(chosen, members, file),
     atOnce: file.atOnce,
-    ...(file.stopAfter === undefined ? {} : { stopAfter: failuresMeant(file.stopAfter, chosen.length) }),
+    ...(file.stopAfter === undefined ? {} : { stopAfter: failureLimit(file.stopAfter, chosen.length) }),
     doneAt: ({ name }) => (done.includes(name) ? new Date(1000) : undefined),
     work: async ({ name }) => {
       notes.push(name);
@@ -164,5 +164,5 @@ describe('waves that do not fit the clusters', () => {
 });
 
 it('a percentage of failures is rounded up', () => {
-  expect([failuresMeant('5%', 3), failuresMeant('5%', 200), failuresMeant('3', 200)]).toEqual([1, 10, 3]);
+  expect([failureLimit('5%', 3), failureLimit('5%', 200), failureLimit('3', 200)]).toEqual([1, 10, 3]);
 });
