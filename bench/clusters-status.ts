@@ -78,7 +78,7 @@ export async function compareWays({
     const before = cpu.cpuMs();
     const argv = ['sh', '-c', ways[way], 'sh', entry, folder] as const;
     const reading = await measure({ argv, cwd: path.dirname(folder) }, { nodes: cpu });
-    const well = [...reading.stdout.matchAll(/^\S+ +(?:well|server +ready) /gm)].length;
+    const well = [...reading.stdout.matchAll(/^\S+ +(?:ok|server +ready) /gm)].length;
     if (reading.code !== 0 || well !== count)
       throw new Error(`${way}: ${well} of ${count} clusters are well:\n${reading.stdout}${reading.stderr}`);
     return { ...reading, nodesMs: cpu.cpuMs() - before };

@@ -69,7 +69,7 @@ function stepPage(step: AnyStep): string {
     step.summary,
     ...(schema.description === undefined ? [] : [schema.description]),
     ...(step.aliases === undefined ? [] : [`Also called ${step.aliases.map(code).join(', ')}.`]),
-    ...(step.freeForm === undefined ? [] : [`A bare text stands for \`${step.freeForm}\`.`]),
+    ...(step.freeForm === undefined ? [] : [`A free-form string sets \`${step.freeForm}\`.`]),
     '## Arguments',
     rows.length === 0 ? 'None.' : table(['Argument', 'Value', 'Meaning'], rows),
     '## Examples',

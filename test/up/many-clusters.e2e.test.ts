@@ -51,7 +51,7 @@ describe('three clusters in one folder', () => {
 
   /** The clusters that a run has worked on, in order. */
   const begun = ({ stderr }: Ended): string[] =>
-    Array.from(stderr.matchAll(/^(\w+): begins$/gm), ([, name = '']) => name);
+    Array.from(stderr.matchAll(/^(\w+): started$/gm), ([, name = '']) => name);
 
   const versions = async (): Promise<(string | undefined)[]> =>
     Promise.all(names.map(async (name) => (await clusterNodes(lab.cli, name))[name]?.version));
@@ -60,7 +60,7 @@ describe('three clusters in one folder', () => {
     const built = await fleet(0, 'up', '--yes');
     expect(begun(built).sort()).toEqual([...names]);
     expect(await versions()).toEqual([old, old, old]);
-    expect((await fleet(0, 'plan')).stdout).toMatch(/canary +well/);
+    expect((await fleet(0, 'plan')).stdout).toMatch(/canary +ok/);
   });
 
   test('a broken one stops the upgrade by the rule; once mended, the same command continues', async () => {

@@ -86,8 +86,8 @@ describe('a server and two agents', () => {
       ],
       ['a variable that needs one more task', { timezone: 'Europe/Berlin' }, 'new: Time zone'],
       ['only a secret', { registries_config_yaml: registries('Another-9f3') }, 'Registries'],
-      ['the token', { token: 'another-token-8Jk' }, 'another token'],
-      ['the order of work', { canary: 'agent-2' }, 'another order: '],
+      ['the token', { token: 'another-token-8Jk' }, 'the token in the inventory has changed'],
+      ['the order of work', { canary: 'agent-2' }, 'different order: '],
     ])('it does not fit after a change of %s', async (_, vars, told) => {
       await want(vars);
       const said = await refused();
@@ -149,7 +149,7 @@ describe('a server and two agents', () => {
     test('it does not fit after a file that it replaces was edited by hand', async () => {
       const file = '/etc/rancher/k3s/registries.yaml';
       await on(lab, 'agent-1', `cp -p ${file} /root/kept && echo '# by hand' >> ${file}`);
-      expect(await refused()).toMatch(/would do something else: Private registries \(agent-1\)/);
+      expect(await refused()).toMatch(/changed since the plan: Private registries \(agent-1\)/);
       await on(lab, 'agent-1', `cp -p /root/kept ${file}`);
     });
 
@@ -226,7 +226,7 @@ describe('two clusters', () => {
       (await readFile(west, 'utf8')).replace('vars:', 'vars:\n    timezone: Europe/Berlin'),
     );
     const { stderr, stdout } = await fleet(4, 'up', 'all.plan');
-    expect(stderr).toContain('none was changed');
+    expect(stderr).toContain('no cluster was changed');
     expect(stdout).toMatch(/east +drifted/);
     expect(stdout).toMatch(/west +failed .*PLAN_STALE.*Time zone/);
     await copyFile(`${west}~`, west);
@@ -236,9 +236,7 @@ describe('two clusters', () => {
     const waves = path.join(clusters, 'waves.yml');
     const text = await readFile(waves, 'utf8');
     await writeFile(waves, text.replace('clusters: east', 'clusters: west'));
-    expect((await fleet(4, 'up', 'all.plan')).stderr).toContain(
-      'another order of the clusters: west; then east',
-    );
+    expect((await fleet(4, 'up', 'all.plan')).stderr).toContain('different cluster order: west; then east');
     await writeFile(waves, text);
     await writeFile(path.join(clusters, 'new.yml'), 'server: {hosts: {new: {ansible_host: 127.0.0.99}}}\n');
     await fleet(2, 'up', 'all.plan', '--check');
@@ -246,7 +244,7 @@ describe('two clusters', () => {
 
   test('after a pause that nobody answers the same command continues', async () => {
     const begun = ({ stderr }: Ended): string[] =>
-      Array.from(stderr.matchAll(/^(\w+): begins$/gm), ([, name = '']) => name);
+      Array.from(stderr.matchAll(/^(\w+): started$/gm), ([, name = '']) => name);
     expect(begun(await fleet(3, 'up', 'all.plan'))).toEqual(['east']);
     await fleet(2, 'up', 'all.plan', '--check');
     expect(begun(await fleet(0, 'up', 'all.plan'))).toEqual(['west']);
