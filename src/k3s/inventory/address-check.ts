@@ -9,7 +9,6 @@ import type { SharedFindings } from './shared-findings.ts';
 import { variableProblem } from './variable-fault.ts';
 import { sourcesOf, type WrittenNode } from './written-node.ts';
 
-/** Checks the form of the addresses in a node's variables. */
 export function checkAddressForms(
   node: WrittenNode,
   severity: 'error' | 'warning',
@@ -44,7 +43,7 @@ export function checkAddressForms(
       'node_ip',
       address,
       because,
-      'Write an address of the host, without a prefix length: 192.168.1.10.',
+      'Write one of the host addresses, without a prefix length: 192.168.1.10.',
     );
   }
   if (role !== 'server') return;
@@ -77,11 +76,11 @@ export function checkEndpointPort(servers: readonly WrittenNode[], findings: Sha
     if ('because' in endpoint || !endpoint.isUrl || endpoint.port !== undefined) continue;
     if (host.vars.has('api_port') || effectiveSetting('https-listen-port', sourcesOf(node)) !== undefined)
       continue;
-    const own = [
+    const serverAddresses = [
       ...servers.flatMap((one) => [one.host.name, addressOf(one)]),
       ...(ifReadable(() => values.list('api_vip')) ?? []),
     ];
-    if (!own.includes(endpoint.host)) continue;
+    if (!serverAddresses.includes(endpoint.host)) continue;
     const problem = {
       code: 'ADDRESS_INVALID',
       message:

@@ -6,7 +6,7 @@ import { splitAssignment } from '../rules/env-file.ts';
 import { switches } from '../rules/read-flags.ts';
 import { variableSchema } from './variables.ts';
 
-/** What the schema of a variable says about other spellings of its values. */
+/** The schema fields that allow alternative spellings of a value. */
 interface Spelling {
   readonly scope?: string;
   readonly reading?: 'seconds' | 'words' | 'assignments' | 'dict';
@@ -14,8 +14,8 @@ interface Spelling {
 }
 
 /**
- * The value of one of fleet's variables in the form that fleet works with, where its meaning is beyond doubt: `"6443 "`, `Limited`,
- * `5 m`, `25 %`, a dict in place of a list of NAME=value. Any other value stays, and the checks of the inventory judge it.
+ * Normalizes the value of a fleet variable if its meaning is unambiguous: `"6443 "`, `Limited`,
+ * `5 m`, `25 %`, a dict in place of a list of NAME=value. Other values are left to inventory validation.
  */
 export function asMeant(name: string, value: unknown): unknown {
   const schema = variableSchema(name) as Spelling | undefined;
@@ -27,35 +27,35 @@ export function asMeant(name: string, value: unknown): unknown {
       typeof item === 'string' ? wordsIn(item) : [item],
     );
   if (typeof value !== 'string') return value;
-  if (/^extra_(?:server|agent)_args$/.test(name)) return withPresentFlags(value);
+  if (/^extra_(?:server|agent)_args$/.test(name)) return withCurrentFlags(value);
   if (schema.reading === 'seconds') return /[a-z]/i.test(value) ? (secondsIn(value) ?? value) : value.trim();
-  return schema.reading === 'words' ? wordsIn(value).join(',') : spelled(value, schema);
+  return schema.reading === 'words' ? wordsIn(value).join(',') : normalizedScalar(value, schema);
 }
 
 /**
- * `--etcd-expose-metrics true`: k3s would take the second word for the end of its flags, and ignore all that follow. At the end of the text
- * nothing follows, and nodes that run with it need no other arguments. `--no-deploy` is the name that `--disable` had until v1.25. The text
- * keeps its length, for the places of faults in it.
+ * `--etcd-expose-metrics true`: k3s would take the second word for the end of its flags, and ignore all that follow. At the end of the
+ * string nothing follows, so it is left alone: nodes that run with it keep their arguments. `--no-deploy` is the name that `--disable` had
+ * until v1.25. The length is preserved, so that error positions stay valid.
  */
-function withPresentFlags(text: string): string {
+function withCurrentFlags(text: string): string {
   return text
     .replaceAll(/(?<!\S)--no-deploy(?=[\s=])/g, '  --disable')
     .replace(
       /(?<!\S)(--?([a-z][\w-]*))(\s+)(true|false)(?=\s+\S)/g,
-      (all, flag: string, name: string, blanks: string, word: string) =>
-        switches.has(name) ? `${flag}=${word}${' '.repeat(blanks.length - 1)}` : all,
+      (all, flag: string, name: string, spaces: string, word: string) =>
+        switches.has(name) ? `${flag}=${word}${' '.repeat(spaces.length - 1)}` : all,
     );
 }
 
-/** Names or addresses. They have no blanks in them, so blanks separate them as commas do. */
+/** Names and addresses contain no spaces, so spaces separate them as commas do. */
 function wordsIn(text: string): readonly string[] {
   return text.split(/[\s,;'"[\]]+/).filter((word) => word !== '');
 }
 
-function spelled(value: string, { scope, anyOf = [] }: Spelling): unknown {
+function normalizedScalar(value: string, { scope, anyOf = [] }: Spelling): unknown {
   const text = value.trim();
   const types = new Set(anyOf.map(({ type }) => type));
-  // Ansible reads its own variables too, and takes their words only as they are.
+  // Ansible reads connection variables too, and accepts only their exact spelling.
   const words = scope === 'connection' ? [] : anyOf.flatMap((form) => form.enum ?? []);
   const word = words.find((one) => one.toLowerCase() === text.toLowerCase());
   if (word !== undefined) return word;
@@ -71,7 +71,7 @@ function matches(pattern: string, text: string): boolean {
   return new RegExp(pattern, 'u').test(text);
 }
 
-/** `NAME=value` texts. A comma or blank ends a value only if another name follows: `NO_PROXY=10.0.0.0/8,127.0.0.1`. */
+/** `NAME=value` strings. A comma or space ends a value only if another name follows: `NO_PROXY=10.0.0.0/8,127.0.0.1`. */
 function assignmentsIn(value: unknown): unknown {
   if (typeof value === 'string')
     return value
@@ -94,12 +94,12 @@ function assignmentsIn(value: unknown): unknown {
   });
 }
 
-/** `NAME: value`, a pair of YAML in quotes. */
+/** Accepts `NAME: value`, a quoted YAML pair. */
 function withEquals(text: string): string {
   return text.replace(/^([A-Za-z_]\w*):\s+/, '$1=');
 }
 
-/** A dict that is written as a list of dicts, or as `NAME=value` texts. */
+/** A dict that is written as a list of dicts, or as `NAME=value` strings. */
 function dictIn(value: unknown): unknown {
   if (isDict(value)) return value;
   const items = [assignmentsIn(value)].flat();

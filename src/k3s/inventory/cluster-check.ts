@@ -33,7 +33,7 @@ export function checkCluster(
   checkServerCount(cluster, servers, findings);
   checkVersionSet(fleet, cluster, findings);
   for (const node of [...servers, ...agents]) checkSettings(node, findings);
-  // A run finds out whether an odd address works after all, and knows the names that come from the hosts too.
+  // Only a warning before a run, which tests whether an unusual address works, and also checks node names that come from the hosts.
   for (const node of [...servers, ...agents])
     checkAddressForms(node, asksHosts ? 'warning' : 'error', findings);
   if (!asksHosts) checkNodeNames([...servers, ...agents], findings);
@@ -63,8 +63,8 @@ function checkAddresses(cluster: Cluster, findings: SharedFindings): void {
   for (const host of cluster.nodes) {
     const connection = ifReadable(() => connectionSettingsOf(host));
     const { ansible_host: address = host.name, ansible_port: port = 22 } = connection ?? {};
-    const isHere = connection?.ansible_connection === 'local';
-    const key = isHere ? 'local' : `${address.toLowerCase()} ${port}`;
+    const isLocal = connection?.ansible_connection === 'local';
+    const key = isLocal ? 'local' : `${address.toLowerCase()} ${port}`;
     const other = byAddress.get(key);
     if (other === undefined) {
       byAddress.set(key, host);
@@ -72,7 +72,7 @@ function checkAddresses(cluster: Cluster, findings: SharedFindings): void {
     }
     findings.error({
       code: 'ADDRESS_TWICE',
-      message: isHere
+      message: isLocal
         ? `${host.name} and ${other.name} are both this machine (ansible_connection: local)`
         : `${host.name} and ${other.name} have the same address ${address}${port === 22 ? '' : ` and port ${port}`}`,
       fix: 'Correct ansible_host of one of them: one machine can be only one node.',
@@ -93,7 +93,7 @@ function checkServerCount(cluster: Cluster, servers: readonly WrittenNode[], fin
   });
 }
 
-/** Set by its own variable, or by `datastore-endpoint` in flags, config file or environment. */
+/** Set by `use_external_database`, or by `datastore-endpoint` in flags, config file or environment. */
 function hasExternalDatastore(node: WrittenNode): boolean {
   if (ifReadable(() => node.values.flag('use_external_database')) === true) return true;
   return effectiveSetting('datastore-endpoint', sourcesOf(node)) !== undefined;
@@ -104,14 +104,14 @@ function checkVersionSet(fleet: Fleet, cluster: Cluster, findings: SharedFinding
   const [first] = missing;
   if (first === undefined) return;
   const names = missing.slice(0, 5).map((host) => host.name);
-  const whose =
+  const subject =
     missing.length === cluster.nodes.length
       ? `cluster "${cluster.name}"`
       : `${names.join(', ')}${missing.length > names.length ? ' …' : ''}`;
   const isEmpty = first.vars.has('k3s_version');
   findings.error({
     code: 'K3S_VERSION_MISSING',
-    message: `k3s_version is not set for ${whose}`,
+    message: `k3s_version is not set for ${subject}`,
     fix: isEmpty
       ? 'Give it a value there, e.g. "k3s_version: v1.33.4+k3s1" or "k3s_version: stable".'
       : `Set it in the vars of "${groupToSetIn(fleet, cluster, missing)}", e.g. "k3s_version: v1.33.4+k3s1" or "k3s_version: stable".`,
@@ -134,9 +134,9 @@ function checkEmbeddedRegistry(
 ): void {
   if (ifReadable(() => values.flag('embedded_registry')) !== true) return;
   const registries = ifReadable(() => values.yaml('registries_config_yaml'));
-  const hindrance = whyNoEmbeddedRegistry(version, registries);
-  if (hindrance === undefined) return;
-  const { because, fix } = hindrance;
+  const registryProblem = whyNoEmbeddedRegistry(version, registries);
+  if (registryProblem === undefined) return;
+  const { because, fix } = registryProblem;
   const problem = { code: 'K3S_SETTING', message: `"embedded_registry" ${because}`, fix };
   findings.report('error', variableProblem(host, 'embedded_registry', problem), 'embedded_registry');
 }

@@ -12,11 +12,11 @@ import {
 } from '../../ansible/inventory/variable-kinds.ts';
 import { supportedReleases } from '../rules/supported-releases.ts';
 
-/** What k3s itself runs with, and what belongs to the cluster: its addresses, networks, labels and files. */
+/** Variables for k3s and the cluster: addresses, networks, labels, files and charts. */
 export const clusterVariables = {
   k3s_version: text({
     scope: 'node',
-    description: `The k3s release to run: a version, a minor version (its newest release), or a channel. Change it to upgrade the cluster node by node. New clusters: ${supportedReleases.oldest} to ${supportedReleases.newest}.`,
+    description: `The k3s version to run: a version, a minor version (its newest release), or a channel. Change it to upgrade the cluster node by node. New clusters: ${supportedReleases.oldest} to ${supportedReleases.newest}.`,
     example: 'v1.33.4+k3s1',
   }),
   token: text({
@@ -43,13 +43,13 @@ export const clusterVariables = {
   extra_server_args: args({
     scope: 'server',
     default: '',
-    description: 'Additional flags for `k3s server`, as one text or as a list.',
+    description: 'Additional flags for `k3s server`, as a string or a list.',
     example: '--disable traefik',
   }),
   extra_agent_args: args({
     scope: 'agent',
     default: '',
-    description: 'Additional flags for `k3s agent`, as one text or as a list.',
+    description: 'Additional flags for `k3s agent`, as a string or a list.',
     example: '--node-label disk=ssd',
   }),
   server_config_yaml: yamlText({
@@ -65,7 +65,7 @@ export const clusterVariables = {
   registries_config_yaml: yamlText({
     scope: 'node',
     description:
-      'The content of /etc/rancher/k3s/registries.yaml: mirrors and passwords of image registries.',
+      'The content of /etc/rancher/k3s/registries.yaml: mirrors and credentials for image registries.',
     example: 'mirrors:\n  docker.io:\n    endpoint: [https://mirror.example.org]\n',
   }),
   embedded_registry: flag({
@@ -90,7 +90,7 @@ export const clusterVariables = {
   opt_tls_san: words({
     scope: 'server',
     default: [],
-    description: 'Additional names and addresses for the certificate of the API.',
+    description: 'Additional names and addresses (SANs) for the API server certificate.',
     example: ['k3s.home.example.org'],
   }),
   cluster_cidr: words({
@@ -107,7 +107,7 @@ export const clusterVariables = {
     scope: 'control',
     default: 'k3s-ansible',
     description:
-      'The name of the cluster, its user and its context in the kubeconfig. Where another cluster has the default already, the context is called after the group or the inventory.',
+      'The name of the cluster, its user and its context in the kubeconfig. If another cluster already uses the default, the context is named after the group or the inventory.',
     example: 'home',
   }),
   cluster_labels: Type.Record(Type.String(), Type.Union([Type.String(), Type.Number(), Type.Boolean()]), {
@@ -115,7 +115,7 @@ export const clusterVariables = {
     scope: 'control',
     default: {},
     description:
-      'Labels of the cluster, by which commands with --all choose clusters: `--cluster site=north`. Unlike node_labels, they are unknown to Kubernetes. fleet reads them from the first server.',
+      'Cluster labels, used to select clusters with --all: `--cluster site=north`. Unlike node_labels, they are unknown to Kubernetes. fleet reads them from the first server.',
     example: { site: 'north', tier: 'canary' },
   }),
   kubeconfig: text({
@@ -127,7 +127,7 @@ export const clusterVariables = {
   kubeconfig_server: text({
     scope: 'control',
     description:
-      'The address of the API in the kubeconfig, if this machine reaches it elsewhere than the nodes do: behind NAT, through a tunnel or a published port. The certificate of the API gets its name.',
+      'The API server URL in the kubeconfig, if this machine uses a different one than the nodes: behind NAT, through a tunnel or a published port. Its host is added to the API server certificate.',
     example: 'https://127.0.0.1:16443',
   }),
   user_kubectl: flag({
@@ -138,17 +138,17 @@ export const clusterVariables = {
   k3s_server_location: text({
     scope: 'node',
     default: '/var/lib/rancher/k3s',
-    description: 'The data folder of k3s; the same as its setting `data-dir`, which counts if both are set.',
+    description: 'The k3s data directory. The k3s setting `data-dir` takes precedence if both are set.',
   }),
   systemd_dir: text({
     scope: 'node',
     default: '/etc/systemd/system',
-    description: 'The folder for systemd unit files.',
+    description: 'The directory for systemd unit files.',
   }),
   ca_dir: text({
     scope: 'node',
     description:
-      'A folder on this machine with your own certificate authorities for a new cluster, with the file names that k3s documents (`server-ca.crt`, `server-ca.key` …). The path is relative to the inventory. For an existing cluster use `fleet rotate ca --path`.',
+      'A local directory with custom CA certificates and keys for a new cluster, with the file names that k3s documents (`server-ca.crt`, `server-ca.key` …). The path is relative to the inventory. For an existing cluster use `fleet rotate ca --path`.',
     example: './ca',
   }),
   use_external_database: flag({
@@ -159,7 +159,7 @@ export const clusterVariables = {
   node_ip: words({
     scope: 'node',
     description:
-      "The node's own addresses; IPv4 and IPv6 are separated by a comma. By default fleet detects the address that reaches the other nodes.",
+      "The node's IP addresses; IPv4 and IPv6 are separated by a comma. By default fleet detects the address that reaches the other nodes.",
     example: '10.0.0.11',
   }),
   flannel_iface: text({
@@ -179,7 +179,7 @@ export const clusterVariables = {
     scope: 'node',
     default: [],
     description:
-      'Labels of the node, as key=value or as a dict. A host has the labels of all its groups and its own; for the same key, the value closest to the host counts. A label that is removed from the inventory is removed from the node.',
+      'Labels of the node, as key=value or as a dict. A host has the labels of all its groups and its own; for the same key, the value closest to the host wins. A label that is removed from the inventory is removed from the node.',
     example: ['disk=ssd', 'node-role.kubernetes.io/worker=true'],
   }),
   node_taints: marks({
@@ -188,5 +188,18 @@ export const clusterVariables = {
     description:
       'Taints of the node, as key=value:Effect or key:Effect, or as dicts with key, value and effect. Taints of groups and hosts are combined as for node_labels.',
     example: ['dedicated=database:NoSchedule'],
+  }),
+  api_vip: words({
+    scope: 'server',
+    description:
+      'A virtual IP for the API server: a free address in the subnet of the servers, for kubectl. It fails over to another server when its server stops. IPv4 and IPv6 are separated by a comma. Nodes do not use it, so it can be set and changed at any time.',
+    example: '192.168.1.10',
+  }),
+  charts: Type.Array(Type.Union([Type.Record(Type.String(), Type.Unknown()), Type.String()]), {
+    scope: 'server',
+    default: [],
+    description:
+      'Helm charts that k3s installs, in this order. Each has a name, a repository (https:// or oci://), a version, and if needed chart, namespace, values, values_files, wait and timeout. Built-in charts need only a name and their specific settings: see docs/services.md. A chart that is removed from the list is uninstalled, unless it has volumes or custom resources; with `state: absent` it is uninstalled in any case.',
+    example: [{ name: 'podinfo', repository: 'https://charts.example.org', version: '6.9.0' }],
   }),
 };

@@ -21,7 +21,7 @@ export interface Cluster {
 }
 
 /** The group of a cluster in inventories of k3s-ansible. */
-const USUAL_NAME = 'k3s_cluster';
+const DEFAULT_NAME = 'k3s_cluster';
 
 /**
  * The clusters of an inventory. Hosts belong to different clusters if `server_group` or `agent_group` differ, or if their servers
@@ -58,12 +58,12 @@ export function clusterOf(fleet: Fleet, name?: string): Cluster {
   });
 }
 
-/** The cluster with this host. */
+/** The cluster that contains this host. */
 export function clusterHolding(fleet: Fleet, host: string): Cluster | undefined {
   return clustersOf(fleet).find((cluster) => cluster.nodes.some((node) => node.name === host));
 }
 
-/** The cluster under its own name and with all its nodes, where `--cluster` named another of its groups. */
+/** The full cluster with its canonical name, if `--cluster` selected it by another group. */
 export function wholeCluster(fleet: Fleet, part: Cluster): Cluster {
   return clusterHolding(fleet, firstNodeOf(part).name) ?? part;
 }
@@ -74,13 +74,13 @@ export function firstNodeOf({ name, nodes: [first] }: Cluster): Host {
   return first;
 }
 
-/** @param what `fleet kubeconfig` @throws FleetError NO_SERVER for agents whose servers are managed elsewhere */
+/** @param what the command, such as `fleet kubeconfig` @throws FleetError NO_SERVER for agents whose servers are managed elsewhere */
 export function requireServer({ servers, agentGroup }: Cluster, what: string): void {
   if (servers.length > 0) return;
   throw usageError({
     code: 'NO_SERVER',
     message: `${what} needs a server, and the inventory has only agents (group "${agentGroup}") of a cluster that is managed elsewhere`,
-    fix: 'Do it where the servers are managed. To take k3s off an agent: fleet reset --limit HOST, and there kubectl delete node NAME.',
+    fix: 'Run it where the servers are managed. To uninstall k3s from an agent, run fleet reset --limit HOST, then kubectl delete node NAME on a server.',
   });
 }
 
@@ -93,8 +93,8 @@ interface Node {
 }
 
 function findClusters(fleet: Fleet): readonly Cluster[] {
-  const usual = usualGroups(fleet);
-  const nodes = [...fleet.hosts.values()].flatMap((host) => nodeOf(host, usual));
+  const defaults = defaultGroups(fleet);
+  const nodes = [...fleet.hosts.values()].flatMap((host) => nodeOf(host, defaults));
   const servers = nodes.filter((node) => node.isServer);
   const parts = groupBy([...servers, ...agentsOfOutsideServers(fleet, nodes)], signatureOf);
   refuseMixedGroups(fleet, servers);
@@ -124,8 +124,8 @@ function findClusters(fleet: Fleet): readonly Cluster[] {
 }
 
 /**
- * Agents that name a server outside of the inventory, by `api_endpoint` and `token`. Not those whose group also has agents of the inventory's
- * servers, nor if another group looks like servers: then a group or a variable is more likely wrong.
+ * Agents that name a server outside of the inventory, by `api_endpoint` and `token`. Excludes agents whose group also serves the
+ * inventory's servers, and all agents if another group looks like servers: a wrong group or variable is then more likely.
  */
 function agentsOfOutsideServers(fleet: Fleet, nodes: readonly Node[]): readonly Node[] {
   const served = new Set(nodes.flatMap((node) => (node.isServer ? [node.agentGroup] : [])));
@@ -142,22 +142,22 @@ type RoleGroups = Pick<Cluster, 'serverGroup' | 'agentGroup'>;
 
 /**
  * `server` and `agent`, or the names in old versions and forks of k3s-ansible: `master` and `node`, if they are below `k3s_cluster` or
- * their variables are those of a fork.
+ * they have the variables of a fork.
  */
-function usualGroups(fleet: Fleet): RoleGroups {
+function defaultGroups(fleet: Fleet): RoleGroups {
   const hostsOf = (group: string): readonly string[] => fleet.groups.get(group)?.hosts ?? [];
   const masters = hostsOf('master');
   const isOld = hostsOf('server').length === 0 && masters.length > 0;
   const isMaster = (name: string): boolean =>
-    hostsOf(USUAL_NAME).includes(name) || isOfTechnoTim(fleet.hosts.get(name)?.vars ?? fleet.vars);
+    hostsOf(DEFAULT_NAME).includes(name) || isOfTechnoTim(fleet.hosts.get(name)?.vars ?? fleet.vars);
   return isOld && masters.every(isMaster)
     ? { serverGroup: 'master', agentGroup: 'node' }
     : { serverGroup: 'server', agentGroup: 'agent' };
 }
 
-function nodeOf(host: Host, usual: RoleGroups): readonly Node[] {
-  const serverGroup = groupName(host, 'server_group') ?? usual.serverGroup;
-  const agentGroup = groupName(host, 'agent_group') ?? usual.agentGroup;
+function nodeOf(host: Host, defaults: RoleGroups): readonly Node[] {
+  const serverGroup = groupName(host, 'server_group') ?? defaults.serverGroup;
+  const agentGroup = groupName(host, 'agent_group') ?? defaults.agentGroup;
   const isServer = host.groups.includes(serverGroup);
   const isAgent = host.groups.includes(agentGroup);
   return isServer || isAgent ? [{ host, serverGroup, agentGroup, isServer, isAgent }] : [];
@@ -176,17 +176,17 @@ function signatureOf(node: Node): string {
   return jsonText([node.serverGroup, node.agentGroup, ...shared]);
 }
 
-/** Whether an agent belongs to these servers and not to others: it has their settings, or is in a group with them alone. */
+/** Whether an agent belongs to these servers and not to others: it has their settings, or shares a group only with them. */
 function belongs(agent: Node, members: readonly Node[], others: readonly Node[]): boolean {
   const signature = signatureOf(agent);
   if (members.some((node) => signatureOf(node) === signature)) return true;
   if (others.some((node) => signatureOf(node) === signature)) return false;
-  const apart = ownGroups(members, others);
-  return agent.host.groups.some((group) => apart.includes(group));
+  const exclusive = exclusiveGroups(members, others);
+  return agent.host.groups.some((group) => exclusive.includes(group));
 }
 
 /** Groups with some of the members and none of the others. */
-function ownGroups(members: readonly Node[], others: readonly Node[]): readonly string[] {
+function exclusiveGroups(members: readonly Node[], others: readonly Node[]): readonly string[] {
   return [...new Set(members.flatMap((node) => node.host.groups))].filter(
     (group) => group !== 'ungrouped' && !others.some((node) => node.host.groups.includes(group)),
   );
@@ -199,32 +199,34 @@ function nameOf(
   taken: ReadonlySet<string>,
 ): string {
   const [first] = inside;
-  if (first === undefined) return USUAL_NAME;
+  if (first === undefined) return DEFAULT_NAME;
   const roles = new Set([first.serverGroup, first.agentGroup, 'ungrouped']);
   const candidates = first.host.groups
     .filter((name) => !roles.has(name) && !taken.has(name))
     .filter((name) => inside.every((node) => node.host.groups.includes(name)))
     .filter((name) => !others.some((node) => node.host.groups.includes(name)));
-  if (candidates.includes(USUAL_NAME)) return USUAL_NAME;
-  // Groups such as `backup` can hold the same hosts: a group above those of the roles is the cluster.
-  const above = candidates.filter((name) => isAbove(fleet, name, [first.serverGroup, first.agentGroup]));
+  if (candidates.includes(DEFAULT_NAME)) return DEFAULT_NAME;
+  // Groups such as `backup` can hold the same hosts: prefer a parent of the role groups.
+  const ancestors = candidates.filter((name) =>
+    isAncestorOf(fleet, name, [first.serverGroup, first.agentGroup]),
+  );
   const named =
-    above.length > 0 ? above : candidates.filter((name) => others.length > 0 || /k[38]s|kube/i.test(name));
-  // Of the groups that contain only this cluster, the largest has its name.
+    ancestors.length > 0
+      ? ancestors
+      : candidates.filter((name) => others.length > 0 || /k[38]s|kube/i.test(name));
+  // Of the groups that contain only this cluster, the largest names it.
   const widest = named.toSorted((a, b) => sizeOf(fleet, b) - sizeOf(fleet, a))[0];
   if (widest !== undefined) return widest;
-  if (others.length === 0) return USUAL_NAME;
+  if (others.length === 0) return DEFAULT_NAME;
   return contextValue(first.host) ?? first.serverGroup;
 }
 
-function isAbove(fleet: Fleet, name: string, below: readonly string[]): boolean {
+function isAncestorOf(fleet: Fleet, name: string, below: readonly string[]): boolean {
   const children = fleet.groups.get(name)?.children ?? [];
-  return children.some((child) => below.includes(child) || isAbove(fleet, child, below));
+  return children.some((child) => below.includes(child) || isAncestorOf(fleet, child, below));
 }
 
-/**
- * The group in whose `vars` a setting reaches these hosts of the cluster: that of the cluster, that of their role, or `all`.
- */
+/** The group whose `vars` apply to all these hosts: the cluster group, their role group, or `all`. */
 export function groupToSetIn(fleet: Fleet, cluster: Cluster, hosts: readonly Host[]): string {
   const groups = [cluster.name, cluster.serverGroup, cluster.agentGroup];
   return (
@@ -244,31 +246,37 @@ function contextValue(host: Host): string | undefined {
   return typeof value === 'string' ? value : undefined;
 }
 
-/** The cluster whose servers are in a group; only the part of it that is in the group. `undefined` if there are several clusters. */
+/** The cluster whose servers are in a group, limited to the group's hosts. `undefined` if several clusters match. */
 function clusterInGroup(fleet: Fleet, clusters: readonly Cluster[], name: string): Cluster | undefined {
   const group = fleet.groups.get(name);
   if (group === undefined) return undefined;
   const members = new Set(group.hosts);
-  const touching = clusters.filter(({ servers, agents }) =>
+  const matching = clusters.filter(({ servers, agents }) =>
     (servers.length > 0 ? servers : agents).some((host) => members.has(host.name)),
   );
-  const [only] = touching;
-  if (only === undefined || touching.length > 1) return undefined;
+  const [only] = matching;
+  if (only === undefined || matching.length > 1) return undefined;
   if (only.nodes.every((host) => members.has(host.name))) return { ...only, name };
-  const cut = (hosts: readonly Host[]): readonly Host[] => hosts.filter((host) => members.has(host.name));
-  return { ...only, name, servers: cut(only.servers), agents: cut(only.agents), nodes: cut(only.nodes) };
+  const inGroup = (hosts: readonly Host[]): readonly Host[] => hosts.filter((host) => members.has(host.name));
+  return {
+    ...only,
+    name,
+    servers: inGroup(only.servers),
+    agents: inGroup(only.agents),
+    nodes: inGroup(only.nodes),
+  };
 }
 
 /** Ansible treats a group that is listed below two parents as one group, so every node would get the variables of both clusters. */
 function refuseMixedGroups(fleet: Fleet, servers: readonly Node[]): void {
   for (const name of new Set(servers.map((node) => node.serverGroup))) {
     const group = fleet.groups.get(name);
-    const owners = group?.writtenBelow ?? [];
-    if (group === undefined || owners.length < 2) continue;
+    const parents = group?.writtenBelow ?? [];
+    if (group === undefined || parents.length < 2) continue;
     throw usageError({
       code: 'CLUSTER_MIXED',
-      message: `the hosts of group "${name}" are listed below ${owners.map((owner) => `"${owner}"`).join(' and ')}: Ansible makes that one group, which would mix the clusters`,
-      fix: `Give each cluster groups of its own, e.g. ${owners[0] ?? 'a'}_${name}, and set "server_group" and "agent_group" in its vars.`,
+      message: `the hosts of group "${name}" are listed below ${parents.map((owner) => `"${owner}"`).join(' and ')}: Ansible makes that one group, which would mix the clusters`,
+      fix: `Give each cluster separate groups, e.g. ${parents[0] ?? 'a'}_${name}, and set "server_group" and "agent_group" in its vars.`,
       where: group.where,
     });
   }

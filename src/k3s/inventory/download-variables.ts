@@ -16,7 +16,7 @@ export const downloadVariables = {
   airgap_dir: text({
     scope: 'node',
     description:
-      'A folder on this machine with k3s, its images and the install script. With it, nothing is downloaded.',
+      'A local directory with k3s, its images and the install script. With it, nothing is downloaded.',
     example: './airgap',
   }),
   airgap_spread: flagOr(['auto'], {
@@ -41,14 +41,14 @@ export const downloadVariables = {
     scope: 'node',
     default: 'https://github.com/k3s-io/k3s/releases/download',
     description:
-      'The address that k3s releases are downloaded from. A mirror needs the same folders as the release page.',
+      'The URL that k3s releases are downloaded from. A mirror needs the same directory layout as the release page.',
     example: 'https://mirror.example.org/k3s',
   }),
   channels_url: text({
     scope: 'control',
     default: 'https://update.k3s.io/v1-release/channels',
     description:
-      'The address that tells which release a channel or minor version (`stable`, `v1.33`) currently means.',
+      'The URL of the channel server, which resolves a channel or minor version (`stable`, `v1.33`) to a k3s version.',
   }),
   binary_source: text({
     scope: 'node',
@@ -65,7 +65,7 @@ export const downloadVariables = {
   k3s_install_url: text({
     scope: 'node',
     default: officialInstallUrl,
-    description: "The address that k3s' install script is downloaded from.",
+    description: "The URL that k3s' install script is downloaded from.",
   }),
   k3s_install_sha256: text({
     scope: 'node',

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { usageError } from '../../core/errors.ts';
 
-/** A machine as the user names it. */
+/** An SSH destination as the user wrote it. */
 export interface Machine {
   readonly user: string | undefined;
   readonly host: string;
@@ -30,7 +30,7 @@ export function parseMachine(text: string): Machine {
   ) {
     throw usageError({
       code: 'MACHINE_UNREADABLE',
-      message: `${JSON.stringify(text)} is not a machine`,
+      message: `${JSON.stringify(text)} is not a valid SSH destination`,
       fix: 'Write user@host or user@host:port, an IPv6 address with a port in brackets: user@[fd00::1]:22.',
     });
   }
@@ -39,17 +39,17 @@ export function parseMachine(text: string): Machine {
 
 /**
  * The name of the schema for editors, written beside the inventory: a path into the installed package would not exist for other
- * users of the inventory. It is hidden because every other file in a folder of inventories is read as one.
+ * users of the inventory. It is hidden because every other file in an inventory directory is read as an inventory.
  */
 export const schemaBeside = '.inventory.schema.json';
 
-/** Why a cluster does not get this number of servers. */
+/** The reason why this number of servers is rejected, if it is. */
 export function serverCountProblem(servers: number): string | undefined {
   if (servers === 0) return 'a cluster needs at least one server';
   return servers % 2 === 0 ? `${servers} servers survive no more failures than ${servers - 1}` : undefined;
 }
 
-/** A fresh annotated inventory, in the form of k3s-ansible. */
+/** A new commented inventory in the k3s-ansible layout. */
 export function firstInventory(desired: FirstInventory): string {
   // A user that is given once also applies to the machines without one.
   const sharedUser = [...desired.servers, ...desired.agents].find(({ user }) => user !== undefined)?.user;

@@ -7,17 +7,17 @@ import { Secret, withSecretsRevealed } from '../../core/secret.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import { splitWords } from '../../core/words.ts';
 import type { Host } from '../../engine/fleet.ts';
-import { warningOfNewer } from '../rules/supported-releases.ts';
+import { newerVersionWarning } from '../rules/supported-releases.ts';
 import { isChannel, parseVersion, versionProblem } from '../rules/version.ts';
 import { nodeMarksOf } from './node-marks.ts';
-import { placeInside } from './place-inside.ts';
+import { positionInValue } from './place-inside.ts';
 import { checkNotation } from './settings.ts';
 import type { SharedFindings } from './shared-findings.ts';
-import { exampleOf, whyWrong } from './variable-check.ts';
+import { exampleOf, invalidValueReason } from './variable-check.ts';
 import { variableProblem } from './variable-fault.ts';
 import { allVariables } from './variables.ts';
 
-/** Checks the variables of one host, each on its own. @param scopes the kinds of variables that the host needs */
+/** Checks the variables of one host, one by one. @param scopes the kinds of variables that the host needs */
 export function checkHost(host: Host, scopes: ReadonlySet<VariableScope>, findings: SharedFindings): void {
   for (const { name, scope } of allVariables()) {
     if (scopes.has(scope) && host.vars.has(name)) checkValue(host, name, findings);
@@ -28,9 +28,9 @@ function checkValue(host: Host, name: string, findings: SharedFindings): void {
   let value: unknown;
   try {
     value = host.vars.get(name);
-    // `value` is what the nearest level says; these lists add up over all levels.
+    // `value` comes only from the highest-precedence level, but these lists are merged across all levels.
     if (name === 'node_labels' || name === 'node_taints') nodeMarksOf(host);
-    if (whyWrong(name, value) === undefined) checkNotation(host, name);
+    if (invalidValueReason(name, value) === undefined) checkNotation(host, name);
   } catch (error) {
     if (!(error instanceof FleetError)) throw error;
     findings.report('error', error.within({ host: host.name }));
@@ -39,19 +39,19 @@ function checkValue(host: Host, name: string, findings: SharedFindings): void {
   if (isVaultText(String(withSecretsRevealed(value)))) {
     const problem = {
       code: 'VAULT_TAG',
-      message: `"${name}" is encrypted and has no tag, so that the encrypted text itself would be used`,
+      message: `"${name}" is encrypted but has no !vault tag, so the ciphertext would be used as its value`,
       fix: `Write "${name}: !vault |" above the text, in a YAML file: INI files have no tags.`,
     };
     findings.report('error', variableProblem(host, name, problem));
     return;
   }
-  const wrong = whyWrong(name, value);
-  if (wrong !== undefined) {
+  const reason = invalidValueReason(name, value);
+  if (reason !== undefined) {
     const example = exampleOf(name);
     const problem = {
       code: 'VARIABLE_TYPE',
-      message: `"${name}" ${wrong}, not ${shown(value)}`,
-      fix: `${example === undefined ? 'Correct it' : `Write for example "${example}"`}; \`fleet explain ${name}\` says what it takes.`,
+      message: `"${name}" ${reason}, not ${shown(value)}`,
+      fix: `${example === undefined ? 'Correct it' : `Write for example "${example}"`}; \`fleet explain ${name}\` shows the accepted values.`,
     };
     findings.report('error', variableProblem(host, name, problem), name);
     return;
@@ -78,11 +78,11 @@ function shown(value: unknown): string {
   return text.length > 60 ? `${text.slice(0, 57)}...` : text;
 }
 
-/** Checks a version; the step `k3s_release` checks the release that a channel stands for. */
+/** Checks an exact version. The step `k3s_release` checks the version that a channel resolves to. */
 function checkVersion(host: Host, value: unknown, findings: SharedFindings): void {
   const text = String(value).trim();
   const version = parseVersion(text);
-  const warning = version === undefined ? undefined : warningOfNewer(version);
+  const warning = version === undefined ? undefined : newerVersionWarning(version);
   if (warning !== undefined) findings.report('warning', variableProblem(host, 'k3s_version', warning));
   if (text === '' || version !== undefined || isChannel(text)) return;
   const problem = versionProblem(text);
@@ -94,25 +94,27 @@ function checkVersion(host: Host, value: unknown, findings: SharedFindings): voi
 }
 
 /** Variables of the install script that fleet sets itself, with the setting to use instead. */
-const ownInstallVariables: Readonly<Record<string, string>> = {
+const managedInstallVariables: Readonly<Record<string, string>> = {
   INSTALL_K3S_EXEC: 'extra_server_args or extra_agent_args',
   INSTALL_K3S_SYSTEMD_DIR: 'systemd_dir',
   INSTALL_K3S_VERSION: 'k3s_version',
 };
 
 function warnOfInstallVariables(host: Host, value: unknown, findings: SharedFindings): void {
-  for (const [name, setting] of Object.entries(ownInstallVariables)) {
+  for (const [name, setting] of Object.entries(managedInstallVariables)) {
     if (!Object.hasOwn(Object(value), name)) continue;
     const problem = {
       code: 'K3S_SETTING',
       message: `"extra_install_envs": ${name} has no effect`,
-      fix: host.vars.has(setting) ? `Remove it: ${setting} counts.` : `Move its value to ${setting}.`,
+      fix: host.vars.has(setting)
+        ? `Remove it: ${setting} takes precedence.`
+        : `Move its value to ${setting}.`,
     };
     findings.report('warning', variableProblem(host, 'extra_install_envs', problem));
   }
 }
 
-/** Checks that a config text, such as `server_config_yaml`, is a YAML mapping. The fault names the line in the inventory. */
+/** Checks that a config text, such as `server_config_yaml`, is a YAML mapping. The error names the line in the inventory. */
 function checkConfigText(host: Host, name: string, value: unknown): FleetError | undefined {
   const text = value instanceof Secret ? value.reveal() : value;
   if (typeof text !== 'string' || text.trim() === '') return undefined;
@@ -124,6 +126,6 @@ function checkConfigText(host: Host, name: string, value: unknown): FleetError |
     code: 'CONFIG_YAML',
     message: `"${name}" ${syntax === undefined ? 'must hold "name: value" lines' : `is not YAML: ${syntax.message}`}`,
     fix: 'Write the text of a k3s config file: "name: value" lines with equal indentation.',
-    where: placeInside(host, name, text, syntax?.offset ?? 0),
+    where: positionInValue(host, name, text, syntax?.offset ?? 0),
   });
 }

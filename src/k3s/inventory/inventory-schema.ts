@@ -13,8 +13,8 @@ export function inventorySchema(): Schema {
   const variables = Object.fromEntries(allVariables().map((info) => [info.name, editorSchema(info.schema)]));
   return {
     $schema: 'http://json-schema.org/draft-07/schema#',
-    title: 'Inventory of fleet',
-    description: 'Hosts and groups in the form of Ansible, with the variables that fleet knows.',
+    title: 'fleet inventory',
+    description: "Hosts and groups in Ansible's inventory format, with fleet's variables.",
     type: 'object',
     not: { required: ['plugin'] },
     additionalProperties: { $ref: '#/definitions/group' },

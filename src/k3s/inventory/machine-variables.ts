@@ -1,6 +1,6 @@
 import { flag, flagOr, seconds, text, words } from '../../ansible/inventory/variable-kinds.ts';
 
-/** How the machine below k3s is prepared: firewall, swap, names, clock, reboots. */
+/** Variables for host preparation: firewall, swap, names, clock, reboots. */
 export const machineVariables = {
   manage_firewall: flagOr(['check'], {
     scope: 'node',

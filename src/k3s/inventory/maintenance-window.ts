@@ -3,7 +3,7 @@ import { orElse } from '../../core/or-else.ts';
 export interface MaintenanceWindow {
   /** As written in the inventory. */
   readonly text: string;
-  /** Days on which it opens; Sunday is 0. */
+  /** Days on which the window opens; Sunday is 0. */
   readonly days: readonly number[];
   /** Minutes after midnight in `zone`, as is `closesAt`. */
   readonly opensAt: number;
@@ -29,7 +29,7 @@ const form =
 
 /**
  * Accepts `Sat 02:00-05:00 Europe/Berlin`, `Mon-Fri 22:00-06:00` (until the next morning), `Fri 22:00-Sun 06:00 UTC` and
- * `02:00-04:00` (daily). The default zone is UTC. Returns `undefined` for other texts.
+ * `02:00-04:00` (daily). The default zone is UTC. Returns `undefined` for anything else.
  */
 export function parseMaintenanceWindow(text: string): MaintenanceWindow | undefined {
   const { first, last, from, end, to, zone = 'UTC' } = form.exec(text.trim())?.groups ?? {};
@@ -70,7 +70,7 @@ function openingsAround(window: MaintenanceWindow, now: Date): readonly Opening[
   return openings;
 }
 
-/** The local time in a zone, as a Date whose UTC fields have it. */
+/** The local time in a zone, stored in the UTC fields of a Date. */
 function wallClock(instant: Date, zone: string): Date {
   const parts = new Intl.DateTimeFormat('en', {
     timeZone: zone,
@@ -87,8 +87,8 @@ function wallClock(instant: Date, zone: string): Date {
 }
 
 /**
- * The instant of a local time. A time that the change to summer time skips moves one hour later; of a time that occurs twice in
- * autumn, it is the second.
+ * The instant of a local time. A time that the change to summer time skips moves one hour later; a time that occurs twice in autumn means
+ * the second occurrence.
  */
 function instantOf(day: Date, minutes: number, zone: string): Date {
   const shown = day.getTime() + minutes * 60_000;

@@ -11,10 +11,10 @@ import { listed } from '../../core/words.ts';
 import type { Fleet } from '../../engine/fleet.ts';
 import type { Cluster } from './cluster.ts';
 
-/** Variables that a cluster has one value of. */
+/** Variables that have a single value per cluster. */
 const identity = ['token', 'k3s_token', 'cluster_context', 'api_endpoint', 'api_vip', 'apiserver_endpoint'];
 
-/** What one file says about a cluster. */
+/** The part of a cluster that one inventory file declares. */
 interface Part {
   readonly file: string;
   readonly hasServers: boolean;
@@ -34,7 +34,7 @@ export function mergedClusters(fleet: Fleet, cluster: Cluster): FleetError | und
   const parts = [...fleet.declarations].flatMap(
     ([file, declared]) => partOf(fleet, cluster, file, declared) ?? [],
   );
-  const candidates = parts.filter((part) => part.values.size > 0 || hasOwnVars(fleet, part));
+  const candidates = parts.filter((part) => part.values.size > 0 || hasUnreadGroupVars(fleet, part));
   for (const [index, later] of candidates.entries()) {
     for (const earlier of candidates.slice(0, index)) {
       const because = whyDifferent(fleet, earlier, later);
@@ -88,26 +88,33 @@ function whyDifferent(fleet: LoadedFleet, one: Part, other: Part): string | unde
     (name) => comparable(one.values.get(name)) !== comparable(other.values.get(name)),
   );
   const because = `they have different nodes, and a different ${listed(different)}`;
-  // The agents of one cluster may have a token or an endpoint of their own.
+  // The agents of one cluster may have a separate token or endpoint.
   if (!one.hasServers || !other.hasServers) {
-    const areAlike = one.hasServers === other.hasServers || (isWhole(one) && isWhole(other));
+    const areAlike = one.hasServers === other.hasServers || (isSelfContained(one) && isSelfContained(other));
     return different.includes('cluster_context') || (different.length > 1 && areAlike) ? because : undefined;
   }
   if (different.length > 0) return because;
-  if (hasOwnVars(fleet, one) && hasOwnVars(fleet, other) && dirname(one.file) !== dirname(other.file))
+  if (
+    hasUnreadGroupVars(fleet, one) &&
+    hasUnreadGroupVars(fleet, other) &&
+    dirname(one.file) !== dirname(other.file)
+  )
     return 'each has servers, and group_vars that are read only with --all';
-  // Without a token the first server makes one, so such inventories need nothing else.
+  // Without a token the first server generates one, so such inventories need nothing else.
   const [name] = one.machines.keys();
   const tokenFile = fleet.hosts.get(name ?? '')?.vars.where('token')?.file;
   const hasCommonToken = tokenFile !== undefined && !fleet.declarations.get(tokenFile)?.hosts.length;
-  const isOneCluster = hasCommonToken || inBoth.some((each) => isEvidence(each, one.values.get(each)));
-  return isWhole(one) && isWhole(other) && !isOneCluster
+  const isOneCluster = hasCommonToken || inBoth.some((each) => identifiesCluster(each, one.values.get(each)));
+  return isSelfContained(one) && isSelfContained(other) && !isOneCluster
     ? 'each has its own servers and its own k3s_version'
     : undefined;
 }
 
-/** Whether two files with this value are of one cluster. Copies often keep the virtual IP, and the sample's template for the endpoint. */
-function isEvidence(name: string, value: unknown): boolean {
+/**
+ * Whether sharing this value shows that two files describe one cluster. Copies often keep the virtual IP, and the sample's template for
+ * the endpoint.
+ */
+function identifiesCluster(name: string, value: unknown): boolean {
   return (
     name.endsWith('token') ||
     (['cluster_context', 'api_endpoint'].includes(name) && !String(value).includes('{{'))
@@ -115,16 +122,16 @@ function isEvidence(name: string, value: unknown): boolean {
 }
 
 /** Whether the file would be a valid inventory by itself. */
-function isWhole({ values }: Part): boolean {
+function isSelfContained({ values }: Part): boolean {
   return values.has('k3s_version');
 }
 
 /** Whether a file in a subdirectory has group_vars beside it, which Ansible does not read there. */
-function hasOwnVars({ folders }: LoadedFleet, { file }: Part): boolean {
+function hasUnreadGroupVars({ folders }: LoadedFleet, { file }: Part): boolean {
   return !folders.includes(resolve(dirname(file))) && existsSync(join(dirname(file), 'group_vars'));
 }
 
-/** The same text is encrypted differently each time. */
+/** Decrypts vault values, because the same plaintext gives a different ciphertext each time. */
 function comparable(value: unknown): string {
   return (
     (value instanceof VaultText ? ifReadable(() => jsonText(value.decrypt().reveal())) : undefined) ??

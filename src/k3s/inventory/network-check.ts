@@ -2,9 +2,14 @@ import { isIP } from 'node:net';
 import { type Network, parseNetwork } from '../../core/ip.ts';
 import { ifReadable } from '../../core/or-else.ts';
 import { loginAndAddress } from '../../engine/hosts/connection-settings.ts';
-import { otherApiVip, readApiVip } from '../rules/api-vip.ts';
+import { apiVipFix, readApiVip } from '../rules/api-vip.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
-import { cureText, type NetworkSettings, networkSettings, networksOf } from '../rules/network-settings.ts';
+import {
+  type NetworkSettings,
+  networkFixText,
+  networkSettings,
+  networksOf,
+} from '../rules/network-settings.ts';
 import { networkProblems } from '../rules/networks.ts';
 import {
   addressProblems,
@@ -21,8 +26,8 @@ import { sourcesOf, type WrittenNode } from './written-node.ts';
 
 /**
  * Compares the networks of a cluster with each other, and with the addresses that the inventory has for its nodes.
- * @param asksHosts the hosts will be asked: `fleet check` then compares their real addresses, and knows whether the cluster runs. Only
- * what k3s would not start with is reported
+ * @param asksHosts whether preflight checks follow, which compare the real addresses and know whether the cluster runs. If so, only errors
+ * that stop k3s from starting are reported
  */
 export function checkNetworks(
   servers: readonly WrittenNode[],
@@ -58,7 +63,7 @@ export function checkNetworks(
     const problem = {
       code: 'K3S_NETWORK',
       message: `${one.setting} ${one.because}`,
-      fix: cureText(settings, one, undefined),
+      fix: networkFixText(settings, one, undefined),
     };
     const where = settings.writtenIn[one.setting];
     findings.report(one.harm === 'doubt' ? 'warning' : 'error', variableProblem(server.host, where, problem));
@@ -73,31 +78,31 @@ function checkApiVip(
 ): void {
   const read = readApiVip(ifReadable(() => values.list('api_vip')) ?? []);
   const problems =
-    'fault' in read
-      ? [read.fault]
+    'error' in read
+      ? [read.error]
       : read.addresses.flatMap((address) => {
           const text = addressText(address);
           const owner = nodes.find((node) => addressText(node.address) === text);
-          if (owner !== undefined) return [`api_vip: ${text} is the own address of ${owner.host}`];
+          if (owner !== undefined) return [`api_vip: ${text} is already the address of ${owner.host}`];
           return clashOf(networksOf(settings), address) === undefined
             ? []
-            : [`api_vip: ${text} is in a network of the pods or services`];
+            : [`api_vip: ${text} is in the pod or service network`];
         });
   for (const message of problems) {
-    const problem = { code: 'API_VIP', message, fix: otherApiVip };
+    const problem = { code: 'API_VIP', message, fix: apiVipFix };
     findings.report('error', variableProblem(host, 'api_vip', problem));
   }
 }
 
 function checkFamilies(node: WrittenNode, settings: NetworkSettings, findings: SharedFindings): void {
-  const own = nodeIpOf(node);
-  // A malformed address is reported as such.
-  if (own === undefined || own.split(',').some((one) => isIP(one.trim()) === 0)) return;
-  const missing = missingFamilies(settings, readAddresses(own));
+  const nodeIp = nodeIpOf(node);
+  // A malformed address is reported by the address check.
+  if (nodeIp === undefined || nodeIp.split(',').some((one) => isIP(one.trim()) === 0)) return;
+  const missing = missingFamilies(settings, readAddresses(nodeIp));
   if (missing === '') return;
   const problem = {
     code: 'K3S_NETWORK',
-    message: `the node's own address is ${own}, but pods get ${missing} addresses too`,
+    message: `the node's address is ${nodeIp}, but pods get ${missing} addresses too`,
     fix: `Add its ${missing} address to node_ip, after a comma.`,
   };
   findings.report('error', variableProblem(node.host, 'node_ip', problem));
@@ -109,7 +114,7 @@ function nodeIpOf(node: WrittenNode): string | undefined {
   );
 }
 
-/** The addresses that a node has by the inventory. Of names only the host knows the address. */
+/** The IP addresses of a node according to the inventory. DNS names are skipped: only the host can resolve them. */
 function addressesOf(node: WrittenNode): readonly Network[] {
   const address = ifReadable(() => node.values.text('ansible_host')) ?? node.host.name;
   return readAddresses(nodeIpOf(node) ?? loginAndAddress(address).address);

@@ -5,12 +5,12 @@ import type { Fleet, Group } from '../../engine/fleet.ts';
 /** Names that other tools and people give to the groups of servers and of agents, without a prefix such as `k3s_`. */
 const serverNames = /^(?:masters?|servers?|control_?planes?|controllers?|managers?)$/;
 const agentNames = /^(?:nodes?|workers?|agents?|minions?)$/;
-/** The prefixes, and names of a group with a whole cluster. */
+/** Common group name prefixes, and common names for the group of a whole cluster. */
 const prefix = /^(?:k3s|k8s|kube|kubernetes|rke2?)_/;
 const clusterNames = /^(?:k3s|k8s|kube|kubernetes)(?:_?cluster)?$/;
 
-/** Machines that carry others. k3s would not go onto these. */
-const carrier =
+/** Hypervisors, which are not meant to become k3s nodes. */
+const hypervisorNames =
   /(?:^|[^a-z])(?:proxmox|pve|hypervisors?|esxi?|vmware|vsphere|xen|kvm|libvirt|hyper-?v|vm_?hosts?)/i;
 
 /** The error for an inventory without a cluster. */
@@ -54,40 +54,42 @@ interface LikelyGroups {
 }
 
 /**
- * The groups that probably are the servers and agents. Without a group for the cluster, or a name of Kubernetes, `servers` may be any
- * machines, so they count only beside agents.
+ * The groups that probably hold the servers and agents. Without a cluster group or a Kubernetes-related name, `servers` could be any
+ * machines, so it counts only if there is an agent group too.
  */
 function likelyGroups(fleet: Fleet): LikelyGroups | undefined {
   const groups = [...fleet.groups.values()].filter((group) => mayBeNodes(fleet, group));
-  const above = groups.find(({ name }) => clusterNames.test(plain(name)));
+  const above = groups.find(({ name }) => clusterNames.test(normalized(name)));
   const inside = groups.filter(
     (group) =>
       above === undefined || (group !== above && group.hosts.every((host) => above.hosts.includes(host))),
   );
   const named = (names: RegExp): readonly Group[] =>
     inside
-      .filter(({ name }) => names.test(plain(name).replace(prefix, '')))
+      .filter(({ name }) => names.test(normalized(name).replace(prefix, '')))
       .toSorted(
-        (one, other) => Number(prefix.test(plain(other.name))) - Number(prefix.test(plain(one.name))),
+        (one, other) =>
+          Number(prefix.test(normalized(other.name))) - Number(prefix.test(normalized(one.name))),
       );
   const [server] = named(serverNames);
   if (server === undefined) return undefined;
   const agent = named(agentNames).find(({ hosts }) => !hosts.some((host) => server.hosts.includes(host)));
-  const isOfKubernetes = prefix.test(plain(server.name)) || /^control_?planes?$/.test(plain(server.name));
-  if (above === undefined && agent === undefined && !isOfKubernetes) return undefined;
+  const hasKubernetesName =
+    prefix.test(normalized(server.name)) || /^control_?planes?$/.test(normalized(server.name));
+  if (above === undefined && agent === undefined && !hasKubernetesName) return undefined;
   return { server, agent: agent?.name === 'agent' ? undefined : agent, above: above?.name };
 }
 
-function plain(name: string): string {
+function normalized(name: string): string {
   return name.toLowerCase().replaceAll('-', '_');
 }
 
-/** Whether the group has hosts, and neither only the machine that Ansible runs on nor machines that carry others. */
+/** False for a group that is empty, has only the control node, or has a hypervisor. */
 function mayBeNodes(fleet: Fleet, { name, hosts }: Group): boolean {
   if (hosts.length === 0 || name === 'all' || name === 'ungrouped') return false;
-  const isHere = (host: string): boolean =>
+  const isLocal = (host: string): boolean =>
     ifReadable(() => fleet.hosts.get(host)?.vars.get('ansible_connection')) === 'local';
-  const isCarrier = (host: string): boolean =>
-    [host, ...(fleet.hosts.get(host)?.groups ?? [])].some((word) => carrier.test(word));
-  return !hosts.every(isHere) && !hosts.some(isCarrier);
+  const isHypervisor = (host: string): boolean =>
+    [host, ...(fleet.hosts.get(host)?.groups ?? [])].some((word) => hypervisorNames.test(word));
+  return !hosts.every(isLocal) && !hosts.some(isHypervisor);
 }

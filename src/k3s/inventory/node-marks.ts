@@ -5,7 +5,7 @@ import { variableProblem } from './variable-fault.ts';
 
 /**
  * The labels and taints of a host's node, combined from all levels of the inventory.
- * @throws FleetError `VARIABLE_TYPE` naming the first that has the wrong form
+ * @throws FleetError `VARIABLE_TYPE` for the first invalid label or taint
  */
 export function nodeMarksOf(host: Host): NodeMarks {
   const labels = marksOf(host, 'node_labels', writtenMarks.labels, parseLabel, {

@@ -18,12 +18,12 @@ export function checkNodeNames(nodes: readonly WrittenNode[], findings: SharedFi
       findings.report('error', variableProblem(host, variable, { code, message, fix }), code);
     const hostname = ifReadable(() => values.text('hostname'))?.trim() || undefined;
     const configured = configuredName(node, hostname);
-    const ofHost = hostname === undefined ? undefined : nodeNameProblem(hostname);
-    // With node-name, the host name only has to suit the kernel.
+    const hostnameProblem = hostname === undefined ? undefined : nodeNameProblem(hostname);
+    // With node-name, the host name only has to be valid for the kernel.
     const isOnlyLong = hostname?.length === maxHostNameLength && /^[a-z\d.-]+$/i.test(hostname);
-    if (ofHost !== undefined && !(isOnlyLong && configured !== undefined)) {
-      const message = `"hostname": ${JSON.stringify(hostname)} ${ofHost.because}`;
-      report('hostname', 'NODE_NAME', message, `Set hostname: ${ofHost.suggestion} for this host.`);
+    if (hostnameProblem !== undefined && !(isOnlyLong && configured !== undefined)) {
+      const message = `"hostname": ${JSON.stringify(hostname)} ${hostnameProblem.because}`;
+      report('hostname', 'NODE_NAME', message, `Set hostname: ${hostnameProblem.suggestion} for this host.`);
     }
     if (effectiveSetting('disable-agent', sourcesOf(node)) === 'true') continue;
     const { name, variable } = configured ?? { name: hostname, variable: 'hostname' };
@@ -59,10 +59,12 @@ function configuredName(
     effectiveSetting('node-name', { args: sources.args, env: new Map(), configs: [] }) !== undefined;
   if (!inArgs) {
     const inConfig = effectiveSetting('node-name', { ...sources, env: new Map() }) !== undefined;
-    const ofEnv = JSON.stringify(node.host.vars.raw('extra_service_envs') ?? '').includes('K3S_NODE_NAME')
+    const envVariable = JSON.stringify(node.host.vars.raw('extra_service_envs') ?? '').includes(
+      'K3S_NODE_NAME',
+    )
       ? 'extra_service_envs'
       : 'extra_install_envs';
-    return { name: written, variable: inConfig ? `${node.role}_config_yaml` : ofEnv };
+    return { name: written, variable: inConfig ? `${node.role}_config_yaml` : envVariable };
   }
   // systemd fills in specifiers and environment variables.
   const name = hostname === undefined ? written : withHostName(written, hostname);

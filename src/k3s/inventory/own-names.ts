@@ -3,13 +3,13 @@ import type { Fleet } from '../../engine/fleet.ts';
 import { type Cluster, clustersOf, wholeCluster } from './cluster.ts';
 import { variableInfo } from './variables.ts';
 
-/** Names of groups, files and folders that are the same for most clusters. */
-const common =
+/** Generic names of groups, files and directories, which do not identify a cluster. */
+const genericNames =
   /^(?:(?:my_?)?(?:inventor(?:y|ies)|hosts?|clusters?|k3s|k8s|kube|kubernetes|ansible|sample|example)_?)+$/;
 
 /**
- * A name that the clusters of other inventories do not have: `staging-shop` for the group `shop` of staging.yml. A file called
- * inventory.yml or hosts.yml is named by its folder.
+ * A name that is unique across inventories: `staging-shop` for the group `shop` of staging.yml. For inventory.yml or hosts.yml, the
+ * directory name is used.
  */
 export function uniqueName(fleet: Fleet, cluster: Cluster): string {
   const { group, place } = namesOf(fleet, cluster);
@@ -17,8 +17,8 @@ export function uniqueName(fleet: Fleet, cluster: Cluster): string {
 }
 
 /**
- * The names that the context of a cluster can have in a kubeconfig, the best one first. Without a `cluster_context` of its own a cluster
- * shares the default with others; there it can be called after its group or its inventory.
+ * Candidate kubeconfig context names, best first. The default `cluster_context` is shared with other clusters, so it has the group and
+ * inventory names as fallbacks.
  */
 export function contextNames(fleet: Fleet, cluster: Cluster, context: string): readonly string[] {
   if (context !== variableInfo('cluster_context')?.default) return [context];
@@ -28,24 +28,24 @@ export function contextNames(fleet: Fleet, cluster: Cluster, context: string): r
   return [...new Set(names.filter((name) => name !== undefined))];
 }
 
-/** The group of the cluster and the name of its inventory, unless they say nothing. */
+/** The group of the cluster and the name of its inventory, unless they are generic. */
 function namesOf(fleet: Fleet, cluster: Cluster): { readonly group?: string; readonly place?: string } {
   const { name } = wholeCluster(fleet, cluster);
-  const place = placeOf(fleet.sources);
-  return { ...(saysNothing(name) ? {} : { group: name }), ...(place === undefined ? {} : { place }) };
+  const place = inventoryNameOf(fleet.sources);
+  return { ...(isGeneric(name) ? {} : { group: name }), ...(place === undefined ? {} : { place }) };
 }
 
-function placeOf(sources: readonly string[]): string | undefined {
-  // A list of hosts, `a,b,`, has no place.
+function inventoryNameOf(sources: readonly string[]): string | undefined {
+  // A list of hosts, `a,b,`, has no path.
   const source = sources.find((one) => !one.includes(','));
   if (source === undefined) return undefined;
   for (let path = resolve(source); path !== dirname(path); path = dirname(path)) {
     const name = basename(path).replace(/\.(?:ya?ml|ini|json|txt)$/i, '');
-    if (!saysNothing(name)) return name;
+    if (!isGeneric(name)) return name;
   }
   return undefined;
 }
 
-function saysNothing(name: string): boolean {
-  return common.test(name.toLowerCase().replaceAll(/[-.]/g, '_'));
+function isGeneric(name: string): boolean {
+  return genericNames.test(name.toLowerCase().replaceAll(/[-.]/g, '_'));
 }

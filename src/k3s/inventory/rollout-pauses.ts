@@ -1,6 +1,5 @@
 import { secondsIn } from '../../core/duration.ts';
 
-/** A pause in a rollout. */
 export interface RolloutPause {
   /** On a terminal, fleet asks whether to continue. */
   readonly asks: boolean;
@@ -13,7 +12,10 @@ export const pausePoints = ['canary', 'servers'] as const;
 export type PausePoint = (typeof pausePoints)[number];
 export type RolloutPauses = Readonly<Partial<Record<PausePoint, RolloutPause>>>;
 
-/** Accepts a time (`30s`, `10m`, `2h`), `ask`, or both: `ask 10m`. Returns `undefined` for other texts, also for a number without a unit. */
+/**
+ * Accepts a time (`30s`, `10m`, `2h`), `ask`, or both: `ask 10m`. Returns `undefined` for anything else, including a number without a
+ * unit.
+ */
 export function parsePause(text: string): RolloutPause | undefined {
   const [, asks, time = ''] = /^(ask)?\s*(.*)$/.exec(text.trim().toLowerCase()) ?? [];
   const seconds = /[a-z]/.test(time) ? secondsIn(time) : undefined;

@@ -1,7 +1,7 @@
 import { Type } from '@sinclair/typebox';
 import { amount, flag, flagOr, list, seconds, words } from '../../ansible/inventory/variable-kinds.ts';
 
-/** The order, the pace and the care with which running nodes are changed. */
+/** Variables for rollouts to running nodes: order, batch size, timeouts and draining. */
 export const rolloutVariables = {
   node_ready_timeout: seconds({
     scope: 'node',
@@ -28,7 +28,7 @@ export const rolloutVariables = {
     scope: 'server',
     default: false,
     description:
-      'Whether a new cluster may be created although servers that might hold the existing one do not answer. Use the flag --force-bootstrap for one run; never set it in an inventory.',
+      'Whether a new cluster may be created although servers that might hold the existing one are unreachable. Use the flag --force-bootstrap for one run; never set it in an inventory.',
   }),
   agent_batch: amount({
     scope: 'node',
@@ -69,7 +69,7 @@ export const rolloutVariables = {
     scope: 'node',
     default: 'minor',
     description:
-      'Before which upgrades pods are moved away from a node. `minor`: when the minor version changes, as Kubernetes recommends; during a patch upgrade the pods keep running. `servers`, `agents`, `all`: before every upgrade of these nodes. `false`: never. Before a reboot by fleet pods move too, unless this is `false` or names the other role. Pods stay if no other node can take them.',
+      'Which upgrades drain the node first. `minor`: when the minor version changes, as Kubernetes recommends; during a patch upgrade the pods keep running. `servers`, `agents`, `all`: before every upgrade of these nodes. `false`: never. fleet also drains a node before a reboot, unless this is `false` or names the other role. Pods stay if no other node can take them.',
   }),
   drain_delete_emptydir: flag({
     scope: 'node',
@@ -81,6 +81,6 @@ export const rolloutVariables = {
     scope: 'node',
     default: false,
     description:
-      'Whether draining a node may delete pods that no controller (Deployment, StatefulSet, Job …) creates again.',
+      'Whether draining a node may delete pods that no controller (Deployment, StatefulSet, Job …) recreates.',
   }),
 };

@@ -4,14 +4,14 @@ import type { Host } from '../../engine/fleet.ts';
 import { SettingValues } from '../../engine/setting-values.ts';
 import { unescapedFromUnit } from '../rules/command-line.ts';
 import type { Role } from '../rules/paths.ts';
-import { type SettingProblem, settingProblems } from '../rules/setting-faults.ts';
+import { settingProblems } from '../rules/setting-faults.ts';
 import { supportedReleases } from '../rules/supported-releases.ts';
 import { isChannel, type K3sVersion, mustParseVersion, parseVersion } from '../rules/version.ts';
-import { placeInside } from './place-inside.ts';
+import { positionInValue } from './place-inside.ts';
 import type { SharedFindings } from './shared-findings.ts';
 import { variableProblem } from './variable-fault.ts';
 
-/** Reports what k3s would refuse, ignore or misread in the settings of a node, with the place of the wrong word. */
+/** Reports what k3s would refuse, ignore or misread in the settings of a node, with the source position. */
 export function checkK3sSettings(host: Host, role: Role, findings: SharedFindings): void {
   const values = new SettingValues(host);
   const release = releaseOf(ifReadable(() => values.text('k3s_version'))?.trim() ?? '');
@@ -38,21 +38,21 @@ export function checkK3sSettings(host: Host, role: Role, findings: SharedFinding
     release.version,
   );
   for (const { setting, because, fix, isFatal, at, isName } of problems) {
-    // What a channel stands for is known at the time of a run, and then the step `k3s_release` decides.
-    if (isName === true && !release.isExact && !isCertain(fix, because)) continue;
+    // A channel is resolved only during a run, where the step `k3s_release` checks the setting.
+    if (isName === true && !release.isExact && !isInvalidInAllVersions(fix, because)) continue;
     const { name, text, offsetOf } = places[at.in];
     const problem = {
       code: 'K3S_SETTING',
       message: `"${name}": ${setting} ${because.replace(release.version.text, release.name)}`,
       fix,
-      where: placeInside(host, name, text, offsetOf(at.index)),
+      where: positionInValue(host, name, text, offsetOf(at.index)),
     };
     findings.report(isFatal ? 'error' : 'warning', variableProblem(host, name, problem), setting);
   }
 }
 
-/** Whether no release that a channel can mean has the setting. */
-function isCertain(fix: SettingProblem['fix'], because: string): boolean {
+/** Whether the setting is invalid in every version that a channel can resolve to. */
+function isInvalidInAllVersions(fix: string, because: string): boolean {
   return (
     fix.startsWith('Did you mean') ||
     because.startsWith('was removed') ||
@@ -60,7 +60,7 @@ function isCertain(fix: SettingProblem['fix'], because: string): boolean {
   );
 }
 
-/** The release whose settings count: that of `k3s_version`, or the last one that a channel or minor version can mean. */
+/** The version to validate against: `k3s_version`, or the newest that a channel or minor version can resolve to. */
 function releaseOf(text: string): {
   readonly version: K3sVersion;
   readonly name: string;

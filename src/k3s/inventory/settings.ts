@@ -16,12 +16,12 @@ import { hasTokenForNew, podNetworks, serverArguments } from './techno-tim/value
 import { variableProblem } from './variable-fault.ts';
 import { variableInfo } from './variables.ts';
 
-/** The settings of one k3s node in the inventory, with defaults. Texts may contain secrets from a vault. */
+/** The settings of one k3s node in the inventory, with defaults. Strings may contain secrets from a vault. */
 export interface NodeSettings {
   /** Reading it throws `K3S_VERSION_MISSING` if it is not set, because removing k3s needs no version. */
   readonly k3sVersion: string;
   readonly token: Secret | undefined;
-  /** Whether the token is only for a new cluster: a running one keeps its own. */
+  /** Whether the token is only for a new cluster: a running cluster keeps its token. */
   readonly isTokenForNew: boolean;
   /** The name or IP address in `api_endpoint`, without scheme, brackets and port. */
   readonly apiEndpoint: string | undefined;
@@ -39,9 +39,9 @@ export interface NodeSettings {
   readonly extraServiceEnvs: readonly string[];
   readonly extraManifests: readonly string[];
   readonly optTlsSan: readonly string[];
-  /** Virtual addresses of the API, at most one of each family. */
+  /** Virtual IPs of the API server, at most one per IP family. */
   readonly apiVip: readonly string[];
-  /** Reading it throws `CHART_SETTING` for a faulty entry, which must not keep nodes from being removed. */
+  /** Reading it throws `CHART_SETTING` for an invalid entry; it is lazy so that such an entry cannot block removing nodes. */
   readonly charts: readonly Chart[];
   readonly clusterCidr: string | undefined;
   readonly serviceCidr: string | undefined;
@@ -56,7 +56,7 @@ export interface NodeSettings {
   readonly caDir: string | undefined;
   readonly airgapDir: string | undefined;
   readonly airgapSpread: 'auto' | 'off';
-  /** Large files that are sent at the same time, over all hosts. */
+  /** The maximum number of concurrent large uploads, across all hosts. */
   readonly uploads: number;
   /** Bytes per second for all uploads together; `undefined` for no limit. */
   readonly uploadRate: number | undefined;
@@ -78,7 +78,7 @@ export interface NodeSettings {
   readonly agentBatch: string;
   readonly maxUnavailable: string;
   readonly canary: readonly string[];
-  /** Running nodes may be restarted or upgraded only in these; at any time if there are none. */
+  /** Running nodes may be restarted or upgraded only in these windows; at any time if there are none. */
   readonly maintenanceWindows: readonly MaintenanceWindow[];
   readonly pauseAfter: RolloutPauses;
   readonly drain: 'never' | 'minor' | 'servers' | 'agents' | 'all';
@@ -178,8 +178,8 @@ function readSettings(values: SettingValues): NodeSettings {
   });
 }
 
-/** Variables whose texts have a notation of their own. */
-const notations: Readonly<Record<string, (values: SettingValues) => unknown>> = {
+/** Validators for variables with a special syntax. */
+const syntaxChecks: Readonly<Record<string, (values: SettingValues) => unknown>> = {
   api_endpoint: (values) => {
     // A wrong api_port is reported under its own name.
     if (ifReadable(() => [values.number('api_port')]) !== undefined) apiEndpointOf(values);
@@ -193,14 +193,14 @@ const notations: Readonly<Record<string, (values: SettingValues) => unknown>> = 
 
 /** @throws FleetError if fleet cannot read the value */
 export function checkNotation(host: Host, name: string): void {
-  if (Object.hasOwn(notations, name)) notations[name]?.(new SettingValues(host));
+  if (Object.hasOwn(syntaxChecks, name)) syntaxChecks[name]?.(new SettingValues(host));
 }
 
 function defaultOf(name: string): unknown {
   return variableInfo(name)?.default;
 }
 
-/** One of the words that a variable takes, else its truth value. */
+/** One of `words`, or else the value as a boolean. */
 function wordOrFlag<Word extends string>(
   values: SettingValues,
   name: string,
@@ -265,7 +265,7 @@ function maintenanceWindowsOf(values: SettingValues): readonly MaintenanceWindow
       refuse(
         values.host,
         'maintenance_window',
-        `${JSON.stringify(text)} is not a time of the week`,
+        `${JSON.stringify(text)} is not a valid maintenance window`,
         'Write for example Sat 02:00-05:00 Europe/Berlin, Mon-Fri 22:00-06:00 UTC or 02:00-04:00, or a list of these.',
       ),
   );
@@ -276,11 +276,14 @@ function pausesOf(values: SettingValues): RolloutPauses {
   const form = 'Write canary and servers, each with a time (30s, 10m, 2h), ask, or both: ask 10m.';
   const pauses = Object.entries(values.dict('pause_after') ?? {}).map(([name, text]) => {
     const point = pausePoints.find((known) => known === name);
-    if (point === undefined) return wrong(`${JSON.stringify(name)} is not a point to pause after`, form);
-    return [point, parsePause(text) ?? wrong(`${JSON.stringify(text)} is not a pause`, form)] as const;
+    if (point === undefined) return wrong(`${JSON.stringify(name)} is not a valid pause point`, form);
+    return [point, parsePause(text) ?? wrong(`${JSON.stringify(text)} is not a valid pause`, form)] as const;
   });
   if (pauses.some(([point]) => point === 'canary') && (values.list('canary') ?? []).length === 0)
-    return wrong('it has a pause after the canary hosts, but there are none', 'Set them: canary: [agent1].');
+    return wrong(
+      'a pause after the canary hosts is set, but there are no canary hosts',
+      'Set them: canary: [agent1].',
+    );
   return Object.fromEntries(pauses);
 }
 

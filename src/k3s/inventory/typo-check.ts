@@ -4,28 +4,30 @@ import { formatPlace } from '../../core/errors.ts';
 import { ifReadable } from '../../core/or-else.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
 import type { SharedFindings } from './shared-findings.ts';
-import { isOtherName, likelyMeant, whyWrong } from './variable-check.ts';
+import { invalidValueReason, isForeignName, suggestedVariable } from './variable-check.ts';
 import { variableProblem } from './variable-fault.ts';
 
 /**
- * Warns of variables whose names are almost those of fleet. Only if renaming them would help: nothing else uses the name, it is a
+ * Warns of variables whose names are close to a fleet variable. Only if renaming them would help: nothing else uses the name, it is a
  * variable of these hosts and of no others, and fleet accepts its value.
  */
 export function warnOfTypos(fleet: Fleet, hosts: readonly Host[], findings: SharedFindings): void {
   const found = hosts.flatMap((host) =>
     host.vars.names().flatMap((name) => {
-      const meant = likelyMeant(name);
+      const meant = suggestedVariable(name);
       return meant !== undefined && mayBeRenamed(host, name, meant) ? [{ host, name, meant }] : [];
     }),
   );
   if (found.length === 0) return;
   const templates = wordsInTemplates(fleet);
   const elsewhere = placesElsewhere(fleet, new Set(hosts), new Set(found.map(({ name }) => name)));
-  const left = found.filter(({ host, name }) => !templates.has(name) && !elsewhere.has(placeKey(host, name)));
-  if (left.length === 0) return;
-  const own = new Set(left.flatMap(({ host, name }) => host.vars.where(name)?.file ?? []));
-  const project = wordsInProject(fleet.sources, own);
-  for (const { host, name, meant } of left) {
+  const unused = found.filter(
+    ({ host, name }) => !templates.has(name) && !elsewhere.has(placeKey(host, name)),
+  );
+  if (unused.length === 0) return;
+  const definingFiles = new Set(unused.flatMap(({ host, name }) => host.vars.where(name)?.file ?? []));
+  const project = wordsInProject(fleet.sources, definingFiles);
+  for (const { host, name, meant } of unused) {
     if (project.has(name)) continue;
     const problem = {
       code: 'VARIABLE_TYPO',
@@ -37,9 +39,9 @@ export function warnOfTypos(fleet: Fleet, hosts: readonly Host[], findings: Shar
 }
 
 function mayBeRenamed({ vars }: Host, name: string, meant: string): boolean {
-  if (isOtherName(name) && vars.has(meant)) return false;
+  if (isForeignName(name) && vars.has(meant)) return false;
   return (
-    whyWrong(
+    invalidValueReason(
       meant,
       ifReadable(() => vars.get(name)),
     ) === undefined
@@ -48,15 +50,18 @@ function mayBeRenamed({ vars }: Host, name: string, meant: string): boolean {
 
 function howToCorrect({ vars }: Host, name: string, meant: string): string {
   // The other tool still needs its own name.
-  if (isOtherName(name)) return `If it means the same, write ${meant}: "{{ ${name} }}" beside it.`;
-  const isBeside =
+  if (isForeignName(name)) return `If it means the same, write ${meant}: "{{ ${name} }}" beside it.`;
+  const isAlsoSet =
     vars instanceof HostVariables && vars.layers.some((layer) => layer.has(name) && layer.has(meant));
-  return isBeside
+  return isAlsoSet
     ? `Remove it if nothing else uses it: "${meant}" is set too.`
     : `Rename it to "${meant}" if that is what it means.`;
 }
 
-/** Where hosts outside of the cluster have these variables. Connection variables mean the same for all hosts. */
+/**
+ * The source positions of these variables for hosts outside the cluster. Connection variables are skipped: they mean the same for all
+ * hosts.
+ */
 function placesElsewhere(
   fleet: Fleet,
   inside: ReadonlySet<Host>,

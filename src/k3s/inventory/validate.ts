@@ -9,9 +9,9 @@ import { noCluster } from './no-cluster.ts';
 import { SharedFindings } from './shared-findings.ts';
 import { warnOfTypos } from './typo-check.ts';
 
-const mostNames = 5;
+const maxListedHosts = 5;
 
-/** Warns of hosts in a cluster's groups that are no node of any cluster: no command would work on them, or mention them. */
+/** Warns of hosts in a cluster's groups that belong to no cluster: every command would silently skip them. */
 function warnOfUnassigned(fleet: Fleet, cluster: Cluster, findings: SharedFindings): void {
   const nodes = new Set(clustersOf(fleet).flatMap((one) => one.nodes.map(({ name }) => name)));
   const { name, serverGroup, agentGroup } = cluster;
@@ -22,8 +22,8 @@ function warnOfUnassigned(fleet: Fleet, cluster: Cluster, findings: SharedFindin
   const warn = (hosts: readonly string[], because: string, fix: string): void => {
     const [first] = hosts;
     if (first === undefined) return;
-    const more = hosts.length > mostNames ? ` and ${hosts.length - mostNames} more` : '';
-    const message = `${hosts.slice(0, mostNames).join(', ')}${more} ${hosts.length === 1 ? 'is' : 'are'} skipped: ${because}`;
+    const more = hosts.length > maxListedHosts ? ` and ${hosts.length - maxListedHosts} more` : '';
+    const message = `${hosts.slice(0, maxListedHosts).join(', ')}${more} ${hosts.length === 1 ? 'is' : 'are'} skipped: ${because}`;
     findings.report(
       'warning',
       usageError({ code: 'HOST_SKIPPED', message, fix, where: fleet.hosts.get(first)?.where }),
@@ -49,7 +49,7 @@ export interface ValidationResult {
   readonly errors: readonly FleetError[];
   /** Includes the warnings from reading the inventory. */
   readonly warnings: readonly FleetError[];
-  /** Settings that use facts (`ansible_default_ipv4` …) and can only be checked once the hosts have been asked. */
+  /** Settings that use facts (`ansible_default_ipv4` …) and can only be checked once the hosts have been queried. */
   readonly unasked: readonly FleetError[];
 }
 
@@ -58,11 +58,11 @@ export interface ValidationOptions {
   readonly cluster?: string;
   /** `false` for inventories that may have no k3s cluster, such as those of `fleet play`. */
   readonly needsCluster?: boolean;
-  /** The hosts will be asked, so that what `fleet check` finds about networks is left to it. */
+  /** Whether preflight checks follow. Network problems are then left to them. */
   readonly asksHosts?: boolean;
 }
 
-/** Checks everything in an inventory that can be checked without a connection, and reports all faults together. */
+/** Checks everything in an inventory that can be checked without a connection, and reports all errors together. */
 export function validateFleet(fleet: Fleet, options: ValidationOptions = {}): ValidationResult {
   const findings = new SharedFindings();
   findings.warnings.push(...fleet.warnings);
@@ -93,7 +93,7 @@ export function validateFleet(fleet: Fleet, options: ValidationOptions = {}): Va
   }
   for (const host of fleet.hosts.values()) {
     const read = scopes.get(host.name);
-    // Faults of other machines in the inventory, such as switches, do not matter to a cluster.
+    // Errors in the variables of other hosts, such as switches, do not affect a cluster.
     if (read !== undefined || scopes.size === 0) checkHost(host, read ?? new Set(), findings);
   }
   warnOfTypos(

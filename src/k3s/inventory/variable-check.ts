@@ -8,15 +8,15 @@ import { allVariables, type VariableInfo, variableInfo } from './variables.ts';
 
 const problemsBy = ownSchemas({ allowUnionTypes: true });
 
-/** Says why a variable cannot have a value, as the end of a sentence: `must be a number`. */
-export function whyWrong(name: string, value: unknown): string | undefined {
+/** The reason why a value is invalid for a variable, as the end of a sentence: `must be a number`. */
+export function invalidValueReason(name: string, value: unknown): string | undefined {
   const info = variableInfo(name);
   if (info === undefined || value === undefined || value === null) return undefined;
   const plain = withSecretsRevealed(asMeant(name, value));
-  // A host can clear a variable of its group with an empty text.
+  // A host can clear a variable of its group with an empty string.
   if (plain === '') return undefined;
-  // The bounds of a number count for its text too.
-  const isNumber = typeof plain === 'string' && /^\d{1,15}$/.test(plain) && formsOf(info).some(isWhole);
+  // The bounds also apply to a number written as a string.
+  const isNumber = typeof plain === 'string' && /^\d{1,15}$/.test(plain) && formsOf(info).some(isInteger);
   const fits = problemsBy(info.schema, isNumber ? Number(plain) : plain).length === 0;
   return fits ? undefined : `must be ${desiredForm(info)}`;
 }
@@ -47,7 +47,7 @@ function formsOf({ schema }: VariableInfo): readonly Form[] {
   return (schema.anyOf as readonly Form[] | undefined) ?? [schema];
 }
 
-function isWhole({ type }: Form): boolean {
+function isInteger({ type }: Form): boolean {
   return type === 'integer';
 }
 
@@ -69,13 +69,13 @@ function formOf(schema: Form): string | readonly string[] {
   if (type === 'boolean') return ['yes', 'no'];
   if (type === 'array') {
     const { anyOf = [] } = schema.items as { readonly anyOf?: readonly Form[] };
-    return anyOf[0]?.type === 'object' ? 'a list of dicts' : 'a list of texts';
+    return anyOf[0]?.type === 'object' ? 'a list of dicts' : 'a list of strings';
   }
   return type === 'object' ? 'a dict' : [];
 }
 
 /** Names of other tools for the same settings. */
-const OTHER_NAMES: Readonly<Record<string, string>> = {
+const FOREIGN_NAMES: Readonly<Record<string, string>> = {
   k3s_token: 'token',
   k3s_release_version: 'k3s_version',
   k3s_server_version: 'k3s_version',
@@ -84,31 +84,31 @@ const OTHER_NAMES: Readonly<Record<string, string>> = {
 };
 
 /** Whether another tool has this name for one of our variables. An inventory that is shared between tools sets both. */
-export function isOtherName(name: string): boolean {
-  return Object.hasOwn(OTHER_NAMES, name);
+export function isForeignName(name: string): boolean {
+  return Object.hasOwn(FOREIGN_NAMES, name);
 }
 
-/** Results of `likelyMeant`: thousands of hosts have the same names. */
-const meantBy = new Map<string, string | undefined>();
+/** Results of `suggestedVariable`: thousands of hosts have the same names. */
+const suggestions = new Map<string, string | undefined>();
 
 /** The variable of fleet that a similar, unknown name probably means. */
-export function likelyMeant(name: string): string | undefined {
-  if (!meantBy.has(name)) meantBy.set(name, nearestVariable(name));
-  return meantBy.get(name);
+export function suggestedVariable(name: string): string | undefined {
+  if (!suggestions.has(name)) suggestions.set(name, nearestVariable(name));
+  return suggestions.get(name);
 }
 
 function nearestVariable(name: string): string | undefined {
   if (variableInfo(name) !== undefined || IGNORED.has(name)) return undefined;
-  if (isOtherName(name)) return OTHER_NAMES[name];
+  if (isForeignName(name)) return FOREIGN_NAMES[name];
   if (name.length < 5) return undefined;
-  // A number at the end is no typo: `token2`, `node_ipv6`.
+  // A number at the end is not a typo: `token2`, `node_ipv6`.
   const known = allVariables().flatMap((info) =>
     new RegExp(`^${info.name}_?v?\\d+$`).test(name) ? [] : [info.name],
   );
   return nearest(name.replaceAll('-', '_'), known, name.length < 8 ? 1 : 2);
 }
 
-/** Variables, mostly of Ansible, that look like ours but mean something else, or nothing to fleet. */
+/** Variables, mostly of Ansible, that look like fleet's but mean something else, or nothing to fleet. */
 const IGNORED: ReadonlySet<string> = new Set([
   'ansible_ssh_host',
   'ansible_ssh_port',

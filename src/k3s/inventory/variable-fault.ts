@@ -3,8 +3,8 @@ import type { Host } from '../../engine/fleet.ts';
 import { originOf } from './techno-tim/values.ts';
 
 /**
- * A fault in one variable of a host. It stands where the inventory sets the variable, unless the fault names a place, and under the name
- * that the variable has there.
+ * An error in one variable of a host. It points to where the inventory sets the variable, unless `problem.where` is given, and uses the
+ * name that the inventory uses.
  */
 export function variableProblem(
   host: Pick<Host, 'name' | 'vars'>,

@@ -5,16 +5,15 @@ import { clusterVariables } from './cluster-variables.ts';
 import { downloadVariables } from './download-variables.ts';
 import { machineVariables } from './machine-variables.ts';
 import { rolloutVariables } from './rollout-variables.ts';
-import { serviceVariables } from './service-variables.ts';
 
 /**
- * Every variable that fleet itself reads. The checks of inventories, the schema for editors and docs/reference/variables.md are
+ * Every variable that fleet itself reads. Inventory validation, the editor schema and docs/reference/variables.md are
  * made from this table. Inventories may hold other variables, for templates.
  */
 const VARIABLES = Type.Object(
   {
     ...clusterVariables,
-    ...serviceVariables,
+
     ...downloadVariables,
     ...machineVariables,
     ...rolloutVariables,

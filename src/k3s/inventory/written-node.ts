@@ -7,7 +7,7 @@ import type { SettingSources } from '../rules/effective-setting.ts';
 import { splitAssignment } from '../rules/env-file.ts';
 import type { Role } from '../rules/paths.ts';
 
-/** A node with the settings of k3s that the inventory has for it. Variables with a fault count as not set. */
+/** A node with its k3s settings from the inventory. Invalid variables count as unset. */
 export interface WrittenNode {
   readonly host: Host;
   readonly role: Role;

@@ -35,12 +35,12 @@ import { selinuxFindings } from './selinux-findings.ts';
 
 const GIB = 1024 * 1024;
 
-/** The families whose packages and settings fleet knows. */
+/** The OS families whose packages and settings fleet knows. */
 const preparedFamilies: ReadonlySet<string> = new Set(['Debian', 'RedHat', 'Suse', 'Archlinux', 'Alpine']);
 
 /**
  * Checks all nodes of a cluster together.
- * @param sources the download addresses, and whether this machine reaches them
+ * @param sources the download URLs, and whether this machine reaches them
  */
 export function preflight(
   hosts: readonly PreflightHost[],
@@ -53,9 +53,9 @@ export function preflight(
     ...identityFindings(hosts),
     ...clockFindings(hosts),
     ...hosts.flatMap((host) => [
-      ...system(host),
+      ...osFindings(host),
       ...cgroupFindings(host),
-      ...resources(host),
+      ...resourceFindings(host),
       ...selinuxFindings(host),
       ...fapolicydFindings(host),
       ...portFindings(host, firstServer),
@@ -70,8 +70,8 @@ export function preflight(
   return [
     ...found.map((finding) => {
       // A node that runs k3s proves that it can, so a finding there must not stop the run for all.
-      const isProven = runs(hosts.find((one) => one.host === finding.host));
-      return isProven ? { ...finding, severity: 'warning' as const } : finding;
+      const isRunning = runs(hosts.find((one) => one.host === finding.host));
+      return isRunning ? { ...finding, severity: 'warning' as const } : finding;
     }),
     ...hosts.flatMap((host) => [
       ...invalidNodeName(host),
@@ -85,8 +85,8 @@ export function preflight(
   ].map(explained);
 }
 
-/** Whether the system can run k3s, and whether k3s must not use its iptables. */
-function system(observed: PreflightHost): readonly Found[] {
+/** Checks that the OS can run k3s, and that its iptables is safe to use. */
+function osFindings(observed: PreflightHost): readonly Found[] {
   const { host, facts, iptables, prefersBundled } = observed;
   const found: Found[] = [];
   const add = (severity: Found['severity'], check: Check, evidence: string, fix: string) =>
@@ -95,7 +95,7 @@ function system(observed: PreflightHost): readonly Found[] {
     add(
       'error',
       'architecture',
-      `its processor architecture is ${facts.architecture}, and there is no k3s for that`,
+      `its processor architecture is ${facts.architecture}, which k3s does not support`,
       'Use an x86_64, aarch64 or armv7 system. A 64-bit machine may be running a 32-bit system.',
     );
   if (facts.init === 'other')
@@ -110,7 +110,7 @@ function system(observed: PreflightHost): readonly Found[] {
     add(
       'warning',
       'system',
-      `${name} is of no family that fleet knows: it is treated by what it has (${facts.packageManager ?? 'no package manager'}, ${facts.init})`,
+      `${name} is not in a known OS family: fleet uses the tools that it detected (${facts.packageManager ?? 'no package manager'}, ${facts.init})`,
       'Check with fleet plan what fleet would do. Install anything else that k3s needs yourself.',
     );
   }
@@ -141,7 +141,7 @@ function system(observed: PreflightHost): readonly Found[] {
   return found;
 }
 
-function resources(observed: PreflightHost): readonly Found[] {
+function resourceFindings(observed: PreflightHost): readonly Found[] {
   const { host, role, facts, freeKiB, preparation } = observed;
   const found: Found[] = [];
   const add = (severity: Found['severity'], check: Check, evidence: string, fix: string) =>
@@ -157,20 +157,20 @@ function resources(observed: PreflightHost): readonly Found[] {
       'error',
       'disk',
       `${(freeKiB / GIB).toFixed(1)} GiB are free for k3s' data`,
-      `Make room, or ${facts.selinux === 'enforcing' ? 'mount another disk at the data directory' : 'set k3s_server_location to a folder on another disk'}: k3s needs at least 2 GiB, better 10 GiB.`,
+      `Free up space, or ${facts.selinux === 'enforcing' ? 'mount another disk at the data directory' : 'set k3s_server_location to a directory on another disk'}: k3s needs at least 2 GiB, and 10 GiB is recommended.`,
     );
   else if (freeKiB !== undefined && freeKiB < 10 * GIB)
     add(
       'warning',
       'disk',
       `${(freeKiB / GIB).toFixed(1)} GiB are free for k3s' data`,
-      'The kubelet evicts pods when less than a tenth is free: better have 10 GiB.',
+      'The kubelet evicts pods when less than a tenth is free: 10 GiB is recommended.',
     );
   if (facts.rebootPending)
     add(
       'warning',
       'reboot',
-      'it waits for a reboot',
+      'a reboot is pending',
       preparation?.allowReboot === true && isFresh(observed)
         ? 'Nothing to do: fleet up reboots it if modules of the running kernel are missing (allow_reboot).'
         : 'Reboot it before k3s is installed, or set allow_reboot: true. Modules of the running kernel may be missing.',
@@ -183,7 +183,7 @@ function otherDistributions({ host, others }: PreflightHost): readonly Found[] {
     error(
       'other-kubernetes',
       host,
-      `a Kubernetes of ${name} is installed`,
+      `another Kubernetes distribution is installed: ${name}`,
       `Uninstall it first: both would use the same ports, networks and containers. Or take ${host} out of the inventory.`,
     ),
   );
@@ -192,24 +192,24 @@ function otherDistributions({ host, others }: PreflightHost): readonly Found[] {
 /**
  * An agent whose server address is not in the inventory. The CA decides whether it belongs to another cluster, because the address may be
  * that of a removed server or a former `api_endpoint`.
- * @param clusterCas those of the servers that were asked
+ * @param clusterCas the CA checksums of the servers that were queried
  */
 function otherCluster(agent: PreflightHost, clusterCas: ReadonlySet<string>): readonly Found[] {
   const { host, service, others, endpoints, caChecksum } = agent;
-  const follows = /^https:\/\/(?:\[([^\]]+)\]|([^:/]+))/.exec(others?.follows ?? '');
-  const endpoint = follows?.[1] ?? follows?.[2];
+  const serverUrl = /^https:\/\/(?:\[([^\]]+)\]|([^:/]+))/.exec(others?.follows ?? '');
+  const endpoint = serverUrl?.[1] ?? serverUrl?.[2];
   if (endpoint === undefined || service?.state === 'absent' || endpoints.includes(endpoint)) return [];
   if (caChecksum !== undefined && clusterCas.has(caChecksum)) return [];
   const isForeign = caChecksum !== undefined && clusterCas.size > 0;
-  const leave = `take ${host} out of this inventory, or drain it and remove it from that cluster first (fleet remove ${quote(host)}, with the inventory of that cluster)`;
+  const removalAdvice = `take ${host} out of this inventory, or drain it and remove it from that cluster first (fleet remove ${quote(host)}, with the inventory of that cluster)`;
   return [
     warning(
       'other-cluster',
       host,
-      `its k3s agent follows ${others?.follows}, which is not an address of this cluster${isForeign ? ', and trusts another CA' : ''}`,
+      `its k3s agent connects to ${others?.follows}, which is not an address of this cluster${isForeign ? ', and trusts another CA' : ''}`,
       isForeign
-        ? `It belongs to another cluster: ${leave}.`
-        : `Nothing to do if that is a removed server or a former api_endpoint: fleet up gives the agent a current address. If it is another cluster, ${leave}.`,
+        ? `It belongs to another cluster: ${removalAdvice}.`
+        : `Nothing to do if that is a removed server or a former api_endpoint: fleet up gives the agent a current address. If it is another cluster, ${removalAdvice}.`,
     ),
   ];
 }

@@ -1,76 +1,78 @@
 import { firstOf, type Network, parseNetwork, sizeOf } from '../../core/ip.ts';
 import { carrierOf } from '../api-vip/carrier.ts';
 import { hasVirtualAddress } from '../api-vip/keepalived-files.ts';
-import { otherApiVip, readApiVip } from '../rules/api-vip.ts';
+import { apiVipFix, readApiVip } from '../rules/api-vip.ts';
 import { cidrText, normalAddresses } from '../rules/cidr.ts';
 import { networksOf } from '../rules/network-settings.ts';
 import { addressText, clashOf } from '../rules/node-addresses.ts';
 import { error, type Found, type PreflightHost, warning } from './finding.ts';
 
-/** Virtual addresses that the servers cannot share. Errors also on a running cluster: `fleet up` would restart its servers in vain. */
+/**
+ * Virtual IPs that the servers cannot share. These are errors even on a running cluster: `fleet up` would restart its servers for nothing.
+ */
 export function apiVipFindings(hosts: readonly PreflightHost[]): readonly Found[] {
   const servers = hosts.filter(({ role }) => role === 'server');
   const [first] = servers;
   const texts = first?.apiVip ?? [];
   if (first === undefined || texts.length === 0) return [];
-  const found = (evidence: string): Found => error('api-vip', first.host, evidence, otherApiVip);
+  const found = (evidence: string): Found => error('api-vip', first.host, evidence, apiVipFix);
   const read = readApiVip(texts);
-  if ('fault' in read) return [found(read.fault)];
+  if ('error' in read) return [found(read.error)];
   const { addresses } = read;
   const problems = addresses.flatMap((address) => {
-    const problem = ofCluster(address, hosts) ?? takenBy(address, hosts, servers);
+    const problem = clusterConflict(address, hosts) ?? externalConflict(address, hosts, servers);
     return problem === undefined ? [] : [found(`api_vip: ${addressText(address)} ${problem}`)];
   });
   return [
     ...problems,
     ...(problems.length > 0
       ? []
-      : servers.flatMap((server) => addresses.flatMap((one) => network(server, one)))),
-    ...servers.flatMap(ability),
+      : servers.flatMap((server) => addresses.flatMap((one) => subnetFindings(server, one)))),
+    ...servers.flatMap(keepalivedFindings),
   ];
 }
 
-/** An address that the cluster uses for something else. */
-function ofCluster(address: Network, hosts: readonly PreflightHost[]): string | undefined {
+/** The conflict, if the cluster already uses the address. */
+function clusterConflict(address: Network, hosts: readonly PreflightHost[]): string | undefined {
   const text = addressText(address);
   const settings = hosts.find(({ networks }) => networks !== undefined)?.networks;
   const clash = settings && clashOf(networksOf(settings), address);
   if (clash !== undefined)
-    return `is in the network of the ${clash.setting === 'cluster-cidr' ? 'pods' : 'services'} (${cidrText(clash.network)})`;
+    return `is in the ${clash.setting === 'cluster-cidr' ? 'pod' : 'service'} network (${cidrText(clash.network)})`;
   const owner = hosts.find(
     ({ address: written, nodeIps = [], facts }) =>
       [written ?? '', ...nodeIps].some((one) => normalAddresses(one) === text) ||
       facts.addresses.some((one) => one.address === text && one.prefixLength < 32),
   );
-  return owner === undefined ? undefined : `is the own address of ${owner.host}`;
+  return owner === undefined ? undefined : `is already the address of ${owner.host}`;
 }
 
-/** An address that a machine outside of the cluster answers at. */
-function takenBy(
+/** The conflict, if a machine outside the cluster answers at the address. */
+function externalConflict(
   address: Network,
   hosts: readonly PreflightHost[],
   servers: readonly PreflightHost[],
 ): string | undefined {
   const text = addressText(address);
-  const answers = servers.map(({ vip }) => vip?.answering.get(text));
-  const stranger = answers.find((one) => one !== undefined && one !== 'own');
+  const responders = servers.map(({ vip }) => vip?.answering.get(text));
+  const foreignMac = responders.find((one) => one !== undefined && one !== 'own');
   const isOurs = hosts.some(
-    ({ facts }) => stranger !== undefined && [...facts.macs.values()].includes(stranger),
+    ({ facts }) => foreignMac !== undefined && [...facts.macs.values()].includes(foreignMac),
   );
-  if (stranger === undefined || isOurs || answers.includes('own')) return undefined;
-  // A server that fleet was not to ask, or could not, may have it.
+  if (foreignMac === undefined || isOurs || responders.includes('own')) return undefined;
+  // A server that was excluded from the run, or is unreachable, may hold the virtual IP.
   const isShared = servers.some(({ vip }) => hasVirtualAddress(vip?.service.config, text));
   if (isShared && servers.length < (servers[0]?.serverCount ?? 0)) return undefined;
-  return `is taken by another machine (${stranger})`;
+  return `is taken by another machine (${foreignMac})`;
 }
 
-/** Whether a server has a network that the address belongs to. */
-function network({ host, vip }: PreflightHost, address: Network): readonly Found[] {
+/** Checks that the address is a usable host address in a subnet of the server. */
+function subnetFindings({ host, vip }: PreflightHost, address: Network): readonly Found[] {
   if (vip === undefined) return [];
   const text = addressText(address);
   const carrier = carrierOf(text, vip.network.addresses, '');
-  const own = carrier && parseNetwork(`${carrier.address}/${carrier.prefix}`);
-  if (own === undefined) {
+  const subnet = carrier && parseNetwork(`${carrier.address}/${carrier.prefix}`);
+  if (subnet === undefined) {
     const has = vip.network.addresses.map((one) => `${one.address}/${one.prefix}`).join(', ');
     return [
       error(
@@ -81,17 +83,21 @@ function network({ host, vip }: PreflightHost, address: Network): readonly Found
       ),
     ];
   }
-  const isFirst = address.value === firstOf(own);
-  const isLast = address.version === 4 && address.value === firstOf(own) + sizeOf(own) - 1n;
-  if (own.prefix >= (own.version === 4 ? 31 : 127) || (!isFirst && !isLast)) return [];
-  const what = isLast ? 'broadcast address' : own.version === 4 ? 'address' : 'address of all routers';
+  const isFirst = address.value === firstOf(subnet);
+  const isLast = address.version === 4 && address.value === firstOf(subnet) + sizeOf(subnet) - 1n;
+  if (subnet.prefix >= (subnet.version === 4 ? 31 : 127) || (!isFirst && !isLast)) return [];
+  const what = isLast
+    ? 'broadcast address'
+    : subnet.version === 4
+      ? 'address'
+      : 'subnet-router anycast address';
   return [
-    error('api-vip', host, `api_vip: ${text} is the ${what} of the network ${cidrText(own)}`, otherApiVip),
+    error('api-vip', host, `api_vip: ${text} is the ${what} of the network ${cidrText(subnet)}`, apiVipFix),
   ];
 }
 
-/** Whether a server can run keepalived, and serves its API at the address. */
-function ability({
+/** Checks that a server can run keepalived, and serves its API at the address. */
+function keepalivedFindings({
   host,
   facts,
   vip,
@@ -111,8 +117,8 @@ function ability({
         'Remove bind-address from its configuration, or api_vip.',
       ),
     );
-  const hasOther = apiVip.some((address) => vip.network.kubeVip.includes(normalAddresses(address)));
-  if (hasOther) return found;
+  const hasKubeVip = apiVip.some((address) => vip.network.kubeVip.includes(normalAddresses(address)));
+  if (hasKubeVip) return found;
   if (vip.service.init !== 'systemd')
     found.push(
       error(
@@ -139,7 +145,7 @@ function ability({
         'api-vip',
         host,
         'api_vip needs keepalived, which is missing and not in airgap_dir',
-        'fleet up installs it from the package sources of the host: make sure that they have it, or install it before.',
+        'fleet up installs it from the package repositories of the host: make sure that they have it, or install it first.',
       ),
     );
   return found;

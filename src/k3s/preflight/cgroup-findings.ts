@@ -2,7 +2,7 @@ import { listed } from '../../core/words.ts';
 import { controllerCure, missingControllers, noController } from '../host/cgroups.ts';
 import type { CgroupBoot } from '../host/facts/cgroup-boot.ts';
 import { runsKubelet } from '../rules/kubelet-kernel.ts';
-import { error, type Found, mended, type PreflightHost } from './finding.ts';
+import { autoFixed, error, type Found, type PreflightHost } from './finding.ts';
 
 /** Whether cgroups are mounted and have the controllers that k3s needs. */
 export function cgroupFindings(observed: PreflightHost): readonly Found[] {
@@ -19,7 +19,7 @@ function mounts(host: string, { unmounted }: CgroupBoot): readonly Found[] {
   if (unmounted === undefined) return [];
   const evidence = 'no cgroups are mounted at /sys/fs/cgroup';
   if (unmounted.serviceMounts !== undefined)
-    return [mended('cgroups', host, evidence, 'it starts and enables the service cgroups')];
+    return [autoFixed('cgroups', host, evidence, 'it starts and enables the service cgroups')];
   const fix = 'Mount them (mount -t cgroup2 none /sys/fs/cgroup), and add that mount to /etc/fstab.';
   return [error('cgroups', host, evidence, fix)];
 }
@@ -40,6 +40,11 @@ function controllers({ host, facts, preparation }: PreflightHost, boot: CgroupBo
     return [error(check, host, evidence, `Change the line in ${file} to this one and reboot: ${line}`)];
   if (preparation?.allowReboot !== true) return [error(check, host, evidence, byHand)];
   return [
-    mended(check, host, evidence, `it enables the controller in ${file} and reboots the host (allow_reboot)`),
+    autoFixed(
+      check,
+      host,
+      evidence,
+      `it enables the controller in ${file} and reboots the host (allow_reboot)`,
+    ),
   ];
 }

@@ -16,7 +16,7 @@ import { tolerates } from '../inventory/charts/known/scheduling.ts';
 import { archOf } from '../rules/version.ts';
 import { error, type Found, isFresh, type PreflightHost, warning } from './finding.ts';
 
-/** What the charts of the cluster need of its hosts and their networks. */
+/** Checks the charts' requirements on the hosts and their networks. */
 export function chartFindings(hosts: readonly PreflightHost[]): readonly Found[] {
   const charts = hosts[0]?.charts ?? [];
   const isAnnounced = charts.some(
@@ -37,13 +37,13 @@ export function chartFindings(hosts: readonly PreflightHost[]): readonly Found[]
       iscsi === 'missing' ? [error('chart-needs', host, withoutIscsi.because, withoutIscsi.fix)] : [],
     ),
     ...poolsOf(charts).flatMap((pool) => {
-      const clashes = hosts.flatMap((host) => takenIn(pool, host)).slice(0, 1);
+      const clashes = hosts.flatMap((host) => poolConflicts(pool, host)).slice(0, 1);
       return clashes.length > 0 || !isAnnounced ? clashes : unreachable(pool, hosts);
     }),
   ];
 }
 
-/** Peers that exist keep working, so a cluster that already runs such a release only gets a warning. */
+/** Existing BGPPeers keep working, so a cluster that already runs such a version only gets a warning. */
 function bgpFindings(
   { host, release, installed }: PreflightHost,
   charts: readonly Chart[],
@@ -75,10 +75,10 @@ function armFindings(hosts: readonly PreflightHost[], charts: readonly Chart[]):
   );
 }
 
-function takenIn({ chart, range }: Pool, host: PreflightHost): readonly Found[] {
+function poolConflicts({ chart, range }: Pool, host: PreflightHost): readonly Found[] {
   const { defaultIpv4, defaultIpv6 } = host.facts;
   const known: readonly (readonly [string | undefined, string])[] = [
-    ...ownAddresses(host).map(({ address }) => [address, 'which the host has'] as const),
+    ...subnetAddresses(host).map(({ address }) => [address, 'which the host has'] as const),
     [defaultIpv4?.gateway, 'its gateway'],
     [defaultIpv6?.gateway, 'its gateway'],
   ];
@@ -97,25 +97,25 @@ function takenIn({ chart, range }: Pool, host: PreflightHost): readonly Found[] 
   ];
 }
 
-/** By layer 2, machines find an address only in their own network. */
+/** In layer 2 mode, an address is reachable only within its subnet. */
 function unreachable({ chart, range }: Pool, hosts: readonly PreflightHost[]): readonly Found[] {
   const [first] = hosts;
   const networks = hosts
-    .flatMap(ownAddresses)
+    .flatMap(subnetAddresses)
     .flatMap(({ address, prefixLength }) => parseNetwork(`${address}/${prefixLength}`) ?? []);
   if (first === undefined || networks.some((network) => isWithin(range, rangeOf(network)))) return [];
   return [
     warning(
       'chart-needs',
       first.host,
-      `the chart ${chart} has ${rangeText(range)}, which is in no network of a node: other machines do not find these addresses`,
+      `the chart ${chart} has ${rangeText(range)}, which is outside the subnets of the nodes: other machines cannot reach these addresses`,
       'Choose addresses of the network that the nodes are in. Or add a route to them on your router, or set mode: bgp.',
     ),
   ];
 }
 
-/** Without those that stand alone: virtual addresses, such as those that kube-vip has for Services. */
-function ownAddresses({ facts }: PreflightHost): PreflightHost['facts']['addresses'] {
+/** Excludes /32 and /128 addresses: they are virtual IPs, such as kube-vip's for Services. */
+function subnetAddresses({ facts }: PreflightHost): PreflightHost['facts']['addresses'] {
   return facts.addresses.filter(
     ({ scope, interface: name, family, prefixLength }) =>
       scope === 'global' && !isInnerInterface(name) && prefixLength < (family === 'ipv6' ? 128 : 32),

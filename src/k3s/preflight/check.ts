@@ -7,9 +7,9 @@ import { type QueryResult, queryHosts } from '../operation/query-hosts.ts';
 import { parseVersion } from '../rules/version.ts';
 import { preflight } from './all-findings.ts';
 import { explained, type Finding } from './finding.ts';
-import { fetchedFrom, type PreflightAnswers, preflightFacts, preflightHost } from './host-answers.ts';
+import { downloadSources, type PreflightAnswers, preflightFacts, preflightHost } from './host-answers.ts';
 
-/** Finds causes that would make k3s fail or hang. Changes nothing. */
+/** Finds problems that would make k3s fail or hang. Changes nothing. */
 export async function checkHosts(
   loaded: LoadedCluster,
   context: OperationContext,
@@ -19,7 +19,7 @@ export async function checkHosts(
   const [first] = hosts;
   const [queried, sources, release] = await Promise.all([
     queryHosts(loaded, context, hosts, (host) => preflightFacts(viewOf(host, fleet))),
-    first === undefined ? [] : fetchedFrom(viewOf(first, fleet)).read(),
+    first === undefined ? [] : downloadSources(viewOf(first, fleet)).read(),
     // If the channel cannot be resolved, only the requirements of its version stay unchecked: `outside` reports unreachable URLs.
     first &&
       askRelease(nodeViewOf(loaded, first))
@@ -48,7 +48,7 @@ function accessFindings(result: QueryResult): readonly Finding[] {
       check: 'access',
       host: result.host,
       evidence: `${error.code}: ${error.message}`,
-      fix: error.fix ?? 'Log in by hand and see.',
+      fix: error.fix ?? 'Log in manually to find the cause.',
     }),
   ];
 }

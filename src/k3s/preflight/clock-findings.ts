@@ -1,19 +1,19 @@
 import { agreedTime, type ClockReading, clockError, differenceText } from '../rules/agreed-time.ts';
-import { error, type Found, mended, type PreflightHost, warning } from './finding.ts';
+import { autoFixed, error, type Found, type PreflightHost, warning } from './finding.ts';
 
-/** Clocks that differ, and hosts on which nothing sets the clock. */
+/** Reports clock skew, and hosts without a time service. */
 export function clockFindings(hosts: readonly PreflightHost[]): readonly Found[] {
-  return [...wrongClocks(hosts), ...hosts.flatMap(withoutTimeService)];
+  return [...skewFindings(hosts), ...hosts.flatMap(withoutTimeService)];
 }
 
-function wrongClocks(hosts: readonly PreflightHost[]): readonly Found[] {
+function skewFindings(hosts: readonly PreflightHost[]): readonly Found[] {
   if (hosts.length < 2) return [];
   const readings = readingsOf(hosts);
-  const rightS = agreedTime([...readings.values()]);
+  const agreedS = agreedTime([...readings.values()]);
   return hosts.flatMap((observed) => {
     const { host, time, preparation } = observed;
     const reading = readings.get(observed);
-    const offsetS = reading && clockError(reading, rightS);
+    const offsetS = reading && clockError(reading, agreedS);
     if (offsetS === undefined) return [];
     const evidence = `its clock is about ${differenceText(offsetS)}${offsetS > 0 ? ' of' : ''} the others`;
     if (time?.guest === true)
@@ -22,25 +22,33 @@ function wrongClocks(hosts: readonly PreflightHost[]): readonly Found[] {
           'clock',
           host,
           evidence,
-          'Its clock is that of the machine that it runs on: run a time service there. Certificates and etcd need synchronous clocks.',
+          'It shares the clock of its host machine: run a time service there. Certificates and etcd need synchronized clocks.',
         ),
       ];
     if (preparation?.timeSync === true)
       return [
-        mended('clock', host, evidence, 'it lets a time service set the clock, and waits for it (time_sync)'),
+        autoFixed(
+          'clock',
+          host,
+          evidence,
+          'it lets a time service set the clock, and waits for it (time_sync)',
+        ),
       ];
     return [
       error(
         'clock',
         host,
         evidence,
-        'Set time_sync: true, and fleet up lets a time service set it. Or run one yourself (systemd-timesyncd, chrony): certificates and etcd need synchronous clocks.',
+        'Set time_sync: true, and fleet up lets a time service set it. Or run one yourself (systemd-timesyncd, chrony): certificates and etcd need synchronized clocks.',
       ),
     ];
   });
 }
 
-/** Without a reading, the clock in the facts of a host is compared with the median, and was read at some time while all were asked. */
+/**
+ * Without a clock reading, falls back to the time in the host's facts, relative to the median. Its uncertainty is the duration of the
+ * slowest query.
+ */
 function readingsOf(hosts: readonly PreflightHost[]): ReadonlyMap<PreflightHost, ClockReading> {
   const sorted = hosts.map(({ facts }) => facts.clockS).toSorted((one, other) => one - other);
   const middle = sorted[Math.floor((sorted.length - 1) / 2)] ?? 0;
@@ -59,7 +67,7 @@ function withoutTimeService({ host, time, preparation }: PreflightHost): readonl
   if (preparation?.timeSync === true) {
     const [installed] = time.installed;
     return [
-      mended(
+      autoFixed(
         'time-sync',
         host,
         evidence,

@@ -30,12 +30,12 @@ export const k3sDatastoreStep = nodeStep<Observed>({
     );
   },
   plan(observed, node, host): Plan<Observed> {
-    const said = saidOf(host);
-    if (said === undefined) return unchanged('it uses no external database');
-    const endpoint = datastoreEndpoint(said);
+    const setting = endpointSetting(host);
+    if (setting === undefined) return unchanged('it uses no external database');
+    const endpoint = datastoreEndpoint(setting);
     if (endpoint === undefined) {
       return refuse(
-        'datastore-endpoint has a form that k3s does not know',
+        'datastore-endpoint has a format that k3s does not support',
         'Write it as postgres://USER:PASSWORD@HOST:5432/DATABASE, mysql://USER:PASSWORD@tcp(HOST:3306)/DATABASE, or https://HOST:2379,https://HOST:2379 for etcd.',
         'DATASTORE_ENDPOINT',
       );
@@ -60,12 +60,12 @@ export const k3sDatastoreStep = nodeStep<Observed>({
 });
 
 /** Contains a password: never show it. */
-function saidOf(host: HostView): string | undefined {
+function endpointSetting(host: HostView): string | undefined {
   const node = k3sNode(host);
   return node.role === 'agent' ? undefined : k3sSetting(node, 'datastore-endpoint');
 }
 
 function endpointOf(host: HostView): DatastoreEndpoint | undefined {
-  const said = saidOf(host);
-  return said === undefined ? undefined : datastoreEndpoint(said);
+  const setting = endpointSetting(host);
+  return setting === undefined ? undefined : datastoreEndpoint(setting);
 }

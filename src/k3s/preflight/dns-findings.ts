@@ -7,7 +7,7 @@ export function dnsFindings(host: PreflightHost): readonly Found[] {
   return [...loopbackServers(host), ...unusableResolvers(host)];
 }
 
-/** Debian and cloud-init write the host's own names to /etc/hosts with 127.0.1.1, and clones keep those of their original. */
+/** Debian and cloud-init write the host's own names to /etc/hosts with 127.0.1.1, and clones keep the names of their source. */
 function loopbackServers({ host, reached, setup, listeners, api }: PreflightHost): readonly Found[] {
   if (setup === undefined) return [];
   const { names, port } = setup.joinsThrough;
@@ -36,7 +36,9 @@ function isUnusable(address: string): boolean {
   );
 }
 
-/** k3s rejects a resolv.conf with any such server. Source: `locateOrGenerateResolvConf` in pkg/agent/config of k3s. */
+/**
+ * k3s rejects a resolv.conf with any loopback or link-local DNS server. Source: `locateOrGenerateResolvConf` in pkg/agent/config of k3s.
+ */
 function unusableResolvers({ host, facts, setup, resolvedUpstreams = [] }: PreflightHost): readonly Found[] {
   const unusable = facts.nameServers.filter(
     (address) => isUnusable(address) && !(address === dockerResolver && facts.container !== ''),

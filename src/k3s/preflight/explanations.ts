@@ -1,6 +1,6 @@
-/** What a person is told about one check, beyond a single finding. `fleet explain` prints it; the reference page holds all. */
+/** The documentation of one check, for `fleet explain` and the reference page. */
 export interface Explanation {
-  /** What was found, and how severe it is. */
+  /** The condition that the check detects, and its severity. */
   readonly seen: string;
   readonly why: string;
   readonly fix: string;
@@ -14,7 +14,7 @@ export const explanations = {
     fix: 'Follow the advice of the error. Log in by hand as the same user and run `sudo -v`.',
   },
   system: {
-    seen: 'The ID and ID_LIKE in /etc/os-release name no family that fleet knows (Debian, Red Hat, SUSE, Arch, Alpine). A warning, only on hosts without k3s.',
+    seen: 'ID and ID_LIKE in /etc/os-release match no known OS family (Debian, Red Hat, SUSE, Arch, Alpine). A warning, only on hosts without k3s.',
     why: 'fleet uses the package manager and the init system that it finds, but does not know the names of the packages of such a system.',
     fix: 'Read `fleet plan` before `fleet up`. Make sure that the kernel has overlay, br_netfilter, nf_conntrack and vxlan.',
   },
@@ -36,7 +36,7 @@ export const explanations = {
   'node-name': {
     seen: 'Two hosts would have the same node name: from their host names, from `hostname` in the inventory, or from `node-name` in their k3s configuration. Or Kubernetes does not accept a name: it allows only letters, digits, `-` and `.`.',
     why: 'k3s refuses the second one ("Node password rejected, duplicate hostname"), or it replaces the first one. A node with an invalid name never registers.',
-    fix: 'Set `hostname: "{{ inventory_hostname }}"`, and `fleet up` names hosts that are no nodes yet. Or use `hostnamectl set-hostname`, or set `node-name`.',
+    fix: 'Set `hostname: "{{ inventory_hostname }}"`, and `fleet up` renames hosts that have not joined yet. Or use `hostnamectl set-hostname`, or set `node-name`.',
   },
   'machine-id': {
     seen: 'Two hosts have the same /etc/machine-id.',
@@ -54,7 +54,7 @@ export const explanations = {
     fix: 'Give each virtual machine a network card with its own address.',
   },
   clock: {
-    seen: 'The clock is more than 2 s away from the time that most clocks agree on, after allowing for the time that asking took. If as many disagree, the clock of the machine that runs fleet decides.',
+    seen: 'The clock is more than 2 s away from the time that most clocks agree on, after allowing for the round-trip time. In a tie, the clock of the machine that runs fleet decides.',
     why: 'Certificates are not yet valid or have expired, tokens are refused, and etcd leases end early.',
     fix: 'Set `time_sync: true`: `fleet up` then lets a time service set the clock, and waits until it is right. Or install one yourself (chrony or systemd-timesyncd), or set the clock once with `date -s`.',
   },
@@ -70,7 +70,7 @@ export const explanations = {
   },
   cgroups: {
     seen: 'No cgroups are mounted, or the controller `pids` is missing, or with cgroup v2 `cpu` or `cpuset`. Not checked on servers with `disable-agent`.',
-    why: 'k3s exits at its start. A new Alpine mounts no cgroups until its service `cgroups` starts, and containers get only the controllers that their host delegates.',
+    why: 'k3s exits on startup. A new Alpine mounts no cgroups until its service `cgroups` starts, and containers get only the controllers that their host delegates.',
     fix: '`fleet up` starts and enables the service of Alpine. Remove the controller from `cgroup_disable` on the kernel command line, or boot a kernel that has it. For a container, delegate it on the host.',
   },
   selinux: {
@@ -84,13 +84,13 @@ export const explanations = {
     fix: 'Write `allow perm=any all : dir=DIRECTORY/` for each directory to /etc/fapolicyd/rules.d/25-k3s.rules, and run `systemctl restart fapolicyd`. fleet does not change these rules.',
   },
   'cgroup-v1': {
-    seen: 'The host has cgroup v1, and the wanted release is v1.35 or newer.',
-    why: 'The kubelet of these releases ends at once on cgroup v1, which Kubernetes will drop altogether. An upgrade would stop at its first node.',
+    seen: 'The host has cgroup v1, and the desired version is v1.35 or newer.',
+    why: 'In these versions the kubelet exits immediately on cgroup v1, which Kubernetes will drop altogether. An upgrade would stop at its first node.',
     fix: 'Use a system with cgroup v2 (Debian 11, Ubuntu 22.04, RHEL 9 and newer), or boot with `systemd.unified_cgroup_hierarchy=1` (OpenRC: `rc_cgroup_mode="unified"` in /etc/rc.conf). Until then, `kubelet-arg: ["fail-cgroupv1=false"]` in `server_config_yaml` and `agent_config_yaml` lets the kubelet start.',
   },
   kernel: {
-    seen: 'kube-proxy is to write nftables rules (`proxy-mode=nftables`), and the kernel is older than 5.13. Or the kernel lacks the module for `flannel-backend: wireguard-native` or `proxy-mode=ipvs` (a warning).',
-    why: 'kube-proxy or flannel exits at its start, and k3s with it.',
+    seen: 'kube-proxy is configured for nftables (`proxy-mode=nftables`), and the kernel is older than 5.13. Or the kernel lacks the module for `flannel-backend: wireguard-native` or `proxy-mode=ipvs` (a warning).',
+    why: 'kube-proxy or flannel exits on startup, and k3s with it.',
     fix: 'Install a newer kernel or its extra modules, or remove the setting.',
   },
   memory: {
@@ -99,22 +99,22 @@ export const explanations = {
     fix: 'Add memory, or make the host an agent.',
   },
   disk: {
-    seen: 'Less than 2 GiB (an error) or 10 GiB (a warning) are free in the data folder of k3s.',
+    seen: 'Less than 2 GiB (an error) or 10 GiB (a warning) are free in the k3s data directory.',
     why: 'Images and etcd need space, and the kubelet evicts pods when the disk is nearly full.',
-    fix: 'Free some space, or set `k3s_server_location` to a folder on another disk. With SELinux, mount that disk at /var/lib/rancher instead.',
+    fix: 'Free some space, or set `k3s_server_location` to a directory on another disk. With SELinux, mount that disk at /var/lib/rancher instead.',
   },
   reboot: {
-    seen: 'The system asks for a reboot, or the modules of the running kernel have been removed. A warning.',
+    seen: 'A reboot is pending, or the modules of the running kernel have been removed. A warning.',
     why: 'br_netfilter and vxlan can no longer be loaded.',
     fix: 'Reboot the host.',
   },
   iptables: {
     seen: 'iptables is version 1.8.0 to 1.8.4 in nf_tables mode. A warning, on hosts without k3s and on those that set `prefer-bundled-bin: false`.',
     why: 'These versions add the same rules again and again until the node becomes unusable. See https://docs.k3s.io/known-issues#iptables.',
-    fix: 'Nothing, unless you set `prefer-bundled-bin: false`: fleet makes k3s use its own iptables. To use that of the host, install 1.8.5 or newer.',
+    fix: 'Nothing, unless you set `prefer-bundled-bin: false`: fleet makes k3s use its own iptables. To use the iptables of the host, install 1.8.5 or newer.',
   },
   port: {
-    seen: 'Another program listens on a TCP or UDP port that k3s needs, and k3s does not run. What a stopped k3s leaves (pods, network devices) does not count.',
+    seen: 'Another program listens on a TCP or UDP port that k3s needs, and k3s does not run. Leftovers of a stopped k3s (pods, network devices) are ignored.',
     why: 'k3s exits when it starts, or the pod network does not come up (for example because of another VXLAN on 8472).',
     fix: 'Stop the program or move it to another port. `ss -ltnp` and `ss -lunp` show which one it is.',
   },
@@ -164,13 +164,13 @@ export const explanations = {
     fix: 'Uninstall it with its own tool, or remove the host from the inventory.',
   },
   'other-cluster': {
-    seen: 'The installed k3s agent uses a server address that is not in the inventory, and does not have the CA of the servers that were asked. A warning.',
+    seen: 'The installed k3s agent uses a server address that is not in the inventory, and does not have the CA of the servers that were checked. A warning.',
     why: '`fleet up` would move the node from that cluster to this one.',
     fix: 'Nothing, if the address is that of a removed server or a former `api_endpoint`. Otherwise take the host out of this inventory, or run `fleet remove HOST` with the inventory of the other cluster first.',
   },
   'moved-server': {
-    seen: 'A server with embedded etcd has another address than the one at which etcd knows it, for example a new one from DHCP after a reboot.',
-    why: 'k3s compares the two at each start and never finishes it. Agents, and servers without etcd, take a new address by themselves.',
+    seen: 'A server with embedded etcd no longer has the address of its etcd member, for example a new one from DHCP after a reboot.',
+    why: 'k3s compares the two on startup and hangs if they differ. Agents, and servers without etcd, take a new address by themselves.',
     fix: 'With three or more servers run `fleet remove HOST` and then `fleet up`: it joins again. A single server takes its new address with `k3s server --cluster-reset`, then `timeout 120 k3s server --disable-network-policy`, while its service is stopped. Reserve the addresses of servers in DHCP.',
   },
   'default-route': {
@@ -181,10 +181,10 @@ export const explanations = {
   dns: {
     seen: '/etc/resolv.conf names no DNS server, or one on a loopback or link-local address, and systemd-resolved has none that k3s could use instead. A warning.',
     why: 'CoreDNS forwards the names that it does not know to the DNS servers of its node. Pods cannot reach such a server, so k3s falls back to 8.8.8.8, which does not know internal names.',
-    fix: 'Add a DNS server to the file. If the host runs its own, set `resolv-conf` to a file that names an address which pods can reach.',
+    fix: 'Add a DNS server to the file. If the host runs a local resolver, set `resolv-conf` to a file that names an address which pods can reach.',
   },
   'name-server': {
-    seen: 'A name server in /etc/resolv.conf did not answer three DNS questions, or refused them. A warning.',
+    seen: 'A DNS server in /etc/resolv.conf did not answer three queries, or refused them. A warning.',
     why: 'Images are fetched by name, and pods use these servers too: each lookup takes seconds or fails.',
     fix: 'Correct /etc/resolv.conf (through DHCP, netplan or NetworkManager), or open port 53/udp.',
   },
@@ -199,19 +199,19 @@ export const explanations = {
     fix: 'Set NO_PROXY in `extra_service_envs`. The finding contains the complete value.',
   },
   networks: {
-    seen: "The network for pods (`cluster-cidr`) or for services (`service-cidr`) has no room for all nodes, overlaps the other one, or holds the host's own address, its gateway, its name server, or a network that it has a route to. An error if a new cluster would not work, else a warning.",
-    why: 'Each node gets a part of the network for its pods, from the beginning on. A host whose own address is in such a part is cut off from the others. Pods cannot reach other machines with an address in the network. A node without a part runs no pods.',
+    seen: "The network for pods (`cluster-cidr`) or for services (`service-cidr`) has no room for all nodes, overlaps the other one, or contains the host's address, its gateway, its DNS server, or a network that it has a route to. An error if a new cluster would not work, else a warning.",
+    why: 'Each node gets a pod subnet, allocated from the start of the network. A host whose address is in such a subnet is cut off from the others. Pods cannot reach other machines with an address in the network. A node without a subnet runs no pods.',
     fix: 'Set `cluster_cidr` or `service_cidr` to a network that nothing else uses, before the cluster is created. It cannot be changed later.',
   },
   ipv6: {
     seen: 'The cluster has IPv6 networks, and the host has IPv6 switched off: in the kernel (`ipv6.disable=1`), on all of its own interfaces, or for new ones (`net.ipv6.conf.default.disable_ipv6=1`, which `all` also sets).',
-    why: 'k3s adds interfaces with addresses in these networks. Where it may not, it ends some seconds after its start ("flannel exited … permission denied").',
+    why: 'k3s adds interfaces with addresses in these networks. If that fails, it exits a few seconds after startup ("flannel exited … permission denied").',
     fix: 'For new interfaces nothing: `fleet up` switches IPv6 on. Otherwise remove the setting from the kernel command line or from the files in /etc/sysctl.d, give the host an IPv6 address, and reboot.',
   },
   'api-vip': {
-    seen: 'The servers cannot share the address in `api_vip`: another machine has it, it is the own address of a node, it is in a network of pods or services, a server has no network that it belongs to, or the k3s of a server serves its API only at another address (`bind-address`). Or a server has neither keepalived nor a way to install it.',
-    why: 'The address moves to a running server, whose network card then answers for it. That works only in a network that all servers are directly connected to, and for an address that nobody else uses.',
-    fix: 'Choose a free address in the network of the servers, outside of the range that DHCP gives away. Many clouds ignore addresses that they have not assigned: use their load balancer there, and `api_endpoint`.',
+    seen: 'The servers cannot share the address in `api_vip`: another machine has it, it is the address of a node, it is in the pod or service network, a server has no network that it belongs to, or the k3s of a server serves its API only at another address (`bind-address`). Or a server has neither keepalived nor a way to install it.',
+    why: 'The virtual IP moves to a running server, whose network card then answers for it. That works only in a network that all servers are directly connected to, and for an address that nobody else uses.',
+    fix: 'Choose a free address in the network of the servers, outside the DHCP range. Many clouds ignore addresses that they have not assigned: use their load balancer there, and `api_endpoint`.',
   },
   mtu: {
     seen: 'The MTU of the network card is below 1330 (an error), or higher than that of other nodes (a warning).',
@@ -219,7 +219,7 @@ export const explanations = {
     fix: 'Set the same MTU on all nodes of a network.',
   },
   'path-mtu': {
-    seen: 'Packets as large as the network card sends do not reach a server, although small ones do (an error); or a router reports that it takes only smaller ones (a warning). The finding says whether `ping` or a datagram was used.',
+    seen: 'Packets as large as the network card sends do not reach a server, although small ones do (an error); or a router reports a smaller path MTU (a warning). The finding says whether `ping` or a datagram was used.',
     why: 'A tunnel, a VPN or a switch in between has a smaller MTU: TLS handshakes and image pulls hang although all ports are open.',
     fix: 'Give the network cards of all nodes the MTU of the path, or let ICMP "fragmentation needed" through. `ping -M do -s 1372 ADDRESS` sends packets of 1400 bytes.',
   },
@@ -239,13 +239,13 @@ export const explanations = {
     fix: 'Set `manage_firewall: true` for the firewalls of the nodes. Open security groups and routers by hand.',
   },
   'chart-needs': {
-    seen: 'MetalLB has addresses in `charts` that a host has itself or knows as its gateway (an error), or that are in no network of a node (a warning). Or Longhorn is in `charts`, and the kernel has no `iscsi_tcp` or the system is 32-bit ARM; or Rancher, or MetalLB before 0.16 with BGP, does not work with the Kubernetes of the release. These are errors; ARM and BGP are warnings where the cluster may work already.',
-    why: 'MetalLB answers for each of its addresses: two machines with one address cut each other off, and addresses of another network are found only by a route. Longhorn mounts its volumes by iSCSI.',
-    fix: 'Set `addresses` to a free range in the network of the nodes, outside of what DHCP hands out. For Longhorn install a kernel with iSCSI, such as linux-modules-extra on Ubuntu, and a 64-bit system. For Rancher and MetalLB set a newer `version`.',
+    seen: 'MetalLB has addresses in `charts` that belong to a host or its gateway (an error), or that are outside the subnets of the nodes (a warning). Or Longhorn is in `charts`, and the kernel has no `iscsi_tcp` or the system is 32-bit ARM; or Rancher, or MetalLB before 0.16 with BGP, does not work with the desired Kubernetes version. These are errors; ARM and BGP are warnings where the cluster may work already.',
+    why: 'MetalLB answers for each of its addresses: two machines with one address cut each other off, and addresses of another network are reachable only with a route. Longhorn mounts its volumes by iSCSI.',
+    fix: 'Set `addresses` to a free range in the network of the nodes, outside the DHCP range. For Longhorn install a kernel with iSCSI, such as linux-modules-extra on Ubuntu, and a 64-bit system. For Rancher and MetalLB set a newer `version`.',
   },
   outside: {
     seen: 'The machine that runs fleet cannot reach `artifact_url` or `k3s_install_url`; or, with `binary_source: node`, a node cannot reach `artifact_url`.',
     why: 'k3s is downloaded from there.',
-    fix: 'Open the way, set a proxy (HTTPS_PROXY here, `extra_service_envs` for nodes), set `artifact_url` to a mirror, or use `airgap_dir`.',
+    fix: 'Allow the connection, set a proxy (HTTPS_PROXY here, `extra_service_envs` for nodes), set `artifact_url` to a mirror, or use `airgap_dir`.',
   },
 } as const satisfies Readonly<Record<string, Explanation>>;

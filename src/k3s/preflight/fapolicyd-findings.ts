@@ -9,15 +9,15 @@ import { fapolicydVerdict } from './rules/fapolicyd-rules.ts';
 export function fapolicydFindings({ host, security }: PreflightHost): readonly Found[] {
   if (security === undefined) return [];
   const verdictOf = (path: string) => fapolicydVerdict(security.fapolicydRules, `${path}/`);
-  const own = security.directories.filter(({ purpose }) => purpose !== 'volumes');
-  const blocked = [...own.map(({ path }) => path), '/run/k3s', '/opt/cni'].filter(
+  const programDirectories = security.directories.filter(({ purpose }) => purpose !== 'volumes');
+  const blocked = [...programDirectories.map(({ path }) => path), '/run/k3s', '/opt/cni'].filter(
     (path) => verdictOf(path) !== 'allowed',
   );
   if (blocked.length === 0) return [];
   // k3s unpacks itself and containerd into the data directory. The others matter only for some pods and plugins.
   const stopsK3s =
     !security.trustsK3s &&
-    own.some(({ purpose, path }) => purpose === 'data' && verdictOf(path) === 'denied');
+    programDirectories.some(({ purpose, path }) => purpose === 'data' && verdictOf(path) === 'denied');
   const rules = blocked.map((path) => `"allow perm=any all : dir=${path}/"`);
   return [
     (stopsK3s ? error : warning)(

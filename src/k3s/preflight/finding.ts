@@ -30,7 +30,7 @@ import type { NeededName } from './needed-names.ts';
 
 export type Check = keyof typeof explanations;
 
-/** The names of all checks, as findings have them. */
+/** The names of all checks, as used in findings. */
 export const checks = Object.keys(explanations) as readonly Check[];
 
 /** A reason why k3s would not start, would hang or would fail later. */
@@ -47,7 +47,7 @@ export interface Finding {
   readonly docs: string;
 }
 
-/** A finding before it points to its explanation. */
+/** A finding without its documentation link. */
 export type Found = Omit<Finding, 'docs'>;
 
 export function error(check: Check, host: string, evidence: string, fix: string): Found {
@@ -59,17 +59,17 @@ export function warning(check: Check, host: string, evidence: string, fix: strin
 }
 
 /**
- * A fault that `fleet up` removes when it prepares the host, because the inventory lets it.
+ * A problem that `fleet up` fixes when it prepares the host, because the inventory allows it.
  * @param how a clause: `it starts chronyd (time_sync)`
  */
-export function mended(check: Check, host: string, evidence: string, how: string): Found {
+export function autoFixed(check: Check, host: string, evidence: string, how: string): Found {
   return {
-    ...warning(check, host, evidence, `Nothing to do: fleet up will mend this: ${how}.`),
+    ...warning(check, host, evidence, `Nothing to do: fleet up will fix this: ${how}.`),
     isMended: true,
   };
 }
 
-/** Adds where the check is explained: the command to the text, the page for programs. */
+/** Adds the `fleet explain` hint to the fix, and the documentation link. */
 export function explained(found: Found): Finding {
   return {
     ...found,
@@ -78,28 +78,27 @@ export function explained(found: Found): Finding {
   };
 }
 
-/** What one host answered, and its part of the inventory. */
+/** The facts of one host, and its settings from the inventory. */
 export interface PreflightHost {
   readonly host: string;
   readonly role: Role;
-  /** The name of the node in Kubernetes, as long as the host is not prepared. */
+  /** The Kubernetes node name before host preparation. */
   readonly nodeName: string;
-  /** The name that it has after that; missing if it stays the same. */
+  /** The node name after host preparation; missing if it stays the same. */
   readonly preparedName?: string | undefined;
-  /** Where the later name comes from: the host itself, `hostname` in the inventory, or `node-name` for k3s. */
+  /** The source of `preparedName`: the host itself, `hostname` in the inventory, or `node-name` for k3s. */
   readonly nameFrom?: 'host' | 'hostname' | 'node-name';
-  /** What the inventory lets `fleet up` do before it installs k3s. */
+  /** The host preparation that the inventory allows before k3s is installed. */
   readonly preparation?: Preparation;
   /** Missing cgroup controllers, and how they can be enabled. */
   readonly boot?: CgroupBoot | undefined;
   readonly clock?: ClockReading | undefined;
-  /** Its etcd member is known at an address that the host does not have. */
+  /** Set if the host no longer has the address of its etcd member. */
   readonly moved?: MovedMember | undefined;
   /** How many servers the inventory has. */
   readonly serverCount?: number;
-  /** The release that the inventory wants; `undefined` if the channel did not answer. */
+  /** The desired version; `undefined` if the channel could not be resolved. */
   readonly release?: K3sVersion | undefined;
-  /** The release that is on its disk. */
   readonly installed?: K3sVersion | undefined;
   /** Whether the inventory or the host lets the kubelet start on cgroup v1. */
   readonly allowsCgroupV1?: boolean | undefined;
@@ -119,7 +118,7 @@ export interface PreflightHost {
         readonly server?: string | undefined;
       }
     | undefined;
-  /** How long connecting and asking took. The clock was read at some time in between. */
+  /** How long connecting and querying took. The clock was read at some time in between. */
   readonly askedMs: number;
   readonly others: OtherKubernetes | undefined;
   readonly time: TimeService | undefined;
@@ -130,44 +129,44 @@ export interface PreflightHost {
   readonly isReadOnly: boolean | undefined;
   readonly policy?: SelinuxPolicy | undefined;
   readonly security?: SecurityRules | undefined;
-  /** What a host without k3s can reach. */
+  /** The results of the connectivity tests. */
   readonly reached: Reached | undefined;
   /** The targets in `reached`, by `tcp 10.0.0.1 6443` or `path 10.0.0.1`. */
-  readonly ways: ReadonlyMap<string, Way>;
-  /** The names that k3s on this node must resolve. Missing: each that was tested. */
+  readonly ways: ReadonlyMap<string, ProbeTarget>;
+  /** The names that k3s on this node must resolve. If missing, every tested name is required. */
   readonly names?: ReadonlyMap<string, NeededName>;
   /** The addresses of the nodes and the networks of pods and services, which must not go through a proxy. */
   readonly unproxied: readonly string[];
-  /** The networks of its cluster. For a server, its own config.yaml counts too. */
+  /** The cluster networks. For a server, config.yaml on the host counts too. */
   readonly networks?: NetworkSettings;
-  /** Its addresses for k3s, if the inventory sets them. */
+  /** The node IPs, if the inventory sets them. */
   readonly nodeIps?: readonly string[];
   /** Routes to the networks of pods and services. */
   readonly routes?: readonly RouteInto[] | undefined;
   /** Where IPv6 is off; only if the cluster has IPv6 networks. */
   readonly ipv6?: Ipv6Switches | undefined;
-  /** The charts that its cluster shall have. */
+  /** The desired charts of the cluster. */
   readonly charts?: readonly Chart[];
-  /** The taints that the inventory gives to its node. */
+  /** The taints that the inventory sets on the node. */
   readonly taints?: readonly Taint[];
-  /** Whether its kernel has iSCSI; only if Longhorn is among the charts. */
+  /** Whether the kernel supports iSCSI; only if Longhorn is among the charts. */
   readonly iscsi?: KernelModuleState | undefined;
   /** Variables of the k3s service in the inventory, as `NAME=value`. */
   readonly environment: readonly string[];
-  /** The hosts in the addresses of this cluster. */
+  /** The names and addresses at which this cluster's API is reached. */
   readonly endpoints: readonly string[];
-  /** The virtual addresses of the API, as written; for every node those of its servers. */
+  /** The virtual IPs of the API server, as written. Agents get the value of their servers. */
   readonly apiVip?: readonly string[];
-  readonly vip?: VipAnswers | undefined;
+  readonly vip?: VipFacts | undefined;
   /** The address in the inventory. */
   readonly address?: string;
-  /** The only address at which its k3s serves the API. */
+  /** `bind-address`: the only address at which this server serves the API. */
   readonly bindAddress?: string | undefined;
-  /** Whether the inventory has a folder for hosts without internet. */
+  /** Whether `airgap_dir` is set. */
   readonly isOffline?: boolean;
   /** Whether fleet will open the ports itself. */
   readonly opensPorts: boolean;
-  /** Its k3s settings, from the inventory and from its own config files. */
+  /** The k3s settings, from the inventory and from the config files on the host. */
   readonly setup?: HostSetup;
   readonly unmet?: UnmetRequirements | undefined;
   readonly kernelParameters?: readonly DifferingParameter[] | undefined;
@@ -179,13 +178,13 @@ export interface PreflightHost {
 }
 
 /** The target of a connection test. */
-export interface Way {
+export interface ProbeTarget {
   readonly what: string;
   /** The inventory name of the target; `undefined` if it is not in the inventory. */
   readonly host: string | undefined;
 }
 
-/** Whether its k3s runs. */
+/** Whether the k3s service is active. */
 export function runs(host: PreflightHost | undefined): boolean {
   return host?.service?.state === 'active';
 }
@@ -195,8 +194,8 @@ export function isFresh({ service }: PreflightHost): boolean {
   return service === undefined || service.state === 'absent';
 }
 
-/** What is asked about the virtual addresses of the API; nothing if there are none. */
-export interface VipAnswers {
+/** Facts about the virtual IPs of the API server; queried only if there are any. */
+export interface VipFacts {
   readonly service: VipService;
   readonly network: VipNetwork;
   /** See `answeringVips`. */

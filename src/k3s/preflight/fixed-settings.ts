@@ -42,7 +42,7 @@ interface Observed extends ConfigFiles {
 export const k3sFixedSettingsStep = nodeStep<Observed>({
   name: 'k3s_fixed_settings',
   summary:
-    'The settings that a cluster cannot change match the inventory: its token, the names of its nodes, the networks of its pods and services, its domain, and its data folder. Changes nothing.',
+    'The settings that a cluster cannot change match the inventory: its token, the names of its nodes, the networks of its pods and services, its domain, and its data directory. Changes nothing.',
   readsOnly: true,
   look: (node) => ({
     name: ask(hostName),
@@ -63,14 +63,14 @@ export const k3sFixedSettingsStep = nodeStep<Observed>({
   },
 });
 
-/** The token in the inventory must open the existing cluster: fleet never replaces a token. */
+/** The token in the inventory must be valid for the existing cluster: fleet never replaces a token. */
 function whyNotToken(node: K3sNodeView, { config, servers }: Observed): Refuse | undefined {
   const live = [...servers.values()].flatMap((data) =>
     data?.token === undefined || data.datastore === 'none' ? [] : [data.token],
   );
   if (live.length === 0) return undefined;
   const forAgents = [...servers.values()].flatMap((data) => data?.agentToken ?? []);
-  const opening = node.role === 'agent' ? [...live, ...forAgents] : live;
+  const accepted = node.role === 'agent' ? [...live, ...forAgents] : live;
   const { token, isTokenForNew } = node.settings;
   const given = [
     ...(token === undefined || isTokenForNew ? [] : [{ where: 'the inventory', token }]),
@@ -80,7 +80,7 @@ function whyNotToken(node: K3sNodeView, { config, servers }: Observed): Refuse |
     // `k3s token create` creates further tokens for agents, which are in no file.
     if (node.role === 'agent' && /^[a-z0-9]{6}\.[a-z0-9]{16}$/.test(passwordOf(one.token))) return false;
     const ca = caHashOf(one.token);
-    return !opening.some(
+    return !accepted.some(
       (known) =>
         passwordOf(known) === passwordOf(one.token) && (ca === undefined || ca === (caHashOf(known) ?? ca)),
     );
@@ -89,7 +89,7 @@ function whyNotToken(node: K3sNodeView, { config, servers }: Observed): Refuse |
     other &&
     refuse(
       `the token in ${other.where} is not the one that the cluster has`,
-      'Write the cluster’s own token there, or remove it: fleet reads the current one. To replace the token of the cluster, run fleet rotate token, which then says what to write into the inventory.',
+      'Write the cluster’s token there, or remove it: fleet reads the current one. To replace the token of the cluster, run fleet rotate token, which prints the value for the inventory.',
       'TOKEN_DIFFERS',
     )
   );
@@ -104,7 +104,7 @@ function whyNotName(node: K3sNodeView, host: HostView, { name, there }: Observed
 }
 
 /** A setting that cannot change, with the default of k3s. */
-interface Fixed {
+interface FixedSetting {
   readonly key: string;
   readonly usual: (sources: SettingSources) => string | undefined;
   readonly why: string;
@@ -113,11 +113,11 @@ interface Fixed {
 const podNetwork = '10.42.0.0/16';
 
 /** @see https://docs.k3s.io/cli/server#networking and https://docs.k3s.io/networking/basic-network-options */
-const fixed: readonly Fixed[] = [
+const fixed: readonly FixedSetting[] = [
   {
     key: 'cluster-cidr',
     usual: () => podNetwork,
-    why: 'every node has been given a part of it',
+    why: 'every node has a pod subnet from it',
   },
   {
     key: 'service-cidr',
@@ -138,40 +138,40 @@ const fixed: readonly Fixed[] = [
 
 function whyNotSettings(node: K3sNodeView, host: HostView, observed: Observed): Refuse | undefined {
   const after = desiredSettings(node, observed);
-  if (observed.there.args === undefined) return whyNotElsewhere(node, after);
+  if (observed.there.args === undefined) return whyNotHostDataDir(node, after);
   const before = installedSettings(observed.there, observed);
   // A server that has never become a node, for example on a noexec mount, has no cluster to lose.
   const hasRun = observed.hasPassword || observed.keptConfig !== undefined;
-  const moved = (hasRun ? whyNotFolder(node, before) : undefined) ?? whyNotElsewhere(node, after);
+  const moved = (hasRun ? whyNotDataDir(node, before) : undefined) ?? whyNotHostDataDir(node, after);
   if (moved !== undefined) return moved;
-  const own = observed.servers.get(host.name);
-  if (own === undefined || own.datastore === 'none') return undefined;
+  const serverData = observed.servers.get(host.name);
+  if (serverData === undefined || serverData.datastore === 'none') return undefined;
   for (const { key, usual, why } of fixed) {
-    const [has, wants] = [before, after].map((sources) => {
+    const [current, desired] = [before, after].map((sources) => {
       const value = effectiveSetting(key, sources) ?? usual(sources);
       return value === undefined ? undefined : normalCidrs(value);
     });
-    if (has === undefined || wants === undefined || has === wants) continue;
+    if (current === undefined || desired === undefined || current === desired) continue;
     return refuse(
-      `${key} would be ${wants}, but the cluster was created with ${has}: ${why}`,
-      `Change it back to ${has}. Another ${key} needs a new cluster.`,
+      `${key} would be ${desired}, but the cluster was created with ${current}: ${why}`,
+      `Change it back to ${current}. Another ${key} needs a new cluster.`,
       'SETTING_FIXED',
     );
   }
-  return whyNotEncryption(before, after, observed.installed) ?? whyNotDatabase(before, after, own);
+  return whyNotEncryption(before, after, observed.installed) ?? whyNotDatabase(before, after, serverData);
 }
 
-/** Without the setting, k3s reads no encrypted Secret. With it alone, the servers would create different keys. */
+/** Without the setting, k3s reads no encrypted Secret. If it is just switched on, the servers would create different keys. */
 function whyNotEncryption(
   before: SettingSources,
   after: SettingSources,
   { version }: InstalledBinary,
 ): Refuse | undefined {
-  const [has, wants] = [before, after].map(
+  const [current, desired] = [before, after].map(
     (sources) => effectiveSetting('secrets-encryption', sources) === 'true',
   );
-  if (has === wants) return undefined;
-  if (!wants) {
+  if (current === desired) return undefined;
+  if (!desired) {
     return refuse(
       'the servers would start without secrets-encryption, and could not read the Secrets that they have encrypted',
       'Write `secrets-encryption: true` into server_config_yaml again.',
@@ -181,55 +181,67 @@ function whyNotEncryption(
   return version === undefined || beginsEncryptionLater(version)
     ? refuse(
         'the servers would encrypt Secrets, which this cluster has not done so far',
-        'Let fleet begin it, with this inventory: fleet rotate encryption-keys.',
+        'Enable encryption with this inventory: fleet rotate encryption-keys.',
         'SETTING_FIXED',
       )
     : refuse(
-        `the servers would encrypt Secrets, which this cluster has not done so far, and ${version.text} cannot begin it later`,
+        `the servers would encrypt Secrets, which this cluster has not done so far, and ${version.text} cannot enable it on an existing cluster`,
         `Remove secrets-encryption from the inventory. ${upgradeForEncryption}`,
         'SETTING_FIXED',
       );
 }
 
-function whyNotFolder(node: K3sNodeView, before: SettingSources): Refuse | undefined {
-  const has = folderIn(before);
-  const wants = node.settings.k3sServerLocation;
-  if (has === wants) return undefined;
+function whyNotDataDir(node: K3sNodeView, before: SettingSources): Refuse | undefined {
+  const current = dataDirOf(before);
+  const desired = node.settings.k3sServerLocation;
+  if (current === desired) return undefined;
   return refuse(
-    `k3s keeps its data in ${has}. With ${wants} it would start an empty cluster`,
-    `Change it back to ${has} (k3s_server_location). To use another disk, stop k3s, copy the data there, and mount that disk at ${has}.`,
+    `k3s keeps its data in ${current}. With ${desired} it would start an empty cluster`,
+    `Change it back to ${current} (k3s_server_location). To use another disk, stop k3s, copy the data there, and mount that disk at ${current}.`,
     'SETTING_FIXED',
   );
 }
 
-/** A config file on the host that the inventory does not know can also name a folder. fleet would look for the cluster elsewhere. */
-function whyNotElsewhere(node: K3sNodeView, after: SettingSources): Refuse | undefined {
-  const will = folderIn(after);
-  if (will === node.settings.k3sServerLocation) return undefined;
+/**
+ * A config file on the host that fleet does not manage can also set `data-dir`. fleet would then look for the cluster's data in the wrong
+ * directory.
+ */
+function whyNotHostDataDir(node: K3sNodeView, after: SettingSources): Refuse | undefined {
+  const effective = dataDirOf(after);
+  if (effective === node.settings.k3sServerLocation) return undefined;
   return refuse(
-    `a file in ${configFolder} on the host sets data-dir to ${will}, and the inventory says ${node.settings.k3sServerLocation}`,
-    `Write it into the inventory (k3s_server_location: ${will}), or remove it from the file.`,
+    `a file in ${configFolder} on the host sets data-dir to ${effective}, but the inventory has ${node.settings.k3sServerLocation}`,
+    `Write it into the inventory (k3s_server_location: ${effective}), or remove it from the file.`,
   );
 }
 
-function folderIn(sources: SettingSources): string {
+function dataDirOf(sources: SettingSources): string {
   return effectiveSetting('data-dir', sources)?.replace(/(.)\/+$/, '$1') ?? defaultDataFolder;
 }
 
-/** The login may change, but not the database of a running server: the others would still use the old one. */
-function whyNotDatabase(before: SettingSources, after: SettingSources, own: ServerData): Refuse | undefined {
-  const [saidBefore, saidAfter] = [before, after].map((one) => effectiveSetting('datastore-endpoint', one));
-  const [has, wants] = [saidBefore, saidAfter].map((said) => said && datastoreEndpoint(said)?.shown);
-  if (own.datastore === 'external' && saidBefore !== undefined && saidAfter === undefined) {
+/** The credentials may change, but not the database of a running server: the others would still use the old one. */
+function whyNotDatabase(
+  before: SettingSources,
+  after: SettingSources,
+  serverData: ServerData,
+): Refuse | undefined {
+  const [endpointBefore, endpointAfter] = [before, after].map((one) =>
+    effectiveSetting('datastore-endpoint', one),
+  );
+  const [current, desired] = [endpointBefore, endpointAfter].map(
+    (endpoint) => endpoint && datastoreEndpoint(endpoint)?.shown,
+  );
+  if (serverData.datastore === 'external' && endpointBefore !== undefined && endpointAfter === undefined) {
     return refuse(
-      `the cluster keeps its data in ${has ?? 'an external database'}, and the inventory no longer names it: k3s would start an empty cluster`,
+      `the cluster keeps its data in ${current ?? 'an external database'}, and the inventory no longer names it: k3s would start an empty cluster`,
       'Write its datastore-endpoint into the inventory again. Another kind of datastore needs a new cluster.',
       'DATASTORE_CHANGED',
     );
   }
-  if (has === undefined || wants === undefined || has === wants || !own.running) return undefined;
+  if (current === undefined || desired === undefined || current === desired || !serverData.running)
+    return undefined;
   return refuse(
-    `the database of the cluster is ${has}, but the inventory names ${wants}: the servers would write to two of them`,
+    `the database of the cluster is ${current}, but the inventory names ${desired}: the servers would write to two databases`,
     "Stop the cluster first (fleet stop), copy its data to the new database with that database's tools, then run fleet up.",
     'DATASTORE_CHANGED',
   );

@@ -43,22 +43,22 @@ import { unmetRequirements } from './facts/requirements.ts';
 import { routesInto } from './facts/routes-into.ts';
 import { securityRules } from './facts/security-rules.ts';
 import { type SourceReached, sourcesReached } from './facts/sources.ts';
-import type { PreflightHost, VipAnswers, Way } from './finding.ts';
+import type { PreflightHost, ProbeTarget, VipFacts } from './finding.ts';
 import { hostSetup } from './host-setup.ts';
 import {
   apiOf,
-  circleWaysOf,
   environmentOf,
   ipAddressesOf,
   neededNamesOf,
   needsOf,
+  ringTargetsOf,
+  serverTargetsOf,
   targetsOf,
-  waysOf,
 } from './reach-targets.ts';
 import { nodeDirectories } from './rules/node-directories.ts';
 import { cgroupV1Argument } from './rules/release-needs.ts';
 
-type Told =
+type QueriedField =
   | 'facts'
   | 'listeners'
   | 'freeKiB'
@@ -83,34 +83,34 @@ type Told =
   | 'caChecksum'
   | 'resolvedUpstreams';
 
-/** What one node answered; `undefined` for questions without an answer. */
-export type PreflightAnswers = { readonly [Name in Told]: PreflightHost[Name] | undefined } & {
+/** The query results of one node; `undefined` for queries without a result. */
+export type PreflightAnswers = { readonly [Name in QueriedField]: PreflightHost[Name] | undefined } & {
   readonly server: InUse | undefined;
   readonly agent: InUse | undefined;
   readonly apiPort: PortState | undefined;
-  /** Of /etc/rancher/k3s/config.yaml. */
+  /** The content of /etc/rancher/k3s/config.yaml. */
   readonly config: Content | undefined;
   readonly parts: readonly ConfigPart[] | undefined;
   readonly written: WrittenFiles | undefined;
   readonly installation: Installation | undefined;
   readonly binary: InstalledBinary | undefined;
-  readonly vipService: VipAnswers['service'] | undefined;
-  readonly vipNetwork: VipAnswers['network'] | undefined;
-  readonly vipAnswering: VipAnswers['answering'] | undefined;
+  readonly vipService: VipFacts['service'] | undefined;
+  readonly vipNetwork: VipFacts['network'] | undefined;
+  readonly vipAnswering: VipFacts['answering'] | undefined;
 };
 
-/** The questions to each node. Except for `OwnFacts` they are the same for all, so that the answers can be compared. */
+/** The queries for each node. Except for `OwnFacts` they are the same for all nodes, so that the results can be compared. */
 export type PreflightFacts = {
   readonly [Name in keyof PreflightAnswers]: Fact<PreflightAnswers[Name]>;
 };
 
-/** The questions that depend on the settings of the node that is asked. */
+/** The queries that depend on the settings of the queried node. */
 export type OwnFacts = Pick<
   PreflightFacts,
   'installation' | 'unmet' | 'inContainer' | 'caChecksum' | 'security'
 >;
 
-/** Calculated once, because every node asks for those of all nodes. */
+/** Calculated once, because every node needs the queries of all nodes. */
 export function ownFacts(name: string, fleet: Fleet): OwnFacts {
   const host = fleet.hosts.get(name);
   if (host === undefined) throw new Error(`${name} is not in the inventory`);
@@ -138,11 +138,11 @@ const ownFactsOf = oncePer((host: Host, fleet: Fleet): OwnFacts => {
 
 const connectTimeoutS = 2;
 
-/** The questions for the cluster of a node. */
+/** The preflight queries for the cluster of a node. */
 export function preflightFacts(host: HostView): PreflightFacts {
   const node = k3sNode(host);
   const { settings } = node;
-  const virtual = virtualAddresses(node.cluster).map(normalAddresses);
+  const vips = virtualAddresses(node.cluster).map(normalAddresses);
   return {
     facts: hostFacts,
     listeners,
@@ -171,14 +171,14 @@ export function preflightFacts(host: HostView): PreflightFacts {
     ...ownFacts(host.name, host.fleet),
     routes: routesInto(networkTexts(host)),
     ipv6: needsIpv6(host) ? ipv6Switches : ipv6Unneeded,
-    vipService: virtual.length === 0 ? vipUnneeded : vipService,
-    vipNetwork: virtual.length === 0 ? vipUnneeded : vipNetwork,
-    vipAnswering: virtual.length === 0 ? vipUnneeded : answeringVips(virtual),
+    vipService: vips.length === 0 ? vipUnneeded : vipService,
+    vipNetwork: vips.length === 0 ? vipUnneeded : vipNetwork,
+    vipAnswering: vips.length === 0 ? vipUnneeded : answeringVips(vips),
   };
 }
 
-/** The addresses from which this machine downloads k3s for the nodes, and whether it reaches them. */
-export function fetchedFrom(host: HostView): ControlFact<readonly SourceReached[]> {
+/** The URLs from which this machine downloads k3s for the nodes, and whether it reaches them. */
+export function downloadSources(host: HostView): ControlFact<readonly SourceReached[]> {
   const { settings } = k3sNode(host);
   const urls = [
     ...(settings.binarySource === 'control' ? [settings.artifactUrl] : []),
@@ -188,8 +188,8 @@ export function fetchedFrom(host: HostView): ControlFact<readonly SourceReached[
 }
 
 /**
- * The answers of a node together with its part of the inventory; `undefined` if the node did not answer.
- * @param desired the release to which k3s_version leads
+ * Combines the query results of a node with its inventory settings; `undefined` if the node is unreachable.
+ * @param desired the version that k3s_version resolves to
  */
 export function preflightHost(
   host: Host,
@@ -205,7 +205,7 @@ export function preflightHost(
     installation: installed,
     binary,
     listeners = [],
-    ...answers
+    ...results
   }: PreflightAnswers,
   askedMs: number,
   desired?: K3sVersion,
@@ -214,9 +214,9 @@ export function preflightHost(
   const node = k3sNode(viewOf(host, fleet));
   const service = serviceOf(node, server, agent);
   return {
-    ...answers,
-    ...writtenOf(host, fleet),
-    vip: vipOf(answers),
+    ...results,
+    ...inventoryPartOf(host, fleet),
+    vip: vipOf(results),
     ...namesOf(host, node, facts.hostname, service),
     networks: clusterNetworks(node, fleet, config?.text, facts),
     charts: clusterCharts(node),
@@ -225,7 +225,7 @@ export function preflightHost(
     release: desired,
     installed: binary?.version,
     allowsCgroupV1:
-      answers.allowsCgroupV1 === true || k3sSetting(node, 'kubelet-arg')?.includes(cgroupV1Argument) === true,
+      results.allowsCgroupV1 === true || k3sSetting(node, 'kubelet-arg')?.includes(cgroupV1Argument) === true,
     usesNftables: k3sSetting(node, 'kube-proxy-arg')?.includes('proxy-mode=nftables') === true,
     facts,
     service,
@@ -242,7 +242,7 @@ function vipOf({
   vipService: service,
   vipNetwork: network,
   vipAnswering: answering,
-}: Partial<PreflightAnswers>): VipAnswers | undefined {
+}: Partial<PreflightAnswers>): VipFacts | undefined {
   return service && network && answering && { service, network, answering };
 }
 
@@ -261,7 +261,7 @@ function namesOf(
   };
 }
 
-/** The service of the node's role, or that of the other role if only that one runs: the used ports are then its own. */
+/** The service of the node's role, or that of the other role if only that one runs: the ports in use then belong to k3s. */
 function serviceOf(
   { role }: K3sNodeView,
   server: InUse | undefined,
@@ -272,7 +272,7 @@ function serviceOf(
 }
 
 /** The part of the inventory that concerns one node. */
-const writtenOf = oncePer((host: Host, fleet: Fleet) => {
+const inventoryPartOf = oncePer((host: Host, fleet: Fleet) => {
   const node = k3sNode(viewOf(host, fleet));
   const { settings, cluster, role } = node;
   const { openings, pods, services } = needsOf(host, fleet);
@@ -282,13 +282,13 @@ const writtenOf = oncePer((host: Host, fleet: Fleet) => {
     role,
     openings,
     ways: new Map([
-      ...[...waysOf(node, fleet), ...circleWaysOf(node, fleet)]
+      ...[...serverTargetsOf(node, fleet), ...ringTargetsOf(node, fleet)]
         .filter(({ from }) => from === 'nodes' || role === 'server')
-        .map(({ protocol, address, port, what, host: there }): [string, Way] => [
+        .map(({ protocol, address, port, what, host: there }): [string, ProbeTarget] => [
           `${protocol} ${address} ${port}`,
           { what, host: there },
         ]),
-      ...cluster.servers.map((server): [string, Way] => [
+      ...cluster.servers.map((server): [string, ProbeTarget] => [
         `path ${addressOf(server)}`,
         { what: 'packets', host: server.name },
       ]),

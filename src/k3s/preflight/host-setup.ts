@@ -11,7 +11,7 @@ import { hostRequirements, isPath, type Requirement } from './rules/host-require
 export interface HostSetup {
   /** The settings after `fleet up`. */
   readonly desired: SettingSources;
-  /** The settings on its disk; `undefined` if k3s is not installed. */
+  /** The settings on the host; `undefined` if k3s is not installed. */
   readonly installed: SettingSources | undefined;
   readonly requirements: readonly Requirement[];
   readonly installedRequirements: readonly Requirement[];
@@ -20,11 +20,11 @@ export interface HostSetup {
   /** The components that fleet disables because a chart replaces them. */
   readonly replaced: readonly string[];
   readonly hasEtcd: boolean;
-  /** The host names through which it may join the cluster, with the port of the API. */
+  /** The host names through which the node may join the cluster, with the port of the API. */
   readonly joinsThrough: { readonly names: readonly string[]; readonly port: number };
 }
 
-/** @param files without them, only the inventory counts */
+/** @param files the config files on the host; without them, only the inventory counts */
 export function hostSetup(node: K3sNodeView, files?: ConfigFiles, installation?: Installation): HostSetup {
   const { role, settings, servers } = node;
   const desired = files === undefined ? writtenSettings(node) : desiredSettings(node, files);
@@ -69,10 +69,10 @@ function joinNames(node: K3sNodeView): readonly string[] {
   const endpoint = balancedEndpoint(node.settings, node.cluster);
   const addresses = serverAddresses(node);
   if (node.role === 'agent') return endpoint === undefined ? addresses : [endpoint];
-  const own = node.servers.findIndex((name) => node.peer(name) === node);
-  // The first server begins the cluster.
-  if (own <= 0) return [];
+  const position = node.servers.findIndex((name) => node.peer(name) === node);
+  // The first server bootstraps the cluster.
+  if (position <= 0) return [];
   return [...(endpoint === undefined ? [] : [endpoint]), ...addresses].filter(
-    (name) => name !== addresses[own],
+    (name) => name !== addresses[position],
   );
 }

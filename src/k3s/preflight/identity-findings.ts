@@ -1,27 +1,28 @@
+import { groupBy } from '../../core/grouping.ts';
 import { isSet } from '../rules/effective-setting.ts';
 import { runsKubelet } from '../rules/kubelet-kernel.ts';
 import { nodeNameProblem } from '../rules/node-name.ts';
-import { type Check, error, type Found, isFresh, mended, type PreflightHost } from './finding.ts';
+import { autoFixed, type Check, error, type Found, isFresh, type PreflightHost } from './finding.ts';
 
-/** What two machines must not have in common. */
+/** Reports duplicate node names, machine IDs, product UUIDs and MAC addresses. */
 export function identityFindings(hosts: readonly PreflightHost[]): readonly Found[] {
   return [
     ...nodeNames(hosts),
-    ...twice(
+    ...duplicateFindings(
       hosts,
       'machine-id',
       'error',
       ({ facts }) => facts.machineId,
       'They are clones: run rm /etc/machine-id && systemd-machine-id-setup on all but one, then reboot.',
     ),
-    ...twice(
+    ...duplicateFindings(
       hosts,
       'product-uuid',
       'warning',
       ({ facts }) => (facts.container === '' ? facts.productUuid : ''),
       'They are clones: let the hypervisor give each virtual machine its own UUID.',
     ),
-    ...twice(
+    ...duplicateFindings(
       hosts,
       'mac',
       'error',
@@ -56,30 +57,30 @@ export function invalidNodeName({
   ];
 }
 
-/** Names that are equal once the hosts are prepared are errors. Those that are equal only until then are mended. */
+/** Duplicate names after host preparation are errors. Duplicates that preparation removes are warnings. */
 function nodeNames(hosts: readonly PreflightHost[]): readonly Found[] {
   const laterName = ({ nodeName, preparedName = nodeName }: PreflightHost): string => preparedName;
-  const later = bearersOf(hosts, laterName);
-  const now = bearersOf(hosts, ({ nodeName }) => nodeName);
+  const later = hostsByIdentity(hosts, laterName);
+  const now = hostsByIdentity(hosts, ({ nodeName }) => nodeName);
   return hosts.flatMap((host): readonly Found[] => {
     const name = laterName(host);
-    const rivals = others(later, name, host);
-    if (rivals.length > 0)
+    const duplicates = others(later, name, host);
+    if (duplicates.length > 0)
       return [
         error(
           'node-name',
           host.host,
-          evidenceOf('node-name', name, rivals),
-          nodeNameFix(host, [host, ...rivals]),
+          evidenceOf('node-name', name, duplicates),
+          nodeNameFix(host, [host, ...duplicates]),
         ),
       ];
-    const rivalsNow = others(now, host.nodeName, host);
-    if (rivalsNow.length === 0 || name === host.nodeName) return [];
+    const duplicatesNow = others(now, host.nodeName, host);
+    if (duplicatesNow.length === 0 || name === host.nodeName) return [];
     return [
-      mended(
+      autoFixed(
         'node-name',
         host.host,
-        evidenceOf('node-name', host.nodeName, rivalsNow),
+        evidenceOf('node-name', host.nodeName, duplicatesNow),
         `it changes the host name to ${name} (hostname)`,
       ),
     ];
@@ -88,48 +89,46 @@ function nodeNames(hosts: readonly PreflightHost[]): readonly Found[] {
 
 function nodeNameFix({ nameFrom }: PreflightHost, hosts: readonly PreflightHost[]): string {
   if (nameFrom === 'node-name')
-    return 'Its configuration sets node-name: write another one for each host, or remove it, so that each node has the name of its host.';
+    return 'Its configuration sets node-name: use a different value for each host, or remove it, so that each node has the name of its host.';
   if (nameFrom === 'hostname')
-    return 'The inventory sets hostname: write another one for each host, for example hostname: "{{ inventory_hostname }}".';
+    return 'The inventory sets hostname: use a different value for each host, for example hostname: "{{ inventory_hostname }}".';
   // A host that is a node already cannot be renamed.
   return hosts.some(isFresh)
     ? 'Set hostname: "{{ inventory_hostname }}" in the inventory, so that fleet up gives each host its own name. Or run hostnamectl set-hostname, or set node-name in its config.'
     : 'Give each host its own name: hostnamectl set-hostname, or node-name in its config.';
 }
 
-function twice(
+function duplicateFindings(
   hosts: readonly PreflightHost[],
   check: Check,
   severity: Found['severity'],
   identityOf: (host: PreflightHost) => string,
   fix: string,
 ): readonly Found[] {
-  const bearers = bearersOf(hosts, identityOf);
+  const byIdentity = hostsByIdentity(hosts, identityOf);
   return hosts.flatMap((host) => {
     const value = identityOf(host);
-    const rivals = others(bearers, value, host);
-    if (value === '' || rivals.length === 0) return [];
-    return [{ severity, check, host: host.host, evidence: evidenceOf(check, value, rivals), fix }];
+    const duplicates = others(byIdentity, value, host);
+    if (value === '' || duplicates.length === 0) return [];
+    return [{ severity, check, host: host.host, evidence: evidenceOf(check, value, duplicates), fix }];
   });
 }
 
-type Bearers = ReadonlyMap<string, readonly PreflightHost[]>;
+type HostsByIdentity = ReadonlyMap<string, readonly PreflightHost[]>;
 
-function bearersOf(hosts: readonly PreflightHost[], identityOf: (host: PreflightHost) => string): Bearers {
-  const bearers = new Map<string, PreflightHost[]>();
-  for (const host of hosts) {
-    const value = identityOf(host);
-    bearers.set(value, [...(bearers.get(value) ?? []), host]);
-  }
-  return bearers;
+function hostsByIdentity(
+  hosts: readonly PreflightHost[],
+  identityOf: (host: PreflightHost) => string,
+): HostsByIdentity {
+  return new Map(groupBy(hosts, identityOf).map((group) => [identityOf(group[0]), group]));
 }
 
-function others(bearers: Bearers, value: string, host: PreflightHost): readonly PreflightHost[] {
-  return (bearers.get(value) ?? []).filter((other) => other !== host);
+function others(byIdentity: HostsByIdentity, value: string, host: PreflightHost): readonly PreflightHost[] {
+  return (byIdentity.get(value) ?? []).filter((other) => other !== host);
 }
 
-function evidenceOf(check: Check, value: string, rivals: readonly PreflightHost[]): string {
-  return `${check} ${value} is also that of ${rivals.map(({ host }) => host).join(', ')}`;
+function evidenceOf(check: Check, value: string, duplicates: readonly PreflightHost[]): string {
+  return `${check} ${value} is also used by ${duplicates.map(({ host }) => host).join(', ')}`;
 }
 
 /** The address of the network card that the node uses. */

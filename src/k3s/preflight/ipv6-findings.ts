@@ -2,7 +2,7 @@ import { isIPv6 } from 'node:net';
 import { isInnerInterface } from '../facts/firewall.ts';
 import { hinderedByIpv6 } from '../host/facts/ipv6-switches.ts';
 import { withoutIpv6 } from '../host/ipv6.ts';
-import { error, type Found, mended, type PreflightHost } from './finding.ts';
+import { autoFixed, error, type Found, type PreflightHost } from './finding.ts';
 
 /** Hosts that have IPv6 switched off although the cluster has IPv6 networks. */
 export function ipv6Findings(observed: PreflightHost): readonly Found[] {
@@ -14,14 +14,14 @@ export function ipv6Findings(observed: PreflightHost): readonly Found[] {
       error(
         'ipv6',
         host,
-        `IPv6 is off on its interfaces (${ownOnes(observed).join(', ')}), and the cluster has IPv6 networks`,
+        `IPv6 is off on its interfaces (${interfacesWithoutIpv6(observed).join(', ')}), and the cluster has IPv6 networks`,
         'Remove net.ipv6.conf.all.disable_ipv6=1 and the like from /etc/sysctl.conf and /etc/sysctl.d, give the host an IPv6 address, and reboot. Or remove the IPv6 networks from cluster_cidr and service_cidr.',
       ),
     ];
   const off = hinderedByIpv6(ipv6);
   if (off.length === 0) return [];
   const evidence = `IPv6 is off for ${off.includes('default') ? 'new interfaces' : off.join(', ')}, and the cluster has IPv6 networks`;
-  return [mended('ipv6', host, evidence, 'it switches IPv6 on for the interfaces of k3s')];
+  return [autoFixed('ipv6', host, evidence, 'it switches IPv6 on for the interfaces of k3s')];
 }
 
 /** Whether the host has no IPv6 address because IPv6 is off, in the kernel or on its interfaces. */
@@ -31,15 +31,15 @@ export function lacksIpv6(observed: PreflightHost): boolean {
   const hasAddress = facts.addresses.some(
     ({ address, scope, interface: name }) => scope === 'global' && isIPv6(address) && !isInnerInterface(name),
   );
-  return !hasAddress && (!ipv6.inKernel || ownOnes(observed).length > 0);
+  return !hasAddress && (!ipv6.inKernel || interfacesWithoutIpv6(observed).length > 0);
 }
 
 /** The host's own interfaces on which IPv6 is off. */
-function ownOnes({ ipv6, facts }: PreflightHost): readonly string[] {
-  const own = new Set(
+function interfacesWithoutIpv6({ ipv6, facts }: PreflightHost): readonly string[] {
+  const hostInterfaces = new Set(
     facts.addresses
       .map(({ interface: name }) => name)
       .filter((name) => name !== 'lo' && !isInnerInterface(name)),
   );
-  return (ipv6?.off ?? []).filter((name) => own.has(name));
+  return (ipv6?.off ?? []).filter((name) => hostInterfaces.has(name));
 }

@@ -2,17 +2,17 @@ import { parametersText, setOnContainerHost, unsettableParameters } from '../hos
 import { componentFlags } from '../rules/component-settings.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 import { protectsKernelDefaults, runsKubelet } from '../rules/kubelet-kernel.ts';
-import { error, type Found, mended, type PreflightHost, runs, warning } from './finding.ts';
+import { autoFixed, error, type Found, type PreflightHost, runs, warning } from './finding.ts';
 import type { HostSetup } from './host-setup.ts';
 
-/** What the kubelet needs of the kernel. */
+/** Checks the kubelet's kernel requirements. */
 export function kubeletFindings(host: PreflightHost): readonly Found[] {
   const { setup } = host;
   if (setup === undefined || !runsKubelet(setup.desired)) return [];
   return [...kernelParameters(host, setup), ...kmsg(host, setup)];
 }
 
-/** With this feature gate the kubelet ignores what it may not open or set. */
+/** With this feature gate the kubelet ignores permission errors for /dev/kmsg and kernel parameters. */
 function isInUserNamespace({ inContainer }: PreflightHost, { desired }: HostSetup): boolean {
   return (
     inContainer?.hasUserNamespaceGate === true ||
@@ -38,10 +38,16 @@ function kernelParameters(host: PreflightHost, setup: HostSetup): readonly Found
   }
   const evidence = `with protect-kernel-defaults the kubelet needs ${parametersText(differing)}`;
   if (unsettableParameters(differing, host.facts).length === 0)
-    return [mended('kernel-parameters', host.host, evidence, 'it sets them, also for the next boot')];
-  const isRunningSo = runs(host) && setup.installed !== undefined && protectsKernelDefaults(setup.installed);
+    return [autoFixed('kernel-parameters', host.host, evidence, 'it sets them, also for the next boot')];
+  const runsProtected =
+    runs(host) && setup.installed !== undefined && protectsKernelDefaults(setup.installed);
   return [
-    (isRunningSo ? warning : error)('kernel-parameters', host.host, evidence, setOnContainerHost(differing)),
+    (runsProtected ? warning : error)(
+      'kernel-parameters',
+      host.host,
+      evidence,
+      setOnContainerHost(differing),
+    ),
   ];
 }
 

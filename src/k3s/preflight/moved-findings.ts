@@ -1,7 +1,7 @@
 import { quorumOf } from '../rules/quorum.ts';
 import { error, type Found, type PreflightHost } from './finding.ts';
 
-/** Servers whose etcd member is known at an address that they no longer have: k3s would try to start for ever. */
+/** Servers that no longer have the address of their etcd member: k3s would never finish starting. */
 export function movedFindings(hosts: readonly PreflightHost[]): readonly Found[] {
   const moved = hosts.filter((host) => host.moved !== undefined);
   return moved.map(({ host, moved: member, serverCount = 1 }) => {
@@ -11,13 +11,13 @@ export function movedFindings(hosts: readonly PreflightHost[]): readonly Found[]
 }
 
 export function movedEvidence(from: string): string {
-  return `its address has changed: etcd knows it at ${from}, which it does not have any more, and k3s cannot start`;
+  return `its address has changed: etcd knows it at ${from}, which the host no longer has, so k3s cannot start`;
 }
 
 /** Removing a member needs the quorum of the others. */
 function movedFix(host: string, from: string, servers: number, moved: number): string {
   const back = `give it ${from} again (a reservation in DHCP) and restart k3s`;
-  // The network policies end k3s as long as its Node has the old address, and k3s changes that only while it runs.
+  // The network policy controller stops k3s while the Node has the old address, and k3s updates that address only while it runs.
   if (servers === 1)
     return `Either ${back}. Or let etcd and the Node take the new address, on the host: systemctl stop k3s; k3s server --cluster-reset; timeout 120 k3s server --disable-network-policy. Then run fleet up.`;
   if (servers - moved >= quorumOf(servers))

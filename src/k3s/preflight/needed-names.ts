@@ -12,7 +12,7 @@ export interface NeededName {
   readonly what: string;
   /** Whether k3s cannot start or join without it. */
   readonly isVital: boolean;
-  /** Only servers ask for it. */
+  /** The nodes that must resolve the name. */
   readonly from: Role | 'nodes';
 }
 

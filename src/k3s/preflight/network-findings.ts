@@ -2,20 +2,20 @@ import { isIP } from 'node:net';
 import { isInnerInterface } from '../facts/firewall.ts';
 import { holdsNetwork } from '../rules/network-needs.ts';
 import type { SourceReached } from './facts/sources.ts';
-import { error, type Found, isFresh, mended, type PreflightHost, runs, warning } from './finding.ts';
+import { autoFixed, error, type Found, isFresh, type PreflightHost, runs, warning } from './finding.ts';
 
-/** Problems between the nodes, and on the way to external services. */
+/** Connectivity problems between the nodes, and to external services. */
 export function networkFindings(
   hosts: readonly PreflightHost[],
   sources: readonly SourceReached[],
 ): readonly Found[] {
   return [
-    ...hosts.flatMap((host) => [...proxies(host), ...routes(host), ...names(host)]),
-    ...packets(hosts),
-    ...paths(hosts),
-    ...reachability(hosts),
+    ...hosts.flatMap((host) => [...proxyFindings(host), ...routeFindings(host), ...names(host)]),
+    ...mtuFindings(hosts),
+    ...pathMtuFindings(hosts),
+    ...apiFindings(hosts),
     ...ways(hosts),
-    ...unreached(hosts, sources),
+    ...downloadFindings(hosts, sources),
   ];
 }
 
@@ -23,7 +23,7 @@ export function networkFindings(
  * Only if a server runs, since nothing answers before the first start. If `api_endpoint` is the address of a server,
  * that one must run. Servers that are managed elsewhere must always answer.
  */
-function reachability(hosts: readonly PreflightHost[]): readonly Found[] {
+function apiFindings(hosts: readonly PreflightHost[]): readonly Found[] {
   const servers = hosts.filter(({ role }) => role === 'server');
   const isElsewhere = hosts.some(({ serverCount }) => serverCount === 0);
   if (!isElsewhere && !servers.some(runs)) return [];
@@ -33,7 +33,7 @@ function reachability(hosts: readonly PreflightHost[]): readonly Found[] {
     const evidence = `it cannot reach ${api.url}${isElsewhere ? '' : ', though a server runs'}`;
     if (server?.opensPorts === true && server.facts.firewalls.length > 0)
       return [
-        mended(
+        autoFixed(
           'api-endpoint',
           host,
           evidence,
@@ -55,16 +55,16 @@ function reachability(hosts: readonly PreflightHost[]): readonly Found[] {
  * A proxy that would also receive requests inside of the cluster. Variables in the inventory take precedence over those
  * of the host.
  */
-function proxies(observed: PreflightHost): readonly Found[] {
+function proxyFindings(observed: PreflightHost): readonly Found[] {
   const { host, environment, unproxied } = observed;
   const value = (name: string): string | undefined =>
     environment
       .flatMap((one) => (one.toUpperCase().startsWith(`${name}=`) ? [one.slice(name.length + 1)] : []))
       .at(-1);
   const inherited = isFresh(observed) ? observed.proxy : undefined;
-  const isOurs = value('HTTP_PROXY') !== undefined || value('HTTPS_PROXY') !== undefined;
-  if (!isOurs && inherited?.isSet !== true) return [];
-  const spared =
+  const isInInventory = value('HTTP_PROXY') !== undefined || value('HTTPS_PROXY') !== undefined;
+  if (!isInInventory && inherited?.isSet !== true) return [];
+  const exempt =
     value('NO_PROXY')
       ?.split(',')
       .map((word) => word.trim())
@@ -72,11 +72,11 @@ function proxies(observed: PreflightHost): readonly Found[] {
     inherited?.spared ??
     [];
   const missing = unproxied.filter(
-    (network) => !spared.some((word) => word === '*' || word === network || holdsNetwork(word, network)),
+    (network) => !exempt.some((word) => word === '*' || word === network || holdsNetwork(word, network)),
   );
   if (missing.length === 0) return [];
-  const desired = [...new Set([...spared, '127.0.0.1', ...missing, '.svc', '.cluster.local'])].join(',');
-  const from = isOurs ? '' : ' that the host has for all programs';
+  const desired = [...new Set([...exempt, '127.0.0.1', ...missing, '.svc', '.cluster.local'])].join(',');
+  const from = isInInventory ? '' : ' that is set system-wide';
   return [
     error(
       'proxy',
@@ -87,7 +87,7 @@ function proxies(observed: PreflightHost): readonly Found[] {
   ];
 }
 
-function routes({ host, facts, service }: PreflightHost): readonly Found[] {
+function routeFindings({ host, facts, service }: PreflightHost): readonly Found[] {
   if (facts.defaultIpv4 !== undefined || facts.defaultIpv6 !== undefined || service?.state !== 'absent')
     return [];
   return [
@@ -100,7 +100,7 @@ function routes({ host, facts, service }: PreflightHost): readonly Found[] {
   ];
 }
 
-/** Whether the host has working name servers, and can resolve the names that it needs. */
+/** Whether the host has working DNS servers, and can resolve the names that it needs. */
 function names({ host, facts, reached, names: needed }: PreflightHost): readonly Found[] {
   const found: Found[] = [];
   if (facts.nameServers.length === 0) {
@@ -108,38 +108,38 @@ function names({ host, facts, reached, names: needed }: PreflightHost): readonly
       warning(
         'dns',
         host,
-        '/etc/resolv.conf names no name server',
-        'Pods use the name servers of their node: add one to the file (nameserver 10.0.0.1).',
+        '/etc/resolv.conf lists no DNS server',
+        'Pods use the DNS servers of their node: add one to the file (nameserver 10.0.0.1).',
       ),
     );
   }
-  for (const [way, end] of reached?.ways ?? []) {
-    const [kind, subject = ''] = way.split(' ');
+  for (const [probe, end] of reached?.ways ?? []) {
+    const [kind, subject = ''] = probe.split(' ');
     if (kind === 'dns' && end !== 'open' && end !== 'unknown')
       found.push(
         warning(
           'name-server',
           host,
-          `its name server ${subject} ${end === 'silent' ? 'does not answer' : 'rejects questions'}`,
-          'Pods use the name servers of their node, and images are fetched by name: correct /etc/resolv.conf, or open port 53/udp.',
+          `its DNS server ${subject} ${end === 'silent' ? 'does not answer' : 'rejects queries'}`,
+          'Pods use the DNS servers of their node, and images are fetched by name: correct /etc/resolv.conf, or open port 53/udp.',
         ),
       );
     const name = needed?.get(subject);
     if (kind !== 'name' || (end !== 'refused' && end !== 'elsewhere') || (needed && !name)) continue;
-    const say = name?.isVital === false ? warning : error;
+    const report = name?.isVital === false ? warning : error;
     const address = reached?.heard?.get(subject);
     found.push(
       end === 'refused'
-        ? say(
+        ? report(
             'name',
             host,
             `it cannot resolve ${subject}`,
             'Repair its name resolution, or use an address in the inventory. For the names of nodes set hosts_entries: true.',
           )
-        : say(
+        : report(
             'name',
             host,
-            `it finds ${subject}${name === undefined ? '' : ` (${name.what})`} only through mDNS or another module of its name service, and k3s asks nothing but /etc/hosts and DNS`,
+            `it finds ${subject}${name === undefined ? '' : ` (${name.what})`} only through mDNS or another NSS module, but k3s uses only /etc/hosts and DNS`,
             name === undefined || name.what === 'a server'
               ? `Set hosts_entries: true, so that fleet up writes the addresses of all nodes to /etc/hosts. Or use its address in the inventory (ansible_host, api_endpoint)${address === undefined ? '' : `: ${address}`}.`
               : `Use its address in place of the name, or add it to /etc/hosts on the nodes${address === undefined ? '' : `: ${address} ${subject}`}.`,
@@ -156,7 +156,7 @@ function mtuOf({ facts }: PreflightHost): number | undefined {
 }
 
 /** Nodes with a higher MTU than others, which lose their large packets. */
-function packets(hosts: readonly PreflightHost[]): readonly Found[] {
+function mtuFindings(hosts: readonly PreflightHost[]): readonly Found[] {
   const known = hosts.flatMap((host) => mtuOf(host) ?? []);
   const smallest = Math.min(...known);
   return hosts.flatMap((host): readonly Found[] => {
@@ -177,24 +177,24 @@ function packets(hosts: readonly PreflightHost[]): readonly Found[] {
       warning(
         'mtu',
         host.host,
-        `its MTU is ${mtu}, that of others ${smallest}`,
+        `its MTU is ${mtu}, but other nodes have ${smallest}`,
         'Set the same MTU on all nodes of a network: otherwise large packets between them are lost.',
       ),
     ];
   });
 }
 
-/** Paths with a smaller MTU than the network cards at both ends. If a card is the reason, `packets` has found that. */
-function paths(hosts: readonly PreflightHost[]): readonly Found[] {
+/** Paths with a smaller MTU than the interfaces at both ends. `mtuFindings` reports differing interfaces. */
+function pathMtuFindings(hosts: readonly PreflightHost[]): readonly Found[] {
   const byName = new Map(hosts.map((host) => [host.host, host]));
   return hosts.flatMap(({ host, reached, ways: targets }) => {
     if (reached?.isNew !== true) return [];
     return [...reached.paths].flatMap(([address, { size, end, by }]): readonly Found[] => {
-      const there = targets.get(`path ${address}`)?.host;
-      const other = there === undefined ? undefined : byName.get(there);
-      if (end === 'open' || there === undefined || there === host) return [];
+      const peer = targets.get(`path ${address}`)?.host;
+      const other = peer === undefined ? undefined : byName.get(peer);
+      if (end === 'open' || peer === undefined || peer === host) return [];
       if (other !== undefined && (mtuOf(other) ?? size) < size) return [];
-      const where = `${there} (${address})`;
+      const where = `${peer} (${address})`;
       if (end === 'lost')
         return [
           error(
@@ -208,7 +208,7 @@ function paths(hosts: readonly PreflightHost[]): readonly Found[] {
         warning(
           'path-mtu',
           host,
-          `the way to ${where} takes packets of ${end} bytes, its interface sends ${size}`,
+          `the path MTU to ${where} is ${end}, but its interface has MTU ${size}`,
           `Give the interfaces of all nodes the MTU ${end}: otherwise the packets of pods are fragmented.`,
         ),
       ];
@@ -223,19 +223,19 @@ function ways(hosts: readonly PreflightHost[]): readonly Found[] {
   const byName = new Map(hosts.map((host) => [host.host, host]));
   return hosts.flatMap(({ host, reached, ways: targets }) => {
     if (reached?.isNew !== true) return [];
-    return [...reached.ways].flatMap(([way, end]): readonly Found[] => {
-      const target = targets.get(way);
-      const there = target?.host === undefined ? undefined : byName.get(target.host);
+    return [...reached.ways].flatMap(([probe, end]): readonly Found[] => {
+      const target = targets.get(probe);
+      const peer = target?.host === undefined ? undefined : byName.get(target.host);
       if (target === undefined || target.host === host || (end !== 'silent' && end !== 'forbidden'))
         return [];
       // A host that does not answer fleet either is reported as unreachable.
-      if (target.host !== undefined && there === undefined) return [];
-      const [protocol = '', address = '', port = ''] = way.split(' ');
+      if (target.host !== undefined && peer === undefined) return [];
+      const [protocol = '', address = '', port = ''] = probe.split(' ');
       const name = isIP(address) !== 0 && target.host !== undefined ? `${target.host} (${address})` : address;
       // fleet will open its own firewall later. A used UDP port does not answer either.
-      if (there?.opensPorts === true && there.facts.firewalls.length > 0) return [];
-      const isTaken = there?.listeners.some((one) => one.protocol === 'udp' && one.port === Number(port));
-      if (protocol === 'udp' && end === 'silent' && (there?.reached?.isNew !== true || isTaken === true))
+      if (peer?.opensPorts === true && peer.facts.firewalls.length > 0) return [];
+      const isTaken = peer?.listeners.some((one) => one.protocol === 'udp' && one.port === Number(port));
+      if (protocol === 'udp' && end === 'silent' && (peer?.reached?.isNew !== true || isTaken === true))
         return [];
       return [
         {
@@ -253,8 +253,11 @@ function ways(hosts: readonly PreflightHost[]): readonly Found[] {
   });
 }
 
-/** Download addresses that this machine cannot reach, reported only for the first node that needs them. */
-function unreached(hosts: readonly PreflightHost[], sources: readonly SourceReached[]): readonly Found[] {
+/** Download URLs that this machine cannot reach, reported only for the first node that needs them. */
+function downloadFindings(
+  hosts: readonly PreflightHost[],
+  sources: readonly SourceReached[],
+): readonly Found[] {
   const first = hosts.find(({ reached }) => reached?.isNew === true);
   if (first === undefined) return [];
   return sources.flatMap(({ url, proxy, failure }): readonly Found[] => {

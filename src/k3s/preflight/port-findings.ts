@@ -23,15 +23,15 @@ function localPorts(role: Role, sources: SettingSources, hasEtcd: boolean): read
     isPublic,
   });
   const kubelet = componentFlags('kubelet-arg', sources);
-  const ofKubelet = runsKubelet(sources) ? [one('kubelet', kubelet.get('port') ?? 10250, true)] : [];
+  const kubeletPorts = runsKubelet(sources) ? [one('kubelet', kubelet.get('port') ?? 10250, true)] : [];
   if (role === 'agent')
-    return [...ofKubelet, one('load balancer of the agent', value('lb-server-port') ?? 6444)];
+    return [...kubeletPorts, one('load balancer of the agent', value('lb-server-port') ?? 6444)];
   const component = (name: string, port: number): readonly LocalPort[] =>
     value(`disable-${name}`) === 'true'
       ? []
       : [one(`kube-${name}`, componentFlags(`kube-${name}-arg`, sources).get('secure-port') ?? port)];
   return [
-    ...ofKubelet,
+    ...kubeletPorts,
     one('kube-apiserver', value('apiserver-port') ?? Number(value('https-listen-port') ?? 6443) + 1),
     ...component('controller-manager', 10257),
     ...component('scheduler', 10259),
@@ -41,7 +41,7 @@ function localPorts(role: Role, sources: SettingSources, hasEtcd: boolean): read
 
 /**
  * Ports that other programs use, and that k3s needs or takes over.
- * @param server a server of the cluster, if one was asked: its config files may have settings that the inventory lacks
+ * @param server a server of the cluster, if one was queried: its config files may have settings that the inventory lacks
  */
 export function portFindings(host: PreflightHost, server: PreflightHost | undefined): readonly Found[] {
   const state = host.service?.state;
@@ -58,14 +58,14 @@ function conflicts({ host, role, listeners, openings, setup }: PreflightHost): r
         (one) => protocol === 'tcp' && one.port === port && (boundTo !== 'external' || one.isPublic),
       );
     if (needed === undefined) return [];
-    const who = program === '' ? 'somebody' : program;
+    const owner = program === '' ? 'a program' : program;
     const list = protocol === 'tcp' ? 'ss -ltnp' : 'ss -lunp';
     return [
       error(
         'port',
         host,
-        `${who} listens on ${port}/${protocol}, which k3s needs (${needed.what})`,
-        `Stop ${program === '' ? `it (${list} shows who it is)` : program}, or move it to another port.`,
+        `${owner} listens on ${port}/${protocol}, which k3s needs (${needed.what})`,
+        `Stop ${program === '' ? `it (${list} shows the process)` : program}, or move it to another port.`,
       ),
     ];
   });

@@ -10,7 +10,7 @@ import { preflight } from './all-findings.ts';
 import type { SourceReached } from './facts/sources.ts';
 import type { Finding } from './finding.ts';
 import {
-  fetchedFrom,
+  downloadSources,
   type OwnFacts,
   ownFacts,
   type PreflightAnswers,
@@ -18,16 +18,16 @@ import {
   preflightHost,
 } from './host-answers.ts';
 
-/** The answers by the names of the nodes. */
-type Answers = { readonly [Name in keyof PreflightAnswers]: ReadonlyMap<string, unknown> };
-type Observed = Answers & { readonly sources: readonly SourceReached[]; readonly release: K3sVersion };
+/** The query results, by node name. */
+type Results = { readonly [Name in keyof PreflightAnswers]: ReadonlyMap<string, unknown> };
+type Observed = Results & { readonly sources: readonly SourceReached[]; readonly release: K3sVersion };
 
 /** The time that a busy small board may take to answer. A run does not measure it. */
-const slowAnswerMs = scaled(8000);
+const slowQueryMs = scaled(8000);
 
 /**
- * Runs in a play of its own with `max_fail_percentage: 0`, so that an error on one node stops the run before any
- * change. Its questions are sent with those of the other steps.
+ * Runs in a separate play with `max_fail_percentage: 0`, so that an error on one node stops the run before any
+ * change. Its queries share a round trip with the other steps.
  */
 export const k3sPreflightStep = nodeStep<Observed>({
   name: 'k3s_preflight',
@@ -44,8 +44,8 @@ export const k3sPreflightStep = nodeStep<Observed>({
           name in own ? (other) => ownFacts(other, host.fleet)[name as keyof OwnFacts] : fact,
         ),
       ]),
-    ) as { readonly [Name in keyof Answers]: EachQuery<ReadonlyMap<string, unknown>> };
-    return { ...queries, sources: askControl(fetchedFrom(host)), release: askRelease(node) };
+    ) as { readonly [Name in keyof Results]: EachQuery<ReadonlyMap<string, unknown>> };
+    return { ...queries, sources: askControl(downloadSources(host)), release: askRelease(node) };
   },
   plan(observed, _node, host): Plan<Observed> {
     const all = findingsOf(observed, host).filter((finding) => finding.host === host.name);
@@ -53,11 +53,11 @@ export const k3sPreflightStep = nodeStep<Observed>({
     const errors = own.filter(({ severity }) => severity === 'error');
     if (errors.length > 0) return refuse(evidenceOf(errors), fixesOf(errors));
     if (own.length === 0) {
-      const mended = all.map(({ check }) => check).join(', ');
+      const fixable = all.map(({ check }) => check).join(', ');
       return unchanged(
-        mended === ''
+        fixable === ''
           ? 'the checks found nothing'
-          : `the checks found only what preparing the host mends: ${mended}`,
+          : `the checks found only problems that host preparation fixes: ${fixable}`,
       );
     }
     return unchangedBut('the checks found no error', {
@@ -68,39 +68,38 @@ export const k3sPreflightStep = nodeStep<Observed>({
   },
 });
 
-interface Judgement {
-  readonly seen: readonly unknown[];
+interface CachedFindings {
+  readonly inputs: readonly unknown[];
   readonly findings: readonly Finding[];
 }
 
-/** By the first node of each cluster. */
-const judgements = new WeakMap<Host, Judgement>();
+/** Keyed by the first node of each cluster. */
+const findingsCache = new WeakMap<Host, CachedFindings>();
 
-/** The findings for the whole cluster. They are calculated once for all nodes, as long as the answers are the same. */
-function findingsOf({ sources, release: next, ...answers }: Observed, host: HostView): readonly Finding[] {
-  // `fleet upgrade` may go through other releases first.
+/** The findings for the whole cluster. They are calculated once for all nodes, as long as the query results are the same. */
+function findingsOf({ sources, release: next, ...results }: Observed, host: HostView): readonly Finding[] {
+  // `fleet upgrade` may go through other versions first.
   const target = parseVersion(String(host.vars.get('upgrade_target') ?? ''));
   const release = target ?? next;
   const nodes = companions(host);
   const [first] = nodes;
   if (first === undefined) return [];
-  const seen = [
+  const inputs = [
     sources,
     release,
-    ...nodes.flatMap((node) => [node, ...Object.values(answers).map((of) => of.get(node.name))]),
+    ...nodes.flatMap((node) => [node, ...Object.values(results).map((of) => of.get(node.name))]),
   ];
-  const last = judgements.get(first);
-  if (last?.seen.length === seen.length && last.seen.every((one, index) => one === seen[index]))
+  const last = findingsCache.get(first);
+  if (last?.inputs.length === inputs.length && last.inputs.every((one, index) => one === inputs[index]))
     return last.findings;
   const hosts = nodes.flatMap((node) => {
-    const own = Object.entries(answers).map(([query, of]) => [query, of.get(node.name)]);
+    const own = Object.entries(results).map(([query, of]) => [query, of.get(node.name)]);
     return (
-      preflightHost(node, host.fleet, Object.fromEntries(own) as PreflightAnswers, slowAnswerMs, release) ??
-      []
+      preflightHost(node, host.fleet, Object.fromEntries(own) as PreflightAnswers, slowQueryMs, release) ?? []
     );
   });
   const findings = preflight(hosts, sources);
-  judgements.set(first, { seen, findings });
+  findingsCache.set(first, { inputs, findings });
   return findings;
 }
 

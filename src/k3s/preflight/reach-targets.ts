@@ -6,7 +6,8 @@ import { type FirewallNeeds, firewallNeeds, type ResolvedOpening } from '../host
 import { balancedEndpoint, mayHaveKeptPort } from '../node/api-address.ts';
 import { addressOf, type K3sNodeView, k3sNode } from '../node/node.ts';
 import type { ReachTargets } from './facts/reach.ts';
-import type { Way } from './finding.ts';
+import { hostAndPort } from './facts/sources.ts';
+import type { ProbeTarget } from './finding.ts';
 import { type NeededName, neededNames } from './needed-names.ts';
 
 export function ipAddressesOf(hosts: readonly Host[]): readonly string[] {
@@ -33,7 +34,7 @@ export function apiOf({ settings, cluster }: K3sNodeView): {
   };
 }
 
-interface Target extends Way {
+interface Target extends ProbeTarget {
   readonly protocol: 'tcp' | 'udp';
   readonly address: string;
   readonly port: number;
@@ -43,10 +44,10 @@ interface Target extends Way {
 
 export function targetsOf(node: K3sNodeView, fleet: Fleet): ReachTargets {
   const { settings, cluster } = node;
-  const targets = waysOf(node, fleet);
+  const targets = serverTargetsOf(node, fleet);
   const servers = cluster.servers.map((server) => addressOf(server));
   const addresses = ipAddressesOf(cluster.nodes);
-  const ports = circleWaysOf(node, fleet).map(({ protocol, port }) => `${protocol} ${port}`);
+  const ports = ringTargetsOf(node, fleet).map(({ protocol, port }) => `${protocol} ${port}`);
   const end = ({ address, port }: Target) => ({ address, port });
   // `hosts_entries` adds these before the host needs them.
   const listed = new Set(
@@ -68,8 +69,8 @@ export function neededNamesOf(node: K3sNodeView, fleet: Fleet): readonly NeededN
   return neededNames(node, first === undefined ? node : k3sNode(viewOf(first, fleet)));
 }
 
-/** What a new node must reach: all ports of the servers. */
-export function waysOf(node: K3sNodeView, fleet: Fleet): readonly Target[] {
+/** The targets that a new node must reach: all ports of the servers. */
+export function serverTargetsOf(node: K3sNodeView, fleet: Fleet): readonly Target[] {
   const { servers } = node.cluster;
   const [first] = servers;
   if (first === undefined) return [];
@@ -77,19 +78,19 @@ export function waysOf(node: K3sNodeView, fleet: Fleet): readonly Target[] {
   const openings = needsOf(first, fleet).openings.filter(({ what }) => isPortKnown || what !== 'API');
   return [
     ...servers.flatMap((each) => openings.flatMap((opening) => portsOf(opening, each))),
-    ...outside(node),
+    ...downloadTargets(node),
   ];
 }
 
 /** The ports that agents open for other nodes: the kubelet and the pod network. Each node tests the next one. */
-export function circleWaysOf({ cluster: { agents } }: K3sNodeView, fleet: Fleet): readonly Target[] {
+export function ringTargetsOf({ cluster: { agents } }: K3sNodeView, fleet: Fleet): readonly Target[] {
   const [first] = agents;
   if (first === undefined) return [];
   const openings = needsOf(first, fleet).openings.filter(({ group }) => group === 'nodes');
   return agents.flatMap((each) => openings.flatMap((opening) => portsOf(opening, each)));
 }
 
-/** Calculated once, because every node needs those of the first server and the first agent. */
+/** Calculated once, because every node needs the ports of the first server and the first agent. */
 export const needsOf = oncePer(
   (host: Host, fleet: Fleet): Pick<FirewallNeeds, 'openings' | 'pods' | 'services'> => {
     const view = viewOf(host, fleet);
@@ -109,20 +110,19 @@ function portsOf({ what, group, protocol, first, last }: ResolvedOpening, on: Ho
   }));
 }
 
-/** The download address, if nodes fetch k3s themselves. */
-function outside({ settings }: K3sNodeView): readonly Target[] {
+/** The download URL, if nodes fetch k3s themselves. */
+function downloadTargets({ settings }: K3sNodeView): readonly Target[] {
   const hasProxy = environmentOf(settings).some((one) => /^https?_proxy=/i.test(one));
   if (settings.airgapDir !== undefined || settings.binarySource !== 'node' || hasProxy) return [];
   if (!URL.canParse(settings.artifactUrl)) return [];
-  const { hostname, port, protocol } = new URL(settings.artifactUrl);
-  const usual = protocol === 'http:' ? 80 : 443;
+  const { hostname, port } = hostAndPort(new URL(settings.artifactUrl));
   return [
     {
       what: 'artifact_url, with binary_source: node',
       host: undefined,
       protocol: 'tcp',
-      address: hostname.replace(/^\[|\]$/g, ''),
-      port: port === '' ? usual : Number(port),
+      address: hostname,
+      port,
       from: 'nodes',
     },
   ];

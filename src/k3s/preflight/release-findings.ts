@@ -1,7 +1,7 @@
 import { error, type Found, type PreflightHost } from './finding.ts';
 import { cgroupV1Argument, isOlderKernel, nftablesKernel, refusesCgroupV1 } from './rules/release-needs.ts';
 
-/** What the wanted release needs, and the host lacks. That another release runs there proves nothing. */
+/** Requirements of the desired version that a host does not meet. Checked even if another version runs there. */
 export function releaseFindings(hosts: readonly PreflightHost[]): readonly Found[] {
   return hosts.flatMap((host) => [...cgroups(host), ...kernel(host)]);
 }
@@ -19,7 +19,7 @@ function cgroups({ host, facts, boot, release, installed, allowsCgroupV1 }: Pref
       'cgroup-v1',
       host,
       `it ${facts.cgroupVersion === 1 ? 'has' : 'would mount'} cgroup v1, on which the kubelet of ${release.text} does not start`,
-      `Boot it with cgroup v2 (${setting}, or a newer system). Or let the kubelet start all the same: kubelet-arg: ["${cgroupV1Argument}"] in server_config_yaml and agent_config_yaml.`,
+      `Boot it with cgroup v2 (${setting}, or a newer system). Or let the kubelet start anyway: kubelet-arg: ["${cgroupV1Argument}"] in server_config_yaml and agent_config_yaml.`,
     ),
   ];
 }

@@ -19,15 +19,15 @@ import { namedRelease } from '../node/questions.ts';
 import { writtenForK3s } from '../node/written-settings.ts';
 import { whyNoEmbeddedRegistry } from '../rules/embedded-registry.ts';
 import { settingProblems } from '../rules/setting-faults.ts';
-import { warningOfNewer } from '../rules/supported-releases.ts';
+import { newerVersionWarning } from '../rules/supported-releases.ts';
 import { compareVersions, isChannel, type K3sVersion } from '../rules/version.ts';
 
 interface Observed extends ObservedBinary {
-  /** What `k3s_version` names, whatever the nodes run. */
+  /** The version that `k3s_version` resolves to, regardless of the installed versions. */
   readonly named: K3sVersion;
   /** Only for a channel: the binary of the play's first node. */
   readonly first: ReadonlyMap<string, InstalledBinary | undefined>;
-  /** Only if the servers are managed elsewhere: their release, as this agent and the play's first one read it. */
+  /** Only if the servers are managed elsewhere: their version, as read by this agent and by the play's first agent. */
   readonly apiVersions: ReadonlyMap<string, K3sVersion | undefined>;
 }
 
@@ -35,7 +35,7 @@ interface Observed extends ObservedBinary {
 export const k3sReleaseStep = nodeStep<Observed>({
   name: 'k3s_release',
   summary:
-    'The release in k3s_version can follow the installed one (servers can neither skip a minor version nor go back to one) and supports the settings of the inventory. Warns if a channel leads to a release that is newer than fleet knows, or older than the installed one. Changes nothing.',
+    'The version in k3s_version is a valid upgrade from the installed one (servers can neither skip a minor version nor go back to one) and supports the settings of the inventory. Warns if a channel resolves to a version that is newer than fleet knows, or older than the installed one. Changes nothing.',
   readsOnly: true,
   look(node, host): Queries<Observed> {
     const { servers, settings, peer } = node;
@@ -51,8 +51,11 @@ export const k3sReleaseStep = nodeStep<Observed>({
   plan(observed, node, host): Plan<Observed> {
     const { installed, wanted } = observed;
     const { embeddedRegistry, registriesConfigYaml } = node.settings;
-    const hindrance = embeddedRegistry ? whyNoEmbeddedRegistry(wanted, registriesConfigYaml) : undefined;
-    if (hindrance !== undefined) return refuse(`embedded_registry ${hindrance.because}`, hindrance.fix);
+    const registryProblem = embeddedRegistry
+      ? whyNoEmbeddedRegistry(wanted, registriesConfigYaml)
+      : undefined;
+    if (registryProblem !== undefined)
+      return refuse(`embedded_registry ${registryProblem.because}`, registryProblem.fix);
     const problem = settingProblems(writtenForK3s(node), wanted).find(({ isFatal }) => isFatal);
     if (problem !== undefined)
       return refuse(`${problem.setting} ${problem.because}`, problem.fix, 'K3S_SETTING');
@@ -77,11 +80,11 @@ function newerThanServer({ wanted, apiVersions }: Observed): Refuse | undefined 
 }
 
 function allowed(because: string, host: HostView, observed: Observed): Unchanged {
-  const doubt = channelBehind(host, observed) ?? doubtAbout(host, observed.wanted);
-  return doubt === undefined ? unchanged(because) : unchangedBut(because, doubt);
+  const warning = channelBehind(host, observed) ?? channelWarnings(host, observed.wanted);
+  return warning === undefined ? unchanged(because) : unchangedBut(because, warning);
 }
 
-/** Reported by the first node, and by those that keep another release than that one. */
+/** Reported by the first node, and by nodes that stay on a different version than the first. */
 function channelBehind(host: HostView, { named, wanted, first }: Observed): Notice | undefined {
   if (compareVersions(named, wanted) === 0) return undefined;
   const isReported = [...first].some(
@@ -95,16 +98,13 @@ function channelBehind(host: HostView, { named, wanted, first }: Observed): Noti
   };
 }
 
-/**
- * Warnings about the release of a channel, which is known only now. A release that is written out was checked with the
- * inventory.
- */
-function doubtAbout(host: HostView, desired: K3sVersion): Notice | undefined {
+/** Warnings about the version that a channel resolves to, which is known only now. An exact version was validated with the inventory. */
+function channelWarnings(host: HostView, desired: K3sVersion): Notice | undefined {
   const node = k3sNode(host);
   const { servers, settings } = node;
   if (!isChannel(settings.k3sVersion)) return undefined;
   // Reported once for the whole cluster.
-  const newer = servers[0] === host.name ? warningOfNewer(desired) : undefined;
+  const newer = servers[0] === host.name ? newerVersionWarning(desired) : undefined;
   const unknown = settingProblems(writtenForK3s(node), desired)
     .filter(({ isFatal }) => !isFatal)
     .map(({ setting, because, fix }) => ({ code: 'K3S_SETTING', message: `${setting} ${because}`, fix }));

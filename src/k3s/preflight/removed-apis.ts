@@ -11,13 +11,13 @@ import { type DeprecatedRequest, deprecatedRequests } from './facts/deprecated-a
 import { removedFor, replacementOf } from './rules/removed-apis.ts';
 
 const args = argumentsOf([], {
-  allow: flag('Whether manifests that the release cannot apply are only reported. Default: false.'),
+  allow: flag('Whether manifests that the target version cannot apply are only reported. Default: false.'),
 });
 
 interface Observed {
   readonly wanted: K3sVersion;
   readonly local: LocalManifests;
-  /** By server; `undefined` for one that does not answer. */
+  /** By server; `undefined` for an unreachable server. */
   readonly requests: ReadonlyMap<string, readonly DeprecatedRequest[] | undefined>;
 }
 
@@ -30,7 +30,7 @@ const guide = 'https://kubernetes.io/docs/reference/using-api/deprecation-guide/
 export const k3sRemovedApisStep = defineStep<typeof args, Observed>({
   name: 'k3s_removed_apis',
   summary:
-    'No manifest in extra_manifests uses a Kubernetes API that the release has removed. Warns about removed APIs that clients of the cluster still request. Changes nothing.',
+    'No manifest in extra_manifests uses a Kubernetes API that the target version has removed. Warns about removed APIs that clients of the cluster still request. Changes nothing.',
   readsOnly: true,
   args,
   examples: ['- k3s_removed_apis:\n  run_once: true\n'],
@@ -61,21 +61,21 @@ export const k3sRemovedApisStep = defineStep<typeof args, Observed>({
         ? unchangedBut('removed APIs are allowed', { code: 'REMOVED_API', message: because, fix })
         : refuse(because, fix, 'REMOVED_API');
     }
-    const asked = askedFor(requests, wanted);
-    if (asked.length === 0)
+    const requested = removedApiRequests(requests, wanted);
+    if (requested.length === 0)
       return unchanged(`no client is known to request an API that ${minor} does not serve`);
     return unchangedBut(`clients request APIs that ${minor} does not serve`, {
       code: 'REMOVED_API',
-      message: `${minor} does not serve APIs that clients have requested since the servers started: ${asked.join('; ')}`,
+      message: `${minor} does not serve APIs that clients have requested since the servers started: ${requested.join('; ')}`,
       fix: `Find and update these clients before the upgrade: their requests will fail. See ${guide} and docs/upgrades.md#removed-kubernetes-apis.`,
     });
   },
 });
 
-function askedFor(requests: Observed['requests'], desired: K3sVersion): readonly string[] {
+function removedApiRequests(requests: Observed['requests'], desired: K3sVersion): readonly string[] {
   const servers = new Map<string, string[]>();
-  for (const [server, asked = []] of requests) {
-    for (const { group, version, resource, removedIn } of asked) {
+  for (const [server, requested = []] of requests) {
+    for (const { group, version, resource, removedIn } of requested) {
       if (removedIn > desired.minor) continue;
       const text = `${group}/${version} ${resource}, removed in v1.${removedIn} (${instead(replacementOf(group, version, resource))})`;
       servers.set(text, [...(servers.get(text) ?? []), server]);

@@ -5,7 +5,7 @@ import { hasVirtualAddress } from '../api-vip/keepalived-files.ts';
 import { isInnerInterface } from '../facts/firewall.ts';
 import { normalAddresses } from '../rules/cidr.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
-import { warningOfNewer } from '../rules/supported-releases.ts';
+import { newerVersionWarning } from '../rules/supported-releases.ts';
 import { requirementKey } from './facts/requirements.ts';
 import type { Found, PreflightHost } from './finding.ts';
 import { type Requirement, runtimePrograms } from './rules/host-requirements.ts';
@@ -15,7 +15,7 @@ type Problem = Pick<Found, 'check' | 'evidence' | 'fix'> & {
   readonly isUncertain?: boolean;
 };
 
-/** What the settings of a node name, and its host does not have. */
+/** Resources that a node's settings refer to, but its host lacks. */
 export function requirementFindings(host: PreflightHost): readonly Found[] {
   return (host.setup?.requirements ?? []).flatMap((requirement): readonly Found[] => {
     const problem = problemOf(requirement, host);
@@ -80,7 +80,7 @@ function mountProblem(
   mountPoint: string,
   isEnforcing: boolean,
 ): Problem {
-  const [option, cure, use] =
+  const [option, remountOption, use] =
     kind === 'executable' ? ['noexec', 'exec', 'runs programs from'] : ['read-only', 'rw', 'writes to'];
   const variable = setting === 'data-dir' ? 'k3s_server_location' : setting;
   // k3s' SELinux policy labels only the default directories.
@@ -88,7 +88,7 @@ function mountProblem(
   return {
     check: 'mount',
     evidence: `${mountPoint} is mounted ${option}, and k3s ${use} ${name}`,
-    fix: `Remount it (mount -o remount,${cure} ${mountPoint}) and change its options in /etc/fstab.${canMove ? ` Or set ${variable} to a directory on another file system.` : ''}`,
+    fix: `Remount it (mount -o remount,${remountOption} ${mountPoint}) and change its options in /etc/fstab.${canMove ? ` Or set ${variable} to a directory on another file system.` : ''}`,
   };
 }
 
@@ -97,7 +97,7 @@ function unknownRuntime(name: string, { release }: PreflightHost): Problem {
     check: 'program',
     evidence: `default-runtime is ${name}, which is none of the runtimes that k3s detects`,
     fix: `Remove default-runtime to use runc, or set it to ${listed([...runtimePrograms.keys()], 'or')}.`,
-    isUncertain: release !== undefined && warningOfNewer(release) !== undefined,
+    isUncertain: release !== undefined && newerVersionWarning(release) !== undefined,
   };
 }
 
@@ -107,8 +107,8 @@ function interfaceProblem(
 ): Problem | undefined {
   // Without the program `ip` the addresses are unknown.
   if (facts.addresses.length === 0) return undefined;
-  const own = globalAddresses(facts).filter((one) => one.interface === name);
-  if (own.length === 0) {
+  const onInterface = globalAddresses(facts).filter((one) => one.interface === name);
+  if (onInterface.length === 0) {
     const exists = facts.mtus.has(name);
     return {
       check: 'interface',
@@ -119,7 +119,7 @@ function interfaceProblem(
   // After a change of api_vip a server holds the old address until `fleet up`.
   const isVirtual = (one: string): boolean =>
     apiVip.includes(one) || hasVirtualAddress(vip?.service.config, one);
-  const ipv4 = own.map(({ address }) => address).filter((one) => isIPv4(one) && !isVirtual(one));
+  const ipv4 = onInterface.map(({ address }) => address).filter((one) => isIPv4(one) && !isVirtual(one));
   if (ipv4.length < 2 || (setup && effectiveSetting('node-ip', setup.desired)) !== undefined)
     return undefined;
   return {
@@ -136,7 +136,7 @@ function addressProblem({ name, setting }: Requirement, host: PreflightHost): Pr
   if (facts.addresses.length === 0) return undefined;
   const known = [
     ...facts.addresses.map(({ address }) => address),
-    // These have a check of their own.
+    // These are checked separately.
     ...(setting === 'node-ip' ? [] : apiVip),
     ...(setting === 'advertise-address' ? endpoints : []),
   ];

@@ -4,7 +4,7 @@ import type { SecurityRules } from './facts/security-rules.ts';
 import { error, type Found, type PreflightHost, warning } from './finding.ts';
 import type { NodeDirectory } from './rules/node-directories.ts';
 
-/** Whether a host that enforces SELinux can get k3s' policy, and whether that policy labels its directories. */
+/** Whether a host that enforces SELinux can install k3s' policy, and whether that policy labels its directories. */
 export function selinuxFindings({
   host,
   facts,
@@ -41,10 +41,10 @@ function isLabelled(
   const aliases = equivalences
     .filter(([alias]) => `${path}/`.startsWith(`${alias}/`))
     .map(([alias, original]) => `${original}${path.slice(alias.length)}`);
-  // What the administrator's own contexts allow is not judged.
-  const hasOwnContext = localContexts.some((pattern) => {
+  // Custom file contexts are not evaluated: any that covers the path is accepted.
+  const hasCustomContext = localContexts.some((pattern) => {
     const start = pattern.replaceAll('\\', '').replace(/\/?[(*].*|\/?\.\*.*/, '');
     return start !== '' && (`${path}/`.startsWith(`${start}/`) || start.startsWith(`${path}/`));
   });
-  return hasOwnContext || [path, ...aliases].includes(defaultPath);
+  return hasCustomContext || [path, ...aliases].includes(defaultPath);
 }

@@ -7,42 +7,42 @@ import { askRelease } from '../node/questions.ts';
 import { parseVersion, whyNotUpgrade } from '../rules/version.ts';
 
 /** How many nodes a message names. */
-const namedNodes = 5;
+const maxListedNodes = 5;
 
 /** Requires a healthy cluster, so that problems after the upgrade can be attributed to it. */
 export const k3sUpgradableStep = nodeStep({
   name: 'k3s_upgradable',
   summary:
-    'Every node is Ready, every etcd member votes, and the release in k3s_version is at most one minor version ahead of the servers. Changes nothing.',
+    'Every node is Ready, every etcd member votes, and k3s_version is at most one minor version ahead of the servers. Changes nothing.',
   readsOnly: true,
   look: (node) => ({
     wanted: askRelease(node),
     nodes: askEach(node.servers, k3sNodes),
   }),
   plan(observed, _node, host) {
-    const answer = answerWithVotes(host, observed.nodes);
-    if (answer === undefined) {
+    const result = answerWithVotes(host, observed.nodes);
+    if (result === undefined) {
       return refuse(
         'no server answers, so the state of the cluster is unknown',
-        'Bring the cluster up first: run fleet up with the release that it has.',
+        'Bring the cluster up first: run fleet up with its current version.',
         'NOT_UPGRADABLE',
       );
     }
-    const { nodes } = answer;
+    const { nodes } = result;
     for (const node of nodes.filter((one) => one.controlPlane)) {
       const running = parseVersion(node.version);
-      const hindrance = running === undefined ? undefined : whyNotUpgrade(running, observed.wanted);
-      if (hindrance !== undefined)
+      const problem = running === undefined ? undefined : whyNotUpgrade(running, observed.wanted);
+      if (problem !== undefined)
         return refuse(
-          `${node.name}: ${hindrance.because}`,
-          `${hindrance.fix} Or let fleet do this: fleet upgrade --upgrade-path auto.`,
+          `${node.name}: ${problem.because}`,
+          `${problem.fix} Or let fleet do this: fleet upgrade --upgrade-path auto.`,
           'NOT_UPGRADABLE',
         );
     }
-    const unwell = nodes.filter((node) => !node.ready || node.etcdVoter === false);
-    if (unwell.length > 0) {
+    const unhealthy = nodes.filter((node) => !node.ready || node.etcdVoter === false);
+    if (unhealthy.length > 0) {
       return refuse(
-        `not all nodes are ready: ${unwell.slice(0, namedNodes).map(whatAils).join('; ')}${unwell.length > namedNodes ? `; and ${unwell.length - namedNodes} more` : ''}`,
+        `not all nodes are ready: ${unhealthy.slice(0, maxListedNodes).map(unhealthyReason).join('; ')}${unhealthy.length > maxListedNodes ? `; and ${unhealthy.length - maxListedNodes} more` : ''}`,
         'Repair them first (fleet status shows them). To upgrade without this check, set k3s_version and run fleet up.',
         'NOT_UPGRADABLE',
       );
@@ -51,7 +51,7 @@ export const k3sUpgradableStep = nodeStep({
   },
 });
 
-function whatAils(node: K3sNode): string {
+function unhealthyReason(node: K3sNode): string {
   if (!node.ready) return `${node.name} is NotReady`;
   return `the etcd member of ${node.name} does not vote`;
 }

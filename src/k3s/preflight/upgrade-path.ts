@@ -13,9 +13,9 @@ import { versionFilter } from '../rules/version-line.ts';
 /** A version of the Traefik chart of k3s that does not accept all values of the one before it. */
 interface TraefikChart {
   readonly version: number;
-  /** The first release of k3s with it of each minor version. Source: manifests/traefik.yaml of k3s. */
+  /** The first k3s release with this chart in each minor version. Source: manifests/traefik.yaml of k3s. */
   readonly since: readonly string[];
-  /** What users have to change. */
+  /** The breaking change. */
   readonly change: string;
 }
 
@@ -38,7 +38,7 @@ const charts: readonly TraefikChart[] = [
   },
 ];
 
-/** The charts with such changes that an upgrade brings, oldest first. */
+/** The chart versions with breaking changes that an upgrade introduces, oldest first. */
 export function newTraefikCharts(from: K3sVersion, to: K3sVersion): readonly TraefikChart[] {
   return charts.filter(({ since }) => isSince(to, since) && !isSince(from, since));
 }
@@ -46,7 +46,7 @@ export function newTraefikCharts(from: K3sVersion, to: K3sVersion): readonly Tra
 export const k3sUpgradePathStep = nodeStep({
   name: 'k3s_upgrade_path',
   summary:
-    'The embedded etcd of the servers can go to the release in k3s_version directly. Warns if that release has a Traefik chart that may not accept the values of the cluster. Changes nothing.',
+    'The embedded etcd of the servers can be upgraded directly to k3s_version. Warns if that version has a Traefik chart that may not accept the values of the cluster. Changes nothing.',
   readsOnly: true,
   examples: ['- k3s_upgrade_path:\n  run_once: true\n'],
   look: (node) => ({
@@ -64,8 +64,8 @@ export const k3sUpgradePathStep = nodeStep({
     if (oldest === undefined) return unchanged('there is no cluster yet');
     if (members.some(({ datastore }) => datastore === 'etcd') && needsReadyEtcd(running, wanted)) {
       return refuse(
-        `the servers run ${oldest.text}, and their etcd cannot go directly to that of ${wanted.text}: servers that were removed from the cluster would come back as members, and it could lose its quorum`,
-        `Take a release with etcd 3.5.26 first: set k3s_version to ${lastReadyRelease} and run fleet up, then continue. Or let fleet do both: fleet upgrade --to ${wanted.text} --upgrade-path auto.`,
+        `the servers run ${oldest.text}, and their etcd cannot be upgraded directly to the etcd in ${wanted.text}: servers that were removed from the cluster would come back as members, and it could lose its quorum`,
+        `Upgrade to a version with etcd 3.5.26 first: set k3s_version to ${lastReadyRelease} and run fleet up, then continue. Or let fleet do both: fleet upgrade --to ${wanted.text} --upgrade-path auto.`,
         'ETCD_PATH',
       );
     }
@@ -81,8 +81,8 @@ export const k3sUpgradePathStep = nodeStep({
 });
 
 /**
- * Whether the cluster has a HelmChartConfig with values for Traefik. False on a server that has the wanted release already, which
- * is not asked.
+ * Whether the cluster has a HelmChartConfig with values for Traefik. False on a server that already has the desired version: the query is
+ * skipped there.
  * @param desired `v1.34.1+k3s1`; `undefined` if only the control node knows it
  * @see https://docs.k3s.io/add-ons/helm#customizing-packaged-components-with-helmchartconfig
  */

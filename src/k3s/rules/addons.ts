@@ -2,7 +2,7 @@ import { commaParts } from '../../core/words.ts';
 import { effectiveSetting } from './effective-setting.ts';
 
 /**
- * The add-ons of k3s itself, each with its component name for `disable`.
+ * The packaged add-ons of k3s, each with its component name for `disable`.
  * @see https://docs.k3s.io/installation/packaged-components
  */
 const packaged: ReadonlyMap<string, string> = new Map([
@@ -20,7 +20,7 @@ const packaged: ReadonlyMap<string, string> = new Map([
   ].map((name) => [name, 'metrics-server'] as const),
 ]);
 
-/** The names that `disable` can have for parts of k3s itself. */
+/** The packaged components that `disable` accepts. */
 export const componentNames: readonly string[] = [
   ...new Set([
     // These are the ones that k3s documents.
@@ -52,8 +52,8 @@ export function disabledComponents(
   args: readonly string[],
 ): ReadonlySet<string> {
   const sources = { args, env: new Map(), configs: [config] };
-  const said = effectiveSetting('disable', sources) ?? '';
-  const disabled = new Set(commaParts(said));
+  const setting = effectiveSetting('disable', sources) ?? '';
+  const disabled = new Set(commaParts(setting));
   const hasNoCloudController = effectiveSetting('disable-cloud-controller', sources) === 'true';
   // The controller also serves servicelb, so only without both does k3s delete a manifest called ccm.
   if (hasNoCloudController && disabled.has('servicelb')) disabled.add('ccm');
@@ -71,17 +71,14 @@ export function isAddonOfK3s(addon: string, disabled: ReadonlySet<string>): bool
   return component !== undefined && !disabled.has(component);
 }
 
-/**
- * In fleet's record after the name of an add-on whose file was changed, instead of a file: objects with data that are no longer in the
- * file may remain.
- */
-const changedMark = '.changed';
+/** Suffix that marks, in fleet's record, an add-on whose file was changed: objects with data may remain that are no longer in the file. */
+const changedSuffix = '.changed';
 
 export function changedAddon(addon: string): string {
-  return `${addon}${changedMark}`;
+  return `${addon}${changedSuffix}`;
 }
 
-/** Whether a name in the record is such a mark. */
+/** Whether a name in the record has that suffix. */
 export function isChangedAddon(name: string): boolean {
   return name === changedAddon(addonOf(name));
 }
@@ -89,7 +86,7 @@ export function isChangedAddon(name: string): boolean {
 const namedBy = 'names an add-on after the file name up to the first dot';
 
 /**
- * k3s names the add-on of a manifest after its file name up to the first dot, in whatever folder it is. It deletes objects of the
+ * k3s names the add-on of a manifest after its file name up to the first dot, in any directory. It deletes objects of the
  * add-on that are no longer in the file, so two files with one add-on name would delete each other's objects.
  * @param fileNames all files for `server/manifests`, except those of k3s itself
  */
@@ -101,44 +98,46 @@ export function manifestProblem(
   for (const name of fileNames) {
     const addon = isManifest(name) ? addonOf(name) : name;
     const other = byAddon.get(addon);
-    const problem = (isManifest(name) ? ownProblem(name, disabled) : undefined) ?? sharedProblem(name, other);
+    const problem =
+      (isManifest(name) ? nameProblem(name, disabled) : undefined) ?? collisionProblem(name, other);
     if (problem !== undefined) return problem;
     byAddon.set(addon, name);
   }
   return undefined;
 }
 
-function ownProblem(name: string, disabled: ReadonlySet<string>): ManifestProblem | undefined {
+function nameProblem(name: string, disabled: ReadonlySet<string>): ManifestProblem | undefined {
   const addon = addonOf(name);
   if (isAddonOfK3s(addon, disabled)) {
-    return wrong(
-      `${name} would replace the ${addon} of k3s, which k3s would then uninstall: k3s ${namedBy}`,
+    return manifestNameProblem(
+      `${name} would replace the packaged ${addon}, which k3s would then uninstall: k3s ${namedBy}`,
       `Give the file another name, such as ${addon}-config.yaml.`,
     );
   }
   if (disabled.has(stemOf(name))) {
-    return wrong(
+    return manifestNameProblem(
       `k3s would delete ${name} and its objects, because a disabled component has this name`,
       `Give the file another name, such as ${addon}-own.yaml.`,
     );
   }
   if (/^[a-z0-9](?:[a-z0-9-]*[a-z0-9])?$/.test(addon)) return undefined;
-  return wrong(
+  return manifestNameProblem(
     `k3s would never apply ${name}: it ${namedBy}, and ${JSON.stringify(addon)} is not a valid object name`,
     'Use only lower-case letters, digits and hyphens in the file name.',
   );
 }
 
-function sharedProblem(name: string, other: string | undefined): ManifestProblem | undefined {
+function collisionProblem(name: string, other: string | undefined): ManifestProblem | undefined {
   if (other === undefined) return undefined;
-  if (other === name) return wrong(`two manifests are called ${name}`, 'Rename one of the files.');
-  return wrong(
+  if (other === name)
+    return manifestNameProblem(`two manifests are called ${name}`, 'Rename one of the files.');
+  return manifestNameProblem(
     `${other} and ${name} would delete each other's objects: k3s ${namedBy}, so both are one add-on`,
     'Use names that differ before the first dot, or put both into one file.',
   );
 }
 
-function wrong(message: string, fix: string): ManifestProblem {
+function manifestNameProblem(message: string, fix: string): ManifestProblem {
   return { code: 'MANIFEST_NAME', message, fix };
 }
 

@@ -11,9 +11,9 @@ export interface ApiEndpoint {
 }
 
 /**
- * Reads `HOST`, `HOST:PORT`, `[IPV6]:PORT`, or one of these after `https://`. A login before the host is dropped, because inventories often
- * take the endpoint from `ansible_host`.
- * @returns the endpoint, or why the text is none, as the end of a sentence
+ * Reads `HOST`, `HOST:PORT`, `[IPV6]:PORT`, or one of these after `https://`. A user name before the host is dropped, because inventories
+ * often take the endpoint from `ansible_host`.
+ * @returns the endpoint, or why the string is invalid, as the end of a sentence
  */
 export function parseApiEndpoint(text: string): ApiEndpoint | { readonly because: string } {
   const [, scheme, authority = '', path = ''] = /^(?:([a-z][\w+.-]*):\/\/)?([^/]*)(.*)$/is.exec(text) ?? [];
@@ -21,7 +21,7 @@ export function parseApiEndpoint(text: string): ApiEndpoint | { readonly because
   if (isUrl && scheme.toLowerCase() !== 'https')
     return { because: `uses ${scheme}, but k3s serves only https` };
   if (path !== '' && path !== '/') return { because: 'has a path or a prefix length after the host' };
-  if (isUrl && authority.includes('@')) return { because: 'has a login, which k3s does not use' };
+  if (isUrl && authority.includes('@')) return { because: 'has a user name, which k3s does not use' };
   const address = authority.slice(authority.lastIndexOf('@') + 1);
   if (isUrl && isIPv6(address)) return { because: 'has an IPv6 address without brackets' };
   const [, bracketed, plain, port] = /^(?:\[([^\]]*)\]|([^:]*))(?::([^:]*))?$/.exec(address) ?? [];

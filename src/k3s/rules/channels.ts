@@ -4,7 +4,10 @@ import { compareVersions, type K3sVersion, mustParseVersion } from './version.ts
 /** The release that each channel points to. @see https://docs.k3s.io/upgrades/manual#release-channels */
 export type Channels = ReadonlyMap<string, string>;
 
-/** Reads the answer of the channel server: `{"data":[{"id":"stable","latest":"v1.33.4+k3s1", …}]}`. @throws FleetError CHANNELS_UNREADABLE */
+/**
+ * Reads the response of the channel server: `{"data":[{"id":"stable","latest":"v1.33.4+k3s1", …}]}`. @throws FleetError
+ * CHANNELS_UNREADABLE
+ */
 export function parseChannels(text: string, url: string): Channels {
   try {
     const { data } = JSON.parse(text) as { data: { id?: unknown; latest?: unknown }[] };
@@ -17,7 +20,7 @@ export function parseChannels(text: string, url: string): Channels {
     throw new FleetError({
       code: 'CHANNELS_UNREADABLE',
       message: `${url} did not answer with a list of channels`,
-      fix: 'Give exact versions, or correct the address (channels_url, --channels-url).',
+      fix: 'Give exact versions, or correct the URL (channels_url, --channels-url).',
       cause,
     });
   }
@@ -40,13 +43,13 @@ export function releaseOn(channels: Channels, channel: string): K3sVersion {
  * @param servers the installed releases of the servers that follow the same channel
  */
 export function notOlder(
-  ofChannel: K3sVersion,
-  own: K3sVersion | undefined,
+  channelVersion: K3sVersion,
+  installed: K3sVersion | undefined,
   servers: readonly K3sVersion[],
 ): K3sVersion {
   const [oldestServer] = servers.toSorted(compareVersions);
-  return [own, oldestServer].reduce<K3sVersion>(
+  return [installed, oldestServer].reduce<K3sVersion>(
     (newest, other) => (other !== undefined && compareVersions(other, newest) > 0 ? other : newest),
-    ofChannel,
+    channelVersion,
   );
 }

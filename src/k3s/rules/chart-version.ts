@@ -3,8 +3,8 @@ import semver from 'semver';
 const loose = { loose: true };
 
 /**
- * The version of a chart that Helm installs: the one that is named, or else the newest that a range such as `~1.4` allows. Without a
- * wish it is the newest that is no pre-release.
+ * The version of a chart that Helm installs: the one that is named, or else the newest that a range such as `~1.4` allows. The default is
+ * the newest stable version.
  * @see https://helm.sh/docs/helm/helm_install/
  */
 export function chosenVersion(versions: readonly string[], desired: string | undefined): string | undefined {

@@ -3,7 +3,7 @@ import { contains, firstOf, formatAddress, type Network, parseNetwork, withPrefi
 /** The settings of k3s for the networks of pods and services. */
 export type CidrSetting = 'cluster-cidr' | 'service-cidr';
 
-/** Reads what Go's `net.ParseCIDR` reads: `10.42.0.0/16`, without blanks and with a prefix. */
+/** Parses like Go's `net.ParseCIDR`: `10.42.0.0/16`, with a prefix length and without spaces. */
 export function readCidr(text: string): Network | undefined {
   return /^[0-9a-fA-F.:]+\/\d+$/.test(text) ? parseNetwork(text) : undefined;
 }
@@ -12,12 +12,12 @@ export function overlap(one: Network, other: Network): boolean {
   return contains(one, other) || contains(other, one);
 }
 
-/** With its host bits cleared. */
+/** Formats a network with its host bits cleared. */
 export function cidrText(network: Network): string {
   return withPrefix(network, firstOf(network));
 }
 
-/** Networks as k3s reads them: `10.42.1.0/16` is `10.42.0.0/16`. Other texts only lose blanks. */
+/** Networks as k3s reads them: `10.42.1.0/16` is `10.42.0.0/16`. Other strings only lose their whitespace. */
 export function normalCidrs(text: string): string {
   return text
     .replaceAll(/\s/g, '')
@@ -29,7 +29,7 @@ export function normalCidrs(text: string): string {
     .join(',');
 }
 
-/** Addresses as k3s reads them: `fd00:0::a` is `fd00::a`. Other texts only lose blanks. */
+/** Addresses as k3s reads them: `fd00:0::a` is `fd00::a`. Other strings only lose their whitespace. */
 export function normalAddresses(text: string): string {
   return text
     .replaceAll(/\s/g, '')
@@ -46,8 +46,8 @@ export function resized(network: Network, prefix: number): Network {
   return { ...other, value: firstOf(other) };
 }
 
-/** Networks for advice. The first are the defaults of k3s. */
-const free: Readonly<Record<CidrSetting, Readonly<Record<4 | 6, readonly string[]>>>> = {
+/** Networks to suggest in fixes. The first of each list is the k3s default. */
+const suggestedNetworks: Readonly<Record<CidrSetting, Readonly<Record<4 | 6, readonly string[]>>>> = {
   'cluster-cidr': {
     4: ['10.42.0.0/16', '10.44.0.0/16', '10.142.0.0/16', '172.28.0.0/16', '10.212.0.0/16'],
     6: ['fd00:42::/56', 'fd00:44::/56', 'fd00:142::/56'],
@@ -69,8 +69,8 @@ export function freeNetwork(
   taken: readonly Network[],
   { prefix = 128, preferred }: { readonly prefix?: number; readonly preferred?: Network } = {},
 ): Network {
-  const usual = free[setting][version].flatMap((text) => parseNetwork(text) ?? []);
-  const candidates = [...(preferred === undefined ? [] : [preferred]), ...usual].map((one) =>
+  const suggested = suggestedNetworks[setting][version].flatMap((text) => parseNetwork(text) ?? []);
+  const candidates = [...(preferred === undefined ? [] : [preferred]), ...suggested].map((one) =>
     resized(one, Math.min(one.prefix, prefix)),
   );
   const found = candidates.find((one) => !taken.some((other) => overlap(one, other))) ?? candidates[0];

@@ -4,7 +4,7 @@ import { effectiveSetting, type SettingSources } from './effective-setting.ts';
 /** The default of `service-cidr`. */
 export const serviceNetwork = '10.43.0.0/16';
 
-/** The address of the cluster's DNS that k3s chooses by itself: the tenth of each network of services. */
+/** The default `cluster-dns` of k3s: the tenth address of each service network. */
 export function clusterDnsOf(sources: SettingSources): string {
   return (effectiveSetting('service-cidr', sources) ?? serviceNetwork)
     .split(',')

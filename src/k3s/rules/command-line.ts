@@ -32,15 +32,11 @@ export function execStartArgs(unit: string): string[] | undefined {
 
 /** The last value of a flag, from `--name value` or `--name=value`. */
 export function flagValue(args: readonly string[], name: string): string | undefined {
-  return flagValues(args, name).at(-1);
-}
-
-/** All values of a flag that can be repeated. */
-function flagValues(args: readonly string[], name: string): readonly string[] {
-  return args.flatMap((arg, index) => {
+  const values = args.flatMap((arg, index) => {
     if (arg === name) return args.slice(index + 1, index + 2);
     return arg.startsWith(`${name}=`) ? [arg.slice(name.length + 1)] : [];
   });
+  return values.at(-1);
 }
 
 /** Replaces the values of secret flags with `[secret]`. */

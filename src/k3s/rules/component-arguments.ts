@@ -1,16 +1,9 @@
-/** Why k3s or a program that it starts does not accept a value. */
-export interface WrongValue {
-  /** The end of a sentence that begins with the setting and its value. */
-  readonly because: string;
-  readonly fix: string;
-  /** False if k3s starts with it, and does something else than was probably meant. */
-  readonly isFatal: boolean;
-}
+import type { InvalidValue } from './setting-problem.ts';
 
 type Kind = 'number' | 'duration' | 'size' | 'thresholds' | 'resources' | 'gates';
 
 /**
- * Arguments of Kubernetes' programs and of etcd that need a value of a certain kind. Others are not checked.
+ * Arguments of Kubernetes components and of etcd that need a value of a certain kind. Others are not checked.
  * @see https://kubernetes.io/docs/reference/command-line-tools-reference/kubelet/ and https://etcd.io/docs/v3.6/op-guide/configuration/
  */
 const kindOf: ReadonlyMap<string, Kind> = new Map([
@@ -47,12 +40,12 @@ export const duration = /^[-+]?(?:0|(?:(?:\d+(?:\.\d*)?|\.\d+)(?:ns|us|µs|μs|m
 /** @see https://kubernetes.io/docs/reference/kubernetes-api/common-definitions/quantity/ */
 const quantity = /^[-+]?(?:\d+(?:\.\d*)?|\.\d+)(?:[KMGTPE]i|[numkMGTPE]|[eE][-+]?\d+)?$/;
 
-/** What a kind of value looks like, for messages. */
+/** The description, example and validator of each kind of value. */
 const forms: Readonly<
   Record<Kind, { readonly what: string; readonly example: string; readonly fits: (value: string) => boolean }>
 > = {
   number: { what: 'a whole number', example: '110', fits: (value) => wholeNumber.test(value) },
-  duration: { what: 'a time with its unit', example: '10s', fits: (value) => duration.test(value) },
+  duration: { what: 'a duration with a unit', example: '10s', fits: (value) => duration.test(value) },
   size: { what: 'a size', example: '10Mi', fits: (value) => quantity.test(value) },
   thresholds: {
     what: 'a list of signal<amount',
@@ -89,10 +82,10 @@ function each(value: string, form: RegExp, fits: (amount: string) => boolean): b
 }
 
 /**
- * Checks one value of `kubelet-arg`, `kube-apiserver-arg` and the like: `name=value`, or only `name`, which k3s makes `name=true`.
+ * Checks one value of `kubelet-arg`, `kube-apiserver-arg` and the like: `name=value`, or only `name`, which k3s turns into `name=true`.
  * @see https://docs.k3s.io/cli/server#customized-flags-for-kubernetes-processes
  */
-export function wrongArgument(text: string): WrongValue | undefined {
+export function invalidArgument(text: string): InvalidValue | undefined {
   const [, name = '', value] = /^(?:--)?([^=]*)(?:=([\s\S]*))?$/.exec(text) ?? [];
   const known = kindOf.get(name.replace(/[-+]+$/, ''));
   const form = known === undefined ? undefined : forms[known];

@@ -4,33 +4,24 @@ import { secretKeys } from './config-text.ts';
 import { type ConfigEntry, readConfig, textOf } from './config-yaml.ts';
 import { isList } from './effective-setting.ts';
 import { longName } from './read-flags.ts';
+import type { SettingProblem } from './setting-problem.ts';
 import { typographicIn } from './typographic.ts';
 
-/** A line in a config file of k3s that does something else than it seems to say. */
-export interface ConfigProblem {
-  readonly setting: string;
-  /** Where it begins in the text, in characters from 0. */
-  readonly offset: number;
-  readonly because: string;
-  readonly fix: string;
-  readonly isFatal: boolean;
-}
-
-/** Finds keys that are there twice, and values whose shape k3s cannot make arguments of. */
-export function configProblems(text: string): readonly ConfigProblem[] {
+/** Finds duplicate keys, and values that k3s cannot convert to arguments. */
+export function configProblems(text: string): readonly SettingProblem[] {
   const entries = readConfig(text).entries ?? [];
   return entries.flatMap((entry, index) => {
-    const problem = (because: string, fix: string, isFatal = true): ConfigProblem[] => [
-      { setting: entry.key, offset: entry.at, because, fix, isFatal },
+    const problem = (because: string, fix: string, isFatal = true): SettingProblem[] => [
+      { setting: entry.key, at: { in: 'config', index: entry.at }, because, fix, isFatal },
     ];
-    const strange = typographicIn(entry.key);
-    if (strange !== undefined) return problem(`contains ${strange.what}`, `Write ${strange.correct}.`);
+    const lookAlike = typographicIn(entry.key);
+    if (lookAlike !== undefined) return problem(`contains ${lookAlike.what}`, `Write ${lookAlike.correct}.`);
     const earlier = entries
       .slice(0, index)
       .find((one) => longName(one.key) === longName(entry.key) && !entry.isAdded);
     if (earlier !== undefined && !isDeepStrictEqual(earlier.value, entry.value)) {
       return problem(
-        'is there twice, and k3s uses only the last one',
+        'is set twice, and k3s uses only the last one',
         isList(entry.key) ? `Write one list: ${entry.key}: [FIRST, SECOND].` : 'Remove one of them.',
       );
     }
@@ -40,8 +31,8 @@ export function configProblems(text: string): readonly ConfigProblem[] {
 
 function shapeProblem(
   { key, value }: ConfigEntry,
-  problem: (because: string, fix: string, isFatal?: boolean) => ConfigProblem[],
-): ConfigProblem[] {
+  problem: (because: string, fix: string, isFatal?: boolean) => SettingProblem[],
+): SettingProblem[] {
   const items = [value].flat();
   const mapping = items.find((item) => item !== null && typeof item === 'object');
   if (mapping !== undefined) {
@@ -53,10 +44,10 @@ function shapeProblem(
       isDict(item) ? Object.entries(item).map(([name, one]) => `${name}=${textOf(one)}`) : [textOf(item)],
     );
     return problem(
-      Array.isArray(mapping) ? 'has a list inside its list' : 'has a mapping where k3s takes texts',
+      Array.isArray(mapping) ? 'has a list inside its list' : 'has a mapping where k3s expects strings',
       isList(key) && !isSecret
         ? `Write ${key}: [${(Array.isArray(mapping) ? pairs : all).join(', ')}].`
-        : 'Write one text.',
+        : 'Write a single string.',
     );
   }
   if (secretKeys.has(key) && typeof value === 'string' && /^\d(?:\.\d+)?e\+\d+$/.test(value))

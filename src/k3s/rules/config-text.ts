@@ -44,8 +44,8 @@ function isSecretKey(key: string): boolean {
 }
 
 /**
- * The mapping in a config text, as k3s reads it: of a repeated key the last counts. Empty for any other text, which the check of the
- * inventory reports.
+ * The mapping in a config text, as k3s reads it: the last duplicate key wins. Empty if the text is not a valid mapping, which inventory
+ * validation reports.
  */
 export function configOf(text: string | undefined): Readonly<Record<string, unknown>> {
   if (text === undefined || text.trim() === '') return {};

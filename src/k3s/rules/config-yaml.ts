@@ -8,7 +8,7 @@ export interface ConfigEntry {
   readonly key: string;
   readonly isAdded: boolean;
   readonly value: unknown;
-  /** Where the key and its value begin, in characters from 0. */
+  /** Zero-based character offsets of the key and the value. */
   readonly at: number;
   readonly valueAt: number;
 }
@@ -22,7 +22,7 @@ export interface ConfigReading {
 
 /**
  * Reads YAML as k3s does, with Go's yaml.v2. That is YAML 1.1: `yes` and `on` are true, and 0644 is 420. Unlike in YAML 1.1, `12:30`
- * is a text.
+ * is a string.
  */
 export function readConfig(text: string): ConfigReading {
   const { root, findings, lines } = readYaml(text);
@@ -44,13 +44,13 @@ export function readConfig(text: string): ConfigReading {
   return { entries: isEmpty ? [] : entries, findings, lines };
 }
 
-/** A whole text as programs in Go read it, such as Helm the values of a chart. `undefined` for an empty one. */
+/** Parses a YAML document as Go programs do, such as Helm for chart values. The value is `undefined` for an empty document. */
 export function readGoYaml(text: string): { readonly value: unknown } & Omit<ConfigReading, 'entries'> {
   const { root, findings, lines } = readYaml(text);
   return { value: root === null ? undefined : readValue(root, new Map()), findings, lines };
 }
 
-/** The text that k3s makes of a value for its arguments. */
+/** The string that k3s converts a config value to for its arguments. */
 export function textOf(value: unknown): string {
   return value === null || value === undefined ? '' : String(value).trim();
 }
@@ -78,10 +78,10 @@ const words: ReadonlyMap<string, boolean | null> = new Map([
   ...['', '~', ...spellings('null')].map((one) => [one, null] as const),
 ]);
 
-/** Of whole numbers beyond this one, k3s keeps 17 digits. */
-const longestWhole = 2n ** 64n - 1n;
+/** k3s keeps only 17 digits of larger integers. */
+const maxExactInteger = 2n ** 64n - 1n;
 
-/** The value of a scalar. Whole numbers that JavaScript cannot hold are texts. */
+/** The value of a scalar. Integers that JavaScript cannot represent are returned as strings. */
 function plainValue({ value, type, tag }: Scalar): unknown {
   const text = typeof value === 'string' ? value : value === null ? '' : String(value);
   if ((type !== undefined && type !== Scalar.PLAIN) || tag === 'tag:yaml.org,2002:str') return text;
@@ -92,7 +92,7 @@ function plainValue({ value, type, tag }: Scalar): unknown {
   if (digits !== '') {
     const whole = BigInt(digits.replaceAll('_', '').replace(/^0(?=[0-7]+$)/, '0o'));
     const number = sign === '-' ? -whole : whole;
-    if (whole > longestWhole) return Number(number).toExponential();
+    if (whole > maxExactInteger) return Number(number).toExponential();
     return Number.isSafeInteger(Number(number)) ? Number(number) : String(number);
   }
   return /^[-+]?(?:\.\d+|\d+(?:\.\d*)?)(?:[eE][-+]?\d+)?$/.test(text) ? Number(text) : text;

@@ -1,4 +1,4 @@
-/** The times of a schedule, in the forms of the programs of the host that keep it. */
+/** A schedule in the formats of systemd timers and of cron. */
 export interface CronSchedule {
   /** The `[Timer]` settings of systemd. */
   readonly timer: readonly string[];
@@ -27,7 +27,7 @@ const named: Readonly<Record<string, string>> = {
 };
 
 /**
- * Reads `etcd-snapshot-schedule-cron` as k3s does: five fields, a name such as `@daily`, or `@every 6h`, after `TZ=…` if wanted.
+ * Reads `etcd-snapshot-schedule-cron` as k3s does: five fields, a name such as `@daily`, or `@every 6h`, with an optional `TZ=…` prefix.
  * `undefined` if k3s would refuse it.
  * @see https://pkg.go.dev/github.com/robfig/cron/v3#hdr-CRON_Expression_Format
  */
@@ -78,7 +78,7 @@ function fieldOf(text: string, { least, most, names }: (typeof bounds)[number]):
   return isAny ? '*' : [...found].sort((a, b) => a - b).join(',');
 }
 
-/** A duration of Go in whole hours, minutes and seconds: `1h30m`. */
+/** A Go duration in whole hours, minutes and seconds: `1h30m`. */
 function secondsOf(duration: string): number | undefined {
   const match = /^(?:(\d+)h)?(?:(\d+)m)?(?:(\d+)s)?$/.exec(duration);
   const [hours = 0, minutes = 0, seconds = 0] = (match?.slice(1) ?? []).map((part) => Number(part ?? 0));

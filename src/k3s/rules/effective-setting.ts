@@ -9,12 +9,12 @@ export interface SettingSources {
   readonly configs: readonly Readonly<Record<string, unknown>>[];
 }
 
-/** Whether a setting can have several values. Of others, k3s uses the last one. */
+/** Whether a setting can have several values. For other settings, k3s uses the last value. */
 export function isList(key: string): boolean {
   return lists.has(key);
 }
 
-/** The settings that can also be variables. k3s reads no variables for others. @see https://docs.k3s.io/cli/server */
+/** The settings that can also be environment variables. k3s reads no variables for others. @see https://docs.k3s.io/cli/server */
 const variables: Readonly<Record<string, string>> = {
   'agent-token': 'K3S_AGENT_TOKEN',
   'agent-token-file': 'K3S_AGENT_TOKEN_FILE',

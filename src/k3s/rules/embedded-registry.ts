@@ -13,7 +13,7 @@ const everyRegistrySince = ['v1.26.15+k3s1', 'v1.27.12+k3s1', 'v1.28.8+k3s1', 'v
   mustParseVersion,
 );
 
-/** Later releases with the same fault, and the releases that fixed it. @see https://github.com/k3s-io/k3s/issues/11857 */
+/** Later releases with the same bug, and the releases that fixed it. @see https://github.com/k3s-io/k3s/issues/11857 */
 const fixedIn: Readonly<Record<string, string>> = {
   'v1.31.6+k3s1': 'v1.31.7+k3s1',
   'v1.32.2+k3s1': 'v1.32.3+k3s1',
@@ -30,7 +30,7 @@ export function withMirrors(registries: string | undefined): string {
   if (namesMirrors(registries)) return registries;
   const document = parseDocument(registries);
   const { contents } = document;
-  // The check of the inventory reports a text that is not a mapping.
+  // Inventory validation reports a text that is not a mapping.
   if (contents !== null && !isMap(contents)) return registries;
   if (contents?.delete('mirrors') !== true) return `${registries.replace(/\n?$/, '\n')}${entry}`;
   return contents.items.length === 0 ? entry : `${document.toString()}${entry}`;
@@ -42,7 +42,7 @@ function namesMirrors(registries: string): boolean {
   return isMap(mirrors) && mirrors.items.length > 0;
 }
 
-/** Says why a release cannot share images between nodes with these registries; `undefined` if it can. */
+/** The reason why a release cannot share images between nodes with these registries; `undefined` if it can. */
 export function whyNoEmbeddedRegistry(
   version: K3sVersion,
   registries: string | undefined,
@@ -62,7 +62,7 @@ export function whyNoEmbeddedRegistry(
   const since = everyRegistrySince.find(({ minor }) => minor === version.minor) ?? everyRegistrySince.at(-1);
   if (since === undefined || compareVersions(version, since) >= 0) return undefined;
   return {
-    because: `needs a list of registries, because ${version.text} takes no "${everyRegistry}" for all`,
+    because: `needs a list of registries, because ${version.text} does not support the wildcard "${everyRegistry}"`,
     fix: fix(since.text),
   };
 }

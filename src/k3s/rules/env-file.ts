@@ -39,7 +39,7 @@ export function parseEnvFile(text: string): Map<string, string> {
   return variables;
 }
 
-/** The value from `start` on, and the end of its line. Unquoted blanks at the end do not belong to it. */
+/** The value from `start` on, and the end of its line. Trailing unquoted whitespace is dropped. */
 function valueFrom(text: string, start: number): { readonly value: string; readonly end: number } {
   let value = '';
   let kept = 0;

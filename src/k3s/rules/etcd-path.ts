@@ -19,7 +19,7 @@ export function needsReadyEtcd(running: readonly K3sVersion[], to: K3sVersion): 
   return hasNewEtcd(to) && !running.some(hasNewEtcd) && !running.every(hasReadyEtcd);
 }
 
-/** Whether a release prepares etcd for 3.6. */
+/** Whether a release has the etcd version that must precede 3.6. */
 export function hasReadyEtcd(version: K3sVersion): boolean {
   return !hasNewEtcd(version) && isSince(version, readyEtcdSince);
 }

@@ -1,12 +1,12 @@
 /**
  * The files that k3s, its components and fleet create, by directory. Any directory can be a disk of the user or a link to one, so a name
- * that is not listed here is somebody else's.
+ * that is not listed here belongs to neither k3s nor fleet.
  * Source: the paths under `DataDir` in pkg/ and cmd/ of k3s 1.36, and pkg/kubelet/config/defaults.go of Kubernetes.
  */
 
 /**
  * - `file`: a file, or a link that k3s made.
- * - `state`: a file that k3s writes in place, so that its content is behind a link of the user.
+ * - `state`: a file that k3s writes in place, so its content follows a symlink that the user created.
  * - `kubeconfig`: the same, but k3s makes the link itself (`write-kubeconfig`).
  * - `recorded`: a file that users add too. It is fleet's if fleet's records name it.
  * - `config`: the same, and also the cluster's if it has the cluster's token or address.
@@ -68,7 +68,7 @@ export type DirectoryKind =
 
 export type FileKind = LeafKind | DirectoryKind;
 
-/** Shell patterns of names, separated by blanks, and what an entry of such a name is. The first match counts. */
+/** Shell patterns of names, separated by spaces, and the kind of a matching entry. The first match wins. */
 export type Entries = readonly (readonly [patterns: string, kind: FileKind])[];
 
 const unixTime = '[0-9]'.repeat(10);
@@ -79,7 +79,7 @@ function pairs(...names: readonly string[]): string {
   return names.map((name) => `${name}.crt ${name}.key`).join(' ');
 }
 
-/** What a restore replaces in `server/db`. */
+/** The entries of `server/db` that a restore replaces. */
 const database: Entries = [
   ['etcd', 'etcd'],
   ['state.db', 'state'],
@@ -92,7 +92,7 @@ const history: Entries = [
   ['etcd-tmp .metadata', 'tree'],
 ];
 
-/** What a restore replaces in `server`. */
+/** The entries of `server` that a restore replaces. */
 const credentials: Entries = [
   ['tls', 'tls'],
   ['cred', 'cred'],
@@ -170,7 +170,7 @@ export const fileLayout: Readonly<Record<DirectoryKind, Entries>> = {
   db: [...database, ...history],
   database,
   replaced: [...database, ...credentials],
-  // k3s renames `db/etcd`; fleet adds the credentials to what it sets aside.
+  // k3s renames `db/etcd`; fleet adds the credentials to its backup.
   old_db: [...database, ...credentials, ...history, ...etcd],
   snapshots: [
     [`*-${unixTime} *-${unixTime}.zip *-${unixTime}.part *.sqlite.tar *.sqlite.tar.gz`, 'file'],
@@ -244,5 +244,5 @@ export const fileLayout: Readonly<Record<DirectoryKind, Entries>> = {
 /** Directories that the kubelet of RKE2 or kubeadm uses too. */
 export const sharedWithOtherKubelets: readonly DirectoryKind[] = ['node', 'kubelet', 'run', 'flannel', 'cni'];
 
-/** Directories with the user's data. On a disk of their own, or behind a link, they are meant to outlive the node. */
+/** Directories with the user's data. On a separate disk, or behind a symlink, they are meant to outlive the node. */
 export const keptOnOwnDisk: readonly DirectoryKind[] = ['storage', 'snapshots'];

@@ -12,9 +12,9 @@ export interface ImageName {
   readonly digest: string | undefined;
 }
 
-/** The registry of images without one, and the folder of its official images. */
-const usualRegistry = 'docker.io';
-const officialFolder = 'library/';
+/** The default registry, and the namespace of its official images. */
+const defaultRegistry = 'docker.io';
+const officialNamespace = 'library/';
 
 const form =
   /^(?<path>[a-z0-9]+(?:[._-]+[a-z0-9]+)*(?:\/[a-z0-9]+(?:[._-]+[a-z0-9]+)*)*)(?::(?<tag>\w[\w.-]{0,127}))?(?:@(?<digest>sha256:[0-9a-f]{64}))?$/;
@@ -28,7 +28,7 @@ export function parseImageName(text: string): ImageName {
   const slash = text.indexOf('/');
   const first = slash < 0 ? '' : text.slice(0, slash);
   const isRegistry = first === 'localhost' || /[.:]/.test(first) || first.toLowerCase() !== first;
-  const registry = isRegistry ? first : usualRegistry;
+  const registry = isRegistry ? first : defaultRegistry;
   const match = form.exec(isRegistry ? text.slice(slash + 1) : text)?.groups;
   if (match?.path === undefined || !/^[A-Za-z0-9](?:[A-Za-z0-9.-]*[A-Za-z0-9])?(?::\d+)?$/.test(registry)) {
     throw usageError({
@@ -37,10 +37,10 @@ export function parseImageName(text: string): ImageName {
       fix: 'Write for example busybox:1.36, or registry.example.org:5000/shop/web:2.1.',
     });
   }
-  const isOfficial = registry === usualRegistry && !match.path.includes('/');
+  const isOfficial = registry === defaultRegistry && !match.path.includes('/');
   return {
     registry,
-    repository: isOfficial ? `${officialFolder}${match.path}` : match.path,
+    repository: isOfficial ? `${officialNamespace}${match.path}` : match.path,
     tag: match.tag ?? (match.digest === undefined ? 'latest' : undefined),
     digest: match.digest,
   };
@@ -51,17 +51,17 @@ export function imageText({ registry, repository, tag, digest }: ImageName): str
   return `${registry}/${repository}${tag === undefined ? '' : `:${tag}`}${digest === undefined ? '' : `@${digest}`}`;
 }
 
-/** The limit of portable tars, less the ending of the file name. */
-const longestFileName = 88;
+/** The name limit of portable tar archives, minus the file extension. */
+const maxFileNameLength = 88;
 
 /** A unique file name, also valid on FAT: `docker.io+library+busybox@1.36`. */
 export function imageFileName(image: ImageName): string {
   const { registry, repository, tag, digest } = image;
   const path = `${registry.replace(':', '=')}/${repository}`.replaceAll('/', '+');
   const whole = `${path}@${digest === undefined ? tag : digest.slice('sha256:'.length)}`;
-  if (whole.length <= longestFileName) return whole;
+  if (whole.length <= maxFileNameLength) return whole;
   const sum = sha256Of(imageText(image)).slice(0, 32);
-  return `${sum}+${whole.slice(sum.length + 1 - longestFileName)}`;
+  return `${sum}+${whole.slice(sum.length + 1 - maxFileNameLength)}`;
 }
 
 /** Reads a list of images with one per line and `#` comments. */

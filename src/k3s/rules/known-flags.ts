@@ -1,19 +1,20 @@
 import { nearest } from '../../core/nearest.ts';
+import { kept } from '../../core/once-per.ts';
 import { disabledComponents } from './addons.ts';
 import { normalAddresses, normalCidrs } from './cidr.ts';
 import { clusterDnsOf } from './cluster-dns.ts';
 import { effectiveSetting } from './effective-setting.ts';
 import type { Role } from './paths.ts';
 import { readFlags } from './read-flags.ts';
-import { supportedReleases, warningOfNewer } from './supported-releases.ts';
+import { newerVersionWarning, supportedReleases } from './supported-releases.ts';
 import { isBeforeMinor, isSince, type K3sVersion } from './version.ts';
 
 /** A flag and key of config.yaml that only some releases have. */
-interface Dated {
+interface VersionedSetting {
   readonly setting: string;
   /** The replacement of a removed setting, for messages. */
   readonly correction?: string;
-  /** The first release with it of each minor version, as for `isSince`. */
+  /** The first release with the setting in each minor version, as for `isSince`. */
   readonly since?: readonly string[];
   /** The first minor version without it, `v1.26`. */
   readonly until?: string;
@@ -26,7 +27,7 @@ interface Dated {
  * @see https://docs.k3s.io/installation/registry-mirror and https://docs.k3s.io/installation/private-registry (January 2024)
  * @see https://docs.k3s.io/release-notes/v1.36.X and those of the other minor versions, for the rest
  */
-const dated: readonly Dated[] = [
+const versionedSettings: readonly VersionedSetting[] = [
   { setting: 'no-deploy', correction: '`disable`', until: 'v1.26', where: 'server' },
   { setting: 'no-flannel', correction: '`flannel-backend: none`', until: 'v1.26', where: 'both' },
   { setting: 'cluster-secret', correction: '`token`', until: 'v1.26', where: 'both' },
@@ -36,31 +37,31 @@ const dated: readonly Dated[] = [
     until: 'v1.26',
     where: 'both',
   },
-  ...came('server', ['v1.26.13', 'v1.27.10', 'v1.28.6', 'v1.29.1'], 'embedded-registry'),
-  ...came('both', ['v1.26.13', 'v1.27.10', 'v1.28.6', 'v1.29.1'], 'disable-default-registry-endpoint'),
-  ...came(
+  ...addedIn('server', ['v1.26.13', 'v1.27.10', 'v1.28.6', 'v1.29.1'], 'embedded-registry'),
+  ...addedIn('both', ['v1.26.13', 'v1.27.10', 'v1.28.6', 'v1.29.1'], 'disable-default-registry-endpoint'),
+  ...addedIn(
     'server',
     ['v1.27.16', 'v1.28.12', 'v1.29.7', 'v1.30.3', 'v1.31.0'],
     'etcd-s3-config-secret',
     'etcd-s3-proxy',
   ),
-  ...came('both', ['v1.29.11', 'v1.30.7', 'v1.31.3'], 'nonroot-devices'),
-  ...came('both', ['v1.29.12', 'v1.30.8', 'v1.31.4'], 'node-internal-dns', 'node-external-dns'),
-  ...came('server', ['v1.29.14', 'v1.30.10', 'v1.31.6', 'v1.32.2'], 'etcd-s3-session-token'),
-  ...came('server', ['v1.29.15', 'v1.30.11', 'v1.31.7', 'v1.32.3'], 'etcd-snapshot-reconcile-interval'),
-  ...came('server', ['v1.30.12', 'v1.31.8', 'v1.32.4'], 'secrets-encryption-provider'),
-  ...came('server', ['v1.30.13', 'v1.31.9', 'v1.32.5', 'v1.33.1'], 'etcd-s3-bucket-lookup-type'),
-  ...came('server', ['v1.31.12', 'v1.32.8', 'v1.33.4'], 'etcd-s3-retention'),
-  ...came('server', ['v1.34.10', 'v1.35.7', 'v1.36.3'], 'helm-controller-arg'),
-  ...came('server', ['v1.37.0'], 'write-kubeconfig-name'),
+  ...addedIn('both', ['v1.29.11', 'v1.30.7', 'v1.31.3'], 'nonroot-devices'),
+  ...addedIn('both', ['v1.29.12', 'v1.30.8', 'v1.31.4'], 'node-internal-dns', 'node-external-dns'),
+  ...addedIn('server', ['v1.29.14', 'v1.30.10', 'v1.31.6', 'v1.32.2'], 'etcd-s3-session-token'),
+  ...addedIn('server', ['v1.29.15', 'v1.30.11', 'v1.31.7', 'v1.32.3'], 'etcd-snapshot-reconcile-interval'),
+  ...addedIn('server', ['v1.30.12', 'v1.31.8', 'v1.32.4'], 'secrets-encryption-provider'),
+  ...addedIn('server', ['v1.30.13', 'v1.31.9', 'v1.32.5', 'v1.33.1'], 'etcd-s3-bucket-lookup-type'),
+  ...addedIn('server', ['v1.31.12', 'v1.32.8', 'v1.33.4'], 'etcd-s3-retention'),
+  ...addedIn('server', ['v1.34.10', 'v1.35.7', 'v1.36.3'], 'helm-controller-arg'),
+  ...addedIn('server', ['v1.37.0'], 'write-kubeconfig-name'),
 ];
 
-/** @param since without their ending `+k3s1` */
-function came(
-  where: Dated['where'],
+/** @param since without the suffix `+k3s1` */
+function addedIn(
+  where: VersionedSetting['where'],
   since: readonly string[],
   ...settings: readonly string[]
-): readonly Dated[] {
+): readonly VersionedSetting[] {
   return settings.map((setting) => ({ setting, since: since.map((first) => `${first}+k3s1`), where }));
 }
 
@@ -95,9 +96,9 @@ disable-controller-manager disable-etcd disable-agent supervisor-metrics system-
 /** A setting that k3s would not accept. */
 export interface UnknownSetting {
   readonly setting: string;
-  /** Whether it is among the arguments, and not in the config. */
+  /** Whether the setting is a flag, and not a config key. */
   readonly isFlag: boolean;
-  /** The index of its word among the arguments. */
+  /** The index of the flag among the arguments. */
   readonly word?: number | undefined;
   readonly because: string;
   readonly fix: string;
@@ -117,7 +118,7 @@ export function unknownSettings(
 ): readonly UnknownSetting[] {
   const names = namesOf(role, version);
   // A newer release can have settings that fleet does not know.
-  const isKnown = warningOfNewer(version) === undefined;
+  const isKnown = newerVersionWarning(version) === undefined;
   const known = isKnown ? version.text : supportedReleases.newest;
   const keys = Object.keys(config).map((key) => ({
     name: key.replace(/\+$/, ''),
@@ -128,7 +129,7 @@ export function unknownSettings(
   return [...keys, ...flags].flatMap(({ name, isFlag, word }): UnknownSetting[] => {
     if (names.has(name)) return [];
     const setting = isFlag ? `--${name}` : name;
-    const entry = dated.find((one) => one.setting === name && isOf(one.where, role));
+    const entry = versionedSettings.find((one) => one.setting === name && appliesTo(one.where, role));
     if (entry !== undefined) {
       const isFatal = entry.until !== undefined || role === 'agent' || isFlag;
       return [{ setting, isFlag, word, ...whyNot(entry, version), isFatal }];
@@ -146,7 +147,7 @@ export function unknownSettings(
         },
       ];
     }
-    const near = likelyMeant(name, names);
+    const near = suggestedSetting(name, names);
     return [
       {
         setting,
@@ -168,7 +169,7 @@ export function isKnownSetting(role: Role, version: K3sVersion, name: string): b
   return namesOf(role, version).has(name);
 }
 
-function isOf(where: Dated['where'], role: Role): boolean {
+function appliesTo(where: VersionedSetting['where'], role: Role): boolean {
   return where === 'both' || where === role;
 }
 
@@ -176,24 +177,24 @@ function isOf(where: Dated['where'], role: Role): boolean {
 const namesByVersion = new Map<string, ReadonlySet<string>>();
 
 function namesOf(role: Role, version: K3sVersion): ReadonlySet<string> {
-  const key = `${role} ${version.text}`;
-  const known = namesByVersion.get(key);
-  if (known !== undefined) return known;
-  const names = new Set([
-    ...agentSettings,
-    ...(role === 'server' ? serverOnly : agentOnly),
-    ...dated.filter((entry) => isOf(entry.where, role) && isIn(entry, version)).map(({ setting }) => setting),
-  ]);
-  namesByVersion.set(key, names);
-  return names;
+  return kept(namesByVersion, `${role} ${version.text}`, () => {
+    const versioned = versionedSettings.filter(
+      (entry) => appliesTo(entry.where, role) && existsIn(entry, version),
+    );
+    return new Set([
+      ...agentSettings,
+      ...(role === 'server' ? serverOnly : agentOnly),
+      ...versioned.map(({ setting }) => setting),
+    ]);
+  });
 }
 
-function isIn({ since, until }: Dated, version: K3sVersion): boolean {
+function existsIn({ since, until }: VersionedSetting, version: K3sVersion): boolean {
   if (until !== undefined && !isBeforeMinor(version, until)) return false;
   return since === undefined || isSince(version, since);
 }
 
-function whyNot(entry: Dated, version: K3sVersion): Pick<UnknownSetting, 'because' | 'fix'> {
+function whyNot(entry: VersionedSetting, version: K3sVersion): Pick<UnknownSetting, 'because' | 'fix'> {
   if (entry.until !== undefined && !isBeforeMinor(version, entry.until)) {
     return {
       because: `was removed in ${entry.until}`,
@@ -207,15 +208,15 @@ function whyNot(entry: Dated, version: K3sVersion): Pick<UnknownSetting, 'becaus
 }
 
 /** The known setting that a similar name probably means. */
-function likelyMeant(name: string, names: ReadonlySet<string>): string | undefined {
+function suggestedSetting(name: string, names: ReadonlySet<string>): string | undefined {
   const dashed = name.replaceAll('_', '-').toLowerCase();
   if (names.has(dashed)) return dashed;
   // Stricter than other guesses, because a setting with a likely typo is an error and stops the run.
-  const mostEdits = Math.max(1, Math.min(3, Math.floor(name.length / 4)));
+  const maxEdits = Math.max(1, Math.min(3, Math.floor(name.length / 4)));
   return nearest(
     dashed,
     [...names].filter((known) => known.length > 2),
-    mostEdits,
+    maxEdits,
   );
 }
 
@@ -242,8 +243,8 @@ const critical: Readonly<Record<string, string>> = {
   'supervisor-metrics': 'false',
 };
 
-/** Settings that k3s does not compare, although each server then treats agents in its own way. */
-const followed: Readonly<Record<string, string>> = { 'agent-token': '', 'disable-kube-proxy': 'false' };
+/** Settings that k3s does not compare, although each server then treats agents differently. */
+const shouldMatch: Readonly<Record<string, string>> = { 'agent-token': '', 'disable-kube-proxy': 'false' };
 
 /** The settings of one server in the inventory. */
 export interface ServerSettings {
@@ -256,11 +257,11 @@ export interface ServerSettings {
 export interface Disagreement {
   readonly setting: string;
   readonly values: ReadonlyMap<string, string>;
-  /** Whether k3s refuses to start a server for it. */
+  /** Whether k3s refuses to start a server because of the difference. */
   readonly isFatal: boolean;
 }
 
-/** k3s compares networks and addresses, in their order, not the texts. */
+/** k3s compares networks and addresses, in their order, not as strings. */
 function asCompared(setting: string, text: string): string {
   if (setting === 'cluster-cidr' || setting === 'service-cidr') return normalCidrs(text);
   return setting === 'cluster-dns' ? normalAddresses(text) : text.replaceAll(/\s/g, '');
@@ -273,12 +274,12 @@ function asCompared(setting: string, text: string): string {
 export function disagreements(servers: readonly ServerSettings[]): readonly Disagreement[] {
   const valuesBy = (read: (server: ServerSettings) => string): ReadonlyMap<string, string> =>
     new Map(servers.map((server) => [server.host, read(server)]));
-  const found = Object.entries({ ...critical, ...followed }).map(([setting, byDefault]) => ({
+  const found = Object.entries({ ...critical, ...shouldMatch }).map(([setting, byDefault]) => ({
     setting,
     values: valuesBy(({ args, config }) => {
       const sources = { args, env: new Map(), configs: [config] };
-      const usual = setting === 'cluster-dns' ? clusterDnsOf(sources) : byDefault;
-      return asCompared(setting, effectiveSetting(setting, sources) ?? usual);
+      const fallback = setting === 'cluster-dns' ? clusterDnsOf(sources) : byDefault;
+      return asCompared(setting, effectiveSetting(setting, sources) ?? fallback);
     }),
     isFatal: setting in critical,
   }));

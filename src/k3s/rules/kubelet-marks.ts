@@ -1,11 +1,11 @@
 import { nearest } from '../../core/nearest.ts';
-import type { WrongValue } from './component-arguments.ts';
 import { parseLabel, parseTaint } from './node-marks.ts';
+import type { InvalidValue } from './setting-problem.ts';
 
 const effects = ['NoSchedule', 'PreferNoSchedule', 'NoExecute'];
 
 /** Labels of Kubernetes that a kubelet may give to its own Node. Source: `KubeletLabels` in k8s.io/kubelet/pkg/apis. */
-const ownLabels: ReadonlySet<string> = new Set([
+const kubeletLabels: ReadonlySet<string> = new Set([
   ...['hostname', 'os', 'arch'].map((name) => `kubernetes.io/${name}`),
   ...['zone', 'region'].flatMap((name) => [
     `topology.kubernetes.io/${name}`,
@@ -18,7 +18,7 @@ const ownLabels: ReadonlySet<string> = new Set([
  * Why the kubelet does not start with a label in `node-label`; `undefined` if it does. Without `=` the label has an empty value.
  * @see https://kubernetes.io/docs/reference/access-authn-authz/admission-controllers/#noderestriction
  */
-export function whyNotOwnLabel(text: string): WrongValue | undefined {
+export function invalidKubeletLabel(text: string): InvalidValue | undefined {
   const label = parseLabel(text.includes('=') ? text.replace(/\s*=\s*/, '=') : `${text}=`);
   if (label === undefined) {
     return {
@@ -32,17 +32,17 @@ export function whyNotOwnLabel(text: string): WrongValue | undefined {
   const [key] = label;
   const domain = key.includes('/') ? (key.split('/')[0] ?? '') : '';
   const isReserved = /(?:^|\.)(?:kubernetes|k8s)\.io$/.test(domain);
-  if (!isReserved || ownLabels.has(key) || /(?:^|\.)(?:node|kubelet)\.kubernetes\.io$/.test(domain))
+  if (!isReserved || kubeletLabels.has(key) || /(?:^|\.)(?:node|kubelet)\.kubernetes\.io$/.test(domain))
     return undefined;
   return {
     because: `is refused by the kubelet: a node may not give itself the label ${key}`,
-    fix: `Set it with fleet's own variable: node_labels: [${text}].`,
+    fix: `Set it with fleet's variable: node_labels: [${text}].`,
     isFatal: true,
   };
 }
 
 /** Why the kubelet does not start with a taint in `node-taint`; `undefined` if it does. */
-export function whyNotTaint(text: string): WrongValue | undefined {
+export function invalidTaint(text: string): InvalidValue | undefined {
   if (parseTaint(text) !== undefined) return undefined;
   const effect = /:([^:]*)$/.exec(text)?.[1];
   const near = effect === undefined ? undefined : nearest(effect, effects);

@@ -19,7 +19,7 @@ export function yamlTextOf(bytes: Uint8Array, path: string): string {
   throw unreadable(`cannot read ${path}: ${message}`, fix, new SourceText(path, text).place(at));
 }
 
-/** The text of a local PEM file or script, in which only comments can have other letters than ASCII. @throws FleetError FILE_UNREADABLE */
+/** The text of a local PEM file or script, in which only comments can have non-ASCII characters. @throws FleetError FILE_UNREADABLE */
 export function plainTextOf(bytes: Uint8Array, path: string): string {
   return wellFormed(textOf(bytes, path));
 }

@@ -2,11 +2,11 @@
 export interface LogCause {
   readonly line: RegExp;
   readonly cause: string;
-  /** k3s will end for this reason at every start. */
+  /** k3s will exit for this reason at every start. */
   readonly final: boolean;
-  /** It may pass without help, because another host is on its way. */
+  /** The error may clear by itself, because another host is still starting. */
   readonly passes?: true;
-  /** k3s repeats it without end, until a setting or the cluster changes. */
+  /** k3s repeats the error until a setting or the cluster changes. */
   readonly stays?: true;
 }
 
@@ -30,13 +30,13 @@ export const logCauses: readonly LogCause[] = [
   },
   {
     line: /tombstone file has been detected but --server is empty/,
-    cause: 'its Node was deleted, so that it has left etcd: fleet up lets it join again',
+    cause: 'its Node was deleted, which removed it from etcd: fleet up lets it join again',
     final: true,
   },
   {
     line: /newer than datastore/,
     cause:
-      'its disk has newer authorities, passwords or encryption settings than the database, as after a restore: fleet reset --limit HOST, then fleet up lets it join anew',
+      'its disk has newer CAs, passwords or encryption settings than the database, as after a restore: fleet reset --limit HOST, then fleet up lets it join again',
     final: true,
   },
   {
@@ -61,7 +61,7 @@ export const logCauses: readonly LogCause[] = [
   {
     line: /does not have a correct global unicast ip|unable to find interface/,
     cause:
-      'the interface in flannel-iface is missing, is down, or has not exactly one address: fleet check lists the interfaces',
+      'the interface in flannel-iface is missing, is down, or does not have exactly one address: fleet check lists the interfaces',
     final: true,
   },
   {
@@ -100,13 +100,13 @@ export const logCauses: readonly LogCause[] = [
   {
     line: /snapshotter cannot be enabled/,
     cause:
-      'the file system of the data folder does not suit the snapshotter: set snapshotter: native, or fuse-overlayfs, in server_config_yaml and agent_config_yaml',
+      'the file system of the data directory does not support the snapshotter: set snapshotter: native, or fuse-overlayfs, in server_config_yaml and agent_config_yaml',
     final: false,
     stays: true,
   },
   {
     line: /creating storage endpoint/,
-    cause: 'the database in datastore-endpoint does not answer, or gives an answer that k3s cannot use',
+    cause: 'the database in datastore-endpoint does not answer, or returns a response that k3s cannot use',
     final: false,
   },
   {

@@ -2,7 +2,7 @@ import { reveal, type Secret } from '../../core/secret.ts';
 import { quote } from '../../core/shell.ts';
 import { listed } from '../../core/words.ts';
 
-/** The state of one server that answered. */
+/** The state of one reachable server. */
 export interface ObservedServer {
   readonly datastore: 'none' | 'sqlite' | 'etcd' | 'external';
   /** From its token, by `caHashOf`. */
@@ -31,7 +31,7 @@ export type Membership =
 /**
  * Decides from all servers whether one creates a cluster or joins. Servers with data are the cluster, whatever their order, so a
  * wiped first server joins the others instead of creating a second cluster.
- * @param servers in inventory order; `undefined` for a server that did not answer
+ * @param servers in inventory order; `undefined` for an unreachable server
  * @param forced allows a new cluster although servers that might have one do not answer
  * @see https://github.com/k3s-io/k3s-ansible/issues/269
  */
@@ -44,14 +44,14 @@ export function membershipOf(
   const several = severalClusters(servers);
   if (several !== undefined) return { kind: 'refused', code: 'TWO_CLUSTERS', ...several };
   if (externalDatastore) return { kind: 'external' };
-  const own = servers.get(self);
-  if (own?.datastore === 'etcd') return { kind: 'member' };
+  const local = servers.get(self);
+  if (local?.datastore === 'etcd') return { kind: 'member' };
   if (servers.size === 1) return { kind: 'single' };
   const members = [...servers].filter(([, observed]) => observed?.datastore === 'etcd').map(([name]) => name);
   const wipe = `If the data of ${self} is not needed, wipe it first: fleet reset --limit ${quote(self)}`;
   const through = members.find((name) => servers.get(name)?.running === true) ?? members[0];
   if (through !== undefined) {
-    return own?.datastore === 'sqlite'
+    return local?.datastore === 'sqlite'
       ? {
           kind: 'refused',
           code: 'OWN_DATA',
@@ -64,18 +64,18 @@ export function membershipOf(
           because: `${members.join(', ')} ${members.length === 1 ? 'has' : 'have'} the cluster`,
         };
   }
-  const silent = [...servers].filter(([, observed]) => observed === undefined).map(([name]) => name);
-  if (silent.length > 0 && !forced) {
+  const unreachable = [...servers].filter(([, observed]) => observed === undefined).map(([name]) => name);
+  if (unreachable.length > 0 && !forced) {
     return {
       kind: 'refused',
       code: 'CLUSTER_MAY_BE_AWAY',
-      because: `no server that answers has a cluster, but ${silent.join(', ')} might have one: a new one could be a second`,
+      because: `no reachable server has a cluster, but ${unreachable.join(', ')} might have one: bootstrapping could create a second cluster`,
       fix: 'Bring these servers back, or remove them from the inventory if they no longer exist.',
     };
   }
   const first =
     [...servers].find(([, observed]) => observed?.datastore === 'sqlite')?.[0] ?? [...servers.keys()][0];
-  if (own?.datastore === 'sqlite' && first !== self) {
+  if (local?.datastore === 'sqlite' && first !== self) {
     return {
       kind: 'refused',
       code: 'OWN_DATA',
@@ -87,7 +87,7 @@ export function membershipOf(
     return {
       kind: 'init',
       because:
-        own?.datastore === 'sqlite'
+        local?.datastore === 'sqlite'
           ? 'its SQLite data becomes the first etcd member'
           : 'no server has a cluster yet',
     };
@@ -105,7 +105,7 @@ export interface SeveralClusters {
   readonly others: readonly string[];
 }
 
-/** A server that was wiped and started again without its settings has a new cluster of its own, with another CA. */
+/** A server that was wiped and started again without its settings has a new, separate cluster, with another CA. */
 export function severalClusters(
   servers: ReadonlyMap<string, Pick<ObservedServer, 'caHash'> | undefined>,
 ): SeveralClusters | undefined {
@@ -118,7 +118,7 @@ export function severalClusters(
   if (others.length === 0) return undefined;
   return {
     because: `the servers belong to ${byHash.size} clusters: ${[largest, ...others].map((names) => listed(names)).join('; ')}`,
-    fix: `If that of ${listed(largest)} is to stay, wipe the rest: fleet reset --limit ${quote(others.flat().join(','))}. Then run fleet up again.`,
+    fix: `To keep the cluster on ${listed(largest)}, wipe the rest: fleet reset --limit ${quote(others.flat().join(','))}. Then run fleet up again.`,
     largest,
     others: others.flat(),
   };

@@ -1,4 +1,5 @@
-import { formatAddress, parseNetwork } from '../../core/ip.ts';
+import { contains, formatAddress, parseNetwork, width } from '../../core/ip.ts';
+import { cidrText } from './cidr.ts';
 import type { Role } from './paths.ts';
 
 /** The network settings of a node. Agents use those of the servers. */
@@ -11,7 +12,7 @@ export interface NetworkSetup {
   /** Nodes share images through Spegel. */
   readonly embeddedRegistry: boolean;
   readonly severalNodes: boolean;
-  /** Whether MetalLB gives addresses to Services: its nodes agree on who announces which. */
+  /** Whether MetalLB gives addresses to Services: its speakers coordinate which node announces each address. */
   readonly hasMetallb?: boolean;
 }
 
@@ -63,19 +64,16 @@ export function portText(ports: { readonly first: number; readonly last: number 
 export function normalNetwork(text: string): string | undefined {
   const network = parseNetwork(text);
   if (network === undefined) return undefined;
-  const bits = BigInt((network.version === 4 ? 32 : 128) - network.prefix);
-  const address = formatAddress(network.version, (network.value >> bits) << bits);
-  return bits === 0n ? address : `${address}/${network.prefix}`;
+  return network.prefix === width(network.version)
+    ? formatAddress(network.version, network.value)
+    : cidrText(network);
 }
 
 /** Whether `outer` contains all of `inner`; `any` contains every network. */
 export function holdsNetwork(outer: string, inner: string): boolean {
   if (outer === 'any') return true;
   const [wide, narrow] = [parseNetwork(outer), parseNetwork(inner)];
-  if (wide === undefined || narrow === undefined || wide.version !== narrow.version) return false;
-  if (wide.prefix > narrow.prefix) return false;
-  const bits = BigInt((wide.version === 4 ? 32 : 128) - wide.prefix);
-  return wide.value >> bits === narrow.value >> bits;
+  return wide !== undefined && narrow !== undefined && contains(wide, narrow);
 }
 
 /** The default networks for pods and services, which depend on the family of the node's first address. */

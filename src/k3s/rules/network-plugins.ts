@@ -1,12 +1,12 @@
 /**
- * What the network plugins of a cluster leave in the kernel: Flannel and kube-proxy of k3s, and those that its manual names (Canal, Calico,
+ * The kernel state that network plugins leave behind: Flannel and kube-proxy of k3s, and those that its manual names (Canal, Calico,
  * Cilium).
  * @see https://docs.k3s.io/networking/basic-network-options#custom-cni
  */
 
 const hex = '[0-9a-f]';
 
-/** Shell patterns. The ends of pods' veth pairs have 12 or 11 digits, unlike LXC's `lxcbr0`. */
+/** Shell patterns. The host ends of pod veth pairs have 12 or 11 hex digits, unlike LXC's `lxcbr0`. */
 export const pluginDevices: readonly string[] = [
   ...['cni0', 'flannel.1', 'flannel-v6.1', 'flannel-wg', 'flannel-wg-v6', 'kube-ipvs0', 'nodelocaldns'],
   ...['cilium_*', 'lxc_health', `lxc${hex.repeat(12)}`],
@@ -17,5 +17,5 @@ export const pluginDevices: readonly string[] = [
 export const pluginRules =
   '(^:|-[Ajg] )(KUBE-|CNI-|FLANNEL|(OLD_)?CILIUM_|cali-)|--comment "?(cilium(-feeder)?:|cali:|flanneld )';
 
-/** Programs of Cilium stay attached to devices and to the root cgroup for as long as their links are pinned here. */
+/** Cilium's BPF programs stay attached to devices and to the root cgroup for as long as their links are pinned here. */
 export const ciliumPins = '/sys/fs/bpf/cilium';

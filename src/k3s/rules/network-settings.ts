@@ -6,18 +6,18 @@ import { effectiveSetting, type SettingSources } from './effective-setting.ts';
 import { defaultNetworks } from './network-needs.ts';
 import { isBeforeMinor, type K3sVersion } from './version.ts';
 
-/** The networks of a cluster as k3s gets them, from whatever place. `undefined` where k3s uses its default. */
+/** The networks of a cluster as k3s gets them, from any source. `undefined` where k3s uses its default. */
 export interface NetworkSettings {
   readonly pods: string | undefined;
   readonly services: string | undefined;
   readonly dns: string | undefined;
-  /** The values of `kube-controller-manager-arg`, which can say how large the part of each node is. */
+  /** The values of `kube-controller-manager-arg`, which can set the size of each node's pod subnet. */
   readonly controllerArgs: readonly string[];
-  /** Whether flannel is the pod network. Others may give pods addresses of their own. */
+  /** Whether flannel is the pod network. Other CNI plugins may do their own IP address management. */
   readonly hasFlannel: boolean;
   /** Whether k3s starts its own CoreDNS, which gets the address in `cluster-dns`. */
   readonly hasCoreDns: boolean;
-  /** The family of the address that servers announce; `undefined` if only the host knows it. */
+  /** The IP family of the address that servers advertise; `undefined` if only the host knows it. */
   readonly family: 4 | 6 | undefined;
   /** How many nodes there are. */
   readonly nodes: number;
@@ -27,9 +27,9 @@ export interface NetworkSettings {
   readonly writtenIn: Readonly<Record<NetworkProblem['setting'], string>>;
 }
 
-/** What the sources of a server's settings do not tell. */
+/** The inputs that a server's k3s settings do not provide. */
 export interface NetworkContext {
-  /** The variables `cluster_cidr`, `service_cidr` and `node_ip`, which count where k3s' own settings do not say it. */
+  /** The variables `cluster_cidr`, `service_cidr` and `node_ip`, which apply if the k3s settings are unset. */
   readonly variables: Readonly<Record<'pods' | 'services' | 'nodeIp', string | undefined>>;
   /** The name of the variable or file that `configs` are from. */
   readonly configName: string;
@@ -41,25 +41,28 @@ export interface NetworkContext {
 
 /** The networks that a server would run with. */
 export function networkSettings(sources: SettingSources, context: NetworkContext): NetworkSettings {
-  const says = (key: string): string | undefined => effectiveSetting(key, sources);
+  const settingOf = (key: string): string | undefined => effectiveSetting(key, sources);
   const { variables, version, nodes } = context;
-  const announced =
-    says('advertise-address') ?? says('node-external-ip') ?? says('node-ip') ?? variables.nodeIp;
-  const family = isIP(announced?.split(',')[0]?.trim() ?? '');
+  const advertised =
+    settingOf('advertise-address') ??
+    settingOf('node-external-ip') ??
+    settingOf('node-ip') ??
+    variables.nodeIp;
+  const family = isIP(advertised?.split(',')[0]?.trim() ?? '');
   const writtenIn = (setting: string, variable = context.configName, value?: string): string => {
     if (effectiveSetting(setting, { ...sources, configs: [] }) !== undefined) return 'extra_server_args';
-    const said = says(setting);
-    return said === undefined || said === value ? variable : context.configName;
+    const effective = settingOf(setting);
+    return effective === undefined || effective === value ? variable : context.configName;
   };
   return {
-    pods: says('cluster-cidr') ?? variables.pods,
-    services: says('service-cidr') ?? variables.services,
-    dns: says('cluster-dns'),
+    pods: settingOf('cluster-cidr') ?? variables.pods,
+    services: settingOf('service-cidr') ?? variables.services,
+    dns: settingOf('cluster-dns'),
     // The second is an older name, which k3s still takes.
     controllerArgs: ['kube-controller-manager-arg', 'kube-controller-arg'].flatMap(
-      (key) => says(key)?.split(',') ?? [],
+      (key) => settingOf(key)?.split(',') ?? [],
     ),
-    hasFlannel: says('flannel-backend') !== 'none',
+    hasFlannel: settingOf('flannel-backend') !== 'none',
     hasCoreDns: ![{}, ...sources.configs].some((config) =>
       disabledComponents(config, sources.args).has('coredns'),
     ),
@@ -76,10 +79,10 @@ export function networkSettings(sources: SettingSources, context: NetworkContext
 }
 
 /**
- * What to write, and where. k3s keeps the networks with which a cluster was created.
+ * The fix for a problem: the value to set, and where. k3s keeps the networks with which a cluster was created.
  * @param exists whether there is a cluster already; `undefined` if that is not known
  */
-export function cureText(
+export function networkFixText(
   settings: NetworkSettings,
   { setting, harm, cure }: NetworkProblem,
   exists: boolean | undefined,
@@ -96,7 +99,7 @@ export function cureText(
     (text) => text !== undefined && normalCidrs(text) === cure.value,
   );
   if (isSame || harm === 'start') return how;
-  if (exists === true) return 'The cluster keeps its networks: only a new one can have others.';
+  if (exists === true) return 'An existing cluster cannot change its networks: that needs a new cluster.';
   return `${how} ${exists === false ? 'A cluster cannot change its networks later.' : 'A cluster that exists already keeps its networks.'}`;
 }
 
@@ -104,13 +107,13 @@ export function cureText(
 export interface NetworkProblem {
   readonly setting: CidrSetting | 'cluster-dns' | 'kube-controller-manager-arg';
   /**
-   * `start`: k3s ends soon after its start. `cluster`: k3s runs, but nodes or pods are cut off. `doubt`: it works, though with a catch
-   * or as something else than what is written.
+   * `start`: k3s exits soon after startup. `cluster`: k3s runs, but nodes or pods are cut off. `doubt`: the cluster works, but with a
+   * caveat or with a different value than written.
    */
   readonly harm: 'start' | 'cluster' | 'doubt';
   /** The end of a sentence that begins with the setting. */
   readonly because: string;
-  /** A value for the setting that would do, or else what to do. */
+  /** A working value for the setting, or else instructions. */
   readonly cure: { readonly value: string } | { readonly fix: string };
 }
 
@@ -125,7 +128,7 @@ export function networksOf({
   services,
   family,
 }: Pick<NetworkSettings, 'pods' | 'services' | 'family'>): ClusterNetworks {
-  const usual = defaultNetworks(family === 6);
+  const defaults = defaultNetworks(family === 6);
   const read = (text: string): readonly Network[] => text.split(',').flatMap((part) => readCidr(part) ?? []);
-  return { pods: read(pods ?? usual.pods), services: read(services ?? usual.services) };
+  return { pods: read(pods ?? defaults.pods), services: read(services ?? defaults.services) };
 }

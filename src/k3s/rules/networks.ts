@@ -10,7 +10,7 @@ import { podNetworkProblems } from './pod-networks.ts';
 
 /**
  * Checks the networks of a cluster with each other.
- * @param taken what the hosts use, so that advice does not name it
+ * @param taken the networks in use on the hosts, which a suggested CIDR must avoid
  * @see in k3s: pkg/cli/server/server.go; in Kubernetes: cmd/kube-apiserver/app/options/validation.go
  */
 export function networkProblems(
@@ -21,7 +21,7 @@ export function networkProblems(
     ['cluster-cidr', settings.pods],
     ['service-cidr', settings.services],
   ] as const;
-  const unreadable = written.flatMap(([setting, text]) => notNetworks(setting, text));
+  const unreadable = written.flatMap(([setting, text]) => invalidNetworks(setting, text));
   if (unreadable.length > 0) return unreadable;
   const networks = networksOf(settings);
   const surplus = [...tooMany('cluster-cidr', networks.pods), ...tooMany('service-cidr', networks.services)];
@@ -35,29 +35,29 @@ export function networkProblems(
   ];
 }
 
-const usualPrefix = { 'cluster-cidr': { 4: 16, 6: 56 }, 'service-cidr': { 4: 16, 6: 112 } } as const;
+const defaultPrefix = { 'cluster-cidr': { 4: 16, 6: 56 }, 'service-cidr': { 4: 16, 6: 112 } } as const;
 
-function notNetworks(setting: CidrSetting, text: string | undefined): readonly NetworkProblem[] {
+function invalidNetworks(setting: CidrSetting, text: string | undefined): readonly NetworkProblem[] {
   const parts = text?.split(',') ?? [];
   const wrong = parts.find((part) => readCidr(part) === undefined);
   if (wrong === undefined) return [];
   const words = (text ?? '').split(/[\s,]+/).filter((word) => word !== '');
-  const meant = words.map((word) => meantBy(word, usualPrefix[setting]));
-  const isKnown = meant.length > 0 && meant.every((network) => network !== undefined);
-  const value = isKnown ? meant : [freeNetwork(setting, 4, [])];
+  const intended = words.map((word) => intendedNetwork(word, defaultPrefix[setting]));
+  const isKnown = intended.length > 0 && intended.every((network) => network !== undefined);
+  const value = isKnown ? intended : [freeNetwork(setting, 4, [])];
   const hasBlanks = wrong.trim() !== wrong;
   return [
     {
       setting,
       harm: 'start',
-      because: `has ${JSON.stringify(wrong)}, which is not a network${hasBlanks ? ': k3s takes no blanks there' : ''}`,
+      because: `has ${JSON.stringify(wrong)}, which is not a network${hasBlanks ? ': k3s allows no spaces there' : ''}`,
       cure: { value: value.map(cidrText).join(',') },
     },
   ];
 }
 
-/** The network that a text probably means: without blanks, with a prefix in place of a mask, with the usual prefix. */
-function meantBy(text: string, prefixes: Readonly<Record<4 | 6, number>>): Network | undefined {
+/** The network that a string probably means: without spaces, with a prefix in place of a mask, with the usual prefix. */
+function intendedNetwork(text: string, prefixes: Readonly<Record<4 | 6, number>>): Network | undefined {
   const network = parseNetwork(text);
   if (network?.sized === true) return network;
   const [address = '', size = ''] = text.trim().split('/');
@@ -101,16 +101,16 @@ function familiesDiffer(
   const desired = family === undefined ? chosen : [family, ...chosen.filter((version) => version !== family)];
   const cidrs = { 'cluster-cidr': pods, 'service-cidr': services } as const;
   return (['cluster-cidr', 'service-cidr'] as const).flatMap((setting): readonly NetworkProblem[] => {
-    const own = cidrs[setting];
-    if (own.map(({ version }) => version).join() === desired.join()) return [];
+    const actual = cidrs[setting];
+    if (actual.map(({ version }) => version).join() === desired.join()) return [];
     const value = desired.map(
-      (version) => own.find((one) => one.version === version) ?? freeNetwork(setting, version, []),
+      (version) => actual.find((one) => one.version === version) ?? freeNetwork(setting, version, []),
     );
     return [
       {
         setting,
         harm: 'start',
-        because: `has ${familiesOf(own)}, but needs ${familiesOf(desired.map((version) => ({ version })))}: pods and services have the same families, in the order of the servers' own addresses`,
+        because: `has ${familiesOf(actual)}, but needs ${familiesOf(desired.map((version) => ({ version })))}: pods and services need the same IP families, in the order of the servers' addresses`,
         cure: { value: value.map(cidrText).join(',') },
       },
     ];
@@ -135,7 +135,7 @@ function serviceSize(
   const largest = hasBitmap ? bits - 20 : network.version === 6 ? 64 : 0;
   const isSmall = network.prefix > smallest;
   if (!isSmall && network.prefix >= largest) return [];
-  const better = resized(network, usualPrefix['service-cidr'][network.version]);
+  const better = resized(network, defaultPrefix['service-cidr'][network.version]);
   return [
     {
       setting: 'service-cidr',
@@ -165,10 +165,10 @@ function dnsAddresses(
     if (!services.some((network) => contains(network, address)))
       return problem(
         'cluster',
-        `is ${text}, which is outside of the services' network ${services.map(cidrText).join(',')}, so that CoreDNS cannot have it`,
+        `is ${text}, which is outside the service network ${services.map(cidrText).join(',')}, so CoreDNS cannot use it`,
       );
     return address.version === first.version && address.value === firstOf(first) + 1n
-      ? problem('cluster', `is ${text}, which the API has`)
+      ? problem('cluster', `is ${text}, which is the address of the kubernetes Service`)
       : [];
   });
 }

@@ -7,9 +7,8 @@ import {
   networksOf,
 } from './network-settings.ts';
 import { familiesOf } from './networks.ts';
-import { isGivenAway } from './pod-networks.ts';
+import { isInAllocatedSubnet } from './pod-networks.ts';
 
-/** An address that a host has for itself. */
 export interface HostAddress {
   readonly host: string;
   readonly address: Network;
@@ -48,8 +47,10 @@ export function addressProblems(
     return [
       {
         setting,
-        harm: inside.some(({ address }) => isGivenAway(settings, networks, address)) ? 'cluster' : 'doubt',
-        because: `is ${cidrText(first.clash.network)}${isByDefault ? ' by default' : ''}, where ${first.host} has its own address ${addressText(first.address)}${others}`,
+        harm: inside.some(({ address }) => isInAllocatedSubnet(settings, networks, address))
+          ? 'cluster'
+          : 'doubt',
+        because: `is ${cidrText(first.clash.network)}${isByDefault ? ' by default' : ''}, which contains the address ${addressText(first.address)} of ${first.host}${others}`,
         cure: {
           value: freeValue(
             networks,
@@ -63,13 +64,16 @@ export function addressProblems(
 }
 
 /**
- * The families of the pods' networks that a node has no address of: its k3s ends then.
+ * The IP families of the pod networks in which a node has no address. k3s exits on such a node.
  * @param own the addresses that k3s uses on the node
  * @see in k3s: pkg/agent/run.go
  */
-export function missingFamilies(settings: NetworkSettings, own: readonly Pick<Network, 'version'>[]): string {
+export function missingFamilies(
+  settings: NetworkSettings,
+  present: readonly Pick<Network, 'version'>[],
+): string {
   return familiesOf(
-    networksOf(settings).pods.filter(({ version }) => !own.some((one) => one.version === version)),
+    networksOf(settings).pods.filter(({ version }) => !present.some((one) => one.version === version)),
   );
 }
 
@@ -79,9 +83,9 @@ export function freeValue(
   setting: CidrSetting,
   taken: readonly Network[],
 ): string {
-  const [own, others] = setting === 'cluster-cidr' ? [pods, services] : [services, pods];
+  const [present, others] = setting === 'cluster-cidr' ? [pods, services] : [services, pods];
   const all = [...taken, ...others];
-  return own
+  return present
     .map((one) => (all.some((other) => overlap(one, other)) ? freeNetwork(setting, one.version, all) : one))
     .map(cidrText)
     .join(',');

@@ -1,14 +1,12 @@
 import { jsonText } from '../../core/whole-number.ts';
 import { commaParts } from '../../core/words.ts';
 
-/** A taint of a Node. */
 export interface Taint {
   readonly key: string;
   readonly value: string;
   readonly effect: string;
 }
 
-/** Labels and taints of a node. */
 export interface NodeMarks {
   readonly labels: Readonly<Record<string, string>>;
   readonly taints: readonly Taint[];
@@ -47,25 +45,25 @@ export function taintIdentity({ key, effect }: Taint): string {
   return `${key}:${effect}`;
 }
 
-/** Labels and taints as they are in an inventory, each as a text for `parseLabel` or `parseTaint`. */
+/** Converts labels and taints from the inventory to strings for `parseLabel` and `parseTaint`. */
 export interface WrittenMarks {
   readonly labels: (value: unknown) => readonly string[];
   readonly taints: (value: unknown) => readonly string[];
 }
 
 /**
- * People write labels and taints as kubectl takes them, or as they stand in a Node: `disk=ssd,size=big`, `{disk: ssd}`,
+ * People write labels and taints as kubectl takes them, or as they appear in a Node: `disk=ssd,size=big`, `{disk: ssd}`,
  * `[{key: disk, value: ssd}]`.
  */
 export const writtenMarks: WrittenMarks = {
-  labels: (value) => itemsOf(value).flatMap((item) => markTexts(item, ({ key, value }) => `${key}=${value}`)),
+  labels: (value) => [value].flat().flatMap((item) => markTexts(item, ({ key, value }) => `${key}=${value}`)),
   taints: (value) =>
-    itemsOf(value).flatMap((item) =>
+    [value].flat().flatMap((item) =>
       markTexts(item, ({ key, value, effect }) =>
         // `{dedicated: 'db:NoSchedule'}`, `{dedicated: NoSchedule}`, `{dedicated=db: NoSchedule}`
         effect === undefined
           ? `${key}${value.includes(':') ? '=' : ':'}${value}`
-          : `${key}${value === '' ? '' : `=${value}`}:${effect}`,
+          : taintText({ key, value, effect }),
       ),
     ),
 };
@@ -78,10 +76,6 @@ interface WrittenMark {
 
 /** A dict with `key` and nothing unknown is one label or taint; any other has a key for each. */
 const fieldNames: ReadonlySet<string> = new Set(['key', 'value', 'effect', 'timeAdded']);
-
-function itemsOf(value: unknown): readonly unknown[] {
-  return Array.isArray(value) ? value : [value];
-}
 
 function markTexts(item: unknown, textOf: (mark: WrittenMark) => string): readonly string[] {
   if (item === null || item === undefined) return [];
@@ -104,7 +98,7 @@ function markTexts(item: unknown, textOf: (mark: WrittenMark) => string): readon
   });
 }
 
-/** A value that is no single one stays visible as JSON, which is neither a label nor a taint. */
+/** A non-scalar value stays visible as JSON, which then fails to parse as a label or taint. */
 function plain(value: unknown): string {
   if (value === null || value === undefined) return '';
   return typeof value === 'object' ? jsonText(value) : String(value);

@@ -24,30 +24,30 @@ export interface DesiredCondition {
 }
 
 /** `true` if an object is ready, or else the reason. Kinds without a known condition are ready as soon as they exist. */
-export function objectReady(object: ObjectWithStatus, wanted?: DesiredCondition): true | string {
+export function objectReady(object: ObjectWithStatus, desiredCondition?: DesiredCondition): true | string {
   const name = `${object.kind ?? 'object'} ${object.metadata?.name ?? ''}`.trim();
-  if (wanted !== undefined) return conditionHolds(object, wanted, name);
+  if (desiredCondition !== undefined) return conditionHolds(object, desiredCondition, name);
   const { status = {}, spec = {} } = object;
   const count = (key: string): number => Number(status[key] ?? 0);
   const generation = object.metadata?.generation ?? 0;
-  const notSeen = `${name} has not been processed by its controller`;
-  const isOld = Number(status.observedGeneration ?? 0) < generation;
+  const notObserved = `${name} has not been processed by its controller`;
+  const isStale = Number(status.observedGeneration ?? 0) < generation;
   switch (object.kind) {
     case 'Deployment':
     case 'StatefulSet':
     case 'ReplicaSet': {
-      if (isOld) return notSeen;
+      if (isStale) return notObserved;
       const replicas = Number(spec.replicas ?? 1);
       const ready = count(object.kind === 'Deployment' ? 'availableReplicas' : 'readyReplicas');
       const updated = object.kind === 'ReplicaSet' ? replicas : count('updatedReplicas');
       if (updated < replicas) return `${name}: ${updated} of ${replicas} replicas are updated`;
       // While new pods cannot start, those of the last revision stay and are available.
       if (object.kind === 'Deployment' && count('replicas') > updated)
-        return `${name}: replicas of its last revision still run`;
+        return `${name}: replicas of its previous revision are still running`;
       return ready >= replicas ? true : `${name}: ${ready} of ${replicas} replicas are ready`;
     }
     case 'DaemonSet': {
-      if (isOld) return notSeen;
+      if (isStale) return notObserved;
       const desired = count('desiredNumberScheduled');
       const updated = count('updatedNumberScheduled');
       if (updated < desired) return `${name}: ${updated} of ${desired} nodes are updated`;

@@ -6,7 +6,7 @@ export interface ObjectStore {
   readonly endpoint: string;
   readonly bucket: string;
   readonly region: string;
-  /** As it is written; can be empty. */
+  /** The key prefix, as written; can be empty. */
   readonly folder: string;
   readonly accessKey: string;
   readonly secretKey: string;
@@ -15,7 +15,7 @@ export interface ObjectStore {
   readonly skipVerify: boolean;
   /** A file on the server, or certificates in base64. */
   readonly endpointCa: string | undefined;
-  /** An address, or `none` for a direct connection whatever the environment says. */
+  /** A URL, or `none` for a direct connection regardless of the environment. */
   readonly proxy: string | undefined;
   readonly lookup: 'auto' | 'dns' | 'path';
 }
@@ -28,25 +28,30 @@ export function placeOf(
   // k3s joins them like a path, so a slash at the beginning is part of the key.
   const key = posix.join(folder, name).split('/').map(encoded).join('/');
   const named = endpoint.replace(/:\d+$/, '');
-  const regionAsked = region || regionOf(named) || 'us-east-1';
+  const requestRegion = region || regionOf(named) || 'us-east-1';
   const host = isAmazon(named)
-    ? amazonHost(named, regionAsked)
+    ? amazonHost(named, requestRegion)
     : endpoint.replace(tls ? /:443$/ : /:80$/, '');
   const isOutpost = outposts.test(named);
   return {
-    ...(isInHost(endpoint, bucket, lookup, tls)
+    ...(isVirtualHosted(endpoint, bucket, lookup, tls)
       ? { host: `${bucket}.${host}`, path: `/${key}` }
       : { host, path: `/${encoded(bucket)}/${key}` }),
-    region: regionAsked,
+    region: requestRegion,
     service: isOutpost ? 's3-outposts' : 's3',
   };
 }
 
 /** Whether the bucket is part of the host name, and not of the path. */
-function isInHost(endpoint: string, bucket: string, lookup: ObjectStore['lookup'], tls: boolean): boolean {
+function isVirtualHosted(
+  endpoint: string,
+  bucket: string,
+  lookup: ObjectStore['lookup'],
+  tls: boolean,
+): boolean {
   if (lookup !== 'auto') return lookup === 'dns';
   if (endpoint.includes('aliyun')) return true;
-  // Certificates are for one name below the endpoint.
+  // A wildcard certificate covers only one label below the endpoint.
   if (tls && bucket.includes('.')) return false;
   const named = endpoint.replace(/:\d+$/, '');
   return isAmazon(named) || named === 'storage.googleapis.com';
@@ -84,7 +89,7 @@ function amazonHost(endpoint: string, region: string): string {
   return `s3.dualstack.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
 }
 
-/** Percent signs for all but the letters, digits and `-._~`, as signatures need them. */
+/** Percent-encodes everything except letters, digits and `-._~`, as SigV4 requires. */
 export function encoded(text: string): string {
   return encodeURIComponent(text).replaceAll(
     /[!'()*]/g,

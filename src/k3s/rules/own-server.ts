@@ -1,7 +1,7 @@
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { binaryPath, defaultDataFolder, kubeconfigPath } from './paths.ts';
 
-/** The server on a host, for commands of k3s there. */
+/** The local server, for k3s commands that run on its host. */
 export interface OwnServer {
   readonly dataFolder: string;
   /** The port of the supervisor, if it is not that of the API. */
@@ -9,8 +9,8 @@ export interface OwnServer {
 }
 
 /**
- * A command of k3s that asks the server on the same host. By itself, k3s asks https://127.0.0.1:6443, whatever `https-listen-port`
- * and `bind-address` are, or the server in K3S_URL. The kubeconfig has the address that the running server uses.
+ * A k3s command that calls the server on the same host. By default k3s connects to https://127.0.0.1:6443, regardless of
+ * `https-listen-port` and `bind-address`, or the server in K3S_URL. The kubeconfig has the address that the running server uses.
  * @param words such as `etcd-snapshot`, `save`
  * @see https://docs.k3s.io/cli
  */
@@ -29,7 +29,7 @@ export function ownServerCommand(
   ].flatMap((edit) => ['-e', edit]);
   const address = sh`$(sed -n ${edits} ${kubeconfigPath} 2> /dev/null)`;
   const folder = dataFolder === defaultDataFolder ? [] : ['--data-dir', dataFolder];
-  // `k3s token rotate` reads the token in the default data folder, whatever --data-dir says.
+  // `k3s token rotate` reads the token in the default data directory, regardless of --data-dir.
   return sh`(unset K3S_URL
 K3S_TOKEN=$(cat ${`${dataFolder}/server/token`}); export K3S_TOKEN
 exec ${binaryPath} ${words.slice(0, 2)} ${folder} ${address} ${words.slice(2)})`;

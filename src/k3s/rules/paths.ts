@@ -14,7 +14,7 @@ export const defaultDataFolder = '/var/lib/rancher/k3s';
 export const leavingDropIn = '/run/systemd/system/k3s.service.d/90-fleet-leaving.conf';
 
 /**
- * kubectl on a server, for facts and steps. It has its own home folder, because kubectl keeps a cache in the user's home and reads
+ * kubectl on a server, for facts and steps. It has a separate home directory, because kubectl keeps a cache in the user's home and reads
  * preferences there.
  */
 export const kubectl: ShellScript = raw(`HOME=/run/k3s/fleet-kubectl ${binaryPath} kubectl`);
@@ -27,8 +27,8 @@ export function unitName(role: Role): string {
 }
 
 /**
- * The unit of agents in old versions of k3s-ansible and in its forks. `fleet up` replaces it by the usual one; until then all that is done
- * to k3s on the node is done to this one.
+ * The unit of agents in old versions of k3s-ansible and in its forks. `fleet up` replaces it with the standard unit; until then all
+ * service operations on the node use this one.
  */
 export const formerAgentUnit = '/etc/systemd/system/k3s-node.service';
 
@@ -37,7 +37,7 @@ export const orFormerUnit: ShellScript = raw(
   `if [ "$unit" = k3s-agent ] && [ -e ${formerAgentUnit} ]; then unit=k3s-node; fi`,
 );
 
-/** Shell code that finds out under which name a unit runs, and that name for the commands after it. */
+/** Shell code that detects the actual name of a unit, and that name for later commands. */
 export function runningUnit(unit: string): { readonly found: ShellScript; readonly name: ShellScript } {
   return unit === unitName('agent')
     ? { found: sh`unit=${unit}; ${orFormerUnit}`, name: raw('"$unit"') }
@@ -49,7 +49,7 @@ export function uninstallPath(role: Role): string {
   return role === 'server' ? '/usr/local/bin/k3s-uninstall.sh' : '/usr/local/bin/k3s-agent-uninstall.sh';
 }
 
-/** The script that ends k3s and its pods; the install script writes it. */
+/** The script that kills k3s and its pods; the install script writes it. */
 export const killallPath = '/usr/local/bin/k3s-killall.sh';
 
 /** Files of fleet on a node. */

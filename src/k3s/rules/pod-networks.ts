@@ -3,7 +3,7 @@ import { cidrText, freeNetwork, overlap, resized } from './cidr.ts';
 import type { ClusterNetworks, NetworkProblem, NetworkSettings } from './network-settings.ts';
 
 /**
- * Checks that each node can get its part of the pods' network. The controller manager gives none that services have.
+ * Checks that each node can get a pod subnet. The controller manager skips subnets that overlap the service network.
  * @see in Kubernetes: cmd/kube-controller-manager/app/core.go, pkg/controller/nodeipam/ipam/range_allocator.go
  */
 export function podNetworkProblems(
@@ -40,20 +40,24 @@ export function podNetworkProblems(
         },
       ];
     const other = services.find((one) => overlap(network, one));
-    const room = 2 ** (size - network.prefix) - (other === undefined ? 0 : partsIn(network, other, size));
-    const shared = other === undefined ? '' : `, which overlaps the services' network ${cidrText(other)}`;
-    // Another network plugin can have networks of its own.
-    if (room < nodes && hasFlannel)
-      return problem('cluster', `${shared}, with room for ${room} of ${nodes} nodes: each needs a /${size}`);
+    const capacity =
+      2 ** (size - network.prefix) - (other === undefined ? 0 : subnetsIn(network, other, size));
+    const shared = other === undefined ? '' : `, which overlaps the service network ${cidrText(other)}`;
+    // Another CNI plugin may use separate networks.
+    if (capacity < nodes && hasFlannel)
+      return problem(
+        'cluster',
+        `${shared}, with room for ${capacity} of ${nodes} nodes: each needs a /${size}`,
+      );
     return other === undefined ? [] : problem('doubt', shared);
   });
 }
 
 /**
- * Whether an address is in a part that a node will get: the controller manager gives them in their order. flannel then routes the address
- * to pods, and cuts off who has it.
+ * Whether an address is in a pod subnet that a node will get: the controller manager allocates them in order. flannel then routes the
+ * address to pods, which cuts off the host that has it.
  */
-export function isGivenAway(
+export function isInAllocatedSubnet(
   { controllerArgs, hasFlannel, nodes }: NetworkSettings,
   { pods }: ClusterNetworks,
   address: Network,
@@ -65,12 +69,12 @@ export function isGivenAway(
   return (firstOf(address) - firstOf(network)) >> part < BigInt(nodes);
 }
 
-/** How many parts of the pods' network a network of services covers. */
-function partsIn(pods: Network, services: Network, size: number): number {
+/** The number of pod subnets that a service network covers. */
+function subnetsIn(pods: Network, services: Network, size: number): number {
   return 2 ** Math.max(0, size - Math.max(services.prefix, pods.prefix));
 }
 
-/** The prefix of each node's part. One flag is for clusters with one family, the others are each for their own. */
+/** The prefix length of each node's pod subnet. One flag is for single-stack clusters, the others for one IP family each. */
 function nodeSizes(
   args: readonly string[],
   pods: readonly Network[],
@@ -82,7 +86,7 @@ function nodeSizes(
       .findLast((size) => size > 0);
   const flag = 'node-cidr-mask-size';
   const general = sizeIn(flag);
-  const own = { 4: sizeIn(`${flag}-ipv4`), 6: sizeIn(`${flag}-ipv6`) };
+  const byFamily = { 4: sizeIn(`${flag}-ipv4`), 6: sizeIn(`${flag}-ipv6`) };
   const wrong = (because: string, fix: string): NetworkProblem => ({
     setting: 'kube-controller-manager-arg',
     harm: 'start',
@@ -91,14 +95,14 @@ function nodeSizes(
   });
   if (general !== undefined && pods.length > 1)
     return wrong(
-      `has ${flag}, which a cluster with IPv4 and IPv6 does not take`,
+      `has ${flag}, which a dual-stack cluster does not accept`,
       `Write ${flag}-ipv4 and ${flag}-ipv6 instead.`,
     );
-  if (general !== undefined && (own[4] ?? own[6]) !== undefined)
+  if (general !== undefined && (byFamily[4] ?? byFamily[6]) !== undefined)
     return wrong(`has ${flag} beside ${flag}-ipv4 or ${flag}-ipv6`, `Remove ${flag}.`);
   for (const version of [4, 6] as const) {
-    if (own[version] === undefined || pods.some((network) => network.version === version)) continue;
+    if (byFamily[version] === undefined || pods.some((network) => network.version === version)) continue;
     return wrong(`has ${flag}-ipv${version}, but no pod gets an IPv${version} address`, 'Remove it.');
   }
-  return { 4: general ?? own[4] ?? 24, 6: general ?? own[6] ?? 64 };
+  return { 4: general ?? byFamily[4] ?? 24, 6: general ?? byFamily[6] ?? 64 };
 }

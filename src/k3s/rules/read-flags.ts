@@ -29,14 +29,14 @@ export interface ReadFlag {
   readonly name: string;
   /** `true` for a switch without a value; empty if nothing follows a flag that needs a value. */
   readonly value: string;
-  /** The index of its word, and that of its value. */
+  /** The indexes of the flag and of its value among the arguments. */
   readonly at: number;
   readonly valueAt: number;
 }
 
 export interface ReadFlags {
   readonly flags: readonly ReadFlag[];
-  /** What k3s ignores: the first word that is neither a flag nor its value, and everything after it. */
+  /** The arguments that k3s ignores: the first word that is neither a flag nor its value, and everything after it. */
   readonly ignored: readonly string[];
 }
 

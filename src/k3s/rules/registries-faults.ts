@@ -1,21 +1,10 @@
 import { isAlias, isMap, isScalar, isSeq, type Node, Scalar } from 'yaml';
 import { readYaml } from '../../ansible/jinja/yaml-read.ts';
 import { nearest } from '../../core/nearest.ts';
+import type { SettingProblem } from './setting-problem.ts';
 import { typographicIn } from './typographic.ts';
 
-/** A place in registries.yaml with a wrong shape. */
-export interface RegistriesProblem {
-  /** `mirrors.docker.io.endpoint` */
-  readonly path: string;
-  /** In characters from 0. */
-  readonly offset: number;
-  readonly because: string;
-  readonly fix: string;
-  /** False if k3s starts, and ignores it. */
-  readonly isFatal: boolean;
-}
-
-/** What belongs to a place: the keys of a mapping, texts, or a switch. */
+/** The expected type of a YAML node. */
 type Shape =
   | { readonly is: 'text' }
   | { readonly is: 'truth' }
@@ -64,21 +53,21 @@ const registries: Shape = {
 };
 
 /**
- * Finds what k3s cannot read in registries.yaml: then it does not start. It ignores unknown keys, which are warnings unless they look like
+ * Finds errors in registries.yaml that stop k3s from starting. k3s ignores unknown keys, which are warnings unless they look like
  * a typo. Messages name keys and never values, because these can be passwords.
  */
-export function registriesProblems(written: string): readonly RegistriesProblem[] {
+export function registriesProblems(written: string): readonly SettingProblem[] {
   const { root, findings } = readYaml(written);
   return root === null || findings.length > 0 ? [] : problemsIn(root, registries, []);
 }
 
-function problemsIn(node: Node | null, shape: Shape, path: readonly string[]): readonly RegistriesProblem[] {
-  const problem = (because: string, fix: string): readonly RegistriesProblem[] => [
-    { path: path.join('.'), offset: node?.range?.[0] ?? 0, because, fix, isFatal: true },
+function problemsIn(node: Node | null, shape: Shape, path: readonly string[]): readonly SettingProblem[] {
+  const problem = (because: string, fix: string): readonly SettingProblem[] => [
+    { ...located(path, node), because, fix, isFatal: true },
   ];
   // An empty value is the same as none.
   if (node === null || isAlias(node) || isNothing(node)) return [];
-  if (shape.is === 'text') return isScalar(node) ? [] : problem('must be one text', 'Write one text.');
+  if (shape.is === 'text') return isScalar(node) ? [] : problem('must be a string', 'Write a single string.');
   if (shape.is === 'truth') {
     return isScalar(node) && isPlain(node) && /^(?:y|yes|true|on|n|no|false|off)$/i.test(String(node.value))
       ? []
@@ -97,7 +86,7 @@ function problemsIn(node: Node | null, shape: Shape, path: readonly string[]): r
       shape.is === 'each' ? `Write for example ${example}.` : `It can have the keys ${example}.`,
     );
   }
-  return node.items.flatMap(({ key, value }): readonly RegistriesProblem[] => {
+  return node.items.flatMap(({ key, value }): readonly SettingProblem[] => {
     const name = isScalar(key) ? String(key.value) : '';
     const below = [...path, name];
     if (shape.is === 'each') return problemsIn(value as Node | null, shape.of, below);
@@ -107,14 +96,17 @@ function problemsIn(node: Node | null, shape: Shape, path: readonly string[]): r
     const keys = Object.keys(shape.of).join(', ');
     return [
       {
-        path: below.join('.'),
-        offset: (key as Node | null)?.range?.[0] ?? 0,
-        because: `is unknown to k3s, which ignores it: here it reads ${keys}`,
-        fix: near === undefined ? 'Remove it, or move it to its place.' : `Did you mean ${near}?`,
+        ...located(below, key as Node | null),
+        because: `is unknown to k3s, which ignores it: valid keys here are ${keys}`,
+        fix: near === undefined ? 'Remove it, or move it to the right section.' : `Did you mean ${near}?`,
         isFatal: near !== undefined,
       },
     ];
   });
+}
+
+function located(path: readonly string[], node: Node | null): Pick<SettingProblem, 'setting' | 'at'> {
+  return { setting: path.join('.') || 'the text', at: { in: 'registries', index: node?.range?.[0] ?? 0 } };
 }
 
 function isPlain({ type }: Scalar): boolean {

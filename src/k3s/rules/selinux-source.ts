@@ -1,5 +1,5 @@
-/** The systems that k3s' SELinux policy is built for: the name in the package release, and the folder in the repository. */
-const folders = {
+/** The systems that k3s' SELinux policy is built for: the name in the package release, and the directory in the repository. */
+const repositoryPaths = {
   el7: 'centos/7',
   el8: 'centos/8',
   el9: 'centos/9',
@@ -8,14 +8,14 @@ const folders = {
   slemicro: 'slemicro',
 } as const;
 
-export type SelinuxTarget = keyof typeof folders;
+export type SelinuxTarget = keyof typeof repositoryPaths;
 
 /** Rancher's repositories. @see https://docs.k3s.io/advanced#selinux-support */
 const policyRepositories = 'https://rpm.rancher.io/k3s/stable/common';
 /** The key that signs the packages in them. */
 export const policyKeyUrl = 'https://rpm.rancher.io/public.key';
 
-export const selinuxTargets = Object.keys(folders) as readonly SelinuxTarget[];
+export const selinuxTargets = Object.keys(repositoryPaths) as readonly SelinuxTarget[];
 
 /** From os-release. */
 export interface SystemNames {
@@ -43,7 +43,7 @@ export function selinuxTarget({ id, like, version, variant, ostreeVersion }: Sys
   return major === '8' || major === 'V10' || Number(major) > 36 ? 'el8' : 'el9';
 }
 
-/** The address of the repository for a build. */
+/** The URL of the repository for a build. */
 export function policyRepository(target: SelinuxTarget, base: string = policyRepositories): string {
-  return `${base.replace(/\/+$/, '')}/${folders[target]}/noarch`;
+  return `${base.replace(/\/+$/, '')}/${repositoryPaths[target]}/noarch`;
 }

@@ -6,7 +6,8 @@ import { isKnownSetting, unknownSettings } from './known-flags.ts';
 import type { Role } from './paths.ts';
 import { longName, readFlags } from './read-flags.ts';
 import { registriesProblems } from './registries-faults.ts';
-import { wrongValue } from './setting-values.ts';
+import type { SettingProblem } from './setting-problem.ts';
+import { invalidValue } from './setting-values.ts';
 import type { K3sVersion } from './version.ts';
 
 /** The settings of k3s on a node as the user wrote them. */
@@ -19,50 +20,18 @@ export interface WrittenForK3s {
   readonly registries: string | undefined;
 }
 
-/** A setting that k3s would refuse, ignore, or take for something else. */
-export interface SettingProblem {
-  /** Without secrets. */
-  readonly setting: string;
-  readonly because: string;
-  readonly fix: string;
-  /** Whether nothing may be changed before it is corrected. */
-  readonly isFatal: boolean;
-  /** The index of a word of the arguments, or the place in a text in characters from 0. */
-  readonly at: { readonly in: 'args' | 'config' | 'registries'; readonly index: number };
-  /** Whether the release may have the setting nevertheless, if it is newer than fleet knows. */
-  readonly isName?: true;
-}
-
-/** Everything that is wrong with the settings of a node for a release, at most one fault for each setting. */
+/** Everything that is wrong with the settings of a node for a release, at most one problem for each setting. */
 export function settingProblems(written: WrittenForK3s, version: K3sVersion): readonly SettingProblem[] {
   const { role, args, config, registries } = written;
   const isKnown = (name: string): boolean => isKnownSetting(role, version, name);
-  const shapes = [
-    ...argumentProblems(args, isKnown).map(({ word, ...problem }) => ({
-      ...problem,
-      at: { in: 'args', index: word } as const,
-    })),
-    ...configProblems(config ?? '').map(({ offset, ...problem }) => ({
-      ...problem,
-      at: { in: 'config', index: offset } as const,
-    })),
-  ];
+  const shapes = [...argumentProblems(args, isKnown), ...configProblems(config ?? '')];
   const names = unknownNames(written, version);
   const before = new Set([...shapes, ...names].map(({ at }) => `${at.in} ${at.index}`));
-  const values = wrongValues(written, version).filter(({ at }) => !before.has(`${at.in} ${at.index}`));
+  const values = invalidValues(written, version).filter(({ at }) => !before.has(`${at.in} ${at.index}`));
   const others = names.filter(
     ({ at }) => !shapes.some((one) => one.at.in === at.in && one.at.index === at.index),
   );
-  return [
-    ...shapes,
-    ...others,
-    ...values,
-    ...registriesProblems(registries ?? '').map(({ path, offset, ...problem }) => ({
-      ...problem,
-      setting: path === '' ? 'the text' : path,
-      at: { in: 'registries', index: offset } as const,
-    })),
-  ];
+  return [...shapes, ...others, ...values, ...registriesProblems(registries ?? '')];
 }
 
 function unknownNames({ role, args, config }: WrittenForK3s, version: K3sVersion): readonly SettingProblem[] {
@@ -79,7 +48,7 @@ function unknownNames({ role, args, config }: WrittenForK3s, version: K3sVersion
   );
 }
 
-function wrongValues(written: WrittenForK3s, version: K3sVersion): readonly SettingProblem[] {
+function invalidValues(written: WrittenForK3s, version: K3sVersion): readonly SettingProblem[] {
   const { role, args, config } = written;
   const flags = readFlags(args).flags.map(({ name, value, at }) => ({
     name,
@@ -97,10 +66,10 @@ function wrongValues(written: WrittenForK3s, version: K3sVersion): readonly Sett
   );
   return [...entries, ...flags].flatMap(({ name, value, setting, at }): SettingProblem[] => {
     if (!isKnownSetting(role, version, name)) return [];
-    const wrong = wrongValue(name, value, version);
-    if (wrong === undefined) return [];
+    const invalid = invalidValue(name, value, version);
+    if (invalid === undefined) return [];
     const shown =
       value === '' || secretKeys.has(name) ? setting : `${setting}${at.in === 'args' ? '=' : ': '}${value}`;
-    return [{ ...wrong, setting: shown, at }];
+    return [{ ...invalid, setting: shown, at }];
   });
 }

@@ -2,17 +2,18 @@ import { isIP } from 'node:net';
 import { nearest } from '../../core/nearest.ts';
 import { commaParts } from '../../core/words.ts';
 import { componentNames } from './addons.ts';
-import { duration, type WrongValue, wholeNumber, wrongArgument } from './component-arguments.ts';
+import { duration, invalidArgument, wholeNumber } from './component-arguments.ts';
 import { secretKeys } from './config-text.ts';
 import { cronSchedule } from './cron-schedule.ts';
 import { switchValue } from './effective-setting.ts';
-import { whyNotOwnLabel, whyNotTaint } from './kubelet-marks.ts';
+import { invalidKubeletLabel, invalidTaint } from './kubelet-marks.ts';
 import { switches } from './read-flags.ts';
-import { warningOfNewer } from './supported-releases.ts';
+import type { InvalidValue } from './setting-problem.ts';
+import { newerVersionWarning } from './supported-releases.ts';
 import { typographicIn } from './typographic.ts';
 import { isBeforeMinor, type K3sVersion } from './version.ts';
 
-/** The values that a setting can have, and those that it had once: the first minor version without them, and what replaces them. */
+/** The valid values of a setting, and removed values with the first minor version without them and their replacement. */
 interface Choice {
   readonly now: readonly string[];
   readonly gone?: Readonly<Record<string, { readonly until: string; readonly instead: string }>>;
@@ -45,65 +46,61 @@ etcd-s3-retention v`.split(/\s+/),
 const durations = new Set(['etcd-s3-timeout', 'etcd-snapshot-reconcile-interval']);
 const addresses = new Set(['node-ip', 'node-external-ip']);
 
-/** What Go's `strconv.ParseBool` accepts. */
+/** The values that Go's `strconv.ParseBool` accepts. */
 const truthValue = /^(?:[01tTfF]|true|True|TRUE|false|False|FALSE)$/;
 
 /**
- * Says why k3s does not accept a value of a setting, or would do something else than it seems to say; `undefined` if nothing is wrong.
+ * The reason why k3s would reject or misread a value; `undefined` if it is valid.
  * The result contains no secret.
  * @param version of the node: a newer one than fleet knows can take more values
  */
-export function wrongValue(setting: string, value: string, version: K3sVersion): WrongValue | undefined {
+export function invalidValue(setting: string, value: string, version: K3sVersion): InvalidValue | undefined {
   if (secretKeys.has(setting)) return undefined;
-  const strange = typographicIn(value);
-  if (strange !== undefined)
-    return { because: `contains ${strange.what}`, fix: `Write ${strange.correct}`, isFatal: true };
+  const lookAlike = typographicIn(value);
+  if (lookAlike !== undefined)
+    return { because: `contains ${lookAlike.what}`, fix: `Write ${lookAlike.correct}`, isFatal: true };
   const choice = choices[setting];
-  if (choice !== undefined) return value === '' ? undefined : wrongChoice(value, choice, version);
+  if (choice !== undefined) return value === '' ? undefined : invalidChoice(value, choice, version);
   if (setting === 'with-node-id' && switchValue(value) === 'true') return nodeId;
   if (switches.has(setting)) return truthValue.test(value) ? undefined : needs('true or false');
-  if (numbers.has(setting)) return wrongNumber(setting, value);
+  if (numbers.has(setting)) return invalidNumber(setting, value);
   if (durations.has(setting))
-    return duration.test(value) ? undefined : needs('a time with its unit, for example 10m');
-  if (/-arg$/.test(setting)) return wrongArgument(value);
+    return duration.test(value) ? undefined : needs('a duration with a unit, for example 10m');
+  if (/-arg$/.test(setting)) return invalidArgument(value);
   if (value === '') return undefined;
-  if (setting === 'node-label') return first(commaParts(value), whyNotOwnLabel);
-  if (setting === 'node-taint') return first(commaParts(value), whyNotTaint);
-  if (setting === 'disable') return first(commaParts(value), wrongComponent);
+  if (setting === 'node-label') return first(commaParts(value), invalidKubeletLabel);
+  if (setting === 'node-taint') return first(commaParts(value), invalidTaint);
+  if (setting === 'disable') return first(commaParts(value), invalidComponent);
   if (addresses.has(setting))
     return value.split(',').every((one) => isIP(one) !== 0)
       ? undefined
-      : needs('IP addresses, with commas and no blanks between them');
-  return wrongForm(setting, value);
+      : needs('IP addresses, separated by commas without spaces');
+  return invalidFormat(setting, value);
 }
 
-/** The number is made on the node at its first start, and fleet finds nodes by their names before that. */
-const nodeId: WrongValue = {
-  because: 'adds a random number to the name of the node, by which fleet would not find it',
+/** The ID is generated when the node first starts, and fleet finds nodes by their names before that. */
+const nodeId: InvalidValue = {
+  because: 'adds a random number to the node name, so fleet could not find the node',
   fix: 'Set node-name instead, or hostname if two hosts have the same name.',
   isFatal: true,
 };
 
-function needs(what: string): WrongValue {
+function needs(what: string): InvalidValue {
   return { because: `must be ${what}`, fix: `Write ${what}.`, isFatal: true };
 }
 
 function first(
   items: readonly string[],
-  whyNot: (item: string) => WrongValue | undefined,
-): WrongValue | undefined {
-  for (const item of items) {
-    const wrong = whyNot(item);
-    if (wrong !== undefined) return wrong;
-  }
-  return undefined;
+  whyNot: (item: string) => InvalidValue | undefined,
+): InvalidValue | undefined {
+  return items.map((item) => whyNot(item)).find((invalid) => invalid !== undefined);
 }
 
-function wrongChoice(
+function invalidChoice(
   value: string,
   { now, gone = {}, isFatal }: Choice,
   version: K3sVersion,
-): WrongValue | undefined {
+): InvalidValue | undefined {
   const before = Object.hasOwn(gone, value) ? gone[value] : undefined;
   if (before !== undefined) {
     return isBeforeMinor(version, before.until)
@@ -115,13 +112,13 @@ function wrongChoice(
   if (now.includes(word)) return undefined;
   const near = nearest(value, now);
   return {
-    because: `is none of ${now.join(', ')}`,
+    because: `is not one of ${now.join(', ')}`,
     fix: near === undefined ? `Write one of ${now.join(', ')}.` : `Did you mean ${near}?`,
-    isFatal: isFatal && warningOfNewer(version) === undefined,
+    isFatal: isFatal && newerVersionWarning(version) === undefined,
   };
 }
 
-function wrongNumber(setting: string, value: string): WrongValue | undefined {
+function invalidNumber(setting: string, value: string): InvalidValue | undefined {
   if (!wholeNumber.test(value)) return needs('a whole number');
   const isPort = setting.endsWith('-port');
   return isPort && !(Number(value) >= 0 && Number(value) <= 65_535)
@@ -129,8 +126,8 @@ function wrongNumber(setting: string, value: string): WrongValue | undefined {
     : undefined;
 }
 
-/** k3s also deletes the user's own manifests of a disabled name, so an unknown one need not be wrong. */
-function wrongComponent(name: string): WrongValue | undefined {
+/** k3s also deletes custom manifests with a disabled name, so an unknown name may be intended. */
+function invalidComponent(name: string): InvalidValue | undefined {
   if (componentNames.includes(name)) return undefined;
   if (/\s/.test(name)) {
     return {
@@ -144,49 +141,46 @@ function wrongComponent(name: string): WrongValue | undefined {
   }
   const near = nearest(name, componentNames, name.length < 6 ? 1 : 2);
   return {
-    because: `is no component of k3s (${componentNames.slice(0, 6).join(', ')})`,
+    because: `is not a k3s component (${componentNames.slice(0, 6).join(', ')})`,
     fix:
-      near === undefined
-        ? 'Remove it, unless it is the name of a manifest of yours.'
-        : `Did you mean ${near}?`,
+      near === undefined ? 'Remove it, unless it is the name of a custom manifest.' : `Did you mean ${near}?`,
     isFatal: near !== undefined,
   };
 }
 
-function wrongForm(setting: string, value: string): WrongValue | undefined {
-  if (setting === 'server' && !/^https:\/\//i.test(value))
-    return needs('an address that begins with https://');
+function invalidFormat(setting: string, value: string): InvalidValue | undefined {
+  if (setting === 'server' && !/^https:\/\//i.test(value)) return needs('a URL that begins with https://');
   if (setting === 'service-node-port-range' && !/^\d+(?:[-+]\d+)?$/.test(value))
     return needs('a range of ports, for example 30000-32767');
   if (setting === 'system-default-registry' && /:\/\//.test(value))
     return {
-      because: 'is an address, not the name of a registry',
+      because: 'is a URL, not a registry host name',
       fix: `Write ${value.replace(/^.*:\/\//, '')}.`,
       isFatal: true,
     };
   if (setting === 'etcd-snapshot-schedule-cron' && cronSchedule(value) === undefined)
     return {
-      because: 'is no schedule, so k3s would take no snapshots',
+      because: 'is not a valid cron schedule, so k3s would take no snapshots',
       fix: "Write five fields, for example '0 */12 * * *'.",
       isFatal: false,
     };
-  if (setting === 'write-kubeconfig-mode') return wrongMode(value);
+  if (setting === 'write-kubeconfig-mode') return invalidMode(value);
   return undefined;
 }
 
 /** k3s reads the mode as octal, and keeps 0600 if it cannot. A mode of 0644 without quotes is the number 420 in YAML. */
-function wrongMode(value: string): WrongValue | undefined {
-  const meant = /^\d+$/.test(value) ? Number(value).toString(8) : '';
-  const isNumberOfYaml =
-    /^[0-7]?[4-7][0-7]{2}$/.test(meant) && ['384', '416', '420', '438', '432', '436'].includes(value);
-  if (isNumberOfYaml) {
+function invalidMode(value: string): InvalidValue | undefined {
+  const octal = /^\d+$/.test(value) ? Number(value).toString(8) : '';
+  const isYamlOctal =
+    /^[0-7]?[4-7][0-7]{2}$/.test(octal) && ['384', '416', '420', '438', '432', '436'].includes(value);
+  if (isYamlOctal) {
     return {
-      because: `is what YAML makes of 0${meant} without quotes`,
-      fix: `Write it in quotes: "0${meant}".`,
+      because: `is how YAML reads 0${octal} without quotes`,
+      fix: `Write it in quotes: "0${octal}".`,
       isFatal: false,
     };
   }
   return /^(?:0o?)?[0-7]{3,4}$/.test(value)
     ? undefined
-    : { because: 'is no file mode in octal digits', fix: 'Write for example "0644".', isFatal: true };
+    : { because: 'is not an octal file mode', fix: 'Write for example "0644".', isFatal: true };
 }

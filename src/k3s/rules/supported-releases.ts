@@ -10,7 +10,7 @@ interface Need {
 
 /** The minor versions of k3s that fleet supports. */
 export const supportedReleases = {
-  /** For new clusters: every release of this minor version has what `needs` lists. Existing clusters can be older. */
+  /** For new clusters: every release of this minor version has the features in `needs`. Existing clusters can be older. */
   oldest: 'v1.30',
   /** `known-flags.ts` has all settings up to this one. */
   newest: 'v1.36',
@@ -36,7 +36,7 @@ export function isTooOldToBegin(version: K3sVersion): boolean {
 }
 
 /** A warning for a release that is newer than fleet knows, or else `undefined`. */
-export function warningOfNewer(
+export function newerVersionWarning(
   version: K3sVersion,
 ): { readonly code: string; readonly message: string; readonly fix: string } | undefined {
   const { newest } = supportedReleases;
@@ -44,6 +44,6 @@ export function warningOfNewer(
   return {
     code: 'K3S_VERSION_NEW',
     message: `${version.text} is newer than ${newest}, the newest minor version that fleet knows: its settings are checked against those of ${newest}`,
-    fix: `Look for a newer fleet, or set k3s_version to a ${newest} release; or continue, first on a test cluster.`,
+    fix: `Upgrade fleet, or set k3s_version to a ${newest} release. To continue anyway, try a test cluster first.`,
   };
 }

@@ -14,7 +14,7 @@ export interface Typographic {
   readonly correct: string;
 }
 
-/** Finds a character that looks like one that programs know, but is another; `undefined` if there is none. */
+/** Finds a Unicode look-alike of an ASCII character; `undefined` if there is none. */
 export function typographicIn(text: string): Typographic | undefined {
   const [first] = kinds.flatMap(({ found, what }) => {
     const [character] = text.match(found) ?? [];

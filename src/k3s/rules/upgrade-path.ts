@@ -1,17 +1,17 @@
 import { hasReadyEtcd, lastReadyRelease, needsReadyEtcd } from './etcd-path.ts';
 import { compareVersions, type K3sVersion, mustParseVersion } from './version.ts';
 
-/** A release that must run in between. */
+/** An intermediate version on an upgrade path. */
 export interface Stop {
   /** `v1.34` */
   readonly minor: string;
-  /** For a minor version of which not every release will do: the one to take, `v1.33.10+k3s1`. */
+  /** The release to use, if not every release of the minor version is suitable: `v1.33.10+k3s1`. */
   readonly release?: string;
-  /** Whether a release of the minor version will do. */
+  /** Whether a release of the minor version is suitable. */
   readonly accepts: (release: K3sVersion) => boolean;
 }
 
-/** The way from the running release to the wanted one. */
+/** The path from the running version to the desired one. */
 export interface UpgradePath {
   /** The oldest release among the servers. */
   readonly from: K3sVersion;

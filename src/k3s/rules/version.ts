@@ -33,7 +33,7 @@ export function mustParseVersion(text: string): K3sVersion {
   return version;
 }
 
-/** Says why a text is neither a version nor a channel. */
+/** The error for a string that is neither a version nor a channel. */
 export function versionProblem(text: string): Problem {
   return {
     code: 'K3S_VERSION_FORM',
@@ -47,11 +47,11 @@ export function versionProblem(text: string): Problem {
 /** Negative if `a` is older than `b`, positive if it is newer. */
 export function compareVersions(a: K3sVersion, b: K3sVersion): number {
   if (a.text === b.text) return 0;
-  return semver.compare(counted(a.text), counted(b.text)) || a.build - b.build;
+  return semver.compare(withNumericPrerelease(a.text), withNumericPrerelease(b.text)) || a.build - b.build;
 }
 
-/** semver compares `rc10` and `rc2` as texts, but `rc.10` and `rc.2` by number. */
-function counted(text: string): string {
+/** semver compares `rc10` and `rc2` as strings, but `rc.10` and `rc.2` by number. */
+function withNumericPrerelease(text: string): string {
   return text.replace(/-([A-Za-z]+)(\d+)/, '-$1.$2');
 }
 
@@ -63,12 +63,12 @@ export function isBeforeMinor(version: K3sVersion, minor: string): boolean {
 
 /**
  * Whether a release has a change that was added to several minor versions.
- * @param firsts the first release with it of each minor version, oldest first; all later minor versions have it
+ * @param firsts the first release with the change in each minor version, oldest first; all later minor versions have it
  */
 export function isSince(version: K3sVersion, firsts: readonly string[]): boolean {
   const parsed = firsts.map(mustParseVersion);
-  const own = parsed.find((first) => first.minor === version.minor);
-  if (own !== undefined) return compareVersions(version, own) >= 0;
+  const sameMinor = parsed.find((first) => first.minor === version.minor);
+  if (sameMinor !== undefined) return compareVersions(version, sameMinor) >= 0;
   return parsed.every((first) => first.minor < version.minor);
 }
 
@@ -78,7 +78,7 @@ export function isChannel(text: string): boolean {
 }
 
 /**
- * Says why a server cannot be changed from one release to another; `undefined` if it can. Kubernetes supports upgrades of the
+ * The reason why a server cannot move from one version to another; `undefined` if it can. Kubernetes supports upgrades of the
  * control plane by one minor version, and no downgrades.
  * @see https://kubernetes.io/releases/version-skew-policy/
  */
@@ -89,7 +89,7 @@ export function whyNotUpgrade(
   if (from.major !== to.major || to.minor < from.minor) {
     return {
       because: `${from.text} runs, and a control plane cannot go back to ${to.text}`,
-      fix: 'Set k3s_version to the minor version that runs, or restore a snapshot that was taken with the older release.',
+      fix: 'Set k3s_version to the minor version that runs, or restore a snapshot that was taken with the older version.',
       isBackwards: true,
     };
   }

@@ -64,7 +64,7 @@ function followed(text: string, { message, fix = '' }: FleetError): string | und
       },
     ],
     [
-      /^Remove it: \w+ counts/,
+      /^Remove it: \w+ takes precedence/,
       () => renameKey(top, /: (\w+) has no effect/.exec(message)?.[1] ?? '', undefined),
     ],
     [

@@ -53,7 +53,7 @@ describe('api_endpoint', () => {
     ['https://fd00::1', {}, 'without brackets'],
     ['lb one', {}, 'contains a space'],
     ['lb1,lb2', {}, 'contains ","'],
-    ['https://me:hunter2@lb:6443', {}, '"https://…@lb:6443" has a login'],
+    ['https://me:hunter2@lb:6443', {}, '"https://…@lb:6443" has a user name'],
     ['lb:8443', { api_port: 6443 }, 'has the port 8443, but api_port is 6443'],
     ['lb:8443', { api_port: 'x' }, '"api_port" must be'],
   ])('%s with %j is refused', async (api_endpoint, vars, message) => {

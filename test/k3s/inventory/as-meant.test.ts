@@ -92,7 +92,7 @@ describe('a doubtful value is an error with a form that works', () => {
     ],
     ['upload_rate: 10 Mbit', 'upload_rate is "10 Mbit"'],
     ['extra_service_envs: [hunter2]', 'item 1 is not NAME=value'],
-    ['token: "$ANSIBLE_VAULT;1.1;AES256\\n6162"', '"token" is encrypted and has no tag'],
+    ['token: "$ANSIBLE_VAULT;1.1;AES256\\n6162"', '"token" is encrypted but has no !vault tag'],
     ['k3s_version: v1.35.6-k3s1', 'perhaps v1.35.6+k3s1'],
   ])('%s', async (vars, expected) => {
     const { errors } = await inventory(vars);

@@ -161,7 +161,7 @@ describe('traefik', () => {
 
   test('has no version of its own', async () => {
     expect(await refusal({ name: 'traefik', version: '40.0.0' })).toContain(
-      'has version, but k3s brings it along',
+      'has version, but it is packaged with k3s',
     );
   });
 });
@@ -246,7 +246,7 @@ describe('the check of an inventory', () => {
       'addresses of pods',
       pool('10.52.3.0/24'),
       { cluster_cidr: '10.52.0.0/16' },
-      [`${metallb} has 10.52.3.0-10.52.3.255, which contains addresses of pods (cluster-cidr)`],
+      [`${metallb} has 10.52.3.0-10.52.3.255, which contains pod addresses (cluster-cidr)`],
     ],
     [
       'an address twice',
@@ -259,7 +259,7 @@ describe('the check of an inventory', () => {
       pool('10.0.0.80'),
       { server_config_yaml: 'kube-proxy-arg: [proxy-mode=ipvs]\n' },
       [
-        'the chart metallb does not work with kube-proxy in the mode ipvs, in which all nodes answer for its addresses',
+        'the chart metallb does not work with kube-proxy in ipvs mode, where all nodes answer ARP requests for its addresses',
       ],
     ],
     ['an own issuer after cert-manager', ['cert-manager', issuer], {}, []],

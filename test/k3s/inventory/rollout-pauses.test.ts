@@ -45,10 +45,16 @@ describe('in an inventory', () => {
   });
 
   it.each<[Readonly<Record<string, unknown>>, RegExp]>([
-    [{ maintenance_window: 'Sat 02:00' }, /"maintenance_window": "Sat 02:00" is not a time of the week/],
-    [{ pause_after: { servers: 'soon' } }, /"pause_after": "soon" is not a pause/],
-    [{ pause_after: { agents: '10m' } }, /"pause_after": "agents" is not a point to pause after/],
-    [{ pause_after: { canary: '10m' } }, /it has a pause after the canary hosts, but there are none/],
+    [
+      { maintenance_window: 'Sat 02:00' },
+      /"maintenance_window": "Sat 02:00" is not a valid maintenance window/,
+    ],
+    [{ pause_after: { servers: 'soon' } }, /"pause_after": "soon" is not a valid pause/],
+    [{ pause_after: { agents: '10m' } }, /"pause_after": "agents" is not a valid pause point/],
+    [
+      { pause_after: { canary: '10m' } },
+      /a pause after the canary hosts is set, but there are no canary hosts/,
+    ],
   ])('%j is refused', async (vars, because) => {
     const read = await settings(vars);
     expect(read).toThrow(because);

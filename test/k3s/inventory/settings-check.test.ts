@@ -45,7 +45,7 @@ describe('a wrong setting of k3s is found with its place', () => {
       'a repeated key',
       '    agent_config_yaml: |\n      kubelet-arg: root-dir=/a\n      kubelet-arg: max-pods=500\n',
       '9:7',
-      /kubelet-arg is there twice/,
+      /kubelet-arg is set twice/,
     ],
     [
       'a mapping in place of texts',

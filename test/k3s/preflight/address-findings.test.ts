@@ -59,46 +59,46 @@ test.each<[string, readonly PreflightHost[], readonly string[]]>([
   [
     'a home network in the default of pods',
     [host('s1', '10.42.0.5'), host('a1', '192.168.1.12')],
-    ['error s1 cluster-cidr is 10.42.0.0/16 by default, where the host has its own address 10.42.0.5'],
+    ["error s1 cluster-cidr is 10.42.0.0/16 by default, which contains the host's address 10.42.0.5"],
   ],
   [
     'the same, and the cluster runs',
     [host('s1', '10.42.0.5', { service: 'active' }), host('a1', '10.42.0.6')],
     [
-      'warning s1 cluster-cidr is 10.42.0.0/16 by default, where the host has its own address 10.42.0.5',
-      'warning a1 cluster-cidr is 10.42.0.0/16 by default, where the host has its own address 10.42.0.6',
+      "warning s1 cluster-cidr is 10.42.0.0/16 by default, which contains the host's address 10.42.0.5",
+      "warning a1 cluster-cidr is 10.42.0.0/16 by default, which contains the host's address 10.42.0.6",
     ],
   ],
   [
     'a part of the pods network that no node gets soon',
     [host('s1', '10.42.200.5')],
-    ['warning s1 cluster-cidr is 10.42.0.0/16 by default, where the host has its own address 10.42.200.5'],
+    ["warning s1 cluster-cidr is 10.42.0.0/16 by default, which contains the host's address 10.42.200.5"],
   ],
   [
     'containers of Docker where the first node has its pods',
     [host('s1', '192.168.1.11', { routes: '10.42.0.0/24 dev br-0123456789ab scope link\n' })],
     [
-      'error s1 cluster-cidr is 10.42.0.0/16 by default, where the host has a route to 10.42.0.0/24 (br-0123456789ab): pods cannot reach what is there',
+      'error s1 cluster-cidr is 10.42.0.0/16 by default, which overlaps the route to 10.42.0.0/24 (br-0123456789ab): pods cannot reach that network',
     ],
   ],
   ['another address for k3s', [host('s1', '10.42.0.5', { nodeIps: ['192.168.7.5'] })], []],
   [
     'a home network in that of services',
     [host('s1', '10.43.0.5')],
-    ['warning s1 service-cidr is 10.43.0.0/16 by default, where the host has its own address 10.43.0.5'],
+    ["warning s1 service-cidr is 10.43.0.0/16 by default, which contains the host's address 10.43.0.5"],
   ],
   [
     'a name server among pods',
     [host('s1', '192.168.1.11', { nameServers: ['10.42.9.1'] })],
     [
-      'warning s1 cluster-cidr is 10.42.0.0/16 by default, where its name server 10.42.9.1 is: pods cannot ask it',
+      'warning s1 cluster-cidr is 10.42.0.0/16 by default, which contains the DNS server 10.42.9.1: pods cannot reach it',
     ],
   ],
   [
     'a VPN to a part of the pods network',
     [host('s1', '192.168.1.11', { routes: '10.42.8.0/24 via 10.8.0.1 dev tun0 proto static metric 50\n' })],
     [
-      'warning s1 cluster-cidr is 10.42.0.0/16 by default, where the host has a route to 10.42.8.0/24 (tun0): pods cannot reach what is there',
+      'warning s1 cluster-cidr is 10.42.0.0/16 by default, which overlaps the route to 10.42.8.0/24 (tun0): pods cannot reach that network',
     ],
   ],
   [
@@ -110,7 +110,7 @@ test.each<[string, readonly PreflightHost[], readonly string[]]>([
       }),
     ],
     [
-      'warning s1 cluster-cidr is 172.16.0.0/12, where the host has a route to 172.17.0.0/16 (docker0): pods cannot reach what is there',
+      'warning s1 cluster-cidr is 172.16.0.0/12, which overlaps the route to 172.17.0.0/16 (docker0): pods cannot reach that network',
     ],
   ],
   [
@@ -149,7 +149,9 @@ test.each<[string, readonly PreflightHost[], readonly string[]]>([
   );
   for (const { severity, fix } of found)
     expect(fix).toMatch(
-      severity === 'error' ? /^(?:Set|Write) "|^Give the host/ : /^(?:Set|Write) "|keeps its networks/,
+      severity === 'error'
+        ? /^(?:Set|Write) "|^Give the host/
+        : /^(?:Set|Write) "|An existing cluster cannot change its networks/,
     );
 });
 

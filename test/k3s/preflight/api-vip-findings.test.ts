@@ -44,11 +44,11 @@ test('a free address in the network of all servers is right', () => {
 test('finds addresses that servers cannot share', () => {
   expect(both('one')).toEqual(['error s1 api_vip is "one", which is not an address']);
   expect(both('10.0.0.10/24')).toEqual(['error s1 api_vip is "10.0.0.10/24", which is not an address']);
-  expect(both('10.0.0.10,10.0.0.11')).toEqual(['error s1 api_vip has two IPv4 addresses, and can have one']);
-  expect(both('10.0.0.2')).toEqual(['error s1 api_vip: 10.0.0.2 is the own address of s2']);
-  expect(both('10.43.0.1')).toEqual([
-    'error s1 api_vip: 10.43.0.1 is in the network of the services (10.43.0.0/16)',
+  expect(both('10.0.0.10,10.0.0.11')).toEqual([
+    'error s1 api_vip has two IPv4 addresses, but only one is allowed',
   ]);
+  expect(both('10.0.0.2')).toEqual(['error s1 api_vip: 10.0.0.2 is already the address of s2']);
+  expect(both('10.43.0.1')).toEqual(['error s1 api_vip: 10.43.0.1 is in the service network (10.43.0.0/16)']);
   expect(both('10.0.0.255')[0]).toContain('10.0.0.255 is the broadcast address of the network 10.0.0.0/24');
   expect(both('10.0.0.0')[0]).toContain('10.0.0.0 is the address of the network 10.0.0.0/24');
   expect(both('10.0.1.10')).toEqual(

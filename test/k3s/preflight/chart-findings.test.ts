@@ -49,7 +49,7 @@ test.each<[string, Readonly<Record<string, unknown>>, readonly string[]]>([
     'another network',
     { addresses: '192.168.2.80-99' },
     [
-      `warning: ${chart} 192.168.2.80-192.168.2.99, which is in no network of a node: other machines do not find these addresses`,
+      `warning: ${chart} 192.168.2.80-192.168.2.99, which is outside the subnets of the nodes: other machines cannot reach these addresses`,
     ],
   ],
   ['another network, which routers learn', { addresses: '192.168.2.80-99', ...bgp }, []],

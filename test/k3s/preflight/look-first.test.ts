@@ -213,7 +213,7 @@ describe('settings that a cluster cannot change', () => {
     [
       'the same with a release that cannot begin it',
       { vars: yaml({ 'secrets-encryption': true }), release: 'v1.33.4+k3s1' },
-      /v1\.33\.4\+k3s1 cannot begin it later/,
+      /v1\.33\.4\+k3s1 cannot enable it on an existing cluster/,
     ],
     [
       'that Secrets are encrypted, which only the unit says',

@@ -10,7 +10,7 @@ import {
   type Reach,
 } from '../../../src/k3s/preflight/facts/reach.ts';
 import type { SourceReached } from '../../../src/k3s/preflight/facts/sources.ts';
-import type { PreflightHost, Way } from '../../../src/k3s/preflight/finding.ts';
+import type { PreflightHost, ProbeTarget } from '../../../src/k3s/preflight/finding.ts';
 
 /** The findings for single faults. */
 
@@ -96,7 +96,7 @@ const reached = (
   ways: new Map(Object.entries(ways)),
   paths: new Map(Object.entries(paths)),
 });
-const toServer: ReadonlyMap<string, Way> = new Map([
+const toServer: ReadonlyMap<string, ProbeTarget> = new Map([
   ['tcp 10.0.0.1 6443', { what: 'API', host: 's1' }],
   ['tcp 10.0.0.1 2379', { what: 'etcd', host: 's1' }],
   ['udp 10.0.0.1 8472', { what: 'flannel vxlan', host: 's1' }],
@@ -114,18 +114,18 @@ describe('preflight', () => {
       'the same host name',
       [host('s1'), host('s2', { nodeName: 's1' })],
       [
-        'error s1 node-name: node-name s1 is also that of s2',
-        'error s2 node-name: node-name s1 is also that of s1',
+        'error s1 node-name: node-name s1 is also used by s2',
+        'error s2 node-name: node-name s1 is also used by s1',
       ],
     ],
     [
       'clones',
       [host('s1', {}, { productUuid: 'u' }), host('s2', {}, { machineId: 'id-s1', productUuid: 'u' })],
       [
-        'error s1 machine-id: machine-id id-s1 is also that of s2',
-        'error s2 machine-id: machine-id id-s1 is also that of s1',
-        'warning s1 product-uuid: product-uuid u is also that of s2',
-        'warning s2 product-uuid: product-uuid u is also that of s1',
+        'error s1 machine-id: machine-id id-s1 is also used by s2',
+        'error s2 machine-id: machine-id id-s1 is also used by s1',
+        'warning s1 product-uuid: product-uuid u is also used by s2',
+        'warning s2 product-uuid: product-uuid u is also used by s1',
       ],
     ],
     [
@@ -174,7 +174,7 @@ describe('preflight', () => {
       ],
       [
         'error s1 port: nginx listens on 6443/tcp, which k3s needs (API)',
-        'error s1 port: somebody listens on 2380/tcp, which k3s needs (etcd)',
+        'error s1 port: a program listens on 2380/tcp, which k3s needs (etcd)',
         'error s1 port: openvpn listens on 8472/udp, which k3s needs (flannel vxlan)',
       ],
     ],
@@ -196,7 +196,7 @@ describe('preflight', () => {
       [host('s1'), host('a1', { api: { url: 'https://x', state: 'closed' } })],
       [],
     ],
-    ['a reboot', [host('s1', {}, { rebootPending: true })], ['warning s1 reboot: it waits for a reboot']],
+    ['a reboot', [host('s1', {}, { rebootPending: true })], ['warning s1 reboot: a reboot is pending']],
     [
       'an API whose own server is the one that is down',
       [
@@ -209,21 +209,21 @@ describe('preflight', () => {
     [
       'the same network card twice',
       [host('s1', {}, { macs: card('aa') }), host('a1', {}, { macs: card('aa') })],
-      ['error s1 mac: mac aa is also that of a1', 'error a1 mac: mac aa is also that of s1'],
+      ['error s1 mac: mac aa is also used by a1', 'error a1 mac: mac aa is also used by s1'],
     ],
     [
       "somebody else's Kubernetes",
       [host('a1', { others: { found: ['kubeadm', 'rke2'], follows: undefined } })],
       [
-        'error a1 other-kubernetes: a Kubernetes of kubeadm is installed',
-        'error a1 other-kubernetes: a Kubernetes of rke2 is installed',
+        'error a1 other-kubernetes: another Kubernetes distribution is installed: kubeadm',
+        'error a1 other-kubernetes: another Kubernetes distribution is installed: rke2',
       ],
     ],
     [
       'an agent of another cluster',
       [host('a1', { others: { found: [], follows: 'https://k3s.old.example:6443' } })],
       [
-        'warning a1 other-cluster: its k3s agent follows https://k3s.old.example:6443, which is not an address of this cluster',
+        'warning a1 other-cluster: its k3s agent connects to https://k3s.old.example:6443, which is not an address of this cluster',
       ],
     ],
     ['an agent of this one', [host('a1', { others: { found: [], follows: 'https://10.0.0.1:6443' } })], []],
@@ -245,7 +245,7 @@ describe('preflight', () => {
     [
       'no name server',
       [host('a1', {}, { nameServers: [] })],
-      ['warning a1 dns: /etc/resolv.conf names no name server'],
+      ['warning a1 dns: /etc/resolv.conf lists no DNS server'],
     ],
     [
       'nobody minds the clock',
@@ -274,8 +274,8 @@ describe('preflight', () => {
         }),
       ],
       [
-        'warning a1 name-server: its name server 10.0.0.53 does not answer',
-        'warning a1 name-server: its name server 10.0.0.2 rejects questions',
+        'warning a1 name-server: its DNS server 10.0.0.53 does not answer',
+        'warning a1 name-server: its DNS server 10.0.0.2 rejects queries',
       ],
     ],
     [
@@ -297,7 +297,7 @@ describe('preflight', () => {
       ],
       [
         'error a1 path-mtu: packets of 1500 bytes, which its interface sends, are lost on the way to s1 (10.0.0.1), small ones arrive (tried by ping)',
-        'warning a2 path-mtu: the way to s1 (10.0.0.1) takes packets of 1400 bytes, its interface sends 1500',
+        'warning a2 path-mtu: the path MTU to s1 (10.0.0.1) is 1400, but its interface has MTU 1500',
       ],
     ],
     [
@@ -310,7 +310,7 @@ describe('preflight', () => {
           { mtus: new Map([['eth0', 9000]]) },
         ),
       ],
-      ['warning a1 mtu: its MTU is 9000, that of others 1500'],
+      ['warning a1 mtu: its MTU is 9000, but other nodes have 1500'],
     ],
     [
       'a proxy that the host has for everybody',
@@ -325,7 +325,7 @@ describe('preflight', () => {
         }),
       ],
       [
-        'error a1 proxy: its k3s goes through a proxy that the host has for all programs, and NO_PROXY lacks 10.43.0.0/16, 10.0.0.1, 10.0.0.2',
+        'error a1 proxy: its k3s goes through a proxy that is set system-wide, and NO_PROXY lacks 10.43.0.0/16, 10.0.0.1, 10.0.0.2',
       ],
     ],
     [
@@ -337,9 +337,9 @@ describe('preflight', () => {
         host('a3', {}, { os: { ...well.os, id: 'solus' } }),
       ],
       [
-        'error s1 architecture: its processor architecture is armv6l, and there is no k3s for that',
+        'error s1 architecture: its processor architecture is armv6l, which k3s does not support',
         'error a1 init: it runs neither systemd nor OpenRC',
-        'warning a2 system: Solus 4.5 is of no family that fleet knows: it is treated by what it has (apt, systemd)',
+        'warning a2 system: Solus 4.5 is not in a known OS family: fleet uses the tools that it detected (apt, systemd)',
       ],
     ],
     [
@@ -370,7 +370,7 @@ describe('preflight', () => {
     [
       'jumbo frames on one side',
       [host('s1', {}, { mtus: new Map([['eth0', 9000]]) }), host('a1')],
-      ['warning s1 mtu: its MTU is 9000, that of others 1500'],
+      ['warning s1 mtu: its MTU is 9000, but other nodes have 1500'],
     ],
     [
       'a tunnel for a network',
@@ -481,14 +481,8 @@ describe('what fleet up mends', () => {
         host('a1', { nodeName: 'pi', preparedName: 'a1', service: absent }),
       ],
       [
-        [
-          'warning s1 node-name, mended',
-          'fleet up will mend this: it changes the host name to s1 (hostname)',
-        ],
-        [
-          'warning a1 node-name, mended',
-          'fleet up will mend this: it changes the host name to a1 (hostname)',
-        ],
+        ['warning s1 node-name, mended', 'fleet up will fix this: it changes the host name to s1 (hostname)'],
+        ['warning a1 node-name, mended', 'fleet up will fix this: it changes the host name to a1 (hostname)'],
       ],
     ],
     [
@@ -506,8 +500,8 @@ describe('what fleet up mends', () => {
         host('a1', { preparedName: 'pi', nameFrom: 'hostname', service: absent }),
       ],
       [
-        ['error s1 node-name', 'The inventory sets hostname: write another one for each host'],
-        ['error a1 node-name', 'The inventory sets hostname: write another one for each host'],
+        ['error s1 node-name', 'The inventory sets hostname: use a different value for each host'],
+        ['error a1 node-name', 'The inventory sets hostname: use a different value for each host'],
       ],
     ],
     [

@@ -25,7 +25,7 @@ const lines: readonly (readonly [line: string, cause: RegExp, final: boolean])[]
   ],
   [
     'tombstone file has been detected but --server is empty: backup and delete server/db to create a new cluster, or set --server to rejoin the cluster',
-    /has left etcd/,
+    /removed it from etcd/,
     true,
   ],
   ['/var/lib/rancher/k3s/server/tls/server-ca.crt newer than datastore', /after a restore/, true],

@@ -1,6 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { parseNetwork } from '../../../src/core/ip.ts';
-import { cureText, type NetworkContext, networkSettings } from '../../../src/k3s/rules/network-settings.ts';
+import {
+  type NetworkContext,
+  networkFixText,
+  networkSettings,
+} from '../../../src/k3s/rules/network-settings.ts';
 import { networkProblems } from '../../../src/k3s/rules/networks.ts';
 import { addressProblems, missingFamilies } from '../../../src/k3s/rules/node-addresses.ts';
 import { parseVersion } from '../../../src/k3s/rules/version.ts';
@@ -151,7 +155,7 @@ describe('the addresses of nodes', () => {
       '',
       at('10.42.0.5', '10.42.1.6'),
       [
-        'cluster: cluster-cidr is 10.42.0.0/16 by default, where n1 has its own address 10.42.0.5 (and 1 more). Set "cluster_cidr: 10.44.0.0/16".',
+        'cluster: cluster-cidr is 10.42.0.0/16 by default, which contains the address 10.42.0.5 of n1 (and 1 more). Set "cluster_cidr: 10.44.0.0/16".',
       ],
     ],
     [
@@ -159,7 +163,7 @@ describe('the addresses of nodes', () => {
       '--service-cidr 192.168.0.0/16',
       at('192.168.1.2'),
       [
-        'doubt: service-cidr is 192.168.0.0/16, where n1 has its own address 192.168.1.2. Write "--service-cidr=10.43.0.0/16" in extra_server_args.',
+        'doubt: service-cidr is 192.168.0.0/16, which contains the address 192.168.1.2 of n1. Write "--service-cidr=10.43.0.0/16" in extra_server_args.',
       ],
     ],
     [
@@ -167,7 +171,7 @@ describe('the addresses of nodes', () => {
       '--flannel-backend=none --cluster-cidr=10.0.0.0/8 --service-cidr 172.30.0.0/16',
       at('10.1.2.3'),
       [
-        'doubt: cluster-cidr is 10.0.0.0/8, where n1 has its own address 10.1.2.3. Write "--cluster-cidr=10.42.0.0/16" in extra_server_args.',
+        'doubt: cluster-cidr is 10.0.0.0/8, which contains the address 10.1.2.3 of n1. Write "--cluster-cidr=10.42.0.0/16" in extra_server_args.',
       ],
     ],
   ])('%s', (_where, args, addresses, expected) => {
@@ -175,7 +179,7 @@ describe('the addresses of nodes', () => {
     expect(
       addressProblems(settings, addresses).map(
         (problem) =>
-          `${problem.harm}: ${problem.setting} ${problem.because}. ${cureText(settings, problem, false).replace(' A cluster cannot change its networks later.', '')}`,
+          `${problem.harm}: ${problem.setting} ${problem.because}. ${networkFixText(settings, problem, false).replace(' A cluster cannot change its networks later.', '')}`,
       ),
     ).toEqual(expected);
   });

@@ -2,8 +2,8 @@ import { expect, it } from 'vitest';
 import {
   isTooOldToBegin,
   needs,
+  newerVersionWarning,
   supportedReleases,
-  warningOfNewer,
 } from '../../../src/k3s/rules/supported-releases.ts';
 import { isBeforeMinor, mustParseVersion } from '../../../src/k3s/rules/version.ts';
 
@@ -18,7 +18,7 @@ it.each([
 ])('%s: %o', (text, { begins, isKnown }) => {
   const version = mustParseVersion(text);
   expect(isTooOldToBegin(version)).toBe(!begins);
-  expect(warningOfNewer(version) === undefined).toBe(isKnown);
+  expect(newerVersionWarning(version) === undefined).toBe(isKnown);
 });
 
 it('has all that fleet needs in the oldest release for a new cluster', () => {

@@ -1,5 +1,5 @@
 import { parse } from 'yaml';
-import { isDict } from '../../../core/dict.ts';
+import { isDict, mapLeaves } from '../../../core/dict.ts';
 import { Secret } from '../../../core/secret.ts';
 import { truthOf } from '../../../core/truth.ts';
 import type { Host } from '../../../engine/fleet.ts';
@@ -8,7 +8,7 @@ import type { Chart } from './chart.ts';
 
 type Entry = Readonly<Record<string, unknown>>;
 
-/** What one entry of `charts` says. A problem in it is a fault of the variable. */
+/** Reads one entry of `charts`. Its errors are reported against that variable. */
 export class ChartEntry {
   readonly name: string;
 
@@ -20,10 +20,10 @@ export class ChartEntry {
     this.name = `charts[${index}]`;
     const name = this.text('name');
     if (name === undefined)
-      throw this.fault('has no name', 'Give each chart a name: it is the name of its Helm release.');
+      throw this.error('has no name', 'Give each chart a name: it is the name of its Helm release.');
     // Helm allows 53 characters, so that the names that charts derive from it fit into 63.
     if (!/^[a-z0-9](?:[-a-z0-9]{0,51}[a-z0-9])?$/.test(name))
-      throw this.fault(
+      throw this.error(
         `has the name ${JSON.stringify(name)}, which Kubernetes does not accept`,
         'Use up to 53 lower-case letters, digits and hyphens.',
       );
@@ -40,14 +40,14 @@ export class ChartEntry {
     if (!this.has(key)) return undefined;
     const plain = value instanceof Secret ? value.plain : value;
     if (['string', 'number', 'bigint', 'boolean'].includes(typeof plain)) return String(plain).trim();
-    throw this.fault(`has ${key} that is not a text`);
+    throw this.error(`has ${key} that is not a string`);
   }
 
   flag(key: string): boolean | undefined {
     const text = this.text(key);
     const truth = truthOf(text);
     if (text === undefined || truth !== undefined) return truth;
-    throw this.fault(`has ${key}: ${JSON.stringify(text)}`, 'Write true or false.');
+    throw this.error(`has ${key}: ${JSON.stringify(text)}`, 'Write true or false.');
   }
 
   texts(key: string): readonly string[] {
@@ -56,16 +56,16 @@ export class ChartEntry {
     if (!Array.isArray(value)) return [this.text(key) ?? ''];
     return value.map((item: unknown) => {
       if (typeof item === 'string' || typeof item === 'number') return String(item);
-      throw this.fault(`has ${key} that is not a list of texts`);
+      throw this.error(`has ${key} that is not a list of strings`);
     });
   }
 
-  /** A dict, or YAML text with one. */
+  /** Accepts a dict, or a YAML string that contains one. */
   dict(key: string): Readonly<Record<string, unknown>> {
     if (!this.has(key)) return {};
     const value = this.#parsed(key);
     if (isDict(value)) return value;
-    throw this.fault(`has ${key} that are not a dict`, 'Write them as YAML, as in a values.yaml of Helm.');
+    throw this.error(`has ${key} that are not a dict`, 'Write them as YAML, as in a Helm values.yaml.');
   }
 
   /** Another entry of the same list. */
@@ -76,8 +76,8 @@ export class ChartEntry {
     return isDict(entry) ? new ChartEntry(this.host, entry, index) : undefined;
   }
 
-  /** @param fix what to do; the problem is told with the name of the chart */
-  fault(problem: string, fix = 'Correct it; docs/services.md says what a chart takes.'): Error {
+  /** @param problem follows the chart name in the error message */
+  error(problem: string, fix = 'Correct it; docs/services.md lists the chart settings.'): Error {
     return variableProblem(this.host, 'charts', {
       code: 'CHART_SETTING',
       message: `the chart ${this.name} ${problem}`,
@@ -91,21 +91,16 @@ export class ChartEntry {
     if (typeof text !== 'string') return value;
     try {
       const parsed: unknown = parse(text);
-      // Of a text that is secret nobody knows which value is.
-      return value instanceof Secret && isDict(parsed) ? allSecret(parsed) : parsed;
+      // If the whole string is a secret, any value in it may be the sensitive one.
+      return value instanceof Secret && isDict(parsed) ? mapLeaves(parsed, asSecret) : parsed;
     } catch {
-      throw this.fault(`has ${key} that are not valid YAML`);
+      throw this.error(`has ${key} that are not valid YAML`);
     }
   }
 }
 
-function allSecret(value: unknown): Readonly<Record<string, unknown>> {
-  const hidden = (one: unknown): unknown => {
-    if (Array.isArray(one)) return one.map(hidden);
-    if (isDict(one)) return allSecret(one);
-    return one === null || typeof one === 'boolean' ? one : new Secret(String(one), { plain: one });
-  };
-  return Object.fromEntries(Object.entries(value as object).map(([key, item]) => [key, hidden(item)]));
+function asSecret(value: unknown): unknown {
+  return value === null || typeof value === 'boolean' ? value : new Secret(String(value), { plain: value });
 }
 
 /** `- metallb` is short for `- name: metallb`. */
@@ -116,15 +111,14 @@ export function entryOf(item: unknown): unknown {
 /** A chart that an inventory can name without its repository. */
 export interface KnownChart {
   readonly repository: string;
-  /** Its name in the repository, if that differs. */
-  readonly chart?: string;
+
   readonly version: string;
   readonly namespace: string;
-  /** Its settings in the inventory besides those of every chart. */
+  /** Chart-specific keys, in addition to those that every entry accepts. */
   readonly keys: readonly string[];
   /**
-   * The charts that an entry stands for, in order: the chart itself with its default values, and what its settings need.
-   * @param own the chart with what the user wrote, whose values win over the defaults
+   * Expands an entry to charts, in order: the chart itself with its default values, then the objects that its settings need.
+   * @param chart as the user wrote it; its values override the defaults
    */
-  charts(entry: ChartEntry, own: Chart): readonly Chart[];
+  charts(entry: ChartEntry, chart: Chart): readonly Chart[];
 }

@@ -2,24 +2,24 @@ import type { Secret } from '../../../core/secret.ts';
 import type { WrittenNode } from '../written-node.ts';
 import type { Values } from './merged-values.ts';
 
-/** A Helm chart that the cluster shall have, as the inventory describes it. Plain data may hold Secrets. */
+/** A Helm chart from the inventory. Its values may contain Secrets. */
 export interface Chart {
   /** The name of the HelmChart object and of the Helm release. */
   readonly name: string;
   readonly source: ChartSource;
   readonly namespace: string;
-  /** What fleet sets for a chart that it knows. The files win over them. */
+  /** Default values of a built-in chart. `valuesFiles` override them. */
   readonly defaults?: Readonly<Record<string, unknown>>;
   /** More defaults, which depend on all other values, those in files too, and on the cluster. */
   readonly derivedDefaults?: (values: Values, cluster: ChartCluster) => Values;
-  /** Files on this machine, as written. Later ones win over earlier ones. */
+  /** Local paths, as written. Later files override earlier ones. */
   readonly valuesFiles: readonly string[];
-  /** They win over the files. */
+  /** These override `valuesFiles`. */
   readonly values: Readonly<Record<string, unknown>>;
-  /** Whether the charts after it begin only when its pods run. Otherwise they begin when Helm has installed it. */
+  /** Whether later charts wait until its pods run. Otherwise they start as soon as Helm has installed it. */
   readonly wait: boolean;
   readonly timeoutS: number;
-  /** Whether nodes need it to become Ready, as a network plugin: its job runs on nodes that are not. */
+  /** Whether nodes need the chart to become Ready, as with a CNI plugin. Its job then runs on NotReady nodes. */
   readonly bootstrap: boolean;
   /** `absent` uninstalls it, also if that deletes volumes or custom resources. */
   readonly state: 'present' | 'absent';
@@ -34,7 +34,7 @@ export interface ChartCluster {
 }
 
 export type ChartSource =
-  /** A chart of a repository with an index.yaml. Without a version the newest one. */
+  /** A chart of a repository with an index.yaml. The version defaults to the newest. */
   | {
       readonly from: 'repository';
       readonly url: string;
@@ -43,9 +43,9 @@ export type ChartSource =
     }
   /** A chart of an OCI registry: `registry.example.org/charts/podinfo`. */
   | { readonly from: 'registry'; readonly name: string; readonly version: string | undefined }
-  /** The address of an archive. */
+  /** The URL of an archive. */
   | { readonly from: 'address'; readonly url: string }
-  /** An archive or a folder on this machine, as written. */
+  /** A local archive or directory, as written. */
   | { readonly from: 'path'; readonly path: string }
   /** Kubernetes objects, which fleet packs into a chart. */
   | { readonly from: 'objects'; readonly objects: readonly Readonly<Record<string, unknown>>[] };
@@ -54,6 +54,6 @@ export type ChartSource =
 export interface ChartAccess {
   readonly username?: string;
   readonly password?: Secret;
-  /** A file on this machine with the authorities of the server. */
+  /** A local file with the CA certificates of the server. */
   readonly caFile?: string;
 }

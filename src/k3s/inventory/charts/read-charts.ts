@@ -8,9 +8,9 @@ import type { Chart, ChartAccess, ChartSource } from './chart.ts';
 import { ChartEntry, entryOf, type KnownChart } from './chart-entry.ts';
 import { knownCharts } from './known-charts.ts';
 
-const usualTimeoutS = 300;
+const defaultTimeoutS = 300;
 
-/** The keys of every entry in `charts`. */
+/** The keys that every entry in `charts` accepts. */
 const chartKeys = [
   'name',
   'repository',
@@ -29,7 +29,7 @@ const chartKeys = [
   'ca_file',
 ] as const;
 
-/** The charts of a host's variables, in order. One entry of a chart that fleet knows may stand for several. */
+/** The charts of a host's variables, in order. The entry of a built-in chart may expand to several charts. */
 export function readCharts(host: Host): readonly Chart[] {
   const value = host.vars.get('charts');
   if (value === undefined || value === null || value === '') return [];
@@ -49,26 +49,26 @@ export function readCharts(host: Host): readonly Chart[] {
       });
     return chartsIn(new ChartEntry(host, entry, index));
   });
-  const twice = charts.find(({ name }, index) => charts.findIndex((one) => one.name === name) !== index);
-  if (twice === undefined) return charts;
+  const duplicate = charts.find(({ name }, index) => charts.findIndex((one) => one.name === name) !== index);
+  if (duplicate === undefined) return charts;
   throw variableProblem(host, 'charts', {
     code: 'CHART_SETTING',
-    message: `two charts have the name ${twice.name}`,
-    fix: 'Give one of them another name; `chart` says which chart it is.',
+    message: `two charts have the name ${duplicate.name}`,
+    fix: 'Rename one of them, and set `chart` to the name of the chart in its repository.',
   });
 }
 
 function chartsIn(entry: ChartEntry): readonly Chart[] {
   const known: KnownChart | undefined = hasSource(entry) ? undefined : knownCharts.get(entry.name);
   const keys = [...chartKeys, ...(known?.keys ?? [])];
-  const wrong = Object.keys(entry.entry).find((key) => !keys.includes(key));
-  if (wrong !== undefined)
-    throw entry.fault(
-      `has the unknown setting ${JSON.stringify(wrong)}`,
-      meant(wrong, keys, `It can have ${keys.join(', ')}. Settings of the chart itself belong to values.`),
+  const unknownKey = Object.keys(entry.entry).find((key) => !keys.includes(key));
+  if (unknownKey !== undefined)
+    throw entry.error(
+      `has the unknown setting ${JSON.stringify(unknownKey)}`,
+      meant(unknownKey, keys, `Valid keys: ${keys.join(', ')}. Helm values belong under values.`),
     );
-  const own = plainChart(entry, known);
-  return known === undefined ? [own] : known.charts(entry, own);
+  const plain = plainChart(entry, known);
+  return known === undefined ? [plain] : known.charts(entry, plain);
 }
 
 function hasSource(entry: ChartEntry): boolean {
@@ -77,12 +77,12 @@ function hasSource(entry: ChartEntry): boolean {
 
 function plainChart(entry: ChartEntry, known: KnownChart | undefined): Chart {
   const timeout = entry.text('timeout');
-  const timeoutS = timeout === undefined ? usualTimeoutS : secondsIn(timeout);
+  const timeoutS = timeout === undefined ? defaultTimeoutS : secondsIn(timeout);
   if (timeoutS === undefined || timeoutS < 1)
-    throw entry.fault(`has timeout: ${timeout}`, 'Write for example 300 or 10m.');
+    throw entry.error(`has timeout: ${timeout}`, 'Write for example 300 or 10m.');
   const state = entry.text('state') ?? 'present';
   if (state !== 'present' && state !== 'absent')
-    throw entry.fault(`has state: ${state}`, 'Write present or absent.');
+    throw entry.error(`has state: ${state}`, 'Write present or absent.');
   return {
     name: entry.name,
     source:
@@ -100,26 +100,25 @@ function plainChart(entry: ChartEntry, known: KnownChart | undefined): Chart {
 
 function sourceOf(entry: ChartEntry, known: KnownChart | undefined): ChartSource {
   const version = entry.text('version') ?? known?.version;
-  if (known !== undefined)
-    return { from: 'repository', url: known.repository, chart: known.chart ?? entry.name, version };
+  if (known !== undefined) return { from: 'repository', url: known.repository, chart: entry.name, version };
   if (entry.has('objects')) {
     const objects = entry.entry.objects;
     if (Array.isArray(objects) && objects.every(isDict)) return { from: 'objects', objects };
-    throw entry.fault('has objects that are not a list of Kubernetes objects');
+    throw entry.error('has objects that are not a list of Kubernetes objects');
   }
   const repository = entry.text('repository');
   const chart = entry.text('chart');
   const address = chart ?? repository ?? '';
   if (repository?.startsWith('oci://') === true) {
-    const place = repository.slice('oci://'.length).replace(/\/+$/, '');
-    // Helm wants the whole name; a registry and a chart beside it mean the same.
-    return { from: 'registry', name: chart === undefined ? place : `${place}/${chart}`, version };
+    const registry = repository.slice('oci://'.length).replace(/\/+$/, '');
+    // Helm needs the full reference, so `repository` and `chart` are joined.
+    return { from: 'registry', name: chart === undefined ? registry : `${registry}/${chart}`, version };
   }
   if (repository !== undefined) {
     if (!/^https?:\/\/[^/]/.test(repository))
-      throw entry.fault(
+      throw entry.error(
         `has the repository ${JSON.stringify(repository)}`,
-        'Write an address that begins with https:// or oci://.',
+        'Write a URL that begins with https:// or oci://.',
       );
     return { from: 'repository', url: repository, chart: chart ?? entry.name, version };
   }
@@ -127,9 +126,9 @@ function sourceOf(entry: ChartEntry, known: KnownChart | undefined): ChartSource
     return { from: 'registry', name: address.slice('oci://'.length), version };
   if (/^https?:\/\//.test(address)) return { from: 'address', url: address };
   if (/^[.~]?\/|^\.\.\/|\.tgz$/.test(address)) return { from: 'path', path: address };
-  throw entry.fault(
-    'has no repository, and fleet does not know it',
-    `Add its repository, or use a chart that fleet knows: ${[...knownCharts.keys()].join(', ')}.`,
+  throw entry.error(
+    'has no repository and is not a built-in chart',
+    `Add its repository, or use a built-in chart: ${[...knownCharts.keys()].join(', ')}.`,
   );
 }
 

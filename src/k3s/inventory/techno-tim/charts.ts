@@ -3,7 +3,7 @@ import { isOfTechnoTim, PlaybookValues } from './values.ts';
 
 type Entry = Readonly<Record<string, unknown>> & { readonly name: string };
 
-/** What techno-tim's playbook installs in a cluster, as entries of `charts`. Defaults are those of its roles. */
+/** The add-ons that techno-tim's playbook installs, as entries of `charts`. Defaults come from its roles. */
 export function chartsOfTechnoTim(vars: Variables): readonly Entry[] {
   if (!isOfTechnoTim(vars)) return [];
   const values = new PlaybookValues(vars);
@@ -19,12 +19,12 @@ function metallb(values: PlaybookValues): Entry {
   const mode = values.text('metal_lb_mode', 'layer2');
   const version = values.text('metal_lb_controller_tag_version', 'v0.14.3').replace(/^v/, '');
   // With this range kube-vip serves the Services in place of MetalLB.
-  const own = values.list('kube_vip_lb_ip_range');
-  const ranges = own.length > 0 ? own : values.list('metal_lb_ip_range');
+  const kubeVipRanges = values.list('kube_vip_lb_ip_range');
+  const ranges = kubeVipRanges.length > 0 ? kubeVipRanges : values.list('metal_lb_ip_range');
   return {
     name: 'metallb',
-    // Older releases have no IPAddressPool.
-    ...(/^0\.(?:\d|1[0-2])\./.test(version) || own.length > 0 ? {} : { version }),
+    // Older versions have no IPAddressPool.
+    ...(/^0\.(?:\d|1[0-2])\./.test(version) || kubeVipRanges.length > 0 ? {} : { version }),
     addresses: ranges.length > 0 ? ranges : ['192.168.30.80-192.168.30.90'],
     mode,
     ...(mode === 'bgp'
@@ -98,7 +98,7 @@ function cilium(values: PlaybookValues, hasBgp: boolean): Entry {
   const mode = values.text('cilium_mode', 'native');
   const network = podNetwork(values);
   const hasHubble = values.flag('cilium_hubble', true);
-  const replaces = values.flag('kube_proxy_replacement', true);
+  const replacesKubeProxy = values.flag('kube_proxy_replacement', true);
   const isRouted = mode === 'native' || (hasBgp && values.flag('cilium_exportPodCIDR', true));
   const version = values.text('cilium_tag')?.replace(/^v/, '');
   return {
@@ -114,15 +114,15 @@ function cilium(values: PlaybookValues, hasBgp: boolean): Entry {
       ...(device === 'auto' ? {} : { devices: device }),
       ipam: { operator: { clusterPoolIPv4PodCIDRList: network.split(',') } },
       ...(isRouted ? { ipv4NativeRoutingCIDR: network } : {}),
-      // Every node of k3s has the API there, also before it has a network for pods.
+      // Every k3s node serves the API at this address, even before the pod network is up.
       k8sServiceHost: '127.0.0.1',
       k8sServicePort: 6444,
       routingMode: mode,
       autoDirectNodeRoutes: mode === 'native',
-      kubeProxyReplacement: replaces,
+      kubeProxyReplacement: replacesKubeProxy,
       bpf: {
         masquerade: values.flag('enable_bpf_masquerade', true),
-        ...(replaces
+        ...(replacesKubeProxy
           ? {
               loadBalancer: {
                 algorithm: values.text('bpf_lb_algorithm', 'maglev'),
@@ -137,7 +137,7 @@ function cilium(values: PlaybookValues, hasBgp: boolean): Entry {
   };
 }
 
-/** Routes of Cilium to the pods, and addresses for Services. */
+/** Cilium's BGP peering for pod routes, and its address pool for Services. */
 function ciliumBgp(values: PlaybookValues): Entry {
   const named = values.vars.get('cilium_bgp_neighbors');
   const neighbours =

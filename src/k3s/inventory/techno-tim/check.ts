@@ -6,24 +6,24 @@ import { variableProblem } from '../variable-fault.ts';
 import { isRouted } from './implied.ts';
 import { isOfTechnoTim, PlaybookValues } from './values.ts';
 
-interface Gap {
-  /** The variable that asks for something which fleet does not do, or does otherwise. */
+interface UnsupportedSetting {
+  /** A variable for a feature that fleet lacks, or implements differently. */
   readonly variable: string;
   readonly asks: (values: PlaybookValues, vars: Variables) => boolean;
-  /** An error where the cluster would not be what the inventory says. */
+  /** `error` if the cluster would not match the inventory. */
   readonly kind: 'error' | 'warning';
   readonly because: string;
   readonly fix: string;
 }
 
-const gaps: readonly Gap[] = [
+const unsupportedSettings: readonly UnsupportedSetting[] = [
   {
     variable: 'apiserver_endpoint',
     asks: (_values, vars) => isRouted(vars) && !vars.has('api_vip') && !vars.has('api_endpoint'),
     kind: 'error',
     because:
-      'is an address that kube-vip would announce by BGP, and fleet gives servers only an address of their own network',
-    fix: 'If something else leads to the servers (a router, or kube-vip that runs already), add api_endpoint: "{{ apiserver_endpoint }}". Else set api_vip to a free address in the network of the servers.',
+      'is an address that kube-vip would announce by BGP, but fleet supports only a virtual IP in the subnet of the servers',
+    fix: 'If something else routes it to the servers (a router, or an existing kube-vip), add api_endpoint: "{{ apiserver_endpoint }}". Otherwise set api_vip to a free address in the subnet of the servers.',
   },
   {
     variable: 'proxmox_lxc_configure',
@@ -39,7 +39,7 @@ const gaps: readonly Gap[] = [
       values.text('kube_vip_lb_ip_range') !== values.text('metal_lb_ip_range'),
     kind: 'warning',
     because: 'names addresses that kube-vip would give to Services; in new clusters MetalLB does that',
-    fix: 'Nothing has to be done. To silence this, call the variable metal_lb_ip_range.',
+    fix: 'No action is needed. To silence this warning, rename the variable to metal_lb_ip_range.',
   },
   {
     variable: 'server_init_args',
@@ -52,16 +52,16 @@ const gaps: readonly Gap[] = [
     variable: 'custom_reboot_command',
     asks: (_values, vars) => vars.has('custom_reboot_command'),
     kind: 'warning',
-    because: 'has no effect: fleet reboots hosts in its own way, and only if allow_reboot is set',
+    because: 'has no effect: fleet uses its built-in reboot command, and only if allow_reboot is set',
     fix: 'Remove it if nothing else uses it.',
   },
 ];
 
-/** Names what techno-tim's playbook would do and fleet does not, before anything is changed. */
+/** Reports the playbook settings that fleet does not support, before any change. */
 export function checkTechnoTim(host: Host, findings: SharedFindings): void {
   if (!isOfTechnoTim(host.vars)) return;
   const values = new PlaybookValues(host.vars);
-  for (const { variable, asks, kind, because, fix } of gaps) {
+  for (const { variable, asks, kind, because, fix } of unsupportedSettings) {
     if (ifReadable(() => asks(values, host.vars)) !== true) continue;
     const problem: Problem = { code: 'PLAYBOOK_SETTING', message: `"${variable}" ${because}`, fix };
     findings.report(kind, variableProblem(host, variable, problem));

@@ -8,12 +8,12 @@ import { isOfTechnoTim, PlaybookValues } from './values.ts';
 
 type Written = (name: string) => WrittenValue | undefined;
 
-/** fleet's variables, with what techno-tim's playbook says of the same. The value keeps its place in the inventory. */
-const meanings: ReadonlyMap<string, (written: Written, vars: Variables) => WrittenValue | undefined> =
+/** Maps fleet's variables to their equivalents in techno-tim's playbook. The value keeps its source position. */
+const equivalents: ReadonlyMap<string, (written: Written, vars: Variables) => WrittenValue | undefined> =
   new Map([
     ['token', (written) => written('k3s_token')],
-    ['api_vip', (written, vars) => (hasVirtualAddress(vars) ? written('apiserver_endpoint') : undefined)],
-    // The sample inventory has this text in place of a time zone.
+    ['api_vip', (written, vars) => (hasVip(vars) ? written('apiserver_endpoint') : undefined)],
+    // The sample inventory has this placeholder for a time zone.
     [
       'timezone',
       (written, vars) =>
@@ -36,7 +36,7 @@ const meanings: ReadonlyMap<string, (written: Written, vars: Variables) => Writt
         const where = from === undefined ? undefined : vars.where(from);
         return {
           ...(where === undefined ? {} : { where }),
-          // Only when it is needed: it may depend on facts that are not known yet.
+          // Lazy, because the value may depend on facts that are not known yet.
           get value() {
             return chartsOfTechnoTim(vars);
           },
@@ -45,10 +45,12 @@ const meanings: ReadonlyMap<string, (written: Written, vars: Variables) => Writt
     ],
   ]);
 
-/** What an inventory of techno-tim's playbook says in fleet's words. What it sets under fleet's own names counts first. */
+/** Derives fleet's variables from an inventory for techno-tim's playbook. Variables set under fleet's names take precedence. */
 export const impliedByTechnoTim: Implied = (name, vars) => {
-  const meaning = meanings.get(name);
-  return meaning !== undefined && isOfTechnoTim(vars) ? meaning((one) => vars.written(one), vars) : undefined;
+  const equivalent = equivalents.get(name);
+  return equivalent !== undefined && isOfTechnoTim(vars)
+    ? equivalent((one) => vars.written(one), vars)
+    : undefined;
 };
 
 /** Whether kube-vip would announce the address by BGP, which fleet does not do. */
@@ -58,10 +60,10 @@ export function isRouted(vars: Variables): boolean {
 }
 
 /**
- * Whether `apiserver_endpoint` is an address for the servers to share. With one server people also write its own address there, and with
- * `api_endpoint` something else leads to the servers.
+ * Whether `apiserver_endpoint` is a virtual IP. With one server it is often that server's address, and with `api_endpoint` something else
+ * routes to the servers.
  */
-const hasVirtualAddress = oncePer((vars: Variables): boolean => {
+const hasVip = oncePer((vars: Variables): boolean => {
   if (vars.has('api_endpoint') || isRouted(vars)) return false;
   const address = ifReadable(() => new PlaybookValues(vars).text('apiserver_endpoint'));
   return address !== undefined && !serverAddresses(vars).includes(address);

@@ -20,7 +20,7 @@ export function isOfTechnoTim(vars: Pick<Variables, 'has'>): boolean {
   return vars.has('apiserver_endpoint') && distinctive.some((name) => vars.has(name));
 }
 
-/** The variables of that playbook from which fleet takes its own. */
+/** The playbook variable from which each fleet variable is derived. */
 const origins: Readonly<Record<string, string>> = {
   token: 'k3s_token',
   api_vip: 'apiserver_endpoint',
@@ -29,13 +29,13 @@ const origins: Readonly<Record<string, string>> = {
   extra_service_envs: 'proxy_env',
 };
 
-/** The variable that the inventory has in place of one of fleet's, if it is one of that playbook. */
+/** The playbook variable that the inventory sets instead of this fleet variable, if any. */
 export function originOf(vars: Variables, name: string): string | undefined {
   const origin = origins[name];
   return origin !== undefined && isOfTechnoTim(vars) && !vars.names().includes(name) ? origin : undefined;
 }
 
-/** Reads variables of that playbook, whose roles have the defaults. */
+/** Reads variables of techno-tim's playbook. Callers pass the defaults of its roles. */
 export class PlaybookValues {
   readonly #values: SettingValues;
 
@@ -48,9 +48,9 @@ export class PlaybookValues {
   }
 
   text(name: string): string | undefined;
-  text(name: string, usual: string): string;
-  text(name: string, usual?: string): string | undefined {
-    return this.#values.text(name)?.trim() ?? usual;
+  text(name: string, fallback: string): string;
+  text(name: string, fallback?: string): string | undefined {
+    return this.#values.text(name)?.trim() ?? fallback;
   }
 
   list(name: string): readonly string[] {
@@ -58,27 +58,27 @@ export class PlaybookValues {
   }
 
   /** As the `bool` filter of Ansible reads it. */
-  flag(name: string, usual: boolean): boolean {
+  flag(name: string, fallback: boolean): boolean {
     const text = this.text(name);
-    return text === undefined ? usual : truthOf(text) === true;
+    return text === undefined ? fallback : truthOf(text) === true;
   }
 }
 
-/** `cluster_cidr`. In inventories of that playbook it counts only where their arguments for k3s use it. */
+/** `cluster_cidr`. In a techno-tim inventory it takes effect only if the k3s arguments use it. */
 export function podNetworks(values: SettingValues): string | undefined {
   return isOfTechnoTim(values.host.vars) ? undefined : values.list('cluster_cidr')?.join(',');
 }
 
 /**
- * `extra_server_args`. With Calico or Cilium, the taint that keeps pods from servers gets its present name: a chart with `bootstrap` is
- * installed while only servers may run pods, and k3s lets it run there only with that one. Nodes that exist keep their taints.
+ * `extra_server_args`. With Calico or Cilium, the `master` taint is renamed to `control-plane`: a `bootstrap` chart is installed while
+ * only servers can run pods, and its job tolerates only the new name. Existing nodes keep their taints.
  * @see https://docs.k3s.io/helm
  */
 export function serverArguments(values: SettingValues): string {
   const written = values.args('extra_server_args') ?? '';
   const { vars } = values.host;
-  const hasOwnNetwork = ['calico_iface', 'cilium_iface'].some((name) => vars.has(name));
-  return hasOwnNetwork && isOfTechnoTim(vars)
+  const hasCustomCni = ['calico_iface', 'cilium_iface'].some((name) => vars.has(name));
+  return hasCustomCni && isOfTechnoTim(vars)
     ? written.replaceAll(
         'node-role.kubernetes.io/master=true:',
         'node-role.kubernetes.io/control-plane=true:',
@@ -87,8 +87,8 @@ export function serverArguments(values: SettingValues): string {
 }
 
 /**
- * Whether the token is `k3s_token`. That playbook uses it only where a cluster begins with several servers: with one, k3s made another
- * token, and agents got that.
+ * Whether the token is `k3s_token`. techno-tim's playbook uses it only for clusters created with several servers: with one server, k3s
+ * generated a different token, which the agents got.
  */
 export function hasTokenForNew(vars: Variables): boolean {
   return originOf(vars, 'token') !== undefined;

@@ -3,7 +3,7 @@ import type { Fact } from '../../../engine/fact.ts';
 import { configFolder } from '../../rules/paths.ts';
 
 /**
- * Whether the kubelet of this host is told to start on cgroup v1. Source: k3s' configuration, its units with their drop-ins, and
+ * Whether the kubelet of this host is configured to start on cgroup v1. Source: k3s' configuration, its units with their drop-ins, and
  * configuration files of the kubelet.
  */
 export function allowsCgroupV1(dataFolder: string): Fact<boolean> {

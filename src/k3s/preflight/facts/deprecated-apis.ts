@@ -17,8 +17,8 @@ export interface DeprecatedRequest {
 const metric = 'apiserver_requested_deprecated_apis';
 
 /**
- * The deprecated APIs that clients use, from a metric of the API server. Servers that already have the wanted minor version are not
- * asked, because the metrics are megabytes.
+ * The deprecated APIs that clients use, from a metric of the API server. Servers that already have the desired minor version are not
+ * queried, because the metrics are megabytes.
  * @param desiredMinor `v1.34`; `undefined` if only the control node knows it
  * @see https://kubernetes.io/blog/2020/09/03/warnings/#metrics
  */
@@ -30,10 +30,11 @@ export function deprecatedRequests(desiredMinor: string | undefined): Fact<reado
       stdout.split('\n').flatMap((line): DeprecatedRequest[] => {
         const [, labels, value] = /^[a-z_]+\{(.*)\} (\S+)$/.exec(line) ?? [];
         if (labels === undefined || Number(value) === 0) return [];
-        const of = (name: string): string => new RegExp(`(?:^|,)${name}="([^"]*)"`).exec(labels)?.[1] ?? '';
-        const [, removedIn] = /^1\.(\d+)$/.exec(of('removed_release')) ?? [];
+        const label = (name: string): string =>
+          new RegExp(`(?:^|,)${name}="([^"]*)"`).exec(labels)?.[1] ?? '';
+        const [, removedIn] = /^1\.(\d+)$/.exec(label('removed_release')) ?? [];
         if (removedIn === undefined) return [];
-        const [group, version, resource] = [of('group'), of('version'), of('resource')];
+        const [group, version, resource] = [label('group'), label('version'), label('resource')];
         return [{ group, version, resource, removedIn: Number(removedIn) }];
       }),
     volatile: true,
@@ -41,10 +42,10 @@ export function deprecatedRequests(desiredMinor: string | undefined): Fact<reado
 }
 
 function metricsUnless(desiredMinor: string | undefined): ShellScript {
-  const isThere = desiredMinor === undefined ? 'no version' : `${desiredMinor}.`;
+  const versionPrefix = desiredMinor === undefined ? 'no version' : `${desiredMinor}.`;
   return sh`if [ -x ${binaryPath} ]; then
   case "$(${binaryPath} --version 2> /dev/null | ${versionFilter})" in
-    ${isThere}*) ;;
+    ${versionPrefix}*) ;;
     *) ${kubectl} get --raw /metrics --request-timeout=${scaled(20)}s 2> /dev/null | sed -n ${`/^${metric}{/p`} ;;
   esac
 fi; true`;

@@ -4,15 +4,15 @@ import type { Fact } from '../../../engine/fact.ts';
 import { databaseText } from '../../facts/etcd-history.ts';
 import { kubeletListens } from '../../facts/late-agent.ts';
 
-/** A server whose address is not the one under which etcd knows its member. */
+/** A server whose address differs from the peer address of its etcd member. */
 export interface MovedMember {
-  /** The address that it had. */
+  /** The previous address. */
   readonly from: string;
 }
 
 /**
- * Whether a server with embedded etcd has got another address since it joined. k3s then never finishes its start, and etcd itself says only
- * that it has no leader. Not asked while the kubelet listens, which it does once the API works.
+ * Whether a server with embedded etcd has changed its address since it joined. k3s then never finishes starting, and etcd reports only
+ * that it has no leader. Skipped while the kubelet listens, which shows that the API works.
  * Source: the members in etcd's database, `Test` in pkg/etcd of k3s.
  */
 export function movedMember(dataFolder: string): Fact<MovedMember | undefined> {
@@ -26,9 +26,9 @@ ${databaseText} | grep -F "\\"name\\":\\"$name\\"" | grep -o 'https://[^"]*:2380
 ip -o addr show 2> /dev/null | awk '{ sub("/.*", "", $4); print "own " $4 }'`,
     parse: ({ stdout }) => {
       const known = linesOf(stdout, 'known').map((url) => url.replace(/^https:\/\/\[?|\]?:2380$/g, ''));
-      const own = new Set(linesOf(stdout, 'own'));
+      const current = new Set(linesOf(stdout, 'own'));
       const from = known.at(-1);
-      return from === undefined || own.size === 0 || known.some((address) => own.has(address))
+      return from === undefined || current.size === 0 || known.some((address) => current.has(address))
         ? undefined
         : { from };
     },

@@ -8,7 +8,7 @@ interface ReachTarget {
   readonly port: number;
 }
 
-/** What a host without k3s tries to reach. */
+/** The targets of the connectivity tests on a host without k3s. */
 export interface ReachTargets {
   readonly tcp: readonly ReachTarget[];
   readonly udp: readonly ReachTarget[];
@@ -16,10 +16,10 @@ export interface ReachTargets {
   readonly paths: readonly string[];
   /** Names that must resolve. */
   readonly names: readonly string[];
-  /** The file with the host's name servers, which are tested too. */
+  /** The file with the host's DNS servers, which are tested too. */
   readonly resolvConf: string;
   /**
-   * Every node tests these ports on the next node in the circle. So each firewall is tested, without a test from every node to every other.
+   * Every node tests these ports on the next node in a ring. So each firewall is tested, without a test from every node to every other.
    * Addresses in `skip` are tested by all nodes anyway.
    */
   readonly circle: {
@@ -33,7 +33,7 @@ export interface ReachTargets {
 /**
  * `refused`: nothing listens, and no firewall blocks the port. `silent`: there was no answer, mostly because of a firewall; for UDP a
  * program may also be listening. `forbidden`: a firewall refused. `elsewhere`: a name that neither /etc/hosts nor DNS knows, but another
- * module of the name service (mDNS, LDAP, WINS): k3s, a static Go program, does not ask those. `loopback`: a name that has only loopback
+ * NSS module (mDNS, LDAP, WINS) does; k3s, a static Go binary, does not use those. `loopback`: a name that has only loopback
  * addresses.
  */
 export type Reach = 'open' | 'refused' | 'silent' | 'forbidden' | 'unknown' | 'elsewhere' | 'loopback';
@@ -47,7 +47,7 @@ export interface PathFound {
   readonly by: 'ping' | 'datagram';
 }
 
-/** The results of a host without k3s. */
+/** The test results of a host without k3s. */
 export interface FreshReach {
   readonly isNew: true;
   /** The keys are `tcp 10.0.0.1 6443`, `name k3s.example.org` (`refused` if it does not resolve) and `dns 10.0.0.53`. */
@@ -58,7 +58,7 @@ export interface FreshReach {
   readonly paths: ReadonlyMap<string, PathFound>;
 }
 
-/** Of a host with k3s only names are tested. */
+/** On a host with k3s, only name resolution is tested. */
 export type Reached =
   | {
       readonly isNew: false;
@@ -68,15 +68,15 @@ export type Reached =
   | FreshReach;
 
 /** traceroute also uses this port, because programs do not listen on it. */
-const quietPort = 33434;
+const unusedPort = 33434;
 
-/** A DNS query for the name servers of the root zone. Every name server answers it, at least with a refusal. Its id begins with `f`. */
+/** A DNS query for the NS records of the root zone. Every DNS server answers it, at least with a refusal. Its id begins with `f`. */
 const rootQuery = 'fl\\001\\000\\000\\001\\000\\000\\000\\000\\000\\000\\000\\000\\002\\000\\001';
 
 /**
- * Tests whether a host reaches the other nodes and its name servers, also with large packets. Hosts with k3s are skipped, because their
+ * Tests whether a host reaches the other nodes and its DNS servers, also with large packets. Hosts with k3s are skipped, because their
  * cluster already uses the network; only their names are tested. All tests run at the same time and take three seconds at most, or about
- * six if a port is silent or large packets are lost.
+ * six if a port times out or large packets are lost.
  * Source: bash's /dev/tcp and /dev/udp, or else nc and nslookup; getent; ping, or else datagrams; `ip route get`; resolv.conf.
  */
 export function reachOf(targets: ReachTargets): Fact<Reached> {
@@ -148,7 +148,7 @@ for i in 1 2 3; do printf "$1" >&3 || exit 1; if read -r -n 1 -t ${scaled(0.5)} 
 echoes() {
   if ping -V 2>&1 | grep -q iputils; then ping -M do -n -c 1 -W ${scaled(1)} -s "$1" "$2"; else timeout ${scaled(2)} ping -c 1 -W ${scaled(1)} -s "$1" "$2"; fi >/dev/null 2>&1
 }
-bounces() { timeout ${scaled(6)} bash -c "$datagrams" "$2" ${quietPort} "$1" 2>&1 | grep -q refused; }
+bounces() { timeout ${scaled(6)} bash -c "$datagrams" "$2" ${unusedPort} "$1" 2>&1 | grep -q refused; }
 path() {
   set -- "$1" "$(ip route get "$1" 2>/dev/null | sed -n '1s/.* dev \\([^ ]*\\).*/\\1/p')"
   if [ -z "$2" ] || [ "$2" = lo ]; then return; fi
@@ -192,7 +192,6 @@ wait`,
   };
 }
 
-/** The parser of `reachOf`. */
 export function parseReached(stdout: string): Reached {
   const ways = new Map<string, Reach>();
   for (const [, way = '', end = ''] of stdout.matchAll(/^((?:tcp|udp|name|dns) .+) (\w+)$/gm))

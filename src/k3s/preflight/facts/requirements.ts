@@ -3,7 +3,7 @@ import type { Fact } from '../../../engine/fact.ts';
 import { isPath, type Requirement, type RequirementKind } from '../rules/host-requirements.ts';
 
 /**
- * The requirements that a host does not meet, by `requirementKey`. The value is what it has instead: `missing`, the type of another file,
+ * The requirements that a host does not meet, by `requirementKey`. The value is the observed state: `missing`, the type of another file,
  * or the mount point that has the wrong option.
  */
 export type UnmetRequirements = ReadonlyMap<string, string>;

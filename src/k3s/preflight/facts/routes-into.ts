@@ -5,7 +5,7 @@ import type { Fact } from '../../../engine/fact.ts';
 export interface RouteInto {
   readonly network: string;
   readonly interface: string;
-  /** `undefined` for networks that the interface is in. */
+  /** `undefined` for directly connected networks. */
   readonly gateway: string | undefined;
 }
 
@@ -19,7 +19,6 @@ export function routesInto(networks: readonly string[]): Fact<readonly RouteInto
   };
 }
 
-/** The parser of `routesInto`. */
 export function parseRoutesInto(stdout: string): readonly RouteInto[] {
   // 10.42.8.0/24 via 10.8.0.1 dev tun0 proto static metric 50
   // 10.42.0.0/23 dev eth0 proto kernel scope link src 10.42.0.5

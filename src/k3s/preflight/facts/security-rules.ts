@@ -3,9 +3,9 @@ import { sh } from '../../../core/shell.ts';
 import type { Fact } from '../../../engine/fact.ts';
 import type { NodeDirectory } from '../rules/node-directories.ts';
 
-/** The rules of SELinux and fapolicyd that decide about k3s' directories. Both go by the path without symlinks. */
+/** The SELinux and fapolicyd rules that apply to k3s' directories. Both match paths with symlinks resolved. */
 export interface SecurityRules {
-  /** With their symlinks resolved, if either program is on. */
+  /** With their symlinks resolved, if SELinux or fapolicyd is enabled. */
   readonly directories: readonly NodeDirectory[];
   /** SELinux labels the first path like the second (`semanage fcontext -e`). */
   readonly equivalences: readonly (readonly [string, string])[];
@@ -18,7 +18,7 @@ export interface SecurityRules {
 }
 
 /**
- * Source: the local file contexts in /etc/selinux, and /etc/fapolicyd. At its start fapolicyd compiles rules.d, unless the host has the
+ * Source: the local file contexts in /etc/selinux, and /etc/fapolicyd. On startup fapolicyd compiles rules.d, unless the host has the
  * single fapolicyd.rules of older versions.
  */
 export function securityRules(directories: readonly NodeDirectory[]): Fact<SecurityRules> {

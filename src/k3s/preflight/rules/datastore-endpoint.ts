@@ -33,11 +33,11 @@ export function datastoreEndpoint(text: string): DatastoreEndpoint | undefined {
 function mysql(rest: string): DatastoreEndpoint | undefined {
   const slash = rest.lastIndexOf('/');
   if (slash < 0) return undefined;
-  const way = rest.slice(rest.lastIndexOf('@', slash) + 1, slash);
-  const [, protocol = '', address = ''] = /^(\w*)(?:\((.*)\))?$/.exec(way) ?? [];
+  const location = rest.slice(rest.lastIndexOf('@', slash) + 1, slash);
+  const [, protocol = '', address = ''] = /^(\w*)(?:\((.*)\))?$/.exec(location) ?? [];
   const database = rest.slice(slash + 1).split('?')[0];
-  if (protocol === 'unix' || way === '')
-    return { kind: 'mysql', shown: `mysql://${way}/${database}`, targets: [] };
+  if (protocol === 'unix' || location === '')
+    return { kind: 'mysql', shown: `mysql://${location}/${database}`, targets: [] };
   const target = targetOf(address, 3306);
   return {
     kind: 'mysql',
@@ -74,10 +74,10 @@ function urls(
 /** Reads `host`, `host:port`, `[::1]:port`, or `:port` for the host itself. */
 function targetOf(
   text: string,
-  usualPort: number,
+  defaultPort: number,
 ): DatastoreEndpoint['targets'][number] & { readonly shown: string } {
   const [, bracketed, plain, port] = /^(?:\[([^\]]*)\]|([^:]*))(?::(\d+))?$/.exec(text) ?? [];
   const address = bracketed ?? plain ?? text;
-  const target = { address: address === '' ? '127.0.0.1' : address, port: Number(port ?? usualPort) };
+  const target = { address: address === '' ? '127.0.0.1' : address, port: Number(port ?? defaultPort) };
   return { ...target, shown: `${bracketed === undefined ? address : `[${address}]`}:${target.port}` };
 }

@@ -1,4 +1,4 @@
-/** `uncertain`: a rule with conditions that fleet does not evaluate may allow it. */
+/** `uncertain`: a rule with conditions that fleet does not evaluate may allow the execution. */
 export type FapolicydVerdict = 'allowed' | 'denied' | 'uncertain';
 
 /**

@@ -52,7 +52,7 @@ export interface NodeSetup {
   readonly registries: string | undefined;
 }
 
-/** What the settings of a node require of its host, except for the files that k3s creates itself. */
+/** The host requirements of a node's settings, except for the files that k3s creates itself. */
 export function hostRequirements(setup: NodeSetup): readonly Requirement[] {
   const { role, sources } = setup;
   const data = posix.resolve('/', effectiveSetting('data-dir', sources) ?? defaultDataFolder);

@@ -1,14 +1,14 @@
 import { isBeforeMinor, type K3sVersion } from '../../rules/version.ts';
 
 /**
- * What a release needs of its node. Known here, so that a node is told of it before it gets the release.
+ * Host requirements by k3s version, checked before that version is installed.
  * Sources: `FailCgroupV1` in pkg/kubelet/apis/config, `NFTablesKubeProxyKernelVersion` in pkg/util/kernel of Kubernetes.
  */
 
-/** Since this minor version the kubelet ends on a host with cgroup v1, unless `fail-cgroupv1` is false. */
+/** Since this minor version the kubelet exits on a host with cgroup v1, unless `fail-cgroupv1` is false. */
 const withoutCgroupV1 = 'v1.35';
 
-/** The argument that lets the kubelet start on cgroup v1 all the same. */
+/** The argument that lets the kubelet start on cgroup v1 anyway. */
 export const cgroupV1Argument = 'fail-cgroupv1=false';
 
 export function refusesCgroupV1(release: K3sVersion): boolean {

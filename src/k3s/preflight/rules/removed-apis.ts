@@ -1,6 +1,6 @@
 import type { K3sVersion } from '../../rules/version.ts';
 
-/** A version of a Kubernetes API that later releases no longer serve. */
+/** A version of a Kubernetes API that later Kubernetes versions no longer serve. */
 export interface RemovedApi {
   /** `policy`; empty for the core group. */
   readonly group: string;

@@ -19,7 +19,7 @@ export function addressRange(text: string): AddressRange | undefined {
   return { version: start.version, first: start.value, last: end.value };
 }
 
-/** As MetalLB reads it. */
+/** Formats a range in MetalLB's syntax. */
 export function rangeText({ version, first, last }: AddressRange): string {
   const from = formatAddress(version, first);
   return first === last ? `${from}/${version === 4 ? 32 : 128}` : `${from}-${formatAddress(version, last)}`;

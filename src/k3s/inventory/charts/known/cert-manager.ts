@@ -1,7 +1,7 @@
 import type { ChartEntry, KnownChart } from '../chart-entry.ts';
 import { type KubernetesObject, withObjects } from './companion.ts';
 import { emailOf } from './email.ts';
-import { said, withDefaults } from './values.ts';
+import { settingText, withDefaults } from './values.ts';
 
 const namespace = 'cert-manager';
 
@@ -12,30 +12,30 @@ const acmeServers = {
 
 const issuers = [...Object.keys(acmeServers), 'ca', 'self-signed'];
 
-/** Certificates for ingresses, from an issuer with the name that `issuer` has. */
+/** Certificates for ingresses. The ClusterIssuer is named after the value of `issuer`. */
 export const certManager: KnownChart = {
   repository: 'https://charts.jetstack.io',
   version: 'v1.21.1',
   namespace,
   keys: ['issuer', 'email', 'solvers', 'ca_secret'],
-  charts(entry, own) {
-    // Its second chart has left the list, too.
-    if (own.state === 'absent') return [own];
+  charts(entry, chart) {
+    // The companion chart is dropped from the list, and so uninstalled too.
+    if (chart.state === 'absent') return [chart];
     const issuer = entry.text('issuer') ?? (entry.has('email') ? 'letsencrypt' : undefined);
     if (issuer !== undefined && !issuers.includes(issuer))
-      throw entry.fault(
-        `has ${said(entry, 'issuer')}`,
-        `Write ${issuers.join(', ')}, or describe your own as a chart with objects.`,
+      throw entry.error(
+        `has ${settingText(entry, 'issuer')}`,
+        `Write ${issuers.join(', ')}, or define a custom issuer as a chart with objects.`,
       );
     const defaults = {
       crds: { enabled: true },
-      // For ingresses that only say kubernetes.io/tls-acme: "true".
+      // For ingresses that are only annotated with kubernetes.io/tls-acme: "true".
       ...(issuer === undefined
         ? {}
         : { ingressShim: { defaultIssuerName: issuer, defaultIssuerKind: 'ClusterIssuer' } }),
     };
     return withObjects(
-      withDefaults(own, defaults),
+      withDefaults(chart, defaults),
       'issuer',
       issuer === undefined ? [] : objectsOf(entry, issuer),
     );
@@ -44,34 +44,34 @@ export const certManager: KnownChart = {
 
 function objectsOf(entry: ChartEntry, issuer: string): readonly KubernetesObject[] {
   if (issuer === 'self-signed') return [clusterIssuer(issuer, { selfSigned: {} })];
-  if (issuer === 'ca') return ownAuthority(entry.text('ca_secret'));
+  if (issuer === 'ca') return caIssuerObjects(entry.text('ca_secret'));
   const server = acmeServers[issuer as keyof typeof acmeServers];
   const solvers = entry.entry.solvers ?? [{ http01: { ingress: {} } }];
   const acme = { server, email: emailOf(entry), privateKeySecretRef: { name: issuer }, solvers };
   return [clusterIssuer(issuer, { acme })];
 }
 
-/** Certificates of an authority whose key is in a Secret. Without one, cert-manager makes an authority that lives ten years. */
-function ownAuthority(secretName: string | undefined): readonly KubernetesObject[] {
+/** A CA issuer whose key is in a Secret. Without a Secret name, cert-manager creates a CA that is valid for ten years. */
+function caIssuerObjects(secretName: string | undefined): readonly KubernetesObject[] {
   if (secretName !== undefined) return [clusterIssuer('ca', { ca: { secretName } })];
-  const made = 'cluster-ca';
+  const caName = 'cluster-ca';
   return [
     clusterIssuer('self-signed', { selfSigned: {} }),
     {
       apiVersion: 'cert-manager.io/v1',
       kind: 'Certificate',
-      metadata: { name: made, namespace },
+      metadata: { name: caName, namespace },
       spec: {
         isCA: true,
-        commonName: made,
-        secretName: made,
+        commonName: caName,
+        secretName: caName,
         duration: '87600h',
-        // Whoever trusts the authority goes on trusting it when its certificate is renewed.
+        // Keep the key on renewal, so that clients continue to trust the CA.
         privateKey: { algorithm: 'ECDSA', size: 256, rotationPolicy: 'Never' },
         issuerRef: { name: 'self-signed', kind: 'ClusterIssuer' },
       },
     },
-    clusterIssuer('ca', { ca: { secretName: made } }),
+    clusterIssuer('ca', { ca: { secretName: caName } }),
   ];
 }
 

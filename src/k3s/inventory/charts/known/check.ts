@@ -14,8 +14,8 @@ import type { Chart } from '../chart.ts';
 import { bgpProblems, chartProblems, type TakenNetwork } from './faults.ts';
 
 /**
- * Checks the charts of a cluster as far as its inventory suffices. They are those of the first server.
- * @param asksHosts the preflight checks follow, which know the release that the cluster runs
+ * Checks the charts of a cluster using only the inventory. The charts come from the first server's variables.
+ * @param asksHosts whether preflight checks follow, which know the running k3s version
  */
 export function checkCharts(
   [server, ...servers]: readonly WrittenNode[],
@@ -34,7 +34,7 @@ export function checkCharts(
     proxyArgs: settingValues('kube-proxy-arg', sourcesOf(server)).map((one) => one.replace(/^--/, '')),
     taken: [
       ...[server, ...servers, ...agents].flatMap(addressesOf),
-      ...networks('the virtual address of the API', settings.apiVip),
+      ...networks('the virtual IP of the API server', settings.apiVip),
       ...clusterNetworks(server, settings),
     ],
   });
@@ -55,13 +55,13 @@ function chartsIn(settings: NodeSettings, findings: SharedFindings): readonly Ch
     return settings.charts;
   } catch (error) {
     if (!(error instanceof FleetError)) throw error;
-    // The check of single variables may have found the same.
+    // The per-variable check may already have reported this error.
     findings.report('error', error, 'charts');
     return [];
   }
 }
 
-/** The addresses that a node has by the inventory. */
+/** The addresses of a node according to the inventory. */
 function addressesOf(node: WrittenNode): readonly TakenNetwork[] {
   const login = ifReadable(() => node.values.text('ansible_host')) ?? node.host.name;
   const nodeIp =
@@ -77,12 +77,12 @@ function clusterNetworks(
   { clusterCidr, serviceCidr }: NodeSettings,
 ): readonly TakenNetwork[] {
   const sources = sourcesOf(server);
-  const usual = defaultNetworks(false);
-  const pods = effectiveSetting('cluster-cidr', sources) ?? clusterCidr ?? usual.pods;
-  const services = effectiveSetting('service-cidr', sources) ?? serviceCidr ?? usual.services;
+  const defaults = defaultNetworks(false);
+  const pods = effectiveSetting('cluster-cidr', sources) ?? clusterCidr ?? defaults.pods;
+  const services = effectiveSetting('service-cidr', sources) ?? serviceCidr ?? defaults.services;
   return [
-    ...networks('addresses of pods (cluster-cidr)', pods.split(',')),
-    ...networks('addresses inside of the cluster (service-cidr)', services.split(',')),
+    ...networks('pod addresses (cluster-cidr)', pods.split(',')),
+    ...networks('service addresses (service-cidr)', services.split(',')),
   ];
 }
 

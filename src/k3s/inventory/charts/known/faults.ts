@@ -4,7 +4,7 @@ import type { Chart } from '../chart.ts';
 import { type AddressRange, addressRange, rangeOf, rangesOverlap, rangeText } from './address-range.ts';
 import { hasChart } from './has-chart.ts';
 
-/** Something that the charts of a cluster would fail with, or harm. */
+/** A chart setting that would fail, or harm the cluster. */
 export interface ChartProblem {
   readonly severity: 'error' | 'warning';
   /** A clause that begins with the name of the chart. */
@@ -19,10 +19,10 @@ export interface TakenNetwork {
   readonly network: Network;
 }
 
-/** What decides besides the charts. */
-export interface ChartSurroundings {
+/** The cluster settings that charts are checked against. */
+export interface ChartContext {
   readonly release: K3sVersion | undefined;
-  /** The components of k3s that are switched off. */
+  /** The disabled packaged components of k3s. */
   readonly disabled: ReadonlySet<string>;
   readonly taken: readonly TakenNetwork[];
   /** The values of `kube-proxy-arg`. */
@@ -30,14 +30,14 @@ export interface ChartSurroundings {
 }
 
 /** Compares the charts of a cluster with each other and with the cluster. */
-export function chartProblems(charts: readonly Chart[], around: ChartSurroundings): readonly ChartProblem[] {
+export function chartProblems(charts: readonly Chart[], context: ChartContext): readonly ChartProblem[] {
   const present = charts.filter(({ state }) => state === 'present');
   return [
-    ...poolProblems(present, around.taken),
+    ...poolProblems(present, context.taken),
     ...present.flatMap((chart, index) => orderProblems(chart, present.slice(0, index), present)),
-    ...present.flatMap((chart) => componentProblems(chart, around.disabled)),
-    ...releaseProblems(present, around.release),
-    ...(hasChart(present, 'metallb') ? proxyProblems(around.proxyArgs) : []),
+    ...present.flatMap((chart) => componentProblems(chart, context.disabled)),
+    ...releaseProblems(present, context.release),
+    ...(hasChart(present, 'metallb') ? proxyProblems(context.proxyArgs) : []),
   ];
 }
 
@@ -55,7 +55,7 @@ export function poolsOf(charts: readonly Chart[]): readonly Pool[] {
       return (
         addresses
           .flatMap((text: unknown) => addressRange(String(text)) ?? [])
-          // People have written them in the entry of metallb itself.
+          // Report the entry that the user wrote, not its companion chart.
           .map((range) => ({ chart: chart.name.replace(/-addresses$/, ''), range }))
       );
     }),
@@ -66,19 +66,21 @@ function poolProblems(charts: readonly Chart[], taken: readonly TakenNetwork[]):
   const pools = poolsOf(charts);
   const fix = 'Give it free addresses that nothing else uses and no DHCP server hands out.';
   return pools.flatMap(({ chart, range }, index): readonly ChartProblem[] => {
-    const double = pools.slice(0, index).find((other) => rangesOverlap(other.range, range));
+    const overlapping = pools.slice(0, index).find((other) => rangesOverlap(other.range, range));
     const clash = taken.find(({ network }) => rangesOverlap(rangeOf(network), range));
     const shown = rangeText(range);
     return [
-      ...(double === undefined
+      ...(overlapping === undefined
         ? []
         : [
-            fault(
-              `${chart} has ${shown} and ${rangeText(double.range)}, which overlap`,
+            chartError(
+              `${chart} has ${shown} and ${rangeText(overlapping.range)}, which overlap`,
               'Write each address once.',
             ),
           ]),
-      ...(clash === undefined ? [] : [fault(`${chart} has ${shown}, which contains ${clash.what}`, fix)]),
+      ...(clash === undefined
+        ? []
+        : [chartError(`${chart} has ${shown}, which contains ${clash.what}`, fix)]),
     ];
   });
 }
@@ -105,16 +107,16 @@ function orderProblems(
     .filter((provider) => !hasChart(before, provider))
     .map((provider) =>
       hasChart(all, provider)
-        ? fault(`${chart.name} needs ${provider}, which comes after it`, `Move ${provider} before it.`)
+        ? chartError(`${chart.name} needs ${provider}, which comes after it`, `Move ${provider} before it.`)
         : {
             severity: 'warning',
             because: `${chart.name} needs ${provider}, which is not in the list`,
-            fix: `Add it before ${chart.name}, unless the cluster has it from elsewhere.`,
+            fix: `Add it before ${chart.name}, unless it is installed in another way.`,
           },
     );
 }
 
-/** Rancher gets its certificate from cert-manager, unless it has one in a Secret or something before it ends TLS. */
+/** Rancher gets its certificate from cert-manager, unless it has one in a Secret or a proxy terminates TLS. */
 function needsIssuer({ source, values, valuesFiles }: Chart): boolean {
   if (source.from !== 'repository' || source.chart !== 'rancher' || valuesFiles.length > 0) return false;
   const { ingress, tls } = values as { ingress?: { tls?: { source?: unknown } }; tls?: unknown };
@@ -126,7 +128,7 @@ function componentProblems(chart: Chart, disabled: ReadonlySet<string>): readonl
     const { name } = { ...(metadata as { readonly name?: string } | undefined) };
     return kind === 'HelmChartConfig' && name !== undefined && disabled.has(name)
       ? [
-          fault(
+          chartError(
             `${chart.name} configures ${name}, which is disabled in k3s`,
             `Remove ${name} from disable, or from charts.`,
           ),
@@ -136,10 +138,10 @@ function componentProblems(chart: Chart, disabled: ReadonlySet<string>): readonl
 }
 
 /**
- * The first minor release of Kubernetes that a version of Rancher refuses.
+ * The first Kubernetes minor version that each version of Rancher refuses.
  * @see kubeVersion in chart/Chart.yaml of https://github.com/rancher/rancher
  */
-const tooNewForRancher: Readonly<Record<string, number>> = {
+const firstUnsupportedByRancher: Readonly<Record<string, number>> = {
   '2.10': 32,
   '2.11': 33,
   '2.12': 34,
@@ -148,17 +150,17 @@ const tooNewForRancher: Readonly<Record<string, number>> = {
   '2.15': 37,
 };
 
-/** Charts that refuse the Kubernetes of a release. */
+/** Charts that do not support the Kubernetes version of this k3s release. */
 export function releaseProblems(
   charts: readonly Chart[],
   release: K3sVersion | undefined,
 ): readonly ChartProblem[] {
   return charts.flatMap(({ name, source, state }) => {
     if (source.from !== 'repository' || source.chart !== 'rancher' || state === 'absent') return [];
-    const limit = tooNewForRancher[minorVersionOf(source.version)];
+    const limit = firstUnsupportedByRancher[minorVersionOf(source.version)];
     if (limit === undefined || release === undefined || release.minor < limit) return [];
     return [
-      fault(
+      chartError(
         `${name} ${source.version} refuses Kubernetes 1.${limit} and newer, and k3s would be ${release.text}`,
         `Choose a newer version of Rancher, or k3s_version: v1.${limit - 1}.`,
       ),
@@ -166,7 +168,7 @@ export function releaseProblems(
   });
 }
 
-/** The first minor release of Kubernetes that refuses the AS numbers in the BGPPeer definition of MetalLB before 0.16. */
+/** The first Kubernetes minor version that rejects the AS numbers in the BGPPeer definition of MetalLB before 0.16. */
 export const strictAsnMinor = 36;
 
 /** @see https://github.com/metallb/metallb/issues/3034 */
@@ -184,7 +186,7 @@ export function bgpProblems(
     source.chart === 'metallb' &&
     /^0\.(?:\d|1[0-5])$/.test(minorVersionOf(source.version))
       ? [
-          fault(
+          chartError(
             `${name} ${source.version} cannot create or change a BGPPeer on Kubernetes 1.${strictAsnMinor} and newer, and k3s would be ${release.text}`,
             `Choose version 0.16.1 or newer of MetalLB, or k3s_version: v1.${strictAsnMinor - 1}.`,
           ),
@@ -202,8 +204,8 @@ function minorVersionOf(version: string | undefined): string {
 function proxyProblems(args: readonly string[]): readonly ChartProblem[] {
   if (!args.includes('proxy-mode=ipvs') || args.includes('ipvs-strict-arp=true')) return [];
   return [
-    fault(
-      'metallb does not work with kube-proxy in the mode ipvs, in which all nodes answer for its addresses',
+    chartError(
+      'metallb does not work with kube-proxy in ipvs mode, where all nodes answer ARP requests for its addresses',
       'Add ipvs-strict-arp=true to kube-proxy-arg on all nodes, or remove proxy-mode=ipvs.',
     ),
   ];
@@ -213,6 +215,6 @@ function objectsOf({ source }: Chart): readonly Readonly<Record<string, unknown>
   return source.from === 'objects' ? source.objects : [];
 }
 
-function fault(because: string, fix: string): ChartProblem {
+function chartError(because: string, fix: string): ChartProblem {
   return { severity: 'error', because, fix };
 }

@@ -2,29 +2,29 @@ import { parseNetwork } from '../../../../core/ip.ts';
 import type { ChartEntry, KnownChart } from '../chart-entry.ts';
 import { addressRange, rangeText } from './address-range.ts';
 import { type KubernetesObject, withObjects } from './companion.ts';
-import { said, withDefaults } from './values.ts';
+import { settingText, withDefaults } from './values.ts';
 
-/** Addresses for Services of type LoadBalancer. ServiceLB of k3s is switched off where it is in the list. */
+/** Addresses for Services of type LoadBalancer. If it is in `charts`, fleet disables ServiceLB. */
 export const metallb: KnownChart = {
   repository: 'https://metallb.github.io/metallb',
   version: '0.16.1',
   namespace: 'metallb-system',
   keys: ['addresses', 'mode', 'asn', 'peers'],
-  charts(entry, own) {
-    // Its second chart has left the list, too.
-    if (own.state === 'absent') return [own];
+  charts(entry, chart) {
+    // The companion chart is dropped from the list, and so uninstalled too.
+    if (chart.state === 'absent') return [chart];
     const mode = entry.text('mode') ?? 'layer2';
     if (mode !== 'layer2' && mode !== 'bgp')
-      throw entry.fault(`has ${said(entry, 'mode')}`, 'Write layer2 or bgp.');
-    const routing = mode === 'bgp' ? bgpObjects(entry) : [custom('L2Advertisement', 'default')];
-    const pool = custom('IPAddressPool', 'default', { addresses: addressesOf(entry) });
+      throw entry.error(`has ${settingText(entry, 'mode')}`, 'Write layer2 or bgp.');
+    const routing = mode === 'bgp' ? bgpObjects(entry) : [metallbObject('L2Advertisement', 'default')];
+    const pool = metallbObject('IPAddressPool', 'default', { addresses: addressesOf(entry) });
     const tolerations = traefikTolerations(entry);
     const defaults =
       mode === 'bgp'
         ? { speaker: { tolerations }, 'frr-k8s': { frrk8s: { tolerations } } }
         : // Layer 2 needs no FRR, which is a second DaemonSet.
           { frrk8s: { enabled: false }, speaker: { tolerations, frr: { enabled: false } } };
-    return withObjects(withDefaults(own, defaults), 'addresses', [pool, ...routing]);
+    return withObjects(withDefaults(chart, defaults), 'addresses', [pool, ...routing]);
   },
 };
 
@@ -39,17 +39,17 @@ function traefikTolerations(entry: ChartEntry): readonly unknown[] {
 }
 
 function addressesOf(entry: ChartEntry): readonly string[] {
-  const texts = entry.texts('addresses').flatMap((text) => text.split(','));
-  if (texts.length === 0)
-    throw entry.fault(
+  const entries = entry.texts('addresses').flatMap((text) => text.split(','));
+  if (entries.length === 0)
+    throw entry.error(
       'has no addresses',
       'Give it free addresses in the network of the nodes: addresses: 192.168.1.80-192.168.1.99',
     );
-  return texts.map((text) => {
+  return entries.map((text) => {
     const range = addressRange(text);
     if (range !== undefined) return /\/\d+$/.test(text) ? text.trim() : rangeText(range);
-    throw entry.fault(
-      `has ${said(entry, 'addresses')}`,
+    throw entry.error(
+      `has ${settingText(entry, 'addresses')}`,
       'Write a range (192.168.1.80-192.168.1.99), a network (192.168.1.64/27) or an address.',
     );
   });
@@ -58,7 +58,7 @@ function addressesOf(entry: ChartEntry): readonly string[] {
 function bgpObjects(entry: ChartEntry): readonly KubernetesObject[] {
   const asn = asNumber(entry, 'asn', entry.text('asn'));
   const peers = entry.entry.peers;
-  if (!Array.isArray(peers) || peers.length === 0) throw entry.fault('has mode: bgp without peers', routers);
+  if (!Array.isArray(peers) || peers.length === 0) throw entry.error('has mode: bgp without peers', peersFix);
   return [
     ...peers.map((peer: unknown, index) => {
       const { address, asn: peerAsn, ...others } = { ...(peer as Readonly<Record<string, unknown>>) };
@@ -67,30 +67,30 @@ function bgpObjects(entry: ChartEntry): readonly KubernetesObject[] {
         parseNetwork(address)?.sized !== false ||
         Object.keys(others).length > 0
       )
-        throw entry.fault('has a peer without an address, or with unknown settings', routers);
-      return custom('BGPPeer', index === 0 ? 'default' : `peer-${index + 1}`, {
+        throw entry.error('has a peer without an address, or with unknown settings', peersFix);
+      return metallbObject('BGPPeer', index === 0 ? 'default' : `peer-${index + 1}`, {
         myASN: asn,
         peerASN: asNumber(entry, 'asn of a peer', peerAsn),
         peerAddress: address,
       });
     }),
-    custom('BGPAdvertisement', 'default'),
+    metallbObject('BGPAdvertisement', 'default'),
   ];
 }
 
-const routers = 'Name the routers, for example peers: [{address: 192.168.1.1, asn: 64512}].';
+const peersFix = 'Name the routers, for example peers: [{address: 192.168.1.1, asn: 64512}].';
 
-/** The number of an autonomous system. */
+/** Reads an autonomous system number (ASN). */
 function asNumber(entry: ChartEntry, setting: string, value: unknown): number {
   const number = Number(value ?? Number.NaN);
   if (Number.isInteger(number) && number > 0 && number < 2 ** 32) return number;
-  throw entry.fault(
+  throw entry.error(
     `has mode: bgp, but ${setting} is ${value === undefined ? 'missing' : String(value)}`,
-    `Write the number of the autonomous system, for example asn: 64513. ${routers}`,
+    `Write the number of the autonomous system, for example asn: 64513. ${peersFix}`,
   );
 }
 
-function custom(
+function metallbObject(
   kind: 'IPAddressPool' | 'L2Advertisement' | 'BGPPeer' | 'BGPAdvertisement',
   name: string,
   spec: Readonly<Record<string, unknown>> = {},

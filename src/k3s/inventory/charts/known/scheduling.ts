@@ -7,7 +7,7 @@ import { nodeMarksOf } from '../../node-marks.ts';
 import { sourcesOf, type WrittenNode } from '../../written-node.ts';
 import type { Values } from '../merged-values.ts';
 
-/** The scheduling constraints of a pod, as the values of a chart have them. */
+/** The scheduling constraints of a pod, as set in chart values. */
 export interface Placement {
   readonly tolerations: readonly unknown[];
   readonly nodeSelector: Values;

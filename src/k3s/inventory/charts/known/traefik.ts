@@ -4,19 +4,19 @@ import type { Host } from '../../../../engine/fleet.ts';
 import type { ChartEntry, KnownChart } from '../chart-entry.ts';
 import { mergedValues, type Values } from '../merged-values.ts';
 
-/** The ingress controller that k3s brings. Its values become a HelmChartConfig, which k3s merges into its own chart. */
+/** The ingress controller packaged with k3s. Its values become a HelmChartConfig, which k3s merges into the packaged chart. */
 export const traefik: KnownChart = {
-  // k3s has the chart, in the version that fits.
+  // k3s ships the chart, in a matching version.
   repository: '',
   version: '',
   namespace: 'kube-system',
   keys: [],
-  charts(entry, own) {
-    const foreign = ['version', 'namespace', 'values_files'].find((key) => entry.has(key));
-    if (foreign !== undefined)
-      throw entry.fault(
-        `has ${foreign}, but k3s brings it along`,
-        foreign === 'values_files'
+  charts(entry, chart) {
+    const unsupported = ['version', 'namespace', 'values_files'].find((key) => entry.has(key));
+    if (unsupported !== undefined)
+      throw entry.error(
+        `has ${unsupported}, but it is packaged with k3s`,
+        unsupported === 'values_files'
           ? `Write values: "{{ lookup('file', inventory_dir + '/traefik.yml') }}".`
           : 'Remove it: only values can be set.',
       );
@@ -25,10 +25,10 @@ export const traefik: KnownChart = {
         apiVersion: 'helm.cattle.io/v1',
         kind: 'HelmChartConfig',
         metadata: { name: 'traefik', namespace: 'kube-system' },
-        spec: { valuesContent: yamlOf(mergedValues(defaultsFor(entry), own.values)) },
+        spec: { valuesContent: yamlOf(mergedValues(defaultsFor(entry), chart.values)) },
       },
     ];
-    return [{ ...own, name: 'traefik-values', source: { from: 'objects', objects }, values: {} }];
+    return [{ ...chart, name: 'traefik-values', source: { from: 'objects', objects }, values: {} }];
   },
 };
 
@@ -36,7 +36,7 @@ export const traefik: KnownChart = {
 function defaultsFor(entry: ChartEntry): Values {
   const replicas = Math.min(nodeCount(entry.host), 3);
   if (replicas === 1) return {};
-  const apart = {
+  const spreadConstraint = {
     maxSkew: 1,
     topologyKey: 'kubernetes.io/hostname',
     whenUnsatisfiable: 'ScheduleAnyway',
@@ -47,7 +47,7 @@ function defaultsFor(entry: ChartEntry): Values {
   const hasMetallb = entry.sibling('metallb') !== undefined;
   return {
     deployment: { replicas },
-    topologySpreadConstraints: [apart],
+    topologySpreadConstraints: [spreadConstraint],
     // MetalLB then announces the address only from nodes with such a pod, and no request goes to a node that is lost.
     ...(hasMetallb ? { service: { spec: { externalTrafficPolicy: 'Local' } } } : {}),
   };
@@ -63,7 +63,7 @@ function yamlOf(values: Values): string | Secret {
   });
 }
 
-/** How many nodes the cluster of a server has by the inventory. */
+/** The number of nodes in the server's cluster, according to the inventory. */
 function nodeCount(server: Host): number {
   const groups = server.vars.get('groups') as Readonly<Record<string, readonly string[]>> | undefined;
   const named = ['server_group', 'agent_group'].map((name) => server.vars.get(name));
