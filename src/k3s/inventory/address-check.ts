@@ -6,7 +6,7 @@ import { parseApiEndpoint } from '../rules/api-endpoint.ts';
 import { readCidr } from '../rules/cidr.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 import type { SharedFindings } from './shared-findings.ts';
-import { variableProblem } from './variable-fault.ts';
+import { variableProblem } from './variable-problem.ts';
 import { sourcesOf, type WrittenNode } from './written-node.ts';
 
 export function checkAddressForms(

@@ -16,7 +16,7 @@ import { checkNodeNames } from './node-name-check.ts';
 import { checkK3sSettings } from './settings-check.ts';
 import type { SharedFindings } from './shared-findings.ts';
 import { checkTechnoTim } from './techno-tim/check.ts';
-import { variableProblem } from './variable-fault.ts';
+import { variableProblem } from './variable-problem.ts';
 import { sourcesOf, type WrittenNode, writtenNode } from './written-node.ts';
 
 /** Checks the nodes of a cluster together, and their settings against what their k3s release accepts. */

@@ -10,11 +10,11 @@ import type { Host } from '../../engine/fleet.ts';
 import { newerVersionWarning } from '../rules/supported-releases.ts';
 import { isChannel, parseVersion, versionProblem } from '../rules/version.ts';
 import { nodeMarksOf } from './node-marks.ts';
-import { positionInValue } from './place-inside.ts';
+import { positionInValue } from './position-in-value.ts';
 import { checkNotation } from './settings.ts';
 import type { SharedFindings } from './shared-findings.ts';
 import { exampleOf, invalidValueReason } from './variable-check.ts';
-import { variableProblem } from './variable-fault.ts';
+import { variableProblem } from './variable-problem.ts';
 import { allVariables } from './variables.ts';
 
 /** Checks the variables of one host, one by one. @param scopes the kinds of variables that the host needs */

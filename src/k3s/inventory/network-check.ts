@@ -21,7 +21,7 @@ import {
 import { parseVersion } from '../rules/version.ts';
 import type { SharedFindings } from './shared-findings.ts';
 import { podNetworks } from './techno-tim/values.ts';
-import { variableProblem } from './variable-fault.ts';
+import { variableProblem } from './variable-problem.ts';
 import { sourcesOf, type WrittenNode } from './written-node.ts';
 
 /**

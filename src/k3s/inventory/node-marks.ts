@@ -1,7 +1,7 @@
 import { withSecretsAs } from '../../core/secret.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { type NodeMarks, parseLabel, parseTaint, taintIdentity, writtenMarks } from '../rules/node-marks.ts';
-import { variableProblem } from './variable-fault.ts';
+import { variableProblem } from './variable-problem.ts';
 
 /**
  * The labels and taints of a host's node, combined from all levels of the inventory.

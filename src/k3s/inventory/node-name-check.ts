@@ -3,7 +3,7 @@ import { withHostName } from '../rules/command-line.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 import { nodeNameProblem } from '../rules/node-name.ts';
 import type { SharedFindings } from './shared-findings.ts';
-import { variableProblem } from './variable-fault.ts';
+import { variableProblem } from './variable-problem.ts';
 import { sourcesOf, type WrittenNode } from './written-node.ts';
 
 /** The kernel's limit for a host name. */

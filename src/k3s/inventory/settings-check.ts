@@ -7,9 +7,9 @@ import type { Role } from '../rules/paths.ts';
 import { settingProblems } from '../rules/setting-faults.ts';
 import { supportedReleases } from '../rules/supported-releases.ts';
 import { isChannel, type K3sVersion, mustParseVersion, parseVersion } from '../rules/version.ts';
-import { positionInValue } from './place-inside.ts';
+import { positionInValue } from './position-in-value.ts';
 import type { SharedFindings } from './shared-findings.ts';
-import { variableProblem } from './variable-fault.ts';
+import { variableProblem } from './variable-problem.ts';
 
 /** Reports what k3s would refuse, ignore or misread in the settings of a node, with the source position. */
 export function checkK3sSettings(host: Host, role: Role, findings: SharedFindings): void {

@@ -13,7 +13,7 @@ import { nodeMarksOf } from './node-marks.ts';
 import { parsePause, pausePoints, type RolloutPauses } from './rollout-pauses.ts';
 import { chartsOf } from './techno-tim/merged-charts.ts';
 import { hasTokenForNew, podNetworks, serverArguments } from './techno-tim/values.ts';
-import { variableProblem } from './variable-fault.ts';
+import { variableProblem } from './variable-problem.ts';
 import { variableInfo } from './variables.ts';
 
 /** The settings of one k3s node in the inventory, with defaults. Strings may contain secrets from a vault. */

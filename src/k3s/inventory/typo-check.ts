@@ -5,7 +5,7 @@ import { ifReadable } from '../../core/or-else.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
 import type { SharedFindings } from './shared-findings.ts';
 import { invalidValueReason, isForeignName, suggestedVariable } from './variable-check.ts';
-import { variableProblem } from './variable-fault.ts';
+import { variableProblem } from './variable-problem.ts';
 
 /**
  * Warns of variables whose names are close to a fleet variable. Only if renaming them would help: nothing else uses the name, it is a

@@ -3,15 +3,15 @@ import { isInnerInterface } from '../facts/firewall.ts';
 import { withoutIscsi } from '../host/longhorn.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
 import { isWithin, rangeOf, rangeText } from '../inventory/charts/known/address-range.ts';
+import { hasChart } from '../inventory/charts/known/has-chart.ts';
+import { managerPlacement } from '../inventory/charts/known/longhorn.ts';
 import {
   bgpProblems,
   type Pool,
   poolsOf,
   releaseProblems,
   strictAsnMinor,
-} from '../inventory/charts/known/faults.ts';
-import { hasChart } from '../inventory/charts/known/has-chart.ts';
-import { managerPlacement } from '../inventory/charts/known/longhorn.ts';
+} from '../inventory/charts/known/problems.ts';
 import { tolerates } from '../inventory/charts/known/scheduling.ts';
 import { archOf } from '../rules/version.ts';
 import { error, type Found, isFresh, type PreflightHost, warning } from './finding.ts';

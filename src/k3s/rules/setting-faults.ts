@@ -1,11 +1,11 @@
-import { argumentProblems } from './argument-faults.ts';
-import { configProblems } from './config-faults.ts';
+import { argumentProblems } from './argument-problems.ts';
+import { configProblems } from './config-problems.ts';
 import { configOf, secretKeys } from './config-text.ts';
 import { readConfig, textOf } from './config-yaml.ts';
 import { isKnownSetting, unknownSettings } from './known-flags.ts';
 import type { Role } from './paths.ts';
 import { longName, readFlags } from './read-flags.ts';
-import { registriesProblems } from './registries-faults.ts';
+import { registriesProblems } from './registries-problems.ts';
 import type { SettingProblem } from './setting-problem.ts';
 import { invalidValue } from './setting-values.ts';
 import type { K3sVersion } from './version.ts';

@@ -6,7 +6,7 @@ import { duration, invalidArgument, wholeNumber } from './component-arguments.ts
 import { secretKeys } from './config-text.ts';
 import { cronSchedule } from './cron-schedule.ts';
 import { switchValue } from './effective-setting.ts';
-import { invalidKubeletLabel, invalidTaint } from './kubelet-marks.ts';
+import { invalidKubeletLabel, invalidTaint } from './kubelet-labels.ts';
 import { switches } from './read-flags.ts';
 import type { InvalidValue } from './setting-problem.ts';
 import { newerVersionWarning } from './supported-releases.ts';

@@ -3,7 +3,7 @@ import { isDict, mapLeaves } from '../../../core/dict.ts';
 import { Secret } from '../../../core/secret.ts';
 import { truthOf } from '../../../core/truth.ts';
 import type { Host } from '../../../engine/fleet.ts';
-import { variableProblem } from '../variable-fault.ts';
+import { variableProblem } from '../variable-problem.ts';
 import type { Chart } from './chart.ts';
 
 type Entry = Readonly<Record<string, unknown>>;

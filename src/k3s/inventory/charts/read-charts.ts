@@ -3,7 +3,7 @@ import { secondsIn } from '../../../core/duration.ts';
 import { meant } from '../../../core/nearest.ts';
 import { Secret } from '../../../core/secret.ts';
 import type { Host } from '../../../engine/fleet.ts';
-import { variableProblem } from '../variable-fault.ts';
+import { variableProblem } from '../variable-problem.ts';
 import type { Chart, ChartAccess, ChartSource } from './chart.ts';
 import { ChartEntry, entryOf, type KnownChart } from './chart-entry.ts';
 import { knownCharts } from './known-charts.ts';

@@ -2,7 +2,7 @@ import type { Problem } from '../../../core/errors.ts';
 import { ifReadable } from '../../../core/or-else.ts';
 import type { Host, Variables } from '../../../engine/fleet.ts';
 import type { SharedFindings } from '../shared-findings.ts';
-import { variableProblem } from '../variable-fault.ts';
+import { variableProblem } from '../variable-problem.ts';
 import { isRouted } from './implied.ts';
 import { isOfTechnoTim, PlaybookValues } from './values.ts';
 

@@ -8,10 +8,10 @@ import { defaultNetworks } from '../../../rules/network-needs.ts';
 import { parseVersion } from '../../../rules/version.ts';
 import { type NodeSettings, settingsOf } from '../../settings.ts';
 import type { SharedFindings } from '../../shared-findings.ts';
-import { variableProblem } from '../../variable-fault.ts';
+import { variableProblem } from '../../variable-problem.ts';
 import { sourcesOf, type WrittenNode } from '../../written-node.ts';
 import type { Chart } from '../chart.ts';
-import { bgpProblems, chartProblems, type TakenNetwork } from './faults.ts';
+import { bgpProblems, chartProblems, type TakenNetwork } from './problems.ts';
 
 /**
  * Checks the charts of a cluster using only the inventory. The charts come from the first server's variables.
