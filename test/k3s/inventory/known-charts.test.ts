@@ -240,7 +240,7 @@ describe('the check of an inventory', () => {
       'the address of the API',
       pool('10.0.0.80-10.0.0.99'),
       { api_vip: '10.0.0.80' },
-      [`${metallb} has 10.0.0.80-10.0.0.99, which contains the virtual address of the API`],
+      [`${metallb} has 10.0.0.80-10.0.0.99, which contains the virtual IP of the API server`],
     ],
     [
       'addresses of pods',

@@ -7,9 +7,9 @@ const told = (files: readonly string[], disabled: readonly string[] = []): strin
 describe('names of manifests', () => {
   it.each<[string, readonly string[], readonly string[], RegExp]>([
     ['names of their own', ['traefik-config.yaml', 'app.yaml', 'servicelb.yaml'], [], /^fine$/],
-    ['another ending', ['traefik.yml'], [], /replace the traefik of k3s/],
-    ['more behind the first dot', ['coredns.custom.yaml'], [], /replace the coredns/],
-    ['one that k3s keeps in a folder', ['auth-reader.json'], [], /replace the auth-reader/],
+    ['another ending', ['traefik.yml'], [], /replace the packaged traefik/],
+    ['more behind the first dot', ['coredns.custom.yaml'], [], /replace the packaged coredns/],
+    ['one that k3s keeps in a folder', ['auth-reader.json'], [], /replace the packaged auth-reader/],
     ['the name of such a folder', ['metrics-server.yaml'], [], /^fine$/],
     [
       'what replaces a disabled one, called like it',

@@ -30,7 +30,7 @@ describe('releases that can share images', () => {
   it.each<[string, string | undefined, RegExp | undefined]>([
     ['v1.33.4+k3s1', undefined, undefined],
     ['v1.29.3+k3s1', undefined, undefined],
-    ['v1.29.1+k3s1', undefined, /takes no "\*"/],
+    ['v1.29.1+k3s1', undefined, /does not support the wildcard "\*"/],
     ['v1.29.1+k3s1', 'mirrors:\n  docker.io:\n', undefined],
     ['v1.28.8+k3s1', undefined, undefined],
     ['v1.32.2+k3s1', undefined, /can no longer pull/],
