@@ -160,7 +160,7 @@ describe('a machine', () => {
   });
 
   test.each(['', '@', 'a@b@c', 'a b', '-x', 'a:', 'a:b', '[::1', '$(id)'])('%j is refused', (text) => {
-    expect(() => parseMachine(text)).toThrow(/is not a machine/);
+    expect(() => parseMachine(text)).toThrow(/is not a valid SSH destination/);
   });
 });
 

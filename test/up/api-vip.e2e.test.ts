@@ -160,8 +160,8 @@ test('an address that cannot be shared is found before anything is changed', asy
   const before = await starts();
   for (const [address, evidence] of [
     [lab.nodes.network.gateway, 'is taken by another machine'],
-    [lab.nodes.node('agent-1').address, 'is the own address of agent-1'],
-    ['10.43.0.200', 'is in the network of the services'],
+    [lab.nodes.node('agent-1').address, 'is already the address of agent-1'],
+    ['10.43.0.200', 'is in the service network'],
   ] as const) {
     await lab.nodes.writeInventory({ api_vip: address });
     const checked = await lab.cli.run(['check', '--output', 'json']);

@@ -173,7 +173,7 @@ describe.each([
         'SETTING_FIXED',
         /cluster-cidr/,
       ],
-      ['another database', mariadb, 'DATASTORE_CHANGED', /write to two of them/],
+      ['another database', mariadb, 'DATASTORE_CHANGED', /write to two databases/],
     ])('a cluster that runs does not get %s', async (_what, desired, code, because) => {
       await lab.nodes.writeInventory(desired());
       await expectUntouched(async () => {

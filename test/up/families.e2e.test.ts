@@ -133,12 +133,12 @@ describe('problems that k3s would only show by hanging', () => {
     expect(taken?.error.fix).toMatch(/^Stop python3, .* More: fleet explain port\.$/);
     expect(failures).toEqual({
       [family.rocky]: expect.stringContaining('python3 listens on 10250/tcp, which k3s needs (kubelet)'),
-      [family.arch]: expect.stringContaining('a Kubernetes of kubeadm is installed'),
+      [family.arch]: expect.stringContaining('another Kubernetes distribution is installed: kubeadm'),
       [family.opensuse]: expect.stringContaining('its MTU is 1280: pods would be left with less than 1280'),
       [family.alpine]: expect.stringContaining(`6443/tcp of server-1 (${address}) (API) does not answer`),
     });
     expect(ofKind(ended.events, 'warning').map(({ host, message }) => `${host}: ${message}`)).toContainEqual(
-      expect.stringMatching(/^agent-1: .*names no name server/),
+      expect.stringMatching(/^agent-1: .*lists no DNS server/),
     );
     await Promise.all([
       onNode('rocky', 'systemctl stop taken'),

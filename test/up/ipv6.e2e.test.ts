@@ -26,7 +26,7 @@ afterAll(async () => {
 
 test('fleet up switches it on, also for the next boot', async () => {
   const check = await lab.cli.run(['check', '--output', 'json'], { expect: 0 });
-  expect(check.stdout).toContain('fleet up will mend this: it switches IPv6 on');
+  expect(check.stdout).toContain('fleet up will fix this: it switches IPv6 on');
   await lab.cli.up();
   expect(await clusterNodes(lab.cli)).toMatchObject({ 'server-1': { ready: true } });
   await lab.cli.plan({ expect: 0 });

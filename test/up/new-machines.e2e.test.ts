@@ -58,8 +58,8 @@ test('with them the check says what fleet up will mend, and fleet up mends it', 
   });
   const found = await findings();
   expect(Object.keys(found).filter((name) => name.startsWith('error'))).toEqual([]);
-  expect(found['warning agent-1 cgroup-memory']?.fix).toMatch(/fleet up will mend this: .*reboots the host/);
-  expect(found['warning agent-2 clock']?.fix).toMatch(/fleet up will mend this: .*time service/);
+  expect(found['warning agent-1 cgroup-memory']?.fix).toMatch(/fleet up will fix this: .*reboots the host/);
+  expect(found['warning agent-2 clock']?.fix).toMatch(/fleet up will fix this: .*time service/);
 
   const up = await lab.cli.up();
   expect(endedAs(up.events, 'changed')).toEqual(

@@ -82,16 +82,16 @@ const batches: readonly (readonly [
           put: 'hostname server-1',
           takeAway: 'hostname server-2',
           finds: [
-            ['error server-1 node-name', 'node-name server-1 is also that of server-2', 'hostnamectl'],
-            ['error server-2 node-name', 'node-name server-1 is also that of server-1', 'hostnamectl'],
+            ['error server-1 node-name', 'node-name server-1 is also used by server-2', 'hostnamectl'],
+            ['error server-2 node-name', 'node-name server-1 is also used by server-1', 'hostnamectl'],
           ],
         },
         {
           on: 'agent-1',
           ...clone,
           finds: [
-            ['error agent-1 machine-id', 'is also that of agent-2', 'systemd-machine-id-setup'],
-            ['error agent-2 machine-id', 'is also that of agent-1', 'systemd-machine-id-setup'],
+            ['error agent-1 machine-id', 'is also used by agent-2', 'systemd-machine-id-setup'],
+            ['error agent-2 machine-id', 'is also used by agent-1', 'systemd-machine-id-setup'],
           ],
         },
         {
@@ -116,7 +116,7 @@ const batches: readonly (readonly [
           finds: [
             [
               'error server-3 networks',
-              'the host has a route to 10.42.1.0/24 (docker0)',
+              'which overlaps the route to 10.42.1.0/24 (docker0)',
               'Set "cluster_cidr: 10.44.0.0/16"',
             ],
           ],
@@ -134,7 +134,7 @@ const batches: readonly (readonly [
         {
           on: 'agent-3',
           ...smallDisk('1g'),
-          finds: [['error agent-3 disk', "1.0 GiB are free for k3s' data", 'Make room']],
+          finds: [['error agent-3 disk', "1.0 GiB are free for k3s' data", 'Free up space']],
         },
         {
           on: 'server-2',
@@ -145,7 +145,7 @@ const batches: readonly (readonly [
           on: 'server-1',
           put: 'touch /run/reboot-required',
           takeAway: 'rm /run/reboot-required',
-          finds: [['warning server-1 reboot', 'it waits for a reboot', 'Reboot it before']],
+          finds: [['warning server-1 reboot', 'a reboot is pending', 'Reboot it before']],
         },
         {
           on: 'server-1',
@@ -169,7 +169,11 @@ const batches: readonly (readonly [
           put: 'mkdir /etc/kubernetes && touch /etc/kubernetes/kubelet.conf',
           takeAway: 'rm -r /etc/kubernetes',
           finds: [
-            ['error agent-2 other-kubernetes', 'a Kubernetes of kubeadm is installed', 'Uninstall it first'],
+            [
+              'error agent-2 other-kubernetes',
+              'another Kubernetes distribution is installed: kubeadm',
+              'Uninstall it first',
+            ],
           ],
         },
         {
@@ -179,7 +183,7 @@ const batches: readonly (readonly [
           finds: [
             [
               'error agent-3 other-kubernetes',
-              'a Kubernetes of k0s is installed',
+              'another Kubernetes distribution is installed: k0s',
               'agent-3 out of the inventory',
             ],
           ],
@@ -192,7 +196,7 @@ const batches: readonly (readonly [
           finds: [
             [
               'warning agent-1 other-cluster',
-              'its k3s agent follows https://k3s.old.example:6443',
+              'its k3s agent connects to https://k3s.old.example:6443',
               'fleet remove agent-1',
             ],
           ],
@@ -210,7 +214,7 @@ const batches: readonly (readonly [
           finds: [
             [
               'error agent-2 proxy',
-              'that the host has for all programs, and NO_PROXY lacks 10.43.0.0/16',
+              'that is set system-wide, and NO_PROXY lacks 10.43.0.0/16',
               'NO_PROXY=10.42.0.0/16,127.0.0.1,10.43.0.0/16',
             ],
           ],
@@ -221,7 +225,7 @@ const batches: readonly (readonly [
           finds: [
             [
               'warning agent-3 system',
-              'Solus 4.5 is of no family that fleet knows: it is treated by what it has (apt, systemd)',
+              'Solus 4.5 is not in a known OS family: fleet uses the tools that it detected (apt, systemd)',
               'fleet plan',
             ],
           ],
@@ -254,7 +258,7 @@ const batches: readonly (readonly [
           finds: [
             [
               'warning server-1 chart-needs',
-              'the chart metallb has 10.99.0.80-10.99.0.99, which is in no network of a node',
+              'the chart metallb has 10.99.0.80-10.99.0.99, which is outside the subnets of the nodes',
               'mode: bgp',
             ],
           ],
@@ -269,7 +273,7 @@ const batches: readonly (readonly [
           on: 'agent-2',
           ...shown('/etc/resolv.conf', ':'),
           finds: [
-            ['warning agent-2 dns', '/etc/resolv.conf names no name server', 'nameserver'],
+            ['warning agent-2 dns', '/etc/resolv.conf lists no DNS server', 'nameserver'],
             ['error agent-2 name', 'it cannot resolve k3s.nowhere.invalid', 'hosts_entries: true'],
           ],
         },
@@ -277,7 +281,7 @@ const batches: readonly (readonly [
           on: 'agent-2',
           put: 'ip link set eth0 mtu 9000',
           takeAway: 'ip link set eth0 mtu 1500',
-          finds: [['warning agent-2 mtu', 'its MTU is 9000, that of others 1500', 'the same MTU']],
+          finds: [['warning agent-2 mtu', 'its MTU is 9000, but other nodes have 1500', 'the same MTU']],
         },
         {
           on: 'server-2',
@@ -305,7 +309,7 @@ const batches: readonly (readonly [
           finds: [
             [
               'warning agent-1 path-mtu',
-              `the way to server-3 (${addressOf('server-3')}) takes packets of 1400 bytes, its interface sends 1500`,
+              `the path MTU to server-3 (${addressOf('server-3')}) is 1400, but its interface has MTU 1500`,
               'the MTU 1400',
             ],
           ],
@@ -352,12 +356,12 @@ const batches: readonly (readonly [
           finds: [
             [
               'error server-2 mac',
-              'mac 02:00:00:00:00:07 is also that of server-3',
+              'mac 02:00:00:00:00:07 is also used by server-3',
               'network card with its own address',
             ],
             [
               'error server-3 mac',
-              'mac 02:00:00:00:00:07 is also that of server-2',
+              'mac 02:00:00:00:00:07 is also used by server-2',
               'network card with its own address',
             ],
           ],
@@ -390,7 +394,11 @@ const batches: readonly (readonly [
             ],
             ...['server-1', 'server-2', 'agent-3'].map(
               (name) =>
-                [`warning ${name} mtu`, 'its MTU is 1500, that of others 1280', 'the same MTU'] as const,
+                [
+                  `warning ${name} mtu`,
+                  'its MTU is 1500, but other nodes have 1280',
+                  'the same MTU',
+                ] as const,
             ),
           ],
         },
@@ -482,7 +490,7 @@ const batches: readonly (readonly [
             `echo nameserver ${addressOf('server-1')}; echo nameserver ${addressOf('server-2')}`,
           ),
           finds: [
-            ['warning agent-3 name-server', `${addressOf('server-1')} rejects questions`, '/etc/resolv.conf'],
+            ['warning agent-3 name-server', `${addressOf('server-1')} rejects queries`, '/etc/resolv.conf'],
             ['warning agent-3 name-server', `${addressOf('server-2')} does not answer`, 'port 53/udp'],
           ],
         },
@@ -502,7 +510,7 @@ const batches: readonly (readonly [
           on: 'agent-2',
           put: `mkdir -p ${personality.slice(0, personality.lastIndexOf('/'))} && printf '[Service]\\nPersonality=x86\\n' >${personality} && systemctl daemon-reload && systemctl restart ssh`,
           takeAway: `rm ${personality} && systemctl daemon-reload && systemctl restart ssh`,
-          finds: [['error agent-2 architecture', 'is i686, and there is no k3s for that', 'x86_64']],
+          finds: [['error agent-2 architecture', 'is i686, which k3s does not support', 'x86_64']],
         },
       ],
     }),

@@ -146,7 +146,7 @@ test.each([
       spec: { replicas: 1 },
       status: { replicas: 2, updatedReplicas: 1, availableReplicas: 1 },
     },
-    'Deployment d: replicas of its last revision still run',
+    'Deployment d: replicas of its previous revision are still running',
   ],
   [{ kind: 'ConfigMap' }, true],
 ])('%j is ready: %s', (object, expected) => {
