@@ -5,7 +5,7 @@ import { createRequire } from 'node:module';
 import { basename, join, resolve } from 'node:path';
 import { build } from 'esbuild';
 import { bytesAsset, type Program, programAsset } from '../../src/cli/single-file/program.ts';
-import { type FleetPlatform, fleetFileName, platformHere } from '../../src/core/fleet-file.ts';
+import { type FleetPlatform, fleetFileName, localFleetPlatform } from '../../src/core/fleet-file.ts';
 import { version } from '../../src/core/fleet-version.ts';
 import { filesInTar } from '../../src/core/tar.ts';
 import { unpacked } from '../../src/core/unpacked.ts';
@@ -74,7 +74,7 @@ function inject(blob: string, node: string): void {
 
 /** @throws Error if this machine cannot build for the platform */
 function builderFor(platform: FleetPlatform): NodePackage {
-  const here = platformHere();
+  const here = localFleetPlatform();
   const builder =
     platform === here
       ? nodes[platform]

@@ -3,7 +3,7 @@
 import { statSync } from 'node:fs';
 import { relative } from 'node:path';
 import { parseArgs } from 'node:util';
-import { type FleetPlatform, fleetPlatforms, platformHere } from '../../src/core/fleet-file.ts';
+import { type FleetPlatform, fleetPlatforms, localFleetPlatform } from '../../src/core/fleet-file.ts';
 import { buildFile } from './build-file.ts';
 import { packedByNpm } from './npm.ts';
 
@@ -11,7 +11,7 @@ const { values, positionals } = parseArgs({
   options: { out: { type: 'string', default: 'release' } },
   allowPositionals: true,
 });
-const named = positionals.length > 0 ? positionals : [platformHere() ?? 'this machine'];
+const named = positionals.length > 0 ? positionals : [localFleetPlatform() ?? 'this machine'];
 const platforms = named.map((name): FleetPlatform => {
   const platform = fleetPlatforms.find((each) => each === name);
   if (platform === undefined)

@@ -1,6 +1,6 @@
 import type { HostView } from '../engine/step.ts';
 import { imagesInArchive, isAmong } from '../k3s/airgap/facts/archived-images.ts';
-import { localHelm, ownArch } from '../k3s/airgap/facts/local-helm.ts';
+import { localHelm, localK3sArch } from '../k3s/airgap/facts/local-helm.ts';
 import { type ClusterNeeds, clusterNeeds } from '../k3s/airgap/wanted-images.ts';
 import { chartFiles, fileOf } from '../k3s/charts/chart-files.ts';
 import type { BundleFile } from '../k3s/facts/airgap-bundle.ts';
@@ -63,7 +63,7 @@ export async function imagesOfClusters(
   const k3sArchives = files
     .filter(({ kind }) => kind === 'images')
     .map((file) => ({ ...file, at: `${folder}/${file.path}` }));
-  const helmArchive = k3sArchives.findLast(({ arch }) => arch === ownArch())?.at;
+  const helmArchive = k3sArchives.findLast(({ arch }) => arch === localK3sArch())?.at;
   const bundleFiles = await airgapFolder(folder).read();
   const needs = await Promise.all(
     clusters.map(async ({ charts, manifests, host }) =>

@@ -1,6 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { type FleetError, type Problem, usageError } from '../core/errors.ts';
-import { fleetFileName, platformHere } from '../core/fleet-file.ts';
+import { fleetFileName, localFleetPlatform } from '../core/fleet-file.ts';
 import { hostsInWords } from '../core/host-names.ts';
 import { readNamedFile } from '../core/readable.ts';
 import { listed } from '../core/words.ts';
@@ -205,7 +205,7 @@ async function imagesNamed(named: readonly string[]): Promise<readonly ImageName
 async function fleetFiles(named: readonly string[]): Promise<readonly FleetRequest[]> {
   const files = named.map(parseFleet);
   const { isSea } = await import('node:sea');
-  const platform = isSea() ? platformHere() : undefined;
+  const platform = isSea() ? localFleetPlatform() : undefined;
   if (platform === undefined || files.some((given) => given.platform === platform)) return files;
   return [{ source: process.execPath, name: fleetFileName(platform), platform }, ...files];
 }

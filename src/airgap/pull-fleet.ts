@@ -3,7 +3,7 @@ import { basename } from 'node:path';
 import { usageError } from '../core/errors.ts';
 import { type FleetPlatform, fleetPlatforms } from '../core/fleet-file.ts';
 import { replaceFile } from '../core/local-system.ts';
-import { sumIn } from '../engine/http/download.ts';
+import { checksumIn } from '../engine/http/download.ts';
 import { partOf, type Web } from '../engine/http/web.ts';
 import { localFile } from '../engine/transfer/local-file.ts';
 import type { BundleFile } from '../k3s/facts/airgap-bundle.ts';
@@ -51,7 +51,7 @@ export async function pullFleet(
       if (!isUrl(request.source))
         return copied(pull, { ...file, sha256: (await localFile(request.source)).sha256 });
       const sums = new URL('sha256sums.txt', request.source).href;
-      const sha256 = sumIn(await pull.limit(() => web.text(sums)), request.name, sums);
+      const sha256 = checksumIn(await pull.limit(() => web.text(sums)), request.name, sums);
       return pullFile(pull, { ...file, sha256 }, (target, onBytes) =>
         web.file(request.source, target, sha256, onBytes),
       );

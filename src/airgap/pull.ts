@@ -3,7 +3,7 @@ import { basename, join } from 'node:path';
 import pLimit from 'p-limit';
 import { usageError } from '../core/errors.ts';
 import { makeFolder } from '../core/make-folder.ts';
-import { sumIn } from '../engine/http/download.ts';
+import { checksumIn } from '../engine/http/download.ts';
 import { Web } from '../engine/http/web.ts';
 import type { WebOptions } from '../engine/http/web-retry.ts';
 import type { AirgapBundle, BundleFile } from '../k3s/facts/airgap-bundle.ts';
@@ -216,7 +216,7 @@ async function pullSums(
     imageNames.find((name) => text.split(/\s+/).includes(name)) ?? `k3s-airgap-images-${arch}.tar.zst`;
   const plan = (kind: BundleFile['kind'], name: string): PlannedFile => ({
     ...fileOf(kind, name),
-    sha256: sumIn(text, name, list.origin),
+    sha256: checksumIn(text, name, list.origin),
   });
   const files = [plan('binary', binaryName(arch)), plan('images', images)];
   return { list: await saveText(pull, list, text), files };

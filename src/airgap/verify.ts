@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { textInTar } from '../core/tar.ts';
 import { listed } from '../core/words.ts';
 import { localFile } from '../engine/transfer/local-file.ts';
-import { type BundleFile, bundleListName, isBundlesOwn } from '../k3s/facts/airgap-bundle.ts';
+import { type BundleFile, bundleListName, isBundleManaged } from '../k3s/facts/airgap-bundle.ts';
 import { airgapFolder } from '../k3s/facts/airgap-folder.ts';
 import { airgapInspection, bundleOf } from '../k3s/facts/airgap-inspection.ts';
 import { parseImageName } from '../k3s/rules/image-name.ts';
@@ -53,7 +53,7 @@ export async function verifyFolder(folder: string, verifyKeyFile?: string): Prom
     .map(({ name }) => unlisted(name, `not listed in ${bundleListName}`));
   const isRight =
     verdicts.every(({ state }) => state === 'right') &&
-    extra.every(({ path }) => !isBundlesOwn(path)) &&
+    extra.every(({ path }) => !isBundleManaged(path)) &&
     isAccepted(signature);
   return { kind: 'bundle', files: [...verdicts, ...extra], signature, isRight };
 }

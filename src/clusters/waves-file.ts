@@ -10,7 +10,7 @@ import { shown } from '../ansible/playbook/shown.ts';
 import { type FleetError, FleetErrors, type Place, usageError } from '../core/errors.ts';
 import { expandHome } from '../core/local-system.ts';
 import { nearest } from '../core/nearest.ts';
-import { ownSchemas } from '../core/own-schemas.ts';
+import { builtinSchemaValidator } from '../core/own-schemas.ts';
 import { readNamedFile } from '../core/readable.ts';
 import { SourceText } from '../core/source-text.ts';
 import { listed } from '../core/words.ts';
@@ -152,7 +152,7 @@ export async function readWaves(path: string, confined?: InventoryFiles): Promis
   return parseWaves(await readNamedFile(path), path);
 }
 
-const problemsBy = ownSchemas();
+const problemsBy = builtinSchemaValidator();
 
 /** @throws FleetErrors */
 export function parseWaves(text: string, file: string): Waves {

@@ -14,7 +14,10 @@ export function fleetFileName(platform: FleetPlatform): string {
 }
 
 /** This machine's platform; `undefined` if there is no standalone binary for it. */
-export function platformHere(system = process.platform, arch = process.arch): FleetPlatform | undefined {
+export function localFleetPlatform(
+  system = process.platform,
+  arch = process.arch,
+): FleetPlatform | undefined {
   const names: Partial<Record<NodeJS.Platform, string>> = {
     linux: 'linux',
     darwin: 'macos',

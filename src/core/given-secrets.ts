@@ -8,9 +8,9 @@ import { byLine, type Origin, WORD_END, wordStartPattern } from './secret-search
  * Masks a task's secret arguments in its output. A string that contains a secret, such as `requirepass admin`, appears in its masked form.
  * External text may repeat the bare secret: there it is masked as a whole word, however short or common it is.
  */
-export function withoutGiven(text: string, secrets: readonly Secret[], origin: Origin): string {
+export function maskSecretArguments(text: string, secrets: readonly Secret[], origin: Origin): string {
   if (secrets.length === 0) return text;
-  if (origin === 'error') return byLine(text, (part, from) => withoutGiven(part, secrets, from));
+  if (origin === 'error') return byLine(text, (part, from) => maskSecretArguments(part, secrets, from));
   const shown = secrets
     .filter((secret) => secret.isPartial)
     .reduce((masked, secret) => masked.replaceAll(secret.reveal(), () => String(secret)), text);
@@ -21,11 +21,11 @@ export function withoutGiven(text: string, secrets: readonly Secret[], origin: O
 }
 
 /** Wraps the strings of a task result that repeat its secret arguments in Secrets. Later tasks can use them, but not print them. */
-export function withGivenHidden<Result>(result: Result, secrets: readonly Secret[] = []): Result {
+export function withSecretArgumentsMasked<Result>(result: Result, secrets: readonly Secret[] = []): Result {
   const parts = secrets.flatMap((secret) => secret.parts);
   const hidden = (value: unknown): unknown => {
     if (typeof value !== 'string') return value;
-    const shown = withoutGiven(value, secrets, 'outside');
+    const shown = maskSecretArguments(value, secrets, 'outside');
     return shown === value ? value : new Secret(value, { shown, parts });
   };
   return secrets.length === 0 ? result : (mapLeaves(result, hidden) as Result);

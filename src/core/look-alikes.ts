@@ -36,7 +36,7 @@ const SYNTAX: readonly (readonly [pattern: RegExp, kind: string, plain: string])
 
 /** The first character of a line that only looks like syntax. */
 export function lookAlikeIn(line: string): LookAlike | undefined {
-  const invisible = unseenIn(line);
+  const invisible = invisibleCharacterIn(line);
   if (invisible !== undefined) return invisible;
   for (const [pattern, kind, plain] of SYNTAX) {
     const found = pattern.exec(line);
@@ -47,7 +47,7 @@ export function lookAlikeIn(line: string): LookAlike | undefined {
 }
 
 /** The first non-ASCII space or zero-width character. */
-export function unseenIn(text: string): LookAlike | undefined {
+export function invisibleCharacterIn(text: string): LookAlike | undefined {
   const found = INVISIBLE.exec(text);
   if (found === null) return undefined;
   const [character] = found;
@@ -60,11 +60,11 @@ export function unseenIn(text: string): LookAlike | undefined {
 }
 
 /** A typographic quote, non-ASCII space or invisible character at either end of a value, which is probably a mistake. */
-export function oddEdge(value: string): LookAlike | undefined {
+export function lookAlikeAtEdge(value: string): LookAlike | undefined {
   // Nearly all values begin and end with ASCII.
   if (value.charCodeAt(0) < 0x80 && value.charCodeAt(value.length - 1) < 0x80) return undefined;
   const ends = [value.slice(0, 1), value.slice(-1)];
-  const invisible = ends.map(unseenIn).find((one) => one !== undefined);
+  const invisible = ends.map(invisibleCharacterIn).find((one) => one !== undefined);
   if (invisible !== undefined) return invisible;
   const [first = '', last = ''] = ends;
   if (!/[\u2018-\u201f\u00ab\u00bb]/.test(first) || !/[\u2018-\u201f\u00ab\u00bb]/.test(last))

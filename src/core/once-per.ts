@@ -23,7 +23,7 @@ export function kept<Key, Value>(
 const LONG = 50_000;
 
 /** Caches the result for the last long string, such as a file that is queried many times in a row. */
-export function forLongText<Result>(compute: (text: string) => Result): (text: string) => Result {
+export function cacheLastLongString<Result>(compute: (text: string) => Result): (text: string) => Result {
   let last: { readonly text: string; readonly result: Result } | undefined;
   return (text) => {
     if (text.length < LONG) return compute(text);

@@ -8,7 +8,7 @@ export type ProblemsBySchema = (schema: object, value: unknown) => readonly Erro
  * never reaches ajv, because ajv needs longer to compile a schema than a host to run a step. The schemas themselves are not validated,
  * and their compiled code is not optimised.
  */
-export function ownSchemas(options: Options = {}): ProblemsBySchema {
+export function builtinSchemaValidator(options: Options = {}): ProblemsBySchema {
   let ajv: Ajv | undefined;
   const compiled = new WeakMap<object, ValidateFunction>();
   return (schema, value) => {

@@ -40,7 +40,7 @@ export async function readFileOrPipe(path: string): Promise<Buffer> {
 }
 
 /** The first bytes of a regular file as latin1, for detecting its format. */
-export async function beginOf(path: string): Promise<string> {
+export async function firstBytesOf(path: string): Promise<string> {
   const file = await open(path);
   try {
     const { buffer, bytesRead } = await file.read(Buffer.alloc(256), 0, 256, 0);

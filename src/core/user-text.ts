@@ -23,7 +23,7 @@ const OTHER_FORMATS: readonly (readonly [begin: string, what: string, fix: strin
 /**
  * The text of a file as editors of all systems save it: UTF-8 with or without a byte order mark, UTF-16, any line ends, a Ctrl-Z at
  * the end. A lone CR becomes LF; CR LF stays, because values may contain it. Bytes that are not UTF-8 become lone surrogates, as in
- * Python, so that comments may be of any encoding: `foreignLetter` finds such bytes outside comments.
+ * Python, so that comments may be of any encoding: `firstNonUtf8Byte` finds such bytes outside comments.
  * @throws NotText
  */
 export function decodeText(bytes: Uint8Array): string {
@@ -33,7 +33,7 @@ export function decodeText(bytes: Uint8Array): string {
 /** Like `decodeText`, for a file that fleet writes back, in which no byte may change its meaning. @throws NotText for other encodings too */
 export function decodeWhole(bytes: Uint8Array): string {
   const text = decodeText(bytes);
-  const foreign = foreignLetter(text);
+  const foreign = firstNonUtf8Byte(text);
   if (foreign !== undefined) throw new NotText('not saved as UTF-8', foreign.fix);
   return text;
 }
@@ -129,7 +129,7 @@ export function bytesOf(text: string): Buffer {
 }
 
 /** The first byte that is not valid UTF-8, with its offset and an error message. To ignore comments, remove them first. */
-export function foreignLetter(
+export function firstNonUtf8Byte(
   text: string,
 ): { readonly at: number; readonly message: string; readonly fix: string } | undefined {
   const found = LONE_SURROGATE.exec(text);

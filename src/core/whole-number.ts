@@ -55,6 +55,6 @@ export function readJson(text: string): unknown {
 }
 
 /** Replaces the bigints in plain data with strings. */
-export function withTextForLarge(value: unknown): unknown {
+export function withBigintsAsStrings(value: unknown): unknown {
   return mapLeaves(value, (leaf) => (typeof leaf === 'bigint' ? String(leaf) : leaf));
 }

@@ -7,7 +7,7 @@ import { Secret } from '../core/secret.ts';
 import { saveFile } from '../engine/actions/save.ts';
 import { kubeconfigFiles } from '../k3s/kubeconfig/facts/local-kubeconfig.ts';
 import { withoutCluster } from '../k3s/kubeconfig/rules/kubeconfig.ts';
-import { reachedThrough } from '../k3s/kubeconfig/rules/kubeconfig-clusters.ts';
+import { clustersUsingEntry } from '../k3s/kubeconfig/rules/kubeconfig-clusters.ts';
 
 export const clusterFiles = {
   inventory: 'inventory.yml',
@@ -48,7 +48,7 @@ export async function removeKubeconfigContext(cluster: string, ports: readonly n
   const serverUrls = ports.map((port) => `https://127.0.0.1:${port}`);
   for (const path of kubeconfigFiles(undefined)) {
     const text = await readFile(path, 'utf8').catch(() => '');
-    const reached = reachedThrough(text, cluster);
+    const reached = clustersUsingEntry(text, cluster);
     if (reached.length === 0 || !reached.every(({ server }) => serverUrls.includes(server ?? ''))) continue;
     const without = (now: Secret | undefined): Secret =>
       new Secret(withoutCluster(now?.reveal() ?? '', cluster) ?? now?.reveal() ?? '');

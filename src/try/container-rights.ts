@@ -1,7 +1,7 @@
-import { type ContainerRights, machineRights } from './machine-container.ts';
+import { type ContainerPrivileges, machinePrivileges } from './machine-container.ts';
 
 /** The privileges as arguments of `docker run`. */
-export function privilegeArguments(rights: ContainerRights): readonly string[] {
+export function privilegeArguments(rights: ContainerPrivileges): readonly string[] {
   return [
     ...(rights.privileged === true ? ['--privileged'] : []),
     ...(rights.capAdd ?? []).map((one) => `--cap-add=${one}`),
@@ -16,10 +16,10 @@ export function privilegeArguments(rights: ContainerRights): readonly string[] {
  * @param cleanUp called after each refusal
  */
 export async function withMostPrivileges<Result>(
-  run: (rights: ContainerRights) => Promise<Result>,
+  run: (rights: ContainerPrivileges) => Promise<Result>,
   cleanUp?: () => Promise<unknown>,
 ): Promise<Result> {
-  for (const rights of [machineRights.privileged, machineRights.allCapabilities]) {
+  for (const rights of [machinePrivileges.privileged, machinePrivileges.allCapabilities]) {
     try {
       return await run(rights);
     } catch (error) {
@@ -27,5 +27,5 @@ export async function withMostPrivileges<Result>(
       await cleanUp?.();
     }
   }
-  return run(machineRights.capabilities);
+  return run(machinePrivileges.capabilities);
 }

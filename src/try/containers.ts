@@ -8,7 +8,7 @@ import { docker, runIn } from './docker.ts';
 import { loadModulesScript, modulesMount } from './kernel-modules.ts';
 import {
   addressIn,
-  type ContainerRights,
+  type ContainerPrivileges,
   makeNetwork,
   restartPolicy,
   runFolder,
@@ -173,7 +173,7 @@ async function makeMachine(machine: Machine, settings: MachineSettings): Promise
 /** The arguments of Docker that start a machine. */
 export function runArguments(
   machine: Machine,
-  rights: ContainerRights,
+  rights: ContainerPrivileges,
   { cluster, image, folder, releases }: MachineSettings,
 ): readonly string[] {
   const name = containerName(cluster, machine);

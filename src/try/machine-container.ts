@@ -4,7 +4,7 @@
  */
 
 /** The privileges of a container, named after Docker's flags. */
-export interface ContainerRights {
+export interface ContainerPrivileges {
   readonly privileged?: true;
   readonly capAdd?: readonly string[];
   readonly capDrop?: readonly string[];
@@ -12,7 +12,7 @@ export interface ContainerRights {
 }
 
 /** The privileges for systemd, narrowest first. Only an attempt shows which ones an engine allows. */
-export const machineRights = {
+export const machinePrivileges = {
   /** Works where `privileged` does not, because the caller itself lacks CAP_SYS_RESOURCE. */
   capabilities: {
     capAdd: ['ALL'],
@@ -24,7 +24,7 @@ export const machineRights = {
     securityOpt: ['seccomp=unconfined', 'apparmor=unconfined', 'label=disable', 'systempaths=unconfined'],
   },
   privileged: { privileged: true },
-} as const satisfies Readonly<Record<string, ContainerRights>>;
+} as const satisfies Readonly<Record<string, ContainerPrivileges>>;
 
 /** 64 MB of /run would be counted as the machine's memory if something filled it; Debian's own default is a tenth of the RAM. */
 export const runFolder = { path: '/run', options: 'rw,nosuid,nodev,mode=755' };

@@ -1,7 +1,7 @@
 import { type ShellScript, sh } from '../core/shell.ts';
 import { localFile } from '../engine/transfer/local-file.ts';
 import { type AirgapFile, airgapFolder, baseName, binaryIn, imagesIn } from '../k3s/facts/airgap-folder.ts';
-import { rememberImages } from '../k3s/facts/images.ts';
+import { recordImages } from '../k3s/facts/images.ts';
 import { fileSource, stagedFrom } from '../k3s/node/binary.ts';
 import { binaryPath, stagedFolder } from '../k3s/rules/paths.ts';
 import type { K3sArch } from '../k3s/rules/version.ts';
@@ -33,6 +33,6 @@ export async function supplyScript({ folder, version }: Release, arch: K3sArch):
   mkdir -p ${stagedFolder} ${target} && cp ${mountedPath(binary)} ${staged} && chmod 755 ${staged} || exit 1
   ${unpacking.script}
   for image in ${images.map(mountedPath)}; do ln -s "$image" ${target}/; done
-  (${rememberImages(target, sums)})
+  (${recordImages(target, sums)})
 fi`;
 }

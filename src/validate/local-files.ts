@@ -23,7 +23,7 @@ import {
   manifestErrors,
 } from '../k3s/manifests/facts/local-manifests.ts';
 import type { Decrypt } from '../k3s/operation/loaded-cluster.ts';
-import { ownAuthorities } from '../k3s/rotation/facts/own-authorities.ts';
+import { readCustomCas } from '../k3s/rotation/facts/own-authorities.ts';
 
 /** A file or directory on the control node that a variable names. */
 interface LocalFile {
@@ -164,7 +164,7 @@ function filesOfServer(host: Host, view: HostView, isConfined: boolean): readonl
       variable: 'ca_dir',
       named: caDir,
       candidates,
-      check: noErrors(ownAuthorities(candidates).read),
+      check: noErrors(readCustomCas(candidates).read),
       ...ifAbsent,
     },
   ];

@@ -42,7 +42,9 @@ describe('fleet status', () => {
 
   it('--timeout takes a unit, and limits the whole of --wait', () => {
     const { code, err } = fleet(['status', '--wait', '--timeout', '1s', '-i', inventory], { cwd: folder });
-    expect(err).toMatch(/error\[NOT_WELL\] the cluster is still unhealthy after 1s:\n +hangs does not answer\n/);
+    expect(err).toMatch(
+      /error\[NOT_WELL\] the cluster is still unhealthy after 1s:\n +hangs does not answer\n/,
+    );
     expect(code).toBe(1);
   });
 

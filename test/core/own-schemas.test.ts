@@ -1,7 +1,7 @@
 import { Ajv } from 'ajv';
 import { expect, test } from 'vitest';
 import { blockKeywords, playKeywords, taskKeywords } from '../../src/ansible/playbook/keywords.ts';
-import { ownSchemas } from '../../src/core/own-schemas.ts';
+import { builtinSchemaValidator } from '../../src/core/own-schemas.ts';
 import { allSteps } from '../../src/k3s/all-steps/step-library.ts';
 import { allVariables } from '../../src/k3s/inventory/variables.ts';
 import { fc } from './fast-check.ts';
@@ -25,7 +25,7 @@ test('ajv accepts all values that the fast checks accept', () => {
       Object.values(all).map((one) => one.schema),
     ),
   ];
-  const problemsBy = ownSchemas({ allowUnionTypes: true });
+  const problemsBy = builtinSchemaValidator({ allowUnionTypes: true });
   const ajv = new Ajv({ strict: false, validateSchema: false, allowUnionTypes: true });
   for (const schema of schemas) {
     const fits = ajv.compile(schema);

@@ -1,6 +1,6 @@
 import { format, inspect } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { withoutGiven } from '../../src/core/given-secrets.ts';
+import { maskSecretArguments } from '../../src/core/given-secrets.ts';
 import { Redactor, reveal, Secret } from '../../src/core/secret.ts';
 import { quote } from '../../src/core/shell.ts';
 import { fc } from './fast-check.ts';
@@ -240,10 +240,10 @@ describe('what a task says of a secret that it was given', () => {
 
   it('is the text with the secret hidden, and in what a program printed every word that equals one', () => {
     const text = 'line requirepass admin of administration, a $& $1 \\ a';
-    expect(withoutGiven(text, given, 'own')).toBe(
+    expect(maskSecretArguments(text, given, 'own')).toBe(
       'line requirepass [secret] of administration, a $& $1 \\ a',
     );
-    expect(withoutGiven(text, given, 'outside')).toBe(
+    expect(maskSecretArguments(text, given, 'outside')).toBe(
       'line requirepass [secret] of administration, [secret] [secret] [secret]',
     );
   });

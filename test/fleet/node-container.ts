@@ -8,9 +8,9 @@ import path from 'node:path';
 import { GenericContainer, type WaitStrategy } from 'testcontainers';
 import { sendsSshBanner } from '../../src/try/boot.ts';
 import {
-  type ContainerRights,
+  type ContainerPrivileges,
   inotifyInstances,
-  machineRights,
+  machinePrivileges,
   restartPolicy,
   runFolder,
 } from '../../src/try/machine-container.ts';
@@ -21,7 +21,7 @@ import { exclusively } from './machine.ts';
 type DockerContainer = Parameters<WaitStrategy['waitUntilReady']>[0];
 
 /** A way of starting nodes that was seen to work with this engine. Not `privileged`: Docker drops no capability from that. */
-export type Freedom = Exclude<keyof typeof machineRights, 'privileged'>;
+export type Freedom = Exclude<keyof typeof machinePrivileges, 'privileged'>;
 
 /** Capabilities that act on the kernel that the nodes share with this machine, and that neither systemd nor k3s needs. */
 const kernelWideCapabilities: readonly string[] = [
@@ -38,7 +38,7 @@ const kernelWideCapabilities: readonly string[] = [
 
 /** The rights as Docker's API takes them, which calls `systempaths=unconfined` no paths. */
 function hostConfigOf(freedom: Freedom): object {
-  const { capAdd = [], capDrop = [], securityOpt = [] }: ContainerRights = machineRights[freedom];
+  const { capAdd = [], capDrop = [], securityOpt = [] }: ContainerPrivileges = machinePrivileges[freedom];
   const paths = 'systempaths=unconfined';
   return {
     CapAdd: capAdd,
@@ -296,7 +296,7 @@ export async function workingFreedom(image: string): Promise<Freedom> {
 async function narrowest(image: string, memory: string, engine: string | undefined): Promise<Freedom> {
   const { container } = await dockerClient();
   const failures: string[] = [];
-  for (const freedom of Object.keys(machineRights).filter(isFreedom)) {
+  for (const freedom of Object.keys(machinePrivileges).filter(isFreedom)) {
     const containerName = `fleet-test-probe-${randomBytes(4).toString('hex')}`;
     try {
       await new NodeContainer({
@@ -327,5 +327,5 @@ async function narrowest(image: string, memory: string, engine: string | undefin
 }
 
 function isFreedom(name: string): name is Freedom {
-  return name !== 'privileged' && Object.hasOwn(machineRights, name);
+  return name !== 'privileged' && Object.hasOwn(machinePrivileges, name);
 }

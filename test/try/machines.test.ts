@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { ensureKeyPair, newKeyPair } from '../../src/try/cluster-folder.ts';
 import { inOrder, type Machine, planMachines, runArguments } from '../../src/try/containers.ts';
 import { inventoryOf, machinesIn, releaseIn, withMachines } from '../../src/try/inventory.ts';
-import { machineRights } from '../../src/try/machine-container.ts';
+import { machinePrivileges } from '../../src/try/machine-container.ts';
 import { emptyFolder } from '../cli/run-fleet.ts';
 
 const release = { folder: '/home/me/.cache/fleet/k3s', version: 'v1.33.4+k3s1' };
@@ -66,7 +66,7 @@ it('servers come first, in the order of their numbers', () => {
 
 it('the ports of a container are open to this machine alone', () => {
   const settings = { cluster: 'lab', image: 'machine', folder: '/home/me/lab' };
-  const args = runArguments(server, machineRights.privileged, settings);
+  const args = runArguments(server, machinePrivileges.privileged, settings);
   const published = args.filter((_, index) => args[index - 1] === '--publish');
   expect(published).toEqual(['127.0.0.1:2201:22', '127.0.0.1:16443:6443']);
   expect(args.at(-1)).toBe('machine');

@@ -3,7 +3,7 @@ import { createReadStream } from 'node:fs';
 import { readdir, readFile, readlink, realpath, stat } from 'node:fs/promises';
 import { isAbsolute, join, resolve, sep } from 'node:path';
 import { expandHome, permissionsOf } from '../../core/local-system.ts';
-import { beginOf } from '../../core/readable.ts';
+import { firstBytesOf } from '../../core/readable.ts';
 import type { ControlFact } from '../../engine/fact.ts';
 import { localFile } from '../../engine/transfer/local-file.ts';
 import { sha256Of } from './file.ts';
@@ -79,7 +79,7 @@ async function firstFound(candidates: readonly string[]): Promise<ControlFile> {
 
 async function readControlFile(path: string): Promise<Extract<ControlFile, { kind: 'file' }>> {
   const { size, mode } = await stat(path);
-  const attributes = { path, sizeBytes: size, mode: await permissionsOf(mode, () => beginOf(path)) };
+  const attributes = { path, sizeBytes: size, mode: await permissionsOf(mode, () => firstBytesOf(path)) };
   if (size <= MAX_IN_MEMORY_BYTES) {
     const bytes = await readFile(path);
     return { kind: 'file', ...attributes, sha256: sha256Of(bytes), bytes };

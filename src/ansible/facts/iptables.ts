@@ -18,6 +18,6 @@ export const iptables: Fact<Iptables> = {
 };
 
 /** iptables 1.8.0 to 1.8.4 with nf_tables has a bug that duplicates existing rules. */
-export function repeatsRules(found: Iptables): boolean {
+export function duplicatesRules(found: Iptables): boolean {
   return found?.flavour === 'nf_tables' && /^1\.8\.[0-4]$/.test(found.version);
 }

@@ -49,7 +49,7 @@ export function connectionsOn(port: number): Fact<number> {
 }
 
 /** The first bytes that a server sends on a new connection; `undefined` if the host has neither bash nor nc. */
-export function greetingOf(address: string, port: number, connectTimeoutS: number): Fact<string | undefined> {
+export function bannerOf(address: string, port: number, connectTimeoutS: number): Fact<string | undefined> {
   return {
     key: `port:greeting ${address}:${port}`,
     volatile: true,

@@ -15,7 +15,10 @@ export function parseNextBootInstaller(stdout: string): NextBootInstaller | unde
 }
 
 /** A clause for a fix: `run rpm-ostree install --idempotent chrony, and reboot`. */
-export function installByHand(installer: NextBootInstaller | undefined, packages: readonly string[]): string {
+export function manualInstallHint(
+  installer: NextBootInstaller | undefined,
+  packages: readonly string[],
+): string {
   if (installer === undefined)
     return 'add them to the image of the system, or with a tool such as transactional-update, and reboot';
   const command = installer === 'rpm-ostree' ? 'install --idempotent' : 'pkg install';

@@ -4,7 +4,7 @@ import type { Fact } from '../../engine/fact.ts';
 import { inEnglish } from './english.ts';
 
 /** Marker file, created before fleet upgrades packages. A reboot empties /run. */
-export const packagesUpgradedMark = '/run/fleet/packages-upgraded';
+export const packagesUpgradedMarker = '/run/fleet/packages-upgraded';
 
 export const packagesUpgraded = 'fleet has upgraded packages since the last boot';
 
@@ -33,7 +33,7 @@ fi`);
 export const rebootReasons: Fact<RebootReasons> = {
   key: 'reboot:reasons',
   sh: sh`${inEnglish}
-[ ! -e ${packagesUpgradedMark} ] || echo upgraded
+[ ! -e ${packagesUpgradedMarker} ] || echo upgraded
 ${rebootChecks}
 if command -v needs-restarting > /dev/null 2>&1; then needs-restarting -r 2> /dev/null | sed -n '/^Reboot is required/s/.*/asked/p'
 elif command -v dnf5 > /dev/null 2>&1; then timeout ${scaled(20)} dnf5 -q -C needs-restarting 2> /dev/null | sed -n '/^Reboot is required/s/.*/asked/p'

@@ -9,7 +9,7 @@ export interface SudoPath {
   /** `undefined` if there is no sudo or no such setting. sudo then uses the PATH of the user. */
   readonly folders: readonly string[] | undefined;
   /** Whether sudo reads /etc/sudoers.d, the directory of fleet's file. */
-  readonly readsFolder: boolean;
+  readonly includesSudoersDirectory: boolean;
   /** The setting comes after fleet's file, which therefore has no effect. */
   readonly isSetLater: boolean;
   /** Per-user, per-host or per-command settings that override the global one, and that fleet's drop-in would override. */
@@ -71,7 +71,7 @@ export function parseSudoPath(stdout: string): SudoPath {
   const dropInIndex = lines.includes(dropInMarker) ? lines.indexOf(dropInMarker) : lines.length;
   return {
     folders: general?.value?.split(':').filter((folder) => folder !== ''),
-    readsFolder: /^[@#]includedir/m.test(stdout),
+    includesSudoersDirectory: /^[@#]includedir/m.test(stdout),
     isSetLater: general !== undefined && general.index > dropInIndex,
     exceptions: settings
       .filter(({ index }) => index > (general?.index ?? dropInIndex) && index < dropInIndex)

@@ -9,7 +9,7 @@ import type { ControlMachine, PathState } from '../jinja/control-machine.ts';
 const MAX_MATCHES = 100_000;
 
 /** The control node, for template tests and filters that check its files. */
-export function thisMachine(environment: NodeJS.ProcessEnv, cwd: string): ControlMachine {
+export function localControlMachine(environment: NodeJS.ProcessEnv, cwd: string): ControlMachine {
   return {
     home: portablePath(environment.HOME || homeFolder()),
     cwd,

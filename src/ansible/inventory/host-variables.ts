@@ -1,7 +1,7 @@
 import { FleetError, type Place, usageError } from '../../core/errors.ts';
 import { reveal, Secret } from '../../core/secret.ts';
 import { WholeFloat, withFloats } from '../../core/whole-float.ts';
-import { withTextForLarge } from '../../core/whole-number.ts';
+import { withBigintsAsStrings } from '../../core/whole-number.ts';
 import { asData } from '../../engine/as-data.ts';
 import type { Variables } from '../../engine/fleet.ts';
 import { placeOf, type WrittenValue } from '../../engine/written-value.ts';
@@ -202,7 +202,7 @@ export class HostVariables implements Variables {
 
   /** Wraps sensitive parts of a value in Secrets, by their names and positions. */
   #marked(name: string, value: unknown): unknown {
-    return this.isAsWritten ? withTextForLarge(value) : withSecretPlaces(name, value);
+    return this.isAsWritten ? withBigintsAsStrings(value) : withSecretPlaces(name, value);
   }
 
   template(value: unknown, where?: Place): unknown {

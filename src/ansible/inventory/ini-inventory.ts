@@ -1,5 +1,5 @@
 import type { SourceText } from '../../core/source-text.ts';
-import { foreignLetter } from '../../core/user-text.ts';
+import { firstNonUtf8Byte } from '../../core/user-text.ts';
 import { WholeFloat } from '../../core/whole-float.ts';
 import { splitLine } from '../../core/words.ts';
 import type { WrittenValue } from '../../engine/written-value.ts';
@@ -194,7 +194,7 @@ class IniReader {
 
   /** Whether the text is valid UTF-8. Comments are exempt. */
   #isUtf8(text: string, offset: number): boolean {
-    const foreign = foreignLetter(text);
+    const foreign = firstNonUtf8Byte(text);
     if (foreign === undefined) return true;
     const at = this.source.text.indexOf(text.charAt(foreign.at), offset);
     this.#error(Math.max(at, offset), 'INVENTORY_UNREADABLE', foreign.message, foreign.fix);

@@ -2,7 +2,7 @@ import { access, constants, lstat, readdir, stat } from 'node:fs/promises';
 import { type FleetError, usageError } from '../../core/errors.ts';
 import { runProgram } from '../../core/local-program.ts';
 import { startOf } from '../../core/local-system.ts';
-import { beginOf, readFileOrPipe } from '../../core/readable.ts';
+import { firstBytesOf, readFileOrPipe } from '../../core/readable.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { slowHostAdvice } from '../../core/timeout-factor.ts';
 
@@ -75,7 +75,7 @@ export const realFiles: InventoryFiles = {
     try {
       await access(path, constants.X_OK);
       if (!(await stat(path)).isFile()) return false;
-      return PROGRAM.test(await beginOf(path));
+      return PROGRAM.test(await firstBytesOf(path));
     } catch {
       return false;
     }
@@ -85,7 +85,7 @@ export const realFiles: InventoryFiles = {
 
 async function outputOf(program: string, args: readonly string[], purpose: string): Promise<string> {
   // A bare name, such as sops, is not a file here: the OS finds it in PATH.
-  const begin = await beginOf(program).catch(() => '');
+  const begin = await firstBytesOf(program).catch(() => '');
   const [started, ...words] = startOf(program, args, begin);
   const { stdout, stderr, failure } = await runProgram(started, words, { timeoutMs: PROGRAM_TIMEOUT_MS });
   if (failure === undefined) return stdout;

@@ -3,7 +3,7 @@ import { usageError } from '../../core/errors.ts';
 import { readFileOrPipe } from '../../core/readable.ts';
 import { SourceText } from '../../core/source-text.ts';
 import { whyFailed } from '../../core/system-failure.ts';
-import { decodeText, foreignLetter, NotText, withoutComments } from '../../core/user-text.ts';
+import { decodeText, firstNonUtf8Byte, NotText, withoutComments } from '../../core/user-text.ts';
 import { isFile } from './control-machine.ts';
 import { splitPattern } from './host-selection.ts';
 
@@ -26,7 +26,7 @@ export async function withLimitFiles(limit: string, cwd = process.cwd()): Promis
 
 async function patternsIn(file: string): Promise<readonly string[]> {
   const text = withoutComments(await textOf(file));
-  const foreign = foreignLetter(text);
+  const foreign = firstNonUtf8Byte(text);
   if (foreign !== undefined) {
     const { message, fix, at } = foreign;
     throw usageError({ code: 'LIMIT_FILE', message, fix, where: new SourceText(file, text).place(at) });

@@ -6,7 +6,7 @@ import { quote } from '../../core/shell.ts';
 import { SourceText } from '../../core/source-text.ts';
 import type { ControlMachine } from '../jinja/control-machine.ts';
 import type { YamlNode } from '../jinja/yaml-node.ts';
-import { recordingPaths, thisMachine } from './control-machine.ts';
+import { localControlMachine, recordingPaths } from './control-machine.ts';
 import { readExtraVars } from './extra-vars.ts';
 import { Findings } from './findings.ts';
 import { folderEntries, isWavesFile, skippedFile } from './folder-entries.ts';
@@ -60,7 +60,7 @@ export async function loadFleet(options: LoadOptions): Promise<LoadedFleet> {
   const cwd = options.cwd ?? process.cwd();
   const env = options.env ?? process.env;
   const askedPaths = new Set<string>();
-  const control = recordingPaths(options.control ?? thisMachine(env, cwd), askedPaths);
+  const control = recordingPaths(options.control ?? localControlMachine(env, cwd), askedPaths);
   const passwords = await vaultPasswords({
     ids: options.vaultIds ?? [],
     files: options.vaultPasswordFiles ?? [],

@@ -1,8 +1,8 @@
 import { extname, join } from 'node:path';
-import { unseenIn } from '../../core/look-alikes.ts';
+import { invisibleCharacterIn } from '../../core/look-alikes.ts';
 import { SourceText } from '../../core/source-text.ts';
 import type { WrittenValue } from '../../engine/written-value.ts';
-import { secretly } from '../jinja/secretly.ts';
+import { asSecrets } from '../jinja/secretly.ts';
 import { type InventoryReader, writtenValue } from './inventory-reader.ts';
 
 export const YAML_EXTENSIONS = ['.yml', '.yaml', '.json'];
@@ -115,11 +115,11 @@ export async function readVarsFile(reader: InventoryReader, path: string): Promi
     const file = plain === undefined ? undefined : reader.yaml(new SourceText(path, plain));
     // The lines of the decrypted text differ from those of the file.
     return new Map(
-      file?.entries?.map(({ key, node }) => [key, { value: secretly(node.value), where: { file: path } }]),
+      file?.entries?.map(({ key, node }) => [key, { value: asSecrets(node.value), where: { file: path } }]),
     );
   }
   for (const { key, keyPlace } of entries ?? []) {
-    const invisible = unseenIn(key);
+    const invisible = invisibleCharacterIn(key);
     if (invisible !== undefined) {
       const message = `the name of the variable "${key}" has ${invisible.what} in it`;
       reader.findings.error({ code: 'VARS_SHAPE', message, fix: invisible.fix, where: keyPlace });
@@ -128,7 +128,7 @@ export async function readVarsFile(reader: InventoryReader, path: string): Promi
   return new Map(
     entries?.map((entry) => {
       const written = writtenValue(entry);
-      return [entry.key, read.encrypted ? { ...written, value: secretly(written.value) } : written];
+      return [entry.key, read.encrypted ? { ...written, value: asSecrets(written.value) } : written];
     }),
   );
 }

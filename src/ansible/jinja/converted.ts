@@ -1,7 +1,7 @@
 import { Secret } from '../../core/secret.ts';
 import { NOT_LITERAL, parseLiteral } from './literal.ts';
 import { toPlain } from './plain.ts';
-import { secretly } from './secretly.ts';
+import { asSecrets } from './secretly.ts';
 
 /** As in Ansible 2.18, rendered text that parses as a list, a dict or a boolean is converted to one. */
 export function literalOf(text: string): unknown {
@@ -14,5 +14,5 @@ export function literalOf(text: string): unknown {
 export function converted(text: string | Secret): unknown {
   if (!(text instanceof Secret)) return literalOf(text);
   const value = literalOf(text.reveal());
-  return typeof value === 'string' ? text : secretly(value);
+  return typeof value === 'string' ? text : asSecrets(value);
 }

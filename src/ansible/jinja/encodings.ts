@@ -74,7 +74,7 @@ function findCodec(name: string): Codec | undefined {
 }
 
 /** The error for an encoding that fleet does not have. */
-export function whyNoEncoding(name: string): string | undefined {
+export function encodingError(name: string): string | undefined {
   return findCodec(name)
     ? undefined
     : `the encoding "${name}" is not supported; use one of ${ENCODING_NAMES}`;
@@ -82,7 +82,7 @@ export function whyNoEncoding(name: string): string | undefined {
 
 function codecOf(name: string): Codec {
   const codec = findCodec(name);
-  if (codec === undefined) throw new TemplateError('failed', whyNoEncoding(name) ?? name);
+  if (codec === undefined) throw new TemplateError('failed', encodingError(name) ?? name);
   return codec;
 }
 

@@ -1,4 +1,4 @@
-import { whyNoEncoding } from './encodings.ts';
+import { encodingError } from './encodings.ts';
 import { FUNCTIONS } from './functions.ts';
 import { isMethodName } from './methods.ts';
 import {
@@ -124,7 +124,7 @@ function argumentProblems(
   const encoding = constantText(given);
   const message =
     argumentError(kind, name, positional.filter(({ spread }) => !spread).length, names) ??
-    (encoding !== undefined && /^b64/.test(name) ? whyNoEncoding(encoding) : undefined);
+    (encoding !== undefined && /^b64/.test(name) ? encodingError(encoding) : undefined);
   return message === undefined ? [] : [{ message, at }];
 }
 

@@ -6,7 +6,7 @@ import { toText } from './python-text.ts';
 import { dictEntries, dictGet, isMapping, typeName } from './value.ts';
 
 /** More items indicate a mistake, and would exhaust memory. */
-export const MOST_ITEMS = 100_000;
+export const MAX_LOOP_ITEMS = 100_000;
 
 type ItemLookup = (terms: readonly unknown[]) => readonly unknown[];
 
@@ -89,7 +89,7 @@ function sequence(term: unknown): readonly string[] {
   if (stride > 0 && last < start) throw failed('counts down only with a negative stride');
   if (stride < 0 && last > start) throw failed('counts up only with a positive stride');
   const length = Math.floor((last - start) / stride) + 1;
-  if (length > MOST_ITEMS) throw failed(`has ${length} items; the maximum is ${MOST_ITEMS}`);
+  if (length > MAX_LOOP_ITEMS) throw failed(`has ${length} items; the maximum is ${MAX_LOOP_ITEMS}`);
   const format = options.format ?? '%d';
   if (!/^(?:[^%]|%%)*%0?\d{0,2}[dxXo](?:[^%]|%%)*$/.test(format))
     throw failed(`cannot use the format '${format}': it needs one of %d, %02d, %x, %o`);

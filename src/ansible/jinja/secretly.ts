@@ -15,12 +15,12 @@ import { TemplateError } from './error.ts';
 import { isTemplate } from './template-text.ts';
 
 /** A copy of plain data in which every string is a Secret. */
-export function secretly(value: unknown): unknown {
+export function asSecrets(value: unknown): unknown {
   if (typeof value === 'string') return new Secret(value);
   if (value instanceof Secret) return fullyMasked(value);
-  if (Array.isArray(value)) return Object.freeze(keepingFloats(value, value.map(secretly)));
+  if (Array.isArray(value)) return Object.freeze(keepingFloats(value, value.map(asSecrets)));
   if (!isDict(value)) return value;
-  const copy = Object.fromEntries(Object.entries(value).map(([key, item]) => [key, secretly(item)]));
+  const copy = Object.fromEntries(Object.entries(value).map(([key, item]) => [key, asSecrets(item)]));
   return Object.freeze(keepingFloats(value, copy));
 }
 
@@ -108,7 +108,7 @@ export function templatedSecret(secret: Secret, render: (template: string) => un
   if (!isTemplate(text)) return secret;
   try {
     const rendered = render(text);
-    return secret.isPartial ? withSecretPlaces('', rendered) : secretly(rendered);
+    return secret.isPartial ? withSecretPlaces('', rendered) : asSecrets(rendered);
   } catch (error) {
     // An error from another variable has already been redacted.
     if (!(error instanceof TemplateError) || error.constructor !== TemplateError) throw error;

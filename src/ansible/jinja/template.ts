@@ -19,7 +19,7 @@ import { toPlain } from './plain.ts';
 import { printedText, toText } from './python-text.ts';
 import { Renderer } from './renderer.ts';
 import { OMIT, ScopeContext, type TemplateScope, withSecretsRestored } from './scope.ts';
-import { secretly } from './secretly.ts';
+import { asSecrets } from './secretly.ts';
 import type { Block, Expression } from './syntax.ts';
 import type { TemplateFile } from './template-file.ts';
 import { isTemplate } from './template-text.ts';
@@ -212,7 +212,7 @@ function resultOf(block: Block, printed: readonly Printed[], newlines: number, s
           ? text
           : literalOf(text);
     if (!isSecret) return result;
-    return source?.plain === result ? source : secretly(result);
+    return source?.plain === result ? source : asSecrets(result);
   }
   const text = joined(printed, newlines);
   return staysText ? text : converted(text);

@@ -1,6 +1,6 @@
 import type { Problem } from '../../core/errors.ts';
 import type { SourceText } from '../../core/source-text.ts';
-import { foreignLetter } from '../../core/user-text.ts';
+import { firstNonUtf8Byte } from '../../core/user-text.ts';
 import { NodeReader, type YamlNode, type YamlOptions, type YamlProblem } from './yaml-node.ts';
 import { readYaml } from './yaml-read.ts';
 
@@ -15,7 +15,7 @@ export interface YamlDocument {
 export function readYamlDocument(source: SourceText, options: YamlOptions = {}): YamlDocument {
   const { root, findings } = readYaml(source.text);
   if (findings.length > 0) {
-    const foreign = foreignLetter(withBlankComments(source.text));
+    const foreign = firstNonUtf8Byte(withBlankComments(source.text));
     if (foreign !== undefined) {
       // In some encodings, one byte of a multibyte character is a quote or a backslash.
       const { at, message, fix } = foreign;

@@ -1,8 +1,8 @@
 import { isAlias, isMap, isNode, isScalar, isSeq, type Node, Scalar, type YAMLMap, type YAMLSeq } from 'yaml';
 import type { Place, Problem } from '../../core/errors.ts';
-import { type LookAlike, oddEdge } from '../../core/look-alikes.ts';
+import { type LookAlike, lookAlikeAtEdge } from '../../core/look-alikes.ts';
 import type { SourceText } from '../../core/source-text.ts';
-import { foreignLetter } from '../../core/user-text.ts';
+import { firstNonUtf8Byte } from '../../core/user-text.ts';
 import { holdsFloats, noteFloat } from '../../core/whole-float.ts';
 import { readJson } from '../../core/whole-number.ts';
 import { setOwn } from './value.ts';
@@ -77,7 +77,7 @@ export class NodeReader {
     private readonly options: YamlOptions,
     private readonly isJson: boolean,
   ) {
-    this.#hasNonUtf8 = foreignLetter(source.text) !== undefined;
+    this.#hasNonUtf8 = firstNonUtf8Byte(source.text) !== undefined;
   }
 
   /** Reads in the order of the text, so that an alias means the last anchor of its name before it. */
@@ -151,7 +151,8 @@ export class NodeReader {
         });
         continue;
       }
-      const lookAlike = typeof node.value === 'string' && isPlain(content) ? oddEdge(node.value) : undefined;
+      const lookAlike =
+        typeof node.value === 'string' && isPlain(content) ? lookAlikeAtEdge(node.value) : undefined;
       if (lookAlike !== undefined) this.#warnOfEdge(String(keyNode.value), lookAlike, node);
       const isWord = this.options.keepsWords === true && typeof keyNode.value === 'boolean';
       const key = String(isWord && isScalar(written) ? written.value : keyNode.value);
@@ -254,7 +255,7 @@ export class NodeReader {
   }
 
   #refuseNonUtf8(text: string, offset: number): void {
-    const foreign = foreignLetter(text);
+    const foreign = firstNonUtf8Byte(text);
     if (foreign === undefined) return;
     const at = this.source.text.indexOf(text.charAt(foreign.at), offset);
     this.#refused(foreign.message, Math.max(at, offset), foreign);

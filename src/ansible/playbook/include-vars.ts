@@ -9,7 +9,7 @@ import { askControl } from '../../engine/fact.ts';
 import { type AnyStep, defineStep, type HostView, unchanged } from '../../engine/step.ts';
 import { isFile, isFolder } from '../inventory/control-machine.ts';
 import { compileRegex } from '../jinja/regex.ts';
-import { secretly } from '../jinja/secretly.ts';
+import { asSecrets } from '../jinja/secretly.ts';
 import { argumentsOf, list, text, whole } from '../steps/arguments.ts';
 import { locate, PlaybookFiles } from './files.ts';
 import type { ReadYamlOptions } from './located.ts';
@@ -75,7 +75,7 @@ export function variablesOfFile(path: string, files: PlaybookFiles): Dict {
       where: located.place,
     });
   }
-  return withFloats(files.isEncrypted(path) ? secretly(located.value) : located.value) as Dict;
+  return withFloats(files.isEncrypted(path) ? asSecrets(located.value) : located.value) as Dict;
 }
 
 function filesUnder(folder: string, args: IncludeVarsArgs, level: number): readonly string[] {

@@ -1,7 +1,7 @@
 import { type FleetError, type Place, usageError } from '../../core/errors.ts';
 import { filesMatching, firstFound } from '../inventory/lookups.ts';
 import { TemplateError } from '../jinja/error.ts';
-import { ITEM_LOOKUPS, MOST_ITEMS } from '../jinja/item-lookups.ts';
+import { ITEM_LOOKUPS, MAX_LOOP_ITEMS } from '../jinja/item-lookups.ts';
 import { shown } from './shown.ts';
 
 export type Expand = (templated: unknown) => readonly unknown[];
@@ -37,7 +37,8 @@ export function expansionOf(
     const terms: readonly unknown[] = Array.isArray(value) ? value : isNothing ? [] : [value];
     try {
       const items = lookup(terms);
-      if (items.length > MOST_ITEMS) throw wrong(`has ${items.length} items; the limit is ${MOST_ITEMS}`);
+      if (items.length > MAX_LOOP_ITEMS)
+        throw wrong(`has ${items.length} items; the limit is ${MAX_LOOP_ITEMS}`);
       return items;
     } catch (error) {
       throw error instanceof TemplateError ? wrong(error.message) : error;

@@ -1,6 +1,6 @@
 import type { Place, Problem } from '../../core/errors.ts';
 import { meant } from '../../core/nearest.ts';
-import { ownSchemas } from '../../core/own-schemas.ts';
+import { builtinSchemaValidator } from '../../core/own-schemas.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { truthOf } from '../../core/truth.ts';
 import type { Condition } from '../../engine/play.ts';
@@ -263,7 +263,7 @@ export function textIn(node: Located, key: string): string | undefined {
   return value === undefined || value === null ? undefined : String(value);
 }
 
-const problemsBy = ownSchemas();
+const problemsBy = builtinSchemaValidator();
 
 /** The error in the value of a keyword, or `undefined`. */
 function keywordProblem(name: string, keyword: Keyword, node: Located): Problem | undefined {

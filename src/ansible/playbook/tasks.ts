@@ -11,7 +11,7 @@ import {
 import { type AnyStep, defineStep, unchanged } from '../../engine/step.ts';
 import { candidatesFor } from '../facts/control-file.ts';
 import { isFile } from '../inventory/control-machine.ts';
-import { whyNoEncoding } from '../jinja/encodings.ts';
+import { encodingError } from '../jinja/encodings.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
 import { type ArgumentSchema, argumentsOf, choice } from '../steps/arguments.ts';
 import { canonicalName, checkArguments } from '../steps/read-arguments.ts';
@@ -310,7 +310,7 @@ function precheckVars(context: Context, found: FoundStep): void {
 function checkTemplateStep(context: Context, found: FoundStep, loop: Loop | undefined): readonly string[] {
   const { src, output_encoding: encoding } = found.args as Readonly<Record<string, unknown>>;
   const message =
-    typeof encoding === 'string' && !hasTemplate(encoding) ? whyNoEncoding(encoding) : undefined;
+    typeof encoding === 'string' && !hasTemplate(encoding) ? encodingError(encoding) : undefined;
   if (message !== undefined)
     report(context, {
       code: 'INVALID_ARGUMENT',

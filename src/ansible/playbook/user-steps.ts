@@ -12,9 +12,9 @@ import { directives } from './step-of.ts';
  * The steps in `steps/*.mjs` beside a playbook. Each file exports a function `steps` that takes the kit and returns a list.
  * @throws FleetErrors with file and line for unreadable files and invalid steps
  */
-export async function userSteps<Kit>(playbookFolder: string, kit: Kit): Promise<readonly UserStep[]> {
+export async function customSteps<Kit>(playbookFolder: string, kit: Kit): Promise<readonly CustomStep[]> {
   const folder = join(playbookFolder, 'steps');
-  const found: UserStep[] = [];
+  const found: CustomStep[] = [];
   const errors: FleetError[] = [];
   const names = entriesOf(folder).filter((name) => /(?<!\.test)\.mjs$/.test(name));
   for (const file of names.toSorted().map((name) => join(folder, name))) {
@@ -30,13 +30,13 @@ export async function userSteps<Kit>(playbookFolder: string, kit: Kit): Promise<
 }
 
 /** A custom step with its position in the source. */
-export interface UserStep {
+export interface CustomStep {
   readonly step: AnyStep;
   readonly where: Place;
 }
 
 /** The library with custom steps added. @throws FleetErrors for a name that exists already */
-export function withUserSteps(library: StepLibrary, own: readonly UserStep[]): StepLibrary {
+export function withCustomSteps(library: StepLibrary, own: readonly CustomStep[]): StepLibrary {
   if (own.length === 0) return library;
   const byName = new Map<string, AnyStep>();
   const errors: FleetError[] = [];
@@ -55,7 +55,7 @@ export function withUserSteps(library: StepLibrary, own: readonly UserStep[]): S
   };
 }
 
-async function stepsOf<Kit>(file: string, kit: Kit): Promise<readonly UserStep[]> {
+async function stepsOf<Kit>(file: string, kit: Kit): Promise<readonly CustomStep[]> {
   const module = (await import(pathToFileURL(file).href)) as { readonly steps?: unknown };
   const text = readFileSync(file, 'utf8');
   if (typeof module.steps !== 'function') {

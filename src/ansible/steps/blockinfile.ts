@@ -4,7 +4,7 @@ import { type Edit, editArguments, editedPath, planEdit } from './edited-file.ts
 import { missingAttributes } from './file-attributes.ts';
 import { withHostPaths } from './host-path.ts';
 import { insertArguments, type Placement, placement } from './insert-place.ts';
-import { siteQueries } from './landed-file.ts';
+import { fileTargetQueries } from './landed-file.ts';
 
 const args = argumentsOf(
   ['path'],
@@ -33,7 +33,7 @@ const stepOnAbsolutePaths = defineStep({
     `- blockinfile:\n    path: /etc/hosts\n    block: |\n      10.0.0.1 server1\n      10.0.0.2 agent1`,
   ],
   alters: ['file', 'content'],
-  look: (args) => siteQueries(args.path),
+  look: (args) => fileTargetQueries(args.path),
   plan(observed, args) {
     const { marker = '# {mark} ANSIBLE MANAGED BLOCK', block = '' } = args;
     const markerLine = (mark: string): string => `${marker.replaceAll('{mark}', () => mark)}\n`;

@@ -8,15 +8,15 @@ import { attributePairs, pathInfo, type Result, resultDiff, withResult } from '.
 import { followedPath, pathIn, stateOf } from './file-state.ts';
 import {
   type DesiredFile,
-  type LandingSite,
-  landFile,
-  siteQueries,
+  type FileTarget,
+  fileTargetQueries,
+  planFileWrite,
   type WriteArgs,
   writeOptionsOf,
 } from './landed-file.ts';
 
 /** The observed state of the `dest` of `copy` or `template`. */
-export interface CopyTarget extends LandingSite {
+export interface CopyTarget extends FileTarget {
   /** The state of `dest/NAME`, which is the target if dest is a directory. */
   readonly inner?: FileState;
   readonly innerContent?: Content;
@@ -46,11 +46,11 @@ interface CopiedFile {
  * @param hidden fetch only the hash of an existing file, not its text
  */
 export function copyQueries(dest: string, name: string | undefined, hidden: boolean): Queries<CopyTarget> {
-  if (name === undefined) return siteQueries(dest.replace(/(.)\/+$/, '$1'), hidden);
+  if (name === undefined) return fileTargetQueries(dest.replace(/(.)\/+$/, '$1'), hidden);
   const inner = pathIn(dest, name);
-  if (dest.endsWith('/')) return siteQueries(inner, hidden);
+  if (dest.endsWith('/')) return fileTargetQueries(inner, hidden);
   return {
-    ...siteQueries(dest, hidden),
+    ...fileTargetQueries(dest, hidden),
     inner: ask(fileAt(inner)),
     innerContent: ask((hidden ? digestOf : contentOf)(inner)),
   };
@@ -79,11 +79,11 @@ export function planCopiedFile(observed: CopyTarget, args: CopiedArgs, source: C
 }
 
 function planAt(
-  site: LandingSite,
+  site: FileTarget,
   requestedPath: string,
   args: CopiedArgs,
   source: CopiedFile,
-): Plan<LandingSite> {
+): Plan<FileTarget> {
   const { content, path: src } = source;
   const isRemote = isOnHost(source);
   // Ansible replaces a broken link even with `follow`.
@@ -101,7 +101,7 @@ function planAt(
   }
   const replacesRemotely = isRemote && now.self !== undefined;
   const { owner, group, directory_mode } = args;
-  const plan = landFile(site, {
+  const plan = planFileWrite(site, {
     ...writeOptionsOf(args),
     path: requestedPath,
     content,
@@ -123,7 +123,7 @@ function planAt(
   }
   const planned = after?.file && described(after.file);
   const expected = writes && planned ? withIdsAndSize(planned, site, bytes?.length) : planned;
-  return withResult<LandingSite>(plan, { path: dest, now, expected }, ({ file, backupFile }): Result => {
+  return withResult<FileTarget>(plan, { path: dest, now, expected }, ({ file, backupFile }): Result => {
     const common = { dest, checksum, ...pathInfo(file) };
     if (!writes && !isRemote) {
       const pairs = { state: [stateOf(now.self), 'file'], ...attributePairs(now.self, file.self) } as const;
@@ -147,7 +147,7 @@ function isOnHost({ content }: CopiedFile): boolean {
 /** Adds the size, UID and GID of a new file where they are known, which saves a `stat` on the host. */
 function withIdsAndSize(
   file: FileState,
-  { me, parent, file: old }: LandingSite,
+  { me, parent, file: old }: FileTarget,
   sizeBytes?: number,
 ): FileState {
   const { self } = file;

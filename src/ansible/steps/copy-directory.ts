@@ -10,7 +10,7 @@ import { directoryScript } from './directory-script.ts';
 import { attributeChange, chown, defaultMode, planAttributeChange } from './file-attributes.ts';
 import { pathInfo, withResult } from './file-result.ts';
 import { pathIn } from './file-state.ts';
-import { type FileWritePlan, landFile, writeOptionsOf } from './landed-file.ts';
+import { type FileWritePlan, planFileWrite, writeOptionsOf } from './landed-file.ts';
 import { run } from './run-action.ts';
 
 /** Copies a local directory to `root`. Only missing and changed files are transferred. */
@@ -93,7 +93,7 @@ function planFile(
   };
   const content = bytes ?? { upload: { from: 'file', path, sha256 } as const, sha256 };
   const dest = pathIn(root, name);
-  const plan = landFile(site, {
+  const plan = planFileWrite(site, {
     ...writeOptionsOf(args),
     path: dest,
     content,

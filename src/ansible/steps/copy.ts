@@ -12,7 +12,7 @@ import { planCopyOnHost, remoteSourceQueries } from './copy-on-host.ts';
 import { pathIn } from './file-state.ts';
 import { withHostPaths } from './host-path.ts';
 import { isPrivateMode } from './landed-file.ts';
-import { missingSource, openedVault } from './local-source.ts';
+import { decryptedVault, missingSource } from './local-source.ts';
 
 const stepOnAbsolutePaths = defineStep<typeof copyArguments, ObservedCopy>({
   name: 'copy',
@@ -67,7 +67,7 @@ function planCopy(observed: ObservedCopy, args: CopyArgs, host: HostView): Plan<
   if (source === undefined || source.kind === 'missing') return missingSource(src, source);
   if (source.kind === 'directory') return planDirectoryCopy(observed, args, source, directoryRoot(src, dest));
   const { path, sha256, bytes, mode } = source;
-  const opened = args.decrypt === false ? undefined : openedVault(bytes, host);
+  const opened = args.decrypt === false ? undefined : decryptedVault(bytes, host);
   return planCopiedFile(observed, args, {
     name: basename(src),
     path,

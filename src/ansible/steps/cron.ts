@@ -5,7 +5,7 @@ import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/s
 import { crontab } from '../facts/account.ts';
 import { argumentsOf, choice, flag, text } from './arguments.ts';
 import { splitLines, unreadable } from './edited-file.ts';
-import { type LandingSite, landFile, siteQueries } from './landed-file.ts';
+import { type FileTarget, fileTargetQueries, planFileWrite } from './landed-file.ts';
 import { run } from './run-action.ts';
 
 const time = (what: string, aliases?: readonly string[]) => text(`${what} Default *.`, { aliases });
@@ -35,7 +35,7 @@ const args = argumentsOf(
 
 type Job = Static<typeof args>;
 
-type Observed = Partial<LandingSite> & { readonly crontab?: string };
+type Observed = Partial<FileTarget> & { readonly crontab?: string };
 
 export const cronStep = defineStep<typeof args, Observed>({
   name: 'cron',
@@ -43,7 +43,9 @@ export const cronStep = defineStep<typeof args, Observed>({
   args,
   examples: [`- cron: name="etcd snapshot" minute=0 hour=3 job="/usr/local/bin/k3s etcd-snapshot save"`],
   look: (args) =>
-    args.cron_file === undefined ? { crontab: ask(crontab(args.user)) } : siteQueries(fileOf(args.cron_file)),
+    args.cron_file === undefined
+      ? { crontab: ask(crontab(args.user)) }
+      : fileTargetQueries(fileOf(args.cron_file)),
   plan(observed, args): Plan<Observed> {
     const { name, user, cron_file } = args;
     const isPresent = args.state !== 'absent';
@@ -59,7 +61,7 @@ export const cronStep = defineStep<typeof args, Observed>({
         'Use a file in /etc/cron.d: cron_file: NAME.',
       );
     const refusal =
-      cron_file === undefined ? undefined : unreadable(observed as LandingSite, fileOf(cron_file));
+      cron_file === undefined ? undefined : unreadable(observed as FileTarget, fileOf(cron_file));
     if (refusal !== undefined) return refusal;
     const before = cron_file === undefined ? observed.crontab : (observed.content?.text ?? '');
     if (before === undefined) {
@@ -78,7 +80,7 @@ export const cronStep = defineStep<typeof args, Observed>({
           result: () => ({ cron_file, state: 'absent' }),
         });
       }
-      const writePlan = landFile(observed as LandingSite, {
+      const writePlan = planFileWrite(observed as FileTarget, {
         path,
         content: next,
         newMode: '0644',

@@ -70,8 +70,8 @@ export function downloadScript(download: Download): ShellScript {
 
 function curlConfig({ headers = [], user }: Request): string {
   return [
-    ...headers.map((header) => `header = ${curlWord(header)}`),
-    ...(user === undefined ? [] : [`user = ${curlWord(user)}`]),
+    ...headers.map((header) => `header = ${curlQuote(header)}`),
+    ...(user === undefined ? [] : [`user = ${curlQuote(user)}`]),
   ].join('\n');
 }
 
@@ -106,7 +106,7 @@ export function longRun(me: Identity, what: string, script: ShellScript): Run {
 }
 
 /** Quotes a value for a curl config file. */
-export function curlWord(value: string): string {
+export function curlQuote(value: string): string {
   return `"${value.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n').replaceAll('\r', '\\r').replaceAll('\t', '\\t')}"`;
 }
 

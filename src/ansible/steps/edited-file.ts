@@ -8,10 +8,10 @@ import { attributePairs, type Result, resultDiff, withResult } from './file-resu
 import { hostPath } from './host-path.ts';
 import { ignoredArgument } from './ignored-argument.ts';
 import {
-  type LandingSite,
-  landFile,
+  type FileTarget,
+  fileTargetQueries,
   newFile,
-  siteQueries,
+  planFileWrite,
   writeArguments,
   writeOptionsOf,
 } from './landed-file.ts';
@@ -28,7 +28,7 @@ export const editArguments = {
 type EditArgs = Given<typeof editArguments> & { readonly path: string };
 
 export function editQueries(args: EditArgs) {
-  return siteQueries(args.path);
+  return fileTargetQueries(args.path);
 }
 
 /** The new text of a file, and the result fields that describe the edit. */
@@ -51,7 +51,7 @@ interface Editor {
 
 /** Refuses a file whose text could not be read. An edit would treat it as empty and overwrite it. */
 export function unreadable(
-  { file: { followed }, content }: Pick<LandingSite, 'file' | 'content'>,
+  { file: { followed }, content }: Pick<FileTarget, 'file' | 'content'>,
   path: string,
 ): Refuse | undefined {
   if (followed === undefined || content.text !== undefined) return undefined;
@@ -64,11 +64,11 @@ export function unreadable(
 
 /** Plans an edit of a text file. A missing file is refused, or treated as empty with `create`. */
 export function editFile(
-  observed: LandingSite,
+  observed: FileTarget,
   args: EditArgs,
   create: boolean,
   edit: (text: string) => string,
-): Plan<LandingSite> {
+): Plan<FileTarget> {
   const { followed } = observed.file;
   if (followed === undefined && !create) {
     const fix = 'Set create: true to create it, or add a copy or template step before this one.';
@@ -87,7 +87,7 @@ export function editFile(
     if (!(error instanceof TemplateError)) throw error;
     return refuse(error.message, 'Correct the reference to a group (\\1) in the new text.');
   }
-  const plan = landFile(observed, {
+  const plan = planFileWrite(observed, {
     ...writeOptionsOf(args),
     path: args.path,
     content: after,
@@ -100,7 +100,7 @@ export function editFile(
 }
 
 /** Plans an edit and adds the result fields of Ansible's module. */
-export function planEdit(observed: LandingSite, args: EditArgs, editor: Editor): Plan<LandingSite> {
+export function planEdit(observed: FileTarget, args: EditArgs, editor: Editor): Plan<FileTarget> {
   const { path } = args;
   const { self, followed } = observed.file;
   const link = self?.type === 'link' ? self : undefined;
@@ -134,11 +134,7 @@ export function planEdit(observed: LandingSite, args: EditArgs, editor: Editor):
 }
 
 /** Ansible edits the target of a symlink, but sets owner and group on the link itself and ignores the mode. */
-function withLinkAttributes(
-  plan: Plan<LandingSite>,
-  observed: LandingSite,
-  args: EditArgs,
-): Plan<LandingSite> {
+function withLinkAttributes(plan: Plan<FileTarget>, observed: FileTarget, args: EditArgs): Plan<FileTarget> {
   const { path } = args;
   const { self } = observed.file;
   if (plan.verdict === 'refuse' || self === undefined) return plan;

@@ -1,7 +1,7 @@
 import { defineStep } from '../../engine/step.ts';
 import { argumentsOf, choice, list, path, text } from './arguments.ts';
 import { editFile, joinLines, splitLines } from './edited-file.ts';
-import { siteQueries } from './landed-file.ts';
+import { fileTargetQueries } from './landed-file.ts';
 
 const args = argumentsOf(['address', 'names'], {
   address: text('The IP address.', { aliases: ['ip'] }),
@@ -18,7 +18,7 @@ export const hostsEntryStep = defineStep({
   summary: 'Maps host names to exactly one address in /etc/hosts.',
   args,
   examples: [`- hosts_entry:\n    address: 10.0.0.10\n    names: [k3s.example.com, k3s]`],
-  look: (args) => siteQueries(args.path ?? '/etc/hosts'),
+  look: (args) => fileTargetQueries(args.path ?? '/etc/hosts'),
   plan: (observed, args) =>
     editFile(observed, { path: args.path ?? '/etc/hosts' }, true, (text) =>
       withEntry(text, args.address, args.names, args.state !== 'absent'),

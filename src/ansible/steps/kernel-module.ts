@@ -5,7 +5,7 @@ import { type Content, type FileState, noContent, noFile } from '../facts/file.t
 import { type KernelModuleState, kernelModule } from '../facts/kernel-module.ts';
 import { argumentsOf, choice, path, text } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
-import { type LandingSite, landFile, siteQueries } from './landed-file.ts';
+import { type FileTarget, fileTargetQueries, planFileWrite } from './landed-file.ts';
 import { run } from './run-action.ts';
 
 const args = argumentsOf(['name'], {
@@ -21,7 +21,7 @@ const args = argumentsOf(['name'], {
   load_file: path('The file that loads the module at boot. Default /etc/modules-load.d/NAME.conf.'),
 });
 
-interface Observed extends LandingSite {
+interface Observed extends FileTarget {
   readonly module: KernelModuleState;
   /** The modprobe.d file with the module's parameters, if there are any. */
   readonly options?: FileState;
@@ -37,9 +37,13 @@ function moduleStep(name: string, isPersistent: boolean, summary: string) {
     freeForm: 'name',
     examples: [`- ${name}: name=br_netfilter persistent=present`],
     look(args): Queries<Observed> {
-      const site = { module: ask(kernelModule(args.name)), ...siteQueries(fileOf(args)) };
+      const site = { module: ask(kernelModule(args.name)), ...fileTargetQueries(fileOf(args)) };
       if (args.params === undefined) return site;
-      const { file: options, content: optionsText, parent: optionsParent } = siteQueries(optionsFile(args));
+      const {
+        file: options,
+        content: optionsText,
+        parent: optionsParent,
+      } = fileTargetQueries(optionsFile(args));
       return { ...site, options, optionsText, optionsParent };
     },
     plan(observed, args): Plan<Observed> {
@@ -63,13 +67,13 @@ function moduleStep(name: string, isPersistent: boolean, summary: string) {
         parts.after = { module: 'available' };
       }
       if (persistent === 'present' && observed.module !== 'built-in') {
-        const writePlan = landFile(observed, { path: file, content: `${module}\n`, makeParents: true });
+        const writePlan = planFileWrite(observed, { path: file, content: `${module}\n`, makeParents: true });
         parts.join(writePlan, 'not loaded at boot');
         const { options, optionsText, optionsParent } = observed;
         if (options !== undefined && optionsText !== undefined && optionsParent !== undefined) {
           const place = { file: options, content: optionsText, parent: optionsParent, me: observed.me };
           const content = `options ${module} ${args.params?.trim()}\n`;
-          const written = landFile(place, { path: optionsFile(args), content, makeParents: true });
+          const written = planFileWrite(place, { path: optionsFile(args), content, makeParents: true });
           const { after } = parts;
           parts.join(written, 'parameters are not set at boot');
           if (written.verdict === 'change')

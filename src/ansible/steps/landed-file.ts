@@ -38,7 +38,7 @@ import { run } from './run-action.ts';
 import { stagedScript } from './staged-file.ts';
 
 /** The observed state needed to plan writing a file to a path. */
-export interface LandingSite {
+export interface FileTarget {
   readonly file: FileState;
   readonly content: Content;
   readonly parent: FileState;
@@ -101,7 +101,7 @@ export type FileWritePlan =
  * Plans a file's content and attributes. Changed content is written in full, with its final owner and mode from the start. If
  * only attributes differ, the file is not rewritten.
  */
-export function landFile(site: LandingSite, desired: DesiredFile): FileWritePlan {
+export function planFileWrite(site: FileTarget, desired: DesiredFile): FileWritePlan {
   const { file } = site;
   const { makeParents = false, validate } = desired;
   const followLink = desired.follow === true && file.self?.type === 'link';
@@ -187,14 +187,14 @@ function newDirectory(me: Identity, desired: boolean | DesiredAttributes): FileS
 }
 
 /** The attributes of a newly created file. In a setgid directory it inherits the directory's group. */
-export function newFile({ me, parent }: Pick<LandingSite, 'me' | 'parent'>, mode: string): FileStat {
+export function newFile({ me, parent }: Pick<FileTarget, 'me' | 'parent'>, mode: string): FileStat {
   const { group, gid } = /^[2367]/.test(parent.followed?.mode ?? '') ? (parent.followed ?? me) : me;
   return { type: 'file', mode, owner: me.user, uid: me.uid, group, gid };
 }
 
 /** The owner, group and mode for new content. Precedence: requested, existing file, defaults. */
 export function finalAttributes(
-  { me, parent }: Pick<LandingSite, 'me' | 'parent'>,
+  { me, parent }: Pick<FileTarget, 'me' | 'parent'>,
   desired: DesiredAttributes & Pick<DesiredFile, 'newMode' | 'keepsAttributes'>,
   old: FileStat | undefined,
 ): Required<DesiredAttributes> {
@@ -304,7 +304,7 @@ function textOf(content: DesiredFile['content']): string | undefined {
 }
 
 /** With `hidden`, only the hash of an existing file is fetched, not its text. */
-export function siteQueries(path: string, hidden = false) {
+export function fileTargetQueries(path: string, hidden = false) {
   return {
     file: ask(fileAt(path)),
     content: ask(hidden ? digestOf(path) : contentOf(path)),

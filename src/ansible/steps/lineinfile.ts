@@ -6,7 +6,7 @@ import { type Edit, editArguments, editedPath, planEdit } from './edited-file.ts
 import { missingAttributes } from './file-attributes.ts';
 import { withHostPaths } from './host-path.ts';
 import { insertArguments, type Placement, placement } from './insert-place.ts';
-import { siteQueries } from './landed-file.ts';
+import { fileTargetQueries } from './landed-file.ts';
 
 const args = argumentsOf(
   ['path'],
@@ -42,7 +42,7 @@ const stepOnAbsolutePaths = defineStep({
     `- lineinfile: path=/etc/hosts regexp='\\sold-name$' state=absent`,
   ],
   alters: ['file', 'content'],
-  look: (args) => siteQueries(args.path),
+  look: (args) => fileTargetQueries(args.path),
   plan(observed, args) {
     const { path, line } = args;
     if (args.regexp !== undefined && args.search_string !== undefined) {

@@ -3,7 +3,7 @@ import { type HostView, type Refuse, refuse } from '../../engine/step.ts';
 import type { ControlFile } from '../facts/control-file.ts';
 
 /** Decrypts a local ansible-vault file; `undefined` for any other file. */
-export function openedVault(bytes: Buffer | undefined, host: HostView): Secret | undefined {
+export function decryptedVault(bytes: Buffer | undefined, host: HostView): Secret | undefined {
   return bytes !== undefined && isVault(bytes) ? host.decrypt?.(bytes.toString('utf8')) : undefined;
 }
 

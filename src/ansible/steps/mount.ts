@@ -7,7 +7,7 @@ import { fstabWord, mountsInUse, parseMounts } from '../facts/mount.ts';
 import { anything, argumentsOf, choice, flag, path, text } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
 import { joinLines, splitLines, unreadable } from './edited-file.ts';
-import { landFile, siteQueries } from './landed-file.ts';
+import { fileTargetQueries, planFileWrite } from './landed-file.ts';
 import { run } from './run-action.ts';
 
 const args = argumentsOf(['path', 'state'], {
@@ -35,7 +35,7 @@ export const mountStep = defineStep({
     `- mount:\n    path: /var/lib/longhorn\n    src: /dev/disk/by-label/longhorn\n    fstype: ext4\n    opts: noatime\n    state: mounted`,
   ],
   look: (args) => ({
-    ...siteQueries(args.fstab ?? '/etc/fstab'),
+    ...fileTargetQueries(args.fstab ?? '/etc/fstab'),
     mounts: ask(mountsInUse),
     point: ask(fileAt(args.path)),
   }),
@@ -70,7 +70,7 @@ export const mountStep = defineStep({
         : withMount(before, target, wantsEntry ? entry : undefined);
     if (next !== before) {
       parts.join(
-        landFile(observed, { path: fstab, content: next, follow: true, backup: args.backup }),
+        planFileWrite(observed, { path: fstab, content: next, follow: true, backup: args.backup }),
         wantsEntry ? `${fstab} has no matching entry` : `${fstab} has an entry for ${target}`,
       );
     }

@@ -4,7 +4,7 @@ import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { nftRules } from '../facts/firewall.ts';
 import { argumentsOf, path, text } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
-import { landFile, siteQueries } from './landed-file.ts';
+import { fileTargetQueries, planFileWrite } from './landed-file.ts';
 import { run } from './run-action.ts';
 
 const args = argumentsOf(['content'], {
@@ -23,13 +23,13 @@ export const nftablesStep = defineStep({
   examples: [
     `- nftables:\n    table: inet filter\n    content: |\n      flush ruleset\n      table inet filter {\n        chain input { type filter hook input priority 0; policy accept; }\n      }`,
   ],
-  look: (args) => ({ rules: ask(nftRules), ...siteQueries(args.path ?? '/etc/nftables.conf') }),
+  look: (args) => ({ rules: ask(nftRules), ...fileTargetQueries(args.path ?? '/etc/nftables.conf') }),
   plan(observed, { content, table, path: file = '/etc/nftables.conf' }) {
     if (observed.rules === undefined)
       return refuse('nft is not installed', 'Install it first: package: name=nftables.');
     const parts = new ChangeParts<typeof observed>();
     parts.join(
-      landFile(observed, {
+      planFileWrite(observed, {
         path: file,
         content,
         newMode: '0755',

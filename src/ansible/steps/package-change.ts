@@ -11,7 +11,7 @@ import {
 } from '../../engine/step.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import { type PackageManager, type PackageState, packageEffects } from '../facts/package.ts';
-import { installByHand } from '../facts/read-only-system.ts';
+import { manualInstallHint } from '../facts/read-only-system.ts';
 import { outputResult } from './command-outcome.ts';
 import {
   installScript,
@@ -103,7 +103,7 @@ export function planPackages(
     const specs = affected.map((one) => specOf(one, manager));
     return refuse(
       `${reasons.join('; ')}, and /usr is read-only`,
-      `On the host, ${installByHand(state.nextBootInstaller, specs)}.`,
+      `On the host, ${manualInstallHint(state.nextBootInstaller, specs)}.`,
     );
   }
   const install = installAction(manager, affected.length === 0 ? requested : affected, desired);

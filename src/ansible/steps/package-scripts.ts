@@ -59,7 +59,7 @@ export function withLockRetry(
 }
 
 /** Waits for the package manager lock, for programs such as rpm that would block forever. */
-export const untilPackagesAreFree: ShellScript = sh`until=$(($(date +%s) + ${scaled(defaultLockTimeoutS)}))
+export const waitForPackageLockScript: ShellScript = sh`until=$(($(date +%s) + ${scaled(defaultLockTimeoutS)}))
 while held=$( ${heldPackageLock} ); [ -n "$held" ]; do
   if [ "$(date +%s)" -ge "$until" ]; then echo "waited ${scaled(defaultLockTimeoutS)} s for another process: $held" >&2; exit 1; fi
   sleep 2

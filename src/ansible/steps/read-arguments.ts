@@ -1,7 +1,7 @@
 import type { ErrorObject } from 'ajv';
 import { asFleetErrors, FleetError, FleetErrors, type Place } from '../../core/errors.ts';
 import { nearest } from '../../core/nearest.ts';
-import { ownSchemas, undecided } from '../../core/own-schemas.ts';
+import { builtinSchemaValidator, undecided } from '../../core/own-schemas.ts';
 import { jsonOf, Secret, withSecretsAs } from '../../core/secret.ts';
 import { isSecretName } from '../../core/secret-places.ts';
 import { truthOf } from '../../core/truth.ts';
@@ -22,7 +22,7 @@ import type { ArgumentSchema } from './arguments.ts';
  * `1`. Steps themselves never convert.
  */
 
-const problemsBy = ownSchemas({ allErrors: true, verbose: true, logger: false });
+const problemsBy = builtinSchemaValidator({ allErrors: true, verbose: true, logger: false });
 
 interface ObjectSchema {
   readonly properties: Readonly<Record<string, ArgumentSchema>>;

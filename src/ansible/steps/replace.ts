@@ -5,7 +5,7 @@ import { type Edit, editArguments, editedPath, planEdit } from './edited-file.ts
 import { missingAttributes } from './file-attributes.ts';
 import { withHostPaths } from './host-path.ts';
 import { ignoredArgument } from './ignored-argument.ts';
-import { siteQueries } from './landed-file.ts';
+import { fileTargetQueries } from './landed-file.ts';
 
 const args = argumentsOf(
   ['path', 'regexp'],
@@ -29,7 +29,7 @@ const stepOnAbsolutePaths = defineStep({
   args,
   examples: [`- replace:\n    path: /etc/fstab\n    regexp: '^([^#].*\\sswap\\s.*)$'\n    replace: '# \\1'`],
   alters: ['file', 'content'],
-  look: (args) => siteQueries(args.path),
+  look: (args) => fileTargetQueries(args.path),
   plan(observed, args) {
     const pattern = pythonPattern(args.regexp, 'gm');
     const { after = '', before = '' } = args;

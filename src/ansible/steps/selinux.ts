@@ -4,7 +4,7 @@ import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { selinuxState } from '../facts/selinux.ts';
 import { anything, argumentsOf, choice, text } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
-import { landFile, siteQueries } from './landed-file.ts';
+import { fileTargetQueries, planFileWrite } from './landed-file.ts';
 import { run } from './run-action.ts';
 
 const args = argumentsOf([], {
@@ -25,7 +25,7 @@ export const selinuxStep = defineStep({
   args,
   freeForm: 'state',
   examples: [`- selinux: state=enforcing policy=targeted`],
-  look: () => ({ selinux: ask(selinuxState), ...siteQueries(CONFIG) }),
+  look: () => ({ selinux: ask(selinuxState), ...fileTargetQueries(CONFIG) }),
   plan(observed, args) {
     const { selinux } = observed;
     const { inUse, onDisk, policy } = selinux;
@@ -42,7 +42,7 @@ export const selinuxStep = defineStep({
     const parts = new ChangeParts<typeof observed>();
     const text = withConfig(before, desired, args.policy);
     if (text !== before) {
-      const writePlan = landFile(observed, { path: CONFIG, content: text, follow: true });
+      const writePlan = planFileWrite(observed, { path: CONFIG, content: text, follow: true });
       parts.join(writePlan, `${CONFIG} sets ${onDisk ?? 'no mode'}`);
     }
     if (inUse !== 'disabled' && desired !== 'disabled' && inUse !== desired) {

@@ -16,7 +16,7 @@ import {
 import { argumentsOf, choice, flag, path, whole } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
 import { unreadable } from './edited-file.ts';
-import { type LandingSite, landFile, siteQueries } from './landed-file.ts';
+import { type FileTarget, fileTargetQueries, planFileWrite } from './landed-file.ts';
 import { run, runToEnd } from './run-action.ts';
 
 const args = argumentsOf([], {
@@ -31,7 +31,7 @@ const args = argumentsOf([], {
 
 type SwapArgs = Static<typeof args>;
 
-interface Observed extends LandingSite {
+interface Observed extends FileTarget {
   readonly swap: SwapState;
   readonly swapFile: FileState;
 }
@@ -46,7 +46,7 @@ export const swapStep = defineStep<typeof args, Observed>({
   examples: [`- swap: state=off`, `- swap:\n    state: 'on'\n    path: /swapfile\n    size_mb: 2048`],
   look: (args) => ({
     swap: ask(swapState),
-    ...siteQueries(FSTAB),
+    ...fileTargetQueries(FSTAB),
     swapFile: ask(fileAt(args.path ?? '/swapfile')),
   }),
   plan(observed, args): Plan<Observed> {
@@ -114,7 +114,7 @@ function writeFstab(
   because: string,
 ): void {
   parts.join(
-    unreadable(observed, FSTAB) ?? landFile(observed, { path: FSTAB, content, follow: true }),
+    unreadable(observed, FSTAB) ?? planFileWrite(observed, { path: FSTAB, content, follow: true }),
     `${FSTAB} ${because}`,
   );
 }

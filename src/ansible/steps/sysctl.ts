@@ -18,7 +18,7 @@ import {
 import { argumentsOf, choice, flag, path, text } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
 import { unreadable } from './edited-file.ts';
-import { landFile, siteQueries } from './landed-file.ts';
+import { fileTargetQueries, planFileWrite } from './landed-file.ts';
 import { run } from './run-action.ts';
 
 const args = argumentsOf(['name'], {
@@ -48,7 +48,7 @@ export const sysctlStep = defineStep({
     inUse: ask(sysctlInUse(name)),
     files: ask(sysctlFiles),
     settings: ask(sysctlSettings(name)),
-    ...siteQueries(sysctl_file),
+    ...fileTargetQueries(sysctl_file),
   }),
   plan(observed, args) {
     const { name, sysctl_file: file = sysctlConf } = args;
@@ -65,7 +65,7 @@ export const sysctlStep = defineStep({
     const text = withSetting(before, name, isPresent ? value : undefined);
     const parts = new ChangeParts<typeof observed>();
     if (text !== before) {
-      const writePlan = landFile(observed, { path: file, content: text, follow: true });
+      const writePlan = planFileWrite(observed, { path: file, content: text, follow: true });
       parts.join(writePlan, isPresent ? `not set to ${value} in ${file}` : `still set in ${file}`);
     }
     const isLinked = isPresent && file === sysctlConf && !isReadAtBoot(observed.files, file);

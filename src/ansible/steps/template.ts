@@ -15,7 +15,7 @@ import { copyQueries, planCopiedFile } from './copied-file.ts';
 import { attributeArguments, missingAttributes } from './file-attributes.ts';
 import { hostPath, withHostPaths } from './host-path.ts';
 import { isPrivateMode, writeArguments } from './landed-file.ts';
-import { missingSource, openedVault } from './local-source.ts';
+import { decryptedVault, missingSource } from './local-source.ts';
 
 const args = argumentsOf(
   ['src', 'dest'],
@@ -57,7 +57,7 @@ export const templateStep = withHostPaths(
         return refuse(`${source.path} is a directory`, 'Set src to a template file.');
       if (source.bytes === undefined)
         return refuse(`${source.path} is larger than 1 MiB`, 'Use copy for large files.');
-      const opened = openedVault(source.bytes, host);
+      const opened = decryptedVault(source.bytes, host);
       const written = opened?.reveal() ?? readableText(source.bytes);
       if (written instanceof NotText) return refuse(`${source.path} is ${written.message}`, written.fix);
       const ending = (args.newline_sequence ?? '\n').replaceAll('\\r', '\r').replaceAll('\\n', '\n');

@@ -6,7 +6,7 @@ import { serviceInDetail } from '../facts/service.ts';
 import { argumentsOf, choice, path, secretText, text } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
 import { attributeArguments } from './file-attributes.ts';
-import { isPrivateMode, landFile, siteQueries, writeOptionsOf } from './landed-file.ts';
+import { fileTargetQueries, isPrivateMode, planFileWrite, writeOptionsOf } from './landed-file.ts';
 import { run } from './run-action.ts';
 import { planService, reloadAction, serviceArguments } from './service-change.ts';
 
@@ -40,7 +40,7 @@ export const unitStep = defineStep({
     enabled: true`,
   ],
   look: (args) => ({
-    ...siteQueries(fileOf(args), isPrivateMode(args.mode)),
+    ...fileTargetQueries(fileOf(args), isPrivateMode(args.mode)),
     service: ask(serviceInDetail(unitOf(args.name))),
   }),
   plan(observed, args) {
@@ -60,7 +60,7 @@ export const unitStep = defineStep({
       return parts.plan(unchanged(''), { touches });
     }
     if (args.content === undefined) return refuse('content is missing', 'Add the text of the unit file.');
-    const writePlan = landFile(observed, {
+    const writePlan = planFileWrite(observed, {
       ...writeOptionsOf(args),
       path: file,
       content: args.content,

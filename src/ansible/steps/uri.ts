@@ -19,7 +19,7 @@ import {
 } from './arguments.ts';
 import { guardArguments, guardQueries } from './command-guards.ts';
 import { planSkippedCommand } from './command-outcome.ts';
-import { basicAuthWarning, curlWord, headerLines, revealedText, withoutProxies } from './download.ts';
+import { basicAuthWarning, curlQuote, headerLines, revealedText, withoutProxies } from './download.ts';
 import { run } from './run-action.ts';
 
 const args = argumentsOf(
@@ -132,7 +132,7 @@ function curlConfig(args: UriArgs, method: string): string {
       ? ['compressed']
       : []),
     ...(args.validate_certs === false ? ['insecure'] : []),
-    ...settings.flatMap(([name, value]) => (value === undefined ? [] : [`${name} = ${curlWord(value)}`])),
+    ...settings.flatMap(([name, value]) => (value === undefined ? [] : [`${name} = ${curlQuote(value)}`])),
   ].join('\n');
 }
 

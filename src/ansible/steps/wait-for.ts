@@ -3,7 +3,7 @@ import { type Action, waitUntil } from '../../engine/action.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type Content, contentOf, type FileState, fileAt } from '../facts/file.ts';
-import { connectionsOn, greetingOf, type PortState, tcpPort } from '../facts/port.ts';
+import { bannerOf, connectionsOn, type PortState, tcpPort } from '../facts/port.ts';
 import { pythonPattern } from '../jinja/regex.ts';
 import { anything, argumentsOf, choice, text, whole } from './arguments.ts';
 import { pathInfo } from './file-result.ts';
@@ -141,7 +141,7 @@ function readsBanner(args: WaitArgs): boolean {
 }
 
 function bannerFact({ host = '127.0.0.1', connect_timeout = 5 }: WaitArgs, port: number) {
-  return greetingOf(host, port, connect_timeout);
+  return bannerOf(host, port, connect_timeout);
 }
 
 function times({ timeout = 300, sleep = 1 }: WaitArgs) {

@@ -8,10 +8,10 @@ import { saveFile } from '../../engine/actions/save.ts';
 import { Web } from '../../engine/http/web.ts';
 import type { Platform } from '../../gitops/pipelines/pipeline.ts';
 import {
+  editorSchemaFile,
   type FirstInventory,
   firstInventory,
   parseMachine,
-  schemaBeside,
   serverCountProblem,
 } from '../../k3s/inventory/first-inventory.ts';
 import { variableInfo } from '../../k3s/inventory/variables.ts';
@@ -39,7 +39,12 @@ export const init: RunCommand = async ({ flags, console }) => {
   const { version, note } = await pinned(given.version, flags);
   const desired = { ...given, version };
   const schema = await readFile(join(packageRoot(), 'schemas', 'inventory.schema.json'), 'utf8');
-  await saveFile({ kind: 'save', path: join(dirname(path), schemaBeside), content: schema, mode: '0644' });
+  await saveFile({
+    kind: 'save',
+    path: join(dirname(path), editorSchemaFile),
+    content: schema,
+    mode: '0644',
+  });
   // Not readable by others, because it contains the token.
   await saveFile({ kind: 'save', path, content: firstInventory(desired), mode: '0600' });
   const nodes = desired.servers.length + desired.agents.length;
@@ -47,7 +52,7 @@ export const init: RunCommand = async ({ flags, console }) => {
   console.note(`Wrote ${path} for ${nodes} node${nodes === 1 ? '' : 's'}${secret}.`);
   if (note !== undefined) console.note(note);
   console.note(
-    `Editors with yaml-language-server validate it against ${schemaBeside}: keep both files in one directory.`,
+    `Editors with yaml-language-server validate it against ${editorSchemaFile}: keep both files in one directory.`,
   );
   console.note(`Next: review it, then  fleet plan -i ${path}  and  fleet up -i ${path}`);
   return exit.ok;

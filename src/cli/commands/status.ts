@@ -5,7 +5,7 @@ import { loadCluster } from '../../k3s/load/load-cluster.ts';
 import type { OperationContext } from '../../k3s/operation/context.ts';
 import { type InventoryOptions, withConnection } from '../../k3s/operation/loaded-cluster.ts';
 import { type ClusterStatus, clusterStatus, statusDialTimeoutMs } from '../../k3s/status/status.ts';
-import { usualWaitMs } from '../../k3s/status/wait.ts';
+import { defaultStatusWaitMs } from '../../k3s/status/wait.ts';
 import { servicesText } from '../../ui/status-services.ts';
 import { statusTable } from '../../ui/status-table.ts';
 import type { RunCommand } from '../command.ts';
@@ -24,7 +24,7 @@ export const status: RunCommand = (invocation) => {
   const page = flags.text('out');
   // With --wait, --timeout limits the whole command.
   const timeoutMs = flags.has('wait') ? undefined : settings.timeoutMs;
-  const waitMs = flags.has('wait') ? (settings.timeoutMs ?? usualWaitMs) : undefined;
+  const waitMs = flags.has('wait') ? (settings.timeoutMs ?? defaultStatusWaitMs) : undefined;
   const statusOf = async (
     inventory: InventoryOptions,
     dialMs: number,

@@ -6,7 +6,7 @@ import { bytesOf } from '../../core/user-text.ts';
 import type { Action, Remove, Run, Write } from '../action.ts';
 
 /** Where jobs that outlive a connection keep their script and output. Only root can read it, and a reboot empties it. */
-export const jobsFolder = '/run/fleet/jobs';
+export const jobsDirectory = '/run/fleet/jobs';
 
 /** In the same directory, because a rename is atomic only within one filesystem. */
 function temporaryBeside(path: string): string {
@@ -122,7 +122,7 @@ function fillScript(content: Write['content'], path: string): ShellScript {
  * fractions of a second.
  */
 function jobScript(job: string, script: ShellScript): ShellScript {
-  const folder = `${jobsFolder}/${job}`;
+  const folder = `${jobsDirectory}/${job}`;
   // The umask applies only to the job's files: the script runs with the host's umask.
   return sh`if [ ! -d ${folder} ]; then
   (umask 077; mkdir -p ${folder} && printf '%s\n' ${script.text} > ${folder}/script && : > ${folder}/stdout && : > ${folder}/stderr) || exit 1

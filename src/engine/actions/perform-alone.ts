@@ -4,7 +4,7 @@ import type { Action, Run, Upload } from '../action.ts';
 import { controlNode } from '../facts/action-clock.ts';
 import type { Known } from '../facts/fact-store.ts';
 import type { HostSession } from '../hosts/host-session.ts';
-import { fetchText, fetchVerified, sumIn } from '../http/download.ts';
+import { checksumIn, fetchText, fetchVerified } from '../http/download.ts';
 import { retryTimeoutMs } from '../http/web-retry.ts';
 import type { RunContext } from '../run-context.ts';
 import type { Decider } from '../tasks/decide.ts';
@@ -119,7 +119,7 @@ async function sourceFile(
 ): Promise<LocalFile> {
   if (source.from === 'release') {
     const { url, name } = source.sums;
-    const sha256 = sumIn(await fetchText(url, onRetry), name, url);
+    const sha256 = checksumIn(await fetchText(url, onRetry), name, url);
     return localFile(
       await fetchVerified(
         source.url,

@@ -4,7 +4,7 @@ import { scaled, slowHostAdvice } from '../../core/timeout-factor.ts';
 import type { Wait } from '../action.ts';
 import type { Fact } from '../fact.ts';
 import type { Known } from '../facts/fact-store.ts';
-import { isOutOfReach } from '../hosts/host-error.ts';
+import { isUnreachable } from '../hosts/host-error.ts';
 import type { HostSession } from '../hosts/host-session.ts';
 
 const defaultEveryMs = 500;
@@ -44,7 +44,7 @@ export async function waitUntilHolds(
     const verdict =
       known === undefined ? 'no answer' : 'error' in known ? known.error.message : wait.holds(known.value);
     if (verdict === true) return known;
-    const lost = known !== undefined && 'error' in known && isOutOfReach(known.error, session.host);
+    const lost = known !== undefined && 'error' in known && isUnreachable(known.error, session.host);
     if (!lost) reachedAt = Date.now();
     else if (wait.awaitsHost !== true && Date.now() - reachedAt >= scaled(maxUnreachableMs))
       throw unreachableError(wait, session.host, known.error, Date.now() - reachedAt);

@@ -1,6 +1,6 @@
 import { raw } from '../../core/shell.ts';
 import { waitUntil } from '../action.ts';
-import { jobsFolder } from '../actions/action-script.ts';
+import { jobsDirectory } from '../actions/action-script.ts';
 import { waitUntilHolds } from '../actions/wait.ts';
 import type { Fact } from '../fact.ts';
 import { asHostError } from '../hosts/host-error.ts';
@@ -177,7 +177,7 @@ function aborted(signal: AbortSignal): Promise<void> {
 const unfinishedJobs: Fact<number> = {
   key: 'fleet:jobs',
   sh: raw(
-    `n=0; for pid in ${jobsFolder}/*/pid; do [ -s "$pid" ] && [ ! -f "\${pid%/pid}/code" ] && kill -0 "$(cat "$pid")" 2>/dev/null && n=$((n + 1)); done; echo "$n"`,
+    `n=0; for pid in ${jobsDirectory}/*/pid; do [ -s "$pid" ] && [ ! -f "\${pid%/pid}/code" ] && kill -0 "$(cat "$pid")" 2>/dev/null && n=$((n + 1)); done; echo "$n"`,
   ),
   parse: ({ stdout }) => Number(stdout.trim()),
   volatile: true,
@@ -185,13 +185,13 @@ const unfinishedJobs: Fact<number> = {
 
 /** Removes the files of finished jobs of interrupted runs, because their scripts may contain secrets. */
 const removeFinishedJobs = raw(
-  `for pid in ${jobsFolder}/*/pid; do [ -e "$pid" ] || continue; kill -0 "$(cat "$pid")" 2>/dev/null && [ ! -f "\${pid%/pid}/code" ] || rm -rf "\${pid%/pid}"; done`,
+  `for pid in ${jobsDirectory}/*/pid; do [ -e "$pid" ] || continue; kill -0 "$(cat "$pid")" 2>/dev/null && [ ! -f "\${pid%/pid}/code" ] || rm -rf "\${pid%/pid}"; done`,
 );
 
 /** In the middle of an installation a host would report an inconsistent state. */
 const waitForUnfinishedJobs = waitUntil({
   what: 'the job of an earlier, interrupted run to end',
   fact: unfinishedJobs,
-  holds: (count) => count === 0 || `${count} still running in ${jobsFolder}`,
+  holds: (count) => count === 0 || `${count} still running in ${jobsDirectory}`,
   deadlineMs: 900_000,
 });

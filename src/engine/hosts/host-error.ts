@@ -12,7 +12,7 @@ const connectionProblems: ReadonlySet<string> = new Set([
 ]);
 
 /** Whether an error means that this host is unreachable. */
-export function isOutOfReach(error: FleetError, host: string): boolean {
+export function isUnreachable(error: FleetError, host: string): boolean {
   return connectionProblems.has(error.code) && (error.host === undefined || error.host === host);
 }
 

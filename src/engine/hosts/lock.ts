@@ -11,7 +11,7 @@ import { scaled } from '../../core/timeout-factor.ts';
 import { type HostSession, isConnectionLost } from './host-session.ts';
 
 /** On a tmpfs: a reboot ends every lock. */
-export const lockFolder = '/run/fleet/lock';
+export const lockDirectory = '/run/fleet/lock';
 const beatEveryMs = 15_000;
 /** Without a heartbeat for this long, a lock belongs to a run that crashed, and is taken over. */
 export const staleAfterSeconds = 90;
@@ -128,7 +128,7 @@ export class Locks {
     if (answer?.code === heldByAnother) return answer.stdout.trim();
     throw new FleetError({
       code: 'LOCK_FAILED',
-      message: `cannot take the lock ${lockFolder}: ${visible(answer?.stderr.trim() ?? 'no answer')}`,
+      message: `cannot take the lock ${lockDirectory}: ${visible(answer?.stderr.trim() ?? 'no answer')}`,
       host: session.host,
       fix: 'fleet needs root on the host: check ansible_become and ansible_become_method.',
     });
@@ -178,7 +178,9 @@ export function machine(): string {
 }
 
 /** The machine and process that a lock's owner names. */
-export function runOf(owner: string): { readonly machine: string; readonly process: number } | undefined {
+export function lockOwnerOf(
+  owner: string,
+): { readonly machine: string; readonly process: number } | undefined {
   const match = /process (\d+) of ([0-9a-f]{12}),/.exec(owner);
   return match?.[2] === undefined ? undefined : { machine: match[2], process: Number(match[1]) };
 }
@@ -193,7 +195,7 @@ function isLocked(thrown: unknown): boolean {
 
 /** Whether a lock's owner was a process of this machine that has ended. Its lock is taken over at once. */
 export function isDead(owner: string): boolean {
-  const run = runOf(owner);
+  const run = lockOwnerOf(owner);
   if (run === undefined || run.machine !== machine()) return false;
   try {
     process.kill(run.process, 0);
@@ -210,7 +212,7 @@ export function isDead(owner: string): boolean {
  */
 function takeScript(owner: string, dead: string): ShellScript {
   return sh`[ -w /run ] || [ "$(id -u)" = 0 ] || exit 0
-umask 077; lock=${lockFolder}; owner=${owner}
+umask 077; lock=${lockDirectory}; owner=${owner}
 mkdir -p "\${lock%/*}" || exit 1
 take() { mkdir "$lock" 2>/dev/null && printf '%s\n' "$owner" > "$lock/owner" && date +%s > "$lock/beat"; }
 take && exit 0
@@ -230,11 +232,11 @@ printf '%s\n' "$held"; exit ${heldByAnother}`;
 }
 
 function beatScript(owner: string): ShellScript {
-  return sh`[ "$(cat ${lockFolder}/owner)" = ${owner} ] && date +%s > ${lockFolder}/beat`;
+  return sh`[ "$(cat ${lockDirectory}/owner)" = ${owner} ] && date +%s > ${lockDirectory}/beat`;
 }
 
 function releaseScript(owner: string): ShellScript {
-  return sh`owner=; { read -r owner < ${lockFolder}/owner; } 2>/dev/null
+  return sh`owner=; { read -r owner < ${lockDirectory}/owner; } 2>/dev/null
 # Renamed first: a late heartbeat would write into the folder while it is being deleted.
-if [ "$owner" = ${owner} ]; then mv ${lockFolder} ${`${lockFolder}.released`}.$$ && rm -rf ${`${lockFolder}.released`}.$$; rmdir /run/fleet/jobs /run/fleet 2>/dev/null; fi; true`;
+if [ "$owner" = ${owner} ]; then mv ${lockDirectory} ${`${lockDirectory}.released`}.$$ && rm -rf ${`${lockDirectory}.released`}.$$; rmdir /run/fleet/jobs /run/fleet 2>/dev/null; fi; true`;
 }

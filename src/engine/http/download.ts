@@ -72,7 +72,7 @@ async function fetchInto(
  * The sha256 of a file, from a checksum file (`sha256sum-amd64.txt`: `<hex>  <name>` on each line).
  * @throws FleetError SUM_MISSING
  */
-export function sumIn(list: string, name: string, url: string): string {
+export function checksumIn(list: string, name: string, url: string): string {
   for (const line of list.split('\n')) {
     const match = /^([0-9a-f]{64})\s+\*?(\S+)$/.exec(line.trim());
     if (match?.[1] !== undefined && match[2] === name) return match[1];

@@ -3,14 +3,14 @@ import { notPlanned } from '../approval/approval.ts';
 import type { Known } from '../facts/fact-store.ts';
 import { lookAhead, type QueryGroup } from '../facts/look-ahead.ts';
 import type { Host } from '../fleet.ts';
-import { isOutOfReach } from '../hosts/host-error.ts';
+import { isUnreachable } from '../hosts/host-error.ts';
 import type { Sessions } from '../hosts/sessions.ts';
 import type { Play } from '../play.ts';
 import type { RunContext } from '../run-context.ts';
 import { runBatch } from '../tasks/batch-run.ts';
 import { afterWave, asRoot } from './after-wave.ts';
 import { type Preview, preview, replay } from './preview.ts';
-import type { Outlook, Rollout, RolloutWave, WaveSource } from './waves.ts';
+import type { Rollout, RolloutInput, RolloutWave, WaveSource } from './waves.ts';
 
 /** Between waves, older facts are queried again: somebody else may have changed the hosts. */
 const freshForMs = 30_000;
@@ -139,7 +139,7 @@ export class Rolling {
     return isSame ? known.preview : undefined;
   }
 
-  #outlook(previews: readonly Preview[]): Outlook {
+  #outlook(previews: readonly Preview[]): RolloutInput {
     const { context } = this;
     return {
       play: this.play,
@@ -148,7 +148,7 @@ export class Rolling {
       ask: async (host, fact) => {
         const { failed } = context.stateOf(host);
         // A host that could not be reached is not tried a second time.
-        if (failed !== undefined && (!this.#initialHosts.includes(host) || isOutOfReach(failed, host)))
+        if (failed !== undefined && (!this.#initialHosts.includes(host) || isUnreachable(failed, host)))
           return undefined;
         return valueIn(
           context.predictionsOf(host).get(fact.key) ??

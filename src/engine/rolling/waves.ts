@@ -37,7 +37,7 @@ export interface Wave {
 }
 
 /** The fields with which a short plan summarises similar waves in one sentence. */
-export interface WaveWords {
+export interface WaveSummary {
   /** `upgrade k3s v1.35.6+k3s1 → v1.36.3+k3s1` */
   readonly what?: string;
   /** The role of all hosts in the wave: `server`. */
@@ -49,7 +49,7 @@ export interface WaveWords {
 }
 
 /** A wave with all that the engine needs to carry it out. */
-export interface RolloutWave extends Wave, WaveWords {
+export interface RolloutWave extends Wave, WaveSummary {
   /** The conditions for the next wave, as shown in a plan. */
   readonly awaits: readonly string[];
   readonly gates: () => readonly WaveGate[];
@@ -101,7 +101,7 @@ export interface Stop {
 }
 
 /** The input from which a `WaveSource` plans. */
-export interface Outlook {
+export interface RolloutInput {
   readonly play: Play;
   /** Hosts that may still be worked on. */
   readonly previews: readonly PreviewedHost[];
@@ -116,7 +116,7 @@ export interface Outlook {
 export interface WaveSource {
   /** The facts that `next` will need, by host, so that they are queried in the same round trip as all others. */
   look(play: Play): ReadonlyMap<string, readonly Fact<unknown>[]>;
-  next(outlook: Outlook): Promise<Rollout | Stop>;
+  next(outlook: RolloutInput): Promise<Rollout | Stop>;
   /** Whether the run continues if all hosts of this play failed before it. Default: it ends before its first change. */
   continuesWithout?(play: Play): boolean;
 }

@@ -1,11 +1,11 @@
 import { FleetError } from '../../core/errors.ts';
-import { withGivenHidden } from '../../core/given-secrets.ts';
+import { withSecretArgumentsMasked } from '../../core/given-secrets.ts';
 import { isSecretName, MASK } from '../../core/secret-places.ts';
 import type { Outcome, PendingChange } from '../actions/perform.ts';
 import { asData } from '../as-data.ts';
 import type { TaskStatus } from '../event.ts';
 import type { Variables } from '../fleet.ts';
-import { asHostError, isOutOfReach } from '../hosts/host-error.ts';
+import { asHostError, isUnreachable } from '../hosts/host-error.ts';
 import type { Task } from '../play.ts';
 import type { RunContext, TaskResult } from '../run-context.ts';
 import type { AnyChange } from '../step.ts';
@@ -112,7 +112,7 @@ export class Conclusions {
     ending: Ending = {},
   ): TaskResult | typeof again {
     const failure = { msg: error.message, changed: false, ...result, failed: true };
-    if (!isOutOfReach(error, this.host) && !notOverridable.test(error.code))
+    if (!isUnreachable(error, this.host) && !notOverridable.test(error.code))
       return this.#conclude(ready, failure, error.message, ending, error);
     if (error.code !== 'INTERRUPTED' && shouldRetry(ready, failure)) return again;
     return this.failed(ready, error, failure, ending);
@@ -167,7 +167,7 @@ export class Conclusions {
     const printed = typeof stdout === 'string' && stdout !== '' ? shortened(stdout) : undefined;
     const output = printed && isSecretName(task.register ?? '') ? MASK : printed;
     this.#finished(ready, scope, changed === true ? 'changed' : 'unchanged', because, { ...ending, output });
-    return withGivenHidden(evaluated, ready.secrets);
+    return withSecretArgumentsMasked(evaluated, ready.secrets);
   }
 
   /** @throws TaskFailed unless the task's failures are ignored */
@@ -176,11 +176,11 @@ export class Conclusions {
     // `no_log` also hides the output of a command.
     const shown = task.noLog ? new FleetError({ ...error.toFault(), message: hiddenText }) : error;
     const placed = shown.within({ host: this.host, step: task.step.name, where: task.where });
-    const failed = withGivenHidden(
+    const failed = withSecretArgumentsMasked(
       { failed: true, msg: error.message, ...result, changed: result.changed ?? false },
       named.secrets,
     );
-    const isLost = isOutOfReach(placed, this.host);
+    const isLost = isUnreachable(placed, this.host);
     const isInterrupted = error.code === 'INTERRUPTED';
     const ignored = isLost ? task.ignoreUnreachable === true : task.ignoreErrors && !isInterrupted;
     const isRescued = this.callbacks.isGuarded() && !ignored && !isLost && !isInterrupted;

@@ -1,6 +1,6 @@
 import { interrupted } from '../actions/wait.ts';
 import type { Host, Variables } from '../fleet.ts';
-import { asHostError, isOutOfReach } from '../hosts/host-error.ts';
+import { asHostError, isUnreachable } from '../hosts/host-error.ts';
 import type { Block, DynamicInclude, Entry, Play, RoleRun, RoleVariables, Task } from '../play.ts';
 import type { BatchShared, HostState, RunContext } from '../run-context.ts';
 import { actsElsewhere, mayBeFatal, meets, needsBarrier, type Position } from './barrier.ts';
@@ -198,7 +198,7 @@ export class HostRun {
   /** As in Ansible, a host that cannot be reached is not rescued. */
   #isRescuable(thrown: unknown): boolean {
     if (!(thrown instanceof TaskFailed)) return thrown instanceof FailedElsewhere;
-    return thrown.error.code !== 'INTERRUPTED' && !isOutOfReach(thrown.error, this.host.name);
+    return thrown.error.code !== 'INTERRUPTED' && !isUnreachable(thrown.error, this.host.name);
   }
 
   /** Runs the tasks, the `rescue` or the `always` of a block to their end. */
@@ -252,7 +252,7 @@ export class HostRun {
     } catch (thrown) {
       this.#setFailureVariables(thrown);
       // If the rescue cannot reach the host, the original failure is the more useful error.
-      const isLost = thrown instanceof TaskFailed && isOutOfReach(thrown.error, this.host.name);
+      const isLost = thrown instanceof TaskFailed && isUnreachable(thrown.error, this.host.name);
       throw isLost && failed instanceof TaskFailed ? failed : thrown;
     } finally {
       this.#isPreviewRescue = wasIdle;

@@ -5,7 +5,7 @@ import { jsonText } from '../../core/whole-number.ts';
 import { asData } from '../as-data.ts';
 import { textOf } from '../event-parts.ts';
 import type { Variables } from '../fleet.ts';
-import { isOutOfReach } from '../hosts/host-error.ts';
+import { isUnreachable } from '../hosts/host-error.ts';
 import type { DynamicInclude, Loop, Task } from '../play.ts';
 import type { TaskResult } from '../run-context.ts';
 import { TaskFailed } from './failed-task.ts';
@@ -178,7 +178,7 @@ export class LoopPass {
       thrown instanceof TaskFailed &&
       writtenOf(thrown.task) === writtenOf(this.task) &&
       thrown.error.code !== 'INTERRUPTED' &&
-      !isOutOfReach(thrown.error, this.host);
+      !isUnreachable(thrown.error, this.host);
     if (!isOfTheItem) throw thrown;
     this.#failures.push(thrown);
     this.ended(item, thrown.result);

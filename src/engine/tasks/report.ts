@@ -1,5 +1,5 @@
 import type { FleetError } from '../../core/errors.ts';
-import { withoutGiven } from '../../core/given-secrets.ts';
+import { maskSecretArguments } from '../../core/given-secrets.ts';
 import { type Origin, withHiddenParts } from '../../core/secret.ts';
 import { describeAction } from '../actions/action-text.ts';
 import { changeDigest } from '../approval/change-digest.ts';
@@ -63,7 +63,9 @@ export class TaskReport {
     this.context.emit({
       kind: 'task-started',
       ...this.#names(named),
-      because: named.task.noLog ? hiddenText : withoutGiven(change.because, named.secrets ?? [], 'own'),
+      because: named.task.noLog
+        ? hiddenText
+        : maskSecretArguments(change.because, named.secrets ?? [], 'own'),
       dangers: shownDangers({ change }, named),
     });
   }
@@ -113,7 +115,7 @@ export class TaskReport {
     this.state.counts[counters[status]] += 1;
     const { task, startedAt, secrets = [] } = named;
     const { change, error, output, knownAfterApply, rescued } = ending;
-    const hide = (text: string, origin: Origin): string => withoutGiven(text, secrets, origin);
+    const hide = (text: string, origin: Origin): string => maskSecretArguments(text, secrets, origin);
     const shown = task.noLog
       ? { because: hiddenText, error: error && { ...error.toFault(), message: hiddenText } }
       : {
@@ -153,7 +155,7 @@ function shownDangers(
     ? undefined
     : dangers.map(({ what, ...more }) => ({
         ...more,
-        what: task.noLog ? hiddenText : withoutGiven(what, secrets, 'own'),
+        what: task.noLog ? hiddenText : maskSecretArguments(what, secrets, 'own'),
       }));
 }
 

@@ -40,7 +40,7 @@ export async function localFile(path: string): Promise<LocalFile> {
  * @param what identifies the search in the cache key
  * @throws FleetError FILE_UNREADABLE
  */
-export async function textsIn(
+export async function cachedStringsIn(
   path: string,
   what: string,
   find: () => Promise<readonly string[]>,

@@ -2,7 +2,7 @@ import { dirname } from 'node:path/posix';
 import { linesOf } from '../../ansible/facts/answer-lines.ts';
 import { sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
-import { hasJustBegun } from '../facts/just-begun.ts';
+import { isNewCluster } from '../facts/just-begun.ts';
 import {
   condition,
   identity,
@@ -86,7 +86,7 @@ export function addonPods(folder: string, evenIfNew = true): Fact<AddonPods> {
 enabled=
 for one in ${Object.keys(addonsWithPods)}; do [ ! -e ${folder}/"$one" ] || { echo "enabled $one"; enabled=yes; }; done
 [ -n "$enabled" ] || exit 0
-${evenIfNew ? sh`` : sh`! ${hasJustBegun(dirname(folder))} || exit 0`}
+${evenIfNew ? sh`` : sh`! ${isNewCluster(dirname(folder))} || exit 0`}
 echo "now $(date +%s)"
 ${kubectlGet('deployments.apps,pods,helmcharts.helm.cattle.io')} -n kube-system ${items.output}`,
     parse: (answer) => {

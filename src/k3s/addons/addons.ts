@@ -8,7 +8,7 @@ import { ask } from '../../engine/fact.ts';
 import { change, defineStep, type HostView, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
 import { manifestsFolder } from '../node/manifests-folder.ts';
 import { k3sNode } from '../node/node.ts';
-import { bringsItsOwnNetwork } from '../node/readiness.ts';
+import { usesCustomCni } from '../node/readiness.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { type AddonProblem, addonProblems, mayRecover } from './addon-health.ts';
 import { type AddonPods, addonPods, addonsRanMarker, withoutDisabled } from './addon-pods.ts';
@@ -58,7 +58,7 @@ export const k3sAddonsStep = defineStep<typeof args, Observed>({
         { changesNothing: true, after: { addons: { kind: 'ran' } } },
       );
     }
-    const waitsForNetwork = bringsItsOwnNetwork(node);
+    const waitsForNetwork = usesCustomCni(node);
     if (args.wait === true) {
       if (waitsForNetwork || !problems.some(mayRecover)) return unchanged('waiting would not help');
       return change(problemsText(problems), [addonsWait(host, node.settings.nodeReadyTimeoutS, problemsIn)], {

@@ -4,14 +4,14 @@ import { type HostView, viewOf } from '../../engine/step.ts';
 import { type AirgapFile, airgapFolder, imagesIn } from '../facts/airgap-folder.ts';
 import { type AirgapInspection, airgapInspection } from '../facts/airgap-inspection.ts';
 import { desiredRelease } from '../facts/release.ts';
-import { isServed } from '../facts/techno-tim-services.ts';
+import { isAlreadyProvided } from '../facts/techno-tim-services.ts';
 import { airgapManifests, localManifests } from '../manifests/facts/local-manifests.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import { configOf } from '../rules/config-text.ts';
 import { type ImageName, parseImageName } from '../rules/image-name.ts';
 import type { K3sArch } from '../rules/version.ts';
 import { imagesInArchive, isAmong } from './facts/archived-images.ts';
-import { localHelm, ownArch } from './facts/local-helm.ts';
+import { localHelm, localK3sArch } from './facts/local-helm.ts';
 import { type ClusterNeeds, chartLabel, clusterNeeds, type DesiredImage } from './wanted-images.ts';
 
 /** The dependencies of a cluster's charts and manifests, and the images in airgap_dir. */
@@ -59,9 +59,9 @@ export function withoutServed(needs: FolderNeeds, served: readonly string[]): Fo
   const words = served.map(chartLabel);
   return {
     ...needs,
-    images: needs.images.filter(({ by }) => !isServed(by, words)),
-    missingCharts: needs.missingCharts.filter(({ name }) => !isServed(name, served)),
-    unknown: needs.unknown.filter(({ by }) => !isServed(by, words)),
+    images: needs.images.filter(({ by }) => !isAlreadyProvided(by, words)),
+    missingCharts: needs.missingCharts.filter(({ name }) => !isAlreadyProvided(name, served)),
+    unknown: needs.unknown.filter(({ by }) => !isAlreadyProvided(by, words)),
   };
 }
 
@@ -71,7 +71,7 @@ function helmArchive(
   inspection: AirgapInspection,
   release: string,
 ): string | undefined {
-  const arch = ownArch();
+  const arch = localK3sArch();
   if (arch === undefined) return undefined;
   return imagesIn(files, arch, release).find(({ name }) => {
     const found = inspection.files.get(name);

@@ -2,7 +2,7 @@ import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { baseName } from '../facts/airgap-folder.ts';
-import { type ImageArchive, keepImages, keptImages, rememberImages } from '../facts/images.ts';
+import { type ImageArchive, keepImages, keptImages, recordImages } from '../facts/images.ts';
 import { isRelease } from '../node/binary.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { makeFolder } from '../node/root-files.ts';
@@ -65,8 +65,8 @@ export const k3sImagesStep = nodeStep<ObservedAirgap>({
           // The upgrade was abandoned before the node's turn: the archives of the running release are back in place.
           script:
             runs === undefined || isUpgrade
-              ? rememberImages(target, ours)
-              : sh`${rememberImages(target, ours)} && rm -rf ${keptImages(target, runs)}`,
+              ? recordImages(target, ours)
+              : sh`${recordImages(target, ours)} && rm -rf ${keptImages(target, runs)}`,
         },
       ],
       { after: { archives: after } },

@@ -2,7 +2,7 @@ import type { HostFacts } from '../../ansible/facts/host.ts';
 import type { Upload } from '../../engine/action.ts';
 import { ask, askControl, type Queries } from '../../engine/fact.ts';
 import type { HostView } from '../../engine/step.ts';
-import { isBundlesOwn } from '../facts/airgap-bundle.ts';
+import { isBundleManaged } from '../facts/airgap-bundle.ts';
 import {
   type AirgapFile,
   baseName,
@@ -21,7 +21,7 @@ import type { SelinuxPolicy } from '../host/facts/selinux-policy.ts';
 import { hasPolicyPackage, installerOf } from '../host/selinux-obstacles.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { askAirgapFolder, askRelease } from '../node/questions.ts';
-import { carriedBy } from '../node/upload-options.ts';
+import { transferOptions } from '../node/upload-options.ts';
 import { binaryName, type K3sArch, type K3sVersion } from '../rules/version.ts';
 import { packagesFor, transactionalProblem } from './selinux.ts';
 
@@ -63,7 +63,7 @@ export function uploadAction(file: ChecksummedFile, to: string, node: K3sNodeVie
     mode: '0644',
     owner: 'root',
     group: 'root',
-    ...carriedBy(node, host),
+    ...transferOptions(node, host),
   };
 }
 
@@ -177,7 +177,7 @@ function checksumProblems(file: AirgapFile, { files, bundle }: AirgapInspection)
     ];
   }
   // Users may add files next to a bundle, but the bundle's directories may contain only listed files.
-  const isForeign = bundle !== undefined && found?.published === undefined && isBundlesOwn(file.name);
+  const isForeign = bundle !== undefined && found?.published === undefined && isBundleManaged(file.name);
   return isForeign ? [`${file.name} is not listed in the bundle`] : [];
 }
 

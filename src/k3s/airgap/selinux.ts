@@ -3,7 +3,7 @@ import { inEnglish } from '../../ansible/facts/english.ts';
 import { type HostFacts, hostFacts } from '../../ansible/facts/host.ts';
 import { packageEffects } from '../../ansible/facts/package.ts';
 import { argumentsOf, flag, whole } from '../../ansible/steps/arguments.ts';
-import { untilPackagesAreFree } from '../../ansible/steps/package-scripts.ts';
+import { waitForPackageLockScript } from '../../ansible/steps/package-scripts.ts';
 import { raw, type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Action, Reboot } from '../../engine/action.ts';
@@ -256,7 +256,7 @@ for file in *.rpm; do
   else wanted="$wanted ./$file"; fi
 done
 [ -n "$wanted" ] || exit 0
-${untilPackagesAreFree}
+${waitForPackageLockScript}
 set -f; set -- $wanted
 rpm -U --test "$@" && rpm -U "$@"`;
 }

@@ -110,7 +110,7 @@ export { k3sAbsentStep } from '../removal/absent.ts';
 export { k3sLeftoversStep } from '../removal/leftovers.ts';
 export { k3sNodeAbsentStep } from '../removal/node-absent.ts';
 export { k3sOtherRoleStep } from '../removal/other-role.ts';
-export { k3sStrangersStep } from '../removal/unmanaged-nodes.ts';
+export { k3sUnmanagedNodesStep } from '../removal/unmanaged-nodes.ts';
 export { k3sAuthoritiesStep } from '../rotation/authorities.ts';
 export { k3sCaRotatableStep } from '../rotation/ca-rotatable.ts';
 export { k3sCaRotationEndStep, k3sCaRotationOverStep, k3sCaRotationStep } from '../rotation/ca-rotation.ts';

@@ -1,6 +1,6 @@
 import { stepKit } from '../../ansible/kit/step-kit.ts';
 import type { StepLibrary } from '../../ansible/playbook/step-library.ts';
-import { userSteps, withUserSteps } from '../../ansible/playbook/user-steps.ts';
+import { customSteps, withCustomSteps } from '../../ansible/playbook/user-steps.ts';
 import { usageError } from '../../core/errors.ts';
 import { nearest } from '../../core/nearest.ts';
 import type { AnyStep } from '../../engine/step.ts';
@@ -11,7 +11,7 @@ import { allSteps, stepNamed } from './step-library.ts';
  * @throws FleetErrors with file and line for invalid step files
  */
 export async function stepsHere(folder = process.cwd()): Promise<StepLibrary> {
-  return withUserSteps({ allSteps, stepNamed }, await userSteps(folder, stepKit));
+  return withCustomSteps({ allSteps, stepNamed }, await customSteps(folder, stepKit));
 }
 
 /** A step of the library by its name. @throws FleetError STEP_UNKNOWN */

@@ -27,7 +27,7 @@ import {
 import { addressOf, type K3sNodeView, k3sNode } from '../node/node.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
 import { normalAddresses } from '../rules/cidr.ts';
-import { carrierOf } from './carrier.ts';
+import { vipSourceAddress } from './carrier.ts';
 import { type VipNetwork, vipNetwork } from './facts/vip-network.ts';
 import {
   addressesIn,
@@ -81,7 +81,7 @@ export const k3sApiVipStep = defineStep<typeof args, Observed>({
     if (refusal !== undefined) return refusal;
     const instances: VipInstance[] = [];
     for (const virtual of addresses) {
-      const carrier = carrierOf(virtual, networks.get(host.name)?.addresses ?? [], addressOf(host));
+      const carrier = vipSourceAddress(virtual, networks.get(host.name)?.addresses ?? [], addressOf(host));
       if (carrier === undefined)
         return refuse(
           `${host.name} has no address in the network of ${virtual}`,
@@ -127,7 +127,7 @@ function peersOf(
 ): readonly string[] {
   const others = node.cluster.servers.filter(({ name }) => name !== host.name);
   const known = others.flatMap((other) => {
-    const carrier = carrierOf(virtual, networks.get(other.name)?.addresses ?? [], addressOf(other));
+    const carrier = vipSourceAddress(virtual, networks.get(other.name)?.addresses ?? [], addressOf(other));
     return carrier === undefined ? [] : [carrier.address];
   });
   const unreachable = others.filter(({ name }) => networks.get(name) === undefined);

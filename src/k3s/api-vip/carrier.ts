@@ -6,7 +6,7 @@ import type { NetworkAddress } from './facts/vip-network.ts';
  * The server's address in the subnet of a virtual IP. Its interface gets the virtual IP, and VRRP runs between these addresses.
  * @param preferred the address at which other nodes reach the server, if it has several in that network
  */
-export function carrierOf(
+export function vipSourceAddress(
   virtual: string,
   addresses: readonly NetworkAddress[],
   preferred: string,

@@ -3,7 +3,7 @@ import { askEach } from '../../engine/fact.ts';
 import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { virtualAddresses } from '../node/api-address.ts';
 import { nodeStep } from '../node/node-step.ts';
-import { answeringVips, heldApiVips } from './facts/api-vip.ts';
+import { heldApiVips, vipResponders } from './facts/api-vip.ts';
 
 interface Observed {
   readonly held: ReadonlyMap<string, readonly string[] | undefined>;
@@ -44,7 +44,7 @@ export const k3sApiVipHeldStep = nodeStep<Observed>({
       [
         waitUntil({
           what: `a server to take ${free.join(' and ')}`,
-          fact: answeringVips(free),
+          fact: vipResponders(free),
           holds: (found) =>
             free.every((address) => found.has(address)) ||
             'no server holds the virtual IP yet. If this persists, check journalctl -u "fleet-api-vip*" on the servers',

@@ -1,5 +1,5 @@
-import { secretly, withSecretPlaces } from '../../ansible/jinja/secretly.ts';
-import { openedVault } from '../../ansible/steps/local-source.ts';
+import { asSecrets, withSecretPlaces } from '../../ansible/jinja/secretly.ts';
+import { decryptedVault } from '../../ansible/steps/local-source.ts';
 import { isDict } from '../../core/dict.ts';
 import { usageError } from '../../core/errors.ts';
 import { Secret, secretsIn, withSecretsRevealed } from '../../core/secret.ts';
@@ -7,7 +7,7 @@ import { tidyText } from '../../core/user-text.ts';
 import type { HostView } from '../../engine/step.ts';
 import type { Chart, ChartCluster } from '../inventory/charts/chart.ts';
 import { mergedValues, type Values } from '../inventory/charts/merged-values.ts';
-import { clusterHolding } from '../inventory/cluster.ts';
+import { clusterContaining } from '../inventory/cluster.ts';
 import { settingsOf } from '../inventory/settings.ts';
 import { writtenNode } from '../inventory/written-node.ts';
 import { readGoYaml } from '../rules/config-yaml.ts';
@@ -32,7 +32,7 @@ export function valuesOf(chart: Chart, files: ChartFiles, host: HostView): Value
 }
 
 function clusterOfCharts(host: HostView): ChartCluster {
-  const { servers = [], agents = [] } = clusterHolding(host.fleet, host.name) ?? {};
+  const { servers = [], agents = [] } = clusterContaining(host.fleet, host.name) ?? {};
   const { charts, airgapDir } = settingsOf(servers[0] ?? host);
   return {
     nodes: [
@@ -47,14 +47,14 @@ function clusterOfCharts(host: HostView): ChartCluster {
 /** The values in one of a chart's files. @throws FleetError CHART_VALUES, FILE_UNREADABLE */
 export function valuesIn(path: string, chart: Chart, files: ChartFiles, host: HostView): Values {
   const { bytes, path: found } = fileOf(path, chart, files);
-  const vault = openedVault(bytes, host);
+  const vault = decryptedVault(bytes, host);
   const { value, findings, lines } = readGoYaml(
     vault === undefined ? yamlTextOf(bytes, found) : tidyText(vault.reveal()),
   );
   const [finding] = findings;
   if (finding === undefined && (value === undefined || value === null)) return {};
   if (finding === undefined && isDict(value))
-    return withSecretPlaces('values', vault === undefined ? value : secretly(value)) as Values;
+    return withSecretPlaces('values', vault === undefined ? value : asSecrets(value)) as Values;
   const { line, col: column } = lines.linePos(finding?.offset ?? 0);
   throw usageError({
     code: 'CHART_VALUES',

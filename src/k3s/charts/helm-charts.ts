@@ -11,7 +11,7 @@ import {
   unchangedBut,
 } from '../../engine/step.ts';
 import type { AirgapFile } from '../facts/airgap-folder.ts';
-import { isServed, playbookServices } from '../facts/techno-tim-services.ts';
+import { isAlreadyProvided, playbookServices } from '../facts/techno-tim-services.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
 import { isOfTechnoTim } from '../inventory/techno-tim/values.ts';
 import { firstServerOf } from '../node/cluster-nodes.ts';
@@ -77,7 +77,7 @@ export const k3sHelmChartsStep = defineStep<typeof args, Partial<Observed>>({
   },
   plan({ installed, files = new Map(), folder = [], served = [] }, args, host): Plan<Partial<Observed>> {
     const server = firstServerOf(k3sNode(host));
-    const charts = server.settings.charts.filter(({ name }) => !isServed(name, served));
+    const charts = server.settings.charts.filter(({ name }) => !isAlreadyProvided(name, served));
     const present = charts.filter(({ state }) => state === 'present');
     const airgap = server.settings.airgapDir === undefined ? undefined : folder;
     const desired = present.map((chart) => desiredChart(chart, { files, airgap }, host));

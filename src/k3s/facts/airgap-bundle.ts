@@ -95,7 +95,7 @@ export function airgapBundleJsonSchema(): object {
 }
 
 /** Whether only `fleet airgap pull` writes to this path, so that the index must list the file. */
-export function isBundlesOwn(path: string): boolean {
+export function isBundleManaged(path: string): boolean {
   return /^(v\d|selinux\/)/.test(path);
 }
 

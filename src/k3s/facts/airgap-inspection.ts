@@ -2,7 +2,7 @@ import { open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { FleetError } from '../../core/errors.ts';
 import type { ControlFact } from '../../engine/fact.ts';
-import { localFile, textsIn } from '../../engine/transfer/local-file.ts';
+import { cachedStringsIn, localFile } from '../../engine/transfer/local-file.ts';
 import type { K3sArch } from '../rules/version.ts';
 import { type AirgapBundle, bundleListName, parseBundle } from './airgap-bundle.ts';
 import { type AirgapFile, airgapFolder, baseName, binaryNames, isInstallScript } from './airgap-folder.ts';
@@ -89,7 +89,9 @@ async function inspect(file: AirgapFile): Promise<InspectedFile> {
         sha256,
         machine,
         releases:
-          machine === 'any' ? [] : await textsIn(file.path, 'releases', () => releasesNamedIn(file.path)),
+          machine === 'any'
+            ? []
+            : await cachedStringsIn(file.path, 'releases', () => releasesNamedIn(file.path)),
       };
     }
     case 'archive':

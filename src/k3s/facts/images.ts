@@ -54,7 +54,7 @@ done`,
 }
 
 /** Replaces the record with these archives in their present state. */
-export function rememberImages(
+export function recordImages(
   folder: string,
   archives: readonly { readonly name: string; readonly sha256: string }[],
 ): ShellScript {
@@ -79,7 +79,7 @@ mv "$kept~" "$kept"`;
 }
 
 /** Restores the archives that `keepImages` kept. Unmanaged archives that were added since are left alone. */
-export function putBackImages(folder: string, version: string): ShellScript {
+export function restoreImages(folder: string, version: string): ShellScript {
   return sh`kept=${keptImages(folder, version)}; record=${imagesRecordPath(folder)}
 if [ -d "$kept" ]; then
   if [ -f "$record" ]; then
@@ -94,7 +94,7 @@ fi`;
 }
 
 /** Removes the backed-up archives of all versions but one. @param version a script that prints the version to keep */
-export function forgetOtherImages(folder: string, version: ShellScript): ShellScript {
+export function removeOtherImageBackups(folder: string, version: ShellScript): ShellScript {
   return sh`for images in ${keptImages(folder, '')}*; do
   [ "$images" = ${keptImages(folder, '')}${version} ] || rm -rf "$images"
 done`;

@@ -5,6 +5,6 @@ import { type ShellScript, sh } from '../../core/shell.ts';
  * and kubectl takes up to a second.
  * @param folder `server` in the k3s data directory
  */
-export function hasJustBegun(folder: string): ShellScript {
+export function isNewCluster(folder: string): ShellScript {
   return sh`[ -n "$(find -L ${`${folder}/tls/server-ca.crt`} -mmin -1 2> /dev/null)" ]`;
 }

@@ -34,7 +34,7 @@ export interface K3sNode {
   readonly etcdVoter: boolean | undefined;
   /**
    * Set if `etcdVoter` is false only because the etcd leader's health check of the member timed out. While one member is dead,
-   * k3s may report this for healthy members too, so the server itself must be queried: see `withOwnVote`.
+   * k3s may report this for healthy members too, so the server itself must be queried: see `withConfirmedVote`.
    */
   readonly memberSilent?: true;
   /**

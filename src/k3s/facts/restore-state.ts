@@ -46,7 +46,7 @@ export const rotationFiles = ['fleet-ca-rotation', 'fleet-token-rotation'] as co
  * server gets them when it joins, but k3s refuses to start if its own are newer, as after a rotation since the snapshot. `tls`
  * must be first, because k3s writes some files in `cred` only together with new certificates.
  */
-export const sharedOfCluster = [
+export const sharedBootstrapFiles = [
   'tls',
   'cred',
   'token',

@@ -1,6 +1,6 @@
-import { ownSchemas } from '../../core/own-schemas.ts';
+import { builtinSchemaValidator } from '../../core/own-schemas.ts';
 
-const problemsBy = ownSchemas();
+const problemsBy = builtinSchemaValidator();
 
 /** The first schema violation: `/files/0/sha256 must be string`. */
 export function schemaProblem(schema: object, value: unknown): string | undefined {

@@ -33,6 +33,6 @@ ${kubectlGet('helmcharts.helm.cattle.io')} -A ${helmCharts.output} 2> /dev/null;
 };
 
 /** Whether existing workloads already cover a chart or its companion chart (`metallb-addresses`). */
-export function isServed(chart: string, there: readonly string[]): boolean {
+export function isAlreadyProvided(chart: string, there: readonly string[]): boolean {
   return there.some((name) => chart === name || chart.startsWith(`${name}-`));
 }

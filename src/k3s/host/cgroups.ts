@@ -41,7 +41,7 @@ export const k3sCgroupsStep = defineStep({
     // The installed k3s may run without a kubelet, and this step would reboot all nodes at once. The preflight checks
     // report the problem.
     if (boot.memory && boot.hasK3s === true) return unchanged(`${missing}; k3s is already installed`);
-    const fix = controllerCure(boot, lacking);
+    const fix = controllerFix(boot, lacking);
     const { file, line } = fix;
     if (file === undefined || line === undefined) return refuse(missing, fix.byHand);
     const isEdited = line === boot.line;
@@ -97,7 +97,7 @@ const kernelOptions: Readonly<Record<string, string>> = {
   pids: 'CONFIG_CGROUP_PIDS',
 };
 
-export function controllerCure(boot: CgroupBoot, missing: readonly string[]): ControllerFix {
+export function controllerFix(boot: CgroupBoot, missing: readonly string[]): ControllerFix {
   const started = boot.startedWith.split(/\s+/);
   const disabled = missing.filter((name) => started.flatMap(disabledBy).includes(name));
   const needsOtherKernel = (name: string): boolean =>

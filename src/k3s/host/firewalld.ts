@@ -4,7 +4,7 @@ import type { Action } from '../../engine/action.ts';
 import { change, type Diff, refuse, unchanged } from '../../engine/step.ts';
 import { type FirewalldPart, type K3sFirewalld, managedPrefix } from '../facts/firewall.ts';
 import { rootFile } from '../node/root-files.ts';
-import { holdsNetwork, normalNetwork } from '../rules/network-needs.ts';
+import { containsNetwork, normalNetwork } from '../rules/network-needs.ts';
 import {
   blockedTraffic,
   type FirewallNeeds,
@@ -162,7 +162,7 @@ export function blockedByFirewalld(firewalld: K3sFirewalld, needs: FirewallNeeds
     const all = [...firewalld.zones];
     const bySource = all.filter(([, zone]) =>
       [...zone.entries].some(
-        (entry) => entry.startsWith('source ') && holdsNetwork(entry.slice('source '.length), source),
+        (entry) => entry.startsWith('source ') && containsNetwork(entry.slice('source '.length), source),
       ),
     );
     if (bySource.length > 0) return bySource.map(([, zone]) => zone);
@@ -191,7 +191,7 @@ function zoneAllows(zone: FirewalldPart, source: string, opening: ResolvedOpenin
     const from = /\bsource address="([^"]+)"/.exec(entry)?.[1];
     const port = /\bport port="([^"]+)" protocol="(\w+)"/.exec(entry);
     const otherKind = /\b(?:service name|protocol value|ipset|invert|icmp-type|destination)\b/.test(entry);
-    if (otherKind || !holdsNetwork(from === undefined ? 'any' : (normalNetwork(from) ?? from), source))
+    if (otherKind || !containsNetwork(from === undefined ? 'any' : (normalNetwork(from) ?? from), source))
       return false;
     return port === null || coversPort(`${port[1]}/${port[2]}`, opening);
   });
@@ -203,7 +203,7 @@ function zoneAllowsVrrp(zone: FirewalldPart, source: string): boolean {
     const from = /\bsource address="([^"]+)"/.exec(entry)?.[1];
     return (
       /^rich rule .*\bprotocol value="(?:vrrp|112)" accept/.test(entry) &&
-      holdsNetwork(from === undefined ? 'any' : (normalNetwork(from) ?? from), source)
+      containsNetwork(from === undefined ? 'any' : (normalNetwork(from) ?? from), source)
     );
   });
 }

@@ -3,7 +3,7 @@ import { touchesOfPath } from '../../ansible/facts/file.ts';
 import { type HostFacts, hostFacts } from '../../ansible/facts/host.ts';
 import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { editFile, editQueries } from '../../ansible/steps/edited-file.ts';
-import type { LandingSite } from '../../ansible/steps/landed-file.ts';
+import type { FileTarget } from '../../ansible/steps/landed-file.ts';
 import { ask, askEach } from '../../engine/fact.ts';
 import {
   type Change,
@@ -28,7 +28,7 @@ const path = '/etc/hosts';
 const begin = '# Nodes of the k3s cluster, by fleet: begin\n';
 const end = '# Nodes of the k3s cluster, by fleet: end\n';
 
-interface Observed extends LandingSite {
+interface Observed extends FileTarget {
   /** Gathered only for nodes without an IP address in the inventory. */
   readonly facts: ReadonlyMap<string, HostFacts | undefined>;
   readonly template?: HostsTemplate | undefined;

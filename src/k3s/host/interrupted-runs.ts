@@ -3,7 +3,7 @@ import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, askControl } from '../../engine/fact.ts';
-import { lockFolder, runOf } from '../../engine/hosts/lock.ts';
+import { lockDirectory, lockOwnerOf } from '../../engine/hosts/lock.ts';
 import { change, defineStep, unchanged } from '../../engine/step.ts';
 import { k3sNode } from '../node/node.ts';
 import { type Leftovers, type LocalProcesses, leftovers, localProcesses } from './facts/interrupted-runs.ts';
@@ -38,7 +38,7 @@ export const leftoversStep = defineStep({
               kind: 'run' as const,
               what: `release the lock of a run that has ended: ${dead.owner}`,
               danger: 'none' as const,
-              script: sh`rm -rf ${lockFolder}.stale.*`,
+              script: sh`rm -rf ${lockDirectory}.stale.*`,
             },
           ]),
       ...left.jobs.map((path): Action => ({ kind: 'remove', path, recursive: true, danger: 'none' })),
@@ -64,7 +64,7 @@ function filesToRemove(left: Leftovers, args: Static<typeof leftoversStep.args>)
 }
 
 function isDead(lock: NonNullable<Leftovers['lock']>, here: LocalProcesses): boolean {
-  const run = runOf(lock.owner);
+  const run = lockOwnerOf(lock.owner);
   return (
     lock.isStale || (run !== undefined && run.machine === here.machine && !here.processes.has(run.process))
   );

@@ -2,7 +2,7 @@ import { noContent, noFile, touchesOfPath } from '../../ansible/facts/file.ts';
 import { type SysctlSetting, sysctlSettings } from '../../ansible/facts/sysctl-files.ts';
 import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { ChangeParts } from '../../ansible/steps/change-parts.ts';
-import { type LandingSite, landFile, siteQueries } from '../../ansible/steps/landed-file.ts';
+import { type FileTarget, fileTargetQueries, planFileWrite } from '../../ansible/steps/landed-file.ts';
 import { run } from '../../ansible/steps/run-action.ts';
 import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
@@ -17,7 +17,7 @@ const args = argumentsOf([], {
   ),
 });
 
-interface Observed extends LandingSite {
+interface Observed extends FileTarget {
   readonly kernel: Ipv6Forwarding;
   /** The sysctl files that set forwarding. */
   readonly settings: readonly SysctlSetting[];
@@ -43,7 +43,7 @@ export const k3sIpv6ForwardingStep = defineStep<typeof args, Observed>({
   look: () => ({
     kernel: ask(ipv6Forwarding),
     settings: ask(sysctlSettings('net.ipv6.conf.all.forwarding')),
-    ...siteQueries(forwardingFile),
+    ...fileTargetQueries(forwardingFile),
   }),
   plan(observed, args, host): Plan<Observed> {
     const { kernel } = observed;
@@ -61,7 +61,7 @@ export const k3sIpv6ForwardingStep = defineStep<typeof args, Observed>({
       const ignoring = kernel.interfaces.filter(({ acceptRa }) => acceptRa === 0).map(({ name }) => name);
       const accepting = [...new Set([...listed, ...affected])].filter((name) => !ignoring.includes(name));
       const content = contentFor(accepting.sort());
-      parts.join(landFile(observed, { path: forwardingFile, content, owner: 'root', group: 'root' }));
+      parts.join(planFileWrite(observed, { path: forwardingFile, content, owner: 'root', group: 'root' }));
     }
     if (affected.length > 0) {
       const script = sh`for name in ${affected}; do echo 2 > "/proc/sys/net/ipv6/conf/$name/accept_ra" || exit 1; done`;

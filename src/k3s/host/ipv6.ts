@@ -6,16 +6,21 @@ import {
   sysctlSettings,
 } from '../../ansible/facts/sysctl-files.ts';
 import { ChangeParts } from '../../ansible/steps/change-parts.ts';
-import { type LandingSite, landFile, siteQueries } from '../../ansible/steps/landed-file.ts';
+import { type FileTarget, fileTargetQueries, planFileWrite } from '../../ansible/steps/landed-file.ts';
 import { run } from '../../ansible/steps/run-action.ts';
 import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
 import { type Notice, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
 import { needsIpv6 } from '../node/cluster-networks.ts';
 import { nodeStep } from '../node/node-step.ts';
-import { hinderedByIpv6, type Ipv6Switches, ipv6Switches, ipv6Unneeded } from './facts/ipv6-switches.ts';
+import {
+  type Ipv6Switches,
+  interfacesNeedingIpv6,
+  ipv6Switches,
+  ipv6Unneeded,
+} from './facts/ipv6-switches.ts';
 
-interface Observed extends LandingSite {
+interface Observed extends FileTarget {
   readonly switches: Ipv6Switches | undefined;
   readonly files: SysctlFiles;
   /** `disable_ipv6` for `default` and `all` in the sysctl files; queried only if the cluster has IPv6 networks. */
@@ -50,16 +55,16 @@ export const k3sIpv6Step = nodeStep<Observed>({
           forAll: ask(sysctlSettings('net.ipv6.conf.all.disable_ipv6')),
         }
       : {}),
-    ...siteQueries(ipv6SysctlFile),
+    ...fileTargetQueries(ipv6SysctlFile),
   }),
   plan(observed): Plan<Observed> {
     const { switches } = observed;
     if (switches === undefined) return unchanged('the cluster has no IPv6 networks');
     if (!switches.inKernel) return refuse(withoutIpv6.because, withoutIpv6.fix);
-    const off = hinderedByIpv6(switches);
+    const off = interfacesNeedingIpv6(switches);
     if (off.length === 0 && observed.file.self === undefined) return unchanged('IPv6 is on');
     const parts = new ChangeParts<Observed>();
-    parts.join(landFile(observed, { path: ipv6SysctlFile, content, owner: 'root', group: 'root' }));
+    parts.join(planFileWrite(observed, { path: ipv6SysctlFile, content, owner: 'root', group: 'root' }));
     if (off.length > 0) {
       const script = sh`for name in ${off}; do echo 0 > "/proc/sys/net/ipv6/conf/$name/disable_ipv6" || exit 1; done`;
       parts.add(`IPv6 is off for ${off.join(', ')}`, run(`switch on IPv6 for ${off.join(', ')}`, script));

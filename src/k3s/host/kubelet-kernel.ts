@@ -9,7 +9,7 @@ import {
   sysctlSettings,
 } from '../../ansible/facts/sysctl-files.ts';
 import { ChangeParts } from '../../ansible/steps/change-parts.ts';
-import { type LandingSite, landFile, siteQueries } from '../../ansible/steps/landed-file.ts';
+import { type FileTarget, fileTargetQueries, planFileWrite } from '../../ansible/steps/landed-file.ts';
 import { run } from '../../ansible/steps/run-action.ts';
 import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
@@ -23,7 +23,7 @@ import {
   protectsKernelDefaults,
 } from '../rules/kubelet-kernel.ts';
 
-interface Observed extends LandingSite, ConfigFiles {
+interface Observed extends FileTarget, ConfigFiles {
   readonly facts: HostFacts;
   readonly differing: readonly DifferingParameter[];
   readonly files: SysctlFiles;
@@ -44,7 +44,7 @@ export const k3sKubeletKernelStep = nodeStep<Observed>({
     'With `protect-kernel-defaults`, the kernel parameters have the values that the kubelet needs, now and after a reboot. A container keeps those of its host.',
   look: () => ({
     ...askConfigFiles(),
-    ...siteQueries(kubeletSysctlFile),
+    ...fileTargetQueries(kubeletSysctlFile),
     facts: ask(hostFacts),
     differing: ask(differingKernelParameters),
     files: ask(sysctlFiles),
@@ -63,7 +63,7 @@ export const k3sKubeletKernelStep = nodeStep<Observed>({
     const parts = new ChangeParts<Observed>();
     if (differing.length > 0 || !survivesBoot || file.self !== undefined)
       parts.join(
-        landFile(observed, {
+        planFileWrite(observed, {
           path: kubeletSysctlFile,
           content,
           owner: 'root',

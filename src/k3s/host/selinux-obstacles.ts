@@ -1,6 +1,6 @@
 import { familyOf } from '../../ansible/facts/ansible-facts.ts';
 import type { HostFacts } from '../../ansible/facts/host.ts';
-import { installByHand, type NextBootInstaller } from '../../ansible/facts/read-only-system.ts';
+import { manualInstallHint, type NextBootInstaller } from '../../ansible/facts/read-only-system.ts';
 import { type Notice, type Refuse, refuse, type Unchanged, unchangedBut } from '../../engine/step.ts';
 import { policyKeyUrl, policyRepository, selinuxTarget } from '../rules/selinux-source.ts';
 import type { SelinuxPolicy } from './facts/selinux-policy.ts';
@@ -48,8 +48,8 @@ export function readOnlyNotice(
   const { url = policyRepository(selinuxTarget(system.os)), key = policyKeyUrl } = source;
   const repository = `the repository ${url}${key === 'none' ? '' : ` (key: ${key})`}`;
   const how = source.isOffline
-    ? `Copy the packages of airgap_dir to the host, ${installByHand(installer, ['./k3s-selinux-VERSION.rpm'])}.`
-    : `Add ${repository} on the host, ${installByHand(installer, ['k3s-selinux'])}.`;
+    ? `Copy the packages of airgap_dir to the host, ${manualInstallHint(installer, ['./k3s-selinux-VERSION.rpm'])}.`
+    : `Add ${repository} on the host, ${manualInstallHint(installer, ['k3s-selinux'])}.`;
   const alternative =
     installer === 'transactional-update' ? ' Or set airgap_dir and allow_reboot: true.' : '';
   const fix = `${how}${alternative}`;

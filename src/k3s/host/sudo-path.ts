@@ -1,6 +1,6 @@
 import { sudoPath, sudoPathFile } from '../../ansible/facts/sudo-path.ts';
 import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
-import { landFile, siteQueries } from '../../ansible/steps/landed-file.ts';
+import { fileTargetQueries, planFileWrite } from '../../ansible/steps/landed-file.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
 
@@ -20,9 +20,9 @@ export const k3sSudoPathStep = defineStep({
     'sudo finds commands in /usr/local/bin. fleet writes this to a separate sudoers file, checked by visudo.',
   args,
   examples: ['- k3s_sudo_path:\n'],
-  look: () => ({ path: ask(sudoPath), ...siteQueries(sudoPathFile) }),
+  look: () => ({ path: ask(sudoPath), ...fileTargetQueries(sudoPathFile) }),
   plan(observed, args) {
-    const { folders, readsFolder, isSetLater, exceptions } = observed.path;
+    const { folders, includesSudoersDirectory, isSetLater, exceptions } = observed.path;
     const isNeeded =
       args.state !== 'absent' && folders !== undefined && !folders.includes(folder) && !isSetLater;
     if (!isNeeded) {
@@ -43,7 +43,7 @@ export const k3sSudoPathStep = defineStep({
         },
       );
     }
-    if (!readsFolder) {
+    if (!includesSudoersDirectory) {
       return refuse(
         `sudo's secure_path lacks ${folder}, and /etc/sudoers does not include /etc/sudoers.d`,
         `Add ${folder} to secure_path in /etc/sudoers with visudo.`,
@@ -54,7 +54,7 @@ export const k3sSudoPathStep = defineStep({
       `Defaults secure_path = ${/^[\w/:.-]+$/.test(path) ? path : `"${path}"`}`,
       ...exceptions,
     ];
-    return landFile(observed, {
+    return planFileWrite(observed, {
       path: sudoPathFile,
       content: `# Written by fleet: k3s and kubectl are in ${folder}.\n${settings.join('\n')}\n`,
       mode: '0440',

@@ -1,7 +1,7 @@
 import { dirname } from 'node:path';
 import {
   packagesUpgraded,
-  packagesUpgradedMark,
+  packagesUpgradedMarker,
   type RebootReasons,
   rebootReasons,
 } from '../../ansible/facts/reboot-needed.ts';
@@ -78,7 +78,7 @@ export const systemUpgradeStep = defineStep<typeof args, Observed>({
     const upgrade: Action = {
       kind: 'run',
       what: `upgrade ${many}`,
-      script: sh`mkdir -p ${dirname(packagesUpgradedMark)} && : > ${packagesUpgradedMark}
+      script: sh`mkdir -p ${dirname(packagesUpgradedMarker)} && : > ${packagesUpgradedMarker}
 ${upgradeAllScripts[manager]}`,
       survives: true,
       deadlineMs: 2 * 60 * 60_000,

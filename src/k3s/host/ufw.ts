@@ -4,7 +4,7 @@ import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { change, type Diff, unchanged } from '../../engine/step.ts';
 import { managedPrefix } from '../facts/firewall.ts';
-import { holdsNetwork, normalNetwork, portText } from '../rules/network-needs.ts';
+import { containsNetwork, normalNetwork, portText } from '../rules/network-needs.ts';
 import {
   blockedTraffic,
   type FirewallNeeds,
@@ -227,7 +227,7 @@ export function blockedByUfw(ufw: UfwState, needs: FirewallNeeds, ipv6: boolean)
       (rule) =>
         !rule.route &&
         rule.to === 'any' &&
-        holdsNetwork(rule.from, source) &&
+        containsNetwork(rule.from, source) &&
         (rule.protocol === 'any' || rule.protocol === protocol) &&
         (rule.ports.length === 0 || rule.ports.some((ports) => ports.first <= first && ports.last >= last)),
     );

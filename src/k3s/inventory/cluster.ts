@@ -59,13 +59,13 @@ export function clusterOf(fleet: Fleet, name?: string): Cluster {
 }
 
 /** The cluster that contains this host. */
-export function clusterHolding(fleet: Fleet, host: string): Cluster | undefined {
+export function clusterContaining(fleet: Fleet, host: string): Cluster | undefined {
   return clustersOf(fleet).find((cluster) => cluster.nodes.some((node) => node.name === host));
 }
 
 /** The full cluster with its canonical name, if `--cluster` selected it by another group. */
 export function wholeCluster(fleet: Fleet, part: Cluster): Cluster {
-  return clusterHolding(fleet, firstNodeOf(part).name) ?? part;
+  return clusterContaining(fleet, firstNodeOf(part).name) ?? part;
 }
 
 /** The host whose variables are the settings of the whole cluster: its first server, or without servers its first agent. */

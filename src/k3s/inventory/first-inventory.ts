@@ -41,7 +41,7 @@ export function parseMachine(text: string): Machine {
  * The name of the schema for editors, written beside the inventory: a path into the installed package would not exist for other
  * users of the inventory. It is hidden because every other file in an inventory directory is read as an inventory.
  */
-export const schemaBeside = '.inventory.schema.json';
+export const editorSchemaFile = '.inventory.schema.json';
 
 /** The reason why this number of servers is rejected, if it is. */
 export function serverCountProblem(servers: number): string | undefined {
@@ -79,7 +79,7 @@ export function firstInventory(desired: FirstInventory): string {
           `    token: "{{ lookup('env', 'FLEET_TOKEN') }}"`,
         ];
   return `${[
-    `# yaml-language-server: $schema=./${schemaBeside}`,
+    `# yaml-language-server: $schema=./${editorSchemaFile}`,
     '---',
     '# fleet plan shows what would change on these machines, fleet up does it. Run both as often as you like.',
     'k3s_cluster:',

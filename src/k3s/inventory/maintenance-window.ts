@@ -100,7 +100,7 @@ function instantOf(day: Date, minutes: number, zone: string): Date {
 }
 
 /** `Sat 2026-11-28 02:00 Europe/Berlin`. */
-export function sayInstant(instant: Date, zone: string): string {
+export function formatInstant(instant: Date, zone: string): string {
   const shown = wallClock(instant, zone);
   const day = dayNames[shown.getUTCDay()]?.slice(0, 3);
   const date = shown.toISOString();

@@ -1,12 +1,12 @@
 import { stringify } from 'yaml';
 import { nearest } from '../../core/nearest.ts';
-import { ownSchemas } from '../../core/own-schemas.ts';
+import { builtinSchemaValidator } from '../../core/own-schemas.ts';
 import { withSecretsRevealed } from '../../core/secret.ts';
 import { listed } from '../../core/words.ts';
 import { asMeant } from './as-meant.ts';
 import { allVariables, type VariableInfo, variableInfo } from './variables.ts';
 
-const problemsBy = ownSchemas({ allowUnionTypes: true });
+const problemsBy = builtinSchemaValidator({ allowUnionTypes: true });
 
 /** The reason why a value is invalid for a variable, as the end of a sentence: `must be a number`. */
 export function invalidValueReason(name: string, value: unknown): string | undefined {

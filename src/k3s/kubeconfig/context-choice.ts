@@ -11,7 +11,7 @@ import {
 import type { K3sNodeView } from '../node/node.ts';
 import { type LocalKubeconfig, localOf } from './facts/local-kubeconfig.ts';
 import { authorityOf, hasEntry } from './rules/kubeconfig.ts';
-import { type ReachedCluster, reachedThrough } from './rules/kubeconfig-clusters.ts';
+import { clustersUsingEntry, type ReachedCluster } from './rules/kubeconfig-clusters.ts';
 
 /** The attributes that identify a cluster in a kubeconfig. */
 export interface Identity {
@@ -51,7 +51,7 @@ export interface Choice {
 export function chooseContext(all: LocalKubeconfig, identity: Identity): Choice {
   const found = identity.names.map((name, index) => {
     const local = localOf(name, all);
-    const reached = reachedThrough(local.text?.reveal() ?? '', name);
+    const reached = clustersUsingEntry(local.text?.reveal() ?? '', name);
     const other = reached.find((one) => !hasAuthority(one, identity) && !isAtAddress(one, identity));
     return { name, local, other, rank: other !== undefined ? 0 : rankOf(reached, identity, index === 0) };
   });
@@ -84,7 +84,7 @@ export function existingContexts(all: LocalKubeconfig, identity: Identity): read
   return identity.names.flatMap((name) => {
     const { path, text } = localOf(name, all);
     if (text === undefined || !hasEntry(text.reveal(), name)) return [];
-    const isAtOwnAddress = reachedThrough(text.reveal(), name).some((one) => isAtAddress(one, identity));
+    const isAtOwnAddress = clustersUsingEntry(text.reveal(), name).some((one) => isAtAddress(one, identity));
     return { name, path, authority: authorityOf(text.reveal(), name), isAtOwnAddress };
   });
 }

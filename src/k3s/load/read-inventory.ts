@@ -1,5 +1,5 @@
 import { Confinement, unreadCodes } from '../../ansible/inventory/confinement.ts';
-import { thisMachine } from '../../ansible/inventory/control-machine.ts';
+import { localControlMachine } from '../../ansible/inventory/control-machine.ts';
 import { Findings } from '../../ansible/inventory/findings.ts';
 import { realFiles } from '../../ansible/inventory/inventory-files.ts';
 import { type LoadOptions, loadFleet } from '../../ansible/inventory/load-fleet.ts';
@@ -51,7 +51,7 @@ export function confined(
   const confinement = new Confinement(paths, cwd);
   return {
     files: confinement.files(realFiles),
-    control: confinement.machine(thisMachine(process.env, cwd)),
+    control: confinement.machine(localControlMachine(process.env, cwd)),
     tolerates: unreadCodes,
   };
 }

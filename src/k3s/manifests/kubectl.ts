@@ -13,7 +13,7 @@ import {
   refuse,
   unchanged,
 } from '../../engine/step.ts';
-import { clusterHolding, clustersOf } from '../inventory/cluster.ts';
+import { clusterContaining, clustersOf } from '../inventory/cluster.ts';
 import {
   type FoundObjects,
   kubectlOnObjects,
@@ -234,7 +234,8 @@ function kubectlArguments(args: Static<typeof infoArgs>): readonly string[] {
 function serverFor(args: { readonly server?: string }, host: HostView): string {
   if (args.server !== undefined) return args.server;
   const clusters = clustersOf(host.fleet);
-  const cluster = clusterHolding(host.fleet, host.name) ?? (clusters.length === 1 ? clusters[0] : undefined);
+  const cluster =
+    clusterContaining(host.fleet, host.name) ?? (clusters.length === 1 ? clusters[0] : undefined);
   const servers = cluster?.servers.map(({ name }) => name) ?? [];
   return servers.includes(host.name) ? host.name : (servers[0] ?? host.name);
 }

@@ -26,7 +26,7 @@ import { versionFilter } from '../rules/version-line.ts';
 import { type K3sNodeView, k3sNode } from './node.ts';
 import { nodeStep } from './node-step.ts';
 import { askAirgapFolder, askRelease, askServerData, askService } from './questions.ts';
-import { carriedBy, uploadLimits } from './upload-options.ts';
+import { transferOptions, uploadLimits } from './upload-options.ts';
 
 /** The installed and desired versions, and the sources of the binary. */
 export interface ObservedBinary {
@@ -177,7 +177,7 @@ function fetchAction(host: HostView, observed: ObservedBinary, arch: K3sArch, pa
       kind: 'upload',
       source: { from: 'file', path: file.path },
       ...placed,
-      ...carriedBy(node, host),
+      ...transferOptions(node, host),
       validate: (staged) => isReleaseScript(staged, observed.wanted),
     };
   }

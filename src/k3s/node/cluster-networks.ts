@@ -38,14 +38,14 @@ export function clusterNetworks(
 }
 
 /** The networks of pods and services in the inventory. Calculated once, because every node needs them. */
-export function networkTexts(host: HostView): readonly string[] {
+export function clusterCidrStrings(host: HostView): readonly string[] {
   const [first] = k3sNode(host).cluster.servers;
   return first === undefined ? [] : textsOf(first, host.fleet);
 }
 
 /** Whether the cluster has IPv6 networks, alone or beside IPv4. */
 export function needsIpv6(host: HostView): boolean {
-  return networkTexts(host).some((network) => isIPv6(network.replace(/\/.*$/, '')));
+  return clusterCidrStrings(host).some((network) => isIPv6(network.replace(/\/.*$/, '')));
 }
 
 const textsOf = oncePer((server: Host, fleet: Fleet): readonly string[] => {

@@ -31,12 +31,12 @@ export function answeringServer(
  * reports.
  * Source: `Test` in pkg/etcd of k3s.
  */
-export function withOwnVote(node: K3sNode): K3sNode {
+export function withConfirmedVote(node: K3sNode): K3sNode {
   return node.memberSilent === true || node.memberUnreported === true ? { ...node, etcdVoter: true } : node;
 }
 
 /** Like `answeringServer`, but every server whose local API responded counts as a voter. */
-export function answerWithVotes(
+export function nodeListWithVotes(
   { fleet }: HostView,
   answers: NodesByServer,
   among?: Iterable<string>,
@@ -50,7 +50,7 @@ export function answerWithVotes(
     answer && {
       server: answer.server,
       nodes: answer.nodes.map((node) =>
-        responding.some((server) => isNodeOf(server, node)) ? withOwnVote(node) : node,
+        responding.some((server) => isNodeOf(server, node)) ? withConfirmedVote(node) : node,
       ),
     }
   );

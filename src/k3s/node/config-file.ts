@@ -1,4 +1,4 @@
-import { type DesiredFile, type LandingSite, landFile } from '../../ansible/steps/landed-file.ts';
+import { type DesiredFile, type FileTarget, planFileWrite } from '../../ansible/steps/landed-file.ts';
 import { reveal } from '../../core/secret.ts';
 import type { Diff, Plan } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
@@ -6,7 +6,7 @@ import { withNewer } from '../facts/in-use.ts';
 import { withoutSecrets } from '../rules/config-text.ts';
 
 /** A config file, and the service that reads it when it starts. */
-export interface ConfigFileObserved extends LandingSite {
+export interface ConfigFileObserved extends FileTarget {
   readonly inUse: InUse;
 }
 
@@ -18,7 +18,7 @@ export function landConfigFile<Observed extends ConfigFileObserved>(
   observed: Observed,
   desired: Pick<DesiredFile, 'path' | 'content'>,
 ): Plan<Observed> {
-  const landed = landFile(observed, {
+  const landed = planFileWrite(observed, {
     ...desired,
     mode: '0600',
     owner: 'root',

@@ -4,7 +4,7 @@ import { ask } from '../../engine/fact.ts';
 import { change, type Plan, unchanged } from '../../engine/step.ts';
 import { type EtcdUse, etcdUse } from '../facts/etcd-history.ts';
 import type { InUse } from '../facts/in-use.ts';
-import { sharedOfCluster } from '../facts/restore-state.ts';
+import { sharedBootstrapFiles } from '../facts/restore-state.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { unitName } from '../rules/paths.ts';
 import { nodeStep } from './node-step.ts';
@@ -46,7 +46,7 @@ export const k3sEmptyEtcdStep = nodeStep<Observed>({
 ${serverDataFunctions}
 set -e; umask 077
 aside=${folder}/db/etcd-old-$(date +%s); mkdir "$aside"
-${setAsideFromServer(node.settings.k3sServerLocation, sharedOfCluster)}
+${setAsideFromServer(node.settings.k3sServerLocation, sharedBootstrapFiles)}
 set_aside etcd ${folder}/db/etcd "$aside/etcd"; sync`,
     };
     return change(

@@ -35,6 +35,6 @@ export function placesOf(node: K3sNodeView): K3sPlaces {
 }
 
 /** k3s advertises routes in Tailscale only with `vpn-auth`. */
-export function sparedOn(node: K3sNodeView): Spared {
+export function uninstallExclusionsOf(node: K3sNodeView): Spared {
   return { tailscale: (k3sSetting(node, 'vpn-auth') ?? k3sSetting(node, 'vpn-auth-file')) === undefined };
 }

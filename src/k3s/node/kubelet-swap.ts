@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import { type Content, contentOf, touchesOfPath } from '../../ansible/facts/file.ts';
 import { type HostFacts, hostFacts } from '../../ansible/facts/host.ts';
 import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
-import { type LandingSite, landFile, siteQueries } from '../../ansible/steps/landed-file.ts';
+import { type FileTarget, fileTargetQueries, planFileWrite } from '../../ansible/steps/landed-file.ts';
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, type Fact, type Queries } from '../../engine/fact.ts';
@@ -57,7 +57,7 @@ export function kubeletSwapFile(node: K3sNodeView): readonly Action[] {
 
 const args = argumentsOf([], { wanted: flag('Whether the step does anything. Default true.') });
 
-type Observed = LandingSite & {
+type Observed = FileTarget & {
   readonly facts: HostFacts;
   /** fleet's config drop-in for k3s. */
   readonly config: Content;
@@ -78,7 +78,7 @@ export const k3sKubeletSwapStep = defineStep<typeof args, Partial<Observed>>({
       facts: ask(hostFacts),
       config: ask(contentOf(fleetConfigPath)),
       copies: ask(kubeletCopies(node.settings.k3sServerLocation, banner)),
-      ...siteQueries(kubeletSwapConfig(node)?.path ?? kubeletSwapPath),
+      ...fileTargetQueries(kubeletSwapConfig(node)?.path ?? kubeletSwapPath),
     };
   },
   plan(found, args, host): Plan<Partial<Observed>> {
@@ -99,7 +99,7 @@ export const k3sKubeletSwapStep = defineStep<typeof args, Partial<Observed>>({
         'Add memorySwap: {swapBehavior: LimitedSwap} to your kubelet configuration, and set swap: keep.',
       );
     }
-    return landFile(observed, {
+    return planFileWrite(observed, {
       path: desired.path,
       content,
       mode: '0644',

@@ -1,9 +1,9 @@
 import { isIPv4 } from 'node:net';
 import { stringify } from 'yaml';
 import { type Content, contentOf } from '../../ansible/facts/file.ts';
-import { type Iptables, iptables, repeatsRules } from '../../ansible/facts/iptables.ts';
+import { duplicatesRules, type Iptables, iptables } from '../../ansible/facts/iptables.ts';
 import { type SelinuxState, selinuxState } from '../../ansible/facts/selinux.ts';
-import { siteQueries } from '../../ansible/steps/landed-file.ts';
+import { fileTargetQueries } from '../../ansible/steps/landed-file.ts';
 import { ask, askEach } from '../../engine/fact.ts';
 import { type HostView, refuse, unchanged } from '../../engine/step.ts';
 import { keptFleetConfig } from '../facts/kept-config.ts';
@@ -43,7 +43,7 @@ export const k3sMembershipStep = nodeStep<Observed>({
   // A service that is not installed does not need a restart.
   outcome: ({ inUse: service }) => (service?.state === 'absent' ? { inUse: service } : {}),
   look: (node, host) => ({
-    ...siteQueries(fleetConfigPath),
+    ...fileTargetQueries(fleetConfigPath),
     inUse: askService(node),
     selinux: ask(selinuxState),
     servers: askServersData(node, node.role === 'agent' ? [] : node.servers),
@@ -106,7 +106,7 @@ function otherAddresses(host: HostView): readonly string[] {
 function hostWorkarounds(node: K3sNodeView, observed: Observed): Readonly<Record<string, unknown>> {
   const swap = node.settings.swapLimited ? kubeletSwapConfig(node)?.argument : undefined;
   return {
-    ...(repeatsRules(observed.iptables) && !isSetByUser(node, 'prefer-bundled-bin')
+    ...(duplicatesRules(observed.iptables) && !isSetByUser(node, 'prefer-bundled-bin')
       ? { 'prefer-bundled-bin': true }
       : {}),
     ...(swap === undefined

@@ -4,7 +4,7 @@ import { splitWords } from '../../core/words.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { connectionSettingsOf } from '../../engine/hosts/connection-settings.ts';
 import { type HostView, viewOf } from '../../engine/step.ts';
-import { clusterHolding } from '../inventory/cluster.ts';
+import { clusterContaining } from '../inventory/cluster.ts';
 import { type NodeSettings, settingsOf } from '../inventory/settings.ts';
 import { unescapedFromUnit, withHostName } from '../rules/command-line.ts';
 import { configOf } from '../rules/config-text.ts';
@@ -31,7 +31,7 @@ export function k3sNode(host: HostView): K3sNodeView {
 
 /** Cached per host, because every step needs it, also for other nodes. */
 const nodeOfVariables = oncePer((_vars: HostView['vars'], host: HostView): K3sNodeView => {
-  const cluster = clusterHolding(host.fleet, host.name);
+  const cluster = clusterContaining(host.fleet, host.name);
   const isServer = cluster?.servers.some(({ name }) => name === host.name) === true;
   const isAgent = cluster?.agents.some(({ name }) => name === host.name) === true;
   if (cluster === undefined || (!isServer && !isAgent)) {

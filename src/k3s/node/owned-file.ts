@@ -1,5 +1,5 @@
 import { noContent, noFile, sha256Of, touchesOfPath } from '../../ansible/facts/file.ts';
-import { siteQueries } from '../../ansible/steps/landed-file.ts';
+import { fileTargetQueries } from '../../ansible/steps/landed-file.ts';
 import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
 import { type Change, change, type Plan, type Unchanged, unchanged } from '../../engine/step.ts';
@@ -21,7 +21,7 @@ export interface OwnedFileObserved extends ConfigFileObserved {
 }
 
 export function ownedFileQueries(path: string, node: K3sNodeView) {
-  return { ...siteQueries(path), inUse: askService(node), written: ask(writtenFiles) };
+  return { ...fileTargetQueries(path), inUse: askService(node), written: ask(writtenFiles) };
 }
 
 /**

@@ -13,10 +13,10 @@ import {
 import { lastLogLines, type StartState, startState } from '../facts/start.ts';
 import {
   answeringServer,
-  answerWithVotes,
   type NodesByServer,
+  nodeListWithVotes,
   serverOf,
-  withOwnVote,
+  withConfirmedVote,
 } from './cluster-nodes.ts';
 import { mayBeReady } from './facts/glances.ts';
 import { type K3sProcess, whyNotReady } from './facts/ready.ts';
@@ -41,11 +41,11 @@ export function askServers({ servers }: K3sNodeView): Queries<ObservedServers> {
 }
 
 /** The nodes from a server's API. A server also counts as not ready if its k3s process contradicts its Node status. */
-export function nodesNow(observed: ObservedServers, host: HostView): readonly K3sNode[] | undefined {
+export function currentNodes(observed: ObservedServers, host: HostView): readonly K3sNode[] | undefined {
   const processes = new Map(
     [...observed.services].map(([server, service]) => [nodeNameOn(observed, host, server), service]),
   );
-  return answerWithVotes(host, observed.nodes)?.nodes.map((node) => {
+  return nodeListWithVotes(host, observed.nodes)?.nodes.map((node) => {
     const process = processes.get(node.name);
     const isReady = process === undefined || whyNotReady(node, process) === undefined;
     return isReady ? node : { ...node, ready: false };
@@ -72,11 +72,11 @@ export function nodeIsReady(
   if (observed === undefined) return 'no server answers';
   if ('unavailable' in observed) return `the API does not answer: ${brief(observed.unavailable)}`;
   const found = observed.nodes.find((candidate) => candidate.name === name);
-  const why = whyNotReady(found, process, bringsItsOwnNetwork(node));
+  const why = whyNotReady(found, process, usesCustomCni(node));
   if (why !== undefined || found === undefined) return why ?? '';
   const isMember =
     mustVote || (observed.nodes.some((other) => other.etcdVoter !== undefined) && holdsEtcd(node));
-  if (node.role === 'server' && withOwnVote(found).etcdVoter === false)
+  if (node.role === 'server' && withConfirmedVote(found).etcdVoter === false)
     return 'its etcd member does not vote yet';
   // A new node is Ready before its etcd member is reported.
   if (isMember && found.etcdVoter === undefined) return 'its etcd member is not reported yet';
@@ -92,7 +92,7 @@ export function holdsEtcd(node: K3sNodeView): boolean {
  * Without flannel a node is NotReady until another network plugin is installed, possibly after this run. Agents inherit the
  * flannel backend from the servers.
  */
-export function bringsItsOwnNetwork(node: K3sNodeView): boolean {
+export function usesCustomCni(node: K3sNodeView): boolean {
   return k3sSetting(serverOf(node), 'flannel-backend') === 'none';
 }
 

@@ -10,7 +10,7 @@ import type { ServerData } from '../facts/server-data.ts';
 import { lastLogLines, type StartState, startState } from '../facts/start.ts';
 import { membersAmong, whyNotRestart } from '../planner/may-server-stop.ts';
 import { kubeconfigPath, runningUnit, unitName } from '../rules/paths.ts';
-import { answerWithVotes } from './cluster-nodes.ts';
+import { nodeListWithVotes } from './cluster-nodes.ts';
 import { hasFinishedStarting } from './facts/glances.ts';
 import { addressOf, type K3sNodeView, k3sNode, nodeNameOf } from './node.ts';
 import { nodeStep } from './node-step.ts';
@@ -58,7 +58,7 @@ export const k3sServiceStep = nodeStep<Observed>({
     const actions: Action[] = service.enabled ? [] : [enableAction(unit)];
     const starts = !runs || stale.length > 0 || nodeDeleted;
     if (runs && starts) {
-      const answer = answerWithVotes(host, observed.nodes, [host.name]);
+      const answer = nodeListWithVotes(host, observed.nodes, [host.name]);
       const refused = restartRefusal(node, name, answer?.nodes);
       if (refused !== undefined) return refused;
     }

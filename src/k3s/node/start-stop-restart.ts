@@ -15,13 +15,13 @@ import {
   whyNotStop,
 } from '../planner/may-server-stop.ts';
 import { killallPath, kubeconfigPath, runningUnit, unitName } from '../rules/paths.ts';
-import { placesOf, sparedOn } from './k3s-places.ts';
+import { placesOf, uninstallExclusionsOf } from './k3s-places.ts';
 import { type K3sNodeView, k3sNode, nodeNameOf } from './node.ts';
 import { askService } from './questions.ts';
 import {
   askServers,
+  currentNodes,
   nodeNameOn,
-  nodesNow,
   nodeWait,
   type ObservedServers,
   withReadyNode,
@@ -119,7 +119,7 @@ function stopped(
               danger: 'interrupts' as const,
               survives: true as const,
               deadlineMs: stopDeadlineMs,
-              script: killPods(placesOf(k3sNode(host)), sparedOn(k3sNode(host))),
+              script: killPods(placesOf(k3sNode(host)), uninstallExclusionsOf(k3sNode(host))),
             },
           ]
         : []),
@@ -134,7 +134,7 @@ function stopRefusal(observed: Observed, host: HostView): string | undefined {
   const stopping = stoppedWith(host);
   if (node.role !== 'server' || stopping.length === node.servers.length) return undefined;
   const names = stopping.map((server) => nodeNameOn(observed, host, server));
-  return whyNotStop(membersAmong(nodesNow(observed, host) ?? []), names);
+  return whyNotStop(membersAmong(currentNodes(observed, host) ?? []), names);
 }
 
 /** The servers that this play stops, including this one. */
@@ -151,7 +151,7 @@ function restarted(observed: Observed, host: HostView, unit: string): Plan<Obser
   const { service } = observed;
   const runs = !isStopped(service);
   const name = nodeNameOf(node, observed.hostName.inUse);
-  const refused = runs ? restartRefusal(node, name, nodesNow(observed, host)) : undefined;
+  const refused = runs ? restartRefusal(node, name, currentNodes(observed, host)) : undefined;
   if (refused !== undefined) return refused;
   return change(
     runs ? 'a restart was requested' : `${unit} is ${service.state}`,

@@ -68,7 +68,7 @@ done`;
  * Stops k3s and its pods, and removes the pod network. Cilium's network must be removed first, or the host can lose connectivity,
  * and again afterwards, because a running plugin recreates it.
  */
-export function endWithScript(dataFolder: string, spared: Spared): Run {
+export function stopWithKillall(dataFolder: string, spared: Spared): Run {
   return {
     ...longRun,
     what: `run ${killallPath}, and remove the devices and rules of the pod network`,
@@ -87,7 +87,7 @@ const stopUnits = sh`for unit in k3s k3s-agent k3s-node; do
 done`;
 
 /** For k3s that was installed without its install script, as by techno-tim's playbook. */
-export const endWithoutScript: Run = {
+export const stopWithoutKillall: Run = {
   ...longRun,
   what: 'end k3s and its pods, and remove the devices and rules of the pod network',
   script: sh`${stopUnits}
@@ -100,7 +100,7 @@ ${removePodNetwork}; true`,
 };
 
 /** For a host whose pods and pod network are those of another Kubernetes. */
-export const endOnlyK3s: Run = { ...longRun, what: 'stop k3s', script: sh`${stopUnits}; true` };
+export const stopOnlyK3s: Run = { ...longRun, what: 'stop k3s', script: sh`${stopUnits}; true` };
 
 /** Runs k3s' uninstall script, which removes the service and the SELinux policy. */
 export function runUninstallScript(script: string, spared: Spared): Run {

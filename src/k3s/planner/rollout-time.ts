@@ -1,5 +1,5 @@
 import { listed } from '../../core/words.ts';
-import { openingAt, sayInstant } from '../inventory/maintenance-window.ts';
+import { formatInstant, openingAt } from '../inventory/maintenance-window.ts';
 import type { ClusterWave } from './cluster-plan.ts';
 import type { ClusterView, NodeView } from './cluster-view.ts';
 
@@ -17,7 +17,7 @@ export function withMaintenanceHold(
   const opening = openingAt(windows, now);
   const wave = waves.find((one) => isDisruptive(view, one));
   if (opening === undefined || wave === undefined || opening.from <= now) return waves;
-  const opens = sayInstant(opening.from, opening.zone);
+  const opens = formatInstant(opening.from, opening.zone);
   const held = {
     because: `outside the maintenance window (${listed(windows.map(({ text }) => text))}) fleet does not disrupt ${listed(wave.hosts)}: ${wave.because}`,
     fix: `The next window opens ${opens} (${timeUntil(opening.from, now)}): run the same command again then, and the rollout resumes; or use --now.`,

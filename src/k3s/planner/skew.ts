@@ -1,4 +1,4 @@
-import { isTooOldToBegin, supportedReleases } from '../rules/supported-releases.ts';
+import { isTooOldForNewCluster, supportedReleases } from '../rules/supported-releases.ts';
 import { compareVersions, type K3sVersion, parseVersion, whyNotUpgrade } from '../rules/version.ts';
 import type { RefusedCluster } from './cluster-plan.ts';
 import { type ClusterView, hasBegun, type NodeView, needsDemotion } from './cluster-view.ts';
@@ -23,7 +23,7 @@ function whyNotBootstrapWith(view: ClusterView): RefusedCluster | undefined {
   if (hasBegun(view)) return undefined;
   const { oldest, newest } = supportedReleases;
   for (const { host, target } of [...view.servers, ...view.agents]) {
-    if (target === undefined || !isTooOldToBegin(target)) continue;
+    if (target === undefined || !isTooOldForNewCluster(target)) continue;
     return refused(
       'K3S_VERSION_OLD',
       `${host} would bootstrap a new cluster with ${target.text}, which lacks features that fleet needs: the oldest supported version is ${oldest}`,

@@ -1,6 +1,6 @@
 import { familyOf } from '../../ansible/facts/ansible-facts.ts';
-import { repeatsRules } from '../../ansible/facts/iptables.ts';
-import { installByHand } from '../../ansible/facts/read-only-system.ts';
+import { duplicatesRules } from '../../ansible/facts/iptables.ts';
+import { manualInstallHint } from '../../ansible/facts/read-only-system.ts';
 import { quote } from '../../core/shell.ts';
 import { installerOf } from '../host/selinux-obstacles.ts';
 import { archOf } from '../rules/version.ts';
@@ -121,12 +121,12 @@ function osFindings(observed: PreflightHost): readonly Found[] {
       installerOf(observed.policy, facts) !== 'rpm-ostree'
         ? 'its /usr is read-only: new packages need a reboot, and fleet installs only k3s-selinux, from airgap_dir'
         : 'its /usr is read-only: fleet cannot install packages there',
-      `If fleet plan names missing packages, ${installByHand(installerOf(observed.policy, facts), ['PACKAGE'])}.`,
+      `If fleet plan names missing packages, ${manualInstallHint(installerOf(observed.policy, facts), ['PACKAGE'])}.`,
     );
   // If fleet has written prefer-bundled-bin, k3s does not use the host's iptables.
   if (
     iptables !== undefined &&
-    repeatsRules(iptables) &&
+    duplicatesRules(iptables) &&
     (isFresh(observed) || prefersBundled === false) &&
     prefersBundled !== true
   )

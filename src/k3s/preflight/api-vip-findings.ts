@@ -1,5 +1,5 @@
 import { firstOf, type Network, parseNetwork, sizeOf } from '../../core/ip.ts';
-import { carrierOf } from '../api-vip/carrier.ts';
+import { vipSourceAddress } from '../api-vip/carrier.ts';
 import { hasVirtualAddress } from '../api-vip/keepalived-files.ts';
 import { apiVipFix, readApiVip } from '../rules/api-vip.ts';
 import { cidrText, normalAddresses } from '../rules/cidr.ts';
@@ -70,7 +70,7 @@ function externalConflict(
 function subnetFindings({ host, vip }: PreflightHost, address: Network): readonly Found[] {
   if (vip === undefined) return [];
   const text = addressText(address);
-  const carrier = carrierOf(text, vip.network.addresses, '');
+  const carrier = vipSourceAddress(text, vip.network.addresses, '');
   const subnet = carrier && parseNetwork(`${carrier.address}/${carrier.prefix}`);
   if (subnet === undefined) {
     const has = vip.network.addresses.map((one) => `${one.address}/${one.prefix}`).join(', ');

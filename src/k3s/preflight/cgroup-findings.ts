@@ -1,5 +1,5 @@
 import { listed } from '../../core/words.ts';
-import { controllerCure, missingControllers, noController } from '../host/cgroups.ts';
+import { controllerFix, missingControllers, noController } from '../host/cgroups.ts';
 import type { CgroupBoot } from '../host/facts/cgroup-boot.ts';
 import { runsKubelet } from '../rules/kubelet-kernel.ts';
 import { autoFixed, error, type Found, type PreflightHost } from './finding.ts';
@@ -30,7 +30,7 @@ function controllers({ host, facts, preparation }: PreflightHost, boot: CgroupBo
   if (missing.length === 0) return [];
   const check = boot.memory ? 'cgroups' : 'cgroup-memory';
   const evidence = `${noController(missing)}${facts.piModel === '' ? '' : ` (${facts.piModel})`}`;
-  const { file, line, byHand } = controllerCure(boot, missing);
+  const { file, line, byHand } = controllerFix(boot, missing);
   if (file === undefined) {
     const isContainer = facts.container !== '' && facts.container !== 'wsl';
     const delegate = `Let the host of this container delegate ${listed(missing)} to it. If that host lacks it too: ${byHand}`;

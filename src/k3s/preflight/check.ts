@@ -7,7 +7,7 @@ import { type QueryResult, queryHosts } from '../operation/query-hosts.ts';
 import { parseVersion } from '../rules/version.ts';
 import { preflight } from './all-findings.ts';
 import { explained, type Finding } from './finding.ts';
-import { downloadSources, type PreflightAnswers, preflightFacts, preflightHost } from './host-answers.ts';
+import { downloadSources, type PreflightResults, preflightFacts, preflightHost } from './host-answers.ts';
 
 /** Finds problems that would make k3s fail or hang. Changes nothing. */
 export async function checkHosts(
@@ -29,7 +29,7 @@ export async function checkHosts(
   const reachable = queried.flatMap(({ host, facts, result }) => {
     // A host may have its own k3s_version.
     const version = parseVersion(nodeViewOf(loaded, host).settings.k3sVersion) ?? release;
-    return preflightHost(host, fleet, facts as PreflightAnswers, result.durationMs, version) ?? [];
+    return preflightHost(host, fleet, facts as PreflightResults, result.durationMs, version) ?? [];
   });
   const findings = [
     ...queried.flatMap(({ result }) => accessFindings(result)),

@@ -198,6 +198,6 @@ export function isFresh({ service }: PreflightHost): boolean {
 export interface VipFacts {
   readonly service: VipService;
   readonly network: VipNetwork;
-  /** See `answeringVips`. */
+  /** See `vipResponders`. */
   readonly answering: ReadonlyMap<string, string>;
 }

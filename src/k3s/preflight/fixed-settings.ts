@@ -21,7 +21,7 @@ import { writtenTokens } from '../node/written-token.ts';
 import { normalCidrs } from '../rules/cidr.ts';
 import { clusterDnsOf, serviceNetwork } from '../rules/cluster-dns.ts';
 import { effectiveSetting, type SettingSources } from '../rules/effective-setting.ts';
-import { beginsEncryptionLater, upgradeForEncryption } from '../rules/encryption-releases.ts';
+import { canEnableEncryptionLater, upgradeForEncryption } from '../rules/encryption-releases.ts';
 import { caHashOf, passwordOf } from '../rules/membership.ts';
 import { configFolder, defaultDataFolder } from '../rules/paths.ts';
 import { datastoreEndpoint } from './rules/datastore-endpoint.ts';
@@ -178,7 +178,7 @@ function whyNotEncryption(
       'SETTING_FIXED',
     );
   }
-  return version === undefined || beginsEncryptionLater(version)
+  return version === undefined || canEnableEncryptionLater(version)
     ? refuse(
         'the servers would encrypt Secrets, which this cluster has not done so far',
         'Enable encryption with this inventory: fleet rotate encryption-keys.',

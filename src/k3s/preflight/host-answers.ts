@@ -8,7 +8,7 @@ import { commaParts } from '../../core/words.ts';
 import type { ControlFact, Fact } from '../../engine/fact.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
 import { type HostView, viewOf } from '../../engine/step.ts';
-import { answeringVips } from '../api-vip/facts/api-vip.ts';
+import { vipResponders } from '../api-vip/facts/api-vip.ts';
 import { vipNetwork } from '../api-vip/facts/vip-network.ts';
 import { agentCaChecksum } from '../facts/agent-ca.ts';
 import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
@@ -28,7 +28,7 @@ import { labelsAndTaints } from '../inventory/charts/known/scheduling.ts';
 import { writtenNode } from '../inventory/written-node.ts';
 import { endpointPort, virtualAddresses } from '../node/api-address.ts';
 import { clusterCharts, iscsiFor } from '../node/cluster-charts.ts';
-import { clusterNetworks, needsIpv6, networkTexts } from '../node/cluster-networks.ts';
+import { clusterCidrStrings, clusterNetworks, needsIpv6 } from '../node/cluster-networks.ts';
 import { addressOf, endpointUrl, type K3sNodeView, k3sNode, nodeNameOf } from '../node/node.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { normalAddresses } from '../rules/cidr.ts';
@@ -84,7 +84,7 @@ type QueriedField =
   | 'resolvedUpstreams';
 
 /** The query results of one node; `undefined` for queries without a result. */
-export type PreflightAnswers = { readonly [Name in QueriedField]: PreflightHost[Name] | undefined } & {
+export type PreflightResults = { readonly [Name in QueriedField]: PreflightHost[Name] | undefined } & {
   readonly server: InUse | undefined;
   readonly agent: InUse | undefined;
   readonly apiPort: PortState | undefined;
@@ -101,7 +101,7 @@ export type PreflightAnswers = { readonly [Name in QueriedField]: PreflightHost[
 
 /** The queries for each node. Except for `OwnFacts` they are the same for all nodes, so that the results can be compared. */
 export type PreflightFacts = {
-  readonly [Name in keyof PreflightAnswers]: Fact<PreflightAnswers[Name]>;
+  readonly [Name in keyof PreflightResults]: Fact<PreflightResults[Name]>;
 };
 
 /** The queries that depend on the settings of the queried node. */
@@ -169,11 +169,11 @@ export function preflightFacts(host: HostView): PreflightFacts {
     kernelParameters: differingKernelParameters,
     resolvedUpstreams,
     ...ownFacts(host.name, host.fleet),
-    routes: routesInto(networkTexts(host)),
+    routes: routesInto(clusterCidrStrings(host)),
     ipv6: needsIpv6(host) ? ipv6Switches : ipv6Unneeded,
     vipService: vips.length === 0 ? vipUnneeded : vipService,
     vipNetwork: vips.length === 0 ? vipUnneeded : vipNetwork,
-    vipAnswering: vips.length === 0 ? vipUnneeded : answeringVips(vips),
+    vipAnswering: vips.length === 0 ? vipUnneeded : vipResponders(vips),
   };
 }
 
@@ -206,7 +206,7 @@ export function preflightHost(
     binary,
     listeners = [],
     ...results
-  }: PreflightAnswers,
+  }: PreflightResults,
   askedMs: number,
   desired?: K3sVersion,
 ): PreflightHost | undefined {
@@ -242,7 +242,7 @@ function vipOf({
   vipService: service,
   vipNetwork: network,
   vipAnswering: answering,
-}: Partial<PreflightAnswers>): VipFacts | undefined {
+}: Partial<PreflightResults>): VipFacts | undefined {
   return service && network && answering && { service, network, answering };
 }
 

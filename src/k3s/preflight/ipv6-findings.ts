@@ -1,6 +1,6 @@
 import { isIPv6 } from 'node:net';
 import { isInnerInterface } from '../facts/firewall.ts';
-import { hinderedByIpv6 } from '../host/facts/ipv6-switches.ts';
+import { interfacesNeedingIpv6 } from '../host/facts/ipv6-switches.ts';
 import { withoutIpv6 } from '../host/ipv6.ts';
 import { autoFixed, error, type Found, type PreflightHost } from './finding.ts';
 
@@ -18,7 +18,7 @@ export function ipv6Findings(observed: PreflightHost): readonly Found[] {
         'Remove net.ipv6.conf.all.disable_ipv6=1 and the like from /etc/sysctl.conf and /etc/sysctl.d, give the host an IPv6 address, and reboot. Or remove the IPv6 networks from cluster_cidr and service_cidr.',
       ),
     ];
-  const off = hinderedByIpv6(ipv6);
+  const off = interfacesNeedingIpv6(ipv6);
   if (off.length === 0) return [];
   const evidence = `IPv6 is off for ${off.includes('default') ? 'new interfaces' : off.join(', ')}, and the cluster has IPv6 networks`;
   return [autoFixed('ipv6', host, evidence, 'it switches IPv6 on for the interfaces of k3s')];

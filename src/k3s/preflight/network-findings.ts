@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import { isInnerInterface } from '../facts/firewall.ts';
-import { holdsNetwork } from '../rules/network-needs.ts';
+import { containsNetwork } from '../rules/network-needs.ts';
 import type { SourceReached } from './facts/sources.ts';
 import { autoFixed, error, type Found, isFresh, type PreflightHost, runs, warning } from './finding.ts';
 
@@ -72,7 +72,7 @@ function proxyFindings(observed: PreflightHost): readonly Found[] {
     inherited?.spared ??
     [];
   const missing = unproxied.filter(
-    (network) => !exempt.some((word) => word === '*' || word === network || holdsNetwork(word, network)),
+    (network) => !exempt.some((word) => word === '*' || word === network || containsNetwork(word, network)),
   );
   if (missing.length === 0) return [];
   const desired = [...new Set([...exempt, '127.0.0.1', ...missing, '.svc', '.cluster.local'])].join(',');

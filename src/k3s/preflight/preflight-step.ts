@@ -13,13 +13,13 @@ import {
   downloadSources,
   type OwnFacts,
   ownFacts,
-  type PreflightAnswers,
+  type PreflightResults,
   preflightFacts,
   preflightHost,
 } from './host-answers.ts';
 
 /** The query results, by node name. */
-type Results = { readonly [Name in keyof PreflightAnswers]: ReadonlyMap<string, unknown> };
+type Results = { readonly [Name in keyof PreflightResults]: ReadonlyMap<string, unknown> };
 type Observed = Results & { readonly sources: readonly SourceReached[]; readonly release: K3sVersion };
 
 /** The time that a busy small board may take to answer. A run does not measure it. */
@@ -95,7 +95,7 @@ function findingsOf({ sources, release: next, ...results }: Observed, host: Host
   const hosts = nodes.flatMap((node) => {
     const own = Object.entries(results).map(([query, of]) => [query, of.get(node.name)]);
     return (
-      preflightHost(node, host.fleet, Object.fromEntries(own) as PreflightAnswers, slowQueryMs, release) ?? []
+      preflightHost(node, host.fleet, Object.fromEntries(own) as PreflightResults, slowQueryMs, release) ?? []
     );
   });
   const findings = preflight(hosts, sources);

@@ -1,7 +1,7 @@
 import { askEach } from '../../engine/fact.ts';
 import { refuse, unchanged } from '../../engine/step.ts';
 import { type K3sNode, k3sNodes } from '../facts/nodes.ts';
-import { answerWithVotes } from '../node/cluster-nodes.ts';
+import { nodeListWithVotes } from '../node/cluster-nodes.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askRelease } from '../node/questions.ts';
 import { parseVersion, whyNotUpgrade } from '../rules/version.ts';
@@ -20,7 +20,7 @@ export const k3sUpgradableStep = nodeStep({
     nodes: askEach(node.servers, k3sNodes),
   }),
   plan(observed, _node, host) {
-    const result = answerWithVotes(host, observed.nodes);
+    const result = nodeListWithVotes(host, observed.nodes);
     if (result === undefined) {
       return refuse(
         'no server answers, so the state of the cluster is unknown',

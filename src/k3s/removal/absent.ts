@@ -5,15 +5,15 @@ import type { Danger } from '../../engine/approval/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, unchanged } from '../../engine/step.ts';
 import { type K3sPlaces, type K3sTraces, type KeptPath, k3sTraces, noTraces } from '../facts/traces.ts';
-import { placesOf, sparedOn } from '../node/k3s-places.ts';
+import { placesOf, uninstallExclusionsOf } from '../node/k3s-places.ts';
 import { nodeStep } from '../node/node-step.ts';
 import {
   deleteFiles,
-  endOnlyK3s,
-  endWithoutScript,
-  endWithScript,
   runUninstallScript,
   type Spared,
+  stopOnlyK3s,
+  stopWithKillall,
+  stopWithoutKillall,
 } from '../node/uninstall.ts';
 import { defaultDataFolder, uninstallPath } from '../rules/paths.ts';
 
@@ -24,7 +24,7 @@ export const k3sAbsentStep = nodeStep({
   look: (node) => ({ traces: ask(k3sTraces(placesOf(node))) }),
   plan({ traces }, node) {
     const places = placesOf(node);
-    const [first, ...rest] = absentActions(traces, places, sparedOn(node));
+    const [first, ...rest] = absentActions(traces, places, uninstallExclusionsOf(node));
     if (first === undefined) return unchanged('k3s is not installed here');
     return change(`k3s has files in ${traces.paths.join(', ')}`, [first, ...rest], {
       dangers: [uninstallDanger(traces, places.dataFolder)],
@@ -90,6 +90,6 @@ export function absentActions(traces: K3sTraces, places: K3sPlaces, spared: Spar
 function endActions(traces: K3sTraces, { dataFolder }: K3sPlaces, spared: Spared): readonly Action[] {
   const hasScripts = uninstallers(traces).length > 0;
   if (!hasScripts && !traces.paths.some((path) => path.endsWith('.service'))) return [];
-  if (traces.hasOtherKubelet) return [endOnlyK3s];
-  return [hasScripts ? endWithScript(dataFolder, spared) : endWithoutScript];
+  if (traces.hasOtherKubelet) return [stopOnlyK3s];
+  return [hasScripts ? stopWithKillall(dataFolder, spared) : stopWithoutKillall];
 }

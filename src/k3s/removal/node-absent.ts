@@ -16,7 +16,7 @@ import {
 import { type BarePod, barePods } from '../facts/bare-pods.ts';
 import { type InUse, isStopped } from '../facts/in-use.ts';
 import { type K3sNode, k3sNodes } from '../facts/nodes.ts';
-import { answerWithVotes, isNodeOf, type NodesByServer, withoutNode } from '../node/cluster-nodes.ts';
+import { isNodeOf, type NodesByServer, nodeListWithVotes, withoutNode } from '../node/cluster-nodes.ts';
 import { k3sNode, nodeNameOf } from '../node/node.ts';
 import { deleteNode, drainBefore, sameNode } from '../node/node-removal.ts';
 import { askService } from '../node/questions.ts';
@@ -68,7 +68,7 @@ export const k3sNodeAbsentStep = defineStep<typeof args, Observed>({
     if (staying.length === 0) {
       return refuse(`${name} is the last server of its cluster`, 'fleet reset removes a whole cluster.');
     }
-    const answering = answerWithVotes(host, observed.nodes, staying);
+    const answering = nodeListWithVotes(host, observed.nodes, staying);
     if (answering === undefined) {
       return refuse(
         `none of the remaining servers answers, so ${name} cannot be removed from the cluster`,

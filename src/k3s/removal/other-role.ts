@@ -9,8 +9,8 @@ import { configPartsFolder } from '../facts/kept.ts';
 import { k3sNodes } from '../facts/nodes.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { type K3sPlaces, type K3sTraces, k3sTraces, noTraces } from '../facts/traces.ts';
-import { answerWithVotes, withoutNode } from '../node/cluster-nodes.ts';
-import { placesOf, sparedOn } from '../node/k3s-places.ts';
+import { nodeListWithVotes, withoutNode } from '../node/cluster-nodes.ts';
+import { placesOf, uninstallExclusionsOf } from '../node/k3s-places.ts';
 import { kubeletSwapFile } from '../node/kubelet-swap.ts';
 import { type K3sNodeView, nodeNameOf } from '../node/node.ts';
 import { deleteNode, drainBefore, sameNode } from '../node/node-removal.ts';
@@ -53,7 +53,7 @@ export const k3sOtherRoleStep = nodeStep<Observed>({
     const becomes = node.role === 'server' ? 'a server' : 'an agent';
     const was = node.role === 'server' ? 'agent' : 'server';
     const name = nodeNameOf(node, observed.hostName.inUse);
-    const answering = answerWithVotes(
+    const answering = nodeListWithVotes(
       host,
       observed.nodes,
       node.servers.filter((server) => server !== host.name),
@@ -84,7 +84,7 @@ export const k3sOtherRoleStep = nodeStep<Observed>({
     const { traces } = observed;
     const [first, ...rest] = [
       ...leaving,
-      ...absentActions(traces, formerPlaces(node), { ...sparedOn(node), policy: true }),
+      ...absentActions(traces, formerPlaces(node), { ...uninstallExclusionsOf(node), policy: true }),
       ...(was === 'server' ? disableServerConfig(traces) : []),
       // The host was prepared for its new role before, and fleet's files in /etc/rancher/k3s have just been removed.
       ...kubeletSwapFile(node),

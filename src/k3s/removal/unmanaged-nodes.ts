@@ -14,8 +14,8 @@ import {
 import { k3sNodes } from '../facts/nodes.ts';
 import { companions } from '../host/companions.ts';
 import {
-  answerWithVotes,
   type NodesByServer,
+  nodeListWithVotes,
   type ServerAnswer,
   withoutNode,
 } from '../node/cluster-nodes.ts';
@@ -35,7 +35,7 @@ interface Observed {
 }
 
 /** Runs on one server of the cluster: `run_once`. */
-export const k3sStrangersStep = defineStep<typeof args, Observed>({
+export const k3sUnmanagedNodesStep = defineStep<typeof args, Observed>({
   name: 'k3s_strangers',
   summary:
     'Reports cluster nodes that are missing from the inventory, or removes them with their etcd members.',
@@ -59,7 +59,7 @@ export const k3sStrangersStep = defineStep<typeof args, Observed>({
         ? refuse('only part of the cluster is selected', 'Leave out --limit.')
         : unchanged('only part of the cluster is selected');
     }
-    const answering = answerWithVotes(host, observed.nodes, view.servers);
+    const answering = nodeListWithVotes(host, observed.nodes, view.servers);
     if (answering === undefined) return unchanged('no server answers yet');
     const unreachable = view.cluster.nodes.filter(({ name }) => observed.hostNames.get(name) === undefined);
     if (unreachable.length > 0) {

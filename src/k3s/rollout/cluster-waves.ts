@@ -4,9 +4,9 @@ import { type Wait, waitUntil } from '../../engine/action.ts';
 import type { Fleet } from '../../engine/fleet.ts';
 import type { Play } from '../../engine/play.ts';
 import type {
-  Outlook,
   PreviewedHost,
   Rollout,
+  RolloutInput,
   RolloutWave,
   Stop,
   WaveGate,
@@ -73,7 +73,7 @@ class ClusterWaveSource implements WaveSource {
     return new Map(hosts.map((host) => [host.name, queriesFor(host, this.fleet)]));
   }
 
-  async next(outlook: Outlook): Promise<Rollout | Stop> {
+  async next(outlook: RolloutInput): Promise<Rollout | Stop> {
     const observed = await observe(this.cluster, this.fleet, outlook);
     this.#hostNames = new Map([...this.#hostNames, ...observed.hostNames]);
     const work = inPlaceWork(outlook.play);
@@ -134,7 +134,7 @@ class ClusterWaveSource implements WaveSource {
   }
 
   /** Without unreachable agents that never joined: they join in a later run, and must not stop this one. */
-  async #desired(outlook: Outlook, { hosts, nodes }: Observation): Promise<DesiredCluster> {
+  async #desired(outlook: RolloutInput, { hosts, nodes }: Observation): Promise<DesiredCluster> {
     const datastores = new Set([...hosts.values()].map(({ data }) => data));
     const desired = desiredCluster(this.cluster, this.fleet, {
       hostNames: this.#hostNames,
@@ -197,7 +197,10 @@ class ClusterWaveSource implements WaveSource {
   }
 
   /** The resolved `k3s_version` of each host; empty if the play does not install k3s. */
-  async #versions(outlook: Outlook, observed: Observation['hosts']): Promise<ReadonlyMap<string, string>> {
+  async #versions(
+    outlook: RolloutInput,
+    observed: Observation['hosts'],
+  ): Promise<ReadonlyMap<string, string>> {
     if (!hasStep(outlook.play, 'k3s_binary')) return new Map();
     const versions = await Promise.all(
       this.cluster.nodes.map(async (host) => {
@@ -279,7 +282,7 @@ function inPlaceWork({ vars }: Play): string | undefined {
 }
 
 /** The hosts that have finished the play. */
-function workedOn({ play, previews }: Outlook): readonly string[] {
+function workedOn({ play, previews }: RolloutInput): readonly string[] {
   const left = new Set(previews.map(({ host }) => host.name));
   return play.hosts.map(({ name }) => name).filter((name) => !left.has(name));
 }

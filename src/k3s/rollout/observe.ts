@@ -2,7 +2,7 @@ import { hostName } from '../../ansible/facts/host-name.ts';
 import type { Fact } from '../../engine/fact.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
 import type { Play } from '../../engine/play.ts';
-import type { Outlook, PreviewedHost } from '../../engine/rolling/waves.ts';
+import type { PreviewedHost, RolloutInput } from '../../engine/rolling/waves.ts';
 import { viewOf } from '../../engine/step.ts';
 import { agentCaChecksum } from '../facts/agent-ca.ts';
 import { installedBinary } from '../facts/binary.ts';
@@ -13,10 +13,10 @@ import { type K3sNode, type K3sNodes, k3sNodes, unreportedNode } from '../facts/
 import { serverData } from '../facts/server-data.ts';
 import { preparedHostName } from '../host/preparation.ts';
 import type { Cluster } from '../inventory/cluster.ts';
-import { withOwnVote } from '../node/cluster-nodes.ts';
+import { withConfirmedVote } from '../node/cluster-nodes.ts';
 import { type K3sNodeView, k3sNode, nodeNameOf } from '../node/node.ts';
 import { ownNodeOf } from '../node/questions.ts';
-import { bringsItsOwnNetwork } from '../node/readiness.ts';
+import { usesCustomCni } from '../node/readiness.ts';
 import type { ObservedCluster, ObservedHost, ObservedNode, PendingWork } from '../planner/cluster-plan.ts';
 import { caHashOf } from '../rules/membership.ts';
 import { binaryPath, type Role } from '../rules/paths.ts';
@@ -44,7 +44,7 @@ export function queriesFor(host: Host, fleet: Fleet): readonly Fact<unknown>[] {
 }
 
 /** Unreachable hosts are missing from the result. */
-export async function observe(cluster: Cluster, fleet: Fleet, outlook: Outlook): Promise<Observation> {
+export async function observe(cluster: Cluster, fleet: Fleet, outlook: RolloutInput): Promise<Observation> {
   const previews = new Map(outlook.previews.map((preview) => [preview.host.name, preview]));
   const nodesBy = new Map(
     await Promise.all(
@@ -79,7 +79,7 @@ export async function observe(cluster: Cluster, fleet: Fleet, outlook: Outlook):
   return {
     hosts,
     nodes: nodes?.map((node) =>
-      nodeOf(serverByNodeName.has(node.name) ? withOwnVote(node) : node, withoutNetwork),
+      nodeOf(serverByNodeName.has(node.name) ? withConfirmedVote(node) : node, withoutNetwork),
     ),
     // Only a ready server can list the nodes, because that needs etcd's quorum. After a wave /readyz itself is polled.
     readyApis: responding.map(({ name }) => name),
@@ -92,7 +92,11 @@ export async function observe(cluster: Cluster, fleet: Fleet, outlook: Outlook):
 }
 
 /** Without servers each agent reads its own Node. An agent that cannot is not ready, and fleet has cordoned none. */
-async function nodesOfAgents(cluster: Cluster, fleet: Fleet, outlook: Outlook): Promise<readonly K3sNode[]> {
+async function nodesOfAgents(
+  cluster: Cluster,
+  fleet: Fleet,
+  outlook: RolloutInput,
+): Promise<readonly K3sNode[]> {
   const nodes = observedHosts(cluster, outlook.play).map(async (host): Promise<readonly K3sNode[]> => {
     const { node } = viewOfNode(host, fleet);
     const [own, name, service] = await Promise.all([
@@ -110,7 +114,7 @@ async function nodesOfAgents(cluster: Cluster, fleet: Fleet, outlook: Outlook): 
 async function joinedAgents(
   cluster: Cluster,
   fleet: Fleet,
-  outlook: Outlook,
+  outlook: RolloutInput,
   observed: ReadonlyMap<string, ObservedHost>,
 ): Promise<readonly string[]> {
   const joined = cluster.agents.map(async (host) => {
@@ -133,7 +137,7 @@ function viewOfNode(host: Host, fleet: Fleet): NodeOf {
 
 async function observeHost(
   { host, node }: NodeOf,
-  outlook: Outlook,
+  outlook: RolloutInput,
   preview: PreviewedHost | undefined,
   nodes: readonly K3sNode[] | undefined,
 ): Promise<{ readonly observed: ObservedHost; readonly called: string } | undefined> {
@@ -182,7 +186,7 @@ async function versionsOf(
   host: string,
   nodeName: string,
   service: InUse,
-  outlook: Outlook,
+  outlook: RolloutInput,
   nodes: readonly K3sNode[] | undefined,
 ): Promise<Pick<ObservedHost, 'runningVersion' | 'lastVersion'>> {
   if (service.state === 'absent') return { runningVersion: undefined };
@@ -226,7 +230,7 @@ function networkless(
   return new Set(
     cluster.nodes
       .map((host) => viewOfNode(host, fleet))
-      .filter(({ node }) => bringsItsOwnNetwork(node))
+      .filter(({ node }) => usesCustomCni(node))
       .map(({ host, node }) => nodeNameOf(node, hostNames.get(host.name) ?? host.name)),
   );
 }

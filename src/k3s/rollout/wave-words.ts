@@ -1,5 +1,5 @@
 import type { Danger } from '../../engine/approval/danger.ts';
-import type { RolloutWave, WaveWords } from '../../engine/rolling/waves.ts';
+import type { RolloutWave, WaveSummary } from '../../engine/rolling/waves.ts';
 import type { ClusterWave, DesiredCluster, ObservedHost } from '../planner/cluster-plan.ts';
 import { apiInterrupted } from '../planner/may-server-stop.ts';
 import { apiDownPrefix } from '../planner/server-waves.ts';
@@ -17,7 +17,7 @@ interface Known {
 }
 
 /** Describes a wave for the plan summary. Equivalent waves get the same description, so that they can be grouped. */
-export function wordsOf(wave: ClusterWave, known: Known): WaveWords & Partial<Pick<RolloutWave, 'kind'>> {
+export function wordsOf(wave: ClusterWave, known: Known): WaveSummary & Partial<Pick<RolloutWave, 'kind'>> {
   const isServer = ({ servers }: DesiredCluster): boolean =>
     servers.some(({ host }) => wave.hosts.includes(host));
   const role = isServer(known.desired) ? 'server' : 'agent';

@@ -8,7 +8,7 @@ import { nodeStep } from '../node/node-step.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
 import { membershipOf } from '../rules/membership.ts';
 import { type ServerAuthorities, serverAuthorities } from './facts/authorities.ts';
-import { type CustomCas, noCustomCas, ownAuthorities } from './facts/own-authorities.ts';
+import { type CustomCas, noCustomCas, readCustomCas } from './facts/own-authorities.ts';
 
 /**
  * On the first start of the first server, k3s uses the CAs in `server/tls` instead of generating them. The other servers get them from
@@ -27,7 +27,7 @@ export const k3sAuthoritiesStep = nodeStep({
       servers: askEach(applies ? servers : [], serverData(k3sServerLocation)),
       there: applies ? ask(serverAuthorities(k3sServerLocation)) : askControl(noCustomCas),
       own: applies
-        ? askControl(ownAuthorities(candidatesFor(caDir, host.searchPath, 'files')))
+        ? askControl(readCustomCas(candidatesFor(caDir, host.searchPath, 'files')))
         : askControl(noCustomCas),
     };
   },

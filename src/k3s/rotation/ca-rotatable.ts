@@ -5,7 +5,7 @@ import { type CaRotation, caRotation } from '../facts/ca-rotation.ts';
 import { k3sNode } from '../node/node.ts';
 import { differingCas } from './authorities.ts';
 import { type ServerAuthorities, serverAuthorities } from './facts/authorities.ts';
-import { type CustomCas, noCustomCas, ownAuthorities } from './facts/own-authorities.ts';
+import { type CustomCas, noCustomCas, readCustomCas } from './facts/own-authorities.ts';
 import { rootReached } from './rules/authorities.ts';
 
 const args = argumentsOf([], {
@@ -34,7 +34,7 @@ export const k3sCaRotatableStep = defineStep<typeof args, Observed>({
     return {
       rotation: ask(caRotation(k3sServerLocation)),
       server: ask(serverAuthorities(k3sServerLocation)),
-      own: askControl(path === undefined ? noCustomCas : ownAuthorities([path])),
+      own: askControl(path === undefined ? noCustomCas : readCustomCas([path])),
     };
   },
   plan({ rotation, server, own }, _args, host): Plan<Observed> {

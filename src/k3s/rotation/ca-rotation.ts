@@ -12,7 +12,7 @@ import { askService, inDataFolder } from '../node/questions.ts';
 import { rootFile } from '../node/root-files.ts';
 import { ownServerCommand } from '../rules/own-server.ts';
 import { writeCustomCas } from './authorities.ts';
-import { type CustomCas, noCustomCas, ownAuthorities } from './facts/own-authorities.ts';
+import { type CustomCas, noCustomCas, readCustomCas } from './facts/own-authorities.ts';
 import { tokenHashOf } from './rules/authorities.ts';
 
 const args = argumentsOf([], {
@@ -47,7 +47,7 @@ export const k3sCaRotationStep = defineStep<typeof args, Observed>({
     return {
       service: askService(node),
       rotation: ask(caRotation(node.settings.k3sServerLocation)),
-      own: askControl(path === undefined ? noCustomCas : ownAuthorities([path])),
+      own: askControl(path === undefined ? noCustomCas : readCustomCas([path])),
     };
   },
   plan({ service, rotation, own }, _args, host): Plan<Observed> {

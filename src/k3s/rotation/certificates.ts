@@ -5,7 +5,7 @@ import { change, refuse } from '../../engine/step.ts';
 import { dataFolderOption, nodeNameOf } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askService } from '../node/questions.ts';
-import { askServers, nodesNow, nodeWait, withReadyNode } from '../node/readiness.ts';
+import { askServers, currentNodes, nodeWait, withReadyNode } from '../node/readiness.ts';
 import { restartRefusal, startWait } from '../node/service.ts';
 import { binaryPath, runningUnit, unitName } from '../rules/paths.ts';
 
@@ -30,7 +30,7 @@ export const k3sCertificatesStep = nodeStep({
     if (observed.service.state !== 'active') {
       return refuse(`${unit} is ${observed.service.state}`, 'Start the cluster first: fleet start.');
     }
-    const refused = restartRefusal(node, name, nodesNow(observed, host));
+    const refused = restartRefusal(node, name, currentNodes(observed, host));
     if (refused !== undefined) return refused;
     return change(
       'new certificates were requested',

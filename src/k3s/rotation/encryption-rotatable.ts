@@ -6,7 +6,7 @@ import { nodeStep } from '../node/node-step.ts';
 import { ownServerOf } from '../node/own-server.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import {
-  beginsEncryptionLater,
+  canEnableEncryptionLater,
   rotatesInOneStep,
   rotatesInOneStepSince,
   upgradeForEncryption,
@@ -49,7 +49,7 @@ export function keyRotationRefusal(
     );
   }
   if (isUnencrypted(status)) {
-    if (version !== undefined && !beginsEncryptionLater(version)) {
+    if (version !== undefined && !canEnableEncryptionLater(version)) {
       return refuse(
         `Secrets are not encrypted in this cluster, and ${version.text} cannot enable encryption on an existing cluster`,
         upgradeForEncryption,

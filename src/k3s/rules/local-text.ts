@@ -1,6 +1,6 @@
 import { FleetError, type Place } from '../../core/errors.ts';
 import { SourceText } from '../../core/source-text.ts';
-import { decodeText, foreignLetter, NotText } from '../../core/user-text.ts';
+import { decodeText, firstNonUtf8Byte, NotText } from '../../core/user-text.ts';
 import { readGoYaml } from './config-yaml.ts';
 
 /**
@@ -9,13 +9,13 @@ import { readGoYaml } from './config-yaml.ts';
  */
 export function yamlTextOf(bytes: Uint8Array, path: string): string {
   const text = textOf(bytes, path);
-  const inFile = foreignLetter(text);
+  const inFile = firstNonUtf8Byte(text);
   if (inFile === undefined) return text;
   const values = text.split(/^---.*/m).map((document) => readGoYaml(document).value);
   // JSON escapes lone surrogates.
   if (!/\\udc[89a-f]/.test(JSON.stringify(values))) return wellFormed(text);
   const { at, message, fix } =
-    foreignLetter(text.replace(/(?<=^|\s)#.*/g, (comment) => ' '.repeat(comment.length))) ?? inFile;
+    firstNonUtf8Byte(text.replace(/(?<=^|\s)#.*/g, (comment) => ' '.repeat(comment.length))) ?? inFile;
   throw unreadable(`cannot read ${path}: ${message}`, fix, new SourceText(path, text).place(at));
 }
 

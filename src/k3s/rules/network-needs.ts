@@ -70,7 +70,7 @@ export function normalNetwork(text: string): string | undefined {
 }
 
 /** Whether `outer` contains all of `inner`; `any` contains every network. */
-export function holdsNetwork(outer: string, inner: string): boolean {
+export function containsNetwork(outer: string, inner: string): boolean {
   if (outer === 'any') return true;
   const [wide, narrow] = [parseNetwork(outer), parseNetwork(inner)];
   return wide !== undefined && narrow !== undefined && contains(wide, narrow);

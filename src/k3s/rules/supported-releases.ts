@@ -31,7 +31,7 @@ export const needs: readonly Need[] = [
 ];
 
 /** Whether a release is too old for a new cluster. */
-export function isTooOldToBegin(version: K3sVersion): boolean {
+export function isTooOldForNewCluster(version: K3sVersion): boolean {
   return isBeforeMinor(version, supportedReleases.oldest);
 }
 

@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import { curlWord } from '../../ansible/steps/download.ts';
+import { curlQuote } from '../../ansible/steps/download.ts';
 import { FleetError } from '../../core/errors.ts';
 import { Secret } from '../../core/secret.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
@@ -126,8 +126,8 @@ function storedSource(
     ? presignedUrl({ ...store, folder: '' }, location.slice(bucket.length), new Date(), presignedS)
     : presignedUrl(store, name, new Date(), presignedS);
   const options = [
-    `url = ${curlWord(url)}`,
-    ...(store.endpointCa === undefined ? [] : [`cacert = ${curlWord(store.endpointCa)}`]),
+    `url = ${curlQuote(url)}`,
+    ...(store.endpointCa === undefined ? [] : [`cacert = ${curlQuote(store.endpointCa)}`]),
     ...(store.skipVerify ? ['insecure'] : []),
   ].join('\n');
   const trust = [

@@ -8,7 +8,7 @@ import {
   nextDatabase,
   type RestoreState,
   restoreState,
-  sharedOfCluster,
+  sharedBootstrapFiles,
 } from '../facts/restore-state.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { k3sNode } from '../node/node.ts';
@@ -68,7 +68,7 @@ set -e; umask 077; aside=${aside}
 [ -d "$aside" ] || mkdir -p ${next}
 if [ -d ${next} ]; then
   set_aside database ${folder}/server/db "$aside"
-  ${setAsideFromServer(folder, sharedOfCluster)}
+  ${setAsideFromServer(folder, sharedBootstrapFiles)}
 fi
 ${endMove(folder)}
 sync`,

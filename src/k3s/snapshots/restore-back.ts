@@ -9,7 +9,7 @@ import {
   restoreMarker,
   restoreState,
   rotationFiles,
-  sharedOfCluster,
+  sharedBootstrapFiles,
 } from '../facts/restore-state.ts';
 import { k3sNode } from '../node/node.ts';
 import { askService } from '../node/questions.ts';
@@ -60,7 +60,7 @@ set -e; umask 077; aside=${aside} server=${folder}/server
 for file in ${written}; do rm -f "$file"; done
 ${endMove(folder)}
 if [ -d "$aside" ]; then
-  for shared in ${[...sharedOfCluster]}; do
+  for shared in ${[...sharedBootstrapFiles]}; do
     exists "$aside/$shared" || continue
     server_kind "$shared"; shared_kind=$kind
     delete_own "$shared_kind" "$server/$shared"; copy_own "$shared_kind" "$aside/$shared" "$server/$shared"
@@ -94,6 +94,6 @@ rm -f ${restoreMarker(folder)}; sync`,
 
 /** Deletes the data that the restore created on an empty server, which `fleet up` would mistake for a cluster. */
 function deleteRestoredData(dataFolder: string): ShellScript {
-  return sh`for shared in ${[...sharedOfCluster]}; do server_kind "$shared"; delete_own "$kind" ${dataFolder}/server/"$shared"; done
+  return sh`for shared in ${[...sharedBootstrapFiles]}; do server_kind "$shared"; delete_own "$kind" ${dataFolder}/server/"$shared"; done
 delete_own database ${dataFolder}/server/db`;
 }

@@ -12,7 +12,7 @@ import {
   type RestoreState,
   restoreMarker,
   restoreState,
-  sharedOfCluster,
+  sharedBootstrapFiles,
 } from '../facts/restore-state.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { k3sNode } from '../node/node.ts';
@@ -153,7 +153,7 @@ mkdir -p "$server/db"; set_aside database "$server/db" "$aside"; mkdir -p "$serv
 if [ -d "$aside/snapshots" ]; then mv "$aside/snapshots" "$server/db/"; fi
 ${setAsideFromServer(
   folder,
-  sharedOfCluster.filter((name) => name !== 'token'),
+  sharedBootstrapFiles.filter((name) => name !== 'token'),
 )}
 # k3s starts with this token, unless its settings have one.
 if [ ! -e "$aside/token" ] && [ -e "$server/token" ]; then cp -p "$server/token" "$aside/.fleet-token~"; mv "$aside/.fleet-token~" "$aside/token"; fi

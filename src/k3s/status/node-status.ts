@@ -5,11 +5,11 @@ import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import { type InUse, inUse } from '../facts/in-use.ts';
 import { type K3sNode, type K3sNodes, k3sNodes } from '../facts/nodes.ts';
 import { type ServerData, serverData } from '../facts/server-data.ts';
-import { withOwnVote } from '../node/cluster-nodes.ts';
+import { withConfirmedVote } from '../node/cluster-nodes.ts';
 import { whyNotReady } from '../node/facts/ready.ts';
 import { type K3sNodeView, nodeNameOf } from '../node/node.ts';
 import { ownNodeOf } from '../node/questions.ts';
-import { bringsItsOwnNetwork } from '../node/readiness.ts';
+import { usesCustomCni } from '../node/readiness.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import type { QueryResult } from '../operation/query-hosts.ts';
 import { movedMember } from '../preflight/facts/member-address.ts';
@@ -88,7 +88,7 @@ export function nodeStatus(input: {
   const own = result.of(facts.nodes);
   const found = input.isElsewhere ? undefined : nodes?.find((one) => one.name === name);
   // While one etcd member is dead, the API can report that a healthy one does not vote.
-  const node = found && own !== undefined && 'nodes' in own ? withOwnVote(found) : found;
+  const node = found && own !== undefined && 'nodes' in own ? withConfirmedVote(found) : found;
   const service = result.of(facts.service);
   const runs = service?.state === 'active';
   const moved = result.of(facts.moved);
@@ -123,6 +123,6 @@ export function nodeStatus(input: {
 
 /** `up` does not wait for a network plugin that the user installs, but until then the node runs no pods. */
 function withNetworkHint(reason: string | undefined, node: K3sNodeView): string | undefined {
-  const lacksPlugin = bringsItsOwnNetwork(node) && /^NotReady: .*network/i.test(reason ?? '');
+  const lacksPlugin = usesCustomCni(node) && /^NotReady: .*network/i.test(reason ?? '');
   return lacksPlugin ? `no network plugin is installed (flannel-backend: none); ${reason}` : reason;
 }

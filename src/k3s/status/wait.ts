@@ -5,7 +5,7 @@ import { oneLine } from '../../core/wording.ts';
 import type { ClusterObserver, ObservedCluster } from './observe-cluster.ts';
 import { hasFailedPermanently, healthProblems } from './problems.ts';
 
-export const usualWaitMs = scaled(10 * 60_000);
+export const defaultStatusWaitMs = scaled(10 * 60_000);
 /** Each poll costs a server about a second of work. */
 const pollIntervalMs = 3_000;
 /** How long a host may take to respond; kubectl gives up after 10 s. */

@@ -2,7 +2,7 @@ import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, unchanged } from '../../engine/step.ts';
 import { imagesFolderOf } from '../airgap/needs.ts';
-import { forgetOtherImages } from '../facts/images.ts';
+import { removeOtherImageBackups } from '../facts/images.ts';
 import { configPartsFolder, kept, keptPaths } from '../facts/kept.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askService } from '../node/questions.ts';
@@ -76,5 +76,5 @@ find "$to" -exec sync {} + 2> /dev/null || sync
 printf '%s\n' "$slot" > "$kept/current.new"; sync "$kept/current.new" 2> /dev/null || sync
 mv -f "$kept/current.new" "$kept/current"
 [ -z "$old" ] || rm -rf "\${kept:?}/$old"
-${forgetOtherImages(imagesFolder, sh`"$(cat "$to/version")"`)}`;
+${removeOtherImageBackups(imagesFolder, sh`"$(cat "$to/version")"`)}`;
 }

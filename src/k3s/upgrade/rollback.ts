@@ -5,7 +5,7 @@ import { ask } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, unchanged } from '../../engine/step.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import { imagesFolderOf } from '../airgap/needs.ts';
-import { putBackImages } from '../facts/images.ts';
+import { restoreImages } from '../facts/images.ts';
 import type { InUse } from '../facts/in-use.ts';
 import { configPartsFolder, type Kept, kept } from '../facts/kept.ts';
 import { ownFileFunctions, readRecord } from '../facts/own-files.ts';
@@ -65,7 +65,7 @@ export const k3sRollbackStep = defineStep<typeof args, Observed>({
       danger: 'none',
       script: sh`${putBackScript(differs, restarts)}
 [ ! -e ${formerAgentUnit} ] || systemctl enable --quiet k3s-node.service
-${putBackImages(imagesFolderOf(node), version)}`,
+${restoreImages(imagesFolderOf(node), version)}`,
     };
     return change(
       `${name} was healthy before ${differs.join(', ')} changed`,

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { stepsUnderTest } from '../../../src/ansible/kit/step-harness.ts';
 import { stepKit } from '../../../src/ansible/kit/step-kit.ts';
-import { userSteps, withUserSteps } from '../../../src/ansible/playbook/user-steps.ts';
+import { customSteps, withCustomSteps } from '../../../src/ansible/playbook/user-steps.ts';
 import { asFleetErrors } from '../../../src/core/errors.ts';
 import { allSteps, stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import { emptyFolder, fleet } from '../../cli/run-fleet.ts';
@@ -148,7 +148,7 @@ describe('a file of steps that is wrong is refused with its line:', () => {
     const folder = emptyFolder();
     mkdirSync(join(folder, 'steps'));
     writeFileSync(join(folder, 'steps', 'x.mjs'), text);
-    const errors = await userSteps(folder, stepKit).then(
+    const errors = await customSteps(folder, stepKit).then(
       () => [],
       (error: unknown) => asFleetErrors(error),
     );
@@ -164,7 +164,9 @@ describe('a file of steps that is wrong is refused with its line:', () => {
       join(folder, 'steps', 'x.mjs'),
       `export const steps = ({ args }) => [{ name: 'copy', ${good} }];\n`,
     );
-    const own = await userSteps(folder, stepKit);
-    expect(() => withUserSteps({ allSteps, stepNamed }, own)).toThrow('there is already a step called copy');
+    const own = await customSteps(folder, stepKit);
+    expect(() => withCustomSteps({ allSteps, stepNamed }, own)).toThrow(
+      'there is already a step called copy',
+    );
   });
 });

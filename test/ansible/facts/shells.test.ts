@@ -21,7 +21,7 @@ import { localFacts } from '../../../src/ansible/facts/local-facts.ts';
 import { mountsInUse } from '../../../src/ansible/facts/mount.ts';
 import { debFile, packages } from '../../../src/ansible/facts/package.ts';
 import { packageLock } from '../../../src/ansible/facts/package-lock.ts';
-import { connectionsOn, greetingOf, tcpPort } from '../../../src/ansible/facts/port.ts';
+import { bannerOf, connectionsOn, tcpPort } from '../../../src/ansible/facts/port.ts';
 import { selinuxState } from '../../../src/ansible/facts/selinux.ts';
 import { service, serviceInDetail } from '../../../src/ansible/facts/service.ts';
 import { sudoPath } from '../../../src/ansible/facts/sudo-path.ts';
@@ -126,7 +126,7 @@ const facts: readonly Fact<unknown>[] = [
   crontab(undefined),
   crontab('root'),
   tcpPort('127.0.0.1', 1, 1),
-  greetingOf('127.0.0.1', 1, 1),
+  bannerOf('127.0.0.1', 1, 1),
   localFacts('/no/such/directory'),
   connectionsOn(1),
   selinuxState,

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { thisMachine } from '../../../src/ansible/inventory/control-machine.ts';
+import { localControlMachine } from '../../../src/ansible/inventory/control-machine.ts';
 import { TemplateError } from '../../../src/ansible/jinja/error.ts';
 import type { TemplateScope } from '../../../src/ansible/jinja/scope.ts';
 import { renderTemplate, testExpression } from '../../../src/ansible/jinja/template.ts';
@@ -49,7 +49,10 @@ describe('what Ansible itself makes of a template', () => {
 });
 
 describe('what Ansible itself makes of filters and tests of addresses, dates, files and hashes', () => {
-  const scope: TemplateScope = { ...scopeOf(filterCases.vars), control: thisMachine(process.env, '/') };
+  const scope: TemplateScope = {
+    ...scopeOf(filterCases.vars),
+    control: localControlMachine(process.env, '/'),
+  };
   test.each(portableCases)('$template', ({ template, value, error }) => {
     if (error === true) expect(errorOf(() => renderTemplate(template, scope))).toBeInstanceOf(TemplateError);
     else expect(JSON.parse(JSON.stringify(renderTemplate(template, scope) ?? null))).toEqual(value);

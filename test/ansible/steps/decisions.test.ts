@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { PackageState } from '../../../src/ansible/facts/package.ts';
 import type { ServiceState } from '../../../src/ansible/facts/service.ts';
-import { curlWord } from '../../../src/ansible/steps/download.ts';
+import { curlQuote } from '../../../src/ansible/steps/download.ts';
 import { matchesVersion } from '../../../src/ansible/steps/package-change.ts';
 import { readArguments } from '../../../src/ansible/steps/read-arguments.ts';
 import { responseOf } from '../../../src/ansible/steps/uri.ts';
@@ -423,7 +423,7 @@ describe('secrets', () => {
     );
     expect(scripts(plan)).toMatch(/printf '%s\\n' 'user = "u:hunter2"' \| curl [^\n]*-K - /);
     expect(what(plan)).toEqual(['download https://x/y to /y']);
-    expect(curlWord('a"b\\c\nd')).toBe('"a\\"b\\\\c\\nd"');
+    expect(curlQuote('a"b\\c\nd')).toBe('"a\\"b\\\\c\\nd"');
   });
 });
 

@@ -3,7 +3,7 @@ import type { FileStat } from '../../../src/ansible/facts/file.ts';
 import { sha256Of } from '../../../src/ansible/facts/file.ts';
 import { withJob } from '../../../src/ansible/steps/cron.ts';
 import { withEntry } from '../../../src/ansible/steps/hosts-entry.ts';
-import type { LandingSite } from '../../../src/ansible/steps/landed-file.ts';
+import type { FileTarget } from '../../../src/ansible/steps/landed-file.ts';
 import { withMount } from '../../../src/ansible/steps/mount.ts';
 import { readArguments } from '../../../src/ansible/steps/read-arguments.ts';
 import { commentedOut } from '../../../src/ansible/steps/swap.ts';
@@ -22,7 +22,7 @@ function edited(
   const now: FileStat | undefined =
     text === undefined ? undefined : { type: 'file', mode: '0644', owner: 'root', group: 'root' };
   const folder: FileStat = { type: 'directory', mode: '0755', owner: 'root', group: 'root' };
-  const observed: LandingSite = {
+  const observed: FileTarget = {
     file: { self: now, followed: now },
     content: text === undefined ? { sha256: undefined } : { sha256: sha256Of(text), text },
     parent: { self: folder, followed: folder },

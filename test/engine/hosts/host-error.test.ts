@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { FleetError } from '../../../src/core/errors.ts';
-import { isOutOfReach } from '../../../src/engine/hosts/host-error.ts';
+import { isUnreachable } from '../../../src/engine/hosts/host-error.ts';
 
 const error = (code: string, host?: string) => new FleetError({ code, message: 'why', host });
 
@@ -14,5 +14,5 @@ it.each([
   ['WAIT_TIMED_OUT', 'a1', false],
   ['COMMAND_TIMED_OUT', 'a1', false],
 ])('%s of %s: whether a1 itself is out of reach is %s', (code, host, is) => {
-  expect(isOutOfReach(error(code, host), 'a1')).toBe(is);
+  expect(isUnreachable(error(code, host), 'a1')).toBe(is);
 });

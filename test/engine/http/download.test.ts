@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { cacheFolder } from '../../../src/core/cache-folder.ts';
-import { fetchText, fetchVerified, sumIn } from '../../../src/engine/http/download.ts';
+import { checksumIn, fetchText, fetchVerified } from '../../../src/engine/http/download.ts';
 
 type Answer = (response: ServerResponse, request: IncomingMessage) => void;
 
@@ -221,7 +221,7 @@ describe('a list of checksums', () => {
     ['k3s-airgap-images-amd64.tar.zst', 'b'],
     ['k3s-arm64', 'c'],
   ])('gives the checksum of %s', (name, letter) => {
-    expect(sumIn(list, name, url)).toBe(letter.repeat(64));
+    expect(checksumIn(list, name, url)).toBe(letter.repeat(64));
   });
 
   it.each([
@@ -230,7 +230,7 @@ describe('a list of checksums', () => {
     ['', 'k3s'],
     [`${'a'.repeat(63)}  k3s`, 'k3s'],
   ])('that lacks the file is an error: the check is never left out', (text, name) => {
-    expect(() => sumIn(text, name, 'https://x/sums.txt')).toThrow(
+    expect(() => checksumIn(text, name, 'https://x/sums.txt')).toThrow(
       expect.objectContaining({ code: 'SUM_MISSING', message: expect.stringContaining(name) }),
     );
   });

@@ -6,8 +6,8 @@ import { raw } from '../../../src/core/shell.ts';
 import { waitUntil } from '../../../src/engine/action.ts';
 import type { Fact } from '../../../src/engine/fact.ts';
 import type {
-  Outlook,
   Rollout,
+  RolloutInput,
   RolloutWave,
   Stop,
   WaveGate,
@@ -53,7 +53,7 @@ class InOrder implements WaveSource {
     return new Map(this.order.map((host) => [host, this.facts]));
   }
 
-  async next({ previews, failed }: Outlook): Promise<Rollout | Stop> {
+  async next({ previews, failed }: RolloutInput): Promise<Rollout | Stop> {
     this.rounds.push(
       previews.map(({ host, intents, error }) =>
         [host.name, ...intents.map(({ step }) => step), ...(error === undefined ? [] : [error.code])].join(

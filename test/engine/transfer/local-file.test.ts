@@ -2,7 +2,7 @@ import { appendFileSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { textsIn } from '../../../src/engine/transfer/local-file.ts';
+import { cachedStringsIn } from '../../../src/engine/transfer/local-file.ts';
 
 /** A large file is searched once, until it changes. */
 
@@ -33,26 +33,26 @@ function fileOf(bytes: number): {
 
 test('a large file is searched again only after it has changed', async () => {
   const { path, find } = fileOf(2 * 1024 * 1024);
-  expect(await textsIn(path, 'words', find)).toEqual(['look 1']);
-  expect(await textsIn(path, 'words', find)).toEqual(['look 1']);
-  expect(await textsIn(path, 'numbers', find), 'something else in it').toEqual(['look 2']);
+  expect(await cachedStringsIn(path, 'words', find)).toEqual(['look 1']);
+  expect(await cachedStringsIn(path, 'words', find)).toEqual(['look 1']);
+  expect(await cachedStringsIn(path, 'numbers', find), 'something else in it').toEqual(['look 2']);
   appendFileSync(path, 'x');
-  expect(await textsIn(path, 'words', find)).toEqual(['look 3']);
+  expect(await cachedStringsIn(path, 'words', find)).toEqual(['look 3']);
 });
 
 test('a damaged cache entry is not used', async () => {
   const { path, find, looks } = fileOf(2 * 1024 * 1024);
-  await textsIn(path, 'words', find);
+  await cachedStringsIn(path, 'words', find);
   const sums = join(folder, 'cache', 'sums');
   for (const name of readdirSync(sums)) writeFileSync(join(sums, name), '');
-  expect(await textsIn(path, 'words', find)).toEqual(['look 2']);
+  expect(await cachedStringsIn(path, 'words', find)).toEqual(['look 2']);
   expect(looks()).toBe(2);
 });
 
 test('a small file is read each time, and not cached', async () => {
   const { path, find, looks } = fileOf(10);
-  await textsIn(path, 'words', find);
-  await textsIn(path, 'words', find);
+  await cachedStringsIn(path, 'words', find);
+  await cachedStringsIn(path, 'words', find);
   expect(looks()).toBe(2);
   expect(readdirSync(folder)).toEqual(['file']);
 });

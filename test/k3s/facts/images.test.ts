@@ -14,11 +14,11 @@ import { afterAll, describe, expect, it } from 'vitest';
 import type { ShellScript } from '../../../src/core/shell.ts';
 import { sh } from '../../../src/core/shell.ts';
 import {
-  forgetOtherImages,
   imageArchives,
   keepImages,
-  putBackImages,
-  rememberImages,
+  recordImages,
+  removeOtherImageBackups,
+  restoreImages,
 } from '../../../src/k3s/facts/images.ts';
 import { runIn, shells } from '../../ansible/steps/here.ts';
 
@@ -40,7 +40,7 @@ describe.each(available)('the archives that a release runs with, in %s', (shell)
   const observed = () => imageArchives(images).parse(runIn(shell, imageArchives(images).sh));
   const remember = (...names: readonly string[]): void =>
     run(
-      rememberImages(
+      recordImages(
         images,
         names.map((name) => ({ name, sha256: observed().get(name)?.sha256 ?? '' })),
       ),
@@ -77,15 +77,15 @@ describe.each(available)('the archives that a release runs with, in %s', (shell)
     upgrade();
     // Broken off, and begun anew: what came in between never ran.
     upgrade();
-    run(forgetOtherImages(images, sh`${old}`));
+    run(removeOtherImageBackups(images, sh`${old}`));
     expect(contents()).toEqual(after);
-    run(putBackImages(images, old));
+    run(restoreImages(images, old));
     expect(contents()).toEqual(before);
     expect(observed()).toEqual(found);
 
     upgrade();
-    run(forgetOtherImages(images, sh`${next}`));
-    run(putBackImages(images, old));
+    run(removeOtherImageBackups(images, sh`${next}`));
+    run(restoreImages(images, old));
     expect(contents()).toEqual(after);
     expect(observed().get('same.tar')).toMatchObject({ ours: true });
     expect(readdirSync(agent).sort()).toEqual(['fleet-image-archives', 'images']);

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { isServed, playbookServices } from '../../../src/k3s/facts/techno-tim-services.ts';
+import { isAlreadyProvided, playbookServices } from '../../../src/k3s/facts/techno-tim-services.ts';
 
 test('workloads of techno-tim’s playbook stand for the charts that fleet has in their place', () => {
   const stdout = `workload DaemonSet\tkube-system\tkube-vip-ds
@@ -13,5 +13,5 @@ chart cilium
   const found = playbookServices.parse({ stdout, stderr: '', code: 0 });
   expect(found).toEqual(['metallb', 'calico']);
   const charts = ['metallb', 'metallb-addresses', 'calico-endpoint', 'cilium', 'metallbar'];
-  expect(charts.filter((name) => isServed(name, found))).toEqual(charts.slice(0, 3));
+  expect(charts.filter((name) => isAlreadyProvided(name, found))).toEqual(charts.slice(0, 3));
 });

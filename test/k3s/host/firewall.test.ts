@@ -5,7 +5,12 @@ import type { HostView, Plan } from '../../../src/engine/step.ts';
 import { type K3sFirewalld, parseK3sFirewalld, parseNodeAddresses } from '../../../src/k3s/facts/firewall.ts';
 import { k3sFirewallStep } from '../../../src/k3s/host/firewall.ts';
 import { readUfwRule } from '../../../src/k3s/host/ufw.ts';
-import { holdsNetwork, normalNetwork, openingsOf, portText } from '../../../src/k3s/rules/network-needs.ts';
+import {
+  containsNetwork,
+  normalNetwork,
+  openingsOf,
+  portText,
+} from '../../../src/k3s/rules/network-needs.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
 
 /** One node of a cluster: `s1` at 10.0.0.1 …, agents `a1` at 10.0.1.1 …. */
@@ -69,11 +74,11 @@ test('networks are normalized', async () => {
   expect(
     ['10.42.3.4/16', '10.0.0.1/32', 'FD00:0042::1/56', 'fd00::1', 'node1', ''].map(normalNetwork),
   ).toEqual(['10.42.0.0/16', '10.0.0.1', 'fd00:42::/56', 'fd00::1', undefined, undefined]);
-  expect(holdsNetwork('10.0.0.0/8', '10.42.0.0/16')).toBe(true);
-  expect(holdsNetwork('10.42.0.0/16', '10.0.0.0/8')).toBe(false);
-  expect(holdsNetwork('10.0.0.5', '10.0.0.5')).toBe(true);
-  expect(holdsNetwork('fd00::/8', 'fd12::1')).toBe(true);
-  expect(holdsNetwork('any', 'fd12::1')).toBe(true);
+  expect(containsNetwork('10.0.0.0/8', '10.42.0.0/16')).toBe(true);
+  expect(containsNetwork('10.42.0.0/16', '10.0.0.0/8')).toBe(false);
+  expect(containsNetwork('10.0.0.5', '10.0.0.5')).toBe(true);
+  expect(containsNetwork('fd00::/8', 'fd12::1')).toBe(true);
+  expect(containsNetwork('any', 'fd12::1')).toBe(true);
 });
 
 test('addresses of a node', async () => {

@@ -6,7 +6,7 @@ import { planPackages } from '../../../src/ansible/steps/package-change.ts';
 import { k3sAirgapSelinuxStep } from '../../../src/k3s/airgap/selinux.ts';
 import { selinuxPolicy } from '../../../src/k3s/host/facts/selinux-policy.ts';
 import { k3sSelinuxStep } from '../../../src/k3s/host/selinux.ts';
-import { ownFacts, type PreflightAnswers } from '../../../src/k3s/preflight/host-answers.ts';
+import { ownFacts, type PreflightResults } from '../../../src/k3s/preflight/host-answers.ts';
 import { MovedRoot } from '../node/moved-root.ts';
 import { findingsFor } from '../preflight/checked-host.ts';
 import { type AnyPlan, decided, nodesOf } from '../rules/inventory-of.ts';
@@ -17,7 +17,7 @@ type Vars = Record<string, unknown>;
 async function findings(
   host: MovedRoot,
   vars: Vars = {},
-  more: Partial<PreflightAnswers> = {},
+  more: Partial<PreflightResults> = {},
 ): Promise<readonly string[]> {
   const { os, selinux, packageManager } = host.ask(hostFacts);
   const { security } = ownFacts('s1', (await nodesOf({ vars }))('s1').fleet);
@@ -255,7 +255,7 @@ allow perm=open all : all
   });
 
   test('only warns on a node that runs', async () => {
-    const server = { state: 'active' } as PreflightAnswers['server'];
+    const server = { state: 'active' } as PreflightResults['server'];
     expect(await findings(new MovedRoot({ ...rocky, ...running }), {}, { server })).toEqual(
       matching(/^warning/),
     );

@@ -18,7 +18,7 @@ test.each<[string, Record<string, string>, Partial<SudoPath>]>([
     Object.fromEntries(
       ['a.rpmsave', 'b~', 'zz-fleet-k3s'].map((name) => [`sudoers.d/${name}`, 'Defaults secure_path=/x\n']),
     ),
-    { folders: ['/sbin', '/bin'], readsFolder: true },
+    { folders: ['/sbin', '/bin'], includesSudoersDirectory: true },
   ],
   [
     'a list over two lines',

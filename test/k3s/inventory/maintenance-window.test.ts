@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import {
+  formatInstant,
   openingAt,
   parseMaintenanceWindow,
-  sayInstant,
 } from '../../../src/k3s/inventory/maintenance-window.ts';
 
 function windows(...texts: string[]) {
@@ -67,7 +67,7 @@ describe('maintenance windows', () => {
   });
 
   it('a time is shown in the zone of the window', () => {
-    expect(sayInstant(new Date('2026-11-28T01:00:00Z'), 'Europe/Berlin')).toBe(
+    expect(formatInstant(new Date('2026-11-28T01:00:00Z'), 'Europe/Berlin')).toBe(
       'Sat 2026-11-28 02:00 Europe/Berlin',
     );
   });

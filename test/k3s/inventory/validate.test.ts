@@ -6,7 +6,7 @@ import { parse } from 'yaml';
 import { loadFleet } from '../../../src/ansible/inventory/load-fleet.ts';
 import { asFleetErrors, formatPlace } from '../../../src/core/errors.ts';
 import { connectionSettingsOf } from '../../../src/engine/hosts/connection-settings.ts';
-import { clusterHolding, clusterOf, clustersOf } from '../../../src/k3s/inventory/cluster.ts';
+import { clusterContaining, clusterOf, clustersOf } from '../../../src/k3s/inventory/cluster.ts';
 import { inventorySchema } from '../../../src/k3s/inventory/inventory-schema.ts';
 import { settingsOf } from '../../../src/k3s/inventory/settings.ts';
 import { validateFleet } from '../../../src/k3s/inventory/validate.ts';
@@ -268,8 +268,8 @@ all: {vars: {k3s_version: stable}}
       ['west', 'w1 w2 w3'],
     ]);
     expect(clusterOf(fleet, 'west').servers.map((host) => host.name)).toEqual(['w1']);
-    expect(clusterHolding(fleet, 'w3')?.name).toBe('west');
-    expect(clusterHolding(fleet, 'nobody')).toBeUndefined();
+    expect(clusterContaining(fleet, 'w3')?.name).toBe('west');
+    expect(clusterContaining(fleet, 'nobody')).toBeUndefined();
     expect(validateFleet(fleet).errors).toEqual([]);
     for (const [name, code] of [
       [undefined, 'CLUSTER_AMBIGUOUS'],

@@ -13,7 +13,7 @@ import { k3sNodeLabelsStep } from '../../../src/k3s/node/node-labels.ts';
 import { k3sRunningStep } from '../../../src/k3s/node/start-stop-restart.ts';
 import { k3sLeftoversStep } from '../../../src/k3s/removal/leftovers.ts';
 import { k3sNodeAbsentStep } from '../../../src/k3s/removal/node-absent.ts';
-import { k3sStrangersStep } from '../../../src/k3s/removal/unmanaged-nodes.ts';
+import { k3sUnmanagedNodesStep } from '../../../src/k3s/removal/unmanaged-nodes.ts';
 import { type AnyPlan, actionsIn, decided, nodesOf, scriptsIn, settled } from '../rules/inventory-of.ts';
 import { agentNode, running, serverNode, stopped } from '../rules/seen-of.ts';
 
@@ -174,7 +174,7 @@ describe('cluster nodes that are missing from the inventory', () => {
 
   it('are named', async () => {
     const observed = { nodes: told(nodes.servers, [...servers, node('a1'), node('old')]), hostNames: names };
-    const plan = decided(k3sStrangersStep, observed, (await nodesOf(nodes))('s1'));
+    const plan = decided(k3sUnmanagedNodesStep, observed, (await nodesOf(nodes))('s1'));
     expect(plan).toMatchObject({
       verdict: 'unchanged',
       warning: { code: 'NODE_NOT_IN_INVENTORY', message: expect.stringContaining('old') },
@@ -185,14 +185,14 @@ describe('cluster nodes that are missing from the inventory', () => {
     const strangers = [node('b-alive'), node('c-dead', { ready: false })];
     const observed = { nodes: told(nodes.servers, [...servers, node('a1'), ...strangers]), hostNames: names };
     const host = (await nodesOf(nodes))('s1');
-    const plan = planned(k3sStrangersStep, observed, { prune: true }, host);
+    const plan = planned(k3sUnmanagedNodesStep, observed, { prune: true }, host);
     expect(actionsIn(plan).filter((action) => /^(drain|delete)/.test(action))).toEqual([
       'delete the node c-dead and its node password (on s1)',
       'drain b-alive (on s1)',
       'delete the node b-alive and its node password (on s1)',
     ]);
     const after = plan.verdict === 'change' ? plan.after : {};
-    expect(planned(k3sStrangersStep, { ...observed, ...after }, { prune: true }, host).verdict).toBe(
+    expect(planned(k3sUnmanagedNodesStep, { ...observed, ...after }, { prune: true }, host).verdict).toBe(
       'unchanged',
     );
   });
@@ -201,15 +201,15 @@ describe('cluster nodes that are missing from the inventory', () => {
     const hostNames = new Map([...names, ['a1', undefined] as const]);
     const observed = { nodes: told(nodes.servers, [...servers, node('renamed')]), hostNames };
     const host = (await nodesOf(nodes))('s1');
-    const named = decided(k3sStrangersStep, observed, host);
+    const named = decided(k3sUnmanagedNodesStep, observed, host);
     expect(named.verdict === 'unchanged' && named.warning).toBeUndefined();
-    expect(planned(k3sStrangersStep, observed, { prune: true }, host).verdict).toBe('refuse');
+    expect(planned(k3sUnmanagedNodesStep, observed, { prune: true }, host).verdict).toBe('refuse');
   });
 
   it('are not looked for with --limit', async () => {
     const host = (await nodesOf(nodes))('s1');
     const limited = { ...host, vars: host.vars.with({ ansible_play_hosts_all: ['s1'] }) };
-    const { hostNames } = k3sStrangersStep.look({}, limited);
+    const { hostNames } = k3sUnmanagedNodesStep.look({}, limited);
     expect(hostNames).toMatchObject({ hosts: [] });
   });
 });

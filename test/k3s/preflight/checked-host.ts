@@ -2,7 +2,7 @@ import { noContent } from '../../../src/ansible/facts/file.ts';
 import { type HostFacts, parseHostFacts } from '../../../src/ansible/facts/host.ts';
 import { preflight } from '../../../src/k3s/preflight/all-findings.ts';
 import type { Finding } from '../../../src/k3s/preflight/finding.ts';
-import { ownFacts, type PreflightAnswers, preflightHost } from '../../../src/k3s/preflight/host-answers.ts';
+import { ownFacts, type PreflightResults, preflightHost } from '../../../src/k3s/preflight/host-answers.ts';
 import { runIn } from '../../ansible/steps/here.ts';
 import { type Nodes, nodesOf } from '../rules/inventory-of.ts';
 
@@ -42,10 +42,10 @@ export function factsOf(name: string): HostFacts {
 export interface CheckedHost extends Nodes {
   /** Default: `s1`. */
   readonly on?: string;
-  readonly answers?: Partial<PreflightAnswers>;
+  readonly answers?: Partial<PreflightResults>;
   readonly facts?: Partial<HostFacts>;
   /** The answers of `s1`, if it is checked together with another host. */
-  readonly server?: Partial<PreflightAnswers>;
+  readonly server?: Partial<PreflightResults>;
 }
 
 /** The findings for a host without k3s. Its files and programs are those of this machine, where the real script looks for them. */
@@ -57,7 +57,7 @@ export async function findingsFor({
   ...nodes
 }: CheckedHost): Promise<readonly Finding[]> {
   const views = await nodesOf({ agents: on === 'a1' ? ['a1'] : [], ...nodes });
-  const checked = (name: string, own: Partial<PreflightAnswers>) => {
+  const checked = (name: string, own: Partial<PreflightResults>) => {
     const { fleet } = views(name);
     const { unmet } = ownFacts(name, fleet);
     const all = {
@@ -68,7 +68,7 @@ export async function findingsFor({
       written: new Map(),
       unmet: unmet.parse(runIn('dash', unmet.sh)),
       ...own,
-    } as PreflightAnswers;
+    } as PreflightResults;
     const host = fleet.hosts.get(name);
     return (host && preflightHost(host, fleet, all, 100)) ?? [];
   };

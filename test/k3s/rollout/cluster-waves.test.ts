@@ -5,7 +5,7 @@ import { FleetError } from '../../../src/core/errors.ts';
 import { Secret } from '../../../src/core/secret.ts';
 import type { Fleet, Host } from '../../../src/engine/fleet.ts';
 import type { Play } from '../../../src/engine/play.ts';
-import type { Outlook, PreviewedHost, Rollout, Stop } from '../../../src/engine/rolling/waves.ts';
+import type { PreviewedHost, Rollout, RolloutInput, Stop } from '../../../src/engine/rolling/waves.ts';
 import { allSteps, stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import type { EtcdUse } from '../../../src/k3s/facts/etcd-history.ts';
 import type { K3sNode } from '../../../src/k3s/facts/nodes.ts';
@@ -151,7 +151,7 @@ class Round {
     play = this.play,
   }: Situation): Promise<Rollout | Stop> {
     const told = nodes?.map(nodeOf);
-    const outlook: Outlook = {
+    const outlook: RolloutInput = {
       play,
       failed,
       previews: play.hosts

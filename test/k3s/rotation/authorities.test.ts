@@ -9,7 +9,7 @@ import { k3sCaRotatableStep } from '../../../src/k3s/rotation/ca-rotatable.ts';
 import { k3sCaRotationStep } from '../../../src/k3s/rotation/ca-rotation.ts';
 import type { ServerAuthorities } from '../../../src/k3s/rotation/facts/authorities.ts';
 import { serverAuthorities } from '../../../src/k3s/rotation/facts/authorities.ts';
-import { type CustomCas, ownAuthorities } from '../../../src/k3s/rotation/facts/own-authorities.ts';
+import { type CustomCas, readCustomCas } from '../../../src/k3s/rotation/facts/own-authorities.ts';
 import { tokenHashOf } from '../../../src/k3s/rotation/rules/authorities.ts';
 import { runIn } from '../../ansible/steps/here.ts';
 import {
@@ -34,7 +34,7 @@ beforeAll(async () => {
   const made = async (name: string, office: string): Promise<CustomCas> => {
     const tls = join(folder, name, 'server', 'tls');
     await makeAuthorities(tls, join(folder, office));
-    return ownAuthorities([tls]).read();
+    return readCustomCas([tls]).read();
   };
   one = await made('one', 'office');
   two = await made('two', 'office');

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import {
-  isTooOldToBegin,
+  isTooOldForNewCluster,
   needs,
   newerVersionWarning,
   supportedReleases,
@@ -17,7 +17,7 @@ it.each([
   ['v2.0.0+k3s1', { begins: true, isKnown: false }],
 ])('%s: %o', (text, { begins, isKnown }) => {
   const version = mustParseVersion(text);
-  expect(isTooOldToBegin(version)).toBe(!begins);
+  expect(isTooOldForNewCluster(version)).toBe(!begins);
   expect(newerVersionWarning(version) === undefined).toBe(isKnown);
 });
 

@@ -2,7 +2,7 @@ import { createReadStream } from 'node:fs';
 import { orElse } from '../../../core/or-else.ts';
 import { filesInTar, textOf } from '../../../core/tar.ts';
 import { unpacked } from '../../../core/unpacked.ts';
-import { readSize, textsIn } from '../../../engine/transfer/local-file.ts';
+import { cachedStringsIn, readSize } from '../../../engine/transfer/local-file.ts';
 import { type ImageName, imageText, parseImageName } from '../../rules/image-name.ts';
 
 /** `index.json` of an OCI image layout, as containerd and OCI tools write it. */
@@ -18,7 +18,7 @@ interface Index {
  * @throws Error if the archive cannot be read
  */
 export function imagesInArchive(path: string): Promise<readonly string[]> {
-  return textsIn(path, 'images', async () => {
+  return cachedStringsIn(path, 'images', async () => {
     const names: string[] = [];
     for await (const { name, content } of filesInArchive(path)) {
       if (name === 'index.json') names.push(...namesInIndex(JSON.parse(await textOf(content)) as Index));

@@ -6,7 +6,7 @@ import { makeFolder } from '../../../core/make-folder.ts';
 import { kept } from '../../../core/once-per.ts';
 import { filesInTar } from '../../../core/tar.ts';
 import { unpacked } from '../../../core/unpacked.ts';
-import { localFile, textsIn } from '../../../engine/transfer/local-file.ts';
+import { cachedStringsIn, localFile } from '../../../engine/transfer/local-file.ts';
 import { archOf, type K3sArch } from '../../rules/version.ts';
 import { filesInArchive } from './archived-images.ts';
 
@@ -15,13 +15,13 @@ const pathInImage = 'usr/bin/helm';
 const smallestLayerBytes = 1024 * 1024;
 
 /** The architecture of this machine; `undefined` unless it runs Linux, which binaries from images need. */
-export function ownArch(): K3sArch | undefined {
+export function localK3sArch(): K3sArch | undefined {
   return process.platform === 'linux' ? archOf(process.arch === 'x64' ? 'amd64' : process.arch) : undefined;
 }
 
 /**
  * The installed Helm, or else the binary from k3s' Helm job image, which the airgap images of every version include.
- * @param archive the path of k3s' images for `ownArch`, with a verified checksum
+ * @param archive the path of k3s' images for `localK3sArch`, with a verified checksum
  */
 export async function localHelm(archive: string | undefined): Promise<string | undefined> {
   return (await findProgram('helm')) ?? (archive === undefined ? undefined : helmIn(archive));
@@ -38,7 +38,7 @@ async function unpackedOnce(archive: string): Promise<string | undefined> {
   const path = join(cacheFolder(), 'programs', `helm-${(await localFile(archive)).sha256}`);
   if (await isExecutable(path)) return path;
   // A negative result is cached too, because reading the archive takes seconds.
-  const [found] = await textsIn(archive, 'helm', async () =>
+  const [found] = await cachedStringsIn(archive, 'helm', async () =>
     (await unpack(archive, path)) ? ['there'] : [],
   );
   if (found === undefined) return undefined;

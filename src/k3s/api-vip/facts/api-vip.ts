@@ -32,7 +32,7 @@ export function parseHeldApiVips(addresses: readonly string[], stdout: string): 
  * neighbour, such as the router, is probed only after 5 s (DELAY) and dropped 3 s later (PROBE): see arp(7). That wait is skipped
  * if the neighbour accepted or refused the connection.
  */
-export function answeringVips(addresses: readonly string[]): Fact<ReadonlyMap<string, string>> {
+export function vipResponders(addresses: readonly string[]): Fact<ReadonlyMap<string, string>> {
   return {
     key: `address:api-vip-answers ${addresses.join(' ')}`,
     sh: sh`for address in ${addresses}; do

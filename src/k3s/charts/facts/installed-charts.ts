@@ -1,7 +1,7 @@
 import { linesOf } from '../../../ansible/facts/answer-lines.ts';
 import { sh } from '../../../core/shell.ts';
 import type { Fact } from '../../../engine/fact.ts';
-import { hasJustBegun } from '../../facts/just-begun.ts';
+import { isNewCluster } from '../../facts/just-begun.ts';
 import {
   annotation,
   identity,
@@ -63,7 +63,7 @@ export function installedCharts(
 ): Fact<InstalledCharts> {
   return {
     key: `kubernetes:installed-charts:${usesSecrets}:${needsSecurityLevels}:${desired.join(':')}`,
-    sh: sh`${desired.length > 0 ? sh`` : sh`[ -e ${chartsWrittenMarker} ] || ! ${hasJustBegun(folder)} || exit 0\n${guard}`}
+    sh: sh`${desired.length > 0 ? sh`` : sh`[ -e ${chartsWrittenMarker} ] || ! ${isNewCluster(folder)} || exit 0\n${guard}`}
 ${listChartsScript}
 ${usesSecrets ? schema : sh``}
 ${needsSecurityLevels ? securityLevels : sh``}

@@ -1,9 +1,9 @@
 import { readdirSync } from 'node:fs';
 import { linesOf } from '../../../ansible/facts/answer-lines.ts';
 import { sh } from '../../../core/shell.ts';
-import { jobsFolder } from '../../../engine/actions/action-script.ts';
+import { jobsDirectory } from '../../../engine/actions/action-script.ts';
 import type { ControlFact, Fact } from '../../../engine/fact.ts';
-import { lockFolder, machine, staleAfterSeconds } from '../../../engine/hosts/lock.ts';
+import { lockDirectory, machine, staleAfterSeconds } from '../../../engine/hosts/lock.ts';
 
 export interface Leftovers {
   readonly lock:
@@ -43,13 +43,13 @@ export function leftovers(dataFolder: string, systemdFolder: string): Fact<Lefto
   ];
   return {
     key: `fleet:leftovers:${dataFolder}:${systemdFolder}`,
-    sh: sh`lock=${lockFolder}
+    sh: sh`lock=${lockDirectory}
 if [ -d "$lock" ]; then
   beat=$(cat "$lock/beat" 2> /dev/null); beat=\${beat:-$(stat -c %Y "$lock" 2> /dev/null || date +%s)}
   if [ $(($(date +%s) - beat)) -gt ${staleAfterSeconds} ]; then echo stale; else echo fresh; fi
   echo "owner $(cat "$lock/owner" 2> /dev/null)"
 fi
-for job in ${jobsFolder}/*/; do
+for job in ${jobsDirectory}/*/; do
   [ -d "$job" ] || continue
   if [ ! -s "\${job}pid" ] || [ -f "\${job}code" ] || ! kill -0 "$(cat "\${job}pid")" 2> /dev/null; then echo "job \${job%/}"; fi
 done

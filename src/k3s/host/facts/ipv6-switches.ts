@@ -32,6 +32,6 @@ const k3sInterfaces: ReadonlySet<string> = new Set([
 ]);
 
 /** Where IPv6 must be switched on before k3s can start with IPv6 networks. */
-export function hinderedByIpv6({ off }: Ipv6Switches): readonly string[] {
+export function interfacesNeedingIpv6({ off }: Ipv6Switches): readonly string[] {
   return off.filter((name) => k3sInterfaces.has(name));
 }

@@ -12,7 +12,7 @@ export interface ReachedCluster {
  * The clusters whose contexts use an entry of this name, as the context itself or as its cluster or user. Changing the entry affects
  * all these contexts. Empty for an invalid kubeconfig.
  */
-export function reachedThrough(kubeconfig: string, name: string): readonly ReachedCluster[] {
+export function clustersUsingEntry(kubeconfig: string, name: string): readonly ReachedCluster[] {
   // Reading a file with thousands of clusters takes seconds, and most names are not in it.
   if (/^[\w.-]+$/.test(name) && !kubeconfig.includes(name)) return [];
   const { contexts, clusters } = wholeKubeconfig(kubeconfig);

@@ -41,7 +41,7 @@ const below = ['', 'tls', 'server/tls'];
  * @throws FleetError CA_FOLDER if a file is missing or invalid
  * @see https://docs.k3s.io/cli/certificate#using-custom-ca-certificates
  */
-export function ownAuthorities(candidates: readonly string[]): ControlFact<CustomCas> {
+export function readCustomCas(candidates: readonly string[]): ControlFact<CustomCas> {
   return {
     key: `own-authorities:${candidates.join(':')}`,
     read: async () => {

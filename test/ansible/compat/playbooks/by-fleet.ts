@@ -9,7 +9,7 @@ import { Redactor } from '../../../../src/core/secret.ts';
 import type { EventOf, StampedEvent } from '../../../../src/engine/event.ts';
 import { accessTo } from '../../../../src/engine/hosts/access.ts';
 import { connectionSettingsOf } from '../../../../src/engine/hosts/connection-settings.ts';
-import { isOutOfReach } from '../../../../src/engine/hosts/host-error.ts';
+import { isUnreachable } from '../../../../src/engine/hosts/host-error.ts';
 import { openRun } from '../../../../src/engine/run.ts';
 import { allSteps, stepNamed } from '../../../../src/k3s/all-steps/step-library.ts';
 import { HostHere } from '../../../engine/run-here.ts';
@@ -87,7 +87,7 @@ async function run(
   const { failed } = one.check === true ? await going.plan() : await going.apply();
   await going.close();
   const hosts = [...failed].sort(([a], [b]) => (a < b ? -1 : 1));
-  const isAway = ([host, error]: readonly [string, FleetError]): boolean => isOutOfReach(error, host);
+  const isAway = ([host, error]: readonly [string, FleetError]): boolean => isUnreachable(error, host);
   return {
     events,
     failures: {
@@ -155,7 +155,7 @@ function tasksOf(
 }
 
 function statusOf({ host, item, status, error }: EventOf<'task-finished'>): string {
-  if (error !== undefined && isOutOfReach(new FleetError(error), host)) return 'unreachable';
+  if (error !== undefined && isUnreachable(new FleetError(error), host)) return 'unreachable';
   // Ansible reports an ignored failure only for the whole loop.
   return item !== undefined && status === 'failed-ignored' ? 'failed' : statuses[status];
 }

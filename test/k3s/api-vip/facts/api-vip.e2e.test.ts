@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { answeringVips } from '../../../../src/k3s/api-vip/facts/api-vip.ts';
+import { vipResponders } from '../../../../src/k3s/api-vip/facts/api-vip.ts';
 import { type FakeFleet, startNodes } from '../../../fleet/nodes.ts';
 import { on } from '../../../up/lab.ts';
 
@@ -19,7 +19,7 @@ test.each<[string, (address: string, mac: string) => string]>([
   const present = await Promise.all(['agent-1', 'agent-2'].map(neighbour));
   const gone = [nodes.network.gateway.replace(/\d+$/, '250'), '02:00:00:00:00:99'] as const;
   const all = [...present, gone];
-  const fact = answeringVips(all.map(([address]) => address));
+  const fact = vipResponders(all.map(([address]) => address));
   const script = [...all.map(([address, mac]) => prepare(address, mac)), fact.sh.text].join('\n');
   expect(fact.parse(await nodes.exec(nodes.node('server-1'), script))).toEqual(new Map(present));
 });

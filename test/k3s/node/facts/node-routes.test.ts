@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { iptables, repeatsRules } from '../../../../src/ansible/facts/iptables.ts';
+import { duplicatesRules, iptables } from '../../../../src/ansible/facts/iptables.ts';
 import { timeService } from '../../../../src/ansible/facts/time-service.ts';
 import { chooseNodeIp, parseNodeRoutes } from '../../../../src/k3s/node/facts/node-routes.ts';
 
@@ -172,7 +172,7 @@ test.each([
 ])('%j', (stdout, version, repeats) => {
   const found = iptables.parse({ stdout, stderr: '', code: 0 });
   expect(found?.version).toBe(version);
-  expect(repeatsRules(found)).toBe(repeats);
+  expect(duplicatesRules(found)).toBe(repeats);
 });
 
 test('who minds the clock', () => {

@@ -3,7 +3,7 @@ import { copyFileSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import { ownAuthorities } from '../../../../src/k3s/rotation/facts/own-authorities.ts';
+import { readCustomCas } from '../../../../src/k3s/rotation/facts/own-authorities.ts';
 import { authorityNames, certificateTexts } from '../../../../src/k3s/rotation/rules/authorities.ts';
 import { makeAuthorities } from '../../rules/make-authorities.ts';
 
@@ -19,7 +19,7 @@ afterEach(() => {
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 const problemOf = (at = copy): Promise<unknown> =>
-  ownAuthorities([at])
+  readCustomCas([at])
     .read()
     .then(
       () => 'none',
@@ -29,7 +29,7 @@ const problemOf = (at = copy): Promise<unknown> =>
 describe('own certificate authorities', () => {
   it('are found where the example script of k3s writes them, and no key is shown', async () => {
     cpSync(whole, join(copy, 'made', 'server', 'tls'), { recursive: true });
-    const own = await ownAuthorities([join(folder, 'nowhere'), join(copy, 'made')]).read();
+    const own = await readCustomCas([join(folder, 'nowhere'), join(copy, 'made')]).read();
     expect(own.folder).toBe(join(copy, 'made', 'server', 'tls'));
     expect([...own.authorities.keys()]).toEqual([...authorityNames]);
     expect(own.serviceKey).toBeUndefined();
