@@ -17,7 +17,7 @@ import {
   pullFile,
   rejectDuplicatePaths,
   settled,
-} from './pull-place.ts';
+} from './pull-context.ts';
 import { hexOf, type Registries } from './registry.ts';
 import { type Password, passwordAccess, webTrusting } from './registry-access.ts';
 

@@ -1,7 +1,7 @@
 import type { HostView } from '../engine/step.ts';
+import { type ClusterNeeds, clusterNeeds } from '../k3s/airgap/desired-images.ts';
 import { imagesInArchive, isAmong } from '../k3s/airgap/facts/archived-images.ts';
 import { localHelm, localK3sArch } from '../k3s/airgap/facts/local-helm.ts';
-import { type ClusterNeeds, clusterNeeds } from '../k3s/airgap/wanted-images.ts';
 import { chartFiles, fileOf } from '../k3s/charts/chart-files.ts';
 import type { BundleFile } from '../k3s/facts/airgap-bundle.ts';
 import { isRemote, namedChart } from '../k3s/facts/airgap-charts.ts';

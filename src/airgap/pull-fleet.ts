@@ -7,7 +7,13 @@ import { checksumIn } from '../engine/http/download.ts';
 import { partOf, type Web } from '../engine/http/web.ts';
 import { localFile } from '../engine/transfer/local-file.ts';
 import type { BundleFile } from '../k3s/facts/airgap-bundle.ts';
-import { type PlannedFile, type PullContext, pullFile, rejectDuplicatePaths, settled } from './pull-place.ts';
+import {
+  type PlannedFile,
+  type PullContext,
+  pullFile,
+  rejectDuplicatePaths,
+  settled,
+} from './pull-context.ts';
 
 /** A standalone fleet binary, for control nodes without internet. */
 export interface FleetRequest {

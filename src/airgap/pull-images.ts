@@ -9,7 +9,7 @@ import { type ImageName, imageFileName, imageText } from '../k3s/rules/image-nam
 import { type K3sArch, type K3sVersion, parseVersion } from '../k3s/rules/version.ts';
 import { checkConfig, manifestFor, writeImageArchive } from './image-archive.ts';
 import { type ArchiveIndex, archiveIndex } from './image-lookup.ts';
-import { type PullContext, settled } from './pull-place.ts';
+import { type PullContext, settled } from './pull-context.ts';
 import { hexOf, type Manifest, type Registries, type Repository } from './registry.ts';
 
 /** Holds image layers until bundle.json is written. fleet ignores dotfiles in an airgap directory. */

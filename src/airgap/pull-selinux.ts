@@ -3,7 +3,7 @@ import { FleetError } from '../core/errors.ts';
 import type { Web } from '../engine/http/web.ts';
 import type { BundleFile } from '../k3s/facts/airgap-bundle.ts';
 import { policyKeyUrl, policyRepository, type SelinuxTarget } from '../k3s/rules/selinux-source.ts';
-import { type PullContext, pullFile, saveText, settled, textFrom } from './pull-place.ts';
+import { type PullContext, pullFile, saveText, settled, textFrom } from './pull-context.ts';
 import { newestOf, packagesOf, type RpmPackage, satisfies } from './rpm-repository.ts';
 import { rpmSignature, signingKeys } from './rpm-signature.ts';
 

@@ -14,8 +14,6 @@ import { type ImageName, imageText } from '../k3s/rules/image-name.ts';
 import { binaryName, type K3sArch, type K3sVersion } from '../k3s/rules/version.ts';
 import { listOf, writeList, writeWhole } from './bundle-list.ts';
 import { type ChartRequest, pullCharts } from './charts.ts';
-import { type FleetRequest, pullFleet } from './pull-fleet.ts';
-import { Blobs, blobsFolder, pullImages, pullOptionalImages } from './pull-images.ts';
 import {
   type PlannedFile,
   type PullContext,
@@ -25,7 +23,9 @@ import {
   saveText,
   settled,
   textFrom,
-} from './pull-place.ts';
+} from './pull-context.ts';
+import { type FleetRequest, pullFleet } from './pull-fleet.ts';
+import { Blobs, blobsFolder, pullImages, pullOptionalImages } from './pull-images.ts';
 import { pullSelinux, type SelinuxRequest } from './pull-selinux.ts';
 import type { RegistriesFile } from './registries-file.ts';
 import { Registries } from './registry.ts';

@@ -3,7 +3,7 @@ import { type Static, Type } from '@sinclair/typebox';
 import { parse } from 'yaml';
 import { type FleetError, type Place, usageError } from '../core/errors.ts';
 import { readNamedFile } from '../core/readable.ts';
-import { schemaProblem } from '../k3s/facts/schema-fault.ts';
+import { schemaProblem } from '../k3s/facts/schema-problem.ts';
 import type { ImageName } from '../k3s/rules/image-name.ts';
 import { type Credentials, credentialsOf } from './registry-access.ts';
 

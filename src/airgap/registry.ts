@@ -6,7 +6,7 @@ import { HttpStatusError } from '../engine/http/web-failure.ts';
 import type { WebOptions } from '../engine/http/web-retry.ts';
 import { type ImageName, imageText } from '../k3s/rules/image-name.ts';
 import { dockerCredentials } from './docker-credentials.ts';
-import type { OnBytes } from './pull-place.ts';
+import type { OnBytes } from './pull-context.ts';
 import {
   caFileIn,
   credentialsIn,

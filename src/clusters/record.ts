@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { type Static, Type } from '@sinclair/typebox';
 import { orElse } from '../core/or-else.ts';
 import { writeWhole } from '../engine/actions/save.ts';
-import { schemaProblem } from '../k3s/facts/schema-fault.ts';
+import { schemaProblem } from '../k3s/facts/schema-problem.ts';
 import type { Member } from './member.ts';
 
 /** Relative to the working directory. */

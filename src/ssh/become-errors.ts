@@ -1,7 +1,7 @@
 import { FleetError } from '../core/errors.ts';
 import type { ChannelOpener } from './channel.ts';
 import type { Become } from './connection.ts';
-import { outputSuffix } from './faults.ts';
+import { outputSuffix } from './errors.ts';
 
 interface Attempt {
   readonly host: string;

@@ -1,7 +1,7 @@
 import { FleetError } from '../core/errors.ts';
 import { quote } from '../core/shell.ts';
 import { slowHostAdvice } from '../core/timeout-factor.ts';
-import { outputSuffix } from './faults.ts';
+import { outputSuffix } from './errors.ts';
 import { fingerprint, type HostKeyVerdict, keyTypeOf, knownName } from './known-hosts.ts';
 import { formatAddress, jumpChainKey, knownAs, type Target } from './target.ts';
 

@@ -4,7 +4,7 @@ import { FleetError } from '../core/errors.ts';
 import { kept } from '../core/once-per.ts';
 import { retry } from '../core/retry.ts';
 import type { Connection, Notice } from './connection.ts';
-import { commandAborted } from './faults.ts';
+import { commandAborted } from './errors.ts';
 import { LocalConnection } from './local-connection.ts';
 import { OpensshConnection } from './openssh-connection.ts';
 import { shouldTryOpenssh } from './openssh-only.ts';

@@ -15,7 +15,7 @@ import {
   sshCommand,
 } from './connect-errors.ts';
 import type { Notice } from './connection.ts';
-import { commandAborted, connectionLost, outputSuffix } from './faults.ts';
+import { commandAborted, connectionLost, outputSuffix } from './errors.ts';
 import { spawnChannel } from './local-connection.ts';
 import { withoutConflictingArgs } from './ssh-args.ts';
 import type { Target } from './target.ts';

@@ -7,7 +7,7 @@ import { becomeCommand } from './become-command.ts';
 import { becomeError, maskPassword } from './become-errors.ts';
 import type { Channel, ChannelEnd, ChannelOpener } from './channel.ts';
 import type { Become } from './connection.ts';
-import { connectionLost, noShell, outputSuffix } from './faults.ts';
+import { connectionLost, noShell, outputSuffix } from './errors.ts';
 import { FrameSplitter, newNonce } from './frames.ts';
 import { PasswordPrompt } from './password-prompt.ts';
 import { SudoPrompt, withoutPromptText } from './sudo-prompt.ts';

@@ -3,7 +3,7 @@ import { pipeline } from 'node:stream/promises';
 import type { ShellScript } from '../core/shell.ts';
 import type { ChannelEnd, ChannelOpener } from './channel.ts';
 import type { Answer, RunOptions } from './connection.ts';
-import { connectionLost, OUTPUT_LIMIT_BYTES, outputTooLarge } from './faults.ts';
+import { connectionLost, OUTPUT_LIMIT_BYTES, outputTooLarge } from './errors.ts';
 import { killTreeScript } from './kill-tree.ts';
 import { startProgram } from './program.ts';
 import { KILL_DEADLINE_MS, type SuperviseOptions, supervise } from './supervise.ts';

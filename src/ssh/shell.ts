@@ -4,7 +4,7 @@ import { bytesOf } from '../core/user-text.ts';
 import { BatchReader } from './batch-reader.ts';
 import type { ChannelEnd, ChannelOpener } from './channel.ts';
 import type { Answer, BatchOptions, Become, Item, Shell } from './connection.ts';
-import { commandAborted, connectionLost, OUTPUT_LIMIT_BYTES, outputTooLarge } from './faults.ts';
+import { commandAborted, connectionLost, OUTPUT_LIMIT_BYTES, outputTooLarge } from './errors.ts';
 import { batchScript, newNonce } from './frames.ts';
 import { type Program, startProgram } from './program.ts';
 import { killThrough } from './run-script.ts';

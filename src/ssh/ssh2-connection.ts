@@ -3,7 +3,7 @@ import { oncePer } from '../core/once-per.ts';
 import type { Channel } from './channel.ts';
 import { ChannelConnection } from './channel-connection.ts';
 import type { Connection, Notice } from './connection.ts';
-import { connectionLost } from './faults.ts';
+import { connectionLost } from './errors.ts';
 import { KnownHosts } from './known-hosts.ts';
 import { type AskSecret, PrivateKeys } from './private-keys.ts';
 import { JumpHosts, login, type Ssh2Context } from './ssh2-login.ts';

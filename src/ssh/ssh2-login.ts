@@ -12,7 +12,7 @@ import {
   proxyCommandError,
   socketError,
 } from './connect-errors.ts';
-import { commandAborted, REFUSED_FOR_MS } from './faults.ts';
+import { commandAborted, REFUSED_FOR_MS } from './errors.ts';
 import { desiredHostKeys, type HostKeyContext, hostKeyRefusal } from './host-key.ts';
 import { ProxyCommandStream } from './proxy-command.ts';
 import { AuthAttempts, type SharedKeys } from './ssh2-auth.ts';

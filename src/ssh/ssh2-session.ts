@@ -1,7 +1,7 @@
 import type { Client, ClientChannel } from 'ssh2';
 import { FleetError } from '../core/errors.ts';
 import type { Channel, ChannelEnd } from './channel.ts';
-import { connectionLost } from './faults.ts';
+import { connectionLost } from './errors.ts';
 
 /**
  * Opens a session and runs a command in it.

@@ -2,7 +2,7 @@ import { deferred } from '../core/deferred.ts';
 import { scaled } from '../core/timeout-factor.ts';
 import type { ChannelOpener } from './channel.ts';
 import type { RunOptions } from './connection.ts';
-import { commandAborted, commandTimedOut } from './faults.ts';
+import { commandAborted, commandTimedOut } from './errors.ts';
 import type { Program } from './program.ts';
 
 /** How long killing a program on the host may take before its connection is abandoned. */

@@ -3,7 +3,7 @@ import { quote } from '../core/shell.ts';
 import { suCommand } from './become-command.ts';
 import type { Channel, ChannelOpener } from './channel.ts';
 import type { Become } from './connection.ts';
-import { connectionLost, noShell } from './faults.ts';
+import { connectionLost, noShell } from './errors.ts';
 import { newNonce } from './frames.ts';
 import { PasswordPrompt } from './password-prompt.ts';
 

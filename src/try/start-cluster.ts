@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
-import type { PullProgress } from '../airgap/pull-place.ts';
+import type { PullProgress } from '../airgap/pull-context.ts';
 import { formatDuration } from '../core/duration-text.ts';
 import { usageError } from '../core/errors.ts';
 import { readNamedFile } from '../core/readable.ts';

@@ -1,4 +1,4 @@
-import type { PullProgress } from '../airgap/pull-place.ts';
+import type { PullProgress } from '../airgap/pull-context.ts';
 import { formatDuration } from '../core/duration-text.ts';
 import { formatBytes } from '../core/wording.ts';
 import type { Sink } from './renderer.ts';

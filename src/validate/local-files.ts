@@ -23,7 +23,7 @@ import {
   manifestErrors,
 } from '../k3s/manifests/facts/local-manifests.ts';
 import type { Decrypt } from '../k3s/operation/loaded-cluster.ts';
-import { readCustomCas } from '../k3s/rotation/facts/own-authorities.ts';
+import { readCustomCas } from '../k3s/rotation/facts/custom-cas.ts';
 
 /** A file or directory on the control node that a variable names. */
 interface LocalFile {

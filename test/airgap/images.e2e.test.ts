@@ -15,7 +15,7 @@ import { gzipSync } from 'node:zlib';
 import { hashSync } from 'bcryptjs';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { type PullRequest, pullBundle } from '../../src/airgap/pull.ts';
-import type { PullProgress } from '../../src/airgap/pull-place.ts';
+import type { PullProgress } from '../../src/airgap/pull-context.ts';
 import { readRegistriesFile } from '../../src/airgap/registries-file.ts';
 import { verifyFolder } from '../../src/airgap/verify.ts';
 import type { WebOptions } from '../../src/engine/http/web-retry.ts';

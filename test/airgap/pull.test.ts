@@ -18,7 +18,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } 
 import { packBundle, unpackBundle } from '../../src/airgap/pack.ts';
 import { pruneBundle } from '../../src/airgap/prune.ts';
 import { type PullRequest, pullBundle } from '../../src/airgap/pull.ts';
-import type { PullProgress } from '../../src/airgap/pull-place.ts';
+import type { PullProgress } from '../../src/airgap/pull-context.ts';
 import { desiredReleases } from '../../src/airgap/releases.ts';
 import { verifyFolder } from '../../src/airgap/verify.ts';
 import type { WebOptions } from '../../src/engine/http/web-retry.ts';

@@ -7,7 +7,7 @@ import { waitUntil } from '../../src/engine/action.ts';
 import { commandFailed } from '../../src/engine/actions/action-text.ts';
 import { waitUntilHolds } from '../../src/engine/actions/wait.ts';
 import type { ChannelOpener } from '../../src/ssh/channel.ts';
-import { connectionLost } from '../../src/ssh/faults.ts';
+import { connectionLost } from '../../src/ssh/errors.ts';
 import { runScript } from '../../src/ssh/run-script.ts';
 import { resolveTarget } from '../../src/ssh/target.ts';
 import { answering, fact } from './answering-host.ts';

@@ -1,6 +1,6 @@
+import { builtinSchemaValidator } from '../../core/builtin-schemas.ts';
 import type { Place, Problem } from '../../core/errors.ts';
 import { meant } from '../../core/nearest.ts';
-import { builtinSchemaValidator } from '../../core/own-schemas.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { truthOf } from '../../core/truth.ts';
 import type { Condition } from '../../engine/play.ts';

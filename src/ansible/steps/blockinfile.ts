@@ -2,9 +2,9 @@ import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { argumentsOf, choice, flag, text } from './arguments.ts';
 import { type Edit, editArguments, editedPath, planEdit } from './edited-file.ts';
 import { missingAttributes } from './file-attributes.ts';
+import { fileTargetQueries } from './file-write.ts';
 import { withHostPaths } from './host-path.ts';
 import { insertArguments, type Placement, placement } from './insert-place.ts';
-import { fileTargetQueries } from './landed-file.ts';
 
 const args = argumentsOf(
   ['path'],

@@ -13,7 +13,7 @@ import {
   planFileWrite,
   type WriteArgs,
   writeOptionsOf,
-} from './landed-file.ts';
+} from './file-write.ts';
 
 /** The observed state of the `dest` of `copy` or `template`. */
 export interface CopyTarget extends FileTarget {

@@ -5,8 +5,8 @@ import type { Tree } from '../facts/file-tree.ts';
 import { argumentsOf, flag, mode, secretText, text } from './arguments.ts';
 import type { CopyTarget } from './copied-file.ts';
 import { attributeArguments, missingAttributes } from './file-attributes.ts';
+import { writeArguments } from './file-write.ts';
 import { hostPath } from './host-path.ts';
-import { writeArguments } from './landed-file.ts';
 
 export const copyArguments = argumentsOf(
   ['dest'],

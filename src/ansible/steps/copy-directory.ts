@@ -10,7 +10,7 @@ import { directoryScript } from './directory-script.ts';
 import { attributeChange, chown, defaultMode, planAttributeChange } from './file-attributes.ts';
 import { pathInfo, withResult } from './file-result.ts';
 import { pathIn } from './file-state.ts';
-import { type FileWritePlan, planFileWrite, writeOptionsOf } from './landed-file.ts';
+import { type FileWritePlan, planFileWrite, writeOptionsOf } from './file-write.ts';
 import { run } from './run-action.ts';
 
 /** Copies a local directory to `root`. Only missing and changed files are transferred. */

@@ -10,8 +10,8 @@ import { type CopyArgs, copyArguments, type ObservedCopy } from './copy-argument
 import { planDirectoryCopy } from './copy-directory.ts';
 import { planCopyOnHost, remoteSourceQueries } from './copy-on-host.ts';
 import { pathIn } from './file-state.ts';
+import { isPrivateMode } from './file-write.ts';
 import { withHostPaths } from './host-path.ts';
-import { isPrivateMode } from './landed-file.ts';
 import { decryptedVault, missingSource } from './local-source.ts';
 
 const stepOnAbsolutePaths = defineStep<typeof copyArguments, ObservedCopy>({

@@ -5,7 +5,7 @@ import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/s
 import { crontab } from '../facts/account.ts';
 import { argumentsOf, choice, flag, text } from './arguments.ts';
 import { splitLines, unreadable } from './edited-file.ts';
-import { type FileTarget, fileTargetQueries, planFileWrite } from './landed-file.ts';
+import { type FileTarget, fileTargetQueries, planFileWrite } from './file-write.ts';
 import { run } from './run-action.ts';
 
 const time = (what: string, aliases?: readonly string[]) => text(`${what} Default *.`, { aliases });

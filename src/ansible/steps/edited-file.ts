@@ -5,8 +5,6 @@ import { TemplateError } from '../jinja/error.ts';
 import type { Given } from './arguments.ts';
 import { attributeArguments, attributeChange, defaultMode } from './file-attributes.ts';
 import { attributePairs, type Result, resultDiff, withResult } from './file-result.ts';
-import { hostPath } from './host-path.ts';
-import { ignoredArgument } from './ignored-argument.ts';
 import {
   type FileTarget,
   fileTargetQueries,
@@ -14,7 +12,9 @@ import {
   planFileWrite,
   writeArguments,
   writeOptionsOf,
-} from './landed-file.ts';
+} from './file-write.ts';
+import { hostPath } from './host-path.ts';
+import { ignoredArgument } from './ignored-argument.ts';
 import { run } from './run-action.ts';
 
 export const editedPath = hostPath('The file.', { aliases: ['dest', 'destfile', 'name'] });

@@ -7,8 +7,8 @@ import { checksumOf } from '../facts/checksum.ts';
 import { controlFile } from '../facts/control-file.ts';
 import { digestOf, fileAt } from '../facts/file.ts';
 import { argumentsOf, flag, text } from './arguments.ts';
+import { worldReadable } from './file-write.ts';
 import { hostPath, withHostPaths } from './host-path.ts';
-import { worldReadable } from './landed-file.ts';
 
 const args = argumentsOf(['src', 'dest'], {
   src: hostPath('The file, of any size.'),

@@ -30,9 +30,9 @@ import {
 } from './file-attributes.ts';
 import { pathInfo, type Result, withResult } from './file-result.ts';
 import { pathIn } from './file-state.ts';
+import { finalAttributes, writeArguments } from './file-write.ts';
 import { hostPath, withHostPaths } from './host-path.ts';
 import { ignoredArgument } from './ignored-argument.ts';
-import { finalAttributes, writeArguments } from './landed-file.ts';
 
 const args = argumentsOf(
   ['url', 'dest'],

@@ -1,7 +1,7 @@
 import { defineStep } from '../../engine/step.ts';
 import { argumentsOf, choice, list, path, text } from './arguments.ts';
 import { editFile, joinLines, splitLines } from './edited-file.ts';
-import { fileTargetQueries } from './landed-file.ts';
+import { fileTargetQueries } from './file-write.ts';
 
 const args = argumentsOf(['address', 'names'], {
   address: text('The IP address.', { aliases: ['ip'] }),

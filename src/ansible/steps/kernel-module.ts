@@ -5,7 +5,7 @@ import { type Content, type FileState, noContent, noFile } from '../facts/file.t
 import { type KernelModuleState, kernelModule } from '../facts/kernel-module.ts';
 import { argumentsOf, choice, path, text } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
-import { type FileTarget, fileTargetQueries, planFileWrite } from './landed-file.ts';
+import { type FileTarget, fileTargetQueries, planFileWrite } from './file-write.ts';
 import { run } from './run-action.ts';
 
 const args = argumentsOf(['name'], {

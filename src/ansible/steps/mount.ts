@@ -7,7 +7,7 @@ import { fstabWord, mountsInUse, parseMounts } from '../facts/mount.ts';
 import { anything, argumentsOf, choice, flag, path, text } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
 import { joinLines, splitLines, unreadable } from './edited-file.ts';
-import { fileTargetQueries, planFileWrite } from './landed-file.ts';
+import { fileTargetQueries, planFileWrite } from './file-write.ts';
 import { run } from './run-action.ts';
 
 const args = argumentsOf(['path', 'state'], {

@@ -4,7 +4,7 @@ import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { nftRules } from '../facts/firewall.ts';
 import { argumentsOf, path, text } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
-import { fileTargetQueries, planFileWrite } from './landed-file.ts';
+import { fileTargetQueries, planFileWrite } from './file-write.ts';
 import { run } from './run-action.ts';
 
 const args = argumentsOf(['content'], {

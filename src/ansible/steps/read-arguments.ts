@@ -1,7 +1,7 @@
 import type { ErrorObject } from 'ajv';
+import { builtinSchemaValidator, undecided } from '../../core/builtin-schemas.ts';
 import { asFleetErrors, FleetError, FleetErrors, type Place } from '../../core/errors.ts';
 import { nearest } from '../../core/nearest.ts';
-import { builtinSchemaValidator, undecided } from '../../core/own-schemas.ts';
 import { jsonOf, Secret, withSecretsAs } from '../../core/secret.ts';
 import { isSecretName } from '../../core/secret-places.ts';
 import { truthOf } from '../../core/truth.ts';

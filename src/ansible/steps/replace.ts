@@ -3,9 +3,9 @@ import { expandReplacement, pythonPattern } from '../jinja/regex.ts';
 import { argumentsOf, text } from './arguments.ts';
 import { type Edit, editArguments, editedPath, planEdit } from './edited-file.ts';
 import { missingAttributes } from './file-attributes.ts';
+import { fileTargetQueries } from './file-write.ts';
 import { withHostPaths } from './host-path.ts';
 import { ignoredArgument } from './ignored-argument.ts';
-import { fileTargetQueries } from './landed-file.ts';
 
 const args = argumentsOf(
   ['path', 'regexp'],

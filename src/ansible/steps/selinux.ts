@@ -4,7 +4,7 @@ import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { selinuxState } from '../facts/selinux.ts';
 import { anything, argumentsOf, choice, text } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
-import { fileTargetQueries, planFileWrite } from './landed-file.ts';
+import { fileTargetQueries, planFileWrite } from './file-write.ts';
 import { run } from './run-action.ts';
 
 const args = argumentsOf([], {

@@ -16,7 +16,7 @@ import {
 import { argumentsOf, choice, flag, path, whole } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
 import { unreadable } from './edited-file.ts';
-import { type FileTarget, fileTargetQueries, planFileWrite } from './landed-file.ts';
+import { type FileTarget, fileTargetQueries, planFileWrite } from './file-write.ts';
 import { run, runToEnd } from './run-action.ts';
 
 const args = argumentsOf([], {

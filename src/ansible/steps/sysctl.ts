@@ -18,7 +18,7 @@ import {
 import { argumentsOf, choice, flag, path, text } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
 import { unreadable } from './edited-file.ts';
-import { fileTargetQueries, planFileWrite } from './landed-file.ts';
+import { fileTargetQueries, planFileWrite } from './file-write.ts';
 import { run } from './run-action.ts';
 
 const args = argumentsOf(['name'], {

@@ -13,8 +13,8 @@ import { TemplateFile } from '../jinja/template-file.ts';
 import { argumentsOf, flag, text } from './arguments.ts';
 import { copyQueries, planCopiedFile } from './copied-file.ts';
 import { attributeArguments, missingAttributes } from './file-attributes.ts';
+import { isPrivateMode, writeArguments } from './file-write.ts';
 import { hostPath, withHostPaths } from './host-path.ts';
-import { isPrivateMode, writeArguments } from './landed-file.ts';
 import { decryptedVault, missingSource } from './local-source.ts';
 
 const args = argumentsOf(

@@ -6,7 +6,7 @@ import { serviceInDetail } from '../facts/service.ts';
 import { argumentsOf, choice, path, secretText, text } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
 import { attributeArguments } from './file-attributes.ts';
-import { fileTargetQueries, isPrivateMode, planFileWrite, writeOptionsOf } from './landed-file.ts';
+import { fileTargetQueries, isPrivateMode, planFileWrite, writeOptionsOf } from './file-write.ts';
 import { run } from './run-action.ts';
 import { planService, reloadAction, serviceArguments } from './service-change.ts';
 

@@ -1,6 +1,6 @@
 import { indent } from '../../core/wording.ts';
 import type { AnyStep } from '../../engine/step.ts';
-import { mustHaveStep, stepsHere } from '../../k3s/all-steps/steps-here.ts';
+import { mustHaveStep, stepsHere } from '../../k3s/all-steps/project-steps.ts';
 import type { Palette } from '../../ui/color.ts';
 import { safeJson } from '../../ui/json.ts';
 import { type ShownSchema, typeWords, valueWords } from '../../ui/schema-words.ts';

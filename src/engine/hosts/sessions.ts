@@ -1,7 +1,7 @@
 import { FleetError } from '../../core/errors.ts';
 import { kept } from '../../core/once-per.ts';
 import type { Become, Connection } from '../../ssh/connection.ts';
-import { REFUSED_FOR_MS } from '../../ssh/faults.ts';
+import { REFUSED_FOR_MS } from '../../ssh/errors.ts';
 import type { EmitEvent } from '../event.ts';
 import type { Fact } from '../fact.ts';
 import { ActionClock } from '../facts/action-clock.ts';

@@ -6,7 +6,7 @@ import { newSalt } from '../../core/keyed-digest.ts';
 import { readNamedFile } from '../../core/readable.ts';
 import { nameList } from '../../core/wording.ts';
 import { writeWhole } from '../../engine/actions/save.ts';
-import { schemaProblem } from '../../k3s/facts/schema-fault.ts';
+import { schemaProblem } from '../../k3s/facts/schema-problem.ts';
 
 /** The default without `--report`, relative to the working directory. */
 export const driftFolder = '.fleet/drift';

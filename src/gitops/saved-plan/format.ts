@@ -8,7 +8,7 @@ import { quote } from '../../core/shell.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import { writeWhole } from '../../engine/actions/save.ts';
 import { eventSchemas, type StampedEvent } from '../../engine/event.ts';
-import { schemaProblem } from '../../k3s/facts/schema-fault.ts';
+import { schemaProblem } from '../../k3s/facts/schema-problem.ts';
 
 /** Incremented when older versions of fleet would misread the file. All earlier formats must stay readable. */
 const FORMAT = 1;

@@ -2,7 +2,6 @@ import { dirname } from 'node:path/posix';
 import { linesOf } from '../../ansible/facts/answer-lines.ts';
 import { sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
-import { isNewCluster } from '../facts/just-begun.ts';
 import {
   condition,
   identity,
@@ -13,6 +12,7 @@ import {
   timeAt,
 } from '../facts/kubectl-get.ts';
 import { lastError } from '../facts/last-error.ts';
+import { isNewCluster } from '../facts/new-cluster.ts';
 import { binaryPath } from '../rules/paths.ts';
 
 /** k3s add-ons that have pods, by their file or directory in `server/manifests`. */

@@ -5,7 +5,7 @@ import { baseName, chartsIn } from '../facts/airgap-folder.ts';
 import { airgapInspection, nothingInspected } from '../facts/airgap-inspection.ts';
 import { k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
-import { askAirgapFolder } from '../node/questions.ts';
+import { askAirgapFolder } from '../node/queries.ts';
 import { makeFolder } from '../node/root-files.ts';
 import { uploadAction, withSums } from './needs.ts';
 

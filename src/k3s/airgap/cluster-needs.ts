@@ -10,9 +10,9 @@ import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import { configOf } from '../rules/config-text.ts';
 import { type ImageName, parseImageName } from '../rules/image-name.ts';
 import type { K3sArch } from '../rules/version.ts';
+import { type ClusterNeeds, chartLabel, clusterNeeds, type DesiredImage } from './desired-images.ts';
 import { imagesInArchive, isAmong } from './facts/archived-images.ts';
 import { localHelm, localK3sArch } from './facts/local-helm.ts';
-import { type ClusterNeeds, chartLabel, clusterNeeds, type DesiredImage } from './wanted-images.ts';
 
 /** The dependencies of a cluster's charts and manifests, and the images in airgap_dir. */
 export interface FolderNeeds extends ClusterNeeds {

@@ -20,7 +20,7 @@ import type { FreeSpaceKiB } from '../facts/preflight.ts';
 import type { SelinuxPolicy } from '../host/facts/selinux-policy.ts';
 import { hasPolicyPackage, installerOf } from '../host/selinux-obstacles.ts';
 import type { K3sNodeView } from '../node/node.ts';
-import { askAirgapFolder, askRelease } from '../node/questions.ts';
+import { askAirgapFolder, askRelease } from '../node/queries.ts';
 import { transferOptions } from '../node/upload-options.ts';
 import { binaryName, type K3sArch, type K3sVersion } from '../rules/version.ts';
 import { packagesFor, transactionalProblem } from './selinux.ts';

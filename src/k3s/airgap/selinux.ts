@@ -14,7 +14,7 @@ import { type K3sTraces, k3sTraces } from '../facts/traces.ts';
 import { nextBootMark, type SelinuxPolicy, selinuxPolicy } from '../host/facts/selinux-policy.ts';
 import { hasPolicyPackage, readOnlyNotice, withoutPolicy } from '../host/selinux-obstacles.ts';
 import { k3sNode } from '../node/node.ts';
-import { askAirgapFolder } from '../node/questions.ts';
+import { askAirgapFolder } from '../node/queries.ts';
 import { binaryPath } from '../rules/paths.ts';
 import { type SystemNames, selinuxTarget } from '../rules/selinux-source.ts';
 

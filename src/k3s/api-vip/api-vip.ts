@@ -27,7 +27,6 @@ import {
 import { addressOf, type K3sNodeView, k3sNode } from '../node/node.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
 import { normalAddresses } from '../rules/cidr.ts';
-import { vipSourceAddress } from './carrier.ts';
 import { type VipNetwork, vipNetwork } from './facts/vip-network.ts';
 import {
   addressesIn,
@@ -37,6 +36,7 @@ import {
   vipConfig,
   vipUnits,
 } from './keepalived-files.ts';
+import { vipSourceAddress } from './source-address.ts';
 
 const args = argumentsOf([], {
   state: choice(

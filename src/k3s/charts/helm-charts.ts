@@ -16,7 +16,7 @@ import type { Chart } from '../inventory/charts/chart.ts';
 import { isOfTechnoTim } from '../inventory/techno-tim/values.ts';
 import { firstServerOf } from '../node/cluster-nodes.ts';
 import { k3sNode } from '../node/node.ts';
-import { askAirgapFolder } from '../node/questions.ts';
+import { askAirgapFolder } from '../node/queries.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { type ChartFiles, chartFiles } from './chart-files.ts';
 import { chartTakenRefusal, secretsRefused } from './chart-refusals.ts';

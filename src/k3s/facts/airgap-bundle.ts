@@ -3,7 +3,7 @@ import { FleetError } from '../../core/errors.ts';
 import { fleetPlatforms } from '../../core/fleet-file.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { selinuxTargets } from '../rules/selinux-source.ts';
-import { schemaProblem } from './schema-fault.ts';
+import { schemaProblem } from './schema-problem.ts';
 
 /** The bundle index. It is written last, so a directory that has one is complete. */
 export const bundleListName = 'bundle.json';

@@ -5,7 +5,7 @@ import { ask, type Queries } from '../../engine/fact.ts';
 import { defineStep, type Plan, type Refuse, refuse, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import { type K3sNodeView, k3sNode, nodeNameOf } from '../node/node.ts';
-import { askService } from '../node/questions.ts';
+import { askService } from '../node/queries.ts';
 import { nodeNameProblem } from '../rules/node-name.ts';
 
 const args = argumentsOf(['name'], { name: text('The new host name. Empty: the host keeps its name.') });

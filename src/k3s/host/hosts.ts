@@ -3,7 +3,7 @@ import { touchesOfPath } from '../../ansible/facts/file.ts';
 import { type HostFacts, hostFacts } from '../../ansible/facts/host.ts';
 import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { editFile, editQueries } from '../../ansible/steps/edited-file.ts';
-import type { FileTarget } from '../../ansible/steps/landed-file.ts';
+import type { FileTarget } from '../../ansible/steps/file-write.ts';
 import { ask, askEach } from '../../engine/fact.ts';
 import {
   type Change,

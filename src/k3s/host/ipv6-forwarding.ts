@@ -2,7 +2,7 @@ import { noContent, noFile, touchesOfPath } from '../../ansible/facts/file.ts';
 import { type SysctlSetting, sysctlSettings } from '../../ansible/facts/sysctl-files.ts';
 import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { ChangeParts } from '../../ansible/steps/change-parts.ts';
-import { type FileTarget, fileTargetQueries, planFileWrite } from '../../ansible/steps/landed-file.ts';
+import { type FileTarget, fileTargetQueries, planFileWrite } from '../../ansible/steps/file-write.ts';
 import { run } from '../../ansible/steps/run-action.ts';
 import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';

@@ -6,7 +6,7 @@ import {
   sysctlSettings,
 } from '../../ansible/facts/sysctl-files.ts';
 import { ChangeParts } from '../../ansible/steps/change-parts.ts';
-import { type FileTarget, fileTargetQueries, planFileWrite } from '../../ansible/steps/landed-file.ts';
+import { type FileTarget, fileTargetQueries, planFileWrite } from '../../ansible/steps/file-write.ts';
 import { run } from '../../ansible/steps/run-action.ts';
 import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';

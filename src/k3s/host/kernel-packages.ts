@@ -7,7 +7,7 @@ import { ask } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import { k3sNode } from '../node/node.ts';
-import { askService } from '../node/questions.ts';
+import { askService } from '../node/queries.ts';
 
 const args = argumentsOf([], {
   allow_reboot: flag(

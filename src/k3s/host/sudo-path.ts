@@ -1,6 +1,6 @@
 import { sudoPath, sudoPathFile } from '../../ansible/facts/sudo-path.ts';
 import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
-import { fileTargetQueries, planFileWrite } from '../../ansible/steps/landed-file.ts';
+import { fileTargetQueries, planFileWrite } from '../../ansible/steps/file-write.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
 

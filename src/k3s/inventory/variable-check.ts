@@ -1,6 +1,6 @@
 import { stringify } from 'yaml';
+import { builtinSchemaValidator } from '../../core/builtin-schemas.ts';
 import { nearest } from '../../core/nearest.ts';
-import { builtinSchemaValidator } from '../../core/own-schemas.ts';
 import { withSecretsRevealed } from '../../core/secret.ts';
 import { listed } from '../../core/words.ts';
 import { asMeant } from './as-meant.ts';

@@ -1,5 +1,5 @@
 import type { HostView } from '../../engine/step.ts';
-import { contextNames } from '../inventory/own-names.ts';
+import { contextNames } from '../inventory/unique-names.ts';
 import {
   clientUrl,
   endpointPort,

@@ -8,7 +8,7 @@ import { ask } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import { k3sNode, loginName } from '../node/node.ts';
-import { askService } from '../node/questions.ts';
+import { askService } from '../node/queries.ts';
 import { serverKubeconfig } from './facts/kubeconfig.ts';
 import { type UserKubectl, userKubectl } from './facts/user-kubectl.ts';
 

@@ -25,7 +25,7 @@ import {
 import { versionFilter } from '../rules/version-line.ts';
 import { type K3sNodeView, k3sNode } from './node.ts';
 import { nodeStep } from './node-step.ts';
-import { askAirgapFolder, askRelease, askServerData, askService } from './questions.ts';
+import { askAirgapFolder, askRelease, askServerData, askService } from './queries.ts';
 import { transferOptions, uploadLimits } from './upload-options.ts';
 
 /** The installed and desired versions, and the sources of the binary. */

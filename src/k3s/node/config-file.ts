@@ -1,4 +1,4 @@
-import { type DesiredFile, type FileTarget, planFileWrite } from '../../ansible/steps/landed-file.ts';
+import { type DesiredFile, type FileTarget, planFileWrite } from '../../ansible/steps/file-write.ts';
 import { reveal } from '../../core/secret.ts';
 import type { Diff, Plan } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';

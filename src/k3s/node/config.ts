@@ -1,9 +1,9 @@
 import { refuse } from '../../engine/step.ts';
+import { settingProblems } from '../rules/check-settings.ts';
 import { configPath } from '../rules/paths.ts';
-import { settingProblems } from '../rules/setting-faults.ts';
 import { nodeStep } from './node-step.ts';
 import { ownedFileQueries, planManagedFile } from './owned-file.ts';
-import { askRelease } from './questions.ts';
+import { askRelease } from './queries.ts';
 import { writtenForK3s } from './written-settings.ts';
 
 /** config.yaml belongs to the user: fleet writes the inventory's content verbatim, and removes the file only if fleet wrote it. */

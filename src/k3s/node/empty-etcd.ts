@@ -8,7 +8,7 @@ import { sharedBootstrapFiles } from '../facts/restore-state.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { unitName } from '../rules/paths.ts';
 import { nodeStep } from './node-step.ts';
-import { askServerData, askService } from './questions.ts';
+import { askServerData, askService } from './queries.ts';
 import { serverDataFunctions, setAsideFromServer } from './set-aside.ts';
 import { stopAction } from './start-stop-restart.ts';
 

@@ -17,7 +17,7 @@ import { type ReadFlags, readFlags } from '../rules/read-flags.ts';
 import { completeEnv, desiredEnv, differingVariables, joinedBy } from './install-environment.ts';
 import type { K3sNodeView } from './node.ts';
 import { nodeStep } from './node-step.ts';
-import { askAirgapFolder, askInstallation, askServersData, askService } from './questions.ts';
+import { askAirgapFolder, askInstallation, askServersData, askService } from './queries.ts';
 import { rootFile } from './root-files.ts';
 
 interface Observed {

@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import { type Content, contentOf, touchesOfPath } from '../../ansible/facts/file.ts';
 import { type HostFacts, hostFacts } from '../../ansible/facts/host.ts';
 import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
-import { type FileTarget, fileTargetQueries, planFileWrite } from '../../ansible/steps/landed-file.ts';
+import { type FileTarget, fileTargetQueries, planFileWrite } from '../../ansible/steps/file-write.ts';
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, type Fact, type Queries } from '../../engine/fact.ts';

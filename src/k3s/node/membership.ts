@@ -3,7 +3,7 @@ import { stringify } from 'yaml';
 import { type Content, contentOf } from '../../ansible/facts/file.ts';
 import { duplicatesRules, type Iptables, iptables } from '../../ansible/facts/iptables.ts';
 import { type SelinuxState, selinuxState } from '../../ansible/facts/selinux.ts';
-import { fileTargetQueries } from '../../ansible/steps/landed-file.ts';
+import { fileTargetQueries } from '../../ansible/steps/file-write.ts';
 import { ask, askEach } from '../../engine/fact.ts';
 import { type HostView, refuse, unchanged } from '../../engine/step.ts';
 import { keptFleetConfig } from '../facts/kept-config.ts';
@@ -21,7 +21,7 @@ import { kubeletSwapConfig } from './kubelet-swap.ts';
 import { addressOf, type K3sNodeView, k3sNode } from './node.ts';
 import { type AddressFacts, addressing } from './node-address.ts';
 import { nodeStep } from './node-step.ts';
-import { askServersData, askService } from './questions.ts';
+import { askServersData, askService } from './queries.ts';
 import { isSetByUser, replacedComponents } from './written-settings.ts';
 
 interface Observed extends ConfigFileObserved, AddressFacts {

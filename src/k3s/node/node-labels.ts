@@ -6,7 +6,7 @@ import { kubectl } from '../rules/paths.ts';
 import { withNode } from './cluster-nodes.ts';
 import { nodeStep } from './node-step.ts';
 import { type ObservedNodes, ownNode } from './own-node.ts';
-import { askNodes } from './questions.ts';
+import { askNodes } from './queries.ts';
 
 const none: LabelsAndTaints = { labels: {}, taints: [], byFleet: { labels: [], taints: [] } };
 

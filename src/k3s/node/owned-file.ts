@@ -1,5 +1,5 @@
 import { noContent, noFile, sha256Of, touchesOfPath } from '../../ansible/facts/file.ts';
-import { fileTargetQueries } from '../../ansible/steps/landed-file.ts';
+import { fileTargetQueries } from '../../ansible/steps/file-write.ts';
 import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
 import { type Change, change, type Plan, type Unchanged, unchanged } from '../../engine/step.ts';
@@ -9,7 +9,7 @@ import { isWritten, type WrittenFiles, withWritten, writtenFiles } from '../fact
 import { withoutSecrets } from '../rules/config-text.ts';
 import { type ConfigFileObserved, landConfigFile } from './config-file.ts';
 import type { K3sNodeView } from './node.ts';
-import { askService } from './questions.ts';
+import { askService } from './queries.ts';
 import { recordWritten } from './written-record.ts';
 
 /**

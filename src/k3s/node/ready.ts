@@ -3,7 +3,7 @@ import type { InUse } from '../facts/in-use.ts';
 import { k3sNode, nodeNameOf } from './node.ts';
 import { nodeStep } from './node-step.ts';
 import { type ObservedNodes, ownNode } from './own-node.ts';
-import { askNodes, askService } from './questions.ts';
+import { askNodes, askService } from './queries.ts';
 import { nodeIsReady, nodeWait, withReadyNode } from './readiness.ts';
 
 interface Observed extends ObservedNodes {

@@ -9,7 +9,7 @@ import { withProcess } from './facts/with-process.ts';
 import { nodeNameOf } from './node.ts';
 import { nodeStep } from './node-step.ts';
 import type { ObservedNodes } from './own-node.ts';
-import { askNodes, askServerData, askService } from './questions.ts';
+import { askNodes, askServerData, askService } from './queries.ts';
 import { startAction } from './service.ts';
 import { startFailureReason, startProgress } from './start-failure.ts';
 

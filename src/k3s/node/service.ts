@@ -15,7 +15,7 @@ import { hasFinishedStarting } from './facts/glances.ts';
 import { addressOf, type K3sNodeView, k3sNode, nodeNameOf } from './node.ts';
 import { nodeStep } from './node-step.ts';
 import type { ObservedNodes } from './own-node.ts';
-import { askNodes, askServerData, askService } from './questions.ts';
+import { askNodes, askServerData, askService } from './queries.ts';
 import { holdsEtcd, nodeWait, serverToAsk, withReadyNode } from './readiness.ts';
 import { startFailureReason, startProgress } from './start-failure.ts';
 

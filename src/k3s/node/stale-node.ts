@@ -6,7 +6,7 @@ import { answeringServer, withoutNode } from './cluster-nodes.ts';
 import { addressOf, nodeNameOf } from './node.ts';
 import { deleteNode } from './node-removal.ts';
 import { nodeStep } from './node-step.ts';
-import { askNodes, askServerData } from './questions.ts';
+import { askNodes, askServerData } from './queries.ts';
 
 /**
  * k3s refuses a reinstalled machine that returns under its old name while its Node, its node password or its etcd member exist.

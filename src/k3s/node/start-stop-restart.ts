@@ -17,7 +17,7 @@ import {
 import { killallPath, kubeconfigPath, runningUnit, unitName } from '../rules/paths.ts';
 import { placesOf, uninstallExclusionsOf } from './k3s-places.ts';
 import { type K3sNodeView, k3sNode, nodeNameOf } from './node.ts';
-import { askService } from './questions.ts';
+import { askService } from './queries.ts';
 import {
   askServers,
   currentNodes,

@@ -4,7 +4,7 @@ import type { ServerData } from '../facts/server-data.ts';
 import { unitName } from '../rules/paths.ts';
 import { quorumOf } from '../rules/quorum.ts';
 import { nodeStep } from './node-step.ts';
-import { askServersData, askService } from './questions.ts';
+import { askServersData, askService } from './queries.ts';
 import { startAction } from './service.ts';
 
 /**

@@ -1,10 +1,10 @@
 import { commaParts } from '../../core/words.ts';
 import { hasChart } from '../inventory/charts/known/has-chart.ts';
 import type { NodeSettings } from '../inventory/settings.ts';
+import type { WrittenForK3s } from '../rules/check-settings.ts';
 import { effectiveSetting, isSet, type SettingSources } from '../rules/effective-setting.ts';
 import { isKeptByInstallScript, splitAssignment } from '../rules/env-file.ts';
 import { defaultDataFolder, type Role } from '../rules/paths.ts';
-import type { WrittenForK3s } from '../rules/setting-faults.ts';
 import { clusterCharts } from './cluster-charts.ts';
 import type { K3sNodeView } from './node-view.ts';
 

@@ -1,8 +1,8 @@
 import { bundledPlaybook } from '../../ansible/playbook/bundled.ts';
 import { oncePer } from '../../core/once-per.ts';
 import { firstNodeOf, wholeCluster } from '../inventory/cluster.ts';
-import { uniqueName } from '../inventory/own-names.ts';
 import { settingsOf } from '../inventory/settings.ts';
+import { uniqueName } from '../inventory/unique-names.ts';
 import { note, type OperationContext } from './context.ts';
 import { type InventoryOptions, type LoadedCluster, varsNearbyText } from './loaded-cluster.ts';
 import { type PlaybookOptions, type PlaybookRun, preparePlaybook } from './playbook-run.ts';

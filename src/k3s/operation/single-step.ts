@@ -3,7 +3,7 @@ import type { Host } from '../../engine/fleet.ts';
 import type { TaskBecome } from '../../engine/play.ts';
 import type { AnyStep } from '../../engine/step.ts';
 import type { Cluster } from '../inventory/cluster.ts';
-import { uniqueName } from '../inventory/own-names.ts';
+import { uniqueName } from '../inventory/unique-names.ts';
 import { connectionsTo } from './connect.ts';
 import type { OperationContext } from './context.ts';
 import type { LoadedCluster } from './loaded-cluster.ts';

@@ -1,6 +1,6 @@
 import { firstOf, type Network, parseNetwork, sizeOf } from '../../core/ip.ts';
-import { vipSourceAddress } from '../api-vip/carrier.ts';
 import { hasVirtualAddress } from '../api-vip/keepalived-files.ts';
+import { vipSourceAddress } from '../api-vip/source-address.ts';
 import { apiVipFix, readApiVip } from '../rules/api-vip.ts';
 import { cidrText, normalAddresses } from '../rules/cidr.ts';
 import { networksOf } from '../rules/network-settings.ts';

@@ -1,13 +1,13 @@
 import { hostFacts } from '../../ansible/facts/host.ts';
 import { viewOf } from '../../engine/step.ts';
-import { askRelease } from '../node/questions.ts';
+import { askRelease } from '../node/queries.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf, selectedNodes } from '../operation/loaded-cluster.ts';
 import { type QueryResult, queryHosts } from '../operation/query-hosts.ts';
 import { parseVersion } from '../rules/version.ts';
 import { preflight } from './all-findings.ts';
 import { explained, type Finding } from './finding.ts';
-import { downloadSources, type PreflightResults, preflightFacts, preflightHost } from './host-answers.ts';
+import { downloadSources, type PreflightResults, preflightFacts, preflightHost } from './host-queries.ts';
 
 /** Finds problems that would make k3s fail or hang. Changes nothing. */
 export async function checkHosts(

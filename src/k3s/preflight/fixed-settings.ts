@@ -16,7 +16,7 @@ import {
 } from '../node/host-settings.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
-import { askInstallation, askServersData } from '../node/questions.ts';
+import { askInstallation, askServersData } from '../node/queries.ts';
 import { writtenTokens } from '../node/written-token.ts';
 import { normalCidrs } from '../rules/cidr.ts';
 import { clusterDnsOf, serviceNetwork } from '../rules/cluster-dns.ts';

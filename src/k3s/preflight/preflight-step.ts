@@ -4,7 +4,7 @@ import type { Host } from '../../engine/fleet.ts';
 import { type HostView, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
 import { companions } from '../host/companions.ts';
 import { nodeStep } from '../node/node-step.ts';
-import { askRelease } from '../node/questions.ts';
+import { askRelease } from '../node/queries.ts';
 import { type K3sVersion, parseVersion } from '../rules/version.ts';
 import { preflight } from './all-findings.ts';
 import type { SourceReached } from './facts/sources.ts';
@@ -16,7 +16,7 @@ import {
   type PreflightResults,
   preflightFacts,
   preflightHost,
-} from './host-answers.ts';
+} from './host-queries.ts';
 
 /** The query results, by node name. */
 type Results = { readonly [Name in keyof PreflightResults]: ReadonlyMap<string, unknown> };

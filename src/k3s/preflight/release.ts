@@ -15,10 +15,10 @@ import { companions } from '../host/companions.ts';
 import { binaryQueries, isRelease, type ObservedBinary, whyNotRelease } from '../node/binary.ts';
 import { k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
-import { namedRelease } from '../node/questions.ts';
+import { namedRelease } from '../node/queries.ts';
 import { writtenForK3s } from '../node/written-settings.ts';
+import { settingProblems } from '../rules/check-settings.ts';
 import { whyNoEmbeddedRegistry } from '../rules/embedded-registry.ts';
-import { settingProblems } from '../rules/setting-faults.ts';
 import { newerVersionWarning } from '../rules/supported-releases.ts';
 import { compareVersions, isChannel, type K3sVersion } from '../rules/version.ts';
 

@@ -5,7 +5,7 @@ import { defineStep, type Plan, refuse, unchanged, unchangedBut } from '../../en
 import { type LocalManifests, localManifests } from '../manifests/facts/local-manifests.ts';
 import { parseManifest } from '../manifests/rules/manifest-objects.ts';
 import { k3sNode } from '../node/node.ts';
-import { askRelease } from '../node/questions.ts';
+import { askRelease } from '../node/queries.ts';
 import { type K3sVersion, parseVersion } from '../rules/version.ts';
 import { type DeprecatedRequest, deprecatedRequests } from './facts/deprecated-apis.ts';
 import { removedFor, replacementOf } from './rules/removed-apis.ts';

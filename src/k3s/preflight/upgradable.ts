@@ -3,7 +3,7 @@ import { refuse, unchanged } from '../../engine/step.ts';
 import { type K3sNode, k3sNodes } from '../facts/nodes.ts';
 import { nodeListWithVotes } from '../node/cluster-nodes.ts';
 import { nodeStep } from '../node/node-step.ts';
-import { askRelease } from '../node/questions.ts';
+import { askRelease } from '../node/queries.ts';
 import { parseVersion, whyNotUpgrade } from '../rules/version.ts';
 
 /** How many nodes a message names. */

@@ -4,7 +4,7 @@ import { refuse, unchanged, unchangedBut } from '../../engine/step.ts';
 import { installedBinary } from '../facts/binary.ts';
 import { kubectlGet, onlyField, stringAt } from '../facts/kubectl-get.ts';
 import { nodeStep } from '../node/node-step.ts';
-import { askRelease, askServersData } from '../node/questions.ts';
+import { askRelease, askServersData } from '../node/queries.ts';
 import { lastReadyRelease, needsReadyEtcd } from '../rules/etcd-path.ts';
 import { binaryPath } from '../rules/paths.ts';
 import { compareVersions, isSince, type K3sVersion, parseVersion } from '../rules/version.ts';

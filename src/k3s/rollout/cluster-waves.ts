@@ -19,7 +19,7 @@ import { type Cluster, firstNodeOf } from '../inventory/cluster.ts';
 import { pausePoints, type RolloutPause } from '../inventory/rollout-pauses.ts';
 import { type NodeSettings, settingsOf } from '../inventory/settings.ts';
 import { type K3sNodeView, k3sNode, nodeNameOf } from '../node/node.ts';
-import { askRelease } from '../node/questions.ts';
+import { askRelease } from '../node/queries.ts';
 import { nodeWait, reportWait } from '../node/readiness.ts';
 import type {
   ClusterWave,

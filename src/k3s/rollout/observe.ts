@@ -15,7 +15,7 @@ import { preparedHostName } from '../host/preparation.ts';
 import type { Cluster } from '../inventory/cluster.ts';
 import { withConfirmedVote } from '../node/cluster-nodes.ts';
 import { type K3sNodeView, k3sNode, nodeNameOf } from '../node/node.ts';
-import { ownNodeOf } from '../node/questions.ts';
+import { ownNodeOf } from '../node/queries.ts';
 import { usesCustomCni } from '../node/readiness.ts';
 import type { ObservedCluster, ObservedHost, ObservedNode, PendingWork } from '../planner/cluster-plan.ts';
 import { caHashOf } from '../rules/membership.ts';

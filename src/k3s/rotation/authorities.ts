@@ -8,7 +8,7 @@ import { nodeStep } from '../node/node-step.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
 import { membershipOf } from '../rules/membership.ts';
 import { type ServerAuthorities, serverAuthorities } from './facts/authorities.ts';
-import { type CustomCas, noCustomCas, readCustomCas } from './facts/own-authorities.ts';
+import { type CustomCas, noCustomCas, readCustomCas } from './facts/custom-cas.ts';
 
 /**
  * On the first start of the first server, k3s uses the CAs in `server/tls` instead of generating them. The other servers get them from

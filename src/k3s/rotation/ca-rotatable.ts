@@ -5,7 +5,7 @@ import { type CaRotation, caRotation } from '../facts/ca-rotation.ts';
 import { k3sNode } from '../node/node.ts';
 import { differingCas } from './authorities.ts';
 import { type ServerAuthorities, serverAuthorities } from './facts/authorities.ts';
-import { type CustomCas, noCustomCas, readCustomCas } from './facts/own-authorities.ts';
+import { type CustomCas, noCustomCas, readCustomCas } from './facts/custom-cas.ts';
 import { rootReached } from './rules/authorities.ts';
 
 const args = argumentsOf([], {

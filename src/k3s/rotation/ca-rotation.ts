@@ -8,11 +8,11 @@ import type { InUse } from '../facts/in-use.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { ownServerOf } from '../node/own-server.ts';
-import { askService, inDataFolder } from '../node/questions.ts';
+import { askService, inDataFolder } from '../node/queries.ts';
 import { rootFile } from '../node/root-files.ts';
 import { ownServerCommand } from '../rules/own-server.ts';
 import { writeCustomCas } from './authorities.ts';
-import { type CustomCas, noCustomCas, readCustomCas } from './facts/own-authorities.ts';
+import { type CustomCas, noCustomCas, readCustomCas } from './facts/custom-cas.ts';
 import { tokenHashOf } from './rules/authorities.ts';
 
 const args = argumentsOf([], {

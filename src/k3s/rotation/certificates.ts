@@ -4,7 +4,7 @@ import { ask } from '../../engine/fact.ts';
 import { change, refuse } from '../../engine/step.ts';
 import { dataFolderOption, nodeNameOf } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
-import { askService } from '../node/questions.ts';
+import { askService } from '../node/queries.ts';
 import { askServers, currentNodes, nodeWait, withReadyNode } from '../node/readiness.ts';
 import { restartRefusal, startWait } from '../node/service.ts';
 import { binaryPath, runningUnit, unitName } from '../rules/paths.ts';

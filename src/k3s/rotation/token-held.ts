@@ -9,7 +9,7 @@ import type { Installation } from '../facts/installation.ts';
 import { type ServerData, serverData } from '../facts/server-data.ts';
 import { setVariable } from '../node/install-environment.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
-import { askInstallation, askService, inDataFolder } from '../node/questions.ts';
+import { askInstallation, askService, inDataFolder } from '../node/queries.ts';
 import { rootFile } from '../node/root-files.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { type WrittenToken, writtenTokens } from '../node/written-token.ts';

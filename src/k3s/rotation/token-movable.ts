@@ -5,7 +5,7 @@ import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { serverData } from '../facts/server-data.ts';
 import { tokenRotation } from '../facts/token-rotation.ts';
 import { k3sNode } from '../node/node.ts';
-import { inDataFolder } from '../node/questions.ts';
+import { inDataFolder } from '../node/queries.ts';
 import { writtenTokens } from '../node/written-token.ts';
 import { caHashOf, passwordOf } from '../rules/membership.ts';
 import { configPath } from '../rules/paths.ts';

@@ -10,7 +10,7 @@ import { rotationMarker, type TokenRotation, tokenRotation } from '../facts/toke
 import { k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { ownServerOf } from '../node/own-server.ts';
-import { askServerData, askService } from '../node/questions.ts';
+import { askServerData, askService } from '../node/queries.ts';
 import { passwordOf } from '../rules/membership.ts';
 import { ownServerCommand } from '../rules/own-server.ts';
 import { oldTokensFolder } from '../snapshots/facts/old-tokens.ts';

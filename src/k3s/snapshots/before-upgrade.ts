@@ -6,7 +6,7 @@ import { type ServerData, serverData } from '../facts/server-data.ts';
 import type { NodesByServer } from '../node/cluster-nodes.ts';
 import { type K3sNodeView, nodeNameOf } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
-import { askRelease } from '../node/questions.ts';
+import { askRelease } from '../node/queries.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { compareVersions, type K3sVersion, parseVersion } from '../rules/version.ts';
 import { type SnapshotFolder, snapshotFolder } from './facts/snapshots.ts';

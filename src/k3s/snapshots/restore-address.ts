@@ -6,7 +6,7 @@ import type { Installation } from '../facts/installation.ts';
 import { joinedBy, setVariable } from '../node/install-environment.ts';
 import { agentJoinUrl } from '../node/join-url.ts';
 import { k3sNode } from '../node/node.ts';
-import { askInstallation, askService } from '../node/questions.ts';
+import { askInstallation, askService } from '../node/queries.ts';
 
 const args = argumentsOf(['target'], { target: text('The server on which the snapshot was restored.') });
 

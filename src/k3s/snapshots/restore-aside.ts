@@ -12,7 +12,7 @@ import {
 } from '../facts/restore-state.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { k3sNode } from '../node/node.ts';
-import { askServerData, askService } from '../node/questions.ts';
+import { askServerData, askService } from '../node/queries.ts';
 import { endMove, serverDataFunctions, setAsideFromServer } from '../node/set-aside.ts';
 import { refuseUnlessStopped } from './restore-stopped.ts';
 

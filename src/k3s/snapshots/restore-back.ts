@@ -12,7 +12,7 @@ import {
   sharedBootstrapFiles,
 } from '../facts/restore-state.ts';
 import { k3sNode } from '../node/node.ts';
-import { askService } from '../node/questions.ts';
+import { askService } from '../node/queries.ts';
 import { endMove, serverDataFunctions } from '../node/set-aside.ts';
 
 const args = argumentsOf(['stamp'], { stamp: text('The restore to undo, `20261121-003000`.') });

@@ -16,7 +16,7 @@ import {
 } from '../facts/restore-state.ts';
 import { writtenRecord } from '../facts/written-files.ts';
 import { k3sNode } from '../node/node.ts';
-import { askInstallation } from '../node/questions.ts';
+import { askInstallation } from '../node/queries.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
 import { fleetFolder } from '../rules/paths.ts';
 import { type SnapshotFolder, snapshotFolder } from './facts/snapshots.ts';

@@ -9,7 +9,7 @@ import { isNodeOf } from '../node/cluster-nodes.ts';
 import { k3sNode } from '../node/node.ts';
 import { deleteNode } from '../node/node-removal.ts';
 import { nodeStep } from '../node/node-step.ts';
-import { inDataFolder } from '../node/questions.ts';
+import { inDataFolder } from '../node/queries.ts';
 
 const args = argumentsOf([], {
   gone: list(

@@ -14,7 +14,7 @@ import {
 } from '../facts/restore-state.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { k3sNode } from '../node/node.ts';
-import { askInstallation, askServersData, askService } from '../node/questions.ts';
+import { askInstallation, askServersData, askService } from '../node/queries.ts';
 import { binaryPath } from '../rules/paths.ts';
 import { oldTokensFolder } from './facts/old-tokens.ts';
 import { laterChangesLost } from './restore-begin.ts';

@@ -16,7 +16,7 @@ import {
 } from '../facts/restore-state.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { k3sNode } from '../node/node.ts';
-import { askServerData, askService } from '../node/questions.ts';
+import { askServerData, askService } from '../node/queries.ts';
 import { serverDataFunctions, setAsideFromServer } from '../node/set-aside.ts';
 import { passwordOf } from '../rules/membership.ts';
 import { laterChangesLost } from './restore-begin.ts';

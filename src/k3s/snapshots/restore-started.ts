@@ -8,7 +8,7 @@ import type { InUse } from '../facts/in-use.ts';
 import { lastLogLines, startState } from '../facts/start.ts';
 import { nodeNameOf } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
-import { askService } from '../node/questions.ts';
+import { askService } from '../node/queries.ts';
 import { startAction } from '../node/service.ts';
 import { kubectl, unitName } from '../rules/paths.ts';
 

@@ -6,7 +6,7 @@ import { change, defineStep, type Plan, type Refuse, refuse, unchanged } from '.
 import { type InUse, isStopped } from '../facts/in-use.ts';
 import { type RestoreState, restoreState } from '../facts/restore-state.ts';
 import { k3sNode } from '../node/node.ts';
-import { askService } from '../node/questions.ts';
+import { askService } from '../node/queries.ts';
 import { stopAction } from '../node/start-stop-restart.ts';
 import { unitName } from '../rules/paths.ts';
 

@@ -16,7 +16,7 @@ import {
 } from '../../engine/step.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { type K3sNodeView, k3sNode, nodeNameOf } from '../node/node.ts';
-import { askServerData } from '../node/questions.ts';
+import { askServerData } from '../node/queries.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { type CronSchedule, cronSchedule } from '../rules/cron-schedule.ts';

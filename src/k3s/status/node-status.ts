@@ -8,7 +8,7 @@ import { type ServerData, serverData } from '../facts/server-data.ts';
 import { withConfirmedVote } from '../node/cluster-nodes.ts';
 import { whyNotReady } from '../node/facts/ready.ts';
 import { type K3sNodeView, nodeNameOf } from '../node/node.ts';
-import { ownNodeOf } from '../node/questions.ts';
+import { ownNodeOf } from '../node/queries.ts';
 import { usesCustomCni } from '../node/readiness.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import type { QueryResult } from '../operation/query-hosts.ts';

@@ -10,7 +10,7 @@ import { drainAction, uncordonScript } from '../node/drain-script.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { type ObservedNodes, ownNode } from '../node/own-node.ts';
-import { askNodes, askRelease, askService } from '../node/questions.ts';
+import { askNodes, askRelease, askService } from '../node/queries.ts';
 import { unitName } from '../rules/paths.ts';
 import { compareVersions, type K3sVersion, parseVersion } from '../rules/version.ts';
 

@@ -5,7 +5,7 @@ import { imagesFolderOf } from '../airgap/needs.ts';
 import { removeOtherImageBackups } from '../facts/images.ts';
 import { configPartsFolder, kept, keptPaths } from '../facts/kept.ts';
 import { nodeStep } from '../node/node-step.ts';
-import { askService } from '../node/questions.ts';
+import { askService } from '../node/queries.ts';
 import { binaryPath, fleetFolder, keptFolder, type Role, unitName } from '../rules/paths.ts';
 import { versionFilter } from '../rules/version-line.ts';
 

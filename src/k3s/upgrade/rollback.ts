@@ -11,7 +11,7 @@ import { configPartsFolder, type Kept, kept } from '../facts/kept.ts';
 import { ownFileFunctions, readRecord } from '../facts/own-files.ts';
 import { k3sNode, nodeNameOf } from '../node/node.ts';
 import type { ObservedNodes } from '../node/own-node.ts';
-import { askNodes, askService } from '../node/questions.ts';
+import { askNodes, askService } from '../node/queries.ts';
 import { nodeIsReady, nodeWait, serverToAsk, withReadyNode } from '../node/readiness.ts';
 import { startAction, startWait } from '../node/service.ts';
 import { binaryPath, configFolder, formerAgentUnit, keptFolder, unitName } from '../rules/paths.ts';

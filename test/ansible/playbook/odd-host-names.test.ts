@@ -6,7 +6,7 @@ import { withLimitFiles } from '../../../src/ansible/inventory/limit-file.ts';
 import type { LoadedFleet } from '../../../src/ansible/inventory/loaded-fleet.ts';
 import { bundledPlaybook } from '../../../src/ansible/playbook/bundled.ts';
 import { compilePlaybook } from '../../../src/ansible/playbook/compile.ts';
-import { stepsHere } from '../../../src/k3s/all-steps/steps-here.ts';
+import { stepsHere } from '../../../src/k3s/all-steps/project-steps.ts';
 import { emptyFolder } from '../../cli/run-fleet.ts';
 import { load } from '../inventory/files-in-memory.ts';
 

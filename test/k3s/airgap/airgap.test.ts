@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { k3sAirgapStep } from '../../../src/k3s/airgap/airgap.ts';
 import type { FolderNeeds } from '../../../src/k3s/airgap/cluster-needs.ts';
+import type { DesiredImage } from '../../../src/k3s/airgap/desired-images.ts';
 import { k3sImagesStep } from '../../../src/k3s/airgap/images.ts';
 import { k3sPolicyBootStep } from '../../../src/k3s/airgap/policy-boot.ts';
 import { k3sAirgapSelinuxStep } from '../../../src/k3s/airgap/selinux.ts';
-import type { DesiredImage } from '../../../src/k3s/airgap/wanted-images.ts';
 import type { AirgapBundle } from '../../../src/k3s/facts/airgap-bundle.ts';
 import type { AirgapFile } from '../../../src/k3s/facts/airgap-folder.ts';
 import type { InspectedFile } from '../../../src/k3s/facts/airgap-inspection.ts';

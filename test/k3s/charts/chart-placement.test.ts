@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { HostFacts } from '../../../src/ansible/facts/host.ts';
-import { clusterNeeds } from '../../../src/k3s/airgap/wanted-images.ts';
+import { clusterNeeds } from '../../../src/k3s/airgap/desired-images.ts';
 import type { ChartFiles } from '../../../src/k3s/charts/chart-files.ts';
 import { valuesOf } from '../../../src/k3s/charts/chart-values.ts';
 import type { InstalledCharts } from '../../../src/k3s/charts/facts/installed-charts.ts';

@@ -6,7 +6,7 @@ import { planPackages } from '../../../src/ansible/steps/package-change.ts';
 import { k3sAirgapSelinuxStep } from '../../../src/k3s/airgap/selinux.ts';
 import { selinuxPolicy } from '../../../src/k3s/host/facts/selinux-policy.ts';
 import { k3sSelinuxStep } from '../../../src/k3s/host/selinux.ts';
-import { ownFacts, type PreflightResults } from '../../../src/k3s/preflight/host-answers.ts';
+import { ownFacts, type PreflightResults } from '../../../src/k3s/preflight/host-queries.ts';
 import { MovedRoot } from '../node/moved-root.ts';
 import { findingsFor } from '../preflight/checked-host.ts';
 import { type AnyPlan, decided, nodesOf } from '../rules/inventory-of.ts';

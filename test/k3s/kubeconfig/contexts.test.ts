@@ -3,7 +3,7 @@ import { parse } from 'yaml';
 import { Secret } from '../../../src/core/secret.ts';
 import type { HostView } from '../../../src/engine/step.ts';
 import { clustersOf } from '../../../src/k3s/inventory/cluster.ts';
-import { uniqueName } from '../../../src/k3s/inventory/own-names.ts';
+import { uniqueName } from '../../../src/k3s/inventory/unique-names.ts';
 import { k3sKubeconfigStep } from '../../../src/k3s/kubeconfig/kubeconfig.ts';
 import { mergeKubeconfig } from '../../../src/k3s/kubeconfig/rules/kubeconfig.ts';
 import { type AnyPlan, decided, nodesOf, settled } from '../rules/inventory-of.ts';

@@ -2,7 +2,7 @@ import { noContent } from '../../../src/ansible/facts/file.ts';
 import { type HostFacts, parseHostFacts } from '../../../src/ansible/facts/host.ts';
 import { preflight } from '../../../src/k3s/preflight/all-findings.ts';
 import type { Finding } from '../../../src/k3s/preflight/finding.ts';
-import { ownFacts, type PreflightResults, preflightHost } from '../../../src/k3s/preflight/host-answers.ts';
+import { ownFacts, type PreflightResults, preflightHost } from '../../../src/k3s/preflight/host-queries.ts';
 import { runIn } from '../../ansible/steps/here.ts';
 import { type Nodes, nodesOf } from '../rules/inventory-of.ts';
 

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { type HostFacts, parseHostFacts } from '../../../src/ansible/facts/host.ts';
 import { allowsCgroupV1 } from '../../../src/k3s/preflight/facts/cgroup-v1.ts';
 import type { PreflightHost } from '../../../src/k3s/preflight/finding.ts';
-import { preflightFacts } from '../../../src/k3s/preflight/host-answers.ts';
+import { preflightFacts } from '../../../src/k3s/preflight/host-queries.ts';
 import { k3sPreflightStep } from '../../../src/k3s/preflight/preflight-step.ts';
 import { releaseFindings } from '../../../src/k3s/preflight/release-findings.ts';
 import { isOlderKernel } from '../../../src/k3s/preflight/rules/release-needs.ts';

@@ -9,7 +9,7 @@ import { k3sCaRotatableStep } from '../../../src/k3s/rotation/ca-rotatable.ts';
 import { k3sCaRotationStep } from '../../../src/k3s/rotation/ca-rotation.ts';
 import type { ServerAuthorities } from '../../../src/k3s/rotation/facts/authorities.ts';
 import { serverAuthorities } from '../../../src/k3s/rotation/facts/authorities.ts';
-import { type CustomCas, readCustomCas } from '../../../src/k3s/rotation/facts/own-authorities.ts';
+import { type CustomCas, readCustomCas } from '../../../src/k3s/rotation/facts/custom-cas.ts';
 import { tokenHashOf } from '../../../src/k3s/rotation/rules/authorities.ts';
 import { runIn } from '../../ansible/steps/here.ts';
 import {

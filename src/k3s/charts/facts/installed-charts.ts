@@ -1,7 +1,6 @@
 import { linesOf } from '../../../ansible/facts/answer-lines.ts';
 import { sh } from '../../../core/shell.ts';
 import type { Fact } from '../../../engine/fact.ts';
-import { isNewCluster } from '../../facts/just-begun.ts';
 import {
   annotation,
   identity,
@@ -11,6 +10,7 @@ import {
   onlyField,
   stringAt,
 } from '../../facts/kubectl-get.ts';
+import { isNewCluster } from '../../facts/new-cluster.ts';
 import {
   chartAnnotation,
   chartTable,

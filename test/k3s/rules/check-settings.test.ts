@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { splitWords } from '../../../src/core/words.ts';
-import { settingProblems, type WrittenForK3s } from '../../../src/k3s/rules/setting-faults.ts';
+import { settingProblems, type WrittenForK3s } from '../../../src/k3s/rules/check-settings.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
 
 /** Each fault as `setting because | fix`; those that k3s starts with begin with `warning`. */

@@ -1,7 +1,7 @@
 import { Ajv } from 'ajv';
 import { expect, test } from 'vitest';
 import { blockKeywords, playKeywords, taskKeywords } from '../../src/ansible/playbook/keywords.ts';
-import { builtinSchemaValidator } from '../../src/core/own-schemas.ts';
+import { builtinSchemaValidator } from '../../src/core/builtin-schemas.ts';
 import { allSteps } from '../../src/k3s/all-steps/step-library.ts';
 import { allVariables } from '../../src/k3s/inventory/variables.ts';
 import { fc } from './fast-check.ts';

@@ -3,7 +3,7 @@ import { copyFileSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import { readCustomCas } from '../../../../src/k3s/rotation/facts/own-authorities.ts';
+import { readCustomCas } from '../../../../src/k3s/rotation/facts/custom-cas.ts';
 import { authorityNames, certificateTexts } from '../../../../src/k3s/rotation/rules/authorities.ts';
 import { makeAuthorities } from '../../rules/make-authorities.ts';
 

@@ -1,4 +1,4 @@
-import { builtinSchemaValidator } from '../../core/own-schemas.ts';
+import { builtinSchemaValidator } from '../../core/builtin-schemas.ts';
 
 const problemsBy = builtinSchemaValidator();
 

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { loadFleet } from '../../../src/ansible/inventory/load-fleet.ts';
 import { clustersOf } from '../../../src/k3s/inventory/cluster.ts';
-import { contextNames, uniqueName } from '../../../src/k3s/inventory/own-names.ts';
+import { contextNames, uniqueName } from '../../../src/k3s/inventory/unique-names.ts';
 
 const one = (group: string): string => `${group}:
   children:
