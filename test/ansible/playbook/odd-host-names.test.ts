@@ -6,7 +6,7 @@ import { withLimitFiles } from '../../../src/ansible/inventory/limit-file.ts';
 import type { LoadedFleet } from '../../../src/ansible/inventory/loaded-fleet.ts';
 import { bundledPlaybook } from '../../../src/ansible/playbook/bundled.ts';
 import { compilePlaybook } from '../../../src/ansible/playbook/compile.ts';
-import { stepsHere } from '../../../src/k3s/all-steps/project-steps.ts';
+import { projectSteps } from '../../../src/k3s/all-steps/project-steps.ts';
 import { emptyFolder } from '../../cli/run-fleet.ts';
 import { load } from '../inventory/files-in-memory.ts';
 
@@ -41,7 +41,7 @@ async function hostsOfPlays(
     fleet,
     scope: fleet.vars.with(vars),
     extraVars: vars,
-    steps: await stepsHere(emptyFolder()),
+    steps: await projectSteps(emptyFolder()),
     limit: new Set(fleet.hosts.keys()),
   });
   return plays.map(({ hosts }) => hosts.map(({ name }) => name));
@@ -55,8 +55,8 @@ function playbookOf(patterns: readonly string[]): string {
 
 describe.each(names)('a host named %j', (odd) => {
   test('is in the plays of its role, with all other nodes', async () => {
-    const plays = await hostsOfPlays(await fleetWith(odd), bundledPlaybook('restart'), {});
-    expect(plays).toEqual([['s1', odd, 's2'], ['a1']]);
+    const plays = await hostsOfPlays(await fleetWith(odd), bundledPlaybook('start'), {});
+    expect(plays).toEqual([['s1', odd, 's2'], ['s1', odd, 's2'], ['a1']]);
   });
 
   test('is selected and excluded by a variable or a list', async () => {
