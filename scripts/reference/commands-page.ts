@@ -20,8 +20,8 @@ const groupTitles = {
 export function commandsPage(): string {
   const shown = commands.filter((command) => command.hidden !== true);
   return page('Commands', 'src/cli/commands.ts and src/cli/flags.ts', [
-    'Results are written to stdout, everything else to stderr. What a command returns: [exit codes](exit-codes.md). ' +
-      'Shared flags may stand before or after the command.',
+    'Results are written to stdout, everything else to stderr. See also [exit codes](exit-codes.md). ' +
+      'Shared flags may come before or after the command.',
     table(
       ['Command', 'What it does'],
       shown.map(({ name, summary }) => [`[\`fleet ${name}\`](#fleet-${name})`, cell(summary)]),

@@ -35,8 +35,8 @@ export function errorsPage(root: string): string {
       ];
     });
   return page('Errors', 'the errors in src/', [
-    'Codes are stable; texts are not. `…` stands for what only the case at hand tells.',
-    table(['Code', 'What it says', 'What to do'], rows),
+    'Codes are stable; texts are not. `…` is a placeholder for a value.',
+    table(['Code', 'Message', 'What to do'], rows),
   ]);
 }
 

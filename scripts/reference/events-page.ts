@@ -12,7 +12,7 @@ export function eventsPage(): string {
     '`--output json` writes one event per line to stdout, and `.fleet/journal/RUN.jsonl` keeps them. Fields and kinds are a ' +
       'contract (schemas/events.schema.json); the wording of texts is not. New kinds and fields may be added.',
     'Every event also has `at` (when it happened, UTC) and `sequence` (counts up by one within a run). Secrets are masked.',
-    'With `--all`, each event of a run begins with `cluster`, the name of its cluster. The kinds that begin with `cluster` tell how far ' +
+    'With `--all`, each event of a run begins with `cluster`, the name of its cluster. The kinds that begin with `cluster` report how far ' +
       'the whole command is; they count by themselves.',
     ...schemas.map((schema) => {
       const { kind, ...rest } = schema.properties;

@@ -18,7 +18,7 @@ export function releasesPage(): string {
         [`${oldest} to ${newest}`, 'yes', 'yes'],
         [
           `newer than ${newest}`,
-          `a warning: ${errors('K3S_VERSION_NEW')}. Settings are checked against those of ${newest}, and what is not among them is a warning`,
+          `a warning: ${errors('K3S_VERSION_NEW')}. Settings are checked against ${newest}, and an unknown one is a warning`,
           'the same',
         ],
       ],
@@ -29,8 +29,8 @@ export function releasesPage(): string {
       ['What', 'First release', 'Without it fails'],
       needs.map(({ what, command, since }) => [what, since, code(command)]),
     ),
-    'A cluster that runs an older release has to do without: there, whether an etcd member votes is taken from the readiness of its node.',
+    'On an older version, fleet assumes that an etcd member votes if its node is Ready.',
     '## A cluster of an older release that has to be built again',
-    `For example, to restore a snapshot of it. Install the first server by hand with that release and the old token, as [k3s documents](https://docs.k3s.io/installation/configuration) (\`INSTALL_K3S_VERSION\`, \`K3S_TOKEN\`, \`server --cluster-init\`). To \`fleet up\` it is a cluster that runs then, and \`fleet snapshot restore\` works on it.`,
+    `For example, to restore a snapshot of it. Install the first server by hand with that release and the old token, as [k3s documents](https://docs.k3s.io/installation/configuration) (\`INSTALL_K3S_VERSION\`, \`K3S_TOKEN\`, \`server --cluster-init\`). Then \`fleet up\` treats it as a running cluster, and \`fleet snapshot restore\` works on it.`,
   ]);
 }

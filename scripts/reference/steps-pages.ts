@@ -36,8 +36,8 @@ export function stepsPages(): ReadonlyMap<string, string> {
     .filter(({ name }) => !name.startsWith('k3s_') || listedK3sSteps.includes(name))
     .sort((a, b) => a.name.localeCompare(b.name));
   const index = page('Steps', 'src/k3s/all-steps/step-library.ts', [
-    'Each step is a promise about a host. Names and arguments are those of Ansible where Ansible has one; ' +
-      '`ansible.builtin.` and the like may stand before them.',
+    'Each step ensures one state on a host. Where Ansible has a module, the name and arguments are the same; ' +
+      '`ansible.builtin.` and similar prefixes are accepted.',
     'The bundled playbooks use further `k3s_*` steps, which only work in their place in a procedure. `fleet doc NAME` explains them too.',
     table(
       ['Step', 'What holds after it'],

@@ -8,8 +8,8 @@ export function variablesPage(): string {
   const all = allVariables();
   const isConnection = ({ scope }: VariableInfo): boolean => scope === 'connection';
   return page('Variables', 'src/k3s/inventory/variables.ts', [
-    'What fleet itself reads from the inventory. Any other variable is allowed: templates use them. `fleet explain NAME` tells the same.',
-    'Values may be spelled in other ways where their meaning is beyond doubt: `"6443 "`, `Limited`, `5m` or `1h30m` in place of seconds, `25 %`, names and addresses with blanks in place of commas, environment variables as a dict. Templates then see the usual form. For all other values `fleet validate` says what to write.',
+    'The inventory variables that fleet reads. Any other variable is allowed: templates use them. `fleet explain NAME` shows the same text.',
+    'Values may be spelled in other ways if their meaning is unambiguous: `"6443 "`, `Limited`, `5m` or `1h30m` in place of seconds, `25 %`, names and addresses with blanks in place of commas, environment variables as a dict. Templates then see the usual form. For all other values `fleet validate` says what to write.',
     '## k3s',
     variableTable(all.filter((info) => !isConnection(info))),
     '## Connection',

@@ -11,8 +11,8 @@ export interface NodePackage {
 }
 
 /**
- * The Node in each of the files. For a newer one: `npm view NAME@VERSION version dist.integrity`. Why it is 24: docs/architecture.md,
- * "Decisions".
+ * The Node in each of the files. For a newer one: `npm view NAME@VERSION version dist.integrity`. Why it is 24: docs/internals.md,
+ * "Packaging".
  */
 export const nodes: Readonly<Record<FleetPlatform, NodePackage>> = {
   'linux-x64': {
