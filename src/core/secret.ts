@@ -160,7 +160,7 @@ const LINE_END = /(\r?\n[ \t]*|\\r\\n|\\n)/;
 
 /**
  * The last line of defence: masks known secrets in text for the terminal, a log or the journal. Values that fleet knows to be
- * secret are `Secret`s and mask themselves. docs/architecture.md has the rule for which secret is searched where, and why.
+ * secret are `Secret`s and mask themselves. docs/internals.md has the rule for which secret is searched where, and why.
  */
 export class Redactor {
   readonly #known = new Set<string>();

@@ -12,7 +12,7 @@ interface Attempt {
 
 /**
  * English error messages of sudo, sudo-rs, su, doas and PAM, with their fixes. `testCommand` is a command that reproduces the error.
- * Versions: "Other programs" in docs/architecture.md.
+ * Versions: docs/reference/other-programs.md.
  */
 const REFUSALS: readonly (readonly [RegExp, (attempt: Attempt, testCommand: string) => string])[] = [
   [

@@ -6,7 +6,7 @@ import { quote } from '../core/shell.ts';
 
 /**
  * The control node. This file has all SSH differences between Linux, macOS and Windows. Its facts about
- * Windows are from the source of Microsoft's OpenSSH: "Other programs" in docs/architecture.md.
+ * Windows are from the source of Microsoft's OpenSSH: docs/reference/other-programs.md.
  */
 export interface ControlNode {
   readonly platform: NodeJS.Platform;

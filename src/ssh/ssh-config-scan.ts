@@ -23,7 +23,7 @@ const HARMLESS = new Set([
 
 /**
  * Keywords besides HostName whose %-tokens `ssh -G` replaces itself. It prints all other values as written.
- * Versions: "Other programs" in docs/architecture.md.
+ * Versions: docs/reference/other-programs.md.
  */
 const EXPANDED_BY_SSH = new Set(['user', 'userknownhostsfile', 'identityagent']);
 

@@ -11,7 +11,7 @@ export interface PackageLock {
 
 /**
  * Prints `lock FILE PID NAME` for the first lock that is held. apt, rpm, dnf5 and apk use kernel locks; dnf, yum and zypper
- * use PID files; for pacman the file itself is the lock. Versions: "Other programs" in docs/architecture.md.
+ * use PID files; for pacman the file itself is the lock. Versions: docs/reference/other-programs.md.
  */
 export const heldPackageLock: ShellScript = raw(`( set --
 for f in /var/lib/apt/lists/lock /var/cache/apt/archives/lock /var/lib/dpkg/lock-frontend /var/lib/dpkg/lock \\

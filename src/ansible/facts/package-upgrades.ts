@@ -13,7 +13,7 @@ export interface Upgrade {
 /**
  * Prints each upgradable package as `upgrade NAME VERSION`, according to the package lists. `$m` is the package manager's
  * executable. dnf, yum and zypper may first refresh expired lists. On failure, the last lines of output follow as `failed …`;
- * skipped repositories follow as `skipped …`. Versions: "Other programs" in docs/architecture.md.
+ * skipped repositories follow as `skipped …`. Versions: docs/reference/other-programs.md.
  * @param names only these packages, if the manager supports a filter. Default: all
  * @param aptWords the apt-get command to simulate; `upgrade` never removes packages
  */

@@ -140,7 +140,7 @@ function notLoaded(file: string, error: unknown): FleetError {
     .find((line) => line.includes(file) || line.includes(pathToFileURL(file).href));
   const [, line, column] = /:(\d+)(?::(\d+))?\)?$/.exec(inFile ?? '') ?? [];
   const where = line === undefined ? { file } : { file, line: Number(line), column: Number(column ?? 1) };
-  const fix = 'Correct it; docs/steps-of-your-own.md has an example.';
+  const fix = 'Correct it; docs/custom-steps.md has an example.';
   return wrong(where, `the file cannot be loaded: ${message}`, fix);
 }
 

@@ -79,7 +79,7 @@ export const firewalldStep = defineStep({
   },
 });
 
-/** The suffix of `--add-…`, `--remove-…` and `--query-…`. Versions: "Other programs" in docs/architecture.md. */
+/** The suffix of `--add-…`, `--remove-…` and `--query-…`. Versions: docs/reference/other-programs.md. */
 function optionOf(args: ZoneArgs): string | undefined {
   for (const kind of ['service', 'port', 'source', 'interface', 'protocol'] as const) {
     const value = args[kind];

@@ -87,7 +87,7 @@ async function valuesOf(
     case 'step': {
       // Custom steps can be listed only by loading all steps.
       const steps = existsSync('steps')
-        ? (await (await import('../../k3s/all-steps/project-steps.ts')).stepsHere()).allSteps
+        ? (await (await import('../../k3s/all-steps/project-steps.ts')).projectSteps()).allSteps
         : (await import('../step-texts.ts')).stepTexts;
       return steps.map(({ name, summary }) => [name, summary]);
     }

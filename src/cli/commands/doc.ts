@@ -1,6 +1,6 @@
 import { indent } from '../../core/wording.ts';
 import type { AnyStep } from '../../engine/step.ts';
-import { mustHaveStep, stepsHere } from '../../k3s/all-steps/project-steps.ts';
+import { mustHaveStep, projectSteps } from '../../k3s/all-steps/project-steps.ts';
 import type { Palette } from '../../ui/color.ts';
 import { safeJson } from '../../ui/json.ts';
 import { type ShownSchema, typeWords, valueWords } from '../../ui/schema-words.ts';
@@ -11,7 +11,7 @@ import { exit } from '../exit-codes.ts';
 /** Explains a step, or lists all of them. */
 export const doc: RunCommand = async ({ arguments: [name], settings, console }) => {
   const isJson = settings.output === 'json';
-  const library = await stepsHere();
+  const library = await projectSteps();
   if (name === undefined) {
     const steps = [...library.allSteps].sort((a, b) => a.name.localeCompare(b.name));
     const rows = steps.map(({ name, summary }) => [name, summary] as const);

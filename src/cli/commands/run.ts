@@ -60,6 +60,6 @@ async function requestedStep({ trailing, flags }: Invocation): Promise<{ step: A
 
 /** Loads the step library lazily: it is a quarter of fleet's code, and a shell command needs none of it. */
 async function stepNamed(name: string): Promise<AnyStep> {
-  const { mustHaveStep, stepsHere } = await import('../../k3s/all-steps/project-steps.ts');
-  return mustHaveStep(await stepsHere(), name);
+  const { mustHaveStep, projectSteps } = await import('../../k3s/all-steps/project-steps.ts');
+  return mustHaveStep(await projectSteps(), name);
 }

@@ -10,7 +10,7 @@ import { allSteps, stepNamed } from './step-library.ts';
  * The built-in steps, and the custom steps in `steps/*.mjs` of a project directory.
  * @throws FleetErrors with file and line for invalid step files
  */
-export async function stepsHere(folder = process.cwd()): Promise<StepLibrary> {
+export async function projectSteps(folder = process.cwd()): Promise<StepLibrary> {
   return withCustomSteps({ allSteps, stepNamed }, await customSteps(folder, stepKit));
 }
 

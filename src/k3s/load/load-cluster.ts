@@ -102,7 +102,7 @@ async function validated(
     },
     withVariables: (vars, later) =>
       validated(fleet.withExtraVars(vars), { ...loading, reported: new Set(allWarnings.map(keyOf)) }, later),
-    steps: async (folder) => (await import('../all-steps/project-steps.ts')).stepsHere(folder),
+    steps: async (folder) => (await import('../all-steps/project-steps.ts')).projectSteps(folder),
     waves: async (cluster, rollout) => {
       const { clusterWaves } = await import('../rollout/cluster-waves.ts');
       return clusterWaves(fleet, cluster, { ...rollout, clock: () => new Date() });

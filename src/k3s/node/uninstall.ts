@@ -34,7 +34,7 @@ export interface Spared {
 /**
  * k3s' scripts delete whole directories with all that is mounted or linked there, and every link named kubectl. So they run with
  * `true` in the place of `rm` and `umount`, except where they delete their own files by name. The uninstall script is kept from
- * calling the killall script. See "Other programs" in docs/architecture.md.
+ * calling the killall script. See docs/reference/other-programs.md.
  */
 const withoutDeletion = [
   `s,^[[:space:]]*${killallPath},true,`,

@@ -49,7 +49,7 @@ function checkServerCanSign({ authorities, openssl }: ServerAuthorities, host: s
   if (keyless.length > 0) {
     return refuse(
       `the key of the root above ${keyless.map(([name]) => name).join(', ')} is not on ${host}: the CAs of the cluster were created elsewhere, and new ones can only be signed with that key`,
-      'Issue new CAs from the same root or one of its intermediates, and specify their directory: fleet rotate ca --path FOLDER. See docs/certificates.md#your-own-authorities.',
+      'Issue new CAs from the same root or one of its intermediates, and specify their directory: fleet rotate ca --path FOLDER. See docs/certificates.md#custom-cas.',
       'CA_BROUGHT',
     );
   }
@@ -75,7 +75,7 @@ function checkCustomCas(server: ServerAuthorities, own: CustomCas): Plan<Observe
       bundle.length === 1
         ? `${name}.crt in ${own.folder} is a single certificate, but k3s needs the whole chain up to the root`
         : `${name}.crt in ${own.folder} does not chain to the current root of the cluster (${roots.join('') || 'there is none'})`,
-      'Issue the new CAs from that root, or cross-sign the new root with it, and add all certificates of the chain to the file. Otherwise no node, pod or kubeconfig could connect any more: see docs/certificates.md#your-own-authorities.',
+      'Issue the new CAs from that root, or cross-sign the new root with it, and add all certificates of the chain to the file. Otherwise no node, pod or kubeconfig could connect any more: see docs/certificates.md#custom-cas.',
       'CA_NOT_TRUSTED',
     );
   }

@@ -114,7 +114,7 @@ describe('a step of a user', () => {
   });
 
   test('in the docs is the same as this one', () => {
-    const docs = readFileSync(join(import.meta.dirname, '../../../docs/steps-of-your-own.md'), 'utf8');
+    const docs = readFileSync(join(import.meta.dirname, '../../../docs/custom-steps.md'), 'utf8');
     for (const file of ['steps/motd.mjs', 'site.yml']) {
       expect(docs).toContain(readFileSync(join(example, file), 'utf8'));
     }

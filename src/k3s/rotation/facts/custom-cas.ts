@@ -108,7 +108,7 @@ function caDirectoryError(folder: string, because: string, cause?: unknown): Fle
     code: 'CA_FOLDER',
     message: `the CAs in ${folder} cannot be used: ${because}`,
     where: { file: folder },
-    fix: 'Put server-ca, client-ca, request-header-ca, etcd/peer-ca and etcd/server-ca there, each as .crt (with its issuers, up to the root) and .key: docs/certificates.md#your-own-authorities.',
+    fix: 'Put server-ca, client-ca, request-header-ca, etcd/peer-ca and etcd/server-ca there, each as .crt (with its issuers, up to the root) and .key: docs/certificates.md#custom-cas.',
     cause,
   });
 }
