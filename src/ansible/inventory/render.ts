@@ -1,8 +1,9 @@
 import { mapLeaves } from '../../core/dict.ts';
 import { usageError } from '../../core/errors.ts';
 import { Secret } from '../../core/secret.ts';
-import type { Fleet, Host } from '../../engine/fleet.ts';
+import type { Fleet, Group, Host } from '../../engine/fleet.ts';
 import { UnsafeText } from '../../engine/written-value.ts';
+import { toText } from '../jinja/python-text.ts';
 import { withSecretPlaces } from '../jinja/secretly.ts';
 import { HostVariables } from './host-variables.ts';
 import { MAGIC_NAMES } from './magic-names.ts';
@@ -42,7 +43,7 @@ export function inventoryList(
     return Object.keys(vars).length === 0 ? [] : [[host.name, vars] as const];
   });
   const list: [string, unknown][] = [['_meta', { hostvars: Object.fromEntries(sortByName(hostvars)) }]];
-  for (const group of fleet.groups.values()) {
+  for (const group of reachable(fleet)) {
     const entry: Record<string, unknown> = {};
     if (group.children.length > 0) entry.children = group.children;
     if (group.name !== 'all' && group.ownHosts.length > 0) entry.hosts = group.ownHosts;
@@ -55,19 +56,47 @@ function sortByName<T>(entries: readonly (readonly [string, T])[]): readonly (re
   return entries.toSorted(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0));
 }
 
-/** The tree of groups in the form of `ansible-inventory --graph`. */
-export function inventoryGraph(fleet: Fleet): string {
+function reachable(fleet: Fleet): readonly Group[] {
+  const all = fleet.groups.get('all');
+  const observed = new Set<Group>(all === undefined ? [] : [all]);
+  for (const group of observed) {
+    for (const name of group.children) {
+      const child = fleet.groups.get(name);
+      if (child !== undefined) observed.add(child);
+    }
+  }
+  return [...observed];
+}
+
+export interface GraphOptions {
+  /** The group to start at; `all` by default. */
+  readonly group?: string;
+  /** Whether to show variables below hosts. */
+  readonly vars?: boolean;
+}
+
+/**
+ * The tree of groups in the form of `ansible-inventory --graph`.
+ * @throws FleetError for a group that does not exist.
+ */
+export function inventoryGraph(fleet: Fleet, options: GraphOptions = {}): string {
+  const start = fleet.groups.get(options.group ?? 'all');
+  if (start === undefined) {
+    throw usageError({
+      code: 'GROUP_UNKNOWN',
+      message: `there is no group "${options.group ?? 'all'}"`,
+      fix: `Known groups: ${[...fleet.groups.keys()].join(', ')}`,
+    });
+  }
   const lines: string[] = [];
-  addGraph(lines, fleet, 'all', 0);
+  addGraph(lines, fleet, start, 0, options);
   return lines.join('\n');
 }
 
 /** A group is drawn below each of its parents, which can multiply the lines. */
 const MAX_LINES = 500_000;
 
-function addGraph(lines: string[], fleet: Fleet, name: string, depth: number): void {
-  const group = fleet.groups.get(name);
-  if (group === undefined) return;
+function addGraph(lines: string[], fleet: Fleet, group: Group, depth: number, options: GraphOptions): void {
   if (lines.length > MAX_LINES) {
     throw usageError({
       code: 'GRAPH_TOO_LARGE',
@@ -76,8 +105,19 @@ function addGraph(lines: string[], fleet: Fleet, name: string, depth: number): v
     });
   }
   lines.push(branch(`@${group.name}:`, depth));
-  for (const child of group.children) addGraph(lines, fleet, child, depth + 1);
-  if (name !== 'all') for (const host of group.ownHosts) lines.push(branch(host, depth + 1));
+  for (const name of group.children) {
+    const child = fleet.groups.get(name);
+    if (child !== undefined) addGraph(lines, fleet, child, depth + 1, options);
+  }
+  if (group.name === 'all') return;
+  for (const name of group.ownHosts) {
+    lines.push(branch(name, depth + 1));
+    const host = options.vars === true ? fleet.hosts.get(name) : undefined;
+    if (host === undefined) continue;
+    for (const [key, value] of Object.entries(hostVariables(host))) {
+      lines.push(branch(`{${key} = ${toText(value)}}`, depth + 2));
+    }
+  }
 }
 
 function branch(text: string, depth: number): string {

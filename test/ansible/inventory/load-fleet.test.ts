@@ -365,6 +365,7 @@ test('the graph has the form of ansible-inventory --graph', async () => {
       '  |  |--b',
     ].join('\n'),
   );
+  expect(inventoryGraph(fleet, { group: 'sub', vars: true })).toBe('@sub:\n  |--a\n  |  |--{v = 1}');
 });
 
 test('the variables of a host are found by its name in any form of Unicode, as old Macs write it', async () => {
