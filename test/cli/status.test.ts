@@ -36,7 +36,7 @@ describe('fleet status', () => {
   it('does not wait for a host that hangs as long as for a login', () => {
     const { code, out, err } = fleet(['status', '-i', inventory], { cwd: folder });
     expect(out).toMatch(/^hangs +server +unreachable/m);
-    expect(err).toContain('within 4 s: the server sent nothing');
+    expect(err).toContain('after 4 s: the server sent nothing');
     expect(code).toBe(1);
   });
 

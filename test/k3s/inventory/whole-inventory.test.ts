@@ -128,11 +128,11 @@ describe('limits hold for the whole inventory', () => {
   test.each([
     ['a product of ranges', 'a[1:9999]b[1:9999]\n', 'hosts'],
     ['many ranges', times(300, (n) => `r${n}-[1:9999]`), 'hosts'],
-    ['a range in many groups', times(3000, (n) => `[g${n}]\nn[1:99999]`), 'memberships'],
+    ['a range in many groups', times(3000, (n) => `[g${n}]\nn[1:99999]`), 'group memberships'],
     [
       'a range below many groups',
       `[big]\nn[1:99999]\n${times(3000, (n) => `[g${n}:children]\nbig`)}`,
-      'memberships',
+      'group memberships',
     ],
     [
       'a range with many variables',

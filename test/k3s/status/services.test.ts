@@ -95,7 +95,7 @@ describe('below the nodes', () => {
   it.each([
     [['server-2'], 'on server-2'],
     [[], 'on no server'],
-    [undefined, 'on no server that answers'],
+    [undefined, 'on no reachable server'],
     [['server-1', 'server-2'], 'on server-1, server-2 at once'],
   ])('a virtual address that %j hold is %s', (heldBy, where) => {
     const api = { url: 'https://10.0.0.10:6443', virtual: [{ address: '10.0.0.10', heldBy }] };
