@@ -1,5 +1,6 @@
 import { Readable } from 'node:stream';
 import type { Options, Result, ResultPromise } from 'execa';
+import { startDeadline } from './deadline.ts';
 import { findProgram } from './local-system.ts';
 import { whyFailed } from './system-failure.ts';
 import { scaled } from './timeout-factor.ts';
@@ -93,14 +94,14 @@ async function start(
   if (child.stdin !== null) source.pipe(child.stdin.on('error', () => source.destroy()));
   let timeout: ProgramFailure | undefined;
   // After its own `timeout` execa still waits for the pipes, which children of the program may keep open.
-  const timer = setTimeout(() => {
+  const cancelDeadline = startDeadline(scaled(timeoutMs), () => {
     timeout = { kind: 'timeout', reason: `took longer than ${scaled(timeoutMs) / 1000} s` };
     child.kill();
     child.stdout?.destroy();
     child.stderr?.destroy();
-  }, scaled(timeoutMs));
+  });
   const result = child.then((ended): ProgramResult => {
-    clearTimeout(timer);
+    cancelDeadline();
     source.destroy();
     const result = resultOf(ended, maxOutputBytes);
     return { ...result, failure: timeout ?? result.failure };

@@ -1,5 +1,6 @@
 import { constants, openSync } from 'node:fs';
 import { open, readFile, stat } from 'node:fs/promises';
+import { startDeadline } from './deadline.ts';
 import { usageError } from './errors.ts';
 import { kept } from './once-per.ts';
 import { whyFailed } from './system-failure.ts';
@@ -57,10 +58,10 @@ async function readPipe(path: string): Promise<Buffer> {
   const pipe = new Socket({ fd, readable: true, writable: false });
   const chunks: Buffer[] = [];
   let size = 0;
-  const timer = setTimeout(() => {
+  const cancelDeadline = startDeadline(pipeTimeoutSeconds * 1000, () => {
     const what = size === 0 ? 'nothing was written into this pipe' : 'the writer did not close this pipe';
     pipe.destroy(new Error(`${what} within ${pipeTimeoutSeconds} s`));
-  }, pipeTimeoutSeconds * 1000);
+  });
   try {
     for await (const chunk of pipe) {
       chunks.push(chunk);
@@ -69,6 +70,6 @@ async function readPipe(path: string): Promise<Buffer> {
     }
     return Buffer.concat(chunks);
   } finally {
-    clearTimeout(timer);
+    cancelDeadline();
   }
 }

@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { startDeadline } from '../core/deadline.ts';
 import { FleetError } from '../core/errors.ts';
 import { quote } from '../core/shell.ts';
 import type { Channel } from './channel.ts';
@@ -179,13 +180,12 @@ function startMaster(
     child.on('error', () => resolve(stderrText));
   });
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(
-      () => fail(connectTimedOut(target, 'ssh is still connecting')),
-      target.connectTimeoutMs,
+    const cancelDeadline = startDeadline(target.connectTimeoutMs, () =>
+      fail(connectTimedOut(target, 'ssh is still connecting')),
     );
     const onAbort = () => fail(commandAborted(target.name));
     const settle = () => {
-      clearTimeout(timer);
+      cancelDeadline();
       signal?.removeEventListener('abort', onAbort);
       rmSync(join(dir, 'secret'), { force: true });
     };

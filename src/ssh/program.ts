@@ -1,4 +1,5 @@
 import type { Readable, Writable } from 'node:stream';
+import { startDeadline } from '../core/deadline.ts';
 import { deferred } from '../core/deferred.ts';
 import { FleetError } from '../core/errors.ts';
 import { quote } from '../core/shell.ts';
@@ -83,15 +84,12 @@ function attach(
   };
   const startupOutput = () =>
     maskPassword(prompt === undefined ? noise : withoutPromptText(noise, prompt), options.become);
-  const startTimer = setTimeout(() => {
+  const cancelDeadline = startDeadline(scaled(START_DEADLINE_MS), () => {
     stdout.flush();
     stderr.flush();
     fail(loginHangs(opener, options.become, startupOutput()));
-  }, scaled(START_DEADLINE_MS));
-  started.then(
-    () => clearTimeout(startTimer),
-    () => clearTimeout(startTimer),
-  );
+  });
+  started.then(cancelDeadline, cancelDeadline);
   const sendPassword = () => {
     prompts += 1;
     // A second prompt means that the password was wrong.

@@ -1,6 +1,7 @@
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import ssh2, { type Client } from 'ssh2';
+import { startDeadline } from '../core/deadline.ts';
 import { deferred } from '../core/deferred.ts';
 import { FleetError } from '../core/errors.ts';
 import {
@@ -136,14 +137,14 @@ async function loginOver(
   let stage = 'no connection';
   const { promise: aborted, reject: abort } = deferred<never>();
   aborted.catch(() => {});
-  const timer = setTimeout(() => abort(connectTimedOut(target, stage)), target.connectTimeoutMs);
+  const cancelDeadline = startDeadline(target.connectTimeoutMs, () => abort(connectTimedOut(target, stage)));
   const onAbort = () => abort(commandAborted(target.name));
   if (signal?.aborted === true) onAbort();
   signal?.addEventListener('abort', onAbort, { once: true });
 
   const client = new ssh2.Client();
   let socket: Duplex | undefined;
-  let dialTimer: NodeJS.Timeout | undefined;
+  let cancelDialDeadline: (() => void) | undefined;
   let refusal: FleetError | undefined;
   /** The text before the server's version banner, in which sshd reports why it closes the connection. */
   let greeting = '';
@@ -163,19 +164,18 @@ async function loginOver(
     stage = 'the server sent nothing';
     if (sock instanceof Socket && sock.connecting) {
       const { dialTimeoutMs } = target;
-      const startDialTimer = (connectTimeoutMs: number): void => {
-        clearTimeout(dialTimer);
-        dialTimer = setTimeout(
-          () => abort(connectTimedOut({ ...target, connectTimeoutMs }, stage)),
-          connectTimeoutMs,
+      const startDialDeadline = (connectTimeoutMs: number): void => {
+        cancelDialDeadline?.();
+        cancelDialDeadline = startDeadline(connectTimeoutMs, () =>
+          abort(connectTimedOut({ ...target, connectTimeoutMs }, stage)),
         );
       };
       stage = 'the network did not answer';
-      if (dialTimeoutMs !== undefined) startDialTimer(dialTimeoutMs);
+      if (dialTimeoutMs !== undefined) startDialDeadline(dialTimeoutMs);
       sock.once('connect', () => {
         stage = 'the server sent nothing';
         // The kernel of a hung host still accepts connections. A busy sshd needs some time (measured: 2.5 s at a load of 25 per processor).
-        if (dialTimeoutMs !== undefined) startDialTimer(2 * dialTimeoutMs);
+        if (dialTimeoutMs !== undefined) startDialDeadline(2 * dialTimeoutMs);
       });
     }
     const ready = new Promise<void>((resolve, reject) => {
@@ -223,7 +223,7 @@ async function loginOver(
       },
     });
     const listen = (bytes: Buffer) => {
-      clearTimeout(dialTimer);
+      cancelDialDeadline?.();
       greeting = (greeting + bytes.toString('latin1')).slice(0, 400);
       if (/^SSH-/m.test(greeting)) sock.off('data', listen);
     };
@@ -240,8 +240,8 @@ async function loginOver(
     socket?.destroy();
     throw error;
   } finally {
-    clearTimeout(timer);
-    clearTimeout(dialTimer);
+    cancelDeadline();
+    cancelDialDeadline?.();
     signal?.removeEventListener('abort', onAbort);
   }
 }

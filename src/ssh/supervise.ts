@@ -1,3 +1,4 @@
+import { startDeadline } from '../core/deadline.ts';
 import { deferred } from '../core/deferred.ts';
 import { scaled } from '../core/timeout-factor.ts';
 import type { ChannelOpener } from './channel.ts';
@@ -39,7 +40,7 @@ export async function supervise(
     isOver = true;
     resolve(error);
   };
-  const timer = setTimeout(() => finish(commandTimedOut(host, deadlineMs)), deadlineMs);
+  const cancelDeadline = startDeadline(deadlineMs, () => finish(commandTimedOut(host, deadlineMs)));
   const onAbort = () => finish(commandAborted(host));
   signal?.addEventListener('abort', onAbort, { once: true });
 
@@ -53,7 +54,7 @@ export async function supervise(
     })
     .catch(finish);
   const error = await outcome;
-  clearTimeout(timer);
+  cancelDeadline();
   signal?.removeEventListener('abort', onAbort);
   if (error === undefined) return;
   await end(starting, options);
@@ -93,7 +94,7 @@ export function ifSettled<T>(promise: Promise<T>): Promise<T | undefined> {
 
 function within<T>(ms: number, promise: Promise<T>): Promise<T> {
   return new Promise<T>((resolve, reject) => {
-    const timer = setTimeout(() => reject(new Error('too late')), ms);
-    promise.then(resolve, reject).finally(() => clearTimeout(timer));
+    const cancelDeadline = startDeadline(ms, () => reject(new Error('too late')));
+    promise.then(resolve, reject).finally(cancelDeadline);
   });
 }

@@ -28,7 +28,7 @@ describe('FLEET_TIMEOUT_FACTOR', () => {
     runScript(opener, sh`true`, { deadlineMs: 30_000 }).catch(failed);
     await vi.advanceTimersByTimeAsync(299_000);
     expect(failed).not.toHaveBeenCalled();
-    await vi.advanceTimersByTimeAsync(1000);
+    await vi.advanceTimersByTimeAsync(1001);
     expect(failed.mock.lastCall?.[0]).toMatchObject({
       code: 'COMMAND_TIMED_OUT',
       message: expect.stringContaining('within 300 s'),

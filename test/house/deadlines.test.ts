@@ -10,10 +10,12 @@ const files = readdirSync(source, { recursive: true, encoding: 'utf8' }).filter(
 /** A number of seconds that is written into a command: `timeout 5`, `--request-timeout=10s`, `curl --max-time 20`, `wget -T 60`. */
 const fixedInScript =
   /\btimeout \d+ (?:[a-z"$])|-timeout[= ]\d+s?\b(?![m.])|--(?:max|speed)-time \d|\b(?:wget|nc|ping)\b[^|;]* -[TwW] \d/;
-const startsTimer = /\bsetTimeout\(|AbortSignal\.timeout\(|\btimeout: (?:\d+_|[A-Z]{2}|\w+Ms\b)/;
+const startsTimer =
+  /\b(?:setTimeout|startDeadline)\(|AbortSignal\.timeout\(|\btimeout: (?:\d+_|[A-Z]{2}|\w+Ms\b)/;
 
 /** Files with timers that need no factor, and why. */
 const unscaledTimers: Readonly<Record<string, string>> = {
+  'core/deadline.ts': 'scaled by the caller',
   'core/readable.ts': 'a pipe that nobody writes to',
   'core/retry.ts': 'a pause',
   'engine/transfer/upload-pace.ts': 'a pause',

@@ -45,7 +45,7 @@ test.each([
         outcome = error;
       },
     );
-    await vi.advanceTimersByTimeAsync(deadlineMs);
+    await vi.advanceTimersByTimeAsync(deadlineMs + 1);
     expect(outcome).toMatchObject({ code: 'COMMAND_TIMED_OUT', host: 'agent1' });
     open();
     await vi.advanceTimersByTimeAsync(deadlineMs);

@@ -89,7 +89,7 @@ test.each([
     message: expect.stringContaining(message),
   });
   await host.heard;
-  await vi.advanceTimersByTimeAsync(60_000);
+  await vi.advanceTimersByTimeAsync(60_001);
   await failed;
 });
 
@@ -104,7 +104,7 @@ test('the last letter of a hanging login is reported, also if a frame could begi
       onStderr: () => {},
     });
     await host.heard;
-    await vi.advanceTimersByTimeAsync(60_000);
+    await vi.advanceTimersByTimeAsync(60_001);
     await expect(program.started).rejects.toThrow(/Checking quota$/);
   }
 });

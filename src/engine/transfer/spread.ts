@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { isIP } from 'node:net';
 import { PassThrough } from 'node:stream';
+import { startDeadline } from '../../core/deadline.ts';
 import { deferred } from '../../core/deferred.ts';
 import { kept, oncePer } from '../../core/once-per.ts';
 import { sh } from '../../core/shell.ts';
@@ -213,9 +214,9 @@ async function serve(
       () => onPort(undefined),
       () => onPort(undefined),
     );
-  const timer = setTimeout(() => onPort(undefined), scaled(untilListeningMs));
+  const cancelDeadline = startDeadline(scaled(untilListeningMs), () => onPort(undefined));
   const port = await listening;
-  clearTimeout(timer);
+  cancelDeadline();
   const stop = async (): Promise<void> => {
     stdin.end();
     await ended;

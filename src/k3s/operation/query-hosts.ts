@@ -1,4 +1,5 @@
 import { setMaxListeners } from 'node:events';
+import { startDeadline } from '../../core/deadline.ts';
 import { deferred } from '../../core/deferred.ts';
 import { formatDeadline } from '../../core/duration-text.ts';
 import { FleetError } from '../../core/errors.ts';
@@ -156,7 +157,7 @@ async function withTimeout(
   timeoutMs: number,
 ): Promise<QueryResult> {
   const timedOut = deferred<QueryResult>();
-  const timer = setTimeout(() => {
+  const cancelDeadline = startDeadline(timeoutMs, () => {
     const error = new FleetError({
       code: 'HOST_UNREACHABLE',
       message: `${host} has not answered for ${formatDeadline(timeoutMs)}`,
@@ -164,11 +165,11 @@ async function withTimeout(
       host,
     });
     timedOut.resolve(new QueryResult(host, new Map(), timeoutMs, error));
-  }, timeoutMs);
+  });
   try {
     return await Promise.race([result, timedOut.promise]);
   } finally {
-    clearTimeout(timer);
+    cancelDeadline();
   }
 }
 

@@ -1,4 +1,5 @@
 import { connect } from 'node:net';
+import { startDeadline } from '../../../core/deadline.ts';
 import { whyFailed } from '../../../core/system-failure.ts';
 import { scaled } from '../../../core/timeout-factor.ts';
 import type { ControlFact } from '../../../engine/fact.ts';
@@ -50,11 +51,11 @@ function connectionFailure(host: string, port: number): Promise<string | undefin
   return new Promise((resolve) => {
     const socket = connect({ host, port });
     const end = (failure: string | undefined): void => {
-      clearTimeout(timer);
+      cancelDeadline();
       socket.destroy();
       resolve(failure);
     };
-    const timer = setTimeout(() => end(`no answer within ${timeoutMs / 1000} s`), timeoutMs);
+    const cancelDeadline = startDeadline(timeoutMs, () => end(`no answer within ${timeoutMs / 1000} s`));
     socket.once('connect', () => end(undefined));
     socket.once('error', (error) => end(whyFailed(error)));
   });
