@@ -2,6 +2,7 @@ import { chmodSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
+import { sharedChunks } from './shared-chunks.ts';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
 
@@ -91,7 +92,7 @@ export async function bundle(dist: string): Promise<{ readonly files: number; re
     minifyWhitespace: true,
     lineLimit: 120,
     legalComments: 'linked',
-    plugins: [nativeBinding, listsAsData, prebuiltPageScript],
+    plugins: [nativeBinding, sharedChunks, listsAsData, prebuiltPageScript],
     chunkNames: 'chunks/[name]-[hash]',
     metafile: true,
   });
