@@ -6,6 +6,7 @@ import { readNamedFile } from '../core/readable.ts';
 import { listed } from '../core/words.ts';
 import type { WebOptions } from '../engine/http/web-retry.ts';
 import type { ClusterNeeds } from '../k3s/airgap/desired-images.ts';
+import { helmMissing } from '../k3s/airgap/desired-images.ts';
 import type { AirgapBundle } from '../k3s/facts/airgap-bundle.ts';
 import { bundleOf } from '../k3s/facts/airgap-inspection.ts';
 import { variableInfo } from '../k3s/inventory/variables.ts';
@@ -14,6 +15,7 @@ import type { LoadedCluster } from '../k3s/operation/loaded-cluster.ts';
 import { type ImageName, imagesInList, imageText, parseImageName } from '../k3s/rules/image-name.ts';
 import { type SelinuxTarget, selinuxTargets } from '../k3s/rules/selinux-source.ts';
 import type { K3sArch } from '../k3s/rules/version.ts';
+import { k3sArchitectures } from '../k3s/rules/version.ts';
 import { parseChart } from './charts.ts';
 import { chartsOf, imagesOfClusters, uniqueCharts } from './cluster-content.ts';
 import { type InventoryNeeds, needsOfInventory } from './inventory-needs.ts';
@@ -26,7 +28,6 @@ import { resolveVersions } from './releases.ts';
 
 export const defaultFolder = 'airgap';
 
-const knownArchitectures: readonly K3sArch[] = ['amd64', 'arm64', 'arm'];
 /** Assumed for unreachable hosts; covers nearly all machines. */
 const defaultArchitectures: readonly K3sArch[] = ['amd64', 'arm64'];
 
@@ -177,9 +178,10 @@ function missingImages({ unknown, online }: Pick<ClusterNeeds, 'unknown' | 'onli
     ...unknown.map(({ by, because }) => ({
       code: 'AIRGAP_IMAGES',
       message: `the images of ${by} are not known: ${because}`,
-      fix: because.includes('no Helm')
-        ? 'Install helm and run the same command again, or list the images with --images.'
-        : 'List the images with --images.',
+      fix:
+        because === helmMissing
+          ? 'Install helm and run the same command again, or list the images with --images.'
+          : 'List the images with --images.',
     })),
     ...online.map(({ by, chart }) => ({
       code: 'AIRGAP_CHART_ONLINE',
@@ -260,7 +262,7 @@ function architecturesOf(
   inventory: InventoryNeeds | undefined,
 ): Pick<PullRequest, 'architectures' | 'areArchitecturesAssumed'> {
   const chosen = named.map((name) => {
-    const arch = knownArchitectures.find((each) => each === name);
+    const arch = k3sArchitectures.find((each) => each === name);
     if (arch === undefined)
       throw misuse(
         `k3s is not released for the architecture ${JSON.stringify(name)}`,

@@ -1,4 +1,4 @@
-import { isIP } from 'node:net';
+import { isIP, isIPv6 } from 'node:net';
 
 /**
  * Why a text can be neither an IP address nor a host name, as the end of a sentence. Names are not held to RFC 1123: resolvers and
@@ -13,4 +13,9 @@ export function whyNotAnAddress(text: string): string | undefined {
   if (character !== undefined)
     return `contains ${character === ' ' ? 'a space' : JSON.stringify(character)}, which is not valid in a host name`;
   return /^[.-]|\.\./.test(text) ? 'is not a valid host name' : undefined;
+}
+
+/** A host as it is written before a port: an IPv6 address gets brackets. */
+export function urlHost(host: string): string {
+  return host.includes(':') && isIPv6(host) ? `[${host}]` : host;
 }

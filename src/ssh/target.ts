@@ -1,6 +1,6 @@
-import { isIPv6 } from 'node:net';
 import { join } from 'node:path';
 import { FleetError } from '../core/errors.ts';
+import { urlHost } from '../core/host-address.ts';
 import { userName } from '../core/local-system.ts';
 import { kept, oncePer } from '../core/once-per.ts';
 import type { Secret } from '../core/secret.ts';
@@ -281,7 +281,7 @@ async function resolveJumps(
 
 /** `host:port`, with IPv6 addresses in brackets. */
 export function formatAddress(target: Pick<Target, 'hostName' | 'port'>): string {
-  return `${isIPv6(target.hostName) ? `[${target.hostName}]` : target.hostName}:${target.port}`;
+  return `${urlHost(target.hostName)}:${target.port}`;
 }
 
 /** A chain of jump hosts in the form of `ssh -J`. Also the key under which hosts share it. */

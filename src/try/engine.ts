@@ -1,6 +1,7 @@
 import { FleetError } from '../core/errors.ts';
 import { orElse } from '../core/or-else.ts';
 import type { K3sArch } from '../k3s/rules/version.ts';
+import { k3sArchitectures } from '../k3s/rules/version.ts';
 import { docker, isRemoteEndpoint, podmanUnsupported, unsupported, useDocker } from './docker.ts';
 
 /** Docker on this machine. */
@@ -24,8 +25,6 @@ interface VersionOutput {
     readonly Components?: readonly { readonly Name?: string }[] | null;
   } | null;
 }
-
-const k3sArchitectures: readonly K3sArch[] = ['amd64', 'arm64', 'arm'];
 
 /** Checks that `docker` is connected to an engine on this machine. @throws FleetError NO_DOCKER, DOCKER_UNSUPPORTED */
 export async function findDocker(): Promise<DockerEngine> {

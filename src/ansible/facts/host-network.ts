@@ -13,20 +13,22 @@ export interface DefaultRoute {
   readonly address: string | undefined;
 }
 
-// 2: eth0    inet 10.0.0.5/24 brd 10.0.0.255 scope global eth0\       valid_lft forever preferred_lft forever
-export function parseAddress(line: string): HostAddress[] {
-  const match = /^\d+:\s+(\S+)\s+(inet6?)\s+([0-9a-fA-F.:]+)(?:\/(\d+))?.*?\bscope (\S+)/.exec(line);
-  if (match === null) return [];
-  const family = match[2] === 'inet6' ? 'ipv6' : 'ipv4';
-  return [
-    {
-      interface: match[1] ?? '',
-      family,
-      address: match[3] ?? '',
-      prefixLength: Number(match[4] ?? (family === 'ipv4' ? 32 : 128)),
-      scope: match[5] ?? '',
-    },
-  ];
+/** An address with the other words of its line, among them its flags: `secondary`, `temporary`, `tentative`, `peer`. */
+export interface ListedAddress extends HostAddress {
+  readonly words: readonly string[];
+}
+
+/** Reads the output of `ip -o addr show`. */
+export function parseAddresses(lines: readonly string[]): ListedAddress[] {
+  return lines.flatMap((line) => {
+    // 2: eth0    inet 10.0.0.5/24 brd 10.0.0.255 scope global eth0\       valid_lft forever preferred_lft forever
+    const match = /^\d+:\s+(\S+)\s+(inet6?)\s+([0-9a-fA-F.:]+)(?:\/(\d+))?(.*?\bscope (\S+).*)/.exec(line);
+    if (match === null) return [];
+    const [, name = '', kind, address = '', prefix, rest = '', scope = ''] = match;
+    const family = kind === 'inet6' ? 'ipv6' : 'ipv4';
+    const prefixLength = Number(prefix ?? (family === 'ipv4' ? 32 : 128));
+    return [{ interface: name, family, address, prefixLength, scope, words: rest.split(/[\s\\]+/) }];
+  });
 }
 
 // /sys/class/net/eth0 1500

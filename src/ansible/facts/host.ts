@@ -1,7 +1,7 @@
 import { type ShellScript, sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 import type { Answer } from '../../ssh/connection.ts';
-import { parseAddress, parseInterfaceValue, parseRoute } from './host-network.ts';
+import { parseAddresses, parseInterfaceValue, parseRoute } from './host-network.ts';
 import { detectPackageManager, managerOf } from './package.ts';
 import { rebootChecks } from './reboot-needed.ts';
 import { modeOf } from './selinux.ts';
@@ -129,7 +129,7 @@ export function parseHostFacts(answer: Answer) {
     productUuid: read('uuid').toLowerCase(),
     productName: read('product'),
     virtualization: read('virt') || 'none',
-    addresses: rows('addresses').flatMap(parseAddress),
+    addresses: parseAddresses(rows('addresses')).map(({ words: _words, ...address }) => address),
     defaultIpv4: parseRoute(rows('route4')),
     defaultIpv6: parseRoute(rows('route6')),
     macs: new Map(rows('macs').map(parseInterfaceValue)),

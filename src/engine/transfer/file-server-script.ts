@@ -1,3 +1,4 @@
+import { urlHost } from '../../core/host-address.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 
@@ -27,12 +28,12 @@ export function serveScript(address: string, path: string, secret: string, lifeS
 [ -f ${path} ] || exit 1
 umask 077; port=$((20000 + $(printf %s "$FLEET_SECRET" | cksum | cut -d ' ' -f 1) % 10000)); folder=/run/fleet/serve.$$
 if command -v systemd-socket-activate > /dev/null 2>&1; then
-  set -- systemd-socket-activate --accept --inetd -E FLEET_SECRET -l ${bracketed(address)}:"$port" sh -c ${shellResponder} sh ${path}
+  set -- systemd-socket-activate --accept --inetd -E FLEET_SECRET -l ${urlHost(address)}:"$port" sh -c ${shellResponder} sh ${path}
 else
   for box in busybox busybox-extras ''; do "$box" httpd --help > /dev/null 2>&1 && break; done
   [ -n "$box" ] || exit ${noToolExit}
   mkdir -p "$folder" && ln -s ${path} "$folder/$FLEET_SECRET" || exit 1
-  set -- "$box" httpd -f -p ${bracketed(address)}:"$port" -h "$folder"
+  set -- "$box" httpd -f -p ${urlHost(address)}:"$port" -h "$folder"
 fi
 trap 'kill $server $watch 2> /dev/null; wait $server 2> /dev/null; rm -rf "$folder"' EXIT; trap 'exit 3' HUP INT PIPE TERM
 "$@" > /dev/null 2>&1 < /dev/null & server=$!
@@ -45,10 +46,6 @@ echo "port $port"
 cat > /dev/null`;
 }
 
-function bracketed(address: string): string {
-  return address.includes(':') ? `[${address}]` : address;
-}
-
 /**
  * Fetches the file from `serveScript` into `$part`, without a proxy, and prints `at N` every second. Exits with `noToolExit` if the host
  * has no program for it. Minimal Debian and Ubuntu have only Perl, Alpine has only BusyBox, and the other families have curl.
@@ -58,7 +55,7 @@ export function fetchScript(address: string, port: number, secret: string): Shel
 ( while sleep 1 > /dev/null 2>&1 < /dev/null; do echo "at $(stat -c %s -- "$part" 2> /dev/null || echo 0)"; done ) & teller=$!
 trap 'kill $teller 2> /dev/null' EXIT; trap 'exit 1' HUP INT PIPE TERM
 if command -v curl > /dev/null 2>&1; then
-  printf 'url = "http://%s:%s/%s"\\n' ${bracketed(address)} ${port} "$FLEET_SECRET" | curl -fsS --noproxy '*' --connect-timeout ${scaled(5)} --speed-limit 1000 --speed-time ${scaled(30)} -K - -o "$part"
+  printf 'url = "http://%s:%s/%s"\\n' ${urlHost(address)} ${port} "$FLEET_SECRET" | curl -fsS --noproxy '*' --connect-timeout ${scaled(5)} --speed-limit 1000 --speed-time ${scaled(30)} -K - -o "$part"
 elif perl -MIO::Socket::IP -e 1 2> /dev/null; then
   FLEET_SECRET=$FLEET_SECRET perl -e ${perlClient} ${address} ${port} "$part"
 elif busybox nc --help > /dev/null 2>&1; then

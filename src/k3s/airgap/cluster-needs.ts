@@ -10,6 +10,7 @@ import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import { configOf } from '../rules/config-text.ts';
 import { type ImageName, parseImageName } from '../rules/image-name.ts';
 import type { K3sArch } from '../rules/version.ts';
+import { k3sArchitectures } from '../rules/version.ts';
 import { type ClusterNeeds, chartLabel, clusterNeeds, type DesiredImage } from './desired-images.ts';
 import { imagesInArchive, isAmong } from './facts/archived-images.ts';
 import { localHelm, localK3sArch } from './facts/local-helm.ts';
@@ -85,7 +86,7 @@ async function archivedImages(
   files: readonly AirgapFile[],
   release: string,
 ): Promise<ReadonlyMap<string, ReadonlySet<string>>> {
-  const archives = (['amd64', 'arm64', 'arm'] as const).flatMap((arch) => imagesIn(files, arch, release));
+  const archives = k3sArchitectures.flatMap((arch) => imagesIn(files, arch, release));
   const found = await Promise.all(
     [...new Map(archives.map((file) => [file.name, file])).values()].map(async ({ name, path }) => {
       const images = await imagesInArchive(path).catch(() => undefined);

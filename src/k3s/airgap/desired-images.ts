@@ -145,6 +145,9 @@ async function needsOfHelmChart(
   return rendered({ path, name, namespace, values, release: source.release }, by, 'manifest', source);
 }
 
+/** Why the images of a chart are unknown, if Helm is not there to render it. */
+export const helmMissing = 'there is no Helm on this machine';
+
 async function rendered(
   rendering: Rendering,
   by: string,
@@ -153,7 +156,7 @@ async function rendered(
 ): Promise<ClusterNeeds> {
   const program = await helm();
   const unknown = (because: string): ClusterNeeds => ({ ...nothing, unknown: [{ by, because }] });
-  if (program === undefined) return unknown('there is no Helm on this machine');
+  if (program === undefined) return unknown(helmMissing);
   try {
     return withImages(imagesOf(objectsIn(await renderedChart(program, rendering))), by, from);
   } catch (error) {

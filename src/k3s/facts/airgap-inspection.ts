@@ -4,6 +4,7 @@ import { FleetError } from '../../core/errors.ts';
 import type { ControlFact } from '../../engine/fact.ts';
 import { cachedStringsIn, localFile } from '../../engine/transfer/local-file.ts';
 import type { K3sArch } from '../rules/version.ts';
+import { k3sArchitectures } from '../rules/version.ts';
 import { type AirgapBundle, bundleListName, parseBundle } from './airgap-bundle.ts';
 import { type AirgapFile, airgapFolder, baseName, binaryNames, isInstallScript } from './airgap-folder.ts';
 
@@ -74,7 +75,7 @@ function kindOf(file: AirgapFile): 'binary' | 'archive' | 'script' | 'other' | u
   const base = baseName(file);
   if (file.name.startsWith('fleet/')) return undefined;
   if (/^(charts|manifests|selinux)\//.test(file.name) || base.endsWith('.rpm')) return 'other';
-  const binaries = (['amd64', 'arm64', 'arm'] as const).flatMap((arch) => binaryNames(arch));
+  const binaries = k3sArchitectures.flatMap((arch) => binaryNames(arch));
   if (binaries.includes(base)) return 'binary';
   if (/\.tar(\.\w+)?$|\.(tgz|tbz|tzst)$/.test(base)) return 'archive';
   return isInstallScript(file) ? 'script' : undefined;

@@ -1,4 +1,5 @@
 import { zoneEntries } from '../../ansible/facts/firewall.ts';
+import { type HostAddress, parseAddresses } from '../../ansible/facts/host-network.ts';
 import { sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 import { vipConfigPath } from './keepalived.ts';
@@ -25,6 +26,17 @@ export function isInnerInterface(name: string): boolean {
   return inner.test(name);
 }
 
+/** The global addresses in the output of `ip -o addr` that are on no inner interface, and have none of the given flags. */
+export function outerAddresses(
+  lines: readonly string[],
+  withoutFlags: readonly string[],
+): readonly HostAddress[] {
+  return parseAddresses(lines).filter(
+    ({ interface: name, scope, words }) =>
+      scope === 'global' && !isInnerInterface(name) && !withoutFlags.some((flag) => words.includes(flag)),
+  );
+}
+
 /**
  * The addresses from which a node can reach other nodes: global addresses, without those of container networks, temporary ones,
  * which change daily, and the virtual IPs of the API, which move to other servers. Source: `ip -o addr`, fleet's keepalived
@@ -38,14 +50,8 @@ ip -o addr show 2>/dev/null | grep -vF "\${virtual:-no address}"; true`,
 };
 
 export function parseNodeAddresses(stdout: string): readonly string[] {
-  // 2: eth0    inet 10.0.0.5/24 brd 10.0.0.255 scope global dynamic eth0\       valid_lft …
-  const found = stdout.split('\n').flatMap((line) => {
-    const match = /^\d+:\s+(\S+)\s+inet6?\s+([0-9a-fA-F.:]+)(.*)$/.exec(line);
-    const [, name = '', address = '', rest = ''] = match ?? [];
-    const usable = /\bscope global\b/.test(rest) && !/\b(?:temporary|deprecated|tentative)\b/.test(rest);
-    return match !== null && usable && !inner.test(name) ? [address] : [];
-  });
-  return [...new Set(found)];
+  const usable = outerAddresses(stdout.split('\n'), ['temporary', 'deprecated', 'tentative']);
+  return [...new Set(usable.map(({ address }) => address))];
 }
 
 /** Whether ufw also filters IPv6. If not, it refuses rules with IPv6 addresses. Source: /etc/default/ufw. */

@@ -1,6 +1,6 @@
-import { isIPv6 } from 'node:net';
 import { type Content, contentOf } from '../../ansible/facts/file.ts';
 import { FleetError } from '../../core/errors.ts';
+import { urlHost } from '../../core/host-address.ts';
 import { commaParts } from '../../core/words.ts';
 import { askEach } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
@@ -37,7 +37,7 @@ function nodeIpsOf({ vars }: Pick<Host, 'vars'>): readonly string[] {
 
 /** `https://HOST:PORT`, with the brackets that an IPv6 address needs. */
 export function httpsUrl(address: string, port: number): string {
-  return `https://${isIPv6(address) ? `[${address}]` : address}:${port}`;
+  return `https://${urlHost(address)}:${port}`;
 }
 
 /** The virtual IPs that the servers share. Only clients use them, nodes do not. */

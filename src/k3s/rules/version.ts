@@ -104,7 +104,8 @@ export function whyNotUpgrade(
 }
 
 /** The architecture names in `sha256sum-amd64.txt` and `k3s-airgap-images-amd64.tar`. */
-export type K3sArch = 'amd64' | 'arm64' | 'arm';
+export const k3sArchitectures = ['amd64', 'arm64', 'arm'] as const;
+export type K3sArch = (typeof k3sArchitectures)[number];
 
 /** The architecture for a machine name of `uname -m`; `undefined` if k3s has no release for it. */
 export function archOf(machine: string): K3sArch | undefined {

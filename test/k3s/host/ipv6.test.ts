@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { HostFacts } from '../../../src/ansible/facts/host.ts';
-import { parseAddress } from '../../../src/ansible/facts/host-network.ts';
+import { parseAddresses } from '../../../src/ansible/facts/host-network.ts';
 import { parseSysctlFiles } from '../../../src/ansible/facts/sysctl-files.ts';
 import { ipv6Switches } from '../../../src/k3s/host/facts/ipv6-switches.ts';
 import { k3sIpv6Step } from '../../../src/k3s/host/ipv6.ts';
@@ -88,7 +88,7 @@ test.each([
     'eth0 inet 10.0.0.1/24 scope global',
     ...addresses.map((one) => `eth0 inet6 ${one}/64 scope global`),
   ];
-  const facts = { addresses: lines.flatMap((line) => parseAddress(`2: ${line}`)) } as Partial<HostFacts>;
+  const facts = { addresses: parseAddresses(lines.map((line) => `2: ${line}`)) } as Partial<HostFacts>;
   const found = ipv6Findings({ host: 's1', ipv6, facts } as PreflightHost);
   expect(
     found.map(({ severity, evidence }) => `${severity} ${evidence.replace(/, and the cluster .*/, '')}`),

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { HostFacts } from '../../../src/ansible/facts/host.ts';
-import { parseAddress } from '../../../src/ansible/facts/host-network.ts';
+import { parseAddresses } from '../../../src/ansible/facts/host-network.ts';
 import { addressFindings } from '../../../src/k3s/preflight/address-findings.ts';
 import { parseRoutesInto } from '../../../src/k3s/preflight/facts/routes-into.ts';
 import type { PreflightHost } from '../../../src/k3s/preflight/finding.ts';
@@ -24,7 +24,7 @@ function host(name: string, address: string, observed: Observed = {}): Preflight
   const { service = 'absent', args = '', gateway = '192.168.1.1', nameServers = ['192.168.1.1'] } = observed;
   const lines = [`eth0 inet ${address}/24 scope global`, ...(observed.addresses ?? [])];
   const facts = {
-    addresses: lines.flatMap((line, index) => parseAddress(`${index + 2}: ${line}`)),
+    addresses: parseAddresses(lines.map((line, index) => `${index + 2}: ${line}`)),
     defaultIpv4: { interface: 'eth0', gateway, address },
     defaultIpv6: undefined,
     nameServers,

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { HostFacts } from '../../../src/ansible/facts/host.ts';
-import { parseAddress } from '../../../src/ansible/facts/host-network.ts';
+import { parseAddresses } from '../../../src/ansible/facts/host-network.ts';
 import { settingsOf } from '../../../src/k3s/inventory/settings.ts';
 import { chartFindings } from '../../../src/k3s/preflight/chart-findings.ts';
 import type { PreflightHost } from '../../../src/k3s/preflight/finding.ts';
@@ -21,7 +21,7 @@ async function found(
     'cni0 inet 10.42.0.1/24 scope global',
   ];
   const facts = {
-    addresses: lines.flatMap((line, index) => parseAddress(`${index + 2}: ${line}`)),
+    addresses: parseAddresses(lines.map((line, index) => `${index + 2}: ${line}`)),
     defaultIpv4: { interface: 'eth0', gateway: '192.168.1.1', address: '192.168.1.11' },
   } as Partial<HostFacts> as HostFacts;
   const host = { host: 's1', facts, charts, ...more } as Partial<PreflightHost> as PreflightHost;

@@ -1,4 +1,5 @@
 import { linesOf } from '../../../ansible/facts/answer-lines.ts';
+import { parseAddresses } from '../../../ansible/facts/host-network.ts';
 import { sh } from '../../../core/shell.ts';
 import { scaled } from '../../../core/timeout-factor.ts';
 import type { Fact } from '../../../engine/fact.ts';
@@ -18,10 +19,7 @@ export function heldApiVips(addresses: readonly string[]): Fact<readonly string[
 }
 
 export function parseHeldApiVips(addresses: readonly string[], stdout: string): readonly string[] {
-  // 2: eth0    inet 10.0.0.10/32 scope global eth0\       valid_lft forever preferred_lft forever
-  const own = new Set(
-    [...stdout.matchAll(/^\d+:\s+\S+\s+inet6?\s+([0-9a-fA-F.:]+)/gm)].map(([, address = '']) => address),
-  );
+  const own = new Set(parseAddresses(stdout.split('\n')).map(({ address }) => address));
   return addresses.filter((address) => own.has(normalAddresses(address)));
 }
 

@@ -1,7 +1,7 @@
 import { linesOf } from '../../../ansible/facts/answer-lines.ts';
 import { sh } from '../../../core/shell.ts';
 import type { Fact } from '../../../engine/fact.ts';
-import { isInnerInterface } from '../../facts/firewall.ts';
+import { outerAddresses } from '../../facts/firewall.ts';
 import { normalAddresses } from '../../rules/cidr.ts';
 
 /** A stable (not temporary) address of a host. */
@@ -29,15 +29,16 @@ for process in $(grep -lx kube-vip /proc/[0-9]*/comm 2> /dev/null); do
 done
 true`,
   parse: ({ stdout }) => ({
-    addresses: linesOf(stdout, 'address').flatMap(addressIn),
+    addresses: outerAddresses(linesOf(stdout, 'address'), [
+      'temporary',
+      'deprecated',
+      'dadfailed',
+      'peer',
+    ]).map(({ interface: name, address, prefixLength }) => ({
+      interface: name,
+      address,
+      prefix: prefixLength,
+    })),
     kubeVip: [...new Set(linesOf(stdout, 'kube-vip').map(normalAddresses))],
   }),
 };
-
-// 2: eth0    inet 10.0.0.5/24 brd 10.0.0.255 scope global eth0\       valid_lft forever preferred_lft forever
-function addressIn(line: string): readonly NetworkAddress[] {
-  const [, name = '', address = '', prefix = '', rest = ''] =
-    /^\d+:\s+(\S+)\s+inet6?\s+([0-9a-fA-F.:]+)\/(\d+)(.*)$/.exec(line) ?? [];
-  const isLasting = /\bscope global\b/.test(rest) && !/\b(?:temporary|deprecated|dadfailed)\b/.test(rest);
-  return isLasting && !isInnerInterface(name) ? [{ interface: name, address, prefix: Number(prefix) }] : [];
-}

@@ -1,7 +1,7 @@
-import { parseAddress } from '../../../ansible/facts/host-network.ts';
+import { parseAddresses } from '../../../ansible/facts/host-network.ts';
 import { raw, sh } from '../../../core/shell.ts';
 import type { Fact } from '../../../engine/fact.ts';
-import { innerInterfaces, isInnerInterface } from '../../facts/firewall.ts';
+import { innerInterfaces, outerAddresses } from '../../facts/firewall.ts';
 
 export interface NodeAddress {
   readonly interface: string;
@@ -47,23 +47,17 @@ echo =; ip -o -6 addr show scope global 2>/dev/null; true`,
 export function parseNodeRoutes(stdout: string): NodeRoutes {
   const [addresses = '', defaults = '', routes = '', sixes = ''] = stdout.split(/^=$/m);
   const candidates = new Map<string, string>();
-  for (const line of addresses.split('\n')) {
-    // 2: eth0    inet 10.0.0.5/24 brd 10.0.0.255 scope global eth0\       valid_lft …
-    const [, name = '', address = '', prefix = '', rest = ''] =
-      /^\d+:\s+(\S+)\s+inet\s+([0-9.]+)\/(\d+)(.*)$/.exec(line) ?? [];
+  for (const { interface: name, address, prefixLength } of outerAddresses(addresses.split('\n'), [
+    'secondary',
+  ])) {
     // A /32 is usually a virtual IP that can move to another host.
-    const isOwn = /\bscope global\b/.test(rest) && !/\bsecondary\b/.test(rest) && prefix !== '32';
-    if (isOwn && !isInnerInterface(name) && !candidates.has(name)) candidates.set(name, address);
+    if (prefixLength !== 32 && !candidates.has(name)) candidates.set(name, address);
   }
   const ipv6 = new Map<string, string>();
-  for (const line of sixes.split('\n')) {
-    // 2: eth0    inet6 fd00::5/64 scope global dynamic mngtmpaddr \       valid_lft …
-    const [, name = '', address = '', rest = ''] =
-      /^\d+:\s+(\S+)\s+inet6\s+([0-9a-f:]+)\/\d+(.*)$/.exec(line) ?? [];
-    // Temporary addresses change every day, and the others cannot be used for new connections.
-    const isLasting = name !== '' && !/\b(?:temporary|deprecated|tentative|dadfailed)\b/.test(rest);
-    if (isLasting && !isInnerInterface(name) && !ipv6.has(name)) ipv6.set(name, address);
-  }
+  // Temporary addresses change every day, and the others cannot be used for new connections.
+  const unusable = ['temporary', 'deprecated', 'tentative', 'dadfailed', 'peer'];
+  for (const { interface: name, address } of outerAddresses(sixes.split('\n'), unusable))
+    if (!ipv6.has(name)) ipv6.set(name, address);
   const [usual, ...asUsual] = bestRoutes(defaults.split('\n'), candidates);
   // 10.0.0.6 dev eth0 src 10.0.0.5 uid 0
   // + 10.0.0.0/24 dev eth0 proto kernel scope link src 10.0.0.5 metric 100
@@ -79,9 +73,7 @@ export function parseNodeRoutes(stdout: string): NodeRoutes {
     const rivals = isAmong ? equal.filter((way) => way.interface !== name) : [];
     return [{ interface: name, address }, ...rivals];
   });
-  const all = `${addresses}\n${sixes}`
-    .split('\n')
-    .flatMap(parseAddress)
+  const all = parseAddresses(`${addresses}\n${sixes}`.split('\n'))
     .filter(({ scope }) => scope === 'global')
     .map(({ interface: name, address }) => ({ interface: name, address }));
   return {

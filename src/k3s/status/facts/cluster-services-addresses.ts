@@ -1,4 +1,4 @@
-import { isIPv6 } from 'node:net';
+import { urlHost } from '../../../core/host-address.ts';
 import type { ClusterServices, ServedObject, ServedSpec } from './cluster-services.ts';
 
 /** An Ingress or a service with a load balancer, and where users reach it. */
@@ -32,7 +32,7 @@ export function servedAddresses({ objects }: ClusterServices): readonly ServedAd
 function ingressUrls(ingress: ServedObject, [address]: readonly string[]): readonly string[] {
   const { rules } = ingress.spec;
   const urls = (rules.length === 0 ? [{}] : rules).flatMap(({ host, http }: ServedSpec['rules'][number]) => {
-    const name = host || (address && inUrl(address));
+    const name = host || (address && urlHost(address));
     if (name === undefined) return [];
     return `${isEncrypted(ingress, host) ? 'https' : 'http'}://${name}${onlyPath(http?.paths ?? [])}`;
   });
@@ -58,15 +58,11 @@ function onlyPath(paths: readonly { readonly path?: string }[]): string {
 function serviceUrls({ spec }: ServedObject, [address]: readonly string[]): readonly string[] {
   if (address === undefined) return [];
   return spec.ports.map(({ name = '', port, protocol = 'TCP', appProtocol }) => {
-    const at = `${inUrl(address)}:${port}`;
+    const at = `${urlHost(address)}:${port}`;
     if (protocol !== 'TCP') return `${at}/${protocol.toLowerCase()}`;
     const portName = appProtocol ?? name;
     if (port === 443 || /^(https|websecure)$/i.test(portName)) return `https://${at.replace(/:443$/, '')}`;
     if (port === 80 || /^(http|web)$/i.test(portName)) return `http://${at.replace(/:80$/, '')}`;
     return at;
   });
-}
-
-function inUrl(address: string): string {
-  return isIPv6(address) ? `[${address}]` : address;
 }
