@@ -55,7 +55,5 @@ function jsonKey(key: unknown): string {
 function dumpText(text: string, ensureAscii: boolean): string {
   const json = JSON.stringify(text);
   if (!ensureAscii) return json;
-  return json.replace(/[\u007f-\uffff]/g, (unit) =>
-    unit === '\u007f' ? unit : `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  );
+  return json.replace(/[\u007f-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
