@@ -3,7 +3,6 @@ import { type Network, parseNetwork } from '../../core/ip.ts';
 import { ifReadable } from '../../core/or-else.ts';
 import { loginAndAddress } from '../../engine/hosts/connection-settings.ts';
 import { apiVipFix, readApiVip } from '../rules/api-vip.ts';
-import { effectiveSetting } from '../rules/effective-setting.ts';
 import {
   type NetworkSettings,
   networkFixText,
@@ -22,7 +21,7 @@ import { parseVersion } from '../rules/version.ts';
 import type { SharedFindings } from './shared-findings.ts';
 import { podNetworks } from './techno-tim/values.ts';
 import { variableProblem } from './variable-problem.ts';
-import { sourcesOf, type WrittenNode } from './written-node.ts';
+import { nodeIpOf, sourcesOf, type WrittenNode } from './written-node.ts';
 
 /**
  * Compares the networks of a cluster with each other, and with the addresses that the inventory has for its nodes.
@@ -106,12 +105,6 @@ function checkFamilies(node: WrittenNode, settings: NetworkSettings, findings: S
     fix: `Add its ${missing} address to node_ip, after a comma.`,
   };
   findings.report('error', variableProblem(node.host, 'node_ip', problem));
-}
-
-function nodeIpOf(node: WrittenNode): string | undefined {
-  return (
-    effectiveSetting('node-ip', sourcesOf(node)) ?? ifReadable(() => node.values.list('node_ip'))?.join(',')
-  );
 }
 
 /** The IP addresses of a node according to the inventory. DNS names are skipped: only the host can resolve them. */

@@ -3,7 +3,7 @@ import { splitWords } from '../../core/words.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { SettingValues } from '../../engine/setting-values.ts';
 import { configOf } from '../rules/config-text.ts';
-import type { SettingSources } from '../rules/effective-setting.ts';
+import { effectiveSetting, type SettingSources } from '../rules/effective-setting.ts';
 import { splitAssignment } from '../rules/env-file.ts';
 import type { Role } from '../rules/paths.ts';
 
@@ -36,4 +36,11 @@ export function sourcesOf({ values, config, args }: WrittenNode): SettingSources
     ...service.map(splitAssignment).filter((pair) => pair !== undefined),
   ]);
   return { args, env, configs: [config] };
+}
+
+/** The node's `node-ip`, or else its `node_ip`: addresses separated by commas. */
+export function nodeIpOf(node: WrittenNode): string | undefined {
+  return (
+    effectiveSetting('node-ip', sourcesOf(node)) ?? ifReadable(() => node.values.list('node_ip'))?.join(',')
+  );
 }

@@ -237,6 +237,12 @@ describe('the check of an inventory', () => {
       [`${metallb} has 10.0.1.1-10.0.1.9, which contains the address of a1`],
     ],
     [
+      'an address in a list in node_ip',
+      pool('10.0.7.1-10.0.7.9'),
+      { node_ip: ['10.0.7.5', 'fd00::5'] },
+      [`${metallb} has 10.0.7.1-10.0.7.9, which contains the address of s1`],
+    ],
+    [
       'the address of the API',
       pool('10.0.0.80-10.0.0.99'),
       { api_vip: '10.0.0.80' },

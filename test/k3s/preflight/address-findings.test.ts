@@ -27,7 +27,7 @@ function host(name: string, address: string, observed: Observed = {}): Preflight
     addresses: parseAddresses(lines.map((line, index) => `${index + 2}: ${line}`)),
     defaultIpv4: { interface: 'eth0', gateway, address },
     defaultIpv6: undefined,
-    nameServers,
+    nameServers: [...nameServers],
   } as Partial<HostFacts> as HostFacts;
   return {
     host: name,

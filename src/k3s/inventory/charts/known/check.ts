@@ -9,7 +9,7 @@ import { parseVersion } from '../../../rules/version.ts';
 import { type NodeSettings, settingsOf } from '../../settings.ts';
 import type { SharedFindings } from '../../shared-findings.ts';
 import { variableProblem } from '../../variable-problem.ts';
-import { sourcesOf, type WrittenNode } from '../../written-node.ts';
+import { nodeIpOf, sourcesOf, type WrittenNode } from '../../written-node.ts';
 import type { Chart } from '../chart.ts';
 import { bgpProblems, chartProblems, type TakenNetwork } from './problems.ts';
 
@@ -64,11 +64,9 @@ function chartsIn(settings: NodeSettings, findings: SharedFindings): readonly Ch
 /** The addresses of a node according to the inventory. */
 function addressesOf(node: WrittenNode): readonly TakenNetwork[] {
   const login = ifReadable(() => node.values.text('ansible_host')) ?? node.host.name;
-  const nodeIp =
-    effectiveSetting('node-ip', sourcesOf(node)) ?? ifReadable(() => node.values.text('node_ip'));
   return networks(`the address of ${node.host.name}`, [
     loginAndAddress(login).address,
-    ...(nodeIp ?? '').split(','),
+    ...(nodeIpOf(node) ?? '').split(','),
   ]);
 }
 
