@@ -144,7 +144,12 @@ describe('charts', () => {
     ],
     ['without a published sum', 'own/shop@1.5.0', 'CHART_NOT_FOUND', /no sha256 for shop 1\.5\.0/],
     ['with another sum than published', 'own/shop@1.3.0', 'DOWNLOAD_DAMAGED', /published checksum is 0000/],
-    ['of a repository that helm does not know', 'other/shop@1.4.0', 'CHART_NOT_FOUND', /no repository named other/],
+    [
+      'of a repository that helm does not know',
+      'other/shop@1.4.0',
+      'CHART_NOT_FOUND',
+      /no repository named other/,
+    ],
   ])('%s are refused', async (_what, name, code, message) => {
     await expect(pull([name])).rejects.toMatchObject({ code, message: expect.stringMatching(message) });
     expect(existsSync(join(bundle.folder, 'bundle.json'))).toBe(false);
