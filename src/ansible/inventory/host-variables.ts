@@ -24,14 +24,14 @@ import { templatedValue } from './templated-value.ts';
 import type { VarLayer } from './vars-files.ts';
 
 /** Coerces the value of a variable to its intended type, if the spelling is unambiguous. */
-export type AsMeant = (name: string, value: unknown) => unknown;
+export type NormalizeValue = (name: string, value: unknown) => unknown;
 
 /** Derives the value of an unset variable from other variables. Such a variable is not listed in `names()`. */
 export type Implied = (name: string, vars: HostVariables) => WrittenValue | undefined;
 
 /** State shared by the variables of all hosts. */
 export interface SharedVariables {
-  readonly asMeant: AsMeant;
+  readonly normalizeValue: NormalizeValue;
   readonly implied: Implied;
   /** Variables that Ansible provides, such as `hostvars`, `groups` and `inventory_hostname`, and known facts. */
   magic(host: string | undefined, name: string): unknown;
@@ -298,7 +298,7 @@ export class HostVariables implements Variables {
     try {
       const templated = this.#template(this.#marked(name, asTyped(written)));
       if (templated instanceof WholeFloat) this.#floats.add(name);
-      const value = deepFreeze(this.#marked(name, this.#asMeant(name, toPlainNumber(templated))));
+      const value = deepFreeze(this.#marked(name, this.#normalizeValue(name, toPlainNumber(templated))));
       if (accesses === fileAccesses()) this.#cache.set(name, { value });
       return value;
     } catch (error) {
@@ -314,9 +314,9 @@ export class HostVariables implements Variables {
   }
 
   /** Play variables are not coerced, because they may share a name with a fleet setting. */
-  #asMeant(name: string, value: unknown): unknown {
+  #normalizeValue(name: string, value: unknown): unknown {
     const isPlayVariable = !this.extra.has(name) && lastOf(this.overlays, name) !== undefined;
-    return this.isAsWritten || isPlayVariable ? value : this.shared.asMeant(name, value);
+    return this.isAsWritten || isPlayVariable ? value : this.shared.normalizeValue(name, value);
   }
 
   #template(value: unknown): unknown {

@@ -10,7 +10,7 @@ import { localControlMachine, recordingPaths } from './control-machine.ts';
 import { readExtraVars } from './extra-vars.ts';
 import { Findings } from './findings.ts';
 import { folderEntries, isWavesFile, skippedFile } from './folder-entries.ts';
-import type { AsMeant, Implied } from './host-variables.ts';
+import type { Implied, NormalizeValue } from './host-variables.ts';
 import { readIniInventory } from './ini-inventory.ts';
 import { InventoryDraft } from './inventory-draft.ts';
 import { type InventoryFiles, realFiles } from './inventory-files.ts';
@@ -39,7 +39,7 @@ export interface LoadOptions {
   /** For `lookup('env', …)` and ANSIBLE_VAULT_PASSWORD_FILE. */
   readonly env?: NodeJS.ProcessEnv;
   readonly cwd?: string;
-  readonly asMeant?: AsMeant;
+  readonly normalizeValue?: NormalizeValue;
   readonly implied?: Implied;
   readonly files?: InventoryFiles;
   /** The files and environment variables that templates may access. */
@@ -110,7 +110,7 @@ export async function loadFleet(options: LoadOptions): Promise<LoadedFleet> {
     besideInventory,
     besidePlaybook: ofPlaybook,
     extra,
-    asMeant: options.asMeant ?? ((_name, value) => value),
+    normalizeValue: options.normalizeValue ?? ((_name, value) => value),
     implied: options.implied ?? (() => undefined),
     playbookFolder,
     lookups: lookupsOf(control, [playbookFolder], reader.vault),

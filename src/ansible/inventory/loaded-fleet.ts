@@ -7,7 +7,7 @@ import type { WrittenValue } from '../../engine/written-value.ts';
 import type { ControlMachine } from '../jinja/control-machine.ts';
 import type { Lookup } from '../jinja/scope.ts';
 import { selectHosts } from './host-selection.ts';
-import { type AsMeant, HostVariables, type Implied, type SharedVariables } from './host-variables.ts';
+import { HostVariables, type Implied, type NormalizeValue, type SharedVariables } from './host-variables.ts';
 import { HostVarsMap } from './host-vars-map.ts';
 import type { Declarations, DraftGroup, DraftHost, InventoryDraft } from './inventory-draft.ts';
 import type { VarLayer, VarsOfFolder } from './vars-files.ts';
@@ -29,7 +29,7 @@ export interface FleetParts extends PlaybookParts {
   readonly draft: InventoryDraft;
   readonly besideInventory: readonly VarsOfFolder[];
   readonly extra: VarLayer;
-  readonly asMeant: AsMeant;
+  readonly normalizeValue: NormalizeValue;
   readonly implied: Implied;
   readonly vault: Vault;
   /** The files on the control node that templates may check. */
@@ -233,7 +233,7 @@ function layersOf(
 /** State shared by all hosts: Ansible's magic variables, and the layers of each combination of groups. */
 class FleetVariables implements SharedVariables {
   readonly lookups: ReadonlyMap<string, Lookup>;
-  readonly asMeant: AsMeant;
+  readonly normalizeValue: NormalizeValue;
   readonly implied: Implied;
   readonly control: ControlMachine;
   readonly factsGathered: boolean;
@@ -247,7 +247,7 @@ class FleetVariables implements SharedVariables {
     private readonly parts: FleetParts,
   ) {
     this.control = parts.control;
-    this.asMeant = parts.asMeant;
+    this.normalizeValue = parts.normalizeValue;
     this.implied = parts.implied;
     this.factsGathered = parts.facts !== undefined;
     this.lookups = new Map<string, Lookup>([

@@ -101,8 +101,8 @@ async function readPassword(
  */
 function formsOf(bytes: Uint8Array): readonly string[] {
   const asAnsible = decodeUtf8(bytes).replace(/^[ \t-\r]+|[ \t-\r]+$/g, '');
-  const asMeant = textIn(bytes)?.replace(/^[ \t-\r]+|[ \t-\r\x1a]+$/g, '');
-  return [...new Set([asMeant ?? asAnsible, asAnsible, (asMeant ?? asAnsible).trim()])];
+  const decoded = textIn(bytes)?.replace(/^[ \t-\r]+|[ \t-\r\x1a]+$/g, '');
+  return [...new Set([decoded ?? asAnsible, asAnsible, (decoded ?? asAnsible).trim()])];
 }
 
 /** `undefined` for binary data, which is a valid password too. */

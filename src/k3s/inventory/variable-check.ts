@@ -3,7 +3,7 @@ import { builtinSchemaValidator } from '../../core/builtin-schemas.ts';
 import { nearest } from '../../core/nearest.ts';
 import { withSecretsRevealed } from '../../core/secret.ts';
 import { listed } from '../../core/words.ts';
-import { asMeant } from './as-meant.ts';
+import { normalizeValue } from './normalize-value.ts';
 import { allVariables, type VariableInfo, variableInfo } from './variables.ts';
 
 const problemsBy = builtinSchemaValidator({ allowUnionTypes: true });
@@ -12,7 +12,7 @@ const problemsBy = builtinSchemaValidator({ allowUnionTypes: true });
 export function invalidValueReason(name: string, value: unknown): string | undefined {
   const info = variableInfo(name);
   if (info === undefined || value === undefined || value === null) return undefined;
-  const plain = withSecretsRevealed(asMeant(name, value));
+  const plain = withSecretsRevealed(normalizeValue(name, value));
   // A host can clear a variable of its group with an empty string.
   if (plain === '') return undefined;
   // The bounds also apply to a number written as a string.

@@ -8,7 +8,7 @@ import { Vault } from '../../ansible/inventory/vault.ts';
 import { type AskPassword, vaultPasswords } from '../../ansible/inventory/vault-passwords.ts';
 import { FleetErrors } from '../../core/errors.ts';
 import type { Redactor } from '../../core/secret.ts';
-import { asMeant } from '../inventory/as-meant.ts';
+import { normalizeValue } from '../inventory/normalize-value.ts';
 import { impliedByTechnoTim } from '../inventory/techno-tim/implied.ts';
 import type { Decrypt, InventoryOptions } from '../operation/loaded-cluster.ts';
 import { learnSecrets } from './learn-secrets.ts';
@@ -28,7 +28,7 @@ export async function readInventory(
     files: options.files,
     ...(options.noPrograms ? confined([...sources, ...(folder === undefined ? [] : [folder])]) : {}),
     sources,
-    asMeant,
+    normalizeValue,
     implied: impliedByTechnoTim,
     extraVars: options.extraVars,
     vaultIds: options.vaultIds,

@@ -18,8 +18,8 @@ import {
   serverOf,
   withConfirmedVote,
 } from './cluster-nodes.ts';
-import { mayBeReady } from './facts/glances.ts';
 import { type K3sProcess, whyNotReady } from './facts/ready.ts';
+import { mayBeReady } from './facts/start-probes.ts';
 import { withProcess } from './facts/with-process.ts';
 import { type K3sNodeView, k3sNode, nodeNameOf } from './node.ts';
 import { brief, startFailureReason, startProgress } from './start-failure.ts';

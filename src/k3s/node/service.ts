@@ -11,7 +11,7 @@ import { lastLogLines, type StartState, startState } from '../facts/start.ts';
 import { membersAmong, whyNotRestart } from '../planner/may-server-stop.ts';
 import { kubeconfigPath, runningUnit, unitName } from '../rules/paths.ts';
 import { nodeListWithVotes } from './cluster-nodes.ts';
-import { hasFinishedStarting } from './facts/glances.ts';
+import { hasFinishedStarting } from './facts/start-probes.ts';
 import { addressOf, type K3sNodeView, k3sNode, nodeNameOf } from './node.ts';
 import { nodeStep } from './node-step.ts';
 import type { ObservedNodes } from './own-node.ts';

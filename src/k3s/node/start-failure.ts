@@ -25,7 +25,7 @@ export function brief(text: string): string {
 
 /**
  * Why k3s will not start however long it is waited for; `undefined` while it still may.
- * @param first the first answer of the wait: earlier ends may have had a cause that this run has mended
+ * @param first the first answer of the wait: earlier ends may have had a cause that this run has fixed
  */
 export function startFailureReason(now: StartState, first: StartState): string | undefined {
   // A k3s that is stopped for a restart may have had its reason to end, too.

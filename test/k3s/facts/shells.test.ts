@@ -31,7 +31,7 @@ import { leftovers } from '../../../src/k3s/host/facts/interrupted-runs.ts';
 import { ipv6Switches } from '../../../src/k3s/host/facts/ipv6-switches.ts';
 import { serverKubeconfig } from '../../../src/k3s/kubeconfig/facts/kubeconfig.ts';
 import { userKubectl } from '../../../src/k3s/kubeconfig/facts/user-kubectl.ts';
-import { hasFinishedStarting, mayBeReady } from '../../../src/k3s/node/facts/glances.ts';
+import { hasFinishedStarting, mayBeReady } from '../../../src/k3s/node/facts/start-probes.ts';
 import { withProcess } from '../../../src/k3s/node/facts/with-process.ts';
 import { allowsCgroupV1 } from '../../../src/k3s/preflight/facts/cgroup-v1.ts';
 import { movedMember } from '../../../src/k3s/preflight/facts/member-address.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { LoadedFleet } from '../../../src/ansible/inventory/loaded-fleet.ts';
-import { asMeant } from '../../../src/k3s/inventory/as-meant.ts';
 import { clusterOf } from '../../../src/k3s/inventory/cluster.ts';
+import { normalizeValue } from '../../../src/k3s/inventory/normalize-value.ts';
 import { settingsOf } from '../../../src/k3s/inventory/settings.ts';
 import { chartsOfTechnoTim } from '../../../src/k3s/inventory/techno-tim/charts.ts';
 import { impliedByTechnoTim } from '../../../src/k3s/inventory/techno-tim/implied.ts';
@@ -34,7 +34,7 @@ metal_lb_controller_tag_version: v0.14.8
 function inventory(more = '', { all = usual, ini = hosts } = {}): Promise<LoadedFleet> {
   return load(
     { '/inv/hosts.ini': ini, '/inv/group_vars/all.yml': `${all}${more}` },
-    { sources: ['/inv/hosts.ini'], asMeant, implied: impliedByTechnoTim },
+    { sources: ['/inv/hosts.ini'], normalizeValue, implied: impliedByTechnoTim },
   );
 }
 

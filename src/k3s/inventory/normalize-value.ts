@@ -17,7 +17,7 @@ interface Spelling {
  * Normalizes the value of a fleet variable if its meaning is unambiguous: `"6443 "`, `Limited`,
  * `5 m`, `25 %`, a dict in place of a list of NAME=value. Other values are left to inventory validation.
  */
-export function asMeant(name: string, value: unknown): unknown {
+export function normalizeValue(name: string, value: unknown): unknown {
   const schema = variableSchema(name) as Spelling | undefined;
   if (schema === undefined || value === undefined || value === null || value === '') return value;
   if (schema.reading === 'assignments') return assignmentsIn(value);

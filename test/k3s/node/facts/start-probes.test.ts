@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { hasFinishedStarting, mayBeReady } from '../../../../src/k3s/node/facts/glances.ts';
+import { hasFinishedStarting, mayBeReady } from '../../../../src/k3s/node/facts/start-probes.ts';
 
 const told = (stdout: string) => ({ code: 0, stdout, stderr: '' });
 

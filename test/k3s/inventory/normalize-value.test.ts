@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Secret } from '../../../src/core/secret.ts';
-import { asMeant } from '../../../src/k3s/inventory/as-meant.ts';
+import { normalizeValue } from '../../../src/k3s/inventory/normalize-value.ts';
 import { type NodeSettings, settingsOf } from '../../../src/k3s/inventory/settings.ts';
 import { validateFleet } from '../../../src/k3s/inventory/validate.ts';
 import { exampleOf } from '../../../src/k3s/inventory/variable-check.ts';
@@ -13,7 +13,7 @@ async function inventory(vars: string) {
   children: {server: {hosts: {s1: }}, agent: {hosts: {a1: }}}
   vars: {${version}${vars}}
 `;
-  const fleet = await loadYaml(text, { asMeant });
+  const fleet = await loadYaml(text, { normalizeValue });
   const { errors } = validateFleet(fleet);
   return { errors: errors.map(({ message, fix }) => `${message} | ${fix}`), host: fleet.hosts.get('s1') };
 }
