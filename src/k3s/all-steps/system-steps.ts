@@ -1,0 +1,20 @@
+/** The built-in steps for accounts, services, the kernel and the firewall. */
+export { authorizedKeyStep } from '../../ansible/steps/authorized-key.ts';
+export { cronStep } from '../../ansible/steps/cron.ts';
+export { firewalldStep } from '../../ansible/steps/firewalld.ts';
+export { groupStep } from '../../ansible/steps/group.ts';
+export { hostnameStep } from '../../ansible/steps/hostname.ts';
+export { hostsEntryStep } from '../../ansible/steps/hosts-entry.ts';
+export { kernelModuleStep, modprobeStep } from '../../ansible/steps/kernel-module.ts';
+export { mountStep } from '../../ansible/steps/mount.ts';
+export { nftablesStep } from '../../ansible/steps/nftables.ts';
+export { rebootStep } from '../../ansible/steps/reboot.ts';
+export { selinuxStep } from '../../ansible/steps/selinux.ts';
+export { serviceStep } from '../../ansible/steps/service.ts';
+export { swapStep } from '../../ansible/steps/swap.ts';
+export { sysctlStep } from '../../ansible/steps/sysctl.ts';
+export { systemdStep } from '../../ansible/steps/systemd.ts';
+export { timezoneStep } from '../../ansible/steps/timezone.ts';
+export { ufwStep } from '../../ansible/steps/ufw.ts';
+export { unitStep } from '../../ansible/steps/unit.ts';
+export { userStep } from '../../ansible/steps/user.ts';
