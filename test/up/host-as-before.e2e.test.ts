@@ -8,10 +8,13 @@ import { type Lab, on, startLab, untilListening } from './lab.ts';
 const confirmed = ['--yes', '--confirm', 'k3s-ansible', '--output', 'json'];
 const ipv6 = '/proc/sys/net/ipv6/conf';
 
-/** A router in a network namespace of its own, on a VLAN-like name. */
+/**
+ * A router in a network namespace of its own, on a VLAN-like name. It must forward: otherwise it answers the first packet with a neighbor
+ * advertisement that says "no router", and the host drops the route. RFC 4861, 7.2.5.
+ */
 const plugIn = `ip netns add router; ip link add lan0.7 type veth peer name up0 netns router
 echo 0 > ${ipv6}/lan0.7/disable_ipv6; echo 0 > ${ipv6}/lan0.7/accept_dad
-ip netns exec router sh -c 'echo 0 > ${ipv6}/up0/disable_ipv6; echo 0 > ${ipv6}/up0/accept_dad'
+ip netns exec router sh -c 'echo 0 > ${ipv6}/up0/disable_ipv6; echo 0 > ${ipv6}/up0/accept_dad; echo 1 > ${ipv6}/all/forwarding'
 ip link set lan0.7 up; ip -n router link set up0 up`;
 
 /** Sends advertisements with a lifetime of 30 minutes until the host has the route. RFC 4861, 4.2. */
