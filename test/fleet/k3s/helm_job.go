@@ -99,12 +99,14 @@ func (c *controllers) helmJobs() {
 // helmPod runs the container of a job's pod, and again after a failure, as a kubelet does.
 func (c *controllers) helmPod(p, node obj) {
 	uid := uidOf(p)
-	if phase := strAt(p, "status", "phase"); phase == "Succeeded" || phase == "Failed" {
+	c.runs.Lock()
+	defer c.runs.Unlock()
+	// Helm may have ended since the pods were listed.
+	p, err := c.api.get(builtin("pods"), nsOf(p), nameOf(p))
+	if phase := strAt(p, "status", "phase"); err != nil || phase == "Succeeded" || phase == "Failed" {
 		return
 	}
 	c.pending = true
-	c.runs.Lock()
-	defer c.runs.Unlock()
 	if c.runs.byPod[uid] != nil {
 		return
 	}

@@ -134,6 +134,26 @@ func TestHelmChartLives(t *testing.T) {
 	}
 }
 
+func TestEndedPodStaysEnded(t *testing.T) {
+	l := newHelmLab(t, "v1.34.1+k3s1")
+	l.create("abort")
+	var pod obj
+	l.until("ended", func() bool {
+		pods, _ := l.c.api.list(builtin("pods"), "kube-system")
+		pod = pods[0]
+		return strAt(pod, "status", "phase") == "Succeeded" && !l.c.helmBusy("kube-system", "helm-install-web")
+	})
+	// As in a list of pods that was made just before Helm ended.
+	outdated := normal(pod)
+	put(outdated, "Running", "status", "phase")
+	node, _ := l.c.api.get(builtin("nodes"), "", "n1")
+	l.c.helmPod(outdated, node)
+	l.until("idle", func() bool { return !l.c.helmBusy("kube-system", "helm-install-web") })
+	if revision := l.c.lastRelease("shop", "web").Version; revision != 1 {
+		t.Errorf("Helm ran again: revision %d", revision)
+	}
+}
+
 func TestReinstallDeletes(t *testing.T) {
 	l := newHelmLab(t, "v1.34.1+k3s1")
 	l.create("reinstall")
