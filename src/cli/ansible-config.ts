@@ -1,7 +1,26 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { AnsibleConfig, readAnsibleConfig } from '../ansible/config/config-file.ts';
 import type { Problem } from '../core/errors.ts';
+import { kept } from '../core/once-per.ts';
 import { orElse } from '../core/or-else.ts';
+import type { Invocation } from './command.ts';
+
+const configs = new Map<Invocation['console'], AnsibleConfig>();
+
+/**
+ * Ansible's configuration, read once per command. With --no-programs it is not read: an unreviewed ansible.cfg could name
+ * any file as the inventory.
+ */
+export function ansibleConfigOf({
+  settings,
+  console,
+}: Pick<Invocation, 'settings' | 'console'>): AnsibleConfig {
+  if (settings.noPrograms) return new AnsibleConfig({}, process.cwd());
+  return kept(configs, console, () =>
+    readAnsibleConfig(process.env, process.cwd(), (warning) => console.warn(warning)),
+  );
+}
 
 /** Settings of ansible.cfg that decide which hosts are reached and as which user, with their equivalent in fleet. */
 const fleetEquivalents: Readonly<Record<string, string>> = {

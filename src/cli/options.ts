@@ -1,10 +1,11 @@
 import { existsSync } from 'node:fs';
+import { searchPathsOf } from '../ansible/config/search-paths.ts';
 import { usageError } from '../core/errors.ts';
 import type { ConnectionDefaults } from '../engine/hosts/access.ts';
 import type { OperationContext } from '../k3s/operation/context.ts';
 import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
 import type { UpOptions } from '../k3s/up/up.ts';
-import { ignoredAnsibleConfig } from './ansible-config.ts';
+import { ansibleConfigOf, ignoredAnsibleConfig } from './ansible-config.ts';
 import type { Invocation } from './command.ts';
 import { canAsk } from './prompt.ts';
 
@@ -15,6 +16,7 @@ export function inventoryOptions(
   sources = inventorySources(invocation),
 ): InventoryOptions {
   const { settings, console } = invocation;
+  const config = ansibleConfigOf(invocation);
   const promptVaultPassword = async (id: string): Promise<string> =>
     (await console.secretOnce(`Vault password (${id})`)).reveal();
   return {
@@ -37,6 +39,7 @@ export function inventoryOptions(
       passwords: () => typedPasswords(invocation),
       promptPassphrase: canAsk() ? console.askPassphrase : undefined,
     },
+    playDefaults: { configFile: config.file, searchPaths: searchPathsOf(config) },
     redactor: console.redactor,
   };
 }

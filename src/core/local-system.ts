@@ -3,6 +3,7 @@
  * and paths on hosts with `path.posix`.
  */
 
+import { readFileSync } from 'node:fs';
 import { access, constants, rename } from 'node:fs/promises';
 import { homedir, userInfo } from 'node:os';
 import { basename, delimiter, join, resolve } from 'node:path';
@@ -10,6 +11,8 @@ import { orElse } from './or-else.ts';
 import { retry } from './retry.ts';
 
 type System = NodeJS.Platform;
+
+export type Environment = Readonly<Record<string, string | undefined>>;
 
 /** The home directory, or `/` if there is none, as in a container that runs as a user without a name. */
 export function homeFolder(): string {
@@ -32,10 +35,35 @@ export function passwdName(): string {
   return orElse(() => userInfo().username, '');
 }
 
-/** A local path with `~` replaced by the home directory. */
+/** A local path with `~` or `~user` replaced by the home directory. An unknown user stays as written. */
 export function expandHome(path: string, system: System = process.platform, home = homeFolder()): string {
-  const isBelowHome = path === '~' || path.startsWith('~/') || (system === 'win32' && path.startsWith('~\\'));
-  return isBelowHome ? join(home, path.slice(2)) : path;
+  const [prefix, user] = (system === 'win32' ? /^~([^/\\]*)[/\\]?/ : /^~([^/]*)\/?/).exec(path) ?? [];
+  if (prefix === undefined) return path;
+  const folder = user ? homeOf(user) : home;
+  return folder ? join(folder, path.slice(prefix.length)) : path;
+}
+
+/** Node can query only the current user, so others must be in /etc/passwd. */
+function homeOf(user: string): string | undefined {
+  if (user === passwdName()) return passwdHome();
+  const accounts = orElse(() => readFileSync('/etc/passwd', 'utf8'), '').split('\n');
+  return accounts.map((line) => line.split(':')).find(([name]) => name === user)?.[5];
+}
+
+/** Replaces `$NAME` and `${NAME}`. As in Python, a variable that is not set stays as written. */
+export function expandVariables(text: string, env: Environment): string {
+  return text.replace(/\$(?:(\w+)|\{([^}]*)\})/g, (whole, bare?: string, braced?: string) => {
+    const value = env[bare ?? braced ?? ''];
+    return typeof value === 'string' ? value : whole;
+  });
+}
+
+/** A local path with variables and then `~` replaced, as Ansible reads the paths of its settings and flags. */
+export function expandPath(path: string, env: Environment = process.env): string {
+  const expanded = expandVariables(path, env);
+  return expanded.startsWith('~')
+    ? expandHome(expanded, process.platform, env.HOME || homeFolder())
+    : expanded;
 }
 
 /** A path with `/`, which all systems understand: for templates, which split paths there, and for files that go to other machines. */

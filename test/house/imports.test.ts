@@ -43,6 +43,7 @@ const folders = [
   'ansible/facts',
   'ansible/inventory',
   'ansible/jinja',
+  'ansible/config',
   'engine',
   'ssh',
   'core',

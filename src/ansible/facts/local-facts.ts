@@ -1,3 +1,5 @@
+import { parseIni } from '../../core/ini.ts';
+import { orElse } from '../../core/or-else.ts';
 import { lines, sh } from '../../core/shell.ts';
 import { readJson } from '../../core/whole-number.ts';
 import type { Fact } from '../../engine/fact.ts';
@@ -46,34 +48,17 @@ function parseFactFile(text: string): unknown {
   try {
     return readJson(text);
   } catch {
-    return parseIni(text);
+    return orElse(() => iniFacts(text), undefined);
   }
 }
 
-/** As Python's configparser: keys in lower case, indented lines continue a value, and all sections inherit from DEFAULT. */
-function parseIni(text: string): Readonly<Record<string, unknown>> | undefined {
-  const sections = new Map<string, Map<string, string>>();
-  let section: Map<string, string> | undefined;
-  let last: { readonly key: string; readonly indent: number } | undefined;
-  for (const line of text.split(/\r?\n/).filter((one) => !/^\s*(?:[#;]|$)/.test(one))) {
-    const indent = line.search(/\S/);
-    const [, heading] = /^\s*\[(.+)\]/.exec(line) ?? [];
-    const [, name = '', value = ''] = /^([^=:]*)[=:](.*)$/.exec(line) ?? [];
-    if (last !== undefined && indent > last.indent)
-      section?.set(last.key, `${section.get(last.key)}\n${line.trim()}`);
-    else if (heading !== undefined && !sections.has(heading)) {
-      section = new Map();
-      sections.set(heading, section);
-      last = undefined;
-    } else {
-      last = { key: name.trim().toLowerCase(), indent };
-      if (section === undefined || last.key === '' || section.has(last.key)) return undefined;
-      section.set(last.key, value.trim());
-    }
-  }
-  const defaults = sections.get('DEFAULT') ?? [];
-  sections.delete('DEFAULT');
+function iniFacts(text: string): Readonly<Record<string, unknown>> {
   return Object.fromEntries(
-    [...sections].map(([name, values]) => [name, Object.fromEntries([...defaults, ...values])]),
+    [...parseIni(text)]
+      .filter(([name]) => name !== 'DEFAULT')
+      .map(([name, values]) => [
+        name,
+        Object.fromEntries([...values].map(([key, value]) => [key, value.text])),
+      ]),
   );
 }

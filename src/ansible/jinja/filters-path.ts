@@ -1,5 +1,5 @@
 import { isAbsolute, join, normalize } from 'node:path';
-import { portablePath } from '../../core/local-system.ts';
+import { expandVariables, portablePath } from '../../core/local-system.ts';
 import { type FilterArguments, onValue } from './arguments.ts';
 import type { ControlMachine, PathState } from './control-machine.ts';
 import { TemplateError } from './error.ts';
@@ -51,12 +51,7 @@ export const PATH_TESTS: Readonly<Record<string, Test>> = {
 /** Filters that read the control machine. */
 export const PATH_FILTERS: Readonly<Record<string, Filter>> = {
   expanduser: pathFilter((path, { home }) => path.replace(/^~(?=\/|$)/, () => home)),
-  expandvars: pathFilter((path, { environment }) =>
-    path.replace(
-      /\$(?:(\w+)|\{([^}]*)\})/g,
-      (whole, bare?: string, braced?: string) => environment[bare ?? braced ?? ''] ?? whole,
-    ),
-  ),
+  expandvars: pathFilter((path, { environment }) => expandVariables(path, environment)),
   realpath: pathFilter((path, machine) => machine.realPath(absolute(path, machine))),
   fileglob: pathFilter((pattern, machine) =>
     machine.matching(absolute(pattern, machine)).filter((path) => machine.stateOf(path).kind === 'file'),

@@ -5,6 +5,8 @@ import { meant } from '../../core/nearest.ts';
 import type { Secret } from '../../core/secret.ts';
 import type { Fleet, Variables } from '../../engine/fleet.ts';
 import type { TaskBecome } from '../../engine/play.ts';
+import { noSearchPaths, type SearchPaths } from '../config/search-paths.ts';
+import { collectionPlaybook, playbookCollection } from './collections.ts';
 import { type CompiledPlay, compilePlay, type PlayOptions } from './compile-play.ts';
 import {
   attempt,
@@ -22,6 +24,7 @@ import {
 import { locate, PlaybookFiles } from './files.ts';
 import { importKeywords } from './keywords.ts';
 import { entryOf, type Located } from './located.ts';
+import { searchPathsIn } from './role-search.ts';
 import { inherit, readKeywords, templateNow } from './settings.ts';
 import { shown } from './shown.ts';
 import { startingAt } from './start-at.ts';
@@ -39,8 +42,8 @@ export interface CompileOptions extends PlayOptions {
   readonly startAt?: string;
   /** The value of `playbook_dir`, and where files are searched last. Default: the playbook directory. */
   readonly playbookFolder?: string;
-  /** More directories to search for roles. */
-  readonly rolesPath?: readonly string[];
+  /** Default: only the roles and collections beside the playbook are found. */
+  readonly searchPaths?: SearchPaths;
   /** The inventory with the variables beside a playbook that is imported from another directory. Default: the same for all. */
   readonly fleetBeside?: (folder: string) => Promise<Fleet>;
   /** Prompts on the terminal. Without it, a prompted variable that -e does not set is an error. */
@@ -104,7 +107,7 @@ class Compiler {
       files: new PlaybookFiles(yamlOptions),
       steps: withPlaybookSteps(options.steps, yamlOptions),
       selection: { only: options.tags ?? [], skip: options.skipTags ?? [] },
-      rolesPath: options.rolesPath ?? [],
+      searchPaths: options.searchPaths ?? noSearchPaths,
       errors: [],
       warn: (warning) => this.#warnings.push(warning),
       budget: { left: maxTasks },
@@ -141,7 +144,7 @@ class Compiler {
       scope: this.#scope,
       file,
       chain,
-      inherited,
+      inherited: { ...inherited, collections: playbookCollection(dirname(file)) },
       handlers: false,
       isPrecheck: false,
     };
@@ -232,8 +235,13 @@ class Compiler {
     const inherited = inherit(context, words);
     const name = templateNow({ ...context, inherited }, target.value.trim(), target.place);
     if (name === undefined) return [];
-    const file = attempt(context, target.place, () =>
-      locate(String(name), [dirname(context.file)], target.place),
+    const folder = dirname(context.file);
+    const file = attempt(
+      context,
+      target.place,
+      () =>
+        collectionPlaybook(String(name), searchPathsIn(context), folder, target.place) ??
+        locate(String(name), [folder], target.place),
     );
     if (file === undefined) return [];
     if (context.chain.includes(file) || context.chain.length >= maxIncludeDepth) {

@@ -2,6 +2,7 @@ import { dirname } from 'node:path';
 import { FleetError, type Place, type Problem } from '../../core/errors.ts';
 import type { Variables } from '../../engine/fleet.ts';
 import type { Condition, Entry, Task } from '../../engine/play.ts';
+import type { SearchPaths } from '../config/search-paths.ts';
 import type { PlaybookFiles } from './files.ts';
 import type { StepLibrary } from './step-library.ts';
 import type { TagSelection } from './tags.ts';
@@ -42,6 +43,8 @@ export interface Inherited {
   /** Mappings, or templates of mappings; later ones override earlier ones. */
   readonly environment: readonly (string | Readonly<Record<string, unknown>>)[];
   readonly moduleDefaults: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
+  /** The collections in which roles with a short name are searched. */
+  readonly collections: readonly string[];
 }
 
 export const nothingInherited: Inherited = {
@@ -54,6 +57,7 @@ export const nothingInherited: Inherited = {
   defaults: {},
   environment: [],
   moduleDefaults: {},
+  collections: [],
 };
 
 /** The variables that override the play's. */
@@ -63,8 +67,14 @@ export function allVars(inherited: Inherited): Readonly<Record<string, unknown>>
 
 /** The role that a task belongs to; a new object for each use of the role. */
 export interface RoleScope {
+  /** With the name of its collection, if it has one. */
   readonly name: string;
   readonly path: string;
+  readonly collection?: string;
+}
+
+export function shortNameOf({ name, collection }: RoleScope): string {
+  return collection === undefined ? name : name.slice(collection.length + 1);
 }
 
 /** A named handler before duplicates are resolved. */
@@ -135,7 +145,7 @@ export interface Compilation {
   readonly files: PlaybookFiles;
   readonly steps: StepLibrary;
   readonly selection: TagSelection;
-  readonly rolesPath: readonly string[];
+  readonly searchPaths: SearchPaths;
   readonly errors: FleetError[];
   readonly warn: (warning: Problem) => void;
   /** Limits the number of tasks, so that nested includes cannot fill the memory. */

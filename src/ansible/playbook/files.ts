@@ -147,14 +147,6 @@ export function locate(name: string, folders: readonly string[], where: Place | 
 }
 
 function missing(name: string, candidates: readonly string[], where: Place | undefined): FleetError {
-  const instead = insteadOfCollection(basename(name));
-  if (instead !== undefined)
-    return usage(
-      'PLAYBOOK_FILE_MISSING',
-      `'${basename(name)}' is a playbook of a collection`,
-      instead,
-      where,
-    );
   const looked = candidates.length === 0 ? [name] : candidates;
   const neighbours = [...new Set(looked.map((path) => dirname(path)))].flatMap((folder) =>
     entriesOf(folder).map((entry) => join(dirname(name), entry)),
@@ -173,23 +165,4 @@ function missing(name: string, candidates: readonly string[], where: Place | und
 
 function usage(code: string, message: string, fix: string, where: Place | undefined): FleetError {
   return usageError({ code, message, fix, where });
-}
-
-/** The fleet commands that replace the playbooks of k3s-ansible, whose collection is `k3s.orchestration`. */
-const commands: Readonly<Record<string, string>> = {
-  site: 'fleet up',
-  upgrade: 'fleet upgrade',
-  reset: 'fleet reset',
-  reboot: 'fleet reboot',
-};
-
-/** The `fix` for a playbook that is named as in Ansible's collections (`namespace.collection.playbook`); `undefined` for other names. */
-export function insteadOfCollection(name: string): string | undefined {
-  const [, collection, playbook = ''] = /^(\w+\.\w+)\.(\w+)$/.exec(name) ?? [];
-  if (collection === undefined || /^(?:ya?ml|json)$/.test(playbook)) return undefined;
-  const command =
-    collection === 'k3s.orchestration' && Object.hasOwn(commands, playbook) ? commands[playbook] : undefined;
-  return command === undefined
-    ? 'fleet reads no collections: name the file of the playbook.'
-    : `It belongs to k3s-ansible. Run this instead, with the same inventory: ${command}`;
 }

@@ -117,9 +117,10 @@ const sharedKeywords: Keywords = {
   module_defaults: keyword(mappings, 'a mapping of steps to arguments', 'Default arguments by step.'),
   remote_user: nothing('The login user.', 'Set it for the play, or ansible_user in the inventory.'),
   port: nothing('The SSH port.', 'Set ansible_port in the inventory.'),
-  collections: nothing(
-    'Collections that Ansible searches for modules.',
-    'Steps are known by their short names.',
+  collections: keyword(
+    Type.Union([Type.Null(), names]),
+    'a list of collection names',
+    'Collections in which roles with a short name are searched.',
   ),
   debugger: nothing("Ansible's interactive debugger.", 'Use --step or --start-at, or a `debug` step.'),
 };

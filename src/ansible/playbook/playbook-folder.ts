@@ -106,7 +106,7 @@ function identityOf(folder: string): string {
 }
 
 /** A directory and its parents, up to the root of its project. */
-function foldersAbove(start: string): readonly string[] {
+export function foldersAbove(start: string): readonly string[] {
   const folders = [start];
   for (let folder = start; folders.length <= MAX_LEVELS_ABOVE; ) {
     const isRoot = ['.git', 'ansible.cfg'].some((name) => stateOf(join(folder, name)).kind !== 'missing');

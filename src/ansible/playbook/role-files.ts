@@ -1,4 +1,4 @@
-import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
+import { join } from 'node:path';
 import type { Place } from '../../core/errors.ts';
 import { meant } from '../../core/nearest.ts';
 import { entriesOf, isFile, isFolder } from '../inventory/control-machine.ts';
@@ -65,42 +65,20 @@ export function reportMissingTasks(context: Context, role: RoleScope, fileName: 
   });
 }
 
-/** The role in the first directory that has it. */
-export function findRole(context: Context, name: string, where: Place): RoleScope | undefined {
-  const folders = roleFolders(context);
-  const candidates = isAbsolute(name) ? [name] : folders.map((folder) => resolve(folder, name));
-  const path = candidates.find(isFolder);
-  if (path !== undefined && !/^\s*$/.test(name))
-    return { name: isAbsolute(name) ? basename(name) : name, path };
-  return report(context, {
-    code: 'PLAYBOOK_ROLE_MISSING',
-    message: `no role '${name}'`,
-    fix: meant(name, folders.flatMap(entriesOf), `Looked in ${folders.slice(0, 4).join(', ')}.`),
-    where,
-  });
-}
-
-function roleFolders(context: Context): readonly string[] {
-  const { play, role, compilation } = context;
-  return [
-    ...new Set([
-      join(play.folder, 'roles'),
-      ...(role === undefined ? [] : [join(role.path, 'roles'), dirname(role.path)]),
-      ...compilation.rolesPath,
-      play.folder,
-    ]),
-  ];
+interface RoleMeta {
+  readonly dependencies: Located | undefined;
+  readonly allowDuplicates: boolean;
+  /** The collections in which the role's short role names are searched: its own, then those that it lists. */
+  readonly collections: readonly string[];
 }
 
 /** Reads the role's `meta/main.yml`. */
-export function metaOf(
-  context: Context,
-  role: RoleScope,
-): { readonly dependencies: Located | undefined; readonly allowDuplicates: boolean } {
+export function metaOf(context: Context, role: RoleScope): RoleMeta {
   const path = partOf(role, 'meta', 'main');
   const node =
     path === undefined ? undefined : attempt(context, undefined, () => context.compilation.files.yaml(path));
-  if (node === undefined) return { dependencies: undefined, allowDuplicates: false };
+  const own = role.collection === undefined ? [] : [role.collection];
+  if (node === undefined) return { dependencies: undefined, allowDuplicates: false, collections: own };
   const dependencies = entryOf(node, 'dependencies')?.node;
   if (dependencies !== undefined && dependencies.value !== null && dependencies.items === undefined) {
     report(context, {
@@ -110,5 +88,9 @@ export function metaOf(
       where: dependencies.place,
     });
   }
-  return { dependencies, allowDuplicates: entryOf(node, 'allow_duplicates')?.node.value === true };
+  return {
+    dependencies,
+    allowDuplicates: entryOf(node, 'allow_duplicates')?.node.value === true,
+    collections: [...own, ...[entryOf(node, 'collections')?.node.value ?? []].flat().map(String)],
+  };
 }

@@ -3,11 +3,12 @@ import type { Place } from '../../core/errors.ts';
 import { portablePath } from '../../core/local-system.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import type { Entry } from '../../engine/play.ts';
-import { type Context, type Inherited, isTooDeep, type RoleScope, refuse } from './context.ts';
+import { playbookCollection } from './collections.ts';
+import { type Context, type Inherited, isTooDeep, type RoleScope, refuse, shortNameOf } from './context.ts';
 import { inheritedKeywords } from './keywords.ts';
 import type { Located } from './located.ts';
+import { roleNameOfSource } from './requirements.ts';
 import {
-  findRole,
   metaOf,
   partOf,
   type RoleFiles,
@@ -15,6 +16,7 @@ import {
   roleFilesIn,
   variablesOfRole,
 } from './role-files.ts';
+import { findRole } from './role-search.ts';
 import { inherit, readKeywords, templateNow, textIn, variablesIn, varsOf } from './settings.ts';
 import { shown } from './shown.ts';
 
@@ -43,10 +45,11 @@ export function compileRoles(context: Context, node: Located | undefined): reado
 const ROLE_OPTION = /^(?:role|name|src|version|scm|(?:tasks|vars|defaults|handlers)_from)$/;
 
 function compileRoleEntry(context: Context, node: Located): readonly Entry[] {
+  const source = textIn(node, 'src');
   const written =
     node.entries === undefined
       ? node.value
-      : (textIn(node, 'role') ?? textIn(node, 'name') ?? textIn(node, 'src'));
+      : (textIn(node, 'role') ?? textIn(node, 'name') ?? (source && roleNameOfSource(source)));
   if (typeof written !== 'string' || written === '') {
     return refuse(context, {
       code: 'PLAYBOOK_ROLE',
@@ -104,7 +107,7 @@ export function compileRole(context: Context, request: RoleRequest): readonly En
       });
     }
   }
-  const { dependencies, allowDuplicates } = metaOf(context, role);
+  const { dependencies, allowDuplicates, collections } = metaOf(context, role);
   if (request.once && !allowDuplicates) {
     const { settings, tags, when } = context.inherited;
     const same = jsonText([
@@ -127,7 +130,9 @@ export function compileRole(context: Context, request: RoleRequest): readonly En
   }
 
   const chain = [...context.chain, marker];
-  const inRole: Context = { ...context, chain };
+  // As in Ansible, a role does not inherit the `collections` keyword.
+  const searched = [...collections, ...playbookCollection(context.play.folder)];
+  const inRole: Context = { ...context, chain, inherited: { ...context.inherited, collections: searched } };
   const before = compileRoles({ ...inRole, role, file: `${role.path}/meta/main.yml` }, dependencies);
   const inner: Context = {
     ...inRole,
@@ -188,7 +193,8 @@ function withRoleVariables(context: Context, role: RoleScope, request: RoleReque
       ...inherited.roleVars,
       ...vars,
       ...request.vars,
-      role_name: role.name,
+      role_name: shortNameOf(role),
+      ansible_collection_name: role.collection ?? null,
       role_path: portablePath(role.path),
       ansible_role_name: role.name,
       ...(isInside

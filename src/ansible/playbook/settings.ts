@@ -198,6 +198,7 @@ export function inherit(context: Context, words: Words): Inherited {
     defaults: above.defaults,
     environment: [...above.environment, ...environmentOf(words.get('environment')?.node)],
     moduleDefaults: mergeDefaults(context, above.moduleDefaults, words.get('module_defaults')?.node),
+    collections: [...new Set([...above.collections, ...namesOf(words, 'collections')])],
   };
 }
 

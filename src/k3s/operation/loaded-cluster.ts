@@ -1,3 +1,4 @@
+import type { SearchPaths } from '../../ansible/config/search-paths.ts';
 import type { InventoryFiles } from '../../ansible/inventory/inventory-files.ts';
 import type { AskPassword } from '../../ansible/inventory/vault-passwords.ts';
 import type { StepLibrary } from '../../ansible/playbook/step-library.ts';
@@ -32,8 +33,15 @@ export interface InventoryOptions {
   readonly noPrograms?: boolean;
   readonly files?: InventoryFiles;
   readonly connection?: ConnectionOptions;
+  readonly playDefaults?: PlayDefaults;
   /** Learns the secrets of the inventory. Each cluster has its own. */
   readonly redactor: Redactor;
+}
+
+/** What ansible.cfg and its environment variables set for playbooks. */
+export interface PlayDefaults {
+  readonly configFile: string | undefined;
+  readonly searchPaths: SearchPaths;
 }
 
 /** Defaults for all hosts. As in Ansible, the variables of a host take precedence. */

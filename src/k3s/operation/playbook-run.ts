@@ -59,6 +59,7 @@ export async function preparePlaybook(
     fleet: loaded.fleet,
     scope: loaded.scope,
     steps: await loaded.steps(dirname(resolve(path))),
+    searchPaths: loaded.options.playDefaults?.searchPaths,
     fleetBeside: loaded.beside,
     // Paths in the user's variables are relative to the user's playbook.
     ...(isBundledFolder(dirname(path)) ? { playbookFolder: String(loaded.scope.get('playbook_dir')) } : {}),
@@ -124,7 +125,7 @@ function requireTagged(plays: readonly CompiledPlay[], tags: readonly string[]):
 
 /** Ansible's variables about the run. `ansible_limit` and `ansible_forks` are defined only if the option is set. */
 function magicVariables(
-  { sources, limit, connection = {} }: InventoryOptions,
+  { sources, limit, connection = {}, playDefaults }: InventoryOptions,
   { diff = false, verbose, forks }: PlaybookOptions,
 ): Readonly<Record<string, unknown>> {
   return {
@@ -136,8 +137,7 @@ function magicVariables(
     ansible_diff_mode: diff,
     ansible_verbosity: verbose ? 1 : 0,
     ansible_inventory_sources: sources.map((source) => (source.includes(',') ? source : resolve(source))),
-    // fleet has no config file.
-    ansible_config_file: null,
+    ansible_config_file: playDefaults?.configFile ?? null,
     ...(limit === undefined ? {} : { ansible_limit: limit }),
     ...(forks === undefined ? {} : { ansible_forks: forks }),
   };
