@@ -21,7 +21,7 @@ export function withPlaybookSteps(library: StepLibrary, options: ReadYamlOptions
 
 /** Collections whose modules have short names in fleet. */
 const shortened =
-  /^(?:ansible\.(?:builtin|legacy|posix|utils)|community\.(?:general|crypto)|kubernetes\.core)\./;
+  /^(?:ansible\.(?:builtin|legacy|posix|utils)|community\.(?:general|crypto|kubernetes)|kubernetes\.core)\./;
 
 /** `ansible.builtin.copy` is `copy`. */
 export function shortStepName(name: string): string {

@@ -1,44 +1,28 @@
+import { Type } from '@sinclair/typebox';
 import type { Place } from '../../core/errors.ts';
-import { meant } from '../../core/nearest.ts';
+import { meant, nearest } from '../../core/nearest.ts';
 import { joinedDicts } from '../../core/whole-float.ts';
-import type { AnyStep } from '../../engine/step.ts';
+import { type AnyStep, defineStep, refuse } from '../../engine/step.ts';
 import { isBalanced, parseFreeForm } from '../jinja/free-form.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
 import { readFreeForm } from '../steps/read-arguments.ts';
 import { type Context, report } from './context.ts';
 import { loopForms, taskKeywords } from './keywords.ts';
 import { entryOf, type Located, type LocatedEntry } from './located.ts';
+import { anyModuleAlternative, insteadOfModule } from './missing-modules.ts';
 import { shown } from './shown.ts';
 import { findStep, shortStepName } from './step-library.ts';
 
-/** Common modules of Ansible that fleet does not have, with what to use instead. */
-const missingModules: Readonly<Record<string, string>> = {
-  add_host: 'Add the host to the inventory, which cannot change during a run.',
-  group_by: 'Use `when` with a fact, or a group in the inventory.',
-  async_status: 'fleet always waits for a step; use `timeout`.',
-  pip: "Use 'command: pip install …' with `creates`.",
-  git: "Use 'command: git …' with `creates`, or get_url of an archive.",
-  helm: "Use 'command: helm …' on a server, or a HelmChart manifest in extra_manifests.",
-  docker_container: "Use 'command: docker …'.",
-  synchronize: "Use 'copy' with a folder, or 'unarchive'.",
-  expect: "Use 'shell' with the program's own flags for unattended use.",
-  apt_key: "Put the key into /etc/apt/keyrings with 'get_url' or 'copy', and name it by signed-by.",
-  apt_repository: "Write /etc/apt/sources.list.d/NAME.list with 'copy', then apt: update_cache=true.",
-  yum_repository: "Write /etc/yum.repos.d/NAME.repo with 'copy'.",
-  debconf: "Use 'shell' with debconf-set-selections.",
-  ini_file: "Use 'lineinfile' with insertafter, or 'template'.",
-  iptables: "Use 'nftables', 'ufw' or 'firewalld'.",
-  pam_limits: "Write /etc/security/limits.d/NAME.conf with 'copy'.",
-  package_facts: 'Use a command with register: dpkg-query or rpm.',
-  service_facts: 'Use a command with register: systemctl is-active.',
-  getent: "Use 'command: getent …' with register.",
-  tempfile: "Use 'command: mktemp' with register.",
-  known_hosts: "Use 'lineinfile' on the known_hosts file.",
-  alternatives: "Use 'command: update-alternatives --set …' or 'link'.",
-  archive: "Use 'command: tar …' with `creates`.",
-  assemble: "Use 'template' with the parts included.",
-  locale_gen: "Use 'lineinfile' on /etc/locale.gen and 'command: locale-gen'.",
-};
+/** Stands in for a module that fleet does not have, so that the rest of its task is checked too. Its error prevents the run. */
+const missingStep = defineStep({
+  name: 'missing',
+  summary: 'A module that fleet does not have.',
+  args: Type.Object({}, { additionalProperties: true }),
+  freeForm: 'text',
+  examples: ['- missing:'],
+  look: () => ({}),
+  plan: () => refuse('the step does not exist', anyModuleAlternative),
+}) as AnyStep;
 
 /** Keywords that are written like a step and that the compiler itself handles. */
 export const directiveDescriptions = {
@@ -87,25 +71,11 @@ export function stepOf(context: Context, node: Located): FoundStep | undefined {
   }
 
   const [first, second] = found;
-  let isMisplaced = false;
-  for (const entry of unknown) {
-    const known = first === undefined ? stepNames(context) : [];
-    const step = first === undefined ? undefined : findStep(steps, first.name);
-    isMisplaced = reportUnknown(context, entry, known, first, step) || isMisplaced;
-  }
+  if (first === undefined) return withoutStep(context, node, unknown);
+  const step = findStep(steps, first.name);
+  const misplaced = unknown.filter((entry) => reportUnknownKey(context, entry, first.entry, step));
   // Misindented arguments were reported already; do not also report them as missing.
-  if (isMisplaced) return undefined;
-  if (first === undefined) {
-    if (unknown.length === 0) {
-      report(context, {
-        code: 'PLAYBOOK_NO_STEP',
-        message: 'this task names no step',
-        fix: "Add one, e.g. 'command: uptime'; 'fleet doc' lists all.",
-        where: node.place,
-      });
-    }
-    return undefined;
-  }
+  if (misplaced.length > 0) return undefined;
   if (second !== undefined) {
     return report(context, {
       code: 'PLAYBOOK_TWO_STEPS',
@@ -141,39 +111,59 @@ function stepNames(context: Context): readonly string[] {
   return [...steps.flatMap((step) => [step.name, ...(step.aliases ?? [])]), ...directives];
 }
 
-function reportUnknown(
+/** Reports a task that has no known step. Of its unknown keys, the one that is no misspelt keyword names the module. */
+function withoutStep(
   context: Context,
-  entry: LocatedEntry,
-  steps: readonly string[],
-  found: { readonly entry: LocatedEntry } | undefined,
+  node: Located,
+  unknown: readonly LocatedEntry[],
+): FoundStep | undefined {
+  const keywords = Object.keys(taskKeywords);
+  const module =
+    unknown.find(({ key }) => insteadOfModule(key) !== undefined) ??
+    unknown.find(({ key }) => nearest(key, keywords) === undefined) ??
+    unknown[0];
+  if (module === undefined) {
+    return report(context, {
+      code: 'PLAYBOOK_NO_STEP',
+      message: 'this task names no step',
+      fix: "Add one, e.g. 'command: uptime'; 'fleet doc' lists all.",
+      where: node.place,
+    });
+  }
+  for (const entry of unknown) if (entry !== module) reportUnknownKey(context, entry, module, undefined);
+  reportMissingStep(context, module.key, module.keyPlace, keywords);
+  return resolved(context, node, module.key, module, module.node, false);
+}
+
+/** @param others more names that may have been meant */
+function reportMissingStep(context: Context, name: string, where: Place, others: readonly string[]): void {
+  report(context, {
+    code: 'PLAYBOOK_STEP_UNKNOWN',
+    message: `no step is called '${name}'`,
+    fix:
+      insteadOfModule(name) ??
+      meant(shortStepName(name), [...stepNames(context), ...others], anyModuleAlternative),
+    where,
+  });
+}
+
+/** @returns whether the key is an argument of the step that is not indented */
+function reportUnknownKey(
+  context: Context,
+  { key, keyPlace }: LocatedEntry,
+  stepEntry: LocatedEntry,
   step: AnyStep | undefined,
 ): boolean {
-  const { key, keyPlace } = entry;
-  if (found === undefined) {
-    const short = shortStepName(key);
-    const instead = Object.hasOwn(missingModules, short) ? missingModules[short] : undefined;
-    report(context, {
-      code: 'PLAYBOOK_STEP_UNKNOWN',
-      message: `no step is called '${key}'`,
-      fix: instead ?? meant(short, [...steps, ...Object.keys(taskKeywords)], "'fleet doc' lists all steps."),
-      where: keyPlace,
-    });
-    return false;
-  }
   const properties = (step?.args as { properties?: object } | undefined)?.properties ?? {};
-  const misplaced = found.entry.node.value === null && Object.hasOwn(properties, key);
+  const misplaced = stepEntry.node.value === null && Object.hasOwn(properties, key);
   report(context, {
     code: 'PLAYBOOK_KEY_UNKNOWN',
     message: misplaced
-      ? `'${key}' is an argument of '${found.entry.key}', but is not indented below it`
+      ? `'${key}' is an argument of '${stepEntry.key}', but is not indented below it`
       : `a task has no key '${key}'`,
     fix: misplaced
-      ? `Indent it below '${found.entry.key}:'.`
-      : meant(
-          key,
-          Object.keys(taskKeywords),
-          `If it is an argument of '${found.entry.key}', indent it below.`,
-        ),
+      ? `Indent it below '${stepEntry.key}:'.`
+      : meant(key, Object.keys(taskKeywords), `If it is an argument of '${stepEntry.key}', indent it below.`),
     where: keyPlace,
   });
   return misplaced;
@@ -190,24 +180,25 @@ function fromAction(context: Context, node: Located, entry: LocatedEntry): Found
   const [, name = '', text = ''] = /^\s*(\S+)\s*([\s\S]*)$/.exec(written) ?? [];
   const withText = text === '' ? others : { ...others, _raw_params: text };
   const rest = typeof value === 'string' ? text : withText;
-  if (
-    name === '' ||
-    (directiveNamed(name) === undefined && findStep(context.compilation.steps, name) === undefined)
-  ) {
-    const templated = hasTemplate(name);
+  const where = entry.node.place;
+  if (name === '') {
     return report(context, {
-      code: name === '' ? 'PLAYBOOK_NO_STEP' : 'PLAYBOOK_STEP_UNKNOWN',
-      message: templated
-        ? 'the name of a step cannot be a template'
-        : name === ''
-          ? `'${entry.key}' names no step`
-          : `no step is called '${name}'`,
-      fix: templated
-        ? "Write one task per step, each with its 'when'."
-        : meant(name, stepNames(context), "Write 'module: NAME' or 'NAME key=value'."),
-      where: entry.node.place,
+      code: 'PLAYBOOK_NO_STEP',
+      message: `'${entry.key}' names no step`,
+      fix: "Write 'module: NAME' or 'NAME key=value'.",
+      where,
     });
   }
+  if (hasTemplate(name)) {
+    return report(context, {
+      code: 'PLAYBOOK_STEP_UNKNOWN',
+      message: 'the name of a step cannot be a template',
+      fix: "Write one task per step, each with its 'when'; for packages use 'package'.",
+      where,
+    });
+  }
+  if (directiveNamed(name) === undefined && findStep(context.compilation.steps, name) === undefined)
+    reportMissingStep(context, name, where, []);
   const argument: Located = { value: rest, place: entry.node.place, entries: entry.node.entries };
   return resolved(context, node, name, entry, argument, local);
 }
@@ -221,7 +212,8 @@ function resolved(
   local: boolean,
 ): FoundStep | undefined {
   const directive = isDirective(context, name) ? directiveNamed(name) : undefined;
-  const step = directive === undefined ? findStep(context.compilation.steps, name) : undefined;
+  const step =
+    directive === undefined ? (findStep(context.compilation.steps, name) ?? missingStep) : undefined;
   const extra = entryOf(node, 'args')?.node;
   const own = argumentsOf(context, step, directive, name, argument);
   if (own === undefined) return undefined;
