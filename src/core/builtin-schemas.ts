@@ -55,6 +55,11 @@ const rules: Readonly<Record<string, Rule>> = {
     !Array.isArray(value) || value.every((item) => passesSimpleRules(keywordValue, item)),
   required: (keywordValue: readonly string[], value) =>
     !hasObjectType(value) || keywordValue.every((name) => value[name] !== undefined),
+  dependencies: (keywordValue: Readonly<Record<string, readonly string[]>>, value) =>
+    !hasObjectType(value) ||
+    Object.entries(keywordValue).every(
+      ([name, needed]) => value[name] === undefined || needed.every((other) => value[other] !== undefined),
+    ),
   properties: (keywordValue: Readonly<Record<string, object>>, value) =>
     !hasObjectType(value) ||
     Object.entries(value).every(

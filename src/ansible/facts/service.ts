@@ -1,4 +1,4 @@
-import { raw, type ShellScript, sh } from '../../core/shell.ts';
+import { lines, raw, type ShellScript, sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import { assignmentsOf } from './answer-lines.ts';
@@ -55,14 +55,41 @@ export function service(name: string): Fact<ServiceState> {
   return serviceFact(name, sh`systemctl show --no-pager -p ${PROPERTIES.join(',')} -- "$n"`);
 }
 
+/** Whose units: those of the system, of the current user, or the defaults for all users. */
+export type UnitScope = 'system' | 'user' | 'global';
+
+/** The command for a scope. sudo does not set XDG_RUNTIME_DIR, where systemctl finds the user's systemd. */
+export function systemctlIn(scope: UnitScope = 'system'): ShellScript {
+  if (scope === 'system') return sh`systemctl`;
+  return sh`XDG_RUNTIME_DIR=\${XDG_RUNTIME_DIR:-/run/user/$(id -u)} systemctl ${`--${scope}`}`;
+}
+
 /**
  * Like `service`, with more properties and the enablement state on disk; `systemctl show` reports it as of the last reload.
  * Source: also `systemctl is-enabled`.
  */
-export function serviceInDetail(name: string): Fact<ServiceState> {
-  const show = sh`systemctl show --no-pager -p ${[...PROPERTIES, ...STATUS_PROPERTIES].join(',')} -- "$n"
-    printf Enablement=; systemctl is-enabled -- "$n" 2>/dev/null || echo`;
-  return { ...serviceFact(name, show), key: `service:${name} in detail` };
+export function serviceInDetail(name: string, scope: UnitScope = 'system'): Fact<ServiceState> {
+  const systemctl = systemctlIn(scope);
+  const show = sh`${systemctl} show --no-pager -p ${[...PROPERTIES, ...STATUS_PROPERTIES].join(',')} -- "$n"`;
+  const enablement = sh`printf Enablement=; ${systemctl} is-enabled -- "$n" 2>/dev/null || echo`;
+  if (scope === 'system')
+    return { ...serviceFact(name, lines(show, enablement)), key: `service:${name} in detail` };
+  // No process manages the global scope: it consists of files.
+  const state =
+    scope === 'user'
+      ? sh`if shown=$(${show} 2>&1); then printf '%s\\n' "$shown"; else printf 'LoadState=\\nError=%s\\n' "$shown"; fi`
+      : sh`case $(${systemctl} is-enabled -- "$n" 2>/dev/null) in ''|not-found) echo LoadState=not-found ;; *) echo LoadState=loaded ;; esac`;
+  return {
+    key: `service:${name} in scope ${scope}`,
+    sh: sh`${inEnglish}
+n=${name}
+if [ -d /run/systemd/system ]; then
+  echo systemd
+  ${state}
+  ${enablement}
+else echo none; fi`,
+    parse: parseService,
+  };
 }
 
 function serviceFact(name: string, show: ShellScript): Fact<ServiceState> {
@@ -114,6 +141,8 @@ export function parseService(answer: Answer) {
     masked: enablement.startsWith('masked') || (load === 'masked' && !values.has('Enablement')),
     /** The unit file changed after systemd loaded it. */
     needsDaemonReload: read('NeedDaemonReload') === 'yes',
+    /** Why the systemd of a user does not respond. */
+    ...(values.has('Error') ? { error: read('Error') } : {}),
     /** The properties from `systemctl show`, under systemd's names. */
     properties: Object.fromEntries(
       [...values]

@@ -1,7 +1,13 @@
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Run } from '../../engine/action.ts';
 import { type Plan, type Refuse, refuse, unchanged } from '../../engine/step.ts';
-import { parseService, type ServiceState, serviceInDetail } from '../facts/service.ts';
+import {
+  parseService,
+  type ServiceState,
+  serviceInDetail,
+  systemctlIn,
+  type UnitScope,
+} from '../facts/service.ts';
 import { choice, flag } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
 import { run } from './run-action.ts';
@@ -24,6 +30,7 @@ export interface DesiredService {
   readonly reloads?: readonly Reload[];
   /** For systemctl: `--no-block`, `--force`. */
   readonly flags?: readonly string[];
+  readonly scope?: UnitScope;
   readonly runlevel?: string;
 }
 
@@ -33,11 +40,11 @@ type Observed = { service: ServiceState };
 
 /** `restarted` and `reloaded` act on every run. */
 export function planService({ service }: Readonly<Observed>, desired: DesiredService): Plan<Observed> {
-  const { name, state, enabled, masked, reloads = [], flags = [] } = desired;
+  const { name, state, enabled, masked, reloads = [], flags = [], scope } = desired;
   const refusal = refusalOf(service, desired);
   if (refusal !== undefined) return refusal;
   const parts = new ChangeParts<Observed>();
-  for (const verb of reloads) parts.add(`${verb} is requested`, reloadAction(verb));
+  for (const verb of reloads) parts.add(`${verb} is requested`, reloadAction(verb, scope));
   // A reload can add and remove units.
   if (reloads.length > 0) parts.actions.push(run(`look up ${name}`, lookUpScript(desired)));
   const preparations = parts.actions.length;
@@ -53,7 +60,7 @@ export function planService({ service }: Readonly<Observed>, desired: DesiredSer
     parts.add(because, { ...run(`${verb} ${name}`, script), danger });
     after = { ...after, ...next };
   };
-  const systemctl = (verb: string): ShellScript => sh`systemctl ${[...flags, verb]} -- ${name}`;
+  const systemctl = (verb: string): ShellScript => sh`${systemctlIn(scope)} ${[...flags, verb]} -- ${name}`;
   const isUnmasking = masked === false && service.masked;
   if (isUnmasking) act('masked', 'unmask', systemctl('unmask'), { masked, enablement: 'disabled' });
   if (masked === true && !service.masked)
@@ -75,7 +82,7 @@ export function planService({ service }: Readonly<Observed>, desired: DesiredSer
     const because =
       verb === 'restart' || verb === 'reload' ? `a ${verb} is requested` : `currently ${service.active}`;
     const script =
-      service.manager === 'systemd' ? withJournal(systemctl(verb), name) : sh`rc-service ${name} ${verb}`;
+      service.manager === 'systemd' ? withJournal(systemctl(verb), desired) : sh`rc-service ${name} ${verb}`;
     act(because, verb, script, { active: verb === 'stop' ? 'inactive' : 'active' });
   }
 
@@ -102,8 +109,11 @@ export function planService({ service }: Readonly<Observed>, desired: DesiredSer
   });
 }
 
-export function reloadAction(verb: Reload): Run {
-  return run(verb === 'daemon-reload' ? 'reload the unit files' : 'restart systemd', sh`systemctl ${verb}`);
+export function reloadAction(verb: Reload, scope?: UnitScope): Run {
+  return run(
+    verb === 'daemon-reload' ? 'reload the unit files' : 'restart systemd',
+    sh`${systemctlIn(scope)} ${verb}`,
+  );
 }
 
 function refusalOf(service: ServiceState, desired: DesiredService): Refuse | undefined {
@@ -112,6 +122,11 @@ function refusalOf(service: ServiceState, desired: DesiredService): Refuse | und
     return refuse('the host runs neither systemd nor OpenRC', 'Skip services on this host.');
   if (/[*?[]/.test(name))
     return refuse(`${name} is a pattern, not the name of a service`, 'Name one service, or use a loop.');
+  if (service.error !== undefined)
+    return refuse(
+      `the systemd of the user cannot be reached: ${service.error}`,
+      'Start it, also at boot, in an earlier task as root: command: loginctl enable-linger USER.',
+    );
   if (reloads.length > 0) return undefined;
   if (!service.exists && needsUnit(desired))
     return refuse(missingText(name), 'Check its name, or install its package first.');
@@ -131,7 +146,7 @@ function missingText(name: string): string {
 }
 
 function lookUpScript(desired: DesiredService): ShellScript {
-  const query = serviceInDetail(desired.name).sh;
+  const query = serviceInDetail(desired.name, desired.scope).sh;
   if (!needsUnit(desired)) return query;
   return sh`unit=$(\n${query}\n)
 printf '%s\\n' "$unit"
@@ -160,11 +175,11 @@ function describe(service: ServiceState): string {
 }
 
 /** If the command fails, the error shows the last lines of the unit's journal. */
-function withJournal(command: ShellScript, name: string): ShellScript {
+function withJournal(command: ShellScript, { name, scope }: DesiredService): ShellScript {
   return lines(
     sh`${command} && exit 0`,
     sh`c=$?`,
-    sh`journalctl -q --no-pager -n 20 -o cat -u ${name} >&2 2>/dev/null`,
+    sh`journalctl -q --no-pager -n 20 -o cat ${scope === 'user' ? '--user-unit' : '-u'} ${name} >&2 2>/dev/null`,
     sh`exit "$c"`,
   );
 }

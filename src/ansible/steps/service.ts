@@ -1,33 +1,46 @@
-import { ask } from '../../engine/fact.ts';
-import { defineStep, refuse } from '../../engine/step.ts';
-import { serviceInDetail } from '../facts/service.ts';
+import { defineStep, type Plan, refuse } from '../../engine/step.ts';
 import { anything, argumentsOf, text } from './arguments.ts';
 import { ignoredArgument } from './ignored-argument.ts';
 import { planService, serviceArguments } from './service-change.ts';
+import { type ObservedUnit, systemdArguments, systemdStep } from './systemd.ts';
 
-const args = argumentsOf(['name'], {
-  name: text('The service, by its name in systemd or OpenRC.'),
-  ...serviceArguments,
-  runlevel: text('OpenRC: the runlevel in which the service is enabled. Default: default.'),
-  use: anything('Ignored: fleet detects whether the host runs systemd or OpenRC.'),
-  pattern: anything('Ignored: the init system reports the state.'),
-  sleep: anything('Ignored: the init system restarts services itself.'),
-  arguments: anything('Ignored by systemd and OpenRC.', { aliases: ['args'] }),
-});
+const args = argumentsOf(
+  [],
+  {
+    name: text('The service, by its name in systemd or OpenRC.', { aliases: ['service', 'unit'] }),
+    ...serviceArguments,
+    ...systemdArguments,
+    runlevel: text('OpenRC: the runlevel in which the service is enabled. Default: default.'),
+    use: anything('Ignored: fleet detects whether the host runs systemd or OpenRC.'),
+    pattern: anything('Ignored: the init system reports the state.'),
+    sleep: anything('Ignored: the init system restarts services itself.'),
+    arguments: anything('Ignored by systemd and OpenRC.', { aliases: ['args'] }),
+  },
+  'The arguments from `masked` to `scope` are passed on to the step `systemd`; with OpenRC they are refused.',
+);
 
-export const serviceStep = defineStep({
+export const serviceStep = defineStep<typeof args, ObservedUnit>({
   name: 'service',
   aliases: ['openrc'],
   summary: 'Starts or stops a service, and enables or disables it at boot.',
-  args,
+  args: { ...args, dependencies: { state: ['name'], enabled: ['name'], masked: ['name'] } },
   examples: [`- service: name=chrony state=started enabled=true`],
-  look: (args) => ({ service: ask(serviceInDetail(args.name)) }),
-  plan(observed, args) {
-    if (args.state === undefined && args.enabled === undefined)
+  look: systemdStep.look,
+  plan({ service }, args, host): Plan<ObservedUnit> {
+    const { name, state, enabled, runlevel } = args;
+    if (name === undefined || service === undefined || service.manager === 'systemd') {
+      const plan = systemdStep.plan({ service }, args, host);
+      if (plan.verdict === 'refuse' || runlevel === undefined) return plan;
+      return { ...plan, warning: ignoredArgument('runlevel', 'the host runs systemd') };
+    }
+    const forSystemd = Object.keys(systemdArguments).find((argument) => argument in args);
+    if (forSystemd !== undefined)
+      return refuse(
+        `${forSystemd} needs systemd, which the host does not run`,
+        "Move it to a task with when: ansible_service_mgr == 'systemd'.",
+      );
+    if (state === undefined && enabled === undefined)
       return refuse('neither state nor enabled is given', 'Add state: started or enabled: true.');
-    const plan = planService(observed, args);
-    if (plan.verdict === 'refuse' || args.runlevel === undefined || observed.service.manager !== 'systemd')
-      return plan;
-    return { ...plan, warning: ignoredArgument('runlevel', 'the host runs systemd') };
+    return planService({ service }, { name, state, enabled, runlevel });
   },
 });

@@ -1,29 +1,36 @@
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
-import { type ServiceState, serviceInDetail } from '../facts/service.ts';
+import { type ServiceState, serviceInDetail, type UnitScope } from '../facts/service.ts';
 import { argumentsOf, choice, flag, text } from './arguments.ts';
 import { planService, type Reload, reloadAction, serviceArguments } from './service-change.ts';
 
-const args = argumentsOf(
-  [],
-  {
-    name: text('The unit. `.service` may be omitted.', { aliases: ['service', 'unit'] }),
-    ...serviceArguments,
-    masked: flag('Whether the unit is masked, so that nothing can start it.'),
-    daemon_reload: flag('Reloads the unit files first, in every run. This alone counts as no change.', {
-      aliases: ['daemon-reload'],
-    }),
-    daemon_reexec: flag('Restarts systemd itself first, in every run. This alone counts as no change.', {
-      aliases: ['daemon-reexec'],
-    }),
-    no_block: flag('Does not wait until the service has started or stopped.'),
-    force: flag('Overwrites conflicting symlinks when the unit is enabled or masked.'),
-    scope: choice(['system'], 'Only system units are supported.'),
-  },
-  'Not supported: `scope: user` and `scope: global`; use `command: systemctl --user …`.',
-);
+/** The arguments that only systemd has; `service` passes them on. */
+export const systemdArguments = {
+  masked: flag('Whether the unit is masked, so that nothing can start it.'),
+  daemon_reload: flag('Reloads the unit files first, in every run. This alone counts as no change.', {
+    aliases: ['daemon-reload'],
+  }),
+  daemon_reexec: flag('Restarts systemd itself first, in every run. This alone counts as no change.', {
+    aliases: ['daemon-reexec'],
+  }),
+  no_block: flag('Does not wait until the service has started or stopped.'),
+  force: flag('Overwrites conflicting symlinks when the unit is enabled or masked.'),
+  scope: choice(
+    ['system', 'user', 'global'],
+    "Default system. `user`: a unit of the task's user, whose systemd must be running. `global`: enables or masks a unit for all users.",
+  ),
+};
 
-export const systemdStep = defineStep<typeof args, { service?: ServiceState }>({
+const args = argumentsOf([], {
+  name: text('The unit. `.service` may be omitted.', { aliases: ['service', 'unit'] }),
+  ...serviceArguments,
+  ...systemdArguments,
+});
+
+/** A task that only reloads has no unit. */
+export type ObservedUnit = { service?: ServiceState };
+
+export const systemdStep = defineStep<typeof args, ObservedUnit>({
   name: 'systemd',
   aliases: ['systemd_service'],
   summary: 'Starts, stops, enables or masks a systemd unit, and reloads unit files.',
@@ -35,10 +42,13 @@ export const systemdStep = defineStep<typeof args, { service?: ServiceState }>({
     enabled: true
     daemon_reload: true`,
     `- systemd: daemon_reload=true`,
+    `- systemd: name=syncthing state=started enabled=true scope=user
+  become: true
+  become_user: deploy`,
   ],
-  look: (args) => (args.name === undefined ? {} : { service: ask(serviceInDetail(args.name)) }),
-  plan({ service }, args): Plan<{ service?: ServiceState }> {
-    const { name, state, enabled, masked } = args;
+  look: ({ name, scope }) => (name === undefined ? {} : { service: ask(serviceInDetail(name, scope)) }),
+  plan({ service }, args): Plan<ObservedUnit> {
+    const { name, state, enabled, masked, scope } = args;
     const reloads: readonly Reload[] = [
       ...(args.daemon_reload === true ? (['daemon-reload'] as const) : []),
       ...(args.daemon_reexec === true ? (['daemon-reexec'] as const) : []),
@@ -46,21 +56,23 @@ export const systemdStep = defineStep<typeof args, { service?: ServiceState }>({
     if (name === undefined || service === undefined) {
       if ((state ?? enabled ?? masked) !== undefined)
         return refuse('state, enabled and masked need a name', 'Add the unit: name: chrony.');
-      return planReloads(reloads);
+      return planReloads(reloads, scope);
     }
     if (service.manager !== 'systemd')
       return refuse('the host does not run systemd', 'Use the service step, which supports OpenRC too.');
+    if (scope === 'global' && state !== undefined)
+      return refuse(`scope: global cannot make a unit ${state}`, 'Use scope: user with become_user.');
     const flags = [
       ...(args.no_block === true ? ['--no-block'] : []),
       ...(args.force === true ? ['--force'] : []),
     ];
-    return planService({ service }, { name, state, enabled, masked, reloads, flags });
+    return planService({ service }, { name, state, enabled, masked, reloads, flags, scope });
   },
 });
 
-function planReloads<Observed>(reloads: readonly Reload[]): Plan<Observed> {
+function planReloads<Observed>(reloads: readonly Reload[], scope: UnitScope | undefined): Plan<Observed> {
   const result = { name: null, status: {} };
-  const [first, ...rest] = reloads.map(reloadAction);
+  const [first, ...rest] = reloads.map((verb) => reloadAction(verb, scope));
   if (first === undefined) return unchanged('neither a unit nor a reload is given', result);
   return change(`${reloads.join(' and ')} is requested`, [first, ...rest], {
     imperative: true,

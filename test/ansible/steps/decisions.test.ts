@@ -214,7 +214,8 @@ describe('services', () => {
       [],
     ],
     ['no init system', { manager: 'none', exists: false }, { state: 'started' }, 'refuse', []],
-    ['neither state nor enabled', {}, {}, 'refuse', []],
+    ['only the status', {}, {}, 'unchanged', []],
+    ['OpenRC: neither state nor enabled', { manager: 'openrc' }, {}, 'refuse', []],
   ];
   test.each(rows)('%s', (_what, now, args, verdict, actions) => {
     const plan = decide('service', state(now), { name: 'x', ...args });
