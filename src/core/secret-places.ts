@@ -8,6 +8,8 @@ const secretEnd =
   /(?:^|_)(?:[a-z\d]*(?:token|passwd|password|passphrase|passcode|pwd|secret|credential|apikey|authkey)|pass|psk|pw|(?:access|account|api|auth|encryption|master|secret|shared)_key|key_data|authorization|cookie|datastore_endpoint|vpn_auth)s?(?:_hash)?(?:_?\d+)?$/;
 /** Keys such as `existingSecret` hold the name of a Kubernetes object, not a secret. */
 const namesObject = /(?:^|_)\w*(?:config|existing|pull)_?secrets?$/;
+/** The entries of /etc/passwd, from the step `getent`. */
+const ACCOUNTS_FACT = 'getent_passwd';
 
 /** Whether the name of a variable, key, flag or header marks its value as secret: `db_password`, `--agent-token`, `apiKey`. */
 export function isSecretName(name: string): boolean {
@@ -16,7 +18,7 @@ export function isSecretName(name: string): boolean {
     .replace(/[^A-Za-z\d]+/g, '_')
     .replace(/_$/, '')
     .toLowerCase();
-  return secretEnd.test(words) && !namesObject.test(words);
+  return secretEnd.test(words) && !namesObject.test(words) && words !== ACCOUNTS_FACT;
 }
 
 /** Whether the value of a key is secret. `auth` in registries.yaml is a mapping, or user and password as base64. */

@@ -14,6 +14,7 @@ export class Registered {
   expect({ register, step, args }: Task): void {
     if (register !== undefined) this.state.awaited.add(register);
     if (step.name === 'set_fact') for (const name of Object.keys(args ?? {})) this.state.awaited.add(name);
+    if (step.name === 'getent') this.state.awaited.add(`getent_${(args as { database?: string }).database}`);
   }
 
   isExpected({ register }: Task): boolean {

@@ -2,15 +2,18 @@
 export { authorizedKeyStep } from '../../ansible/steps/authorized-key.ts';
 export { cronStep } from '../../ansible/steps/cron.ts';
 export { firewalldStep } from '../../ansible/steps/firewalld.ts';
+export { getentStep } from '../../ansible/steps/getent.ts';
 export { groupStep } from '../../ansible/steps/group.ts';
 export { hostnameStep } from '../../ansible/steps/hostname.ts';
 export { hostsEntryStep } from '../../ansible/steps/hosts-entry.ts';
+export { iptablesStep } from '../../ansible/steps/iptables.ts';
 export { kernelModuleStep, modprobeStep } from '../../ansible/steps/kernel-module.ts';
 export { mountStep } from '../../ansible/steps/mount.ts';
 export { nftablesStep } from '../../ansible/steps/nftables.ts';
 export { rebootStep } from '../../ansible/steps/reboot.ts';
 export { selinuxStep } from '../../ansible/steps/selinux.ts';
 export { serviceStep } from '../../ansible/steps/service.ts';
+export { serviceFactsStep } from '../../ansible/steps/service-facts.ts';
 export { swapStep } from '../../ansible/steps/swap.ts';
 export { sysctlStep } from '../../ansible/steps/sysctl.ts';
 export { systemdStep } from '../../ansible/steps/systemd.ts';

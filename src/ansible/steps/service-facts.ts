@@ -1,0 +1,24 @@
+import { ask } from '../../engine/fact.ts';
+import { defineStep, unchanged } from '../../engine/step.ts';
+import { allServices } from '../facts/all-services.ts';
+import { argumentsOf } from './arguments.ts';
+
+export const serviceFactsStep = defineStep({
+  name: 'service_facts',
+  setsFacts: true,
+  summary: 'Reads the services of systemd, OpenRC and SysV init into ansible_facts.services.',
+  args: argumentsOf([], {}),
+  examples: [
+    `- service_facts:
+- service: name=firewalld state=stopped
+  when: "'firewalld.service' in ansible_facts.services"`,
+  ],
+  readsOnly: true,
+  look: () => ({ services: ask(allServices) }),
+  plan({ services }) {
+    const count = Object.keys(services).length;
+    if (count > 0) return unchanged(`found ${count} services`, { ansible_facts: { services } });
+    const msg = 'no services were found';
+    return unchanged(msg, { skipped: true, msg });
+  },
+});
