@@ -73,7 +73,8 @@ if [ -e ${path} ]; then stat -L -c ${format} -- ${path}; fi`;
   return [first, ...others];
 }
 
-function printedState(answer: Answer): FileState {
+/** Parses the lines that `stat` prints in the format `stat STAT_FORMAT`. */
+export function printedState(answer: Answer): FileState {
   const [self, target] = linesOf(answer.stdout, 'stat').map((line) => parseStat(line, answer));
   return { self, followed: self?.type === 'link' ? target : self };
 }

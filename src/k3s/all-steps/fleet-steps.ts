@@ -20,6 +20,7 @@ export { setupStep } from '../../ansible/steps/setup.ts';
 export { shellStep } from '../../ansible/steps/shell.ts';
 export { slurpStep } from '../../ansible/steps/slurp.ts';
 export { statStep } from '../../ansible/steps/stat.ts';
+export { tempfileStep } from '../../ansible/steps/tempfile.ts';
 export { templateStep } from '../../ansible/steps/template.ts';
 export { unarchiveStep } from '../../ansible/steps/unarchive.ts';
 export { uriStep } from '../../ansible/steps/uri.ts';
