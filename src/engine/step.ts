@@ -125,6 +125,8 @@ export interface Step<Args extends TSchema, Observed> {
    * change has no `after`, only these count as "known after apply".
    */
   readonly alters?: readonly (keyof Observed & string)[];
+  /** Arguments that hold a path on the host, or a list of them, besides those that the schema declares as paths. */
+  moreHostPaths?(args: Static<Args>): readonly string[];
   /** If check mode cannot decide the step yet: the `touches` of any change that it may make. */
   mayTouch?(args: Static<Args>): readonly string[];
   /**

@@ -246,7 +246,7 @@ export function touchesOfPath(
 
 /** The names of the unit or init script that a file or drop-in defines. A template unit matches all its instances. */
 function unitsAt(path: string): readonly string[] {
-  const [, unit] = /\/(?:systemd\/system|init\.d)\/([^/]+?)(?:\.d\/[^/]+)?$/.exec(path) ?? [];
+  const [, unit] = /\/(?:systemd\/(?:system|user)|init\.d)\/([^/]+?)(?:\.d\/[^/]+)?$/.exec(path) ?? [];
   if (unit === undefined) return [];
   return unit.includes('@.') ? [unit.replace(/@\..*/, '@*')] : [unit, unit.replace(/\.service$/, '')];
 }

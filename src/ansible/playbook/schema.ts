@@ -45,7 +45,6 @@ const written: Readonly<Record<string, Schema>> = {
       template,
     ],
   },
-  path: { type: 'string', pattern: '^/|\\{\\{|\\{%' },
   list: {
     anyOf: [
       { type: 'array', items: { $ref: '#/definitions/text' } },
@@ -210,7 +209,6 @@ function asWritten({ description: _, aliases: __, reading, ...schema }: Argument
   if (reading === 'secret') return { anyOf: [...to('text'), { type: ['object', 'array'] }] };
   if (schema.type === 'string') {
     if (schema.enum !== undefined) return { anyOf: [{ enum: schema.enum }, ...to('template')] };
-    if (schema.pattern === '^/') return { anyOf: to('path') };
     if (schema.pattern === undefined) return { anyOf: to('text') };
   }
   if (schema.type === 'boolean') return { anyOf: to('flag') };

@@ -8,12 +8,13 @@ import {
   Type,
 } from '@sinclair/typebox';
 import type { Secret } from '../../core/secret.ts';
+import type { PathReading } from '../../engine/tasks/host-paths.ts';
 
 /** The schema of one argument, with fleet's additions to JSON Schema. */
 export interface ArgumentSchema extends TSchema {
   readonly aliases?: readonly string[];
   /** A conversion that JSON Schema cannot describe. */
-  readonly reading?: 'mode' | 'secret';
+  readonly reading?: 'mode' | 'secret' | PathReading;
 }
 
 /** Optional properties of an argument. `minimum` and `maximum` apply to numbers. */
@@ -49,13 +50,16 @@ export const dictionary = kindOf<Readonly<Record<string, unknown>>>({
   additionalProperties: true,
 });
 
-/** An absolute path on the host. */
+/** A path on the host. The engine expands it, so the step gets an absolute path. A URL stays as it is. */
 export function path(description: string, more: ArgumentOptions = {}): TUnsafe<string> {
-  return kindOf<string>({ type: 'string', pattern: '^/' })(
-    `${description} An absolute path on the host.`,
+  return kindOf<string>({ type: 'string', minLength: 1, reading: 'path' })(
+    `${description} A path on the host; \`~\`, \`~user\` and \`$HOME\` are expanded.`,
     more,
   );
 }
+
+/** The target of a link: expanded as a `path`, but a relative one stays relative. */
+export const linkTarget = kindOf<string>({ type: 'string', reading: 'link-target' });
 
 /** A string from a fixed set. */
 export function choice<const Word extends string>(

@@ -3,7 +3,6 @@ import { argumentsOf, choice, flag, text } from './arguments.ts';
 import { type Edit, editArguments, editedPath, planEdit } from './edited-file.ts';
 import { missingAttributes } from './file-attributes.ts';
 import { fileTargetQueries } from './file-write.ts';
-import { withHostPaths } from './host-path.ts';
 import { insertArguments, type Placement, placement } from './insert-place.ts';
 
 const args = argumentsOf(
@@ -25,7 +24,7 @@ const args = argumentsOf(
   missingAttributes,
 );
 
-const stepOnAbsolutePaths = defineStep({
+export const blockinfileStep = defineStep({
   name: 'blockinfile',
   summary: 'Inserts, updates or removes a block of lines between two markers in a text file.',
   args,
@@ -69,8 +68,6 @@ const stepOnAbsolutePaths = defineStep({
     });
   },
 });
-
-export const blockinfileStep = withHostPaths(stepOnAbsolutePaths, ['path']);
 
 interface Block {
   /** The marker lines, with their newlines. */

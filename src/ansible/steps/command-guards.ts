@@ -1,7 +1,8 @@
 import { posix } from 'node:path';
+import { hasExpansions } from '../../core/path-parts.ts';
 import { lines, sh } from '../../core/shell.ts';
 import { ask, type Fact, type HostQuery } from '../../engine/fact.ts';
-import { expansionScript, hasExpansions } from '../facts/expanded-path.ts';
+import { expansionScript } from '../facts/expanded-path.ts';
 import { type FileState, fileAt } from '../facts/file.ts';
 import { type Given, text } from './arguments.ts';
 

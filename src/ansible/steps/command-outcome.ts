@@ -1,7 +1,8 @@
+import { hasExpansions } from '../../core/path-parts.ts';
 import { lines, raw, type ShellScript, sh } from '../../core/shell.ts';
 import { type Change, change, type Refuse, refuse, type Unchanged, unchanged } from '../../engine/step.ts';
 import type { Answer } from '../../ssh/connection.ts';
-import { expansionScript, hasExpansions } from '../facts/expanded-path.ts';
+import { expansionScript } from '../facts/expanded-path.ts';
 import { flag, text } from './arguments.ts';
 import {
   exists,

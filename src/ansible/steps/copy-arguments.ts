@@ -2,16 +2,15 @@ import type { Static } from '@sinclair/typebox';
 import type { ControlFile } from '../facts/control-file.ts';
 import type { Content, FileState } from '../facts/file.ts';
 import type { Tree } from '../facts/file-tree.ts';
-import { argumentsOf, flag, mode, secretText, text } from './arguments.ts';
+import { argumentsOf, flag, mode, path, secretText, text } from './arguments.ts';
 import type { CopyTarget } from './copied-file.ts';
 import { attributeArguments, missingAttributes } from './file-attributes.ts';
 import { writeArguments } from './file-write.ts';
-import { hostPath } from './host-path.ts';
 
 export const copyArguments = argumentsOf(
   ['dest'],
   {
-    dest: hostPath('The destination. If it is a directory or ends with a slash, src is copied into it.'),
+    dest: path('The destination. If it is a directory or ends with a slash, src is copied into it.'),
     src: text(
       'A file or directory on the control node, looked up next to the playbook and in files/. With a trailing slash, only the contents of the directory are copied.',
     ),

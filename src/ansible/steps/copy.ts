@@ -11,10 +11,9 @@ import { planDirectoryCopy } from './copy-directory.ts';
 import { planCopyOnHost, remoteSourceQueries } from './copy-on-host.ts';
 import { pathIn } from './file-state.ts';
 import { isPrivateMode } from './file-write.ts';
-import { withHostPaths } from './host-path.ts';
 import { decryptedVault, missingSource } from './local-source.ts';
 
-const stepOnAbsolutePaths = defineStep<typeof copyArguments, ObservedCopy>({
+export const copyStep = defineStep<typeof copyArguments, ObservedCopy>({
   name: 'copy',
   summary:
     'Copies a file or directory from the control node to the host, or writes the given text to a file.',
@@ -29,13 +28,10 @@ const stepOnAbsolutePaths = defineStep<typeof copyArguments, ObservedCopy>({
   ],
   alters: ['file', 'content', 'inner', 'innerContent', 'tree'],
   mayTouch: ({ dest }) => touchesOfPath(dest),
+  moreHostPaths: ({ remote_src }) => (remote_src === true ? ['src'] : []),
   look: queriesOf,
   plan: planCopy,
 });
-
-export const copyStep = withHostPaths(stepOnAbsolutePaths, (given) =>
-  given.remote_src === true ? ['dest', 'src'] : ['dest'],
-);
 
 function queriesOf(args: CopyArgs, host: HostView): Queries<ObservedCopy> {
   const { src, dest } = args;

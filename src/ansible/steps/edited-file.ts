@@ -2,7 +2,7 @@ import { lines, sh } from '../../core/shell.ts';
 import { change, type Plan, type Refuse, refuse, unchanged } from '../../engine/step.ts';
 import { touchesOfPath } from '../facts/file.ts';
 import { TemplateError } from '../jinja/error.ts';
-import type { Given } from './arguments.ts';
+import { type Given, path } from './arguments.ts';
 import { attributeArguments, attributeChange, defaultMode } from './file-attributes.ts';
 import { attributePairs, type Result, resultDiff, withResult } from './file-result.ts';
 import {
@@ -13,11 +13,10 @@ import {
   writeArguments,
   writeOptionsOf,
 } from './file-write.ts';
-import { hostPath } from './host-path.ts';
 import { ignoredArgument } from './ignored-argument.ts';
 import { run } from './run-action.ts';
 
-export const editedPath = hostPath('The file.', { aliases: ['dest', 'destfile', 'name'] });
+export const editedPath = path('The file.', { aliases: ['dest', 'destfile', 'name'] });
 
 export const editArguments = {
   ...attributeArguments,

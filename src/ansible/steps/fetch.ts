@@ -6,19 +6,18 @@ import { change, defineStep, type HostView, refuse, unchanged } from '../../engi
 import { checksumOf } from '../facts/checksum.ts';
 import { controlFile } from '../facts/control-file.ts';
 import { digestOf, fileAt } from '../facts/file.ts';
-import { argumentsOf, flag, text } from './arguments.ts';
+import { argumentsOf, flag, path, text } from './arguments.ts';
 import { worldReadable } from './file-write.ts';
-import { hostPath, withHostPaths } from './host-path.ts';
 
 const args = argumentsOf(['src', 'dest'], {
-  src: hostPath('The file, of any size.'),
+  src: path('The file, of any size.'),
   dest: text('A directory on the control node. The file is saved as DEST/HOST/SRC, or as DEST with flat.'),
   flat: flag('Does not append the host name and path to dest. With a trailing slash, dest is a directory.'),
   fail_on_missing: flag('Whether a missing file is a failure. Default true.'),
   validate_checksum: flag('No effect: fleet always verifies the copy.'),
 });
 
-const stepOnAbsolutePaths = defineStep({
+export const fetchStep = defineStep({
   name: 'fetch',
   writesLocally: true,
   summary: 'Copies a file from the host to the control node.',
@@ -56,9 +55,7 @@ const stepOnAbsolutePaths = defineStep({
       md5sum: observed.md5 ?? null,
       checksum_sha256: sha256,
     };
-    // The local path for `~/file` is unknown until the host has expanded it.
-    const local =
-      observed.target.kind !== 'missing' && observed.target.path === target ? observed.target : undefined;
+    const local = observed.target.kind === 'missing' ? undefined : observed.target;
     if (local?.kind === 'directory')
       return refuse(`${target} is a directory on the control node`, 'End dest with a slash.');
     if (local?.kind === 'file' && local.sha256 === sha256)
@@ -84,8 +81,6 @@ const stepOnAbsolutePaths = defineStep({
     );
   },
 });
-
-export const fetchStep = withHostPaths(stepOnAbsolutePaths, ['src']);
 
 function targetOf({ src, dest, flat }: Static<typeof args>, host: HostView): string {
   const base = resolve(host.searchPath[0] ?? '.', expandHome(dest));

@@ -2,14 +2,13 @@ import type { Static } from '@sinclair/typebox';
 import type { FileState } from '../facts/file.ts';
 import type { Tree } from '../facts/file-tree.ts';
 import type { Identity } from '../facts/identity.ts';
-import { argumentsOf, choice, flag, text } from './arguments.ts';
+import { argumentsOf, choice, flag, linkTarget, path } from './arguments.ts';
 import { attributeArguments, missingAttributes } from './file-attributes.ts';
-import { hostPath } from './host-path.ts';
 
 const time = (which: string) =>
   choice(['preserve', 'now'], `The new ${which} time. Default now with state: touch, else preserve.`);
 
-export const pathArgument = hostPath('The file, directory or link.', { aliases: ['dest', 'name'] });
+export const pathArgument = path('The file, directory or link.', { aliases: ['dest', 'name'] });
 
 export const force = flag(
   'Lets a link replace a file or an empty directory, and lets its target be missing.',
@@ -30,7 +29,7 @@ export const fileArguments = argumentsOf(
       ['file', 'directory', 'absent', 'touch', 'link', 'hard'],
       'The desired type of the path. Default: its current type. `file` only changes attributes of an existing file. `directory` also creates missing parents, with the same attributes. `absent` removes a directory with its content.',
     ),
-    src: text('The target of a link. A symbolic link stores a relative path as it is written.'),
+    src: linkTarget('The target of a link. A symbolic link stores a relative path as it is written.'),
     ...directoryArguments,
     access_time: time('access'),
     modification_time: time('modification'),

@@ -139,5 +139,5 @@ function replaced(self: FileStat | undefined): 'removes' | 'none' {
 
 /** A relative target is resolved against the directory of the link. */
 export function targetPath(target: string, linkPath: string): string {
-  return /^[/~$]/.test(target) ? target : pathIn(posix.dirname(linkPath), target);
+  return target.startsWith('/') ? target : pathIn(posix.dirname(linkPath), target);
 }

@@ -5,7 +5,7 @@ import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/s
 import { fileAt, noFile, touchesOfPath } from '../facts/file.ts';
 import { attributesBelow } from '../facts/file-tree.ts';
 import { identity } from '../facts/identity.ts';
-import { argumentsOf, text } from './arguments.ts';
+import { argumentsOf, linkTarget } from './arguments.ts';
 import {
   directoryArguments,
   type FileArgs,
@@ -20,11 +20,10 @@ import { planDirectory } from './file-directory.ts';
 import { planHardLink, planLink, targetPath } from './file-link.ts';
 import { resultDiff, withResult } from './file-result.ts';
 import { followedPath, pathIn, stateOf } from './file-state.ts';
-import { withHostPaths } from './host-path.ts';
 
 const ALTERED = ['file', 'inner', 'source', 'tree', 'followedTree'] as const;
 
-const stepOnAbsolutePaths = defineStep<typeof fileArguments, ObservedFile>({
+export const fileStep = defineStep<typeof fileArguments, ObservedFile>({
   name: 'file',
   summary: 'Creates or removes a file, directory or link, and sets its attributes.',
   args: fileArguments,
@@ -46,8 +45,6 @@ const stepOnAbsolutePaths = defineStep<typeof fileArguments, ObservedFile>({
   plan: planFile,
 });
 
-export const fileStep = withHostPaths(stepOnAbsolutePaths, ['path'], ['src']);
-
 const directoryArgs = argumentsOf(['path'], { path: pathArgument, ...directoryArguments }, missingAttributes);
 
 /** `file` with `state: directory`. */
@@ -65,7 +62,9 @@ export const directoryStep = defineStep<typeof directoryArgs, ObservedFile>({
 const { owner, group } = attributeArguments;
 const linkArgs = argumentsOf(['path', 'src'], {
   path: pathArgument,
-  src: text('The target, stored in the link as written.', { aliases: ['to', 'target'] }),
+  src: linkTarget('The target. A relative path is stored in the link as written.', {
+    aliases: ['to', 'target'],
+  }),
   owner,
   group,
   force,

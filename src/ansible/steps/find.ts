@@ -6,7 +6,6 @@ import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { type FoundFile, type FoundFiles, foundFiles } from '../facts/found-files.ts';
 import { pythonPattern } from '../jinja/regex.ts';
 import { argumentsOf, choice, flag, list, text, whole } from './arguments.ts';
-import { withHostPaths } from './host-path.ts';
 import { fileResult } from './stat.ts';
 
 const args = argumentsOf(
@@ -35,13 +34,14 @@ const args = argumentsOf(
   'Not supported: `get_checksum` and `read_whole_file`; use `stat` on the files found, and `command: grep`.',
 );
 
-const stepOnAbsolutePaths = defineStep<typeof args, Readonly<Record<string, FoundFiles | undefined>>>({
+export const findStep = defineStep<typeof args, Readonly<Record<string, FoundFiles | undefined>>>({
   name: 'find',
   summary: 'Lists files on the host. Changes nothing.',
   args,
   examples: [`- find: paths=/var/log patterns='*.gz' age=4w recurse=true\n  register: old`],
   alters: [],
   readsOnly: true,
+  moreHostPaths: () => ['paths'],
   look(args) {
     const query = {
       depth: args.recurse === true ? args.depth : 1,
@@ -119,8 +119,6 @@ const stepOnAbsolutePaths = defineStep<typeof args, Readonly<Record<string, Foun
     };
   },
 });
-
-export const findStep = withHostPaths(stepOnAbsolutePaths, ['paths']);
 
 /** Returns a matcher for file names, or an error message if the pattern is invalid. */
 function namePattern(written: string, isRegex: boolean): ((name: string) => boolean) | string {

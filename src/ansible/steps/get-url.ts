@@ -8,7 +8,7 @@ import { linesOf } from '../facts/answer-lines.ts';
 import { checksumOf } from '../facts/checksum.ts';
 import { type FileState, fileAt, noFile, touchesOfPath } from '../facts/file.ts';
 import { type Identity, identity } from '../facts/identity.ts';
-import { argumentsOf, dictionary, flag, secretText, text, whole } from './arguments.ts';
+import { argumentsOf, dictionary, flag, path, secretText, text, whole } from './arguments.ts';
 import {
   basicAuthWarning,
   checksumArgument,
@@ -31,14 +31,13 @@ import {
 import { pathInfo, type Result, withResult } from './file-result.ts';
 import { pathIn } from './file-state.ts';
 import { finalAttributes, writeArguments } from './file-write.ts';
-import { hostPath, withHostPaths } from './host-path.ts';
 import { ignoredArgument } from './ignored-argument.ts';
 
 const args = argumentsOf(
   ['url', 'dest'],
   {
     url: text('The URL: https://, http:// or ftp://.'),
-    dest: hostPath(
+    dest: path(
       'The path of the file, or an existing directory, in which case the file name is taken from the URL.',
     ),
     checksum: text('ALGORITHM:HEX, or ALGORITHM:URL of a checksum file. Without it, use only https.'),
@@ -75,7 +74,8 @@ interface Observed {
   readonly isNotModified?: boolean;
 }
 
-const stepOnAbsolutePaths = defineStep<typeof args, Observed>({
+/** The host downloads the file itself. */
+export const getUrlStep = defineStep<typeof args, Observed>({
   name: 'get_url',
   summary: 'Downloads a file from a URL to the host and verifies its checksum.',
   args,
@@ -92,9 +92,6 @@ const stepOnAbsolutePaths = defineStep<typeof args, Observed>({
     return plan.verdict === 'refuse' ? plan : { ...plan, warning: warningOf(args) };
   },
 });
-
-/** The host downloads the file itself. */
-export const getUrlStep = withHostPaths(stepOnAbsolutePaths, ['dest']);
 
 function queriesOf(args: UrlArgs): Queries<Observed> {
   const { dest, url } = args;

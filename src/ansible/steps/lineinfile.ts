@@ -5,7 +5,6 @@ import { argumentsOf, choice, flag, text } from './arguments.ts';
 import { type Edit, editArguments, editedPath, planEdit } from './edited-file.ts';
 import { missingAttributes } from './file-attributes.ts';
 import { fileTargetQueries } from './file-write.ts';
-import { withHostPaths } from './host-path.ts';
 import { insertArguments, type Placement, placement } from './insert-place.ts';
 
 const args = argumentsOf(
@@ -29,7 +28,7 @@ const args = argumentsOf(
 
 type LineArgs = Static<typeof args>;
 
-const stepOnAbsolutePaths = defineStep({
+export const lineinfileStep = defineStep({
   name: 'lineinfile',
   summary: 'Adds, replaces or removes a line in a text file.',
   args,
@@ -73,8 +72,6 @@ const stepOnAbsolutePaths = defineStep({
     return planEdit(observed, args, { create: args.create === true, edit, result });
   },
 });
-
-export const lineinfileStep = withHostPaths(stepOnAbsolutePaths, ['path']);
 
 type Matches = (line: string) => RegExpExecArray | boolean | null;
 

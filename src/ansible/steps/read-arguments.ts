@@ -167,10 +167,11 @@ function violationText(error: ErrorObject, isSecret: boolean): string {
       return `is ${shown}, but must be one of ${(params.allowedValues as string[]).join(', ')}`;
     case 'type':
       return `is ${shown}, but must be ${String(params.type)}`;
+    case 'minLength':
+      if (params.limit === 1) return 'is empty';
+      return `is ${shown}, but must have at least ${String(params.limit)} characters`;
     case 'pattern':
-      return params.pattern === '^/'
-        ? `is ${shown}, but must be an absolute path`
-        : `is ${shown}, which is not valid`;
+      return `is ${shown}, which is not valid`;
     default:
       return `is ${shown}: ${error.message ?? 'not valid'}`;
   }

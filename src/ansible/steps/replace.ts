@@ -4,7 +4,6 @@ import { argumentsOf, text } from './arguments.ts';
 import { type Edit, editArguments, editedPath, planEdit } from './edited-file.ts';
 import { missingAttributes } from './file-attributes.ts';
 import { fileTargetQueries } from './file-write.ts';
-import { withHostPaths } from './host-path.ts';
 import { ignoredArgument } from './ignored-argument.ts';
 
 const args = argumentsOf(
@@ -23,7 +22,7 @@ const args = argumentsOf(
   missingAttributes,
 );
 
-const stepOnAbsolutePaths = defineStep({
+export const replaceStep = defineStep({
   name: 'replace',
   summary: 'Replaces all matches of a regular expression in a text file.',
   args,
@@ -59,8 +58,6 @@ const stepOnAbsolutePaths = defineStep({
     };
   },
 });
-
-export const replaceStep = withHostPaths(stepOnAbsolutePaths, ['path']);
 
 function replaced(
   text: string,

@@ -1,14 +1,13 @@
 import { ask } from '../../engine/fact.ts';
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { fetchedFile } from '../facts/fetched-file.ts';
-import { argumentsOf } from './arguments.ts';
-import { hostPath, withHostPaths } from './host-path.ts';
+import { argumentsOf, path } from './arguments.ts';
 
 const args = argumentsOf(['src'], {
-  src: hostPath('A file of at most 10 MiB.', { aliases: ['path'] }),
+  src: path('A file of at most 10 MiB.', { aliases: ['path'] }),
 });
 
-const stepOnAbsolutePaths = defineStep({
+export const slurpStep = defineStep({
   name: 'slurp',
   summary: 'Reads a file of the host into a variable, in base64. Changes nothing.',
   args,
@@ -36,5 +35,3 @@ const stepOnAbsolutePaths = defineStep({
     });
   },
 });
-
-export const slurpStep = withHostPaths(stepOnAbsolutePaths, ['src']);

@@ -3,12 +3,11 @@ import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { checksumOf } from '../facts/checksum.ts';
 import { type FileStat, fileAt } from '../facts/file.ts';
 import { fileDetails } from '../facts/file-details.ts';
-import { argumentsOf, choice, flag } from './arguments.ts';
+import { argumentsOf, choice, flag, path } from './arguments.ts';
 import { followedPath } from './file-state.ts';
-import { hostPath, withHostPaths } from './host-path.ts';
 
 const args = argumentsOf(['path'], {
-  path: hostPath('The file, directory or link.', { aliases: ['dest', 'name'] }),
+  path: path('The file, directory or link.', { aliases: ['dest', 'name'] }),
   follow: flag('If path is a link, describes its target.'),
   get_checksum: flag('Whether the result has the checksum of a regular file. Default true.'),
   checksum_algorithm: choice(
@@ -25,7 +24,7 @@ const args = argumentsOf(['path'], {
   }),
 });
 
-const stepOnAbsolutePaths = defineStep({
+export const statStep = defineStep({
   name: 'stat',
   summary: 'Reads the type and attributes of a file. Changes nothing.',
   args,
@@ -70,8 +69,6 @@ const stepOnAbsolutePaths = defineStep({
     });
   },
 });
-
-export const statStep = withHostPaths(stepOnAbsolutePaths, ['path']);
 
 const PERMISSIONS = ['rusr', 'wusr', 'xusr', 'rgrp', 'wgrp', 'xgrp', 'roth', 'woth', 'xoth'];
 

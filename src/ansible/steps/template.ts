@@ -10,18 +10,17 @@ import { templateVariables } from '../inventory/template-files.ts';
 import { ENCODING_NAMES, encodeText } from '../jinja/encodings.ts';
 import { TemplateError } from '../jinja/error.ts';
 import { TemplateFile } from '../jinja/template-file.ts';
-import { argumentsOf, flag, text } from './arguments.ts';
+import { argumentsOf, flag, path, text } from './arguments.ts';
 import { copyQueries, planCopiedFile } from './copied-file.ts';
 import { attributeArguments, missingAttributes } from './file-attributes.ts';
 import { isPrivateMode, writeArguments } from './file-write.ts';
-import { hostPath, withHostPaths } from './host-path.ts';
 import { decryptedVault, missingSource } from './local-source.ts';
 
 const args = argumentsOf(
   ['src', 'dest'],
   {
     src: text('A Jinja template on the control node, looked up next to the playbook and in templates/.'),
-    dest: hostPath('The path of the rendered file. In a directory, the file gets the name of src.'),
+    dest: path('The path of the rendered file. In a directory, the file gets the name of src.'),
     ...attributeArguments,
     ...writeArguments,
     trim_blocks: flag('Removes the newline after {% … %}. Default true.'),
@@ -33,51 +32,48 @@ const args = argumentsOf(
 );
 
 /** The template is rendered on the control node. */
-export const templateStep = withHostPaths(
-  defineStep({
-    name: 'template',
-    summary: 'Renders a Jinja template to a file on the host.',
-    args,
-    examples: [
-      `- template:
+export const templateStep = defineStep({
+  name: 'template',
+  summary: 'Renders a Jinja template to a file on the host.',
+  args,
+  examples: [
+    `- template:
     src: chrony.conf.j2
     dest: /etc/chrony/chrony.conf
     mode: '0644'
   notify: restart chrony`,
-    ],
-    mayTouch: ({ dest }) => touchesOfPath(dest),
-    look: (args, host) => ({
-      ...copyQueries(args.dest, basename(args.src), isPrivateMode(args.mode)),
-      source: askControl(controlFile(args.src, host.searchPath, 'templates')),
-    }),
-    plan(observed, args, host) {
-      const { source } = observed;
-      if (source.kind === 'missing') return missingSource(args.src, source);
-      if (source.kind === 'directory')
-        return refuse(`${source.path} is a directory`, 'Set src to a template file.');
-      if (source.bytes === undefined)
-        return refuse(`${source.path} is larger than 1 MiB`, 'Use copy for large files.');
-      const opened = decryptedVault(source.bytes, host);
-      const written = opened?.reveal() ?? readableText(source.bytes);
-      if (written instanceof NotText) return refuse(`${source.path} is ${written.message}`, written.fix);
-      const ending = (args.newline_sequence ?? '\n').replaceAll('\\r', '\r').replaceAll('\\n', '\n');
-      if (!['\n', '\r', '\r\n'].includes(ending))
-        return refuse(`newline_sequence is ${JSON.stringify(ending)}`, 'Write "\\n", "\\r\\n" or "\\r".');
-      const file = new TemplateFile(source.path, written, host.searchPath, {
-        trimBlocks: args.trim_blocks ?? true,
-        lstripBlocks: args.lstrip_blocks ?? false,
-      });
-      const scope = host.vars.with(asData(templateVariables(args.src, source.path, args.dest, host.vars)));
-      const rendered = scope.template(file, { file: source.path }) as string | Secret;
-      const text = opened === undefined ? rendered : new Secret(reveal(rendered));
-      const content = encoded(withEnding(text, ending), args.output_encoding ?? 'utf-8');
-      if (content instanceof TemplateError)
-        return refuse(`${source.path}: ${content.message}`, 'Correct output_encoding.');
-      return planCopiedFile(observed, args, { name: basename(args.src), content, mode: source.mode });
-    },
+  ],
+  mayTouch: ({ dest }) => touchesOfPath(dest),
+  look: (args, host) => ({
+    ...copyQueries(args.dest, basename(args.src), isPrivateMode(args.mode)),
+    source: askControl(controlFile(args.src, host.searchPath, 'templates')),
   }),
-  ['dest'],
-);
+  plan(observed, args, host) {
+    const { source } = observed;
+    if (source.kind === 'missing') return missingSource(args.src, source);
+    if (source.kind === 'directory')
+      return refuse(`${source.path} is a directory`, 'Set src to a template file.');
+    if (source.bytes === undefined)
+      return refuse(`${source.path} is larger than 1 MiB`, 'Use copy for large files.');
+    const opened = decryptedVault(source.bytes, host);
+    const written = opened?.reveal() ?? readableText(source.bytes);
+    if (written instanceof NotText) return refuse(`${source.path} is ${written.message}`, written.fix);
+    const ending = (args.newline_sequence ?? '\n').replaceAll('\\r', '\r').replaceAll('\\n', '\n');
+    if (!['\n', '\r', '\r\n'].includes(ending))
+      return refuse(`newline_sequence is ${JSON.stringify(ending)}`, 'Write "\\n", "\\r\\n" or "\\r".');
+    const file = new TemplateFile(source.path, written, host.searchPath, {
+      trimBlocks: args.trim_blocks ?? true,
+      lstripBlocks: args.lstrip_blocks ?? false,
+    });
+    const scope = host.vars.with(asData(templateVariables(args.src, source.path, args.dest, host.vars)));
+    const rendered = scope.template(file, { file: source.path }) as string | Secret;
+    const text = opened === undefined ? rendered : new Secret(reveal(rendered));
+    const content = encoded(withEnding(text, ending), args.output_encoding ?? 'utf-8');
+    if (content instanceof TemplateError)
+      return refuse(`${source.path}: ${content.message}`, 'Correct output_encoding.');
+    return planCopiedFile(observed, args, { name: basename(args.src), content, mode: source.mode });
+  },
+});
 
 function withEnding(text: string | Secret, ending: string): string | Secret {
   if (ending === '\n') return text;

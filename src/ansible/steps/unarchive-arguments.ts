@@ -1,7 +1,6 @@
 import type { Static } from '@sinclair/typebox';
-import { argumentsOf, flag, list, text } from './arguments.ts';
+import { argumentsOf, flag, list, path, text } from './arguments.ts';
 import { attributeArguments, missingAttributes } from './file-attributes.ts';
-import { hostPath } from './host-path.ts';
 
 export const unarchiveArguments = argumentsOf(
   ['src', 'dest'],
@@ -9,13 +8,13 @@ export const unarchiveArguments = argumentsOf(
     src: text(
       'An archive: tar (also compressed by gzip, bzip2, xz or zstd) or zip. It is a file on the control node, or with remote_src a file on the host or a URL.',
     ),
-    dest: hostPath('The directory to unpack into. It must exist.'),
+    dest: path('The directory to unpack into. It must exist.'),
     checksum: text(
       'Only for a URL: ALGORITHM:HEX, or ALGORITHM:URL of a checksum file, checked before unpacking. Without it fleet prints a warning. Ansible does not have this argument.',
     ),
     remote_src: flag('src is a file on the host or a URL.', { aliases: ['copy_remote'] }),
     copy: flag('The opposite of remote_src, for older playbooks.'),
-    creates: hostPath('Does nothing if this path exists.'),
+    creates: path('Does nothing if this path exists.'),
     extra_opts: list('Extra arguments for tar or unzip.'),
     exclude: list('Names in the archive that are not unpacked.'),
     include: list('Names in the archive; only these are unpacked.'),

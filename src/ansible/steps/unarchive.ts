@@ -11,7 +11,6 @@ import { type UnpackedArchive, unpackedArchive } from '../facts/unpacked-archive
 import { checksumFileQuery, type DesiredSum, desiredSum, downloadScript, longRun } from './download.ts';
 import { pathInfo, withResult } from './file-result.ts';
 import { pathIn } from './file-state.ts';
-import { withHostPaths } from './host-path.ts';
 import { isVault, missingSource } from './local-source.ts';
 import { run } from './run-action.ts';
 import { type UnpackArgs, unarchiveArguments } from './unarchive-arguments.ts';
@@ -28,7 +27,7 @@ interface Observed {
   readonly me: Identity;
 }
 
-const stepOnAbsolutePaths = defineStep<typeof unarchiveArguments, Observed>({
+export const unarchiveStep = defineStep<typeof unarchiveArguments, Observed>({
   name: 'unarchive',
   summary: 'Unpacks an archive into a directory, and again whenever the archive or an unpacked file changes.',
   args: unarchiveArguments,
@@ -41,6 +40,7 @@ const stepOnAbsolutePaths = defineStep<typeof unarchiveArguments, Observed>({
     checksum: sha256:9318379b847e333460d33d291d4c088156299a26cd93d570a7f5d0c36e50b5bb`,
   ],
   alters: ['dest', 'creates', 'unpacked'],
+  moreHostPaths: (args) => (isOnHost(args) ? ['src'] : []),
   look(args, host) {
     const { src, creates } = args;
     return {
@@ -122,11 +122,6 @@ const stepOnAbsolutePaths = defineStep<typeof unarchiveArguments, Observed>({
   },
 });
 
-export const unarchiveStep = withHostPaths(stepOnAbsolutePaths, (given) => [
-  ...['dest', 'creates'],
-  ...(isOnHost(given) && !isUrl(String(given.src)) ? ['src'] : []),
-]);
-
 function unpackActions(
   { source, unpacked: { record }, me }: Observed,
   args: UnpackArgs,
@@ -166,8 +161,8 @@ function isUrl(src: string): boolean {
   return /^(https?|ftp):\/\//.test(src);
 }
 
-function isOnHost(args: { readonly remote_src?: unknown; readonly copy?: unknown }): boolean {
-  return (args.remote_src ?? args.copy === false) === true;
+function isOnHost(args: UnpackArgs): boolean {
+  return args.remote_src ?? args.copy === false;
 }
 
 function recordPath(args: UnpackArgs): string {

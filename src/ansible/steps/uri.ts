@@ -36,7 +36,7 @@ const args = argumentsOf(
     url_username: text('User name for the server.', { aliases: ['user'] }),
     url_password: secretText('Password for the server.', { aliases: ['password'] }),
     validate_certs: flag('Whether the certificate of the server must be valid. Default true.'),
-    ca_path: text('A file with the CA certificates to trust.'),
+    ca_path: path('A file with the CA certificates to trust.'),
     client_cert: path('A client certificate. Its key is in the same file or in client_key.'),
     client_key: path('The key of client_cert.'),
     unix_socket: path('A Unix socket to connect to, instead of the address of the server.'),

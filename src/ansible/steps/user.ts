@@ -23,7 +23,7 @@ const args = argumentsOf(
     group: text('The primary group, which must exist.'),
     groups: list('Supplementary groups. An empty list removes the user from all of them.'),
     append: flag('Adds groups and removes none.'),
-    shell: path('The login shell.'),
+    shell: text('The path of the login shell.'),
     home: path('The home directory.'),
     create_home: flag('Creates the home directory if it is missing. Default true.', {
       aliases: ['createhome'],

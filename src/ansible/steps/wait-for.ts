@@ -5,16 +5,15 @@ import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type Content, contentOf, type FileState, fileAt } from '../facts/file.ts';
 import { bannerOf, connectionsOn, type PortState, tcpPort } from '../facts/port.ts';
 import { pythonPattern } from '../jinja/regex.ts';
-import { anything, argumentsOf, choice, text, whole } from './arguments.ts';
+import { anything, argumentsOf, choice, path, text, whole } from './arguments.ts';
 import { pathInfo } from './file-result.ts';
-import { hostPath, withHostPaths } from './host-path.ts';
 import { run } from './run-action.ts';
 import { waits } from './waiting.ts';
 
 const args = argumentsOf([], {
   port: whole('A TCP port.', { minimum: 1, maximum: 65535 }),
   host: text('The address to connect to, from the host. Default 127.0.0.1.'),
-  path: hostPath('A file or directory.'),
+  path: path('A file or directory.'),
   search_regex: text(
     'A regular expression that the file must match, or the first bytes that the port sends. ^ and $ match at each line.',
   ),
@@ -43,7 +42,7 @@ interface Observed {
   readonly content?: Content;
 }
 
-const step = defineStep<typeof args, Observed>({
+export const waitForStep = defineStep<typeof args, Observed>({
   name: 'wait_for',
   summary: 'Waits until a port is open or closed, or a file exists, is gone, or matches a pattern.',
   args,
@@ -119,8 +118,6 @@ const step = defineStep<typeof args, Observed>({
     };
   },
 });
-
-export const waitForStep = withHostPaths(step, ['path']);
 
 function matchResult(
   { search_regex }: WaitArgs,

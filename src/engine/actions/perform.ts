@@ -322,7 +322,7 @@ function deadlineOf({ task }: ReadyTask): number {
   return task.deadlineMs ?? defaultDeadlineMs;
 }
 
-function environmentOf({ scope, task }: ReadyTask): Record<string, string> {
+export function environmentOf({ scope, task }: ReadyTask): Record<string, string> {
   const templated = scope.template(task.environment, task.where) as Record<string, unknown>;
   return Object.fromEntries(
     Object.entries(withFloats(templated) as object).map(([name, value]) => [

@@ -193,10 +193,14 @@ export class HostSession {
     await Promise.allSettled(siblings.map((session) => session.#closeUnprivilegedShell()));
   }
 
+  /** False if `closeShellsOfOtherUsers` closes the shell of this session. */
+  get keepsShell(): boolean {
+    return (this.options.become?.user ?? 'root') === 'root';
+  }
+
   async #closeUnprivilegedShell(): Promise<void> {
     const shell = this.#shell;
-    if (shell === undefined || this.#runningBatches > 0 || (this.options.become?.user ?? 'root') === 'root')
-      return;
+    if (shell === undefined || this.#runningBatches > 0 || this.keepsShell) return;
     this.#shell = undefined;
     await (await shell).close();
   }

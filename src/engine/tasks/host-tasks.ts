@@ -1,7 +1,9 @@
 import type { LimitFunction } from 'p-limit';
 import { FleetError } from '../../core/errors.ts';
 import { Applier } from '../actions/apply.ts';
+import { environmentOf } from '../actions/perform.ts';
 import { pause } from '../actions/wait.ts';
+import type { Known } from '../facts/fact-store.ts';
 import type { Host, Variables } from '../fleet.ts';
 import { asHostError } from '../hosts/host-error.ts';
 import type { Loop, Play, Task } from '../play.ts';
@@ -10,6 +12,7 @@ import type { AnyChange } from '../step.ts';
 import { again, Conclusions, type PlayCallbacks } from './conclude.ts';
 import { Decider, isOnlyPlanned } from './decide.ts';
 import { TaskFailed } from './failed-task.ts';
+import { lastsForLogin, type PathFact, withAbsolutePaths } from './host-paths.ts';
 import {
   breaks,
   itemsToRun,
@@ -21,7 +24,7 @@ import {
   skippedBy,
   withItemResult,
 } from './loop.ts';
-import { type NamedTask, prepare, type ReadyTask, templatedName } from './prepare.ts';
+import { type NamedTask, prepare, type ReadyTask, templatedName, withArguments } from './prepare.ts';
 import { Registered } from './register.ts';
 import { TaskReport } from './report.ts';
 import { firstUnmet, renderedTask } from './task-keywords.ts';
@@ -30,6 +33,8 @@ import { readsOutside } from './task-reads.ts';
 
 /** Returned instead of a result if the task is queued or, in check mode, its change is never made. */
 export const pending = Symbol('pending');
+
+const unpredictable = 'it depends on facts that are only known after an earlier change';
 
 /** The tasks of one host: each is prepared, queued with its neighbours, concluded and registered. */
 export class HostTasks {
@@ -173,7 +178,9 @@ export class HostTasks {
       }
       named = { ...named, task: renderedTask(task, scope, this.host) };
       if (!isDeferrable(named.task)) await this.flush();
-      const ready = prepare(named, this.host, this.context, scope, attempt, item);
+      const prepared = prepare(named, this.host, this.context, scope, attempt, item);
+      const ready = prepared.pathFacts.length === 0 ? prepared : await this.#withAbsolutePaths(prepared);
+      if (ready === undefined) return pending;
       const hasWaited = attempt > 1 || (task.loop?.pauseMs ?? 0) > 0;
       if ((hasWaited && this.context.mode === 'apply') || this.context.oneByOne)
         this.#decider.forgetFacts(ready);
@@ -186,12 +193,35 @@ export class HostTasks {
     }
   }
 
+  /** Queries what the paths of a task stand for. `undefined` if check mode cannot know that yet. */
+  async #withAbsolutePaths(ready: ReadyTask): Promise<ReadyTask | undefined> {
+    const { task, args, scope, pathFacts } = ready;
+    if (this.#decider.isUnpredictable(ready)) {
+      this.#conclusions.inDoubt(ready, scope, unpredictable);
+      return undefined;
+    }
+    const session = this.#decider.sessionFor(ready);
+    const lasting = (fact: PathFact): Known | undefined => {
+      const known = session.keepsShell && lastsForLogin(fact) ? session.facts.last(fact.key) : undefined;
+      return known !== undefined && 'value' in known ? known : undefined;
+    };
+    const missing = pathFacts.filter((fact) => lasting(fact) === undefined);
+    // A queued task may add the user whose home directory is needed.
+    if (missing.length > 0) await this.flush();
+    const answers = await session.ask(missing, this.host.name);
+    const valueFor = (fact: PathFact): string | undefined => {
+      const known = answers.get(fact.key) ?? lasting(fact);
+      if (known !== undefined && 'error' in known) throw known.error;
+      return known?.value as string | undefined;
+    };
+    return withArguments(ready, withAbsolutePaths(task.step, args, valueFor, environmentOf(ready)));
+  }
+
   /** Decides a task and shows its change without making it. */
   async #planned(ready: ReadyTask): Promise<TaskResult | typeof pending | typeof again> {
     const { task, scope } = ready;
     if (this.#decider.isUnpredictable(ready)) {
-      const because = 'it depends on facts that are only known after an earlier change';
-      this.#conclusions.inDoubt(ready, scope, because, await this.#presumedChange(ready));
+      this.#conclusions.inDoubt(ready, scope, unpredictable, await this.#presumedChange(ready));
       if (task.step.readsOnly !== true) this.#decider.foresee(ready, undefined);
       return pending;
     }

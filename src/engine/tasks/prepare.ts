@@ -2,11 +2,12 @@ import { oncePer } from '../../core/once-per.ts';
 import { orElse } from '../../core/or-else.ts';
 import { type Secret, secretsIn } from '../../core/secret.ts';
 import { withFloats } from '../../core/whole-float.ts';
-import { type Queries, withCorrections } from '../fact.ts';
+import { ask, type Queries, withCorrections } from '../fact.ts';
 import type { Fleet, Host, Variables } from '../fleet.ts';
 import type { Task } from '../play.ts';
 import type { RunContext } from '../run-context.ts';
 import type { HostView } from '../step.ts';
+import { type PathFact, pathFacts } from './host-paths.ts';
 import type { LoopItem } from './loop.ts';
 
 /** The fields that identify a task on a host in events. */
@@ -28,6 +29,8 @@ export interface ReadyTask extends NamedTask {
   readonly args: unknown;
   readonly view: HostView;
   readonly stepQueries: Queries<Record<string, unknown>>;
+  /** What the host must report before the paths in `args` are absolute. Until then these are the `stepQueries`. */
+  readonly pathFacts: readonly PathFact[];
   readonly scope: Variables;
   /** Counts from 1; `until` may cause further attempts. */
   readonly attempt: number;
@@ -60,16 +63,27 @@ export function prepare(
     searchPath,
     decrypt,
   };
+  const forPaths = pathFacts(step, args);
   return {
     ...named,
     secrets,
     args,
     view,
-    stepQueries: withCorrections(step.look(args, view)),
+    stepQueries:
+      forPaths.length === 0
+        ? withCorrections(step.look(args, view))
+        : Object.fromEntries(forPaths.map((fact) => [fact.key, ask(fact)])),
+    pathFacts: forPaths,
     scope,
     attempt,
     loopItem,
   };
+}
+
+/** A prepared task with the arguments in which its paths are absolute. */
+export function withArguments(ready: ReadyTask, args: unknown): ReadyTask {
+  const stepQueries = withCorrections(ready.task.step.look(args, ready.view));
+  return { ...ready, args, stepQueries, pathFacts: [] };
 }
 
 /** The fleet with the variables of all hosts as they are written. */

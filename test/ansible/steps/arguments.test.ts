@@ -90,9 +90,9 @@ describe('all errors are reported at once', () => {
     ['file', { pth: '/a' }, ['UNKNOWN_ARGUMENT file: has no argument pth']],
     [
       'hosts_entry',
-      { address: '::1', names: 'a', path: 'etc/a', state: 'there' },
+      { address: '::1', names: 'a', path: '', state: 'there' },
       [
-        'INVALID_ARGUMENT hosts_entry: path is "etc/a", but must be an absolute path',
+        'INVALID_ARGUMENT hosts_entry: path is empty',
         'INVALID_ARGUMENT hosts_entry: state is "there", but must be one of present, absent',
       ],
     ],

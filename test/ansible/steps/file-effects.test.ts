@@ -3,9 +3,11 @@ import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { expandedPath } from '../../../src/ansible/facts/expanded-path.ts';
+import { expansionScript } from '../../../src/ansible/facts/expanded-path.ts';
+import { statStep } from '../../../src/ansible/steps/stat.ts';
 import { Secret } from '../../../src/core/secret.ts';
 import { raw, sh } from '../../../src/core/shell.ts';
+import { withAbsolutePaths } from '../../../src/engine/tasks/host-paths.ts';
 import { stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import { hostView, runIn, settle } from './here.ts';
 
@@ -180,6 +182,20 @@ describe.runIf(process.getuid?.() === 0).each(shells)('in %s', (shell) => {
     expect(text('gone')).toBe('z\n');
   });
 
+  test.each([
+    ['file', '600 root:root'],
+    ['directory', '700 root:root'],
+  ])('tempfile makes a new private %s each time', async (state, expected) => {
+    const args = { state, path: directory, prefix: 'a $b', suffix: '.c' };
+    const [one, two] = [await task('tempfile', args), await task('tempfile', args)];
+    expect(one).toMatchObject({ changed: true, state, path: expect.stringMatching(/\/a \$b\w{8}\.c$/) });
+    expect(two.path).not.toBe(one.path);
+    expect(attributes('*.c')).toEqual([expected, expected]);
+    vi.stubEnv('TMPDIR', at('tree'));
+    expect((await task('tempfile', { state })).path).toContain(at('tree/ansible.'));
+    await expect(task('tempfile', { state, path: at('gone') })).rejects.toThrow(at('gone'));
+  });
+
   test('paths with ~ and variables', async () => {
     vi.stubEnv('HOME', directory);
     expect(await task('file', { path: '~/a/b', state: 'directory' })).toMatchObject({ path: at('a/b') });
@@ -200,8 +216,9 @@ describe.runIf(process.getuid?.() === 0).each(shells)('in %s', (shell) => {
   ])('the path %s', (written, expected) => {
     vi.stubEnv('FLEET_WORD', 'word');
     vi.stubEnv('FLEET_EMPTY', '');
-    const fact = expandedPath(written);
-    expect(fact.parse(runIn(shell, fact.sh))).toBe(expected);
+    expect(runIn(shell, sh`${expansionScript(written)}\nprintf %s "$p"`).stdout).toBe(expected);
+    const args = withAbsolutePaths(statStep, { path: written }, (fact) => fact.parse(runIn(shell, fact.sh)));
+    expect(args).toEqual({ path: expected });
   });
 
   test('stat fails below a file, and describes a dangling link', async () => {

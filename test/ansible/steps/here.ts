@@ -10,6 +10,7 @@ import type { Action } from '../../../src/engine/action.ts';
 import { scriptOf } from '../../../src/engine/actions/action-script.ts';
 import type { Fleet, Variables } from '../../../src/engine/fleet.ts';
 import type { AnyStep, HostView, Plan } from '../../../src/engine/step.ts';
+import { withAbsolutePaths } from '../../../src/engine/tasks/host-paths.ts';
 import type { Answer } from '../../../src/ssh/connection.ts';
 
 /** Runs steps on this machine in temporary folders, with the scripts of the engine but without connections. */
@@ -116,7 +117,8 @@ export async function planHere(
   shell = 'dash',
   view = hostView(),
 ): Promise<Plan<Record<string, unknown>>> {
-  const args = readArguments<unknown>(step, written);
+  const read = readArguments<unknown>(step, written);
+  const args = withAbsolutePaths(step, read, (fact) => fact.parse(runIn(shell, fact.sh)));
   const observed: Record<string, unknown> = {};
   for (const [name, question] of Object.entries(step.look(args, view))) {
     const { fact } = question as {
