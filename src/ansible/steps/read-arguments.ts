@@ -82,7 +82,7 @@ function readAll(step: AnyStep, written: unknown, where: Place | undefined, unte
   const read: Record<string, unknown> = {};
   const templated = new Set<string>();
   const secret = new Set<string>();
-  const misspelt = new Set<string>();
+  const reported = new Set<string>();
   const writtenAs = new Map<string, string>();
   for (const [key, value] of Object.entries(given)) {
     const name = canonicalName(schema, key);
@@ -92,7 +92,7 @@ function readAll(step: AnyStep, written: unknown, where: Place | undefined, unte
         continue;
       }
       const near = nearestName(schema, key);
-      if (near !== undefined) misspelt.add(near);
+      if (near !== undefined) reported.add(near);
       problem(
         'UNKNOWN_ARGUMENT',
         `has no argument ${key}`,
@@ -126,9 +126,10 @@ function readAll(step: AnyStep, written: unknown, where: Place | undefined, unte
   for (const error of problemsBy(step.args as object, validated)) {
     const name = error.instancePath.split('/')[1];
     if (name !== undefined && templated.has(name)) continue;
-    if (error.keyword === 'required') {
+    if (name === undefined && ['required', 'dependencies'].includes(error.keyword)) {
       const missing = (error.params as { missingProperty: string }).missingProperty;
-      if (misspelt.has(missing)) continue;
+      if (reported.has(missing)) continue;
+      reported.add(missing);
       problem(
         'MISSING_ARGUMENT',
         `needs ${missing}`,
