@@ -1,5 +1,6 @@
 #!/bin/sh
-# Builds the apt repositories /opt/fake-node/stable, which the node uses, and /opt/fake-node/next, which a test may add.
+# Builds the apt repositories /opt/fake-node/stable, which the node uses, and /opt/fake-node/next, which a test may add,
+# and the wheels in /opt/fake-node/wheels.
 set -eu
 
 # package REPOSITORY NAME VERSION [FIELD]
@@ -38,3 +39,16 @@ package next demo-extra 2 'Recommends: demo-lib'
 echo 'deb [trusted=yes] copy:/opt/fake-node/stable ./' >/etc/apt/sources.list
 apt-get update -q
 apt-get install -y -q demo-base
+
+mkdir /opt/fake-node/wheels
+for version in 1.0 2.0; do
+  root=$(mktemp -d)
+  info=demo_py-$version.dist-info
+  mkdir "$root/$info"
+  echo "version = '$version'" >"$root/demo_py.py"
+  printf 'Metadata-Version: 2.1\nName: demo-py\nVersion: %s\n' "$version" >"$root/$info/METADATA"
+  printf 'Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n' >"$root/$info/WHEEL"
+  printf '%s,,\n' demo_py.py "$info/METADATA" "$info/WHEEL" "$info/RECORD" >"$root/$info/RECORD"
+  python3 -m zipfile -c "/opt/fake-node/wheels/demo_py-$version-py3-none-any.whl" "$root"/*
+  rm -r "$root"
+done
