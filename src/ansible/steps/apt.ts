@@ -240,7 +240,8 @@ function upgradeWords({ upgrade, default_release }: AptArgs): readonly string[] 
 function pendingUpgrades(words: readonly string[]): Fact<readonly string[]> {
   return {
     key: `package:pending ${words.join(' ')}`,
-    sh: sh`${inEnglish}\nm=apt-get\n${upgradesOf([], words)}`,
+    // `package` sends this query to hosts of all distributions.
+    sh: sh`${inEnglish}\nm=apt-get\nif command -v "$m" >/dev/null; then\n${upgradesOf([], words)}\nfi`,
     parse: ({ stdout }) => {
       throwIfFailed(stdout, 'apt-get');
       return parseUpgrades(stdout).map(({ name, version }) => `${name} ${version}`);

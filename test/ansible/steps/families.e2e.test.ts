@@ -79,8 +79,12 @@ while [ -e /run/held ]; do sleep 0.1; done; rm ${lock}`);
   test('installs and removes', async () => {
     const node = on(family);
     await node.lands('package', { name: ['chrony'] });
+    expect(await node.plan('package_facts', {})).toHaveProperty(
+      'result.ansible_facts.packages.chrony.0.version',
+      manager === 'pacman' ? '4.5-1' : '4.5',
+    );
     await node.lands(manager, { name: 'chrony', state: 'absent' });
-    await node.lands(manager, { name: 'chrony', ...commonOptions[manager] });
+    await node.lands('package', { name: 'chrony', ...commonOptions[manager] });
     await node.lands(manager, { name: 'chrony', state: 'absent', ...commonOptions[manager] });
     await node.runs(manager, { update_cache: true, ...commonOptions[manager] });
   });
