@@ -46,14 +46,6 @@ export function compileDirective(
   const { isRole, name, where, args } = inclusion;
   const vars = { ...inherited.vars, ...inclusion.inlineVars };
   warnOfIgnored(context, inclusion);
-  if (loop !== undefined && context.handlers) {
-    return refuse(context, {
-      code: 'PLAYBOOK_LOOP',
-      message: `'${found.name}' cannot loop in a handler`,
-      fix: 'Put the loop on the tasks of the included file.',
-      where: found.where,
-    });
-  }
   if (found.directive?.startsWith('include') === true)
     return compileDynamic(context, inclusion, { ...inherited, vars }, loop, ownTags);
   if (loop !== undefined) {
