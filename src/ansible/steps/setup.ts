@@ -4,6 +4,7 @@ import { defineStep, unchanged } from '../../engine/step.ts';
 import { ansibleFactsOf } from '../facts/ansible-facts.ts';
 import { hostFacts } from '../facts/host.ts';
 import { localFacts } from '../facts/local-facts.ts';
+import { setupFacts } from '../facts/setup-facts.ts';
 import { anything, argumentsOf, list, text } from './arguments.ts';
 
 const args = argumentsOf([], {
@@ -23,13 +24,15 @@ export const setupStep = defineStep({
   readsOnly: true,
   look: ({ fact_path = '/etc/ansible/facts.d' }) => ({
     facts: ask(hostFacts),
+    more: ask(setupFacts),
     local: ask(localFacts(fact_path)),
   }),
   plan(observed, args) {
     const { values: ansible_local, errors } = observed.local;
     const { ansible_facts, variables } = ansibleFactsOf(observed.facts);
+    const more = Object.entries(observed.more).map(([name, value]) => [`ansible_${name}`, value]);
     const desired = args.filter?.length === 0 ? undefined : args.filter?.map(globMatcher);
-    const kept = Object.entries({ ...variables, ansible_local }).filter(
+    const kept = Object.entries({ ...variables, ...Object.fromEntries(more), ansible_local }).filter(
       ([name]) =>
         desired === undefined ||
         desired.some((matches) => matches(name) || matches(name.slice('ansible_'.length))),
@@ -40,7 +43,7 @@ export const setupStep = defineStep({
         ansible_facts: Object.fromEntries([
           ...kept,
           ...(desired === undefined
-            ? [['ansible_facts', { ...ansible_facts, local: ansible_local, ansible_local }]]
+            ? [['ansible_facts', { ...ansible_facts, ...observed.more, local: ansible_local, ansible_local }]]
             : []),
         ]),
       },
