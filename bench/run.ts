@@ -16,6 +16,7 @@ import { connecting } from './connect.ts';
 import { gatheringFacts } from './facts.ts';
 import { firstServer } from './first-server.ts';
 import { inventories } from './inventories.ts';
+import { k3sAnsible } from './k3s-ansible.ts';
 import { neverWait } from './measure.ts';
 import { pushing } from './push.ts';
 import { startup } from './startup.ts';
@@ -29,6 +30,9 @@ const { values, positionals } = parseArgs({
     nodes: { type: 'string' },
     /** For `against`. */
     commit: { type: 'string', default: 'HEAD' },
+    /** For `k3s-ansible`. */
+    checkout: { type: 'string' },
+    servers: { type: 'string', default: '1' },
     rounds: { type: 'string', default: '5' },
     /** One round, also on a busy machine, to test the benchmarks themselves. */
     quick: { type: 'boolean', default: false },
@@ -73,6 +77,11 @@ async function measured(part: string, workbench: Workbench): Promise<void> {
     case 'first-server':
       say(await firstServer(workbench, { rounds }));
       return;
+    case 'k3s-ansible':
+      say(
+        await k3sAnsible(workbench, { checkout: values.checkout, servers: Number(values.servers), rounds }),
+      );
+      return;
     case 'connect':
       say(await connecting(workbench, { counts: values.quick ? [1, 5] : [1, 10, 50], rounds }));
       return;
@@ -108,7 +117,7 @@ async function measured(part: string, workbench: Workbench): Promise<void> {
       return;
     default:
       throw new Error(
-        `unknown part ${part}; the parts are startup, steps, up, no-op, first-server, against, connect, facts, inventories, clusters, status-all, push`,
+        `unknown part ${part}; the parts are startup, steps, up, no-op, first-server, against, k3s-ansible, connect, facts, inventories, clusters, status-all, push`,
       );
   }
 }

@@ -1,3 +1,5 @@
+import type { TaskStatus } from '../../../src/engine/event.ts';
+
 /** The versions of ansible-core whose results count as correct. */
 export const ansibleVersions = { '2.18': '2.18.19', '2.19': '2.19.15' } as const;
 export type AnsibleVersion = keyof typeof ansibleVersions;
@@ -13,6 +15,16 @@ export interface RunRequest {
   readonly runner: Runner;
   readonly playbook: string;
 }
+
+/** Ansible's word for each status of fleet. */
+export const ansibleStatuses: Readonly<Record<TaskStatus, string>> = {
+  unchanged: 'ok',
+  changed: 'changed',
+  'would-change': 'changed',
+  skipped: 'skipped',
+  failed: 'failed',
+  'failed-ignored': 'failed',
+};
 
 /** What a runner reports of a playbook. Tasks are identified by their names. */
 export interface Report {

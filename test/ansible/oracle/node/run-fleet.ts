@@ -4,7 +4,7 @@ import { readArguments } from '../../../../src/ansible/steps/read-arguments.ts';
 import { asFleetErrors } from '../../../../src/core/errors.ts';
 import { Redactor } from '../../../../src/core/secret.ts';
 import { raw } from '../../../../src/core/shell.ts';
-import type { StampedEvent, TaskStatus } from '../../../../src/engine/event.ts';
+import type { StampedEvent } from '../../../../src/engine/event.ts';
 import type { Fact } from '../../../../src/engine/fact.ts';
 import type { Fleet } from '../../../../src/engine/fleet.ts';
 import { accessTo } from '../../../../src/engine/hosts/access.ts';
@@ -12,17 +12,8 @@ import type { Play } from '../../../../src/engine/play.ts';
 import { openRun } from '../../../../src/engine/run.ts';
 import type { RunOptions } from '../../../../src/engine/run-options.ts';
 import { allSteps, stepNamed } from '../../../../src/k3s/all-steps/step-library.ts';
-import type { Report } from '../outcome.ts';
+import { ansibleStatuses, type Report } from '../outcome.ts';
 import { mounted, playbookDirectory, playbookPath } from './paths.ts';
-
-const ansibleStatuses: Readonly<Record<TaskStatus, string>> = {
-  unchanged: 'ok',
-  changed: 'changed',
-  'would-change': 'changed',
-  skipped: 'skipped',
-  failed: 'failed',
-  'failed-ignored': 'failed',
-};
 
 /** The node runs fleet too. It must pass for another machine, because the tasks of the control node are never batched. */
 const elsewhere: Fact<boolean> = { key: 'test:control-node', sh: raw(':'), parse: () => false };

@@ -1,0 +1,42 @@
+/** The four playbooks of k3s-ansible, each twice, from an airgap folder. */
+import { existsSync } from 'node:fs';
+import path from 'node:path';
+import { airgapFolder, k3sArtifacts, testedReleases } from '../test/fleet/k3s-artifacts.ts';
+import { comparePlaybooks, type PlaybookRun } from './checkout-playbooks.ts';
+import type { Workbench } from './workbench.ts';
+
+/** The nodes reach no registry, so these would never start. */
+const serverConfig = 'disable: [traefik, servicelb, metrics-server, local-storage]\n';
+
+/** Returns Markdown. With FLEET_TEST_K3S_DIR it installs a real k3s, else the stand-in. */
+export async function k3sAnsible(
+  workbench: Workbench,
+  options: {
+    readonly checkout: string | undefined;
+    readonly servers: number;
+    readonly rounds: number;
+  },
+): Promise<string> {
+  const { checkout, servers, rounds } = options;
+  if (checkout === undefined || !existsSync(path.join(checkout, 'playbooks', 'site.yml')))
+    throw new Error('--checkout must name a checkout of k3s-io/k3s-ansible, which has playbooks/site.yml');
+  const { first, patch } = testedReleases;
+  const artifacts = await k3sArtifacts([first, patch]);
+  const runs: PlaybookRun[] = [];
+  for (const name of ['site.yml', 'upgrade.yml', 'reboot.yml', 'reset.yml']) {
+    const version = name === 'site.yml' ? first : patch;
+    const vars = {
+      k3s_version: version,
+      airgap_dir: await airgapFolder(artifacts, version),
+      server_config_yaml: serverConfig,
+    };
+    runs.push(...[name, `${name} again`].map((label) => ({ label, playbook: `playbooks/${name}`, vars })));
+  }
+  const figures = await comparePlaybooks(workbench, {
+    checkout,
+    nodes: { servers, agents: 2 },
+    runs,
+    rounds,
+  });
+  return `\n### k3s-ansible, ${servers} + 2 nodes, ${first} to ${patch}\n\n${figures}`;
+}
