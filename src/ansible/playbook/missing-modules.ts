@@ -58,7 +58,7 @@ const alternatives: Readonly<Record<string, string>> = {
   k8s_log: `${KUBECTL} logs …'.`,
   k8s_scale: `${KUBECTL} scale …'.`,
   k8s_taint: `${KUBECTL} taint …'.`,
-  'helm_info helm_plugin helm_plugin_info helm_pull helm_template': "Use 'command: helm …'.",
+  'helm_info helm_plugin_info helm_pull helm_template': "Use 'command: helm …'.",
 };
 
 /** The modules of other products, by a word of the collection's or the module's name. */
