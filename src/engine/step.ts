@@ -17,6 +17,8 @@ export interface HostView {
   readonly searchPath: readonly string[];
   /** Decrypts text of ansible-vault that the step finds on the control node. Absent outside of a run. */
   readonly decrypt?: (ciphertext: string) => Secret;
+  /** The task's `environment`, with secrets revealed. Actions get it by themselves, facts do not. Absent outside of a task. */
+  readonly environment?: () => Readonly<Record<string, string>>;
 }
 
 /** A host as steps see it, without a task around it. */

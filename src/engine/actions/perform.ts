@@ -1,7 +1,5 @@
 import { createHash } from 'node:crypto';
 import type { FleetError } from '../../core/errors.ts';
-import { reveal, Secret } from '../../core/secret.ts';
-import { withFloats } from '../../core/whole-float.ts';
 import type { Answer, Item } from '../../ssh/connection.ts';
 import type { Action, Run } from '../action.ts';
 import type { Fact } from '../fact.ts';
@@ -141,7 +139,7 @@ class BatchExecution {
     let environment: Readonly<Record<string, string>>;
     try {
       actions = await Promise.all(change.actions.map((action) => this.#withContent(action)));
-      environment = environmentOf(ready);
+      environment = ready.view.environment?.() ?? {};
     } catch (thrown) {
       await this.#send();
       this.#fail(one, thrown);
@@ -320,14 +318,4 @@ function deadlineOfScript(script: Script): number {
 
 function deadlineOf({ task }: ReadyTask): number {
   return task.deadlineMs ?? defaultDeadlineMs;
-}
-
-export function environmentOf({ scope, task }: ReadyTask): Record<string, string> {
-  const templated = scope.template(task.environment, task.where) as Record<string, unknown>;
-  return Object.fromEntries(
-    Object.entries(withFloats(templated) as object).map(([name, value]) => [
-      name,
-      value instanceof Secret ? reveal(value) : String(value),
-    ]),
-  );
 }

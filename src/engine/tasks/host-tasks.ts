@@ -1,7 +1,6 @@
 import type { LimitFunction } from 'p-limit';
 import { FleetError } from '../../core/errors.ts';
 import { Applier } from '../actions/apply.ts';
-import { environmentOf } from '../actions/perform.ts';
 import { pause } from '../actions/wait.ts';
 import type { Known } from '../facts/fact-store.ts';
 import type { Host, Variables } from '../fleet.ts';
@@ -214,7 +213,7 @@ export class HostTasks {
       if (known !== undefined && 'error' in known) throw known.error;
       return known?.value as string | undefined;
     };
-    return withArguments(ready, withAbsolutePaths(task.step, args, valueFor, environmentOf(ready)));
+    return withArguments(ready, withAbsolutePaths(task.step, args, valueFor, ready.view.environment?.()));
   }
 
   /** Decides a task and shows its change without making it. */

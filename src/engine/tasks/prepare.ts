@@ -1,6 +1,6 @@
 import { oncePer } from '../../core/once-per.ts';
 import { orElse } from '../../core/or-else.ts';
-import { type Secret, secretsIn } from '../../core/secret.ts';
+import { Secret, secretsIn } from '../../core/secret.ts';
 import { withFloats } from '../../core/whole-float.ts';
 import { ask, type Queries, withCorrections } from '../fact.ts';
 import type { Fleet, Host, Variables } from '../fleet.ts';
@@ -62,6 +62,7 @@ export function prepare(
     fleet: step.takesWritten ? fleetAsWritten(fleet) : fleet,
     searchPath,
     decrypt,
+    environment: () => environmentOf(named.task, scope),
   };
   const forPaths = pathFacts(step, args);
   return {
@@ -86,6 +87,16 @@ export function withArguments(ready: ReadyTask, args: unknown): ReadyTask {
   return { ...ready, args, stepQueries, pathFacts: [] };
 }
 
+function environmentOf(task: Task, scope: Variables): Record<string, string> {
+  const templated = scope.template(task.environment, task.where) as Record<string, unknown>;
+  return Object.fromEntries(
+    Object.entries(withFloats(templated) as object).map(([name, value]) => [
+      name,
+      value instanceof Secret ? value.reveal() : String(value),
+    ]),
+  );
+}
+
 /** The fleet with the variables of all hosts as they are written. */
 const fleetAsWritten = oncePer((fleet: Fleet): Fleet => {
   const hosts = new Map([...fleet.hosts].map(([name, host]) => [name, hostAsWritten(host)]));
@@ -103,7 +114,7 @@ function hostAsWritten(host: Host): Host {
 }
 
 /** The name of a task with its templates rendered, or as written if that fails: a name must not fail the task. */
-export function templatedName(task: Task, scope: Variables): string {
+export function templatedName(task: Pick<Task, 'name' | 'where'>, scope: Variables): string {
   if (!task.name.includes('{')) return task.name;
   return orElse(() => String(scope.template(task.name, task.where)), task.name);
 }
