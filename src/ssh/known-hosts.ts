@@ -56,13 +56,21 @@ export function knownName(host: string, port: number): string {
   return port === 22 ? name : `[${name}]:${port}`;
 }
 
+export function isHashed({ patterns: [first = ''] }: KnownHost): boolean {
+  return first.startsWith('|1|');
+}
+
+/** A name as `HashKnownHosts` writes it. */
+export function hashedName(name: string, salt: Buffer): string {
+  return `|1|${salt.toString('base64')}|${createHmac('sha1', salt).update(name).digest('base64')}`;
+}
+
 /** Whether an entry applies to `name`, by its hash or its patterns. A matching pattern with `!` excludes the name. */
-function namesHost(entry: KnownHost, name: string): boolean {
-  const [first] = entry.patterns;
-  if (first?.startsWith('|1|') === true) {
-    const [, , salt, hash] = first.split('|');
-    if (salt === undefined || hash === undefined) return false;
-    return createHmac('sha1', Buffer.from(salt, 'base64')).update(name).digest('base64') === hash;
+export function namesHost(entry: KnownHost, name: string): boolean {
+  if (isHashed(entry)) {
+    const [written = ''] = entry.patterns;
+    const [, , salt = '', hash = ''] = written.split('|');
+    return hash !== '' && hashedName(name, Buffer.from(salt, 'base64')).endsWith(`|${hash}`);
   }
   let named = false;
   for (const pattern of entry.patterns) {
@@ -137,10 +145,7 @@ export function fingerprint(key: string): string {
 /** The known_hosts line of a newly accepted key, with its newline. */
 export function knownHostLine(host: string, port: number, key: string, hashed: boolean): string {
   const name = knownName(host, port);
-  if (!hashed) return `${name} ${keyTypeOf(key)} ${key}\n`;
-  const salt = randomBytes(20);
-  const hash = createHmac('sha1', salt).update(name).digest('base64');
-  return `|1|${salt.toString('base64')}|${hash} ${keyTypeOf(key)} ${key}\n`;
+  return `${hashed ? hashedName(name, randomBytes(20)) : name} ${keyTypeOf(key)} ${key}\n`;
 }
 
 /** The known_hosts files of a run. A file is read again only if another process has changed it. */

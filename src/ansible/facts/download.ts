@@ -1,4 +1,4 @@
-import { sh } from '../../core/shell.ts';
+import { type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Fact } from '../../engine/fact.ts';
 
@@ -26,4 +26,9 @@ export function sumFor(list: string, name: string): string | undefined {
     rows.find((one) => one[2] === name) ??
     (rows.length === 1 && rows[0]?.[2] === undefined ? rows[0] : undefined);
   return row?.[1]?.toLowerCase();
+}
+
+/** The header that asks for a version newer than a file, as a shell word. */
+export function modifiedSince(file: ShellScript): ShellScript {
+  return sh`"If-Modified-Since: $(LC_ALL=C date -u -r ${file} '+%a, %d %b %Y %H:%M:%S GMT')"`;
 }

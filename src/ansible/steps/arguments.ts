@@ -13,6 +13,8 @@ import type { PathReading } from '../../engine/tasks/host-paths.ts';
 /** The schema of one argument, with fleet's additions to JSON Schema. */
 export interface ArgumentSchema extends TSchema {
   readonly aliases?: readonly string[];
+  /** Only for a path: the engine must see it to expand it. Steps fill in other defaults themselves. */
+  readonly default?: unknown;
   /** A conversion that JSON Schema cannot describe. */
   readonly reading?: 'mode' | 'secret' | PathReading;
 }
@@ -51,7 +53,10 @@ export const dictionary = kindOf<Readonly<Record<string, unknown>>>({
 });
 
 /** A path on the host. The engine expands it, so the step gets an absolute path. A URL stays as it is. */
-export function path(description: string, more: ArgumentOptions = {}): TUnsafe<string> {
+export function path(
+  description: string,
+  more: ArgumentOptions & { readonly default?: string } = {},
+): TUnsafe<string> {
   return kindOf<string>({ type: 'string', minLength: 1, reading: 'path' })(
     `${description} A path on the host; \`~\`, \`~user\` and \`$HOME\` are expanded.`,
     more,
@@ -94,6 +99,7 @@ type Schema<RequiredName, Properties extends TProperties> = TObject<{
 
 /**
  * The schema of a step's arguments. An unknown argument is an error that suggests the closest name.
+ * @param required the arguments that the step always gets. One with a `default` may be left out
  * @param unsupported documents the features of Ansible's module that this step lacks, and their alternatives
  */
 export function argumentsOf<const RequiredName extends string, Properties extends TProperties>(
@@ -104,7 +110,7 @@ export function argumentsOf<const RequiredName extends string, Properties extend
   const names: readonly string[] = required;
   const schemas = Object.entries(properties).map(([name, schema]) => [
     name,
-    names.includes(name) ? schema : Type.Optional(schema),
+    names.includes(name) && schema.default === undefined ? schema : Type.Optional(schema),
   ]);
   return Type.Object(Object.fromEntries(schemas), {
     additionalProperties: false,

@@ -115,21 +115,22 @@ export function planEdit(observed: FileTarget, args: EditArgs, editor: Editor): 
   const plan = link ? withLinkAttributes(content, observed, args) : content;
   const attributes = correction.scripts.length > 0 ? ['ownership, perms or SE linux context changed'] : [];
   const msg = [edit.msg, ...attributes].filter((part) => part !== '').join(' and ');
-  const headers = (part: string): Result => ({
-    before_header: `${path} (${part})`,
-    after_header: `${path} (${part})`,
-  });
   const pairs = attributes.length === 0 ? {} : attributePairs(before, correction.after);
-  // As in Ansible without --diff, the result omits the file's text.
-  const diff = [
-    { before: '', after: '', ...headers('content') },
-    { ...resultDiff({}, pairs), ...headers('file attributes') },
-  ];
+  const diff = [textDiff(path), { ...resultDiff({}, pairs), ...diffHeaders(path, 'file attributes') }];
   return withResult(plan, undefined, ({ backupFile }) => ({
     msg,
     ...editor.result(backupFile, diff),
     ...edit.result,
   }));
+}
+
+/** As in Ansible without --diff, the result omits the file's text. */
+export function textDiff(path: string): Result {
+  return { before: '', after: '', ...diffHeaders(path, 'content') };
+}
+
+function diffHeaders(path: string, part: string): Result {
+  return { before_header: `${path} (${part})`, after_header: `${path} (${part})` };
 }
 
 /** Ansible edits the target of a symlink, but sets owner and group on the link itself and ignores the mode. */

@@ -1,13 +1,11 @@
-import { posix } from 'node:path';
 import type { Static } from '@sinclair/typebox';
 import { reveal } from '../../core/secret.ts';
 import { lines, sh } from '../../core/shell.ts';
 import { ask, type Queries } from '../../engine/fact.ts';
-import { change, defineStep, type Notice, type Plan, refuse } from '../../engine/step.ts';
+import { change, defineStep, type Notice, type Plan } from '../../engine/step.ts';
 import { linesOf } from '../facts/answer-lines.ts';
 import { checksumOf } from '../facts/checksum.ts';
-import { type FileState, fileAt, noFile, touchesOfPath } from '../facts/file.ts';
-import { type Identity, identity } from '../facts/identity.ts';
+import { touchesOfPath } from '../facts/file.ts';
 import { argumentsOf, dictionary, flag, path, secretText, text, whole } from './arguments.ts';
 import {
   basicAuthWarning,
@@ -15,12 +13,12 @@ import {
   checksumFileQuery,
   desiredSum,
   downloadScript,
-  fileNameInUrl,
   headerLines,
   isNotModified,
   longRun,
   type Request,
 } from './download.ts';
+import { destQueries, downloadTarget, innerPath, type ObservedDest } from './download-dest.ts';
 import {
   attributeArguments,
   attributeChange,
@@ -29,7 +27,6 @@ import {
   planAttributeChange,
 } from './file-attributes.ts';
 import { pathInfo, type Result, withResult } from './file-result.ts';
-import { pathIn } from './file-state.ts';
 import { finalAttributes, writeArguments } from './file-write.ts';
 import { ignoredArgument } from './ignored-argument.ts';
 
@@ -62,13 +59,8 @@ const args = argumentsOf(
 
 type UrlArgs = Static<typeof args>;
 
-interface Observed {
-  readonly me: Identity;
-  readonly parent?: FileState;
-  readonly file: FileState;
+interface Observed extends ObservedDest {
   readonly checksum?: string;
-  /** The state of `dest/NAME`, with NAME from the URL. It is the target if dest is a directory. */
-  readonly inner?: FileState;
   readonly innerChecksum?: string;
   readonly published?: string;
   readonly isNotModified?: boolean;
@@ -98,10 +90,7 @@ function queriesOf(args: UrlArgs): Queries<Observed> {
   const sum = checksumArgument(args.checksum);
   const checksIfModified = sum === undefined && args.force !== true && /^https?:/i.test(url);
   return {
-    me: ask(identity),
-    parent: ask(fileAt(posix.dirname(dest))),
-    file: ask(fileAt(dest)),
-    inner: ask(fileAt(innerPath(args))),
+    ...destQueries(args),
     ...(typeof sum === 'object'
       ? {
           checksum: ask(checksumOf(dest, sum.algorithm)),
@@ -118,20 +107,17 @@ function planDownload(observed: Observed, args: UrlArgs): Plan<Observed> {
   const { url } = args;
   const sum = desiredSum(args.checksum, url, observed.published);
   if (sum !== undefined && 'verdict' in sum) return sum;
-  const isDirectoryDest = observed.file.followed?.type === 'directory';
-  const dest = isDirectoryDest ? innerPath(args) : args.dest;
-  const file = (isDirectoryDest ? observed.inner : observed.file) ?? noFile;
-  const parent = (isDirectoryDest ? observed.file : observed.parent) ?? noFile;
+  const target = downloadTarget(observed, args);
+  if ('verdict' in target) return target;
+  const { path: dest, file, parent, isInDirectory } = target;
   const now = file.followed;
-  if (now?.type === 'directory') return refuse(`${dest} is a directory`, 'Give the path of a file.');
-  if (dest.endsWith('/')) return refuse(`${dest} does not exist`, 'Create the directory first.');
   const correction = file.self && attributeChange(dest, file.self, args, me.umask);
   const subject = { path: dest, now: file };
   const common = { dest, url, elapsed: 0, checksum_src: null, checksum_dest: null };
   const isCurrent =
     sum === undefined
-      ? args.force !== true && !isDirectoryDest && observed.isNotModified !== false
-      : (isDirectoryDest ? observed.innerChecksum : observed.checksum) === sum.hex;
+      ? args.force !== true && !isInDirectory && observed.isNotModified !== false
+      : (isInDirectory ? observed.innerChecksum : observed.checksum) === sum.hex;
   if (now?.type === 'file' && correction !== undefined && isCurrent) {
     const idle = sum === undefined ? `${dest} exists` : `${dest} has the expected checksum`;
     const plan = planAttributeChange<Observed>(dest, correction, idle, {}, { touches: touchesOfPath(dest) });
@@ -203,8 +189,4 @@ function warningOf(args: UrlArgs): Notice | undefined {
   if (args.decompress === true)
     return ignoredArgument('decompress', 'the file is stored as the server sends it');
   return basicAuthWarning(args);
-}
-
-function innerPath({ url, dest }: UrlArgs): string {
-  return pathIn(dest, (URL.canParse(url) && fileNameInUrl(url)) || 'index.html');
 }

@@ -1,5 +1,6 @@
 import type { ErrorObject } from 'ajv';
 import { builtinSchemaValidator, undecided } from '../../core/builtin-schemas.ts';
+import { isDict } from '../../core/dict.ts';
 import { asFleetErrors, FleetError, FleetErrors, type Place } from '../../core/errors.ts';
 import { nearest } from '../../core/nearest.ts';
 import { jsonOf, Secret, withSecretsAs } from '../../core/secret.ts';
@@ -116,6 +117,8 @@ function readAll(step: AnyStep, written: unknown, where: Place | undefined, unte
     read[name] =
       property === undefined ? value : readValue(property, isFloat ? toText(new WholeFloat(value)) : value);
   }
+  for (const [name, { reading, default: fallback }] of Object.entries(schema.properties))
+    if (reading === 'path' && fallback !== undefined) read[name] ??= fallback;
 
   const validated = Object.fromEntries(
     Object.entries(read).map(([name, value]) => [
@@ -217,6 +220,12 @@ function readValue(schema: ArgumentSchema, value: unknown): unknown {
   if (schema.type === 'array') {
     const items = typeof value === 'string' ? commaParts(value) : [value].flat();
     return items.map((item: unknown) => readValue((schema.items ?? {}) as ArgumentSchema, item));
+  }
+  if (schema.properties !== undefined && isDict(value)) {
+    const given = Object.entries(value).filter(([, one]) => one !== null && !isOmitted(one));
+    return Object.fromEntries(
+      given.map(([name, one]) => [name, readValue(schema.properties[name] ?? {}, one)]),
+    );
   }
   return value;
 }

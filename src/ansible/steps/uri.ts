@@ -1,10 +1,13 @@
 import type { Static } from '@sinclair/typebox';
 import { orElse } from '../../core/or-else.ts';
 import { jsonOf, reveal, Secret } from '../../core/secret.ts';
-import { lines, sh } from '../../core/shell.ts';
+import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { readJson } from '../../core/whole-number.ts';
-import { change, defineStep, refuse } from '../../engine/step.ts';
+import type { Run } from '../../engine/action.ts';
+import { type Change, change, defineStep, type Plan, refuse } from '../../engine/step.ts';
+import { modifiedSince } from '../facts/download.ts';
+import { fileAt, touchesOfPath } from '../facts/file.ts';
 import {
   anything,
   argumentsOf,
@@ -17,10 +20,17 @@ import {
   text,
   whole,
 } from './arguments.ts';
-import { guardArguments, guardQueries } from './command-guards.ts';
+import { guardArguments, guardQueries, type ObservedGuard } from './command-guards.ts';
 import { planSkippedCommand } from './command-outcome.ts';
 import { basicAuthWarning, curlQuote, headerLines, revealedText, withoutProxies } from './download.ts';
+import { destQueries, downloadTarget, type ObservedDest } from './download-dest.ts';
+import { attributeArguments, defaultMode, missingAttributes } from './file-attributes.ts';
+import { pathInfo } from './file-result.ts';
+import { finalAttributes } from './file-write.ts';
 import { run } from './run-action.ts';
+import { stagedScript } from './staged-file.ts';
+
+const DEFAULT_TIMEOUT_S = 30;
 
 const args = argumentsOf(
   ['url'],
@@ -31,7 +41,11 @@ const args = argumentsOf(
     body_format: choice(['raw', 'json', 'form-urlencoded'], 'Default raw, or json for a map or list.'),
     headers: dictionary('Headers of the request.'),
     status_code: list('Status codes that mean success. Default 200.'),
-    return_content: flag('No effect: the result always includes the content.'),
+    return_content: flag('With dest: the result includes the content. Without dest it always does.'),
+    dest: path(
+      'Saves the response to this file, or in this directory under the name in url. For a file that exists, the server may answer 304.',
+    ),
+    ...attributeArguments,
     timeout: whole('Time limit for the request, in seconds. Default 30.', { minimum: 1 }),
     url_username: text('User name for the server.', { aliases: ['user'] }),
     url_password: secretText('Password for the server.', { aliases: ['password'] }),
@@ -51,63 +65,142 @@ const args = argumentsOf(
     use_proxy: flag('Whether the proxies in the environment of the host are used. Default true.'),
     http_agent: text('The User-Agent header.'),
   },
-  'Needs curl on the host. Not supported: `dest`, `src`, `body_format: form-multipart`, `use_netrc`, `ciphers` and `unredirected_headers`; use `get_url` or `command: curl …`.',
+  `Needs curl on the host. Not supported: \`src\`, \`body_format: form-multipart\`, \`use_netrc\`, \`ciphers\` and \`unredirected_headers\`; use \`command: curl …\`. ${missingAttributes}`,
 );
 
 type UriArgs = Static<typeof args>;
 
+type Observed = ObservedGuard & Partial<ObservedDest>;
+
 /** The host sends the request, with curl. */
-export const uriStep = defineStep({
+export const uriStep = defineStep<typeof args, Observed>({
   name: 'uri',
-  summary: 'Sends an HTTP request from the host. As in Ansible, it is never reported as a change.',
+  summary: 'Sends an HTTP request from the host. As in Ansible, it is a change only if it writes dest.',
   args,
   examples: [
     `- uri: url=https://127.0.0.1:6443/ping validate_certs=false\n  register: api\n  until: api.status == 200\n  retries: 30`,
   ],
-  look: (args) => guardQueries(args),
+  look: ({ dest, ...args }) => ({
+    ...guardQueries(args),
+    ...(dest === undefined ? {} : destQueries({ url: args.url, dest })),
+  }),
   plan(observed, args) {
     const skipped = planSkippedCommand(observed, args, args.url);
     if (skipped !== undefined) return skipped;
-    const method = (args.method ?? 'GET').toUpperCase();
+    const method = methodOf(args);
     if (!/^[A-Z]+$/.test(method))
       return refuse(`${method} is not an HTTP method`, 'Write GET, POST, PUT, PATCH, DELETE or HEAD.');
-    const codes = (args.status_code ?? ['200']).map(String);
-    const reads = method === 'GET' || method === 'HEAD';
-    const timeout = args.timeout ?? 30;
-    const script = lines(
-      ...(args.use_proxy === false ? [withoutProxies] : []),
-      sh`command -v curl >/dev/null 2>&1 || { echo 'the host has no curl' >&2; exit 127; }`,
-      // Headers and bodies can contain tokens, and any user can see arguments, so curl reads the request from stdin.
-      sh`o=$(printf '%s\\n' ${curlConfig(args, method)} | curl -sS -i --max-time ${scaled(timeout)} -K - -w '\\n%{time_total}\\n%{http_code}') || { c=$?; printf '%s' "$o"; exit "$c"; }`,
-      sh`printf '%s' "$o"`,
-      sh`case $(printf '%s' "$o" | tail -n 1) in ${codePattern(codes)}) ;; *) printf 'the server answered %s, expected %s\\n' "$(printf '%s' "$o" | tail -n 1)" ${codes.join(', ')} >&2; exit 22 ;; esac`,
-    );
-    return change(
-      reads ? 'requests are sent in every run' : `${method} requests are sent in every run`,
-      [{ ...run(`${method} ${args.url}`, script), deadlineMs: (timeout + 10) * 1000 }],
-      {
-        imperative: true,
-        changesNothing: reads ? true : undefined,
-        touches: reads ? [] : 'everything',
-        warning: basicAuthWarning(args),
-        result([answer]) {
-          const response = responseOf(answer?.stdout ?? '', args.url);
-          if (answer === undefined || answer.code === 0) return { ...response, changed: false };
-          const reason = response.status === -1 ? `Request failed: ${answer.stderr.trim()}` : response.msg;
-          const msg = `Status code was ${response.status} and not [${codes.join(', ')}]: ${reason}`;
-          return { ...response, changed: false, failed: true, msg };
-        },
-      },
-    );
+    if (args.dest !== undefined) return planSaved(observed as ObservedDest, args, args.dest);
+    const script = lines(requestScript(args, sh`-i`), sh`printf '%s' "$o"`, statusCheck(args));
+    return planRequest(args, run(`${method} ${args.url}`, script));
   },
 });
 
+function methodOf({ method = 'GET' }: UriArgs): string {
+  return method.toUpperCase();
+}
+
+function onlyReads(args: UriArgs): boolean {
+  return ['GET', 'HEAD'].includes(methodOf(args));
+}
+
+function codesOf({ status_code = ['200'] }: UriArgs): readonly string[] {
+  return status_code.map(String);
+}
+
+/** Sends the request, and sets `$o` to the output that `responseOf` parses and `$code` to the status code. */
+function requestScript(args: UriArgs, options: ShellScript): ShellScript {
+  return lines(
+    ...(args.use_proxy === false ? [withoutProxies] : []),
+    sh`command -v curl >/dev/null 2>&1 || { echo 'the host has no curl' >&2; exit 127; }`,
+    // Headers and bodies can contain tokens, and any user can see arguments, so curl reads the request from stdin.
+    sh`o=$(printf '%s\\n' ${curlConfig(args)} | curl -sS ${options} --max-time ${scaled(args.timeout ?? DEFAULT_TIMEOUT_S)} -K - -w '\\n%{time_total}\\n%{http_code}') || { c=$?; printf '%s' "$o"; exit "$c"; }`,
+    sh`code=$(printf '%s' "$o" | tail -n 1)`,
+  );
+}
+
+function statusCheck(args: UriArgs): ShellScript {
+  return sh`case $code in ${codePattern(args)}) ;; *) printf 'the server answered %s, expected %s\\n' "$code" ${codesOf(args).join(', ')} >&2; exit 22 ;; esac`;
+}
+
+function planRequest(args: UriArgs, action: Run): Change<Observed> {
+  const reads = onlyReads(args);
+  return change(
+    reads ? 'requests are sent in every run' : `${methodOf(args)} requests are sent in every run`,
+    [{ ...action, deadlineMs: ((args.timeout ?? DEFAULT_TIMEOUT_S) + 10) * 1000 }],
+    {
+      imperative: true,
+      changesNothing: reads ? true : undefined,
+      touches: reads ? [] : 'everything',
+      warning: basicAuthWarning(args),
+      result([answer]) {
+        const response = responseOf(answer?.stdout ?? '', args.url);
+        if (answer === undefined || answer.code === 0) return { ...response, changed: false };
+        const codes = codesOf(args);
+        const reason = response.status === -1 ? `Request failed: ${answer.stderr.trim()}` : response.msg;
+        const msg = codes.includes(String(response.status))
+          ? answer.stderr.trim()
+          : `Status code was ${response.status} and not [${codes.join(', ')}]: ${reason}`;
+        return { ...response, changed: false, failed: true, msg };
+      },
+    },
+  );
+}
+
+/** As in Ansible, every response with an expected status other than 304 counts as a change. */
+function planSaved(observed: ObservedDest, args: UriArgs, dest: string): Plan<Observed> {
+  const target = downloadTarget(observed, { url: args.url, dest });
+  if ('verdict' in target) return target;
+  const { path, file, parent } = target;
+  const { me } = observed;
+  if (parent.followed?.type !== 'directory')
+    return refuse(
+      `the directory of ${path} does not exist`,
+      'Create it first, with file and state: directory.',
+    );
+  const since =
+    file.followed === undefined || target.isInDirectory ? [] : [sh`-H ${modifiedSince(sh`${path}`)}`];
+  const isJson = sh`printf %s "$head" | grep -qi '^content-type:.*json'`;
+  const save = stagedScript(
+    {
+      path,
+      ...finalAttributes({ me, parent }, { ...args, newMode: defaultMode(me) }, file.followed),
+      unsafeWrites: args.unsafe_writes,
+      unless: { test: sh`[ "$code" = 304 ]`, instead: [] },
+    },
+    sh`: >"$t"`,
+    requestScript(args, sh`-D - -o "$t" ${since}`),
+    // The body belongs between the headers and the two last lines. It may be large, so it is printed only if it is needed.
+    sh`nl='\n'; head=\${o%"$nl"*"$nl"*}; printf %s "$head"`,
+    args.return_content === true
+      ? sh`cat "$t"`
+      : sh`case $code in ${codePattern(args)}) if ${isJson}; then cat "$t"; fi ;; *) cat "$t" ;; esac`,
+    sh`printf %s "\${o#"$head"}"`,
+    statusCheck(args),
+  );
+  const request = planRequest(args, run(`${methodOf(args)} ${args.url} to ${path}`, save));
+  const stat = fileAt(path);
+  return {
+    ...request,
+    actions: [...request.actions, run(`read the attributes of ${path}`, stat.sh)],
+    changesNothing: undefined,
+    touches: touchesOfPath(path),
+    result(answers) {
+      const response = request.result?.(answers);
+      const [, last] = answers;
+      const changed = response?.failed !== true && response?.status !== 304;
+      return { ...response, changed, path, ...pathInfo(last === undefined ? file : stat.parse(last)) };
+    },
+  };
+}
+
 /** The request as a curl config file. */
-function curlConfig(args: UriArgs, method: string): string {
+function curlConfig(args: UriArgs): string {
+  const method = methodOf(args);
   const { url_username: user, url_password: password = '', follow_redirects: follow = 'safe' } = args;
   const body = bodyOf(args);
-  const reads = method === 'GET' || method === 'HEAD';
-  const follows = ['all', 'yes'].includes(follow) || (['safe', 'urllib2'].includes(follow) && reads);
+  const follows =
+    ['all', 'yes'].includes(follow) || (['safe', 'urllib2'].includes(follow) && onlyReads(args));
   const headers = [...headerLines(args.headers)];
   if (args.force === true) headers.push('Cache-Control: no-cache');
   if (body.type !== undefined && !headers.some((header) => /^content-type:/i.test(header)))
@@ -136,8 +229,10 @@ function curlConfig(args: UriArgs, method: string): string {
   ].join('\n');
 }
 
-function codePattern(codes: readonly string[]) {
-  return codes.map((code) => sh`${code}`).reduce((all, next) => sh`${all}|${next}`);
+function codePattern(args: UriArgs): ShellScript {
+  return codesOf(args)
+    .map((code) => sh`${code}`)
+    .reduce((all, next) => sh`${all}|${next}`);
 }
 
 function bodyOf({ body, body_format }: UriArgs): { readonly text?: string; readonly type?: string } {

@@ -9,6 +9,8 @@ export { fetchStep } from '../../ansible/steps/fetch.ts';
 export { directoryStep, fileStep, linkStep } from '../../ansible/steps/file.ts';
 export { findStep } from '../../ansible/steps/find.ts';
 export { getUrlStep } from '../../ansible/steps/get-url.ts';
+export { iniFileStep } from '../../ansible/steps/ini-file.ts';
+export { knownHostsStep } from '../../ansible/steps/known-hosts.ts';
 export { lineinfileStep } from '../../ansible/steps/lineinfile.ts';
 export { pauseStep } from '../../ansible/steps/pause.ts';
 export { pingStep } from '../../ansible/steps/ping.ts';

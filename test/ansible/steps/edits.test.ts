@@ -191,3 +191,99 @@ test('mounts in fstab', () => {
   expect(withMount(made, '/data', undefined)).toBe(fstab);
   expect(withMount(fstab, '/', '/dev/a / ext4 defaults 0 1')).toBe(fstab);
 });
+
+describe('ini_file', () => {
+  const k = { section: 's', option: 'k' };
+  const peers = '[P]\nid = 1\nk = a\n[P]\nid = 2\nk = a\n';
+  const peer = (id: number) => ({ section: 'P', section_has_values: [{ option: 'id', value: id }] });
+  test.each<[string, string, Record<string, unknown>, string]>([
+    ['starts an empty file with a blank line', '', { ...k, value: 1 }, '\n[s]\nk = 1\n'],
+    [
+      'adds before comments at the end',
+      '[s]\na=1\n\n# t\n[t]\n',
+      { ...k, value: true },
+      '[s]\na=1\nk = True\n\n# t\n[t]\n',
+    ],
+    ['without a section', '# top\n[s]\nk = 1\n', { option: 'k', value: 2 }, 'k = 2\n# top\n[s]\nk = 1\n'],
+    ['replaces a comment', '[ s ]\n# k\n;k=0\nkk=0\n', { ...k, value: 1 }, '[ s ]\n# k\nk = 1\nkk=0\n'],
+    [
+      'keeps a comment',
+      '[s]\n;k=0\n',
+      { ...k, value: 1, modify_inactive_option: false },
+      '[s]\nk = 1\n;k=0\n',
+    ],
+    ['removes other values', '[s]\nk=a\nk=b\nk=c\n', { ...k, values: ['b', 'd'] }, '[s]\nk = d\nk = b\n'],
+    ['keeps other values', '[s]\nk=a\n', { ...k, value: 'b', exclusive: false }, '[s]\nk=a\nk = b\n'],
+    ['no_extra_spaces', '[s]\nk = 1\n', { ...k, value: 1, no_extra_spaces: true }, '[s]\nk=1\n'],
+    ['ignore_spaces', '[s]\nk=1\n', { ...k, value: 1, ignore_spaces: true }, '[s]\nk=1\n'],
+    ['no value', '[s]\nk=1\n', { ...k, allow_no_value: true }, '[s]\nk\n'],
+    ['an empty value', '[s]\n', { ...k, value: '' }, '[s]\nk = \n'],
+    [
+      'leaves CRLF and a byte order mark',
+      '\uFEFF[s]\r\nk = 1\r\n',
+      { ...k, value: 1 },
+      '\uFEFF[s]\r\nk = 1\r\n',
+    ],
+    ['drops them in a change', '\uFEFF[s]\r\nk = 1\r\n', { ...k, value: 2 }, '[s]\nk = 2\n'],
+    ['ends the last line', '[s]\nk = 1', { ...k, value: 1 }, '[s]\nk = 1\n'],
+    ['removes an option', '[s]\n#k=0\nk=1\nk=2\n', { ...k, state: 'absent' }, '[s]\n#k=0\n'],
+    [
+      'removes a value',
+      '[s]\nk=1\nk=2\n',
+      { ...k, state: 'absent', value: 1, exclusive: false },
+      '[s]\nk=2\n',
+    ],
+    ['removes the chosen section', peers, { ...peer(1), state: 'absent' }, '[P]\nid = 2\nk = a\n'],
+    [
+      'edits the chosen section',
+      peers,
+      { ...peer(2), option: 'k', value: 'b' },
+      peers.replace(/a\n$/, 'b\n'),
+    ],
+    [
+      'adds the chosen section',
+      peers,
+      { ...peer(3), option: 'k', value: 'b' },
+      `${peers}[P]\nid = 3\nk = b\n`,
+    ],
+  ])('%s', (_what, before, args, after) => settles('ini_file', before, args, after));
+
+  test.each<[Record<string, unknown>, string]>([
+    [k, 'value is missing'],
+    [{ ...k, value: 1, values: [2] }, 'both value and values are given'],
+    [{ state: 'absent' }, 'neither section nor option is given'],
+    [{ ...k, value: 1, create: false }, '/f does not exist'],
+  ])('refuses %j', (args, because) => {
+    expect(edited('ini_file', undefined, args).plan).toMatchObject({ verdict: 'refuse', because });
+  });
+});
+
+describe('known_hosts', () => {
+  const [rsa, newRsa, ed] = ['h ssh-rsa AAAA\n', 'h ssh-rsa BBBB\n', 'h ssh-ed25519 CCCC\n'];
+  const [ca, other] = ['@cert-authority h ssh-rsa DDDD\n', 'other ssh-rsa AAAA\n'];
+  test.each<[string, string, Record<string, unknown>, string]>([
+    ['adds a key after an unfinished line', other.trim(), { key: rsa }, other + rsa],
+    ['ignores the comment of a key', rsa, { key: 'h ssh-rsa AAAA me@there' }, rsa],
+    ['replaces the key of the type', ca + rsa + ed, { key: newRsa }, ca + ed + newRsa],
+    ['takes the output of ssh-keyscan', rsa, { key: `# h:22 SSH-2.0\n${rsa}${ed}` }, rsa + ed],
+    ['keeps a key beside a new CA', rsa, { key: ca }, rsa + ca],
+    ['removes one type', rsa + ed, { key: rsa, state: 'absent' }, ed],
+    ['removes the host, but no CA', ca + rsa + other + ed, { state: 'absent' }, ca + other],
+  ])('%s', (_what, before, args, after) => settles('known_hosts', before, { name: 'H', ...args }, after));
+
+  test('a hashed name replaces the plain one, and is found again', () => {
+    const args = { name: 'h', key: rsa, hash_host: true };
+    const { text } = edited('known_hosts', rsa, args);
+    expect(text).toMatch(/^\|1\|\S{28}\|\S{28} ssh-rsa AAAA\n$/);
+    settles('known_hosts', text, args, text);
+    settles('known_hosts', text, { name: 'h', state: 'absent' }, '');
+  });
+
+  test.each<[Record<string, unknown>, string]>([
+    [{ name: 'h' }, 'key is missing'],
+    [{ name: 'h,i', key: rsa }, 'name h,i is a list'],
+    [{ name: 'h', key: 'ssh-rsa AAAA me@h' }, 'key has no line for the host h'],
+  ])('refuses %j', (args, because) => {
+    expect(edited('known_hosts', '', args).plan).toMatchObject({ verdict: 'refuse', because });
+  });
+});

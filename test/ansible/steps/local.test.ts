@@ -453,6 +453,27 @@ describe('downloads', () => {
     expect(result).toMatchObject({ content: 'undefined @/etc/passwd', changed: false, redirected: false });
   });
 
+  test('uri saves a response, and only an expected one', async () => {
+    const saved = await perform('uri', { url: `${base}/old`, dest: at('x'), mode: '0640' });
+    expect(saved.result).toMatchObject({ changed: true, status: 200, path: at('x'), content: '' });
+    expect([readFileSync(at('x'), 'utf8'), statSync(at('x')).mode & 0o777]).toEqual(['abc', 0o640]);
+    const again = { url: `${base}/old`, dest: at('x') };
+    expect((await perform('uri', again)).result).toMatchObject({ failed: true, changed: false, status: 304 });
+    expect((await perform('uri', { ...again, status_code: [200, 304] })).result).toMatchObject({
+      changed: false,
+      mode: '0640',
+    });
+    const denied = await perform('uri', { url: `${base}/private`, dest: at('x') });
+    expect(denied.result).toMatchObject({ failed: true, status: 403 });
+    expect((await perform('uri', { url: `${base}/json`, dest: folder })).result).toMatchObject({
+      path: at('json'),
+      json: { ok: true },
+    });
+    expect(readFileSync(at('x'), 'utf8')).toBe('abc');
+    expect(readdirSync(folder).sort()).toEqual(['json', 'x']);
+    expect((await perform('uri', { ...again, dest: at('gone/x') })).first.verdict).toBe('refuse');
+  });
+
   test('uri', async () => {
     const good = await perform('uri', { url: `${base}/json` });
     expect(good.result).toMatchObject({ status: 200, json: { ok: true }, changed: false });
