@@ -33,7 +33,7 @@ if [ -n "$l" ]; then
   p=$(grep -e ${`^${escaped(name)}:`} /etc/shadow 2>/dev/null | cut -d : -f 2)
   case $p in '!'*) echo locked ;; *) echo open ;; esac
   if [ -r /etc/shadow ]; then printf %s "$p" | sha256sum; else echo -; fi
-  echo "$(grep -e ${`^${escaped(name)}:`} /etc/shadow 2>/dev/null | cut -d : -f 4,5,8)"
+  echo "$(grep -e ${`^${escaped(name)}:`} /etc/shadow 2>/dev/null | awk -F : '{ print $4 ":" $5 ":" $8 ":" $6 }')"
   h=\${l%:*}; [ -e "\${h##*:}" ] || echo homeless
 fi`,
     parse: parseUser,
@@ -54,8 +54,8 @@ export function parseUser(answer: Answer) {
   if (line === '') return undefined;
   const [name = '', , uid = '', gid = '', comment = '', home = '', shell = ''] = line.split(':');
   if (!/^\d+$/.test(uid)) throw new Error(`unexpected output from getent: ${JSON.stringify(line)}`);
-  // `0:99999:19700`, each of which may be empty.
-  const [atLeast, atMost, endsOnDay] = aging
+  // `0:99999:19700:7`, each of which may be empty.
+  const [atLeast, atMost, endsOnDay, warnsFor] = aging
     .split(':')
     .map((field) => (/^\d+$/.test(field) ? Number(field) : undefined));
   const memberships = groups
@@ -82,7 +82,7 @@ export function parseUser(answer: Answer) {
     /** The password field begins with `!`. */
     locked: lock === 'locked',
     /** From /etc/shadow, in days (`endsOnDay` since 1970); `undefined` if unset or unreadable. */
-    aging: { atLeast, atMost, endsOnDay },
+    aging: { atLeast, atMost, endsOnDay, warnsFor },
   };
 }
 

@@ -28,7 +28,9 @@ export interface DownloadTarget {
   readonly isInDirectory: boolean;
 }
 
-export function destQueries(args: DestArgs): { readonly [Name in keyof ObservedDest]-?: HostQuery<NonNullable<ObservedDest[Name]>> } {
+export function destQueries(args: DestArgs): {
+  readonly [Name in keyof ObservedDest]-?: HostQuery<NonNullable<ObservedDest[Name]>>;
+} {
   return {
     me: ask(identity),
     parent: ask(fileAt(posix.dirname(args.dest))),

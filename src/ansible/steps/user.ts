@@ -45,6 +45,7 @@ const args = argumentsOf(
     expires: text('The day on which the account expires, in seconds since 1970. A negative number: never.'),
     password_expire_max: whole('Days after which the password must be changed.'),
     password_expire_min: whole('Days before the password can be changed again.'),
+    password_expire_warn: whole('Days before the password expires from which the user is warned.'),
     skeleton: path('The directory that is copied into a new home directory. Default /etc/skel.'),
     umask: text('The umask for a new home directory. 0077 makes it private.'),
     ...keyArguments,
@@ -263,6 +264,7 @@ function agingOptions(args: UserArgs, now?: User['aging']): Differences {
   const differences = new Differences();
   differences.add('maximum password age in days', now?.atMost, args.password_expire_max, '-M');
   differences.add('minimum password age in days', now?.atLeast, args.password_expire_min, '-m');
+  differences.add('days of warning', now?.warnsFor, args.password_expire_warn, '-W');
   if (args.expires !== undefined) {
     const day = Number(args.expires) < 0 ? -1 : Math.floor(Number(args.expires) / 86_400);
     if (day >= 0 || now?.endsOnDay !== undefined) differences.add('expiry day', now?.endsOnDay, day, '-E');
