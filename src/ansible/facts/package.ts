@@ -2,6 +2,7 @@ import { type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Fact } from '../../engine/fact.ts';
 import type { Answer } from '../../ssh/connection.ts';
+import { linesOf } from './answer-lines.ts';
 import { inEnglish } from './english.ts';
 import { heldPackageLock, type PackageLock, parsePackageLock } from './package-lock.ts';
 import { parseUpgrades, skippedRepositories, throwIfFailed, upgradesOf } from './package-upgrades.ts';
@@ -32,6 +33,8 @@ export interface PackageState {
   readonly listsUpdatedAt?: number;
   /** apt: the packages that match the names or globs, and are installed or have leftover configuration files. */
   readonly debs?: readonly { readonly name: string; readonly isInstalled: boolean }[];
+  /** pacman: the names in `installed` that only another package provides, as iptables-nft provides iptables. */
+  readonly provided?: readonly string[];
   /** Set if another process holds the package manager lock. */
   readonly lock?: PackageLock;
   /** Repositories that were skipped because of errors, so `upgrades` may be incomplete. */
@@ -132,7 +135,11 @@ case $m in
       printf 'installed\\t%s\\t%s\\n' "$n" "$(printf '%s\\n' "$v" | tail -n 1)"
     done ;;
   pacman)
-    for n; do v=$(pacman -Q "$n" 2>/dev/null) && printf 'installed\\t%s\\t%s\\n' "$n" "$(printf '%s' "$v" | head -n 1 | cut -d ' ' -f 2)"; done ;;
+    for n; do
+      v=$(pacman -Q "$n" 2>/dev/null) || continue
+      printf 'installed\\t%s\\t%s\\n' "$n" "$(printf '%s' "$v" | head -n 1 | cut -d ' ' -f 2)"
+      case $v in "$n "*) ;; *) echo "provided $n" ;; esac
+    done ;;
   apk)
     for n; do v=$(apk info -e -v "$n" 2>/dev/null | head -n 1); [ -n "$v" ] && printf 'installed\\t%s\\t%s\\n' "$n" "$v"; done ;;
 esac`;
@@ -171,6 +178,7 @@ export function parsePackages(answer: Answer, requested: readonly string[]): Pac
     ...{ manager, installed, upgrades, listsAgeS, lock: parsePackageLock(details) },
     listsUpdatedAt: listsAgeS === undefined ? undefined : changed,
     debs: manager === 'apt' ? [...debs].map(([name, isInstalled]) => ({ name, isInstalled })) : undefined,
+    provided: manager === 'pacman' ? linesOf(answer.stdout, 'provided') : undefined,
     skipped: skippedRepositories(details),
     nextBootInstaller: parseNextBootInstaller(details),
   };

@@ -34,7 +34,15 @@ const apkArgs = packageArguments(
   '`available` and `world`',
 );
 
-const pacmanArgs = packageArguments({ upgrade }, '`force`, `reason` and `executable`');
+const pacmanArgs = packageArguments(
+  {
+    upgrade,
+    force: flag(
+      'Removes a package even if others depend on it. With update_cache, downloads package lists that are up to date too.',
+    ),
+  },
+  '`reason` and `executable`',
+);
 
 const zypperArgs = packageArguments(
   {
@@ -76,7 +84,8 @@ export const pacmanStep = defineStep({
   freeForm: 'name',
   examples: ['- pacman: name=curl state=present'],
   look: (args) => packageQueries(args, 'pacman'),
-  plan: (observed, args) => planPackageStep(observed, args, { extraArgs: args.extra_args }),
+  plan: (observed, args) =>
+    planPackageStep(observed, args, { extraArgs: args.extra_args, force: args.force }),
 });
 
 export const zypperStep = defineStep({

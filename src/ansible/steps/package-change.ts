@@ -138,11 +138,11 @@ export function transactionResult(
 
 /** The removable packages that match a name. For apt, the name may be a glob and never matches a virtual package. */
 function removable(
-  { installed, debs }: PackageState,
+  { installed, debs, provided = [] }: PackageState,
   { name, version }: PackageName,
   purges: boolean,
 ): readonly string[] {
-  const has = installed.get(name);
+  const has = provided.includes(name) ? undefined : installed.get(name);
   if (has !== undefined && version !== undefined && !matchesVersion(has, version)) return [];
   if (debs === undefined || name.includes(':')) return has === undefined ? [] : [name];
   const matches = globMatcher(name);

@@ -23,6 +23,10 @@ export interface PackageOptions {
   readonly installArgs?: readonly string[];
   /** apt: dpkg options without the leading dashes. By default, modified configuration files are kept. */
   readonly dpkgOptions?: readonly string[];
+  /** pacman: a removal ignores dependencies, and a refresh downloads all package lists. */
+  readonly force?: boolean;
+  /** apt: a refresh fails if any package list cannot be downloaded. */
+  readonly needsAllLists?: boolean;
   /** How long to wait for the package manager lock. Default: `defaultLockTimeoutS`. */
   readonly lockTimeoutS?: number;
 }
@@ -157,7 +161,7 @@ function refreshScript(manager: PackageManager, options: PackageOptions): ShellS
         sh`mtimes() { stat -c %y /var/lib/apt/lists /var/lib/apt/periodic/update-success-stamp 2>/dev/null; }; before=$(mtimes)`,
         sh`${aptGet({ lockTimeoutS: options.lockTimeoutS }, 'update')} >"$lists" || exit`,
         // Without a network apt-get keeps the old lists and reports success.
-        sh`if grep -q '^Err' "$lists" && ! grep -qE '^(Hit|Get)' "$lists"; then cat "$lists" >&2; exit 1; fi`,
+        sh`if grep -q '^Err' "$lists"${options.needsAllLists === true ? sh`` : sh` && ! grep -qE '^(Hit|Get)' "$lists"`}; then cat "$lists" >&2; exit 1; fi`,
         sh`if [ "$before" = "$(mtimes)" ]; then echo "unchanged $(date +%s)"; else echo "updated $(date +%s)"; fi`,
         // Debian creates this file only with update-notifier, and unchanged lists keep their old mtime.
         sh`mkdir -p /var/lib/apt/periodic && touch /var/lib/apt/periodic/update-success-stamp`,
@@ -173,7 +177,7 @@ function refreshScript(manager: PackageManager, options: PackageOptions): ShellS
     case 'zypper':
       return zypper([...(options.noGpgCheck === true ? ['--no-gpg-checks'] : []), 'refresh'], options);
     case 'pacman':
-      return withLockRetry(sh`pacman -Sy --noconfirm`, options);
+      return withLockRetry(sh`pacman ${options.force === true ? '-Syy' : '-Sy'} --noconfirm`, options);
     case 'apk':
       return withLockRetry(sh`apk update -q && touch /var/cache/apk`, options);
   }
@@ -267,7 +271,7 @@ export function removeScript(
       return zypper(['remove', ...(autoremove ? ['--clean-deps'] : []), ...extraArgs, ...packages], options);
     case 'pacman':
       return withLockRetry(
-        sh`pacman ${autoremove ? '-Rs' : '-R'} --noconfirm ${[...extraArgs, ...packages]}`,
+        sh`pacman ${`-R${autoremove ? 's' : ''}${options.force === true ? 'dd' : ''}`} --noconfirm ${[...extraArgs, ...packages]}`,
         options,
       );
     case 'apk':

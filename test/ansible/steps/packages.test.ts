@@ -21,9 +21,19 @@ describe('package', () => {
     ['yum', { name: 'new', disable_gpg_check: 'yes' }, '--nogpgcheck new'],
     ['zypper', { name: 'new', force_resolution: true }, '--force-resolution new'],
     ['pacman', { upgrade: true }, 'pacman -Su'],
+    ['pacman', { name: 'old', state: 'absent', force: true }, 'pacman -Rdd --noconfirm old'],
+    ['pacman', { update_cache: true, force: true }, 'pacman -Syy'],
     ['apk', { name: 'new', no_cache: true }, '--no-cache new'],
   ] as const)('passes on to %s: %j', (manager, args, command) => {
     expect(scriptsOf(planOn(manager, args))).toContain(command);
+  });
+
+  test('pacman does not remove a package that only provides the name', () => {
+    const step = harnessOf(packageStep);
+    const args = { name: 'iptables', state: 'absent' };
+    const stdout = 'pacman\n-\ninstalled\tiptables\t1.8\nprovided iptables\n=\n';
+    const packages = step.questions(args).packages?.parse({ stdout });
+    expect(step.plan(args, { packages }).verdict).toBe('unchanged');
   });
 
   test('refuses the argument of another package manager', () => {
