@@ -1,8 +1,9 @@
-import { raw } from '../../core/shell.ts';
+import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { change, defineStep } from '../../engine/step.ts';
 import { anything, argumentsOf, text, whole } from './arguments.ts';
 import { run } from './run-action.ts';
+import { elapsedSeconds } from './waiting.ts';
 
 const args = argumentsOf([], {
   reboot_timeout: whole('Time limit for the reboot, in seconds. Default 600.', {
@@ -18,7 +19,9 @@ const args = argumentsOf([], {
     minimum: 0,
     aliases: ['post_reboot_delay_sec'],
   }),
-  test_command: text('A command that must succeed after the reboot.'),
+  test_command: text(
+    'A command that is repeated after the reboot until it succeeds, for at most reboot_timeout.',
+  ),
   connect_timeout: anything('Ignored: see reboot_timeout.', { aliases: ['connect_timeout_sec'] }),
   boot_time_command: anything('Ignored: fleet compares the boot id of the kernel.'),
   search_paths: anything('Ignored: the init system reboots the host.'),
@@ -33,20 +36,36 @@ export const rebootStep = defineStep({
   look: () => ({}),
   plan(_observed, args) {
     const { msg: because = 'a reboot is requested', test_command: test } = args;
-    const deadlineMs = (args.reboot_timeout ?? 600) * 1000;
+    const timeoutS = args.reboot_timeout ?? 600;
     const pause = (seconds = 0): readonly Action[] =>
       seconds === 0 ? [] : [{ kind: 'pause', durationMs: seconds * 1000 }];
-    const reboot: Action = { kind: 'reboot', because, deadlineMs };
+    const reboot: Action = { kind: 'reboot', because, deadlineMs: timeoutS * 1000 };
     const [first = reboot, ...rest] = [
       ...pause(args.pre_reboot_delay),
       reboot,
       ...pause(args.post_reboot_delay),
-      ...(test === undefined ? [] : [{ ...run(`test with ${test}`, raw(test)), deadlineMs }]),
+      ...(test === undefined ? [] : [repeatedTest(test, timeoutS)]),
     ];
     return change(because, [first, ...rest], {
       imperative: true,
       touches: 'everything',
-      result: () => ({ rebooted: true }),
+      result: (_answers, times) => ({ rebooted: true, elapsed: elapsedSeconds(times) }),
     });
   },
 });
+
+/** Time for the attempt that is running when the timeout is reached, so that the error has its output. */
+const lastAttemptS = 30;
+
+/** sshd is up before most services are. The time is taken from the uptime, because the clock may jump after a boot. */
+function repeatedTest(command: string, timeoutS: number): Action {
+  const script = sh`read -r now rest </proc/uptime; end=$((\${now%.*} + ${timeoutS}))
+while :; do
+  status=0; output=$(eval ${command} 2>&1 </dev/null) || status=$?
+  read -r now rest </proc/uptime
+  if [ "$status" = 0 ] || [ "\${now%.*}" -ge "$end" ]; then break; fi
+  sleep 1
+done
+[ "$status" = 0 ] || { printf '%s\\n' "$output" >&2; exit "$status"; }`;
+  return { ...run(`test with ${command}`, script), deadlineMs: (timeoutS + lastAttemptS) * 1000 };
+}

@@ -14,7 +14,12 @@ export function waits<Observed>(
     result: (_answers, times) => ({
       changed: false,
       ...result,
-      elapsed: times === undefined ? 0 : Math.floor((times.end.getTime() - times.start.getTime()) / 1000),
+      elapsed: elapsedSeconds(times),
     }),
   });
+}
+
+/** `elapsed` of a result. Check mode has no times. */
+export function elapsedSeconds(times: { readonly start: Date; readonly end: Date } | undefined): number {
+  return times === undefined ? 0 : Math.floor((times.end.getTime() - times.start.getTime()) / 1000);
 }
