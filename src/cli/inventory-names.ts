@@ -1,6 +1,8 @@
+import { readAnsibleConfig } from '../ansible/config/config-file.ts';
 import { loadFleet } from '../ansible/inventory/load-fleet.ts';
 import type { Fleet } from '../engine/fleet.ts';
 import { clustersOf } from '../k3s/inventory/cluster.ts';
+import { defaultInventory } from './default-inventory.ts';
 
 type Names = readonly (readonly [name: string, what: string])[];
 
@@ -35,7 +37,10 @@ function valuesOf(words: readonly string[], ...flags: readonly string[]): readon
 function sourcesIn(words: readonly string[]): readonly string[] {
   const named = valuesOf(words, '-i', '--inventory');
   const fromEnv = process.env.FLEET_INVENTORY;
-  return named.length > 0 ? named : [fromEnv === undefined || fromEnv === '' ? 'inventory.yml' : fromEnv];
+  if (named.length > 0) return named;
+  return fromEnv
+    ? [fromEnv]
+    : defaultInventory(readAnsibleConfig(process.env, process.cwd(), () => {})).sources;
 }
 
 async function fromInventory(words: readonly string[], names: (fleet: Fleet) => Names): Promise<Names> {

@@ -1,22 +1,22 @@
-import { existsSync } from 'node:fs';
-import { searchPathsOf } from '../ansible/config/search-paths.ts';
-import { usageError } from '../core/errors.ts';
+import { FleetError } from '../core/errors.ts';
+import { visible } from '../core/terminal-text.ts';
 import type { ConnectionDefaults } from '../engine/hosts/access.ts';
 import type { OperationContext } from '../k3s/operation/context.ts';
 import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
 import type { UpOptions } from '../k3s/up/up.ts';
-import { ansibleConfigOf, ignoredAnsibleConfig } from './ansible-config.ts';
+import { configurationOf } from './ansible-config.ts';
 import type { Invocation } from './command.ts';
+import { defaultInventory } from './default-inventory.ts';
 import { canAsk } from './prompt.ts';
-
-export const defaultInventory = 'inventory.yml';
 
 export function inventoryOptions(
   invocation: Invocation,
-  sources = inventorySources(invocation),
+  sources = existingSources(invocation),
 ): InventoryOptions {
   const { settings, console } = invocation;
-  const config = ansibleConfigOf(invocation);
+  const { config, login, vaultPasswordFile, searchPaths, become, becomeUser, forceHandlers } =
+    configurationOf(invocation);
+  const hasVaultFlag = settings.askVaultPass || settings.vaultPasswordFiles.length > 0;
   const promptVaultPassword = async (id: string): Promise<string> =>
     (await console.secretOnce(`Vault password (${id})`)).reveal();
   return {
@@ -26,7 +26,8 @@ export function inventoryOptions(
     extraVars: settings.extraVars,
     playbookDir: settings.playbookDir,
     vaultIds: settings.vaultIds,
-    vaultPasswordFiles: settings.vaultPasswordFiles,
+    vaultPasswordFiles:
+      hasVaultFlag || vaultPasswordFile === undefined ? settings.vaultPasswordFiles : [vaultPasswordFile],
     askVaultPassword: settings.askVaultPass,
     promptVaultPassword: canAsk() ? promptVaultPassword : undefined,
     noPrograms: settings.noPrograms,
@@ -34,12 +35,13 @@ export function inventoryOptions(
       user: settings.user,
       privateKey: settings.privateKey,
       type: settings.connection,
+      configured: login,
       hostKeyChecking: settings.hostKeyChecking,
       timeoutMs: settings.timeoutMs,
       passwords: () => typedPasswords(invocation),
       promptPassphrase: canAsk() ? console.askPassphrase : undefined,
     },
-    playDefaults: { configFile: config.file, searchPaths: searchPathsOf(config) },
+    playDefaults: { configFile: config.file, searchPaths, become, becomeUser, forceHandlers },
     redactor: console.redactor,
   };
 }
@@ -64,6 +66,7 @@ export function runOptions({ settings, flags }: Invocation): UpOptions {
         : flags.has('become')
           ? { enabled: true }
           : undefined,
+    forceHandlers: flags.has('forceHandlers'),
     tolerateDown: flags.has('tolerateDown'),
     forceBootstrap: flags.has('forceBootstrap'),
     now: flags.has('now'),
@@ -72,30 +75,39 @@ export function runOptions({ settings, flags }: Invocation): UpOptions {
   };
 }
 
-/** The inventories that the flags name, or else the default. Warns of an ansible.cfg that names others. @throws FleetError INVENTORY_MISSING */
-function inventorySources({ settings: { inventory }, console }: Invocation): readonly string[] {
-  const exists = inventory.length > 0 || existsSync(defaultInventory);
-  const ignored = ignoredAnsibleConfig(process.env, process.cwd(), { inventory: exists });
-  if (ignored !== undefined) console.warn(ignored);
-  if (exists) return inventory.length > 0 ? inventory : [defaultInventory];
-  throw usageError({
-    code: 'INVENTORY_MISSING',
-    message: `${defaultInventory} was not found in the current directory, and no other inventory was given`,
-    fix: 'Name one with -i or FLEET_INVENTORY, or write one with: fleet init',
-  });
+/** The inventories that the flags name, or else the default, which may not exist. */
+export function inventorySources(invocation: Invocation): readonly string[] {
+  const { inventory } = invocation.settings;
+  return inventory.length > 0 ? inventory : defaultInventory(configurationOf(invocation).config).sources;
 }
 
-/** The passwords of `-k` and `-K`, which are asked for once per command. */
-async function typedPasswords({
-  settings,
-  console,
-}: Invocation): Promise<Pick<ConnectionDefaults, 'ansible_password' | 'ansible_become_password'>> {
-  const password = settings.askPass ? await console.secretOnce('Password to log in with') : undefined;
-  const becomePassword = settings.askBecomePass
-    ? await console.secretOnce(
-        password === undefined ? 'Password to become root with' : 'Password to become root with [the same]',
-      )
-    : undefined;
+/** Like `inventorySources`, and reports where a default comes from. @throws FleetError INVENTORY_MISSING */
+function existingSources(invocation: Invocation): readonly string[] {
+  const { settings, console } = invocation;
+  if (settings.inventory.length > 0) return settings.inventory;
+  const { sources, note, warning, missing } = defaultInventory(configurationOf(invocation).config);
+  if (missing !== undefined) throw new FleetError(missing);
+  if (warning !== undefined) console.warn(warning);
+  if (note !== undefined) console.note(visible(note));
+  return sources;
+}
+
+/** The passwords of `-k` and `-K`, which are asked for once per command. ansible.cfg prompts only on a terminal. */
+async function typedPasswords(
+  invocation: Invocation,
+): Promise<Pick<ConnectionDefaults, 'ansible_password' | 'ansible_become_password'>> {
+  const { settings, console } = invocation;
+  const { asksPassword, asksBecomePassword } = configurationOf(invocation);
+  const password =
+    settings.askPass || (asksPassword && canAsk())
+      ? await console.secretOnce('Password to log in with')
+      : undefined;
+  const becomePassword =
+    settings.askBecomePass || (asksBecomePassword && canAsk())
+      ? await console.secretOnce(
+          password === undefined ? 'Password to become root with' : 'Password to become root with [the same]',
+        )
+      : undefined;
   return {
     ansible_password: password,
     ansible_become_password: becomePassword?.reveal() === '' ? password : becomePassword,

@@ -11,7 +11,7 @@ import { flagOf } from '../gitops/saved-plan/format.ts';
 import { variableInfo } from '../k3s/inventory/variables.ts';
 import type { Invocation } from './command.ts';
 import { OwnFlags } from './flags.ts';
-import { defaultInventory } from './options.ts';
+import { inventorySources } from './options.ts';
 import { settingsFrom } from './settings.ts';
 
 /**
@@ -27,8 +27,9 @@ const planFlags = ['startAt', 'tolerateDown', 'forceBootstrap', 'now', 'allowRem
 const overridable = ['playbookDir', 'now'];
 
 /** The flags of a plan as they are saved. */
-export async function optionsOf({ typed, flags, settings }: Invocation): Promise<PlanOptions> {
-  const inventory = settings.inventory.length > 0 ? settings.inventory : [defaultInventory];
+export async function optionsOf(invocation: Invocation): Promise<PlanOptions> {
+  const { typed, flags, settings } = invocation;
+  const inventory = inventorySources(invocation);
   const extraVars = await Promise.all(
     settings.extraVars.map(async (one) =>
       one.startsWith('@')

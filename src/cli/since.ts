@@ -4,7 +4,7 @@ import { type Comparison, untouchedSince } from '../gitops/since/since.ts';
 import { comparisonText } from '../ui/comparison-text.ts';
 import { safeJson } from '../ui/json.ts';
 import type { Invocation } from './command.ts';
-import { defaultInventory, inventoryOptions, noticeContext } from './options.ts';
+import { inventoryOptions, inventorySources, noticeContext } from './options.ts';
 
 /** Prints the comparison before the output of the command, unless that is one JSON document, which includes it. */
 export function printComparison(
@@ -26,10 +26,7 @@ export function printComparison(
 /** `--since` for one inventory: whether it uses a changed file. If not, prints the comparison. */
 export async function isTouched(invocation: Invocation, commit: string): Promise<boolean> {
   const { settings, console, command } = invocation;
-  const inventory = inventoryOptions(
-    invocation,
-    settings.inventory.length > 0 ? settings.inventory : [defaultInventory],
-  );
+  const inventory = inventoryOptions(invocation, inventorySources(invocation));
   const comparison = await untouchedSince(inventory, commit, noticeContext(invocation));
   if (comparison === undefined) return true;
   const isDocument = command.name === 'validate';

@@ -24,7 +24,8 @@ export interface InventoryFiles {
 
 const MAX_FILE_BYTES = 64 * 1024 * 1024;
 /** `#!`, ELF, Mach-O (either byte order, or universal), and Windows executables, which unlike text contain NUL bytes. */
-const PROGRAM = /^(?:#!|\x7fELF|\xfe\xed\xfa[\xce\xcf]|[\xce\xcf]\xfa\xed\xfe|\xca\xfe\xba\xbe|MZ[\s\S]*\0)/;
+export const PROGRAM =
+  /^(?:#!|\x7fELF|\xfe\xed\xfa[\xce\xcf]|[\xce\xcf]\xfa\xed\xfe|\xca\xfe\xba\xbe|MZ[\s\S]*\0)/;
 const PROGRAM_TIMEOUT_MS = 60_000;
 
 export const realFiles: InventoryFiles = {

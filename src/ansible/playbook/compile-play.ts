@@ -29,6 +29,8 @@ export interface PlayOptions {
   readonly skipTags?: readonly string[];
   /** `--limit`: the only hosts that plays may select. */
   readonly limit?: ReadonlySet<string>;
+  /** For plays without `force_handlers`. */
+  readonly forceHandlers?: boolean;
   /** Variables that describe the command line: `ansible_limit`, `ansible_diff_mode` … */
   readonly commandLine?: Readonly<Record<string, unknown>>;
 }
@@ -118,7 +120,7 @@ export function compilePlay(outer: Context, node: Located, given: Given): Compil
       remoteUser === undefined
         ? undefined
         : String(templateNow(at, remoteUser.value, remoteUser.place) ?? '') || undefined,
-    forceHandlers: playFlag(at, words, 'force_handlers'),
+    forceHandlers: playFlag(at, words, 'force_handlers') ?? given.forceHandlers,
   };
 }
 

@@ -91,7 +91,11 @@ function compileRoleEntry(context: Context, node: Located): readonly Entry[] {
 /** Compiles a role after its dependencies, and adds its handlers to the play. */
 export function compileRole(context: Context, request: RoleRequest): readonly Entry[] {
   const role = findRole(context, request.name, request.where);
-  if (role === undefined) return [];
+  if (role === undefined) {
+    // Its handlers must not be reported as unknown too.
+    context.play.handlersOpen = true;
+    return [];
+  }
   const mainFile = `${role.path}/tasks/${request.from.tasks}`;
   if (isTooDeep(context, role.path, request.where)) return [];
   const marker = `role ${role.path} ${request.from.tasks}`;

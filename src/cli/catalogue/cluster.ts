@@ -207,7 +207,15 @@ export const clusterCommands: readonly CatalogueEntry[] = [
     summary: 'Run a custom playbook',
     arguments: [{ name: '<file>', description: 'The playbook.', completes: 'file' }],
     groups: changeGroups,
-    flags: [...startAt, ...become, now],
+    flags: [
+      ...startAt,
+      ...become,
+      {
+        flags: '--force-handlers',
+        description: 'Run notified handlers on a host even if a task fails there.',
+      },
+      now,
+    ],
     examples: ['fleet play harden.yml', 'fleet play harden.yml --check --diff'],
   },
   {

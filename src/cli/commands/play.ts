@@ -1,11 +1,10 @@
-import { searchPathsOf } from '../../ansible/config/search-paths.ts';
 import { isFile } from '../../ansible/inventory/control-machine.ts';
 import { bundledPlaybook } from '../../ansible/playbook/bundled.ts';
 import { collectionPlaybook } from '../../ansible/playbook/collections.ts';
 import { runPlaybook } from '../../k3s/adhoc/playbook.ts';
 import { loadCluster } from '../../k3s/load/load-cluster.ts';
 import { preparePlaybook } from '../../k3s/operation/playbook-run.ts';
-import { ansibleConfigOf } from '../ansible-config.ts';
+import { configurationOf } from '../ansible-config.ts';
 import type { RunCommand } from '../command.ts';
 import { printListing, wantsListing } from '../list-instead.ts';
 import { operate, runChange } from '../operate.ts';
@@ -20,7 +19,7 @@ export const play: RunCommand = async (invocation) => {
   const isBundled = file === bundled && !isFile(file);
   const path = isBundled
     ? bundledPlaybook(bundled)
-    : (collectionPlaybook(file, searchPathsOf(ansibleConfigOf(invocation)), process.cwd()) ?? file);
+    : (collectionPlaybook(file, configurationOf(invocation).searchPaths, process.cwd()) ?? file);
   const requirements = { playbook: path, needsCluster: false };
   if (!wantsListing(invocation))
     return runChange(invocation, {

@@ -17,6 +17,8 @@ import type { OpenConnection } from './sessions.ts';
 export interface AccessOptions extends PoolOptions, ResolveOptions {
   /** Settings that host variables override, as in Ansible: `remote_user`, `-u`, `--private-key`, prompted passwords. */
   readonly defaults?: (host: string) => ConnectionDefaults;
+  /** For tasks and hosts that become another user, and set no user or no method. */
+  readonly become?: Pick<TaskBecome, 'user' | 'method'>;
   readonly signal?: AbortSignal;
 }
 
@@ -24,6 +26,10 @@ export type ConnectionDefaults = Pick<
   ConnectionSettings,
   | 'ansible_connection'
   | 'ansible_user'
+  | 'ansible_port'
+  | 'ansible_ssh_args'
+  | 'ansible_ssh_common_args'
+  | 'ansible_ssh_extra_args'
   | 'ansible_ssh_private_key_file'
   | 'ansible_password'
   | 'ansible_become_password'
@@ -43,7 +49,7 @@ export function accessTo(fleet: Fleet, options: AccessOptions): OpenConnection &
   const isThisMachine = sharesKernel();
   return {
     connect: async (name) => pool.connect(await resolveTarget(settingsOf(name), resolving), options.signal),
-    becomeOf: (name, task) => becomeFor(settingsOf(name), task),
+    becomeOf: (name, task) => becomeFor(settingsOf(name), task, options.become),
     isControlNode: (name) => settingsOf(name).ansible_connection === 'local' || isThisMachine,
     close: () => pool.close(),
   };
@@ -62,13 +68,17 @@ function readSettings(fleet: Fleet, name: string): ConnectionSettings {
 }
 
 /** As in Ansible, variables override the `become` of a play or task. */
-function becomeFor(own: ConnectionSettings, task: TaskBecome | undefined): Become | undefined {
+function becomeFor(
+  own: ConnectionSettings,
+  task: TaskBecome | undefined,
+  defaults: AccessOptions['become'],
+): Become | undefined {
   const settings = { ...own, ...task?.variables };
   const enabled = settings.ansible_become ?? task?.enabled ?? false;
   if (!enabled) return undefined;
   return becomeOf({
-    ansible_become_method: task?.method,
-    ansible_become_user: task?.user,
+    ansible_become_method: task?.method ?? defaults?.method,
+    ansible_become_user: task?.user ?? defaults?.user,
     ...settings,
     ansible_become: true,
   });

@@ -119,9 +119,9 @@ export async function loadClustersSince(
   };
 }
 
-/** A changed file among those that the flags name. It affects every cluster. */
+/** A changed file among those that the flags name, or ansible.cfg. It affects every cluster. */
 function commonFile(
-  { extraVars = [], limit, vaultPasswordFiles = [], vaultIds = [] }: InventoryOptions,
+  { extraVars = [], limit, vaultPasswordFiles = [], vaultIds = [], playDefaults }: InventoryOptions,
   changed: ChangedFiles,
   wavesFiles: readonly string[],
 ): string | undefined {
@@ -130,6 +130,7 @@ function commonFile(
     ...[...extraVars, ...(limit?.split(/[,:]/) ?? [])].flatMap((one) =>
       one.startsWith('@') ? one.slice(1) : [],
     ),
+    ...(playDefaults?.configFile === undefined ? [] : [playDefaults.configFile]),
     ...vaultPasswordFiles,
     ...vaultIds.map((one) => one.slice(one.indexOf('@') + 1)),
   ];

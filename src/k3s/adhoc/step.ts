@@ -11,7 +11,16 @@ export async function runStep(
   options: PlaybookOptions & { readonly step: AnyStep; readonly args: unknown; readonly pattern?: string },
   context: OperationContext,
 ): Promise<RunOutcome> {
-  const { step, args, become } = options;
-  const task = { command: 'run', step, args, hosts: loaded.hostsOf(options.pattern), become };
+  const { step, args } = options;
+  const defaults = loaded.options.playDefaults;
+  const become = options.become ?? (defaults?.become ? { enabled: true } : undefined);
+  const task = {
+    command: 'run',
+    step,
+    args,
+    hosts: loaded.hostsOf(options.pattern),
+    become,
+    becomeUser: defaults?.becomeUser,
+  };
   return applyRun(await prepareStep(loaded, task, options, context), options, context);
 }

@@ -12,10 +12,13 @@ export async function connectionsTo(
   context: Pick<OperationContext, 'emit'>,
   {
     remoteUsers,
+    becomeUser,
     signal,
   }: {
     /** The `remote_user` of a playbook by host, which takes precedence over the default user. */
     readonly remoteUsers?: ReadonlyMap<string, string>;
+    /** The user to become if no task or variable names one. Default: root. */
+    readonly becomeUser?: string;
     /** Aborts logins. Not for runs, which must reconnect to finish their actions. */
     readonly signal?: AbortSignal;
   } = {},
@@ -23,15 +26,18 @@ export async function connectionsTo(
   const { connection = {}, redactor } = options;
   const passwords = await connection.passwords?.();
   for (const secret of secretsIn(passwords)) redactor.add(secret);
+  const { becomeMethod, ...configured } = connection.configured ?? {};
   const defaults: ConnectionDefaults = {
-    ansible_user: connection.user,
-    ansible_ssh_private_key_file: connection.privateKey,
+    ...configured,
+    ansible_user: connection.user ?? configured.ansible_user,
+    ansible_ssh_private_key_file: connection.privateKey ?? configured.ansible_ssh_private_key_file,
     ansible_connection: connection.type,
     ...passwords,
   };
   return accessTo(fleet, {
     hostKeyMode: connection.hostKeyChecking && hostKeyModes[connection.hostKeyChecking],
-    defaults: (host) => ({ ...defaults, ansible_user: remoteUsers?.get(host) ?? connection.user }),
+    defaults: (host) => ({ ...defaults, ansible_user: remoteUsers?.get(host) ?? defaults.ansible_user }),
+    become: { user: becomeUser, method: becomeMethod },
     announce: (notice) => warn(context, notice),
     connectTimeoutMs: connection.timeoutMs,
     dialTimeoutMs: connection.dialTimeoutMs,

@@ -42,7 +42,14 @@ export interface InventoryOptions {
 export interface PlayDefaults {
   readonly configFile: string | undefined;
   readonly searchPaths: SearchPaths;
+  /** This and the following are only for the user's own tasks: fleet's playbooks need root. */
+  readonly become: boolean;
+  readonly becomeUser: string | undefined;
+  readonly forceHandlers: boolean;
 }
+
+/** What ansible.cfg and its environment variables set for the login. */
+export type ConfiguredLogin = ConnectionDefaults & { readonly becomeMethod?: string };
 
 /** Defaults for all hosts. As in Ansible, the variables of a host take precedence. */
 export interface ConnectionOptions {
@@ -50,6 +57,8 @@ export interface ConnectionOptions {
   readonly privateKey?: string;
   /** `ansible_connection` */
   readonly type?: string;
+  /** The other options override these. */
+  readonly configured?: ConfiguredLogin;
   readonly hostKeyChecking?: 'strict' | 'accept-new' | 'off';
   readonly timeoutMs?: number;
   /** For the TCP connection alone, so that hosts that are down are detected quickly. */

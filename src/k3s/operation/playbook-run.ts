@@ -21,6 +21,8 @@ export interface PlaybookOptions extends ApprovalOptions {
   readonly forks?: number;
   /** For tasks that name no user. */
   readonly become?: TaskBecome;
+  /** For plays without `force_handlers`. */
+  readonly forceHandlers?: boolean;
   /** Continue without unreachable nodes, as long as the servers keep their quorum. */
   readonly tolerateDown?: boolean;
   /** Start a new cluster although servers that may hold one are unreachable. */
@@ -55,6 +57,8 @@ export async function preparePlaybook(
   const { tags = [], skipTags = [], startAt, tolerateDown = false, forceBootstrap = false } = options;
   const hostNames = (): readonly string[] => loaded.hostsOf().map(({ name }) => name);
   const isLimited = loaded.options.limit !== undefined;
+  const isBundled = isBundledFolder(dirname(path));
+  const defaults = isBundled ? undefined : loaded.options.playDefaults;
   const plays = await compilePlaybook(path, {
     fleet: loaded.fleet,
     scope: loaded.scope,
@@ -62,7 +66,7 @@ export async function preparePlaybook(
     searchPaths: loaded.options.playDefaults?.searchPaths,
     fleetBeside: loaded.beside,
     // Paths in the user's variables are relative to the user's playbook.
-    ...(isBundledFolder(dirname(path)) ? { playbookFolder: String(loaded.scope.get('playbook_dir')) } : {}),
+    ...(isBundled ? { playbookFolder: String(loaded.scope.get('playbook_dir')) } : {}),
     extraVars: loaded.extraVars,
     tags,
     skipTags,
@@ -72,7 +76,8 @@ export async function preparePlaybook(
       if (!isForCluster || warning.code !== 'HOSTS_UNKNOWN') warn(context, warning);
     },
     startAt: (isForCluster ? earlierTaskNames.get(startAt ?? '') : undefined) ?? startAt,
-    become: options.become,
+    become: options.become ?? (defaults?.become ? { enabled: true } : undefined),
+    forceHandlers: options.forceHandlers || defaults?.forceHandlers || undefined,
     // Without a limit a play may name a localhost that is not in the inventory.
     limit: isForCluster || isLimited ? new Set(hostNames()) : undefined,
     decrypt: loaded.decrypt,
@@ -95,7 +100,10 @@ export async function preparePlaybook(
     plays,
     waves,
     mayBeDown: tolerateDown ? loaded.cluster().nodes.map(({ name }) => name) : undefined,
-    open: await connectionsTo(loaded, context, { remoteUsers: remoteUsersOf(plays) }),
+    open: await connectionsTo(loaded, context, {
+      remoteUsers: remoteUsersOf(plays),
+      becomeUser: defaults?.becomeUser,
+    }),
     checkArgs: readArguments,
     extraVars: { ...(forceBootstrap ? { force_bootstrap: true } : {}), ...loaded.extraVars },
     decrypt: loaded.decrypt,
@@ -131,8 +139,9 @@ function magicVariables(
   return {
     [CONNECTION_KEYWORDS]: {
       ansible_connection: connection.type,
-      ansible_user: connection.user,
-      ansible_private_key_file: connection.privateKey,
+      ansible_user: connection.user ?? connection.configured?.ansible_user,
+      ansible_port: connection.configured?.ansible_port,
+      ansible_private_key_file: connection.privateKey ?? connection.configured?.ansible_ssh_private_key_file,
     },
     ansible_diff_mode: diff,
     ansible_verbosity: verbose ? 1 : 0,

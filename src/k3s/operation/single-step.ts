@@ -20,6 +20,8 @@ export async function prepareStep(
     readonly name?: string;
     readonly runOnce?: boolean;
     readonly become?: TaskBecome | undefined;
+    /** The user to become if neither `become` nor a variable names one. */
+    readonly becomeUser?: string;
     /** The cluster that the hosts belong to, if the command is one for clusters. */
     readonly cluster?: Cluster;
   },
@@ -60,7 +62,7 @@ export async function prepareStep(
         anyErrorsFatal: false,
       },
     ],
-    open: await connectionsTo(loaded, context),
+    open: await connectionsTo(loaded, context, { becomeUser: task.becomeUser }),
     checkArgs: readArguments,
     extraVars: loaded.extraVars,
     decrypt: loaded.decrypt,
