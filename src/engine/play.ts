@@ -171,13 +171,15 @@ export interface DynamicInclude extends Written {
   readonly kind: 'include';
   /** @throws FleetError for a file that does not exist or is not valid */
   readonly load: (scope: Variables) => readonly Entry[];
-  /** The handlers of an included role. Call after `load`, with the same scope. */
-  readonly loadHandlers?: (scope: Variables) => readonly Task[];
+  /** The handlers of the roles that it includes. Call after `load`, with the same scope. */
+  readonly loadHandlers?: (scope: Variables) => readonly Handler[];
   /** The variables of a role with `public`, which all later tasks see. Call after `load`, with the same scope. */
   readonly published?: (scope: Variables) => RoleVariables;
 }
 
 export type Entry = Task | Block | DynamicInclude;
+
+export type Handler = Task | (DynamicInclude & Pick<Task, 'listen'>);
 
 export interface Play {
   readonly name: string;
@@ -188,7 +190,7 @@ export interface Play {
   readonly fleet?: Fleet;
   readonly tasks: readonly Entry[];
   /** Run at the end of each batch, in this order. */
-  readonly handlers: readonly Task[];
+  readonly handlers: readonly Handler[];
   readonly vars: Readonly<Record<string, unknown>>;
   /**
    * Reads `vars_files`, whose names may be templates. They override `vars`. Names that need facts are skipped until there are facts.

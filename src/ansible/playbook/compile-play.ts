@@ -88,8 +88,8 @@ export function compilePlay(outer: Context, node: Located, given: Given): Compil
     scope,
   };
   const tasks = sectionsOf(context, words);
-  const handlers = handlersOf(context);
-  checkNotified(context, handlers);
+  const handlers = handlersOf(play);
+  checkNotified(context);
   checkVariables(context, hosts, { vars: { ...vars, ...files.guessed }, extraVars });
   const gathers =
     (playFlag(at, words, 'gather_facts') ?? true) &&

@@ -1,7 +1,7 @@
 import { dirname } from 'node:path';
 import { FleetError, type Place, type Problem } from '../../core/errors.ts';
 import type { Variables } from '../../engine/fleet.ts';
-import type { Condition, Entry, Task } from '../../engine/play.ts';
+import type { Condition, Entry, Handler } from '../../engine/play.ts';
 import type { SearchPaths } from '../config/search-paths.ts';
 import type { PlaybookFiles } from './files.ts';
 import type { StepLibrary } from './step-library.ts';
@@ -79,7 +79,7 @@ export function shortNameOf({ name, collection }: RoleScope): string {
 
 /** A named handler before duplicates are resolved. */
 export interface HandlerDraft {
-  readonly task: Task;
+  readonly handler: Handler;
   /** The name without the role prefix. */
   readonly bareName: string;
 }
@@ -99,6 +99,8 @@ export interface PlayState {
   readonly dependencyNames: string[];
   /** Roles whose handlers were added. */
   readonly roleHandlers: Set<string>;
+  /** Every name that notifies a handler, also one that an include adds during the run. */
+  readonly handlerNames: Set<string>;
   readonly notified: { readonly name: string; readonly where: Place | undefined }[];
   /** Whether the run may add handlers that are not known yet. */
   handlersOpen: boolean;
@@ -113,7 +115,7 @@ export interface PlayState {
 /** The parts of a play's state that start empty, also for an include that is compiled on its own. */
 export function emptyPlay(): Omit<
   PlayState,
-  'folder' | 'notified' | 'handlersOpen' | 'hasLocalHost' | 'used' | 'includedVars'
+  'folder' | 'handlerNames' | 'notified' | 'handlersOpen' | 'hasLocalHost' | 'used' | 'includedVars'
 > {
   return {
     handlers: [],
@@ -130,6 +132,7 @@ export function newPlay(folder: string): PlayState {
   return {
     ...emptyPlay(),
     folder,
+    handlerNames: new Set(),
     notified: [],
     handlersOpen: false,
     hasLocalHost: false,

@@ -2,7 +2,7 @@ import { type FleetError, FleetErrors, type Place } from '../../core/errors.ts';
 import { truthOf } from '../../core/truth.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import type { Variables } from '../../engine/fleet.ts';
-import type { DynamicInclude, Entry, Loop, RoleVariables, Task } from '../../engine/play.ts';
+import type { DynamicInclude, Entry, Handler, Loop, RoleVariables } from '../../engine/play.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
 import {
   allVars,
@@ -19,10 +19,11 @@ import {
 } from './context.ts';
 import { locate } from './files.ts';
 import { guessedValues } from './guessed-values.ts';
+import { addHandler, handlersOf } from './handlers.ts';
 import { inheritedKeywords } from './keywords.ts';
 import { roleFilesIn } from './role-files.ts';
 import { compileRole, roleHandlersOf } from './roles.ts';
-import { conditionsOf, inherit, namesOf, readKeywords, textOf, varsOf, type Words } from './settings.ts';
+import { inherit, namesOf, readKeywords, textOf, varsOf, type Words } from './settings.ts';
 import { shown } from './shown.ts';
 import type { FoundStep } from './step-of.ts';
 import { isSelected } from './tags.ts';
@@ -61,12 +62,19 @@ export function compileDynamic(
       params: { ...inherited.params, ...varsOf(context, words), ...inlineVars },
     },
   };
-  if (context.handlers) return includedHandlers(context, inner, inclusion);
+  if (context.handlers && isRole) {
+    return refuse(context, {
+      code: 'PLAYBOOK_HANDLER_INCLUDE',
+      message: `'${found.name}' cannot be a handler`,
+      fix: "Use 'include_tasks' with a file of the role.",
+      where: found.where,
+    });
+  }
 
-  const isChosen = isSelected(inherited.tags, context.compilation.selection);
+  const isChosen = context.handlers || isSelected(inherited.tags, context.compilation.selection);
   const isTemplated = hasTemplate(name) || (isRole && hasTemplate(args.handlers_from));
   if (isChosen) precheck(inner, inclusion, loop);
-  if (isTemplated) context.play.handlersOpen = true;
+  if (isTemplated) context.play.handlersOpen ||= !context.handlers;
   else if (isRole) roleHandlersOf(inner, name, roleFilesIn(args), found.where);
   if (!isChosen) return [];
 
@@ -85,11 +93,12 @@ export function compileDynamic(
     loop,
     load: (scope) => load(scope).entries,
     published: isPublic ? (scope) => load(scope).published : undefined,
-    loadHandlers: isRole && hasTemplate(name) ? (scope) => load(scope).handlers : undefined,
+    loadHandlers: context.handlers ? undefined : (scope) => load(scope).handlers,
     defaults: inherited.defaults,
     params: inherited.params,
-    role: context.role,
+    role: context.handlers ? undefined : context.role,
   };
+  if (context.handlers) addHandler(context, { ...include, listen: namesOf(words, 'listen') }, ownName);
   return [include];
 }
 
@@ -114,13 +123,13 @@ function entriesOf(
   );
   if (path === undefined || isTooDeep(context, path, where)) return [];
   // Here includes are loaded without the variables of a host, so a file that includes itself would never end.
-  if ((context.isPrecheck || context.handlers) && context.chain.includes(path)) return [];
+  if (context.isPrecheck && context.chain.includes(path)) return [];
   return context.compilation.compileFile(context, path, where);
 }
 
 interface Loaded {
   readonly entries: readonly Entry[];
-  readonly handlers: readonly Task[];
+  readonly handlers: readonly Handler[];
   readonly published: RoleVariables;
 }
 
@@ -154,7 +163,7 @@ function compiled(context: Context, inclusion: Inclusion, target: string, scope:
   FleetErrors.throwIfAny(errors);
   return {
     entries,
-    handlers: play.handlers.map(({ task }) => task),
+    handlers: handlersOf(play),
     published: { vars: play.roleVars, defaults: play.roleDefaults },
   };
 }
@@ -177,10 +186,17 @@ function appliedBy(context: Context, { args, found }: Inclusion): Inherited {
 
 /** Compiles an include only to find its errors before the run. */
 function precheck(context: Context, inclusion: Inclusion, loop: Loop | undefined): void {
-  const play = { ...context.play, ...emptyPlay(), rolesDone: new Set(context.play.rolesDone) };
+  const play = {
+    ...context.play,
+    ...emptyPlay(),
+    rolesDone: new Set(context.play.rolesDone),
+    // The tasks that a handler includes cannot be notified.
+    ...(context.handlers ? { handlerNames: new Set<string>() } : {}),
+  };
   const inner = { ...context, isPrecheck: true, play };
   if (!hasTemplate(inclusion.name)) {
     entriesOf(inner, inclusion, inclusion.name);
+    context.play.handlersOpen ||= play.handlersOpen;
     return;
   }
   // A condition may exclude a name, so only the files and roles that exist count.
@@ -192,28 +208,4 @@ function precheck(context: Context, inclusion: Inclusion, loop: Loop | undefined
     ...errors.filter(({ code }) => !/_MISSING$|^PLAYBOOK_NOT_KNOWN_YET$/.test(code)),
   );
   if (names.length === 0) context.compilation.earlier.writesControlNode = true;
-}
-
-/** Handlers of an included file: the name of the include notifies them all. */
-function includedHandlers(context: Context, inner: Context, inclusion: Inclusion): readonly Entry[] {
-  const { words, found, name, where } = inclusion;
-  if (hasTemplate(name)) {
-    return refuse(context, {
-      code: 'PLAYBOOK_HANDLER_INCLUDE',
-      message: 'a handler cannot include a file whose name is a template',
-      fix: "Name the file, and choose with 'when' of its tasks.",
-      where,
-    });
-  }
-  const names = [textOf(words, 'name') ?? found.name, ...namesOf(words, 'listen')];
-  const when = [...inner.inherited.when, ...(conditionsOf(context, words, 'when') ?? [])];
-  const { handlers } = context.play;
-  const before = handlers.length;
-  entriesOf({ ...inner, inherited: { ...inner.inherited, when } }, inclusion, name);
-  const added = handlers.splice(before).map(({ task, bareName }) => ({
-    task: { ...task, listen: [...new Set([...task.listen, ...names])] },
-    bareName,
-  }));
-  handlers.push(...added);
-  return [];
 }

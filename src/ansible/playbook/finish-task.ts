@@ -9,15 +9,8 @@ import type {
 } from '../../engine/play.ts';
 import type { AnyStep } from '../../engine/step.ts';
 import { withRenderedNames } from '../steps/set-fact.ts';
-import {
-  allVars,
-  type Context,
-  type HandlerDraft,
-  type Inherited,
-  report,
-  type Settings,
-  searchPathOf,
-} from './context.ts';
+import { allVars, type Context, type Inherited, report, type Settings, searchPathOf } from './context.ts';
+import { addHandler } from './handlers.ts';
 import { taskKeywords } from './keywords.ts';
 import { conditionsOf, namesOf, numberOf, textOf, type Words } from './settings.ts';
 import type { FoundStep } from './step-of.ts';
@@ -89,8 +82,7 @@ export function finishTask(
   if (task.register !== undefined) earlier.variables.add(task.register);
   if (step.name === 'set_fact') for (const name of Object.keys(found.args ?? {})) earlier.variables.add(name);
   if (context.handlers) {
-    const draft: HandlerDraft = { task, bareName };
-    context.play.handlers.push(draft);
+    addHandler(context, task, bareName);
     return [task];
   }
   if (words.has('listen')) {

@@ -1,30 +1,36 @@
 import { meant } from '../../core/nearest.ts';
-import type { Task } from '../../engine/play.ts';
+import type { Handler } from '../../engine/play.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
-import { type Context, report } from './context.ts';
+import { type Context, type PlayState, report, shortNameOf } from './context.ts';
+
+/** Adds a handler to the play. @param bareName its name without the role prefix */
+export function addHandler({ play, role }: Context, written: Handler, bareName: string): void {
+  const withShortRole = role?.collection === undefined ? [] : [`${shortNameOf(role)} : ${bareName}`];
+  const handler = { ...written, listen: [...written.listen, ...withShortRole] };
+  play.handlers.push({ handler, bareName });
+  for (const name of [bareName, handler.name, ...handler.listen]) play.handlerNames.add(name);
+}
 
 /** The handlers of a play, those of its roles first. Of two with one name, Ansible notifies the first one of the last file. */
-export function handlersOf(context: Context): readonly Task[] {
-  const drafts = context.play.handlers;
-  const notified = new Map<string, Task>();
-  for (const { task, bareName } of drafts)
-    if (notified.get(bareName)?.where?.file !== task.where?.file) notified.set(bareName, task);
-  return drafts.flatMap(({ task, bareName }) => {
-    if (notified.get(bareName) === task) {
-      const listen = task.name === bareName ? task.listen : [...new Set([bareName, ...task.listen])];
-      return [{ ...task, listen }];
-    }
+export function handlersOf({ handlers: drafts }: PlayState): readonly Handler[] {
+  const notified = new Map<string, Handler>();
+  for (const { handler, bareName } of drafts)
+    if (notified.get(bareName)?.where?.file !== handler.where?.file) notified.set(bareName, handler);
+  return drafts.flatMap(({ handler, bareName }) => {
+    const { name, listen } = handler;
+    if (notified.get(bareName) === handler)
+      return [{ ...handler, listen: name === bareName ? listen : [...new Set([bareName, ...listen])] }];
     // The plain name notifies only the winning handler; this one keeps its role-prefixed name and its `listen` topics.
-    if (task.name === bareName && task.listen.length === 0) return [];
-    return [task.name === bareName ? { ...task, name: `${bareName} (overridden)` } : task];
+    if (name === bareName && listen.length === 0) return [];
+    return [name === bareName ? { ...handler, name: `${bareName} (overridden)` } : handler];
   });
 }
 
 /** Reports every `notify` without a handler, as far as handlers are known before the run. */
-export function checkNotified(context: Context, handlers: readonly Task[]): void {
-  const names = new Set(handlers.flatMap((handler) => [handler.name, ...handler.listen]));
-  if (context.play.handlersOpen || [...names].some(hasTemplate)) return;
-  for (const { name, where } of context.play.notified) {
+export function checkNotified(context: Context): void {
+  const { handlerNames: names, handlersOpen, notified } = context.play;
+  if (handlersOpen || [...names].some(hasTemplate)) return;
+  for (const { name, where } of notified) {
     if (hasTemplate(name) || names.has(name)) continue;
     report(context, {
       code: 'PLAYBOOK_HANDLER_UNKNOWN',

@@ -24,6 +24,7 @@ import {
   refuse,
   report,
   searchPathOf,
+  warnWithoutEffect,
 } from './context.ts';
 import { locate } from './files.ts';
 import { finishTask } from './finish-task.ts';
@@ -120,16 +121,19 @@ function compileBlock(context: Context, node: Located): readonly Entry[] {
       where: node.place,
     });
   }
-  if (context.handlers) {
-    return refuse(context, {
-      code: 'PLAYBOOK_BLOCK',
-      message: 'a block cannot be a handler',
-      fix: "Write its tasks as handlers that 'listen' to one name.",
-      where: node.place,
-    });
-  }
   const inner: Context = { ...context, inherited: inherit(context, words) };
   const tasks = compileEntries(inner, words.get('block')?.node);
+  if (context.handlers) {
+    // As in Ansible, the tasks of the block are handlers that inherit its keywords, and the block itself is none.
+    for (const { key, keyPlace } of ['rescue', 'always'].flatMap((name) => words.get(name) ?? []))
+      warnWithoutEffect(
+        context,
+        `'${key}' among handlers`,
+        "Ansible ignores it too: use 'failed_when' or 'ignore_errors'.",
+        keyPlace,
+      );
+    return tasks;
+  }
   const rescue = compileEntries(inner, words.get('rescue')?.node);
   const always = compileEntries(inner, words.get('always')?.node);
   if (tasks.length + rescue.length + always.length === 0) return [];

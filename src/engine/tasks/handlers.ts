@@ -1,23 +1,26 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Variables } from '../fleet.ts';
-import type { Task } from '../play.ts';
+import type { Handler, Task } from '../play.ts';
 import type { Position } from './barrier.ts';
 import { templatedName } from './prepare.ts';
 
 /** The handlers that a host knows in a play, and which of them were notified. */
 export class Handlers {
-  readonly #all: Task[];
-  readonly #notified = new Set<Task>();
+  readonly #all: Handler[];
+  readonly #notified = new Set<Handler>();
 
   constructor(
-    handlers: readonly Task[],
-    private readonly scopeOf: (handler: Task) => Variables,
+    handlers: readonly Handler[],
+    private readonly scopeOf: (handler: Handler) => Variables,
   ) {
     this.#all = [...handlers];
   }
 
-  /** Adds the handlers of an included role. */
-  add(handlers: readonly Task[]): void {
-    this.#all.push(...handlers);
+  /** Adds the handlers of an included role, unless an earlier include of it has. */
+  add(handlers: readonly Handler[]): void {
+    const isKnown = ({ name, where }: Handler): boolean =>
+      this.#all.some((known) => known.name === name && isDeepStrictEqual(known.where, where));
+    this.#all.push(...handlers.filter((handler) => !isKnown(handler)));
   }
 
   notify(task: Task, scope: Variables): void {
@@ -34,13 +37,13 @@ export class Handlers {
     this.#notified.clear();
   }
 
-  #nameOf(handler: Task): string {
+  #nameOf(handler: Handler): string {
     return handler.name.includes('{') ? templatedName(handler, this.scopeOf(handler)) : handler.name;
   }
 
   /** Runs the notified handlers in the order in which they are written, then those that they notified themselves. */
   async run(
-    runTask: (handler: Task, position: Position) => Promise<void>,
+    runHandler: (handler: Handler, position: Position) => Promise<void>,
     flush: () => Promise<void>,
   ): Promise<void> {
     await flush();
@@ -48,7 +51,7 @@ export class Handlers {
     for (let passes = 0; this.#notified.size > 0 && passes <= this.#all.length; passes += 1) {
       for (const [index, handler] of this.#all.entries()) {
         if (!this.#notified.delete(handler)) continue;
-        await runTask(handler, [passes, index]);
+        await runHandler(handler, [passes, index]);
         // If it fails, the later ones must still be notified: a `rescue` or `force_handlers` lets them run.
         await flush();
       }

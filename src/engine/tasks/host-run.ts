@@ -148,7 +148,10 @@ export class HostRun {
 
   #runHandlers(at: Position): Promise<void> {
     return this.#handlers.run(
-      (handler, position) => this.#task(handler, [...at, ...position]),
+      (handler, position) =>
+        handler.kind === 'task'
+          ? this.#task(handler, [...at, ...position])
+          : this.#include(handler, [...at, ...position]),
       () => this.#tasks.flush(),
     );
   }

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Problem } from '../../../src/core/errors.ts';
-import { compiled, firstTask, namesIn, problemsOf, tasksOf } from './project.ts';
+import { compiled, fakeVariables, firstTask, namesIn, problemsOf, tasksOf } from './project.ts';
 
 describe('plays', () => {
   test('have hosts and settings', async () => {
@@ -501,9 +501,8 @@ describe('handlers', () => {
       },
       { tags: ['x'] },
     );
-    expect(play?.handlers.map(({ name, listen }) => [name, listen])).toEqual([
-      ['one', ['all of it']],
-      ['two', ['all of it']],
-    ]);
+    const [handler] = play?.handlers ?? [];
+    expect(handler?.name).toBe('all of it');
+    expect(handler?.kind === 'include' && namesIn(handler.load(fakeVariables({})))).toEqual(['one', 'two']);
   });
 });

@@ -1,4 +1,5 @@
 import { FAILURES } from './failures.ts';
+import { HANDLERS } from './handlers.ts';
 import { KEYWORDS } from './keywords.ts';
 import type { PlaybookCases } from './playbook-case.ts';
 import { PRECEDENCE } from './precedence.ts';
@@ -14,4 +15,5 @@ export const PLAYBOOK_CASES: PlaybookCases = {
   ...FAILURES,
   ...KEYWORDS,
   ...TEMPLATES,
+  ...HANDLERS,
 };
