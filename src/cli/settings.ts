@@ -1,5 +1,7 @@
+import { existsSync } from 'node:fs';
 import { secondsIn } from '../core/duration.ts';
 import { usageError } from '../core/errors.ts';
+import { type Environment, expandPath } from '../core/local-system.ts';
 import { checkTimeoutFactor } from '../core/timeout-factor.ts';
 import { commaParts } from '../core/words.ts';
 import type { ColorChoice } from '../ui/color.ts';
@@ -8,21 +10,26 @@ import { OwnFlags } from './flags.ts';
 /** The shared flags, checked and typed. */
 export type Settings = Readonly<ReturnType<typeof settingsFrom>>;
 
-type Env = Readonly<Record<string, string | undefined>>;
-
 /** @throws FleetError (usage) for an invalid flag value. The parser has already checked choices. */
-export function settingsFrom(options: Readonly<Record<string, unknown>>, env: Env) {
+export function settingsFrom(options: Readonly<Record<string, unknown>>, env: Environment) {
   checkTimeoutFactor(env.FLEET_TIMEOUT_FACTOR);
   const flags = new OwnFlags(options);
+  // A shell expands nothing in quotes or in a CI variable, and no `~` after `=` or `@`.
+  const path = (written: string): string => (existsSync(written) ? written : expandPath(written, env));
+  const afterAt = (text: string): string => text.replace(/(?<=^@).+/s, path);
+  const optional = (key: string, expand: (text: string) => string): string | undefined => {
+    const text = flags.text(key);
+    return text && expand(text);
+  };
   const inventory = flags.list('inventory');
   const vaultPasswordFiles = flags.list('vaultPasswordFile');
   const forks = forksOf(flags.text('forks'));
   const timeout = secondsOf('--timeout', flags.text('timeout'));
   return {
     /** As named on the command line or by FLEET_INVENTORY; empty means the default. */
-    inventory: inventory.length > 0 ? inventory : present(env.FLEET_INVENTORY),
-    extraVars: flags.list('extraVars'),
-    limit: flags.text('limit'),
+    inventory: (inventory.length > 0 ? inventory : present(env.FLEET_INVENTORY)).map(path),
+    extraVars: flags.list('extraVars').map(afterAt),
+    limit: optional('limit', afterAt),
     cluster: flags.text('cluster'),
     all: flags.has('all'),
     waves: flags.text('waves'),
@@ -31,13 +38,15 @@ export function settingsFrom(options: Readonly<Record<string, unknown>>, env: En
     since: flags.text('since'),
     /** The inventory may neither run programs nor read files outside its project. */
     noPrograms: flags.has('noPrograms'),
-    vaultIds: flags.list('vaultId'),
-    vaultPasswordFiles:
-      vaultPasswordFiles.length > 0 ? vaultPasswordFiles : present(env.ANSIBLE_VAULT_PASSWORD_FILE),
+    vaultIds: flags.list('vaultId').map((id) => id.replace(/[^@]+$/, path)),
+    vaultPasswordFiles: (vaultPasswordFiles.length > 0
+      ? vaultPasswordFiles
+      : present(env.ANSIBLE_VAULT_PASSWORD_FILE)
+    ).map(path),
     askVaultPass: flags.has('askVaultPass'),
-    playbookDir: flags.text('playbookDir'),
+    playbookDir: optional('playbookDir', path),
     user: flags.text('user'),
-    privateKey: flags.text('privateKey'),
+    privateKey: optional('privateKey', path),
     connection: flags.text('connection'),
     askPass: flags.has('askPass'),
     askBecomePass: flags.has('askBecomePass'),

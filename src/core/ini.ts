@@ -3,6 +3,8 @@
 export interface IniValue {
   readonly text: string;
   readonly line: number;
+  /** A key without `=`. */
+  readonly isBare: boolean;
 }
 
 export type IniSection = ReadonlyMap<string, IniValue>;
@@ -57,7 +59,7 @@ export function parseIni(text: string, options: IniOptions = {}): ReadonlyMap<st
       if (section === undefined) throw new IniError('a line precedes the first [section]', line);
       const [key, value] = keyAndValue(content, line, options);
       if (section.has(key)) throw new IniError('a key is repeated in its section', line);
-      section.set(key, { text: value, line });
+      section.set(key, { text: value ?? '', line, isBare: value === undefined });
       last = { key, indent };
     }
     blankLines = 0;
@@ -66,10 +68,14 @@ export function parseIni(text: string, options: IniOptions = {}): ReadonlyMap<st
   return new Map([...sections].map(([name, values]) => [name, new Map([...defaults, ...values])]));
 }
 
-function keyAndValue(content: string, line: number, options: IniOptions): readonly [string, string] {
+function keyAndValue(
+  content: string,
+  line: number,
+  options: IniOptions,
+): readonly [string, string | undefined] {
   const at = content.search(/[=:]/);
   if (at === 0 || (at < 0 && !options.allowsBareKeys))
     throw new IniError("a line is neither '[section]' nor 'key = value'", line);
   const key = at < 0 ? content : content.slice(0, at).trim();
-  return [options.keepsCase ? key : key.toLowerCase(), at < 0 ? '' : content.slice(at + 1).trim()];
+  return [options.keepsCase ? key : key.toLowerCase(), at < 0 ? undefined : content.slice(at + 1).trim()];
 }

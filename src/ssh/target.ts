@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { FleetError } from '../core/errors.ts';
 import { urlHost } from '../core/host-address.ts';
-import { userName } from '../core/local-system.ts';
+import { expandVariables, userName } from '../core/local-system.ts';
 import { kept, oncePer } from '../core/once-per.ts';
 import type { Secret } from '../core/secret.ts';
 import { scaled } from '../core/timeout-factor.ts';
@@ -123,6 +123,8 @@ async function resolve(settings: ConnectionSettings, options: ResolveOptions): P
     .flatMap((text) => words(text));
   const parsed = parseSshArgs(args);
   const alias = (settings.ansible_host ?? settings.name).replace(/^\[(.*)\]$/, '$1');
+  const machine = controlNode(options);
+  const keyFile = settings.ansible_ssh_private_key_file;
   // On ssh's command line the first mention wins, and Ansible puts the user's arguments before its own variables.
   const inventory: SshSettings = withoutUndefined({
     ...parsed.settings,
@@ -130,9 +132,10 @@ async function resolve(settings: ConnectionSettings, options: ResolveOptions): P
       parsed.settings.port ??
       (settings.ansible_port === undefined ? undefined : portNumber(settings.ansible_port)),
     user: settings.ansible_user ?? parsed.settings.user,
-    identityFiles: [settings.ansible_ssh_private_key_file, ...(parsed.settings.identityFiles ?? [])].filter(
-      (file) => file !== undefined,
-    ),
+    identityFiles: [
+      keyFile && expandVariables(keyFile, machine.env),
+      ...(parsed.settings.identityFiles ?? []),
+    ].filter((file) => file !== undefined),
     strictHostKeyChecking:
       options.hostKeyMode ?? parsed.settings.strictHostKeyChecking ?? hostKeyCheckingOf(settings),
     connectTimeoutMs: parsed.settings.connectTimeoutMs ?? timeoutOf(settings),
@@ -142,7 +145,6 @@ async function resolve(settings: ConnectionSettings, options: ResolveOptions): P
       ? (options.sshConfig ?? new SshConfigFile())
       : configFile(inventory.configFile, options);
   const transport = transportOf(settings);
-  const machine = controlNode(options);
   const why = unsupportedTransport(transport, machine);
   if (why !== undefined) throw invalidSetting(why.message, why.fix);
   const target = await complete(settings.name, alias, inventory, transport, config, options, []);

@@ -1,3 +1,4 @@
+import { expandHome } from '../../core/local-system.ts';
 import { beforeSecret } from '../../core/secret-places.ts';
 import { SourceText } from '../../core/source-text.ts';
 import { splitWords } from '../../core/words.ts';
@@ -18,7 +19,7 @@ export async function readExtraVars(args: readonly string[], reader: InventoryRe
 
 async function readOne(argument: string, reader: InventoryReader): Promise<VarLayer> {
   if (argument === '') return new Map();
-  if (argument.startsWith('@')) return readVarsFile(reader, argument.slice(1));
+  if (argument.startsWith('@')) return readVarsFile(reader, expandHome(argument.slice(1)));
   if (argument.startsWith('{') || argument.startsWith('[')) return readBraces(argument, reader);
   const vars = new Map<string, WrittenValue>();
   const wrong = (what: string): undefined =>

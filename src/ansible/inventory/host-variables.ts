@@ -1,3 +1,4 @@
+import { dirname } from 'node:path';
 import { FleetError, type Place, usageError } from '../../core/errors.ts';
 import { reveal, Secret } from '../../core/secret.ts';
 import { WholeFloat, withFloats } from '../../core/whole-float.ts';
@@ -18,8 +19,9 @@ import { deepFreeze } from './deep-freeze.ts';
 import { CONNECTION_DEFAULTS, CONNECTION_KEYWORDS, CONNECTION_NAMES } from './implied-connection.ts';
 import { plainText } from './lookups.ts';
 import { MAGIC_NAMES } from './magic-names.ts';
+import { basesOfTask, searchFolders } from './search-path.ts';
 import { insideVariable, type TemplatePlace, templateFailure } from './template-failure.ts';
-import { includedPath, templateFolders, templatePath, templateVariables } from './template-files.ts';
+import { includedPath, templatePath, templateVariables } from './template-files.ts';
 import { templatedValue } from './templated-value.ts';
 import type { VarLayer } from './vars-files.ts';
 
@@ -90,8 +92,11 @@ export class HostVariables implements Variables {
   }
 
   #templateFolders(): readonly string[] {
-    const baseFolders = [this.raw('role_path'), this.raw('playbook_dir')];
-    return templateFolders(baseFolders.filter((home) => typeof home === 'string'));
+    const bases = [...basesOfTask((name) => this.raw(name)), this.raw('playbook_dir')];
+    return searchFolders(
+      bases.filter((folder) => typeof folder === 'string'),
+      'templates',
+    );
   }
 
   #included(names: readonly string[], from: TemplateFile | undefined): TemplateFile | undefined {
@@ -104,7 +109,7 @@ export class HostVariables implements Variables {
     const path = templatePath(name, folders, this.shared.control);
     // The `unvault` lookup reads a file verbatim, and decrypts it if needed.
     const [text] = this.shared.lookups.get('unvault')?.([path], new Map(), () => undefined) ?? [];
-    const file = new TemplateFile(path, String(reveal(text as string | Secret)), folders);
+    const file = new TemplateFile(path, String(reveal(text as string | Secret)), [dirname(path), ...folders]);
     const scope = this.with(
       asData({ ...templateVariables(name, path, null, this), ...variables }),
     ) as HostVariables;

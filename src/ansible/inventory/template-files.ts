@@ -7,20 +7,17 @@ import type { ControlMachine } from '../jinja/control-machine.ts';
 import { localTime } from '../jinja/date-time.ts';
 import { TemplateError } from '../jinja/error.ts';
 import type { TemplateFile } from '../jinja/template-file.ts';
-import { placesOf } from './lookups.ts';
-
-/** The template search path for role and playbook directories, nearest first. */
-export function templateFolders(baseFolders: readonly string[]): readonly string[] {
-  return [...new Set(baseFolders.flatMap((home) => [join(home, 'templates'), home]))];
-}
+import { placesOf, searchFolders } from './search-path.ts';
 
 /** The path of `lookup('template', name)`. @throws TemplateError if there is none */
 export function templatePath(
   name: string,
   folders: readonly string[],
-  control: Pick<ControlMachine, 'stateOf'>,
+  control: Pick<ControlMachine, 'stateOf' | 'environment'>,
 ): string {
-  const path = placesOf(name, folders).find((place) => control.stateOf(place).kind === 'file');
+  const path = placesOf(name, folders, control.environment).find(
+    (place) => control.stateOf(place).kind === 'file',
+  );
   if (path === undefined)
     throw new TemplateError('failed', `lookup('template') cannot find the file ${name}`);
   return path;
@@ -34,7 +31,7 @@ export function includedPath(
 ): string | undefined {
   const folders = [
     ...from.searchPath,
-    ...(from.path === undefined ? [] : templateFolders([dirname(from.path)])),
+    ...(from.path === undefined ? [] : searchFolders([dirname(from.path)], 'templates')),
   ];
   return names
     .filter((name) => !name.split(/[/\\]/).includes('..'))

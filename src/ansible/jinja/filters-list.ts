@@ -8,6 +8,7 @@ import { repr, toText } from './python-text.ts';
 import { PythonRandom } from './random.ts';
 import { withoutCollection } from './signatures.ts';
 import { limitText } from './text-limit.ts';
+import { unrepeatable } from './unrepeatable.ts';
 import {
   Group,
   isMapping,
@@ -115,7 +116,8 @@ function extreme(direction: 1 | -1): Filter {
 
 /** Without a seed the numbers differ each time. */
 function randomOf(seed: unknown): PythonRandom {
-  if (seed === undefined || seed === null) return new PythonRandom(Math.floor(Math.random() * 2 ** 31));
+  if (seed === undefined || seed === null)
+    return new PythonRandom(Math.floor(unrepeatable(Math.random()) * 2 ** 31));
   return new PythonRandom(isNumber(seed) ? numberOf(seed) : toText(seed));
 }
 

@@ -1,5 +1,5 @@
 import { isAbsolute, join, normalize } from 'node:path';
-import { expandVariables, portablePath } from '../../core/local-system.ts';
+import { expandHome, expandVariables, portablePath } from '../../core/local-system.ts';
 import { type FilterArguments, onValue } from './arguments.ts';
 import type { ControlMachine, PathState } from './control-machine.ts';
 import { TemplateError } from './error.ts';
@@ -50,7 +50,9 @@ export const PATH_TESTS: Readonly<Record<string, Test>> = {
 
 /** Filters that read the control machine. */
 export const PATH_FILTERS: Readonly<Record<string, Filter>> = {
-  expanduser: pathFilter((path, { home }) => path.replace(/^~(?=\/|$)/, () => home)),
+  expanduser: pathFilter((path, { home }) =>
+    path.replace(/^~[^/]*/, (prefix) => (prefix === '~' ? home : portablePath(expandHome(prefix)))),
+  ),
   expandvars: pathFilter((path, { environment }) => expandVariables(path, environment)),
   realpath: pathFilter((path, machine) => machine.realPath(absolute(path, machine))),
   fileglob: pathFilter((pattern, machine) =>

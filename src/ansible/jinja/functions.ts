@@ -4,6 +4,7 @@ import { DateTime, localTime } from './date-time.ts';
 import { TemplateError } from './error.ts';
 import { toText } from './python-text.ts';
 import { formatDateTime } from './time-format.ts';
+import { unrepeatable } from './unrepeatable.ts';
 import {
   type Callable,
   defined,
@@ -50,7 +51,7 @@ function cycler(items: readonly unknown[]): Namespace {
 }
 
 function now(args: FilterArguments): DateTime | string {
-  const at = new Date();
+  const at = unrepeatable(new Date());
   const time = args.flag(0, 'utc', false) ? new DateTime(at.getTime() * 1000) : localTime(at);
   const format = args.maybeText(1, 'fmt');
   return format === undefined || format === '' ? time : formatDateTime(format, time);

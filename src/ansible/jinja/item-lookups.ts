@@ -3,6 +3,7 @@ import { TemplateError } from './error.ts';
 import { formatPercent } from './format.ts';
 import { parseFreeForm } from './free-form.ts';
 import { toText } from './python-text.ts';
+import { unrepeatable } from './unrepeatable.ts';
 import { dictEntries, dictGet, isMapping, typeName } from './value.ts';
 
 /** More items indicate a mistake, and would exhaust memory. */
@@ -29,7 +30,10 @@ export const ITEM_LOOKUPS: ReadonlyMap<string, ItemLookup> = new Map<string, Ite
   ['cartesian', nested],
   ['subelements', subelements],
   ['sequence', (terms) => terms.flatMap(sequence)],
-  ['random_choice', (terms) => (terms.length === 0 ? [] : [terms[Math.floor(Math.random() * terms.length)]])],
+  [
+    'random_choice',
+    (terms) => (terms.length === 0 ? [] : [terms[Math.floor(unrepeatable(Math.random()) * terms.length)]]),
+  ],
 ]);
 
 function listOf(term: unknown): readonly unknown[] {

@@ -9,9 +9,11 @@ import { ITEM_LOOKUPS } from './item-lookups.ts';
 import { missingInterface } from './missing-interface.ts';
 import { toPlain } from './plain.ts';
 import { toText } from './python-text.ts';
+import { randomString } from './random-string.ts';
 import { checkCall, whyNoLookup, withoutCollection } from './signatures.ts';
 import type { Block } from './syntax.ts';
 import type { TemplateFile, TemplateFiles } from './template-file.ts';
+import { unrepeatable } from './unrepeatable.ts';
 import { type Callable, defined, isMapping, isTrue, LazyMap, Undefined } from './value.ts';
 
 /** The variables of a template. */
@@ -163,6 +165,7 @@ export class ScopeContext implements EvaluationContext {
 
   #run(name: string, terms: readonly unknown[], options: NamedArguments): readonly unknown[] {
     if (name === 'vars') return terms.map((term) => this.#variable(toText(term), options));
+    if (name === 'random_string') return [unrepeatable(randomString(options))];
     const lookupOptions = new Map(
       [...options].filter(([key]) => !['wantlist', 'errors', 'allow_unsafe'].includes(key)),
     );

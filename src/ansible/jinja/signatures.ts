@@ -130,6 +130,8 @@ const LOOKUPS: Signatures = {
   'env vars': `${LOOKUP_OPTIONS} default`,
   file: `${LOOKUP_OPTIONS} lstrip rstrip`,
   first_found: `${LOOKUP_OPTIONS} files paths skip`,
+  ini: `${LOOKUP_OPTIONS} file section type re default encoding case_sensitive allow_no_value allow_none interpolation`,
+  random_string: `${LOOKUP_OPTIONS} length upper lower numbers special min_numeric min_upper min_lower min_special override_special override_all ignore_similar_chars similar_chars base64`,
   sequence: `${LOOKUP_OPTIONS} start end count stride format`,
   template: `${LOOKUP_OPTIONS} template_vars convert_data`,
 };

@@ -4,6 +4,7 @@ import { TemplateError } from './error.ts';
 import type { Filter } from './evaluator.ts';
 import { toText } from './python-text.ts';
 import { DAYS, formatTime, MONTHS, short, simpleFormat } from './time-format.ts';
+import { unrepeatable } from './unrepeatable.ts';
 import { isNumber, numberOf } from './value.ts';
 
 function strftime(format: string, args: FilterArguments): string {
@@ -11,7 +12,7 @@ function strftime(format: string, args: FilterArguments): string {
   const text = second === undefined ? undefined : toText(second);
   if (text !== undefined && !/^[-+]?\d+(?:\.\d*)?$/.test(text.trim()))
     throw new TemplateError('failed', `strftime needs seconds since 1970, not "${text}"`);
-  const at = new Date(text === undefined ? Date.now() : Number(text) * 1000);
+  const at = new Date(text === undefined ? unrepeatable(Date.now()) : Number(text) * 1000);
   if (Number.isNaN(at.getTime())) throw new TemplateError('failed', 'strftime: the time is out of range');
   if (args.flag(1, 'utc', false)) return formatTime(format, new DateTime(at.getTime() * 1000));
   const offset = -at.getTimezoneOffset();

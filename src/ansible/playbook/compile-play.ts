@@ -57,6 +57,7 @@ export function compilePlay(outer: Context, node: Located, given: Given): Compil
   const prompted = promptedVars(outer, words, given);
   const own = {
     playbook_dir: portablePath(folder),
+    ansible_search_path: [portablePath(folder)],
     ansible_version: ansibleVersion,
     ansible_run_tags: given.tags?.length ? given.tags : ['all'],
     ansible_skip_tags: given.skipTags ?? [],

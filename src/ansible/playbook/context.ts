@@ -1,8 +1,11 @@
-import { dirname } from 'node:path';
+import { dirname, join } from 'node:path';
 import { FleetError, type Place, type Problem } from '../../core/errors.ts';
+import { portablePath } from '../../core/local-system.ts';
 import type { Variables } from '../../engine/fleet.ts';
 import type { Condition, Entry, Handler } from '../../engine/play.ts';
 import type { SearchPaths } from '../config/search-paths.ts';
+import { searchFolders } from '../inventory/search-path.ts';
+import { isBundledFolder } from './bundled.ts';
 import type { PlaybookFiles } from './files.ts';
 import type { StepLibrary } from './step-library.ts';
 import type { TagSelection } from './tags.ts';
@@ -71,6 +74,8 @@ export interface RoleScope {
   readonly name: string;
   readonly path: string;
   readonly collection?: string;
+  /** The role that depends on it or includes it. */
+  readonly parent?: RoleScope;
 }
 
 export function shortNameOf({ name, collection }: RoleScope): string {
@@ -256,22 +261,41 @@ export function attemptUnlessCreated<Value>(
   });
 }
 
-/** The directories to search for a step's local files, nearest first. */
-export function searchPathOf(context: Context, subfolder: string): readonly string[] {
-  const bases = [
-    ...(context.role === undefined ? [] : [context.role.path]),
-    dirname(context.file),
-    context.play.folder,
-  ];
-  return [...new Set(bases.flatMap((base) => [`${base}/${subfolder}`, base]))];
+/** The directories of a task's role, of the roles around it, of its file and of the playbook. */
+function basesOf({ role, file, play }: Context): readonly string[] {
+  const roles = [];
+  for (let next = role; next !== undefined; next = next.parent) roles.push(next.path);
+  return [...new Set([...roles, dirname(file), play.folder])];
 }
 
-/** The directories to search for a task file, nearest first. */
-export function taskFolders(context: Context): readonly string[] {
+/** The directories to search for a step's local files, nearest first. */
+export function searchPathOf(context: Context, subfolder: string): readonly string[] {
+  return searchFolders(basesOf(context), subfolder);
+}
+
+/** The variables of a task or include: those that it inherits, and where its lookups search if the play's variable does not say it. */
+export function taskVars(context: Context, inherited: Inherited): Readonly<Record<string, unknown>> {
+  const bases = basesOf(context);
+  // Lookups in the user's variables must not find the files of this package.
+  if (bases.length === 1 || isBundledFolder(dirname(context.file))) return allVars(inherited);
+  return { ansible_search_path: bases.map((folder) => portablePath(folder)), ...allVars(inherited) };
+}
+
+/**
+ * The directories to search for a task file, nearest first. As in Ansible, an include in a role prefers `tasks/` to the
+ * directory of the including file, and an import does not.
+ */
+export function taskFolders(context: Context, how: 'include' | 'import' = 'import'): readonly string[] {
+  const { role, file, play, handlers } = context;
+  const ofRole = (handlers ? ['handlers', 'tasks'] : ['tasks']).flatMap((part) =>
+    role === undefined ? [] : join(role.path, part),
+  );
   return [
-    dirname(context.file),
-    ...(context.role === undefined ? [] : [`${context.role.path}/tasks`, context.role.path]),
-    context.play.folder,
-    `${context.play.folder}/tasks`,
+    ...(how === 'include' ? ofRole.slice(0, 1) : []),
+    dirname(file),
+    ...ofRole,
+    ...(role === undefined ? [] : [role.path]),
+    play.folder,
+    join(play.folder, 'tasks'),
   ];
 }

@@ -5,7 +5,6 @@ import type { Variables } from '../../engine/fleet.ts';
 import type { DynamicInclude, Entry, Handler, Loop, RoleVariables } from '../../engine/play.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
 import {
-  allVars,
   attempt,
   attemptUnlessCreated,
   type Context,
@@ -16,6 +15,7 @@ import {
   refuse,
   report,
   taskFolders,
+  taskVars,
 } from './context.ts';
 import { locate } from './files.ts';
 import { guessedValues } from './guessed-values.ts';
@@ -89,7 +89,7 @@ export function compileDynamic(
     where: found.where,
     when: inherited.when,
     tags: [...new Set([...above.tags, ...ownTags])],
-    vars: allVars(inherited),
+    vars: taskVars(context, inherited),
     loop,
     load: (scope) => load(scope).entries,
     published: isPublic ? (scope) => load(scope).published : undefined,
@@ -119,7 +119,7 @@ function entriesOf(
     });
   }
   const path = (context.isPrecheck ? attemptUnlessCreated : attempt)(context, where, () =>
-    locate(name, taskFolders(context), where),
+    locate(name, taskFolders(context, 'include'), where),
   );
   if (path === undefined || isTooDeep(context, path, where)) return [];
   // Here includes are loaded without the variables of a host, so a file that includes itself would never end.
@@ -140,7 +140,7 @@ function loader(context: Context, inclusion: Inclusion): (scope: Variables) => L
   return (scope) => {
     const target = String(scope.template(name, where)).trim();
     const files = isRole ? roleFilesIn(args, (value) => scope.template(value)) : undefined;
-    const key = jsonText([target, files ?? locate(target, taskFolders(context), where)]);
+    const key = jsonText([target, files ?? locate(target, taskFolders(context, 'include'), where)]);
     const known = loaded.get(key);
     if (known?.isCurrent() === true) return known.value;
     const made = context.compilation.files.watching(() => compiled(context, inclusion, target, scope));

@@ -1,5 +1,5 @@
 import { closeSync, fstatSync, openSync, readFileSync, statSync } from 'node:fs';
-import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { FleetError, type Place, usageError } from '../../core/errors.ts';
 import { explainedError } from '../../core/look-alikes.ts';
 import { meant } from '../../core/nearest.ts';
@@ -8,6 +8,7 @@ import { SourceText } from '../../core/source-text.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { decodeText, NotText, tidyText } from '../../core/user-text.ts';
 import { entriesOf, isFile } from '../inventory/control-machine.ts';
+import { placesOf } from '../inventory/search-path.ts';
 import { isVaultText } from '../inventory/vault.ts';
 import { type Located, type ReadYamlOptions, readYaml } from './located.ts';
 
@@ -140,7 +141,7 @@ function readText(path: string, namedAt: Place | undefined): string {
  * @throws FleetError PLAYBOOK_FILE_MISSING with the directories and the most similar name in them
  */
 export function locate(name: string, folders: readonly string[], where: Place | undefined): string {
-  const candidates = isAbsolute(name) ? [name] : [...new Set(folders.map((folder) => resolve(folder, name)))];
+  const candidates = placesOf(name, folders).map((path) => resolve(path));
   const found = candidates.find(isFile);
   if (found !== undefined) return found;
   throw missing(name, candidates, where);

@@ -9,7 +9,7 @@ import type {
 } from '../../engine/play.ts';
 import type { AnyStep } from '../../engine/step.ts';
 import { withRenderedNames } from '../steps/set-fact.ts';
-import { allVars, type Context, type Inherited, report, type Settings, searchPathOf } from './context.ts';
+import { type Context, type Inherited, report, type Settings, searchPathOf, taskVars } from './context.ts';
 import { addHandler } from './handlers.ts';
 import { taskKeywords } from './keywords.ts';
 import { conditionsOf, namesOf, numberOf, textOf, type Words } from './settings.ts';
@@ -46,7 +46,7 @@ export function finishTask(
     where: found.where,
     tags: inherited.tags,
     when: inherited.when,
-    vars: allVars(inherited),
+    vars: taskVars(context, inherited),
     register: textOf(words, 'register'),
     loop,
     until,

@@ -1,5 +1,5 @@
 import { readdirSync } from 'node:fs';
-import { extname, isAbsolute, join, resolve } from 'node:path';
+import { extname, join } from 'node:path';
 import type { Static } from '@sinclair/typebox';
 import type { Dict } from '../../core/dict.ts';
 import { type FleetError, usageError } from '../../core/errors.ts';
@@ -8,6 +8,7 @@ import { jsonText } from '../../core/whole-number.ts';
 import { askControl } from '../../engine/fact.ts';
 import { type AnyStep, defineStep, type HostView, unchanged } from '../../engine/step.ts';
 import { isFile, isFolder } from '../inventory/control-machine.ts';
+import { placesOf } from '../inventory/search-path.ts';
 import { compileRegex } from '../jinja/regex.ts';
 import { asSecrets } from '../jinja/secretly.ts';
 import { argumentsOf, list, text, whole } from '../steps/arguments.ts';
@@ -54,7 +55,7 @@ export function includeVarsStep(options: ReadYamlOptions = {}): AnyStep {
 function readVariables(args: IncludeVarsArgs, folders: readonly string[], files: PlaybookFiles): Dict {
   if (args.dir !== undefined) {
     const { dir } = args;
-    const folder = (isAbsolute(dir) ? [dir] : folders.map((base) => resolve(base, dir))).find(isFolder);
+    const folder = placesOf(dir, folders).find(isFolder);
     if (folder === undefined) throw invalidArguments('PLAYBOOK_FILE_MISSING', `no folder '${dir}'`);
     const parts = filesUnder(folder, args, 1).map((path) => variablesOfFile(path, files));
     return Object.assign({}, ...parts) as Dict;

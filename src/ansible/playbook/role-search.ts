@@ -12,7 +12,7 @@ import { collectionInstallFix, roleInstallFix } from './requirements.ts';
 export function findRole(context: Context, name: string, where: Place): RoleScope | undefined {
   const role = name.trim() === '' ? undefined : (inCollections(context, name) ?? inFolders(context, name));
   return (
-    role ??
+    (role && { ...role, parent: context.role }) ??
     report(context, {
       code: 'PLAYBOOK_ROLE_MISSING',
       message: `no role '${name}'`,

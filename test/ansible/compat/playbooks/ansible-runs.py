@@ -11,6 +11,7 @@ import tempfile
 here = os.path.dirname(os.path.abspath(__file__))
 os.environ.update(
     ANSIBLE_CONFIG=os.path.join(here, "ansible.cfg"),
+    ANSIBLE_COLLECTIONS_PATH=os.path.join(os.path.dirname(os.environ["PYTHONPATH"]), "collections"),
     ANSIBLE_CALLBACK_PLUGINS=os.path.join(here, "callback"),
     ANSIBLE_STDOUT_CALLBACK="tells",
     ANSIBLE_LOCALHOST_WARNING="0",

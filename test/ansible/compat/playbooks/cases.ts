@@ -1,6 +1,7 @@
 import { FAILURES } from './failures.ts';
 import { HANDLERS } from './handlers.ts';
 import { KEYWORDS } from './keywords.ts';
+import { LOOKUPS } from './lookups.ts';
 import type { PlaybookCases } from './playbook-case.ts';
 import { PRECEDENCE } from './precedence.ts';
 import { STRUCTURE } from './structure.ts';
@@ -16,4 +17,5 @@ export const PLAYBOOK_CASES: PlaybookCases = {
   ...KEYWORDS,
   ...TEMPLATES,
   ...HANDLERS,
+  ...LOOKUPS,
 };

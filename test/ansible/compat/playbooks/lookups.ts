@@ -1,0 +1,104 @@
+import type { PlaybookCases } from './playbook-case.ts';
+
+/** A task for each expression. A failure does not end the play. */
+function shown(expressions: readonly string[]): string {
+  const tasks = expressions.map((one, index) => ({
+    name: `t${index}`,
+    debug: { msg: `{{ ${one} }}` },
+    ignore_errors: true,
+  }));
+  // Ansible knows the directory of a task only from a YAML file.
+  return tasks.map((task) => `\n  - ${JSON.stringify(task)}`).join('');
+}
+
+const play = (expressions: readonly string[]): string => `- hosts: a\n  tasks: ${shown(expressions)}\n`;
+const random = (options: string): string => `lookup('community.general.random_string', ${options})`;
+const place = (name: string): string => `- {name: ${name}, debug: {msg: x}}\n`;
+
+/** Lookups, and the directories in which they, includes and templates find files. */
+export const LOOKUPS: PlaybookCases = {
+  'lookups: ini': {
+    files: {
+      'ansible.ini': '[global]\nplain = 1\n',
+      'files/a.ini':
+        '[DEFAULT]\nroot = /srv\n[db]\nUser = me ; kept\nuser_id: 7\npath = %(root)s/100%%\nlines = a\n\n  # no\n  b\n[my web]\nodd = 5%\n',
+      'bare.ini': '[global]\nalone\nKey = 1\nkey = 2\n',
+      'a.properties': '# c\nuser.name=robert\n',
+    },
+    playbook: play([
+      "[lookup('ini', 'plain'), lookup('ansible.builtin.ini', 'none'), lookup('ini', 'none', default='d')]",
+      "query('ini', 'USER', 'path', 'lines', 'root', section='db', file='a.ini')",
+      "lookup('ini', 'user_id section=db file=a.ini')",
+      "lookup('ini', 'root section=my web file=a.ini')",
+      "lookup('ini', 'odd', section='my web', file='a.ini', interpolation=false)",
+      "lookup('ini', 'odd', section='my web', file='a.ini')",
+      "query('ini', 'user|r', section='db', file='a.ini', re=true)",
+      "lookup('ini', 'root', section='DEFAULT', file='a.ini')",
+      "lookup('ini', 'root', section='none', file='a.ini')",
+      "lookup('ini', 'user.name type=properties file=a.properties')",
+      "query('ini', 'alone', 'Key', file='bare.ini', allow_no_value=true, case_sensitive=true)",
+      "lookup('ini', 'key', file='bare.ini', allow_no_value=true)",
+      "lookup('ini', 'key', file='none.ini')",
+      "lookup('ini', 'plain colour=red')",
+    ]),
+  },
+  'lookups: random_string': {
+    playbook: `${play([
+      "lookup('community.general.random_string') | length",
+      `${random("length='40', special=false, upper=false")} is match('[a-z0-9]{40}$')`,
+      random("override_all='é', length=3, min_upper=2"),
+      random("override_all='a', base64=true"),
+      `${random("length=1, min_special=2, override_special='-'")}`,
+      `${random('length=5, min_numeric=2, numbers=false, upper=false, special=false')} | regex_findall('[0-9]') | length`,
+      `${random('length=999, ignore_similar_chars=true')} is search('[il1LoO0]')`,
+      `${random('length=30')} == ${random('length=30')}`,
+      random('upper=false, lower=false, numbers=false, special=false'),
+      random("length='many'"),
+    ])}  post_tasks:
+    - {name: copy, copy: {dest: "{{ playbook_dir }}/a", content: "{{ ${random('special=false')} }}"}}
+`,
+  },
+  'lookups: search the roles, the directory of the task file and the playbook': {
+    files: {
+      'roles/outer/meta/main.yml': 'dependencies: [r]\n',
+      'roles/outer/files/of-outer': 'outer',
+      'roles/outer/templates/base.j2': '{% macro base() %}base{% endmacro %}',
+      'roles/r/files/conf/a': 'a',
+      'roles/r/vars/Debian.yml': '',
+      'roles/r/templates/part.j2': 'top',
+      'roles/r/templates/sub/part.j2': 'sub',
+      'roles/r/templates/sub/t.j2': "{% from 'base.j2' import base as b %}{{ b() }} {% include 'part.j2' %}",
+      'roles/r/tasks/main.yml': `- import_tasks: sub/lookups.yml
+- {name: step, template: {src: sub/t.j2, dest: "{{ out }}/t"}}
+- {name: copy, copy: {src: of-outer, dest: "{{ out }}/outer"}}
+`,
+      'roles/r/tasks/sub/beside': 'beside',
+      'roles/r/tasks/sub/lookups.yml': shown([
+        'ansible_search_path',
+        "[lookup('file', 'beside'), lookup('file', 'of-outer'), lookup('file', '../files/conf/a')]",
+        "lookup('first_found', {'files': ['none,Debian.yml'], 'paths': ['none:../vars']})",
+        "lookup('first_found', ['none', 'conf'])",
+        "query('first_found', [{'files': 'none', 'skip': true}])",
+        "lookup('template', 'sub/t.j2')",
+        "query('fileglob', 'conf/*')",
+      ]),
+      'tasks/note': 'note',
+      'tasks/a.yml': shown(["lookup('file', 'note')", 'ansible_search_path']),
+    },
+    playbook: `${play(['ansible_search_path', "'~root/a' | expanduser", "'~no-such-user/a' | expanduser"])}  roles: [outer]
+  post_tasks: [{include_tasks: tasks/a.yml}]
+`,
+  },
+  'lookups: the order in which includes and imports find a file': {
+    files: {
+      'roles/r/tasks/main.yml': '- include_tasks: sub/first.yml\n',
+      'roles/r/tasks/sub/first.yml': '- include_tasks: both.yml\n- import_tasks: both.yml\n',
+      'roles/r/tasks/both.yml': place('in tasks'),
+      'roles/r/tasks/sub/both.yml': place('in sub'),
+      'lib/first.yml': '- include_tasks: both.yml\n- import_tasks: both.yml\n',
+      'lib/both.yml': place('in lib'),
+      'both.yml': place('at the top'),
+    },
+    playbook: '- hosts: a\n  roles: [r]\n  tasks: [{include_tasks: lib/first.yml}]\n',
+  },
+};
