@@ -21,13 +21,12 @@ const ansibleFlagHints: Readonly<Record<string, string>> = {
   '--list-tasks': 'Use --list-steps instead.',
   '--start-at-task': 'Use --start-at instead.',
   '--syntax-check':
-    'Leave it out: playbooks are always checked before any connection; --check changes nothing.',
+    'Use `fleet validate` for an inventory, or `fleet play --syntax-check FILE` for a playbook.',
   '-T': 'Use --timeout instead.',
   '--become-method': 'Write -e ansible_become_method=…',
   '--ssh-common-args': 'Write -e ansible_ssh_common_args=…',
   '--ssh-extra-args': 'Write -e ansible_ssh_extra_args=…',
   '--flush-cache': 'Leave it out: facts are gathered again in every run.',
-  '--force-handlers': 'Write force_handlers: true in the play.',
   '-M': 'Leave it out: custom steps are loaded from steps/ next to the playbook.',
 };
 
@@ -123,6 +122,15 @@ function check(parsed: Parsed): void {
         command,
       );
     }
+  }
+  if (command.name === 'play' && parsed.arguments.length > 1 && !parsed.own.has('syntaxCheck')) {
+    const fix = 'Run them one by one, or list them in one playbook with import_playbook.';
+    throw misuse(
+      'EXCESS_ARGUMENT',
+      'fleet play takes at most 1 playbook without --syntax-check',
+      command,
+      fix,
+    );
   }
   if (parsed.trailing !== undefined && command.trailing === undefined) {
     throw misuse('EXCESS_ARGUMENT', `fleet ${command.name} takes nothing after --`, command);

@@ -5,8 +5,13 @@ import { indent, nameList, oneLine } from '../core/wording.ts';
 import type { ShownProblem } from '../engine/event-error.ts';
 import type { Palette } from './color.ts';
 
-/** One error with its place and its fix. */
-export function problemView(problem: ShownProblem, palette: Palette, mark = 'error'): string {
+/** One error with its place and its fix. @param places all places of an error that occurs several times */
+export function problemView(
+  problem: ShownProblem,
+  palette: Palette,
+  mark = 'error',
+  places = problem.where === undefined ? [] : [problem.where],
+): string {
   const paint = mark === 'error' ? palette.red : palette.yellow;
   const [first = '', ...more] = visible(problem.message).trimEnd().split('\n');
   const subject = [problem.host, problem.step].filter((part) => part !== undefined).map(oneLine);
@@ -18,17 +23,25 @@ export function problemView(problem: ShownProblem, palette: Palette, mark = 'err
   return [
     head,
     ...(more.length === 0 ? [] : [indent(more.join('\n'), '    ')]),
-    ...(problem.where === undefined
-      ? []
-      : [`  at: ${palette.cyan(oneLine(formatPlace(nearby(problem.where))))}`]),
+    ...places.map((place) => `  at: ${palette.cyan(oneLine(formatPlace(nearby(place))))}`),
     ...(problem.fix === undefined ? [] : [fixLines(problem.fix, palette)]),
   ].join('\n');
 }
 
-/** Several errors without repetitions, sorted by file and line, then by host. */
-export function problemsView(problems: readonly ShownProblem[], palette: Palette): string {
-  return sharedByHosts(sortProblems(withoutRepeats(problems)))
-    .map((problem) => problemView(problem, palette))
+/** Several errors without repetitions, sorted by file and line, then by host. An error in several places is shown once, with all of them. */
+export function problemsView(problems: readonly ShownProblem[], palette: Palette, mark = 'error'): string {
+  const distinct = sharedByHosts(sortProblems(withoutRepeats(problems)));
+  return groupBy(distinct, ({ code, host, step, message, fix }) =>
+    JSON.stringify([code, host, step, message, fix]),
+  )
+    .map((same) =>
+      problemView(
+        same[0],
+        palette,
+        mark,
+        same.flatMap(({ where }) => where ?? []),
+      ),
+    )
     .join('\n');
 }
 
@@ -47,7 +60,9 @@ export function sortProblems(problems: readonly ShownProblem[]): ShownProblem[] 
 export function withoutRepeats(problems: readonly ShownProblem[]): ShownProblem[] {
   const distinct = new Map<string, ShownProblem>();
   for (const problem of problems) {
-    const key = JSON.stringify([problem.code, problem.host, problem.message]);
+    const { code, host, message, where } = problem;
+    // An error of a file has no host, and counts once for each place.
+    const key = JSON.stringify([code, host, message, host === undefined ? where : undefined]);
     const known = distinct.get(key);
     if (known === undefined || (known.step === undefined && problem.step !== undefined))
       distinct.set(key, problem);

@@ -45,7 +45,7 @@ describe('a mistake on the command line', () => {
       'fleet upgrade takes no argument',
       'fleet upgrade --to',
     ],
-    ['an argument too few', ['play'], 'fleet play needs <file>', 'fleet help play'],
+    ['an argument too few', ['play'], 'fleet play needs <file...>', 'fleet help play'],
     ['a command that is not behind --', ['run', 'server', 'uptime'], 'takes at most 1', '-- uptime'],
     [
       'something behind -- where nothing is taken',

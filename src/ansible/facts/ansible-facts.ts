@@ -29,6 +29,9 @@ const DISTRIBUTIONS: Readonly<Record<string, readonly [string, string]>> = {
   gentoo: ['Gentoo', 'Gentoo'],
 };
 
+/** The values of `ansible_distribution` and `ansible_os_family` on the systems that fleet knows. */
+export const linuxNames: readonly string[] = [...new Set(Object.values(DISTRIBUTIONS).flat())];
+
 /** Ansible's name for the family of a distribution, such as `RedHat`; `undefined` if it is unknown. */
 export function familyOf({ os }: Pick<HostFacts, 'os'>): string | undefined {
   return [os.id, ...os.like].map((name) => DISTRIBUTIONS[name]?.[1]).find((family) => family !== undefined);

@@ -1,13 +1,7 @@
 import { encodingError } from './encodings.ts';
 import { FUNCTIONS } from './functions.ts';
 import { isMethodName } from './methods.ts';
-import {
-  argumentError,
-  type CallableKind,
-  LOOKUP_NAMES,
-  whyNoLookup,
-  withoutCollection,
-} from './signatures.ts';
+import { argumentError, type CallableKind, LOOKUP_NAMES, withoutCollection } from './signatures.ts';
 import { type Arguments, type Block, type Expression, nodesIn, type Statement } from './syntax.ts';
 import { VOCABULARY } from './template.ts';
 
@@ -165,7 +159,7 @@ function callProblems(
     return unknown('function', callee.name, [...Object.keys(FUNCTIONS), ...LOOKUP_FUNCTIONS], at);
   const name = lookupOf(call);
   if (name === undefined) return [];
-  const message = whyNoLookup(name);
-  if (message === undefined) return argumentProblems('lookup', name, args, at);
+  if (LOOKUP_NAMES.includes(name)) return argumentProblems('lookup', name, args, at);
+  const message = `lookup('${name}') is not supported`;
   return [{ message, unknown: { kind: 'lookup', name, known: LOOKUP_NAMES }, at }];
 }

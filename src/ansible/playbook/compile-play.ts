@@ -7,7 +7,7 @@ import { type Context, newPlay, report, type Settings } from './context.ts';
 import { checkNotified, handlersOf } from './handlers.ts';
 import { playKeywords } from './keywords.ts';
 import type { Located } from './located.ts';
-import { hostsOf } from './play-hosts.ts';
+import { hostsOf, hostVariablesOf } from './play-hosts.ts';
 import { patternOf } from './play-pattern.ts';
 import { maxFailPercentageOf, nameOf, playFlag, serialOf, strategyOf } from './play-settings.ts';
 import { compileRoles, roleNamesOf } from './roles.ts';
@@ -25,6 +25,8 @@ const ansibleVersion = { string: '2.18.19', full: '2.18.19', major: 2, minor: 18
 export interface PlayOptions {
   readonly fleet: Fleet;
   readonly extraVars?: Readonly<Record<string, unknown>>;
+  /** The plays will not run: those without hosts and the files that no host selects are checked too. */
+  readonly isSyntaxCheck?: boolean;
   readonly tags?: readonly string[];
   readonly skipTags?: readonly string[];
   /** `--limit`: the only hosts that plays may select. */
@@ -80,6 +82,8 @@ export function compilePlay(outer: Context, node: Located, given: Given): Compil
   const defaultConnection = scope.raw('ansible_connection') ?? own[CONNECTION_KEYWORDS].ansible_connection;
   play.hasLocalHost =
     defaultConnection === 'local' || hosts.some((host) => host.vars.raw('ansible_connection') === 'local');
+  const hostVars = hostVariablesOf(hosts, given);
+  play.hostScopes = hostVars.map((host) => host.with({ ...vars, ...files.guessed }));
   const inherited = inherit({ ...at, play }, words);
   // Variables of roles override the play's, so tasks do not inherit the play's variables.
   const context: Context = {
@@ -91,7 +95,7 @@ export function compilePlay(outer: Context, node: Located, given: Given): Compil
   const tasks = sectionsOf(context, words);
   const handlers = handlersOf(play);
   checkNotified(context);
-  checkVariables(context, hosts, { vars: { ...vars, ...files.guessed }, extraVars });
+  checkVariables(context, hostVars, { vars: { ...vars, ...files.guessed }, extraVars });
   const gathers =
     (playFlag(at, words, 'gather_facts') ?? true) &&
     isSelected(['always', ...inherited.tags], outer.compilation.selection);

@@ -108,6 +108,7 @@ class Compiler {
       steps: withPlaybookSteps(options.steps, yamlOptions),
       selection: { only: options.tags ?? [], skip: options.skipTags ?? [] },
       searchPaths: options.searchPaths ?? noSearchPaths,
+      isSyntaxCheck: options.isSyntaxCheck === true,
       errors: [],
       warn: (warning) => this.#warnings.push(warning),
       budget: { left: maxTasks },

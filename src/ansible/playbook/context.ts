@@ -111,16 +111,25 @@ export interface PlayState {
   handlersOpen: boolean;
   /** Whether one of its hosts is the control node. */
   hasLocalHost: boolean;
+  /** The variables of the inventory and the play, for each of its hosts. */
+  hostScopes: readonly Variables[];
   /** The variables that the play's templates reference, grouped by the scope of those templates. */
   readonly used: Map<Inherited, { readonly context: Context; readonly names: Set<string> }>;
-  /** The variables of the files that `include_vars` names without a template. */
-  readonly includedVars: Record<string, unknown>;
+  /** The variables of `include_vars`, each with its values in the files that a host may read. */
+  readonly includedVars: Record<string, readonly unknown[]>;
 }
 
 /** The parts of a play's state that start empty, also for an include that is compiled on its own. */
 export function emptyPlay(): Omit<
   PlayState,
-  'folder' | 'handlerNames' | 'notified' | 'handlersOpen' | 'hasLocalHost' | 'used' | 'includedVars'
+  | 'folder'
+  | 'handlerNames'
+  | 'notified'
+  | 'handlersOpen'
+  | 'hasLocalHost'
+  | 'hostScopes'
+  | 'used'
+  | 'includedVars'
 > {
   return {
     handlers: [],
@@ -141,6 +150,7 @@ export function newPlay(folder: string): PlayState {
     notified: [],
     handlersOpen: false,
     hasLocalHost: false,
+    hostScopes: [],
     used: new Map(),
     includedVars: {},
   };
@@ -154,6 +164,10 @@ export interface Compilation {
   readonly steps: StepLibrary;
   readonly selection: TagSelection;
   readonly searchPaths: SearchPaths;
+  /** Whether files that no host selects are checked too. */
+  readonly isSyntaxCheck: boolean;
+  /** Whether such a file is being checked. */
+  readonly isUnselected?: boolean;
   readonly errors: FleetError[];
   readonly warn: (warning: Problem) => void;
   /** Limits the number of tasks, so that nested includes cannot fill the memory. */

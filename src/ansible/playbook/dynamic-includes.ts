@@ -1,4 +1,6 @@
+import { isAbsolute, relative } from 'node:path';
 import { type FleetError, FleetErrors, type Place } from '../../core/errors.ts';
+import { ifReadable } from '../../core/or-else.ts';
 import { truthOf } from '../../core/truth.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import type { Variables } from '../../engine/fleet.ts';
@@ -18,10 +20,11 @@ import {
   taskVars,
 } from './context.ts';
 import { locate } from './files.ts';
-import { guessedValues } from './guessed-values.ts';
 import { addHandler, handlersOf } from './handlers.ts';
 import { inheritedKeywords } from './keywords.ts';
+import { precheckRoles, precheckTasks } from './precheck.ts';
 import { roleFilesIn } from './role-files.ts';
+import { findRole } from './role-search.ts';
 import { compileRole, roleHandlersOf } from './roles.ts';
 import { inherit, namesOf, readKeywords, textOf, varsOf, type Words } from './settings.ts';
 import { shown } from './shown.ts';
@@ -111,7 +114,7 @@ function entriesOf(
     return compileRole(context, {
       name,
       where: found.where,
-      from: roleFilesIn(args, (value) => context.scope.template(value)),
+      from: roleFilesIn(args, (value) => renderedFileName(context, value)),
       isPublic: truthOf(args.public) === true,
       isDynamic: true,
       once: false,
@@ -125,6 +128,11 @@ function entriesOf(
   // Here includes are loaded without the variables of a host, so a file that includes itself would never end.
   if (context.isPrecheck && context.chain.includes(path)) return [];
   return context.compilation.compileFile(context, path, where);
+}
+
+/** Before the run, a role's file whose name is not known yet counts as `main`. */
+function renderedFileName({ scope, isPrecheck }: Context, value: unknown): unknown {
+  return isPrecheck ? (ifReadable(() => scope.template(value)) ?? 'main') : scope.template(value);
 }
 
 interface Loaded {
@@ -186,26 +194,29 @@ function appliedBy(context: Context, { args, found }: Inclusion): Inherited {
 
 /** Compiles an include only to find its errors before the run. */
 function precheck(context: Context, inclusion: Inclusion, loop: Loop | undefined): void {
-  const play = {
-    ...context.play,
-    ...emptyPlay(),
-    rolesDone: new Set(context.play.rolesDone),
-    // The tasks that a handler includes cannot be notified.
-    ...(context.handlers ? { handlerNames: new Set<string>() } : {}),
-  };
-  const inner = { ...context, isPrecheck: true, play };
-  if (!hasTemplate(inclusion.name)) {
-    entriesOf(inner, inclusion, inclusion.name);
-    context.play.handlersOpen ||= play.handlersOpen;
+  const { isRole, name: written, args, where } = inclusion;
+  const named = { written, loop, where };
+  if (!isRole) {
+    precheckTasks(context, named, (inner, name) => entriesOf(inner, inclusion, name));
     return;
   }
-  // A condition may exclude a name, so only the files and roles that exist count.
-  const names = guessedValues(context, inclusion.name, loop);
-  const errors: FleetError[] = [];
-  for (const name of new Set(names))
-    entriesOf({ ...inner, compilation: { ...context.compilation, errors } }, inclusion, name.trim());
-  context.compilation.errors.push(
-    ...errors.filter(({ code }) => !/_MISSING$|^PLAYBOOK_NOT_KNOWN_YET$/.test(code)),
-  );
-  if (names.length === 0) context.compilation.earlier.writesControlNode = true;
+  precheckRoles(context, named, (inRole, name) => {
+    if (!hasTemplate(args.tasks_from)) {
+      entriesOf(inRole, inclusion, name);
+      return;
+    }
+    const role = findRole(inRole, name, inclusion.found.where);
+    if (role === undefined) return;
+    const folder = `${role.path}/tasks`;
+    const from = String(args.tasks_from);
+    precheckTasks(
+      inRole,
+      { ...named, written: from },
+      (inner, file) => {
+        const tasks = isAbsolute(file) ? relative(folder, file) : file;
+        entriesOf(inner, { ...inclusion, args: { ...args, tasks_from: tasks } }, name);
+      },
+      folder,
+    );
+  });
 }

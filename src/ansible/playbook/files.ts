@@ -7,10 +7,12 @@ import { Secret } from '../../core/secret.ts';
 import { SourceText } from '../../core/source-text.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { decodeText, NotText, tidyText } from '../../core/user-text.ts';
+import { jsonText } from '../../core/whole-number.ts';
 import { entriesOf, isFile } from '../inventory/control-machine.ts';
 import { placesOf } from '../inventory/search-path.ts';
 import { isVaultText } from '../inventory/vault.ts';
-import { type Located, type ReadYamlOptions, readYaml } from './located.ts';
+import { hasTemplate } from '../jinja/template-text.ts';
+import { entryOf, type Located, type ReadYamlOptions, readYaml } from './located.ts';
 
 /** Large enough for variable files. A wrong path, such as one of an image, must not fill the memory. */
 const largestBytes = 64 * 1024 * 1024;
@@ -63,6 +65,17 @@ export class PlaybookFiles {
     if (isVaultText(written)) this.#encrypted.add(path);
     const text = isVaultText(written) ? this.#open(written, path) : written;
     return explaining(new SourceText(path, text), () => readYaml(text, path, this.options));
+  }
+
+  /** The position of a variable with a template in the variable files that were read. */
+  placeOfVariable(name: string, value: unknown): Place | undefined {
+    if (!hasTemplate(value)) return undefined;
+    const text = jsonText(value);
+    for (const { located } of this.#read.values()) {
+      const entry = entryOf(located, name);
+      if (entry !== undefined && jsonText(entry.node.value) === text) return entry.node.place;
+    }
+    return undefined;
   }
 
   /** Whether a file that was read is encrypted as a whole, so that its values are secret. */

@@ -5,8 +5,12 @@ import type { Context } from './context.ts';
 import type { PlayPattern } from './play-pattern.ts';
 import { keywordValue, templateNow, type Words } from './settings.ts';
 
+/** The only host of a syntax check without an inventory. */
+export const STAND_IN_HOST = 'HOST';
+
 export interface HostChoice {
   readonly fleet: Fleet;
+  readonly isSyntaxCheck?: boolean;
   /** `--limit`: the only hosts that may be selected. */
   readonly limit?: ReadonlySet<string>;
   /** The variables of a `localhost` that is not in the inventory. */
@@ -32,6 +36,15 @@ export function hostsOf(
   const rank = new Map(names.map((name, index) => [name, index]));
   const ranked = hosts.toSorted((a, b) => (rank.get(a.name) ?? -1) - (rank.get(b.name) ?? -1));
   return order.startsWith('reverse') ? ranked.reverse() : ranked;
+}
+
+/** The variables of the inventory with which a play is checked. In a syntax check, a play without hosts has those of `all` or none. */
+export function hostVariablesOf(
+  hosts: readonly Host[],
+  { fleet, isSyntaxCheck }: HostChoice,
+): readonly Variables[] {
+  if (hosts.length > 0 || isSyntaxCheck !== true) return hosts.map((host) => host.vars);
+  return [fleet.hosts.get(STAND_IN_HOST)?.vars ?? fleet.vars];
 }
 
 /** Selects hosts. As in Ansible, an unknown name is a warning, and `localhost` always exists. */

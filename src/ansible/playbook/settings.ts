@@ -18,7 +18,7 @@ import { inheritedKeywords, type Keyword, type Keywords, taskKeywords } from './
 import { entryOf, type Located, type LocatedEntry, placeAlong, typedValue } from './located.ts';
 import { shown } from './shown.ts';
 import { findStep } from './step-library.ts';
-import { checkExpression, checkTemplates } from './syntax.ts';
+import { checkExpression, checkTemplatesAt } from './syntax.ts';
 import { tagList } from './tags.ts';
 
 /** The keywords of a mapping with valid values; others were reported. */
@@ -138,7 +138,7 @@ function conditionText(context: Context, key: string, node: Located): string | b
 export function varsOf(context: Context, words: Words, key = 'vars'): Readonly<Record<string, unknown>> {
   const entry = words.get(key);
   if (entry === undefined) return {};
-  checkTemplates(context, entry.node.value, entry.node.place);
+  checkTemplatesAt(context, entry.node);
   return variablesIn(context, entry.node);
 }
 
@@ -186,8 +186,7 @@ export function templateNow(context: Context, value: unknown, where: Place): unk
 export function inherit(context: Context, words: Words): Inherited {
   const above = context.inherited;
   for (const [key, { node }] of words)
-    if (key === 'environment' || inheritedKeywords[key]?.kind !== undefined)
-      checkTemplates(context, node.value, node.place);
+    if (key === 'environment' || inheritedKeywords[key]?.kind !== undefined) checkTemplatesAt(context, node);
   return {
     settings: settingsOf(words, above.settings),
     tags: [...new Set([...above.tags, ...tagsOf(context, words)])],

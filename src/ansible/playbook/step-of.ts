@@ -93,6 +93,11 @@ export function isLoopForm(key: string): boolean {
   return key.startsWith('with_') || Object.hasOwn(loopForms, key);
 }
 
+/** Whether a key of a mapping names a step or a module, so that the mapping is a task. */
+export function namesStep({ compilation }: Context, key: string): boolean {
+  return (directiveNamed(key) ?? findStep(compilation.steps, key) ?? insteadOfModule(key)) !== undefined;
+}
+
 function directiveNamed(name: string): Directive | undefined {
   const short = name.replace(/^ansible\.(?:builtin|legacy)\./, '');
   return directives.find((directive) => directive === short);

@@ -15,6 +15,8 @@ import { blockOf, fileBlock } from '../jinja/template.ts';
 import { TemplateFile } from '../jinja/template-file.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
 import { type Context, report, searchPathOf } from './context.ts';
+import type { Located } from './located.ts';
+import { insteadOfCallable } from './missing-jinja.ts';
 
 /** Reports a condition that is not valid Jinja or that uses something which fleet does not have. */
 export function checkExpression(context: Context, expression: string, where: Place): void {
@@ -39,6 +41,13 @@ export function checkTemplates(
   if (typeof value !== 'object' || value === null || value instanceof Secret) return [];
   const isData = Array.isArray(value) || [Object.prototype, null].includes(Object.getPrototypeOf(value));
   return isData ? Object.values(value).flatMap((item) => checkTemplates(context, item, where, variable)) : [];
+}
+
+/** Like `checkTemplates`, with the position of each value in a mapping or list. */
+export function checkTemplatesAt(context: Context, node: Located): readonly string[] {
+  const parts = node.items ?? node.entries?.map((entry) => entry.node);
+  if (parts === undefined) return checkTemplates(context, node.value, node.place);
+  return hasTemplate(node.value) ? parts.flatMap((part) => checkTemplatesAt(context, part)) : [];
 }
 
 function checkValue(
@@ -133,7 +142,8 @@ function checked(
         fix:
           unknown === undefined
             ? `Remove or correct the argument; ${usual}`
-            : meant(unknown.name, unknown.known, usual),
+            : (insteadOfCallable(unknown.kind, unknown.name) ??
+              meant(unknown.name, unknown.known, `Use another ${unknown.kind}; ${usual}`)),
         where: placeAt(at),
       });
     }

@@ -1,15 +1,17 @@
 import { meant } from '../../core/nearest.ts';
 import { truthOf } from '../../core/truth.ts';
 import type { Loop } from '../../engine/play.ts';
+import { withoutCollection } from '../jinja/signatures.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
 import { attempt, type Context, report, searchPathOf } from './context.ts';
 import { subfolderOf } from './finish-task.ts';
 import { loopForms } from './keywords.ts';
 import { entryOf, type Located } from './located.ts';
 import { expansionOf } from './loops.ts';
+import { insteadOfCallable } from './missing-jinja.ts';
 import { conditionsIn, textIn, type Words } from './settings.ts';
 import { type FoundStep, isLoopForm } from './step-of.ts';
-import { checkTemplates } from './syntax.ts';
+import { checkTemplatesAt } from './syntax.ts';
 
 /** The loop of a task, written as `loop:` or in a `with_…` form. */
 export function loopOf(
@@ -31,7 +33,7 @@ export function loopOf(
   }
   const over = plain ?? form;
   if (over === undefined) return undefined;
-  checkTemplates(context, over.node.value, over.node.place);
+  checkTemplatesAt(context, over.node);
   const control = words.get('loop_control')?.node;
   const written = (key: string): string | undefined => control && textIn(control, key);
   const read = (key: string): string | undefined => (hasTemplate(written(key)) ? undefined : written(key));
@@ -39,7 +41,7 @@ export function loopOf(
     hasTemplate(written(key)) ? [[key, written(key)]] : [],
   );
   const breakWhen = control && entryOf(control, 'break_when')?.node;
-  if (control !== undefined) checkTemplates(context, control.value, control.place);
+  if (control !== undefined) checkTemplatesAt(context, control);
   const isExtended = truthOf(read('extended') ?? false) === true;
   const hasAll = truthOf(read('extended_allitems') ?? true) !== false;
   const loop: Loop = {
@@ -66,11 +68,12 @@ export function loopOf(
       fix:
         form.key === 'with_lines' || form.key === 'with_pipe'
           ? 'Use a command with register, and loop over its stdout_lines.'
-          : meant(
+          : (insteadOfCallable('lookup', withoutCollection(form.key.slice('with_'.length))) ??
+            meant(
               form.key,
               Object.keys(loopForms),
               "Write 'loop:' with a template, e.g. with query() or a filter.",
-            ),
+            )),
       where: form.keyPlace,
     });
   }

@@ -9,34 +9,29 @@ import {
   type Task,
 } from '../../engine/play.ts';
 import { type AnyStep, defineStep, unchanged } from '../../engine/step.ts';
-import { candidatesFor } from '../facts/control-file.ts';
-import { isFile } from '../inventory/control-machine.ts';
 import { encodingError } from '../jinja/encodings.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
 import { type ArgumentSchema, argumentsOf, choice } from '../steps/arguments.ts';
 import { canonicalName, checkArguments } from '../steps/read-arguments.ts';
 import {
   attempt,
-  attemptUnlessCreated,
   type Context,
   type Inherited,
   maxTasks,
   refuse,
   report,
-  searchPathOf,
   warnWithoutEffect,
 } from './context.ts';
-import { locate } from './files.ts';
 import { finishTask } from './finish-task.ts';
-import { guessedValues } from './guessed-values.ts';
 import { compileDirective } from './includes.ts';
 import { blockKeywords, taskKeywords } from './keywords.ts';
 import { entryOf, type Located } from './located.ts';
+import { precheckTemplates, precheckVars } from './precheck.ts';
 import { inherit, readKeywords, tagsOf, textOf, type Words } from './settings.ts';
 import { shown } from './shown.ts';
 import { findStep } from './step-library.ts';
 import { type FoundStep, stepOf } from './step-of.ts';
-import { checkExpression, checkTemplateFile, checkTemplates } from './syntax.ts';
+import { checkExpression, checkTemplates } from './syntax.ts';
 import { loopOf } from './task-loop.ts';
 
 /** The step of a `meta` task. It does nothing: the engine reads `Task.meta`. */
@@ -161,9 +156,10 @@ function compileTask(context: Context, node: Located): readonly Entry[] {
   const sources = [
     ...checkArgTemplates(inner, found),
     ...(step.name === 'template' ? checkTemplateStep(inner, found, loop) : []),
+    ...(step.name === 'kubectl' ? checkTemplateFiles(inner, found, 'template', loop) : []),
   ];
   warnOfIgnored(context, step, found);
-  if (step.name === 'include_vars') precheckVars(context, found);
+  if (step.name === 'include_vars') checkVarsStep(inner, found, loop);
   const templateSources = sources.length === 0 ? undefined : sources;
   return finishTask(context, words, inherited, { ...found, templateSources }, step, loop);
 }
@@ -297,22 +293,15 @@ export function gatheringTask(context: Context, factPath: string | undefined): T
   );
 }
 
-function precheckVars(context: Context, found: FoundStep): void {
+function checkVarsStep(context: Context, found: FoundStep, loop: Loop | undefined): void {
   const { file, dir } = found.args as { file?: unknown; dir?: unknown };
-  if (typeof file !== 'string' || dir !== undefined || hasTemplate(file)) return;
-  attemptUnlessCreated(context, found.placeOf('file'), () => {
-    const path = locate(file, searchPathOf(context, 'vars'), found.placeOf('file'));
-    const { value, entries } = context.compilation.files.yaml(path);
-    if (entries !== undefined) Object.assign(context.play.includedVars, value);
-  });
+  if (typeof file === 'string' && dir === undefined)
+    precheckVars(context, { written: file, loop, where: found.placeOf('file') ?? found.where });
 }
 
-/**
- * Checks the files of a `template` task, as far as the playbook alone names them. A file that is missing may still be created.
- * @returns their text
- */
+/** @returns the text of the files of a `template` task */
 function checkTemplateStep(context: Context, found: FoundStep, loop: Loop | undefined): readonly string[] {
-  const { src, output_encoding: encoding } = found.args as Readonly<Record<string, unknown>>;
+  const { output_encoding: encoding } = found.args as Readonly<Record<string, unknown>>;
   const message =
     typeof encoding === 'string' && !hasTemplate(encoding) ? encodingError(encoding) : undefined;
   if (message !== undefined)
@@ -322,10 +311,19 @@ function checkTemplateStep(context: Context, found: FoundStep, loop: Loop | unde
       fix: 'Use one of the listed encodings.',
       where: found.placeOf('output_encoding'),
     });
-  if (typeof src !== 'string') return [];
-  const visited = new Set<string>();
-  const searchPath = searchPathOf(context, 'templates');
-  return (hasTemplate(src) ? guessedValues(context, src, loop) : [src])
-    .flatMap((name) => candidatesFor(name, searchPath, 'templates').find(isFile) ?? [])
-    .flatMap((path) => checkTemplateFile(context, path, visited));
+  return checkTemplateFiles(context, found, 'src', loop);
+}
+
+/** @returns the text of the template files that an argument names */
+function checkTemplateFiles(
+  context: Context,
+  { args, where }: FoundStep,
+  argument: string,
+  loop: Loop | undefined,
+): readonly string[] {
+  return [(args as Readonly<Record<string, unknown>>)[argument]]
+    .flat()
+    .flatMap((written) =>
+      typeof written === 'string' ? precheckTemplates(context, { written, loop, where }) : [],
+    );
 }

@@ -1,6 +1,6 @@
 import type { Dict } from '../../core/dict.ts';
 import { kept } from '../../core/once-per.ts';
-import type { Host } from '../../engine/fleet.ts';
+import type { Variables } from '../../engine/fleet.ts';
 import { MAGIC_NAMES } from '../inventory/magic-names.ts';
 import { allVars, type Context } from './context.ts';
 import { checkTemplates } from './syntax.ts';
@@ -11,33 +11,37 @@ import { checkTemplates } from './syntax.ts';
  */
 export function checkVariables(
   { play, compilation }: Context,
-  hosts: readonly Host[],
+  hosts: readonly Variables[],
   { vars, extraVars }: { readonly vars: Dict; readonly extraVars: Dict },
 ): void {
   /** For each variable, its distinct inventory values, each with one host that has it. The key `undefined` means that a host does not set it. */
-  const ofInventory = new Map<string, ReadonlyMap<unknown, Host>>();
+  const ofInventory = new Map<string, ReadonlyMap<unknown, Variables>>();
   // Checking a value adds the names that it reads to the set that is being iterated.
-  for (const { context, names } of play.used.values()) {
+  for (const { context: reader, names } of play.used.values()) {
+    // The errors of a templated include have been sorted already.
+    const context = { ...reader, compilation };
     const { inherited } = context;
-    const stronger = [
-      extraVars,
-      inherited.params,
-      play.includedVars,
-      allVars(inherited),
-      play.roleVars,
-      vars,
-    ];
+    const ofTask = allVars(inherited);
+    const stronger = [extraVars, inherited.params, play.includedVars, ofTask, play.roleVars, vars];
     for (const name of names) {
       if (MAGIC_NAMES.has(name) || compilation.earlier.variables.has(name)) continue;
       const layer = stronger.find((values) => Object.hasOwn(values, name));
       if (layer !== undefined) {
-        checkTemplates(context, layer[name], { file: context.file }, name);
+        const values = layer === play.includedVars ? (play.includedVars[name] ?? []) : [layer[name]];
+        for (const value of values) {
+          const where = compilation.files.placeOfVariable(name, value);
+          // The errors in `vars:` were reported where they are written.
+          const isReported = where === undefined && (layer === vars || layer === ofTask);
+          const into = isReported ? { ...context, compilation: { ...compilation, errors: [] } } : context;
+          checkTemplates(into, value, where ?? { file: context.file }, name);
+        }
         continue;
       }
-      const values = kept(ofInventory, name, () => new Map(hosts.map((host) => [host.vars.raw(name), host])));
+      const values = kept(ofInventory, name, () => new Map(hosts.map((host) => [host.raw(name), host])));
       for (const [value, host] of values) {
         const written = value === undefined ? (inherited.defaults[name] ?? play.roleDefaults[name]) : value;
-        checkTemplates(context, written, host.vars.where(name) ?? { file: context.file }, name);
+        const where = host.where(name) ?? compilation.files.placeOfVariable(name, written);
+        checkTemplates(context, written, where ?? { file: context.file }, name);
       }
     }
   }

@@ -28,6 +28,12 @@ const forceBootstrap: Flag = {
     'Bootstrap a new cluster even if servers that may hold an existing one are unreachable. Use only if they are permanently lost.',
 };
 
+const syntaxCheck: Flag = {
+  flags: '--syntax-check',
+  description:
+    'Only list all errors of the playbook, its roles, includes and templates, such as modules that fleet does not have. Needs no inventory, vault password or connection.',
+};
+
 const now: Flag = {
   flags: '--now',
   description: 'Restart and upgrade nodes even outside their maintenance_window.',
@@ -205,7 +211,13 @@ export const clusterCommands: readonly CatalogueEntry[] = [
   {
     name: 'play',
     summary: 'Run a custom playbook',
-    arguments: [{ name: '<file>', description: 'The playbook.', completes: 'file' }],
+    arguments: [
+      {
+        name: '<file...>',
+        description: 'The playbook; several only with --syntax-check.',
+        completes: 'file',
+      },
+    ],
     groups: changeGroups,
     flags: [
       ...startAt,
@@ -215,8 +227,13 @@ export const clusterCommands: readonly CatalogueEntry[] = [
         description: 'Run notified handlers on a host even if a task fails there.',
       },
       now,
+      syntaxCheck,
     ],
-    examples: ['fleet play harden.yml', 'fleet play harden.yml --check --diff'],
+    examples: [
+      'fleet play harden.yml',
+      'fleet play harden.yml --check --diff',
+      'fleet play --syntax-check playbooks/*.yml',
+    ],
   },
   {
     name: 'kubeconfig',

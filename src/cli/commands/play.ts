@@ -5,7 +5,7 @@ import { runPlaybook } from '../../k3s/adhoc/playbook.ts';
 import { loadCluster } from '../../k3s/load/load-cluster.ts';
 import { preparePlaybook } from '../../k3s/operation/playbook-run.ts';
 import { configurationOf } from '../ansible-config.ts';
-import type { RunCommand } from '../command.ts';
+import type { Invocation, RunCommand } from '../command.ts';
 import { printListing, wantsListing } from '../list-instead.ts';
 import { operate, runChange } from '../operate.ts';
 import { inventoryOptions, noticeContext, runOptions } from '../options.ts';
@@ -13,13 +13,17 @@ import { inventoryOptions, noticeContext, runOptions } from '../options.ts';
 /** The only bundled playbook without a dedicated command. */
 const bundled = 'system-upgrade.yml';
 
+function pathOf(file: string, invocation: Invocation): string {
+  if (file === bundled && !isFile(file)) return bundledPlaybook(bundled);
+  return collectionPlaybook(file, configurationOf(invocation).searchPaths, process.cwd()) ?? file;
+}
+
 /** Runs a custom playbook without a confirmation prompt, like ansible-playbook. */
 export const play: RunCommand = async (invocation) => {
-  const [file = ''] = invocation.arguments;
-  const isBundled = file === bundled && !isFile(file);
-  const path = isBundled
-    ? bundledPlaybook(bundled)
-    : (collectionPlaybook(file, configurationOf(invocation).searchPaths, process.cwd()) ?? file);
+  const paths = invocation.arguments.map((file) => pathOf(file, invocation));
+  if (invocation.flags.has('syntaxCheck'))
+    return (await import('../syntax-check.ts')).syntaxCheck(invocation, paths);
+  const [path = ''] = paths;
   const requirements = { playbook: path, needsCluster: false };
   if (!wantsListing(invocation))
     return runChange(invocation, {

@@ -20,12 +20,17 @@ import { playbookFolder, withVarsNearby } from './vars-nearby.ts';
  */
 export async function readInventory(
   options: InventoryOptions,
-  { playbook, onUnreadable }: { readonly playbook?: string } & Pick<LoadOptions, 'onUnreadable'> = {},
+  {
+    playbook,
+    onUnreadable,
+    tolerates,
+  }: { readonly playbook?: string } & Pick<LoadOptions, 'onUnreadable' | 'tolerates'> = {},
 ): Promise<LoadedFleet> {
   const { sources } = options;
   const folder = playbookFolder(options, playbook);
   const loaded = await loadFleet({
     files: options.files,
+    tolerates,
     ...(options.noPrograms ? confined([...sources, ...(folder === undefined ? [] : [folder])]) : {}),
     sources,
     normalizeValue,

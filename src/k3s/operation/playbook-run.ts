@@ -132,7 +132,7 @@ function requireTagged(plays: readonly CompiledPlay[], tags: readonly string[]):
 }
 
 /** Ansible's variables about the run. `ansible_limit` and `ansible_forks` are defined only if the option is set. */
-function magicVariables(
+export function magicVariables(
   { sources, limit, connection = {}, playDefaults }: InventoryOptions,
   { diff = false, verbose, forks }: PlaybookOptions,
 ): Readonly<Record<string, unknown>> {

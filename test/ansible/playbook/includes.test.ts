@@ -97,17 +97,17 @@ describe('include_tasks', () => {
     expect(task).toMatchObject({ become: undefined });
   });
 
-  test('with a template is read, and its errors reported, when its name is known', async () => {
+  test('with a template is read when its name is known', async () => {
     const [site] = await compiled({
       'site.yml': play('- include_tasks: "{{ os }}.yml"'),
       'debian.yml': '- command: apt\n',
-      'broken.yml': '- comand: apt\n',
+      'later/broken.yml': '- comand: apt\n',
     });
     const include = dynamic(site?.tasks[0]);
     const scope = (os: string) => fakeVariables({ os });
     expect(namesIn(include.load(scope('debian')))).toEqual(['command']);
     expect(include.load(scope('debian'))).toBe(include.load(scope('debian')));
-    expect(() => include.load(scope('broken'))).toThrow("no step is called 'comand'");
+    expect(() => include.load(scope('later/broken'))).toThrow("no step is called 'comand'");
     expect(() => include.load(scope('none'))).toThrow("no file 'none.yml'");
   });
 

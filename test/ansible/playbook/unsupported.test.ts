@@ -13,7 +13,7 @@ const pipe = "{{ lookup('pipe', 'id') }}";
 describe('what fleet does not have is refused when the playbook is loaded', () => {
   test.each([
     ["lookup('pipe', 'id', errors='ignore')", "lookup('pipe') is not supported"],
-    ["q('community.general.dig', 'x')", "there is no lookup('dig')"],
+    ["q('community.general.dig', 'x')", "lookup('dig') is not supported"],
     ["lookup('file', 'x', encoding='y')", "the lookup 'file' has no argument 'encoding'"],
     ['lipsum()', "there is no function 'lipsum'"],
     ['x.translate(y)', "there is no method 'translate'"],

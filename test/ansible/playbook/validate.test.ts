@@ -238,7 +238,7 @@ describe('an error has its place and a suggestion', () => {
     ['ping:\nuntil: "{{ a | }}"', 'PLAYBOOK_TEMPLATE 4:14 '],
     ['copy:\n  dest: /x\n  content: "{{ a "', 'PLAYBOOK_TEMPLATE 5:9 '],
     ['ping:\nloop: "{{ a b }}"', 'PLAYBOOK_TEMPLATE 4:13 '],
-    ['ping:\nvars: {x: "{% if a %}"}', 'PLAYBOOK_TEMPLATE 4:13 '],
+    ['ping:\nvars: {x: "{% if a %}"}', 'PLAYBOOK_TEMPLATE 4:17 '],
   ];
   test.each(templates)('Jinja that does not parse: %j', async (task, expected) => {
     const problems = await problemsOf(inPlay(task));
