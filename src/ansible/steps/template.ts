@@ -10,6 +10,7 @@ import { templateVariables } from '../inventory/template-files.ts';
 import { ENCODING_NAMES, encodeText } from '../jinja/encodings.ts';
 import { TemplateError } from '../jinja/error.ts';
 import { TemplateFile } from '../jinja/template-file.ts';
+import { withRepeatability } from '../jinja/unrepeatable.ts';
 import { argumentsOf, flag, path, text } from './arguments.ts';
 import { copyQueries, planCopiedFile } from './copied-file.ts';
 import { attributeArguments, missingAttributes } from './file-attributes.ts';
@@ -66,12 +67,17 @@ export const templateStep = defineStep({
       lstripBlocks: args.lstrip_blocks ?? false,
     });
     const scope = host.vars.with(asData(templateVariables(args.src, source.path, args.dest, host.vars)));
-    const rendered = scope.template(file, { file: source.path }) as string | Secret;
+    const { result: rendered, isRepeatable } = withRepeatability(
+      () => scope.template(file, { file: source.path }) as string | Secret,
+    );
     const text = opened === undefined ? rendered : new Secret(reveal(rendered));
     const content = encoded(withEnding(text, ending), args.output_encoding ?? 'utf-8');
     if (content instanceof TemplateError)
       return refuse(`${source.path}: ${content.message}`, 'Correct output_encoding.');
-    return planCopiedFile(observed, args, { name: basename(args.src), content, mode: source.mode });
+    const plan = planCopiedFile(observed, args, { name: basename(args.src), content, mode: source.mode });
+    // A file with the time or a random value would differ again when the result is checked.
+    const canBeChecked = isRepeatable && !written.includes('template_run_date');
+    return plan.verdict === 'change' && !canBeChecked ? { ...plan, imperative: true } : plan;
   },
 });
 
