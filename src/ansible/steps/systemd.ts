@@ -42,9 +42,7 @@ export const systemdStep = defineStep<typeof args, ObservedUnit>({
     enabled: true
     daemon_reload: true`,
     `- systemd: daemon_reload=true`,
-    `- systemd: name=syncthing state=started enabled=true scope=user
-  become: true
-  become_user: deploy`,
+    `- systemd: name=syncthing state=started enabled=true scope=user`,
   ],
   look: ({ name, scope }) => (name === undefined ? {} : { service: ask(serviceInDetail(name, scope)) }),
   plan({ service }, args): Plan<ObservedUnit> {
