@@ -7,11 +7,15 @@ import { fstabWord, mountsInUse, parseMounts } from '../facts/mount.ts';
 import { anything, argumentsOf, choice, flag, path, text } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
 import { joinLines, splitLines, unreadable } from './edited-file.ts';
+import { withResult } from './file-result.ts';
 import { fileTargetQueries, planFileWrite } from './file-write.ts';
 import { run } from './run-action.ts';
 
 const args = argumentsOf(['path', 'state'], {
-  path: path('The mount point.', { aliases: ['name'] }),
+  path: text(
+    'The mount point on the host, or `none` or `swap` for swap, of which only the fstab entry is managed.',
+    { aliases: ['name'] },
+  ),
   state: choice(
     ['mounted', 'present', 'unmounted', 'absent', 'absent_from_fstab', 'remounted', 'ephemeral'],
     '`mounted`: mounted now and at boot. `present`: at boot. `ephemeral`: now. `unmounted`: not now. `absent`: neither now nor at boot, and an empty mount point is removed. `absent_from_fstab`: not at boot. `remounted`: mounted again in every run.',
@@ -27,13 +31,18 @@ const args = argumentsOf(['path', 'state'], {
   opts_no_log: anything('Ignored: use no_log on the task to hide the options.'),
 });
 
+/** What fstab has in place of the mount point for swap. */
+const NO_MOUNT_POINT: readonly string[] = ['none', 'swap'];
+
 export const mountStep = defineStep({
   name: 'mount',
   summary: 'Mounts or unmounts a filesystem, and manages its fstab entry.',
   args,
   examples: [
     `- mount:\n    path: /var/lib/longhorn\n    src: /dev/disk/by-label/longhorn\n    fstype: ext4\n    opts: noatime\n    state: mounted`,
+    `- mount: path=none fstype=swap state=absent`,
   ],
+  moreHostPaths: ({ path }) => (NO_MOUNT_POINT.includes(path) ? [] : ['path']),
   look: (args) => ({
     ...fileTargetQueries(args.fstab ?? '/etc/fstab'),
     mounts: ask(mountsInUse),
@@ -42,6 +51,10 @@ export const mountStep = defineStep({
   plan(observed, args) {
     const { state, src, fstype, opts, fstab = '/etc/fstab' } = args;
     const target = args.path.replace(/(.)\/+$/, '$1');
+    const isSwap = NO_MOUNT_POINT.includes(target);
+    if (target === '') return refuse('path is empty', 'Give the mount point.');
+    if (isSwap && ['mounted', 'ephemeral', 'remounted'].includes(state))
+      return refuse(`swap cannot be ${state}`, 'Use state: present, and then command: swapon -a.');
     const isMounted = observed.mounts.some((mount) => mount.target === target);
     if (state === 'remounted') {
       if (!isMounted) return refuse(`${target} is not mounted`, 'Use state: mounted.');
@@ -67,7 +80,7 @@ export const mountStep = defineStep({
     const next =
       state === 'unmounted' || state === 'ephemeral'
         ? before
-        : withMount(before, target, wantsEntry ? entry : undefined);
+        : withMount(before, target, wantsEntry ? entry : undefined, src);
     if (next !== before) {
       parts.join(
         planFileWrite(observed, { path: fstab, content: next, follow: true, backup: args.backup }),
@@ -90,12 +103,12 @@ export const mountStep = defineStep({
         danger: 'interrupts',
       });
     }
-    if (state === 'absent' && observed.point.self?.type === 'directory') {
+    if (state === 'absent' && !isSwap && observed.point.self?.type === 'directory') {
       // Not with `rm -r`: files under a mount point do not belong to the filesystem that was mounted there.
       const remove = run(`remove the empty folder ${target}`, sh`rmdir -- ${target}`);
       parts.add(`the directory ${target} exists`, remove);
     }
-    return parts.plan(unchanged(`${target} is ${state}`), {
+    const plan = parts.plan(unchanged(`${target} is ${state}`), {
       touches: [
         'mount:*',
         'swap:*',
@@ -107,16 +120,32 @@ export const mountStep = defineStep({
         `file:${posix.dirname(target)}`,
       ],
     });
+    return withResult(plan, undefined, ({ backupFile = '' }) => ({
+      ...{ name: args.path, src, fstype, opts: options, dump: args.dump ?? '0', passno: args.passno ?? '0' },
+      ...{ fstab, boot: args.boot === false ? 'no' : 'yes', backup_file: backupFile },
+    }));
   },
 });
 
-/** Sets the fstab entry of a mount point, or removes it if `entry` is undefined. */
-export function withMount(text: string, target: string, entry: string | undefined): string {
+/**
+ * Sets the fstab entries of a mount point, or removes them if `entry` is undefined.
+ * @param source distinguishes the entries for swap, which all have the mount point `none`
+ */
+export function withMount(text: string, target: string, entry: string | undefined, source?: string): string {
   const { lines, ending } = splitLines(text);
-  const at = lines.findIndex((line) => parseMounts(line)[0]?.target === target);
-  if (entry === undefined) return at < 0 ? text : joinLines(lines.toSpliced(at, 1), ending);
-  if (at >= 0 && fields(lines[at] ?? '') === fields(entry)) return text;
-  return joinLines(at < 0 ? [...lines, entry] : lines.with(at, entry), ending);
+  const matches = (line: string): boolean => {
+    const [mount] = parseMounts(line);
+    const isOtherSwap =
+      target === 'none' && mount?.type === 'swap' && mount.source !== (source ?? mount.source);
+    return mount?.target === target && !isOtherSwap;
+  };
+  if (!lines.some(matches)) return entry === undefined ? text : joinLines([...lines, entry], ending);
+  const isOutdated = (line: string): boolean => matches(line) && fields(line) !== fields(entry ?? '');
+  if (!lines.some(isOutdated)) return text;
+  return joinLines(
+    lines.flatMap((line) => (isOutdated(line) ? (entry ?? []) : line)),
+    ending,
+  );
 }
 
 function fields(line: string): string {

@@ -1,51 +1,53 @@
 import type { Static } from '@sinclair/typebox';
 import { sh } from '../../core/shell.ts';
+import type { Run } from '../../engine/action.ts';
 import { ask, type Queries } from '../../engine/fact.ts';
 import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { inEnglish } from '../facts/english.ts';
 import { type UfwRuleState, type UfwState, ufwRule, ufwState } from '../facts/firewall.ts';
 import { argumentsOf, choice, flag, text, whole } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
 import { option, run } from './run-action.ts';
 
-const args = argumentsOf(
-  [],
-  {
-    state: choice(
-      ['enabled', 'disabled', 'reloaded', 'reset'],
-      'Whether the firewall is on. `reloaded` and `reset` act in every run.',
-    ),
-    rule: choice(['allow', 'deny', 'reject', 'limit'], 'The action of a rule.'),
-    port: text('Port numbers (6443, 30000:32767 or 80,443), or a name from /etc/services.', {
-      aliases: ['to_port'],
-    }),
-    proto: choice(['any', 'tcp', 'udp', 'ipv6', 'esp', 'ah', 'gre', 'igmp'], 'Protocol. Default any.', {
-      aliases: ['protocol'],
-    }),
-    from_ip: text('Source address or network. Default any.', { aliases: ['from', 'src'] }),
-    from_port: text('Source port.'),
-    to_ip: text('Destination address or network. Default any.', { aliases: ['to', 'dest'] }),
-    direction: choice(
-      ['in', 'out', 'incoming', 'outgoing', 'routed'],
-      'The direction of the rule or, with default, of the default policy.',
-    ),
-    interface: text('Only traffic on this interface.', { aliases: ['if'] }),
-    interface_in: text('Only traffic that comes in on this interface.', { aliases: ['if_in'] }),
-    interface_out: text('Only traffic that leaves on this interface.', { aliases: ['if_out'] }),
-    log: flag('Logs traffic that matches the rule.'),
-    insert: whole('The position of a new rule, from 1. An existing rule keeps its position.', { minimum: 1 }),
-    name: text('An application profile, for instance OpenSSH.', { aliases: ['app'] }),
-    default: choice(
-      ['allow', 'deny', 'reject'],
-      'The default policy, for incoming traffic unless direction is given.',
-      { aliases: ['policy'] },
-    ),
-    logging: choice(['on', 'off', 'low', 'medium', 'high', 'full'], 'The log level.'),
-    delete: flag('Removes the rule.'),
-    comment: text('A comment for the rule.'),
-    route: flag('The rule is for forwarded traffic.'),
-  },
-  'Not supported: `insert_relative_to` (use `insert`).',
-);
+const args = argumentsOf([], {
+  state: choice(
+    ['enabled', 'disabled', 'reloaded', 'reset'],
+    'Whether the firewall is on. `reloaded` and `reset` act in every run.',
+  ),
+  rule: choice(['allow', 'deny', 'reject', 'limit'], 'The action of a rule.'),
+  port: text('Port numbers (6443, 30000:32767 or 80,443), or a name from /etc/services.', {
+    aliases: ['to_port'],
+  }),
+  proto: choice(['any', 'tcp', 'udp', 'ipv6', 'esp', 'ah', 'gre', 'igmp'], 'Protocol. Default any.', {
+    aliases: ['protocol'],
+  }),
+  from_ip: text('Source address or network. Default any.', { aliases: ['from', 'src'] }),
+  from_port: text('Source port.'),
+  to_ip: text('Destination address or network. Default any.', { aliases: ['to', 'dest'] }),
+  direction: choice(
+    ['in', 'out', 'incoming', 'outgoing', 'routed'],
+    'The direction of the rule or, with default, of the default policy.',
+  ),
+  interface: text('Only traffic on this interface.', { aliases: ['if'] }),
+  interface_in: text('Only traffic that comes in on this interface.', { aliases: ['if_in'] }),
+  interface_out: text('Only traffic that leaves on this interface.', { aliases: ['if_out'] }),
+  log: flag('Logs traffic that matches the rule.'),
+  insert: whole('The position of a new rule, from 1. An existing rule keeps its position.'),
+  insert_relative_to: choice(
+    ['zero', 'first-ipv4', 'last-ipv4', 'first-ipv6', 'last-ipv6'],
+    'Counts insert from this rule, which is then 0. Default zero.',
+  ),
+  name: text('An application profile, for instance OpenSSH.', { aliases: ['app'] }),
+  default: choice(
+    ['allow', 'deny', 'reject'],
+    'The default policy, for incoming traffic unless direction is given.',
+    { aliases: ['policy'] },
+  ),
+  logging: choice(['on', 'off', 'low', 'medium', 'high', 'full'], 'The log level.'),
+  delete: flag('Removes the rule.'),
+  comment: text('A comment for the rule.'),
+  route: flag('The rule is for forwarded traffic.'),
+});
 
 type RuleArgs = Static<typeof args>;
 
@@ -90,15 +92,11 @@ export const ufwStep = defineStep<typeof args, Observed>({
       const route = args.route === true ? ['route'] : [];
       if (args.delete === true && exists)
         act(`the rule ${words.join(' ')} exists`, ...route, 'delete', ...words);
-      if (args.delete !== true && !exists) {
-        act(
+      if (args.delete !== true && !exists)
+        parts.add(
           `the rule ${words.join(' ')} is missing`,
-          ...route,
-          ...option('insert', args.insert),
-          ...words,
-          ...option('comment', args.comment),
+          addition(route, [...words, ...option('comment', args.comment)], args),
         );
-      }
     }
     if (state === 'enabled' && !ufw.active) act('ufw is off', '--force', 'enable');
     if (state === 'disabled' && ufw.active) act('ufw is on', 'disable');
@@ -110,6 +108,25 @@ export const ufwStep = defineStep<typeof args, Observed>({
     });
   },
 });
+
+function addition(route: readonly string[], words: readonly string[], args: RuleArgs): Run {
+  const { insert, insert_relative_to: base = 'zero' } = args;
+  if (insert === undefined || base === 'zero') {
+    const all = [...route, ...option('insert', insert), ...words];
+    return run(`ufw ${all.join(' ')}`, sh`ufw ${all}`);
+  }
+  // ufw numbers the rules for IPv4 first, and refuses a position after the last rule.
+  const script = sh`${inEnglish}
+position=$(ufw status numbered | awk -v base=${base} -v offset=${insert} '
+  /^\\[ *[0-9]+\\] / { last++; if ($0 !~ /\\(v6\\)/) ipv4 = last }
+  END {
+    at["first-ipv4"] = 1; at["last-ipv4"] = ipv4 ? ipv4 : 1
+    at["first-ipv6"] = ipv4 + 1; at["last-ipv6"] = (last > ipv4) ? last : last + 1
+    if (at[base] + offset <= last) print at[base] + offset
+  }')
+ufw ${route} \${position:+insert "$position"} ${words}`;
+  return run(`ufw ${[...route, ...words].join(' ')}, at ${insert} from ${base}`, script);
+}
 
 /** The ufw arguments that add the rule; `undefined` if the task has no rule. */
 function ruleOf(args: RuleArgs): readonly string[] | undefined {

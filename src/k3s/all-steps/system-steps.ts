@@ -1,6 +1,7 @@
-/** The built-in steps for accounts, services, the kernel and the firewall. */
+/** The built-in steps for accounts, services, the kernel, disks, the firewall and the Helm of a host. */
 export { authorizedKeyStep } from '../../ansible/steps/authorized-key.ts';
 export { cronStep } from '../../ansible/steps/cron.ts';
+export { filesystemStep } from '../../ansible/steps/filesystem.ts';
 export { firewalldStep } from '../../ansible/steps/firewalld.ts';
 export { getentStep } from '../../ansible/steps/getent.ts';
 export { groupStep } from '../../ansible/steps/group.ts';
@@ -10,8 +11,10 @@ export { iptablesStep } from '../../ansible/steps/iptables.ts';
 export { kernelModuleStep, modprobeStep } from '../../ansible/steps/kernel-module.ts';
 export { mountStep } from '../../ansible/steps/mount.ts';
 export { nftablesStep } from '../../ansible/steps/nftables.ts';
+export { pamLimitsStep } from '../../ansible/steps/pam-limits.ts';
 export { rebootStep } from '../../ansible/steps/reboot.ts';
 export { selinuxStep } from '../../ansible/steps/selinux.ts';
+export { seportStep } from '../../ansible/steps/seport.ts';
 export { serviceStep } from '../../ansible/steps/service.ts';
 export { serviceFactsStep } from '../../ansible/steps/service-facts.ts';
 export { swapStep } from '../../ansible/steps/swap.ts';

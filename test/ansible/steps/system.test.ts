@@ -1,32 +1,17 @@
-import { describe, expect, test } from 'vitest';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, describe, expect, test } from 'vitest';
 import { allServices } from '../../../src/ansible/facts/all-services.ts';
-import { parseService } from '../../../src/ansible/facts/service.ts';
-import { checkArguments, readArguments } from '../../../src/ansible/steps/read-arguments.ts';
+import { withMount } from '../../../src/ansible/steps/mount.ts';
+import { checkArguments } from '../../../src/ansible/steps/read-arguments.ts';
 import { Secret } from '../../../src/core/secret.ts';
 import { isSecretName } from '../../../src/core/secret-places.ts';
+import { raw } from '../../../src/core/shell.ts';
 import { dangersOf } from '../../../src/engine/approval/detect-dangers.ts';
-import type { AnyPlan, AnyStep } from '../../../src/engine/step.ts';
-import { stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import type { Answer } from '../../../src/ssh/connection.ts';
-import { hostView } from './here.ts';
-
-const step = (name: string): AnyStep => stepNamed(name) as AnyStep;
-
-const answer = (stdout: string, code = 0, stderr = ''): Answer => ({ stdout, code, stderr });
-
-/** The plan of a step whose queries all get the same answer. */
-function planFor(name: string, written: unknown, given: Answer): AnyPlan {
-  const args = readArguments(step(name), written);
-  const queries = Object.entries(step(name).look(args, hostView()));
-  const observed = queries.map(([key, query]) => [key, query.of === 'host' && query.fact.parse(given)]);
-  return step(name).plan(Object.fromEntries(observed), args, hostView());
-}
-
-/** The actions of a change, or else the verdict with its reason. */
-function outcomeOf(plan: AnyPlan): string {
-  if (plan.verdict !== 'change') return `${plan.verdict}: ${plan.because}`;
-  return plan.actions.map((action) => (action.kind === 'run' ? action.what : action.kind)).join('; ');
-}
+import { answer, outcomeOf, planFor, scriptsOf, step } from './answered.ts';
+import { hostView, runIn, settle } from './here.ts';
 
 describe('service_facts', () => {
   test.each([
@@ -166,17 +151,124 @@ describe('service and systemd', () => {
 
   test('every command of a task gets its scope', () => {
     const args = { name: 'x', state: 'restarted', enabled: true, daemon_reload: true, scope: 'user' };
-    const plan = step('systemd').plan(
-      { service: parseService(answer(`systemd\n${loaded}`)) },
-      args,
-      hostView(),
-    );
-    const scripts = plan.verdict === 'change' ? plan.actions.map((one) => 'script' in one && one.script) : [];
-    expect(new Set(scripts.join('\n').match(/systemctl \S+/g))).toEqual(new Set(['systemctl --user']));
+    const scripts = scriptsOf(planFor('systemd', args, answer(`systemd\n${loaded}`)));
+    expect(new Set(scripts.match(/systemctl \S+/g))).toEqual(new Set(['systemctl --user']));
   });
 
   test('a state without a name is refused before connecting, a reload is not', () => {
     expect(checkArguments(step('service'), { state: 'started' })).toHaveLength(1);
     expect(checkArguments(step('service'), { daemon_reload: true })).toEqual([]);
   });
+});
+
+describe('seport', () => {
+  const listed = answer(
+    'all ssh_port_t   tcp   2222, 22\nall http_port_t  tcp   80, 8000-8010\nlocal ssh_port_t   tcp   2222\n',
+  );
+  const planOf = (args: object, inUse = 'enforcing', given = listed) =>
+    planFor('seport', { proto: 'tcp', setype: 'ssh_port_t', ...args }, given, { selinux: { inUse } });
+
+  test.each<[object, string[]]>([
+    [{ ports: '22,2222-2222' }, []],
+    [
+      { ports: [23, 80, 8001, 23] },
+      ['-a -t ssh_port_t -p tcp 23', '-m -t ssh_port_t -p tcp 80', '-a -t ssh_port_t -p tcp 8001'],
+    ],
+    [{ ports: 22, proto: 'udp', reload: false }, ['-a -t ssh_port_t -p udp -N 22']],
+    [{ ports: [22, 2222, 80], state: 'absent', local: true }, ['-d -p tcp 2222']],
+  ])('%j', (args, commands) => {
+    const plan = planOf(args);
+    expect(plan.verdict).not.toBe('refuse');
+    expect(scriptsOf(plan).match(/(?<=semanage port ).*/g) ?? []).toEqual(commands);
+  });
+
+  test.each([
+    [planOf({ ports: [2222, 22], state: 'absent' }), 'the policy itself gives 22/tcp the type ssh_port_t'],
+    [planOf({ ports: '9-1' }), '9-1 is not a port or a range of ports'],
+    [planOf({ ports: 23 }, 'disabled'), 'SELinux is disabled'],
+    [planOf({ ports: 23 }, 'enforcing', answer('', 127)), 'semanage is not installed'],
+  ])('refusal %#', (plan, because) => {
+    expect(outcomeOf(plan)).toBe(`refuse: ${because}`);
+  });
+});
+
+describe('filesystem', () => {
+  const holding = (fields: string): Answer => answer(`DEVNAME=/dev/vdb\n${fields}\n`);
+  const make = 'make a filesystem of type ext4 on /dev/vdb';
+
+  test.each<[string, object, Answer, string]>([
+    ['an empty disk', {}, answer('', 2), make],
+    ['an empty partition', {}, holding('PART_ENTRY_TYPE=0x83'), make],
+    ['the same type', {}, holding('TYPE=ext4'), 'unchanged'],
+    ['a volume of LVM', { fstype: 'lvm' }, holding('TYPE=LVM2_member'), 'unchanged'],
+    [
+      'another type',
+      {},
+      holding('TYPE=crypto_LUKS'),
+      'refuse: /dev/vdb has a filesystem of type crypto_LUKS',
+    ],
+    ['another type with force', { force: true }, holding('TYPE=xfs'), make],
+    ['partitions', {}, holding('PTTYPE=gpt'), 'refuse: /dev/vdb has a partition table'],
+    ['an unreadable device', {}, answer('', 2, 'Permission denied'), 'refuse: cannot find out'],
+    ['two signatures', {}, answer('', 8, 'ambivalent result'), 'refuse: cannot find out'],
+    ["BusyBox's blkid", {}, answer(''), 'refuse: cannot find out'],
+    ['absent, and no device', { state: 'absent' }, answer('missing\n'), 'unchanged'],
+  ])('%s', (_what, args, given, outcome) => {
+    expect(outcomeOf(planFor('filesystem', { dev: '/dev/vdb', fstype: 'ext4', ...args }, given))).toContain(
+      outcome,
+    );
+  });
+
+  test('a filesystem that appears after the query is left alone', () => {
+    const script = scriptsOf(planFor('filesystem', { dev: '/nonexistent', fstype: 'swap' }, answer('', 2)));
+    expect(runIn('dash', raw(`blkid() { echo xfs; }\n${script}`)).code).toBe(75);
+  });
+});
+
+describe('pam_limits', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'fleet-limits-'));
+  const dest = join(folder, 'limits.conf');
+  afterAll(() => rmSync(folder, { recursive: true }));
+
+  test.each<[string, object, string]>([
+    ['* soft nofile 1 # old\r\n', { value: 2 }, '*\tsoft\tnofile\t2\t# old\r\n'],
+    ['#* soft nofile 1', { value: 2, comment: 'a\nb' }, '#* soft nofile 1\n*\tsoft\tnofile\t2\t#a b\n'],
+    ['* soft nofile unlimited', { value: 2, use_max: true }, '* soft nofile unlimited'],
+    [
+      '* soft nofile 9\n* soft nofile 1\n',
+      { value: 2, use_min: true },
+      '*\tsoft\tnofile\t2\n* soft nofile 1\n',
+    ],
+  ])('%j with %j', async (before, args, after) => {
+    writeFileSync(dest, before);
+    const limit = { dest, domain: '*', limit_type: 'soft', limit_item: 'nofile', ...args };
+    expect((await settle(step('pam_limits'), limit)).second.verdict).toBe('unchanged');
+    expect(readFileSync(dest, 'utf8')).toBe(after);
+  });
+});
+
+describe('mount for swap', () => {
+  const [first, second] = ['/dev/a none swap sw 0 0\n', '/dev/b none swap sw 0 0\n'];
+
+  test('the source tells the entries apart', () => {
+    expect(withMount(first, 'none', second.trim(), '/dev/b')).toBe(first + second);
+    expect(withMount(first + second, 'none', undefined, '/dev/b')).toBe(first);
+    expect(withMount(first + second, 'none', undefined)).toBe('');
+  });
+
+  test('swap is not mounted', () => {
+    const args = { path: 'none', src: '/swapfile', fstype: 'swap', state: 'mounted' };
+    expect(step('mount').plan({}, args, hostView())).toMatchObject({ because: 'swap cannot be mounted' });
+  });
+});
+
+test.each([
+  ['last-ipv4', -1, 'insert 1 allow'],
+  ['first-ipv6', 0, 'insert 3 allow'],
+  ['last-ipv6', 1, 'allow'],
+])('ufw inserts at %s %i', (insert_relative_to, insert, start) => {
+  const args = { rule: 'allow', port: 1, insert, insert_relative_to };
+  const plan = planFor('ufw', args, answer(''), { ufw: { installed: true }, rule: { exists: false } });
+  const ufw = `ufw() { case $1 in status) printf '[ 1] a\\n[ 2] b\\n[ 3] a (v6)\\n' ;; *) echo "$*" ;; esac; }`;
+  expect(runIn('dash', raw(`${ufw}\n${scriptsOf(plan)}`)).stdout).toBe(`${start} from any to any port 1\n`);
 });
