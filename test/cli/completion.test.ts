@@ -27,7 +27,7 @@ describe('completion', () => {
     expect(await words('up', '-i', 'inv')).toEqual([':file']);
     expect(await words('completion', 'z')).toEqual(['zsh']);
     expect(await words('help', 'ini')).toEqual(['init']);
-    expect(await words('doc', 'servi')).toEqual(['service']);
+    expect(await words('doc', 'servi')).toEqual(['service', 'service_facts']);
   });
 
   test('offers nothing after --', async () => {
