@@ -6,7 +6,8 @@
  * A unit is a file with plays or a directory with tasks/main.yml, outside of tests and installed collections. Each is given to
  * `fleet play --syntax-check`, with one host that is in every group of the plays; nothing connects. The repository's own
  * inventory is not read. A unit is left out if all its errors are about something that the repository does not contain: a
- * third-party role, an ignored file, a variable of -e. Every other error counts against fleet, also if Ansible reports it too.
+ * third-party role, an ignored file, a variable of -e. Every other error counts against fleet, also if Ansible reports it too,
+ * and so does a fact that fleet does not gather.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -112,7 +113,8 @@ function checkRepository(repository: string, scratch: string): readonly Checked[
   return groupBy(units, ({ path }) => workingDirectory(path, repository)).flatMap((group) => {
     const reports = reportsOf(group.map(playbookOf), inventory, workingDirectory(group[0].path, repository));
     return group.map((unit, index) => {
-      const errors = reports[index]?.errors ?? [];
+      const { errors: reported = [], warnings = [] } = reports[index] ?? {};
+      const errors = [...reported, ...warnings.filter(({ code }) => code === 'PLAYBOOK_FACT_MISSING')];
       const lacks = errors.filter((error) => !isAbsent(error, unit));
       return { ...unit, repository, lacks, isComplete: lacks.length === errors.length };
     });

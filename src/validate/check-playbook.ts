@@ -71,7 +71,6 @@ export async function checkPlaybook(playbook: string, options: CheckOptions): Pr
       // The stand-in is no host of a play: its name would be taken for the names of files.
       limit: given === undefined ? new Set(['localhost', '127.0.0.1']) : undefined,
       decrypt: decrypterFor(fleet, options.inventory, warnings),
-      prompt: async ({ name, byDefault }) => byDefault ?? name,
       onWarning: (warning) => {
         if (given !== undefined || warning.code !== 'HOSTS_UNKNOWN') warnings.push(warning);
       },

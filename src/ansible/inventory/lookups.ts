@@ -14,8 +14,6 @@ import { iniLookup } from './ini-lookup.ts';
 import { basesOfTask, placesOf, searchFolders } from './search-path.ts';
 import { isVaultText, type Vault } from './vault.ts';
 
-export { placesOf };
-
 const MAX_FILE_BYTES = 16 * 1024 * 1024;
 
 type Files = Pick<ControlMachine, 'stateOf' | 'matching' | 'environment'>;

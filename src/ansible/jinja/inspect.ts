@@ -23,6 +23,8 @@ export interface Inspection {
   readonly unsupported: readonly Unsupported[];
   /** The variables that the template references. */
   readonly variables: ReadonlySet<string>;
+  /** The variables `ansible_…` and the keys of `ansible_facts` under the same names, each with an offset in the template. */
+  readonly facts: ReadonlyMap<string, number>;
   /** The names that the template assigns, which included files can see. */
   readonly locals: ReadonlySet<string>;
   /** The constant file names in `include` and `import`, and in `lookup('template')`. */
@@ -61,6 +63,7 @@ export function inspect(tree: Block | Expression, outer: ReadonlySet<string> = n
     variables: new Set(
       nodes.flatMap((node) => (node.kind === 'name' && !locals.has(node.name) ? node.name : [])),
     ),
+    facts: new Map(nodes.flatMap(factOf)),
     locals,
     included: nodes.flatMap((node) => ('file' in node ? (constantText(node.file) ?? []) : [])),
     lookedUp: nodes.flatMap((node) =>
@@ -80,6 +83,14 @@ function namesSetBy(node: Expression | Statement): readonly string[] {
     ...('parameters' in node ? node.parameters.map(({ name }) => name) : []),
     ...(node.kind === 'macro' ? [node.name] : []),
   ];
+}
+
+function factOf(node: Expression | Statement): readonly (readonly [string, number])[] {
+  if (node.kind === 'name') return node.name.startsWith('ansible_') ? [[node.name, node.at]] : [];
+  if (node.kind !== 'attribute' && node.kind !== 'index') return [];
+  const key = node.kind === 'attribute' ? node.name : constantText(node.index);
+  const isFact = node.of.kind === 'name' && node.of.name === 'ansible_facts' && key !== undefined;
+  return isFact ? [[`ansible_${key}`, node.at]] : [];
 }
 
 function constantText(expression: Expression | undefined): string | undefined {

@@ -100,7 +100,7 @@ export function compilePlay(outer: Context, node: Located, given: Given): Compil
     (playFlag(at, words, 'gather_facts') ?? true) &&
     isSelected(['always', ...inherited.tags], outer.compilation.selection);
   const gathering = gathers ? gatheringTask(context, textOf(words, 'fact_path')) : undefined;
-  const remoteUser = words.get('remote_user')?.node;
+  const remoteUser = (words.get('remote_user') ?? words.get('user'))?.node;
   return {
     name,
     where: node.place,
@@ -131,7 +131,10 @@ export function compilePlay(outer: Context, node: Located, given: Given): Compil
 
 /** Connection settings from the play and the flags, for hosts whose variables do not set them. */
 function connectionKeywords(words: Words, { commandLine }: Given): Readonly<Record<string, unknown>> {
-  const own = { ansible_connection: textOf(words, 'connection'), ansible_user: textOf(words, 'remote_user') };
+  const own = {
+    ansible_connection: textOf(words, 'connection'),
+    ansible_user: textOf(words, 'remote_user') ?? textOf(words, 'user'),
+  };
   const flags = commandLine?.[CONNECTION_KEYWORDS] as object | undefined;
   return Object.fromEntries(
     [...Object.entries(flags ?? {}), ...Object.entries(own)].filter(([, value]) => value !== undefined),

@@ -76,6 +76,7 @@ export async function compilePlaybook(path: string, given: CompileOptions): Prom
       for (const folder of compiler.missingFleets) fleets.set(folder, await given.fleetBeside(folder));
     }
   };
+  if (given.isSyntaxCheck === true) return (await compiled({}, true)).plays;
   const answers: Record<string, unknown> = {};
   if (given.prompt !== undefined) {
     // Errors are reported before the first prompt.
@@ -127,7 +128,10 @@ class Compiler {
   /** Passes on the warnings. @throws FleetErrors with all errors of the playbook */
   checked(): this {
     for (const warning of this.#warnings) this.options.onWarning?.(warning);
-    FleetErrors.throwIfAny(this.#compilation.errors.filter(isNewProblem()));
+    // Hosts, roles and files may be named by the answers that are still to come.
+    const isFinal = ({ code }: Problem): boolean =>
+      this.questions.length === 0 || code !== 'PLAYBOOK_NOT_KNOWN_YET';
+    FleetErrors.throwIfAny(this.#compilation.errors.filter(isFinal).filter(isNewProblem()));
     if (this.options.startAt !== undefined) this.plays = startingAt(this.plays, this.options.startAt);
     return this;
   }
@@ -160,7 +164,11 @@ class Compiler {
     const chain = [...above, file];
     const context = this.#context(file, chain, inherited);
     const node = attempt(context, undefined, () =>
-      this.#compilation.files.yaml(file, namedAt.line === undefined ? undefined : namedAt),
+      this.#compilation.files.yaml(
+        file,
+        namedAt.line === undefined ? undefined : namedAt,
+        this.#compilation.errors,
+      ),
     );
     if (node === undefined) return [];
     const { value, items = [] } = node;
@@ -187,7 +195,14 @@ class Compiler {
         where: node.place,
       });
     }
-    const imported = (['import_playbook', 'ansible.builtin.import_playbook', 'include'] as const)
+    const imported = (
+      [
+        'import_playbook',
+        'ansible.builtin.import_playbook',
+        'ansible.legacy.import_playbook',
+        'include',
+      ] as const
+    )
       .map((key) => entryOf(node, key))
       .find((entry) => entry !== undefined);
     if (imported !== undefined) return this.#import(context, node, imported.key, imported.node);

@@ -68,6 +68,12 @@ export function allVars(inherited: Inherited): Readonly<Record<string, unknown>>
   return { ...inherited.roleVars, ...inherited.vars };
 }
 
+/** Adds the variables that a task inherits. The defaults of roles count only where `scope` has no value. */
+export function withInherited(scope: Variables, inherited: Inherited): Variables {
+  const defaults = Object.entries(inherited.defaults).filter(([name]) => !scope.has(name));
+  return scope.with({ ...Object.fromEntries(defaults), ...allVars(inherited), ...inherited.params });
+}
+
 /** The role that a task belongs to; a new object for each use of the role. */
 export interface RoleScope {
   /** With the name of its collection, if it has one. */

@@ -22,7 +22,7 @@ import {
 import { locate } from './files.ts';
 import { addHandler, handlersOf } from './handlers.ts';
 import { inheritedKeywords } from './keywords.ts';
-import { precheckRoles, precheckTasks } from './precheck.ts';
+import { checkUnselected, precheckRoles, precheckTasks } from './precheck.ts';
 import { roleFilesIn } from './role-files.ts';
 import { findRole } from './role-search.ts';
 import { compileRole, roleHandlersOf } from './roles.ts';
@@ -77,6 +77,8 @@ export function compileDynamic(
   const isChosen = context.handlers || isSelected(inherited.tags, context.compilation.selection);
   const isTemplated = hasTemplate(name) || (isRole && hasTemplate(args.handlers_from));
   if (isChosen) precheck(inner, inclusion, loop);
+  else if (context.compilation.isSyntaxCheck)
+    checkUnselected(inner, inclusion, (apart) => precheck(apart, inclusion, loop));
   if (isTemplated) context.play.handlersOpen ||= !context.handlers;
   else if (isRole) roleHandlersOf(inner, name, roleFilesIn(args), found.where);
   if (!isChosen) return [];

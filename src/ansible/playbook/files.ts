@@ -23,6 +23,7 @@ const COARSEST_CLOCK_MS = 2000;
 interface Read {
   readonly text: string;
   readonly located: Located;
+  readonly duplicateKeys: readonly FleetError[];
   /** Changes with the file; `undefined` if that is not certain. */
   readonly version: string | undefined;
 }
@@ -35,15 +36,21 @@ export class PlaybookFiles {
 
   constructor(private readonly options: ReadYamlOptions = {}) {}
 
-  /** @throws FleetError */
-  yaml(path: string, namedAt?: Place): Located {
+  /**
+   * @param errors receives the keys that are written twice, so that the rest of the file can be checked too
+   * @throws FleetError
+   */
+  yaml(path: string, namedAt?: Place, errors?: FleetError[]): Located {
     let read = this.#read.get(path);
     const version = versionOf(path);
     if (read?.version === undefined || read.version !== version) {
       const text = readText(path, namedAt);
-      read = { text, version, located: text === read?.text ? read.located : this.#parse(text, path) };
+      read = { ...(text === read?.text ? read : this.#parse(text, path)), text, version };
       this.#read.set(path, read);
     }
+    const [duplicate] = read.duplicateKeys;
+    if (errors === undefined && duplicate !== undefined) throw duplicate;
+    errors?.push(...read.duplicateKeys);
     this.#onRead?.(path, read.located);
     return read.located;
   }
@@ -61,10 +68,14 @@ export class PlaybookFiles {
     }
   }
 
-  #parse(written: string, path: string): Located {
+  #parse(written: string, path: string): Pick<Read, 'located' | 'duplicateKeys'> {
     if (isVaultText(written)) this.#encrypted.add(path);
     const text = isVaultText(written) ? this.#open(written, path) : written;
-    return explaining(new SourceText(path, text), () => readYaml(text, path, this.options));
+    const duplicateKeys: FleetError[] = [];
+    const located = explaining(new SourceText(path, text), () =>
+      readYaml(text, path, this.options, duplicateKeys),
+    );
+    return { located, duplicateKeys };
   }
 
   /** The position of a variable with a template in the variable files that were read. */

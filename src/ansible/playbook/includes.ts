@@ -63,7 +63,7 @@ export function compileDirective(
   return compileRole(inner, {
     name: String(fixed),
     where: found.where,
-    from: roleFilesIn(args),
+    from: roleFilesIn(args, (value) => templateNow(inner, value, where) ?? 'main'),
     isPublic: true,
     isDynamic: false,
     once: false,

@@ -132,6 +132,7 @@ export const playKeywords: Keywords = {
     'a user name',
     'The login user for hosts whose variables name none; if several plays name one, the first counts.',
   ),
+  user: word('a user name', 'An older name of remote_user.'),
   pre_tasks: tasks('Run before roles; handlers that they notify run before the roles do.'),
   tasks: tasks('Tasks, in the order in which they run.'),
   steps: tasks('The same as tasks.'),

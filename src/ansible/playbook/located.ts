@@ -1,4 +1,4 @@
-import { type Place, type Problem, usageError } from '../../core/errors.ts';
+import { type FleetError, type Place, type Problem, usageError } from '../../core/errors.ts';
 import { SourceText } from '../../core/source-text.ts';
 import { WholeFloat, withFloats } from '../../core/whole-float.ts';
 import { readYamlDocument } from '../jinja/yaml-document.ts';
@@ -43,9 +43,15 @@ const asInPlaybooks: Readonly<Record<string, Partial<Problem>>> = {
 
 /**
  * Reads one YAML document as Ansible does, with the position of every value.
+ * @param duplicateKeys collects these errors, after which the document can still be read
  * @throws FleetError for the first error
  */
-export function readYaml(text: string, file: string, { decrypt }: ReadYamlOptions = {}): Located {
+export function readYaml(
+  text: string,
+  file: string,
+  { decrypt }: ReadYamlOptions = {},
+  duplicateKeys?: FleetError[],
+): Located {
   const { root, errors, warnings } = readYamlDocument(new SourceText(file, text), {
     keepsWords: true,
     orJson: true,
@@ -63,7 +69,10 @@ export function readYaml(text: string, file: string, { decrypt }: ReadYamlOption
   });
   for (const { isTooLarge, ...problem } of [...errors, ...warnings]) {
     const own = isTooLarge === true ? { code: 'PLAYBOOK_TOO_LARGE' } : asInPlaybooks[problem.code];
-    if (own !== undefined) throw usageError({ ...problem, ...own });
+    if (own === undefined) continue;
+    const error = usageError({ ...problem, ...own });
+    if (duplicateKeys === undefined || problem.code !== 'YAML_DUPLICATE_KEY') throw error;
+    duplicateKeys.push(error);
   }
   return root ?? { value: null, place: { file, line: 1, column: 1 } };
 }

@@ -18,6 +18,7 @@ const alternatives: Readonly<Record<string, string>> = {
   synchronize: "Use 'copy' with a folder, or 'unarchive'.",
   archive: "Use 'command: tar …' with `creates`.",
   assemble: "Use 'template' with the parts included.",
+  htpasswd: "Use 'copy' with the filter password_hash, or 'command: htpasswd …'.",
   acl: "Use 'command: setfacl …'.",
   capabilities: "Use 'command: setcap …'.",
   patch: "Use 'replace', or 'command: patch …'.",
@@ -35,6 +36,7 @@ const alternatives: Readonly<Record<string, string>> = {
     'fleet manages Linux hosts: remove the tasks for other systems.',
 
   sysvinit: "Use 'service'.",
+  pids: "Use 'command: pgrep …' with `register`.",
   shutdown: "Use 'command: shutdown -h +1'.",
   pamd: "Use 'lineinfile' or 'replace' on the file in /etc/pam.d.",
   sudoers: "Write /etc/sudoers.d/NAME with 'copy' and `validate: visudo -cf %s`.",

@@ -10,7 +10,7 @@ import { matching } from '../inventory/control-machine.ts';
 import { inspect } from '../jinja/inspect.ts';
 import { blockOf } from '../jinja/template.ts';
 import { hasTemplate, soleExpression } from '../jinja/template-text.ts';
-import { allVars, type Context } from './context.ts';
+import { type Context, withInherited } from './context.ts';
 
 /** A file name that may be a template, the loop of its task, and the directories in which it is searched. */
 export interface NameTemplate {
@@ -63,17 +63,14 @@ export function possibleFiles(context: Context, name: NameTemplate): PossibleFil
 
 /** The variables of each host of the play at this task, without facts and results. */
 function scopesOf({ scope, play, inherited }: Context): readonly Variables[] {
-  const defaults = Object.entries({ ...play.roleDefaults, ...inherited.defaults });
   const included = Object.entries(play.includedVars).map(([name, [value]]) => [name, value] as const);
-  const stronger = {
-    ...play.roleVars,
-    ...allVars(inherited),
-    ...Object.fromEntries(included),
-    ...inherited.params,
+  const all = {
+    ...inherited,
+    defaults: { ...play.roleDefaults, ...inherited.defaults },
+    roleVars: { ...play.roleVars, ...inherited.roleVars },
+    params: { ...Object.fromEntries(included), ...inherited.params },
   };
-  return (play.hostScopes.length === 0 ? [scope] : play.hostScopes).map((host) =>
-    host.with({ ...Object.fromEntries(defaults.filter(([name]) => !host.has(name))), ...stronger }),
-  );
+  return (play.hostScopes.length === 0 ? [scope] : play.hostScopes).map((host) => withInherited(host, all));
 }
 
 /** The distinct values for all hosts and items; `undefined` if one depends on facts or results. */

@@ -105,7 +105,11 @@ function precheck(
 }
 
 /** Checks a file without any effect on the playbook, and reports its errors as warnings. */
-function checkUnselected(context: Context, { where }: Named, check: (context: Context) => void): void {
+export function checkUnselected(
+  context: Context,
+  { where }: Pick<Named, 'where'>,
+  check: (context: Context) => void,
+): void {
   const { compilation, play } = context;
   const errors: FleetError[] = [];
   const earlier = { ...compilation.earlier, variables: new Set(compilation.earlier.variables) };
@@ -127,7 +131,7 @@ function checkUnselected(context: Context, { where }: Named, check: (context: Co
     else
       compilation.warn({
         ...error.toFault(),
-        fix: `${error.fix ?? ''}\nThis matters only if other variables make the task at ${task} read this file.`.trim(),
+        fix: `${error.fix ?? ''}\nThis matters only if other variables or tags make the task at ${task} read this file.`.trim(),
       });
   }
 }
@@ -135,11 +139,10 @@ function checkUnselected(context: Context, { where }: Named, check: (context: Co
 /** A pattern also matches playbooks, variable files and manifests. */
 function isTaskFile(context: Context, path: string): boolean {
   if (!isFile(path) || !/\.(?:ya?ml|json)$/.test(path)) return false;
-  const tasks = ifReadable(() => context.compilation.files.yaml(path))?.items;
+  const node = ifReadable(() => context.compilation.files.yaml(path, undefined, []));
   const isInTasks = basename(dirname(path)) === 'tasks';
-  if (tasks === undefined)
-    return isInTasks && ifReadable(() => context.compilation.files.yaml(path)) === undefined;
-  const keys = tasks.flatMap(({ entries = [] }) => entries.map(({ key }) => key));
+  if (node?.items === undefined) return isInTasks && node === undefined;
+  const keys = node.items.flatMap(({ entries = [] }) => entries.map(({ key }) => key));
   return (
     !keys.includes('hosts') && (isInTasks || keys.some((key) => key === 'block' || namesStep(context, key)))
   );

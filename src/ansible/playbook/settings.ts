@@ -6,13 +6,13 @@ import { truthOf } from '../../core/truth.ts';
 import type { Condition } from '../../engine/play.ts';
 import { hasTemplate, soleExpression } from '../jinja/template-text.ts';
 import {
-  allVars,
   type Context,
   type Inherited,
   refuse,
   report,
   type Settings,
   warnWithoutEffect,
+  withInherited,
 } from './context.ts';
 import { inheritedKeywords, type Keyword, type Keywords, taskKeywords } from './keywords.ts';
 import { entryOf, type Located, type LocatedEntry, placeAlong, typedValue } from './located.ts';
@@ -171,7 +171,7 @@ export function tagsOf(context: Context, words: Words): readonly string[] {
 export function templateNow(context: Context, value: unknown, where: Place): unknown {
   if (!hasTemplate(value)) return value;
   try {
-    return context.scope.with(allVars(context.inherited)).template(value, where);
+    return withInherited(context.scope, context.inherited).template(value, where);
   } catch (error) {
     return report(context, {
       code: 'PLAYBOOK_NOT_KNOWN_YET',

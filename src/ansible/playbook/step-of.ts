@@ -145,11 +145,15 @@ function reportMissingStep(context: Context, name: string, where: Place, others:
   report(context, {
     code: 'PLAYBOOK_STEP_UNKNOWN',
     message: `no step is called '${name}'`,
-    fix:
-      insteadOfModule(name) ??
-      meant(shortStepName(name), [...stepNames(context), ...others], anyModuleAlternative),
+    fix: insteadOfModule(name) ?? suggestionFor(shortStepName(name), [...stepNames(context), ...others]),
     where,
   });
+}
+
+/** Two letters apart, a name is as often another module as a typo: `pids` is not `ping`. */
+function suggestionFor(name: string, known: readonly string[]): string {
+  const suggestion = meant(name, known, '');
+  return nearest(name, known, 1) === undefined ? `${suggestion} ${anyModuleAlternative}`.trim() : suggestion;
 }
 
 /** @returns whether the key is an argument of the step that is not indented */

@@ -4,7 +4,8 @@ import { kept } from '../../core/once-per.ts';
 import { Secret } from '../../core/secret.ts';
 import { SourceText } from '../../core/source-text.ts';
 import { isFile, stateOf } from '../inventory/control-machine.ts';
-import { placesOf, plainText } from '../inventory/lookups.ts';
+import { plainText } from '../inventory/lookups.ts';
+import { placesOf } from '../inventory/search-path.ts';
 import { includedPath } from '../inventory/template-files.ts';
 import { isVaultText } from '../inventory/vault.ts';
 import { TemplateError } from '../jinja/error.ts';
@@ -16,6 +17,7 @@ import { TemplateFile } from '../jinja/template-file.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
 import { type Context, report, searchPathOf } from './context.ts';
 import type { Located } from './located.ts';
+import { missingFacts } from './missing-facts.ts';
 import { insteadOfCallable } from './missing-jinja.ts';
 
 /** Reports a condition that is not valid Jinja or that uses something which fleet does not have. */
@@ -124,6 +126,18 @@ function checkNamedFiles(
   ];
 }
 
+/** Only a warning: a condition may guard the fact, or the playbook may set it. */
+function warnOfMissingFact({ compilation, play }: Context, name: string, where: Place): void {
+  if (compilation.earlier.variables.has(name) || play.hostScopes.some((scope) => scope.has(name))) return;
+  compilation.warn({
+    code: 'PLAYBOOK_FACT_MISSING',
+    message: `fleet does not gather the fact ${name}, so it is undefined`,
+    fix: `Use 'command: ${missingFacts.get(name)}' with register.`,
+    where,
+    blame: 'usage',
+  });
+}
+
 /** Reports the errors in a template, and records the variables that it references. */
 function checked(
   context: Context,
@@ -152,6 +166,8 @@ function checked(
       names: new Set<string>(),
     }));
     for (const name of found.variables) names.add(name);
+    for (const [name, at] of found.facts)
+      if (missingFacts.has(name)) warnOfMissingFact(context, name, placeAt(at));
     return found;
   } catch (error) {
     if (!(error instanceof TemplateError)) throw error;

@@ -1,7 +1,7 @@
 import { meant } from '../../core/nearest.ts';
 import { truthOf } from '../../core/truth.ts';
 import type { Loop } from '../../engine/play.ts';
-import { withoutCollection } from '../jinja/signatures.ts';
+import { LOOKUP_NAMES, withoutCollection } from '../jinja/signatures.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
 import { attempt, type Context, report, searchPathOf } from './context.ts';
 import { subfolderOf } from './finish-task.ts';
@@ -56,30 +56,30 @@ export function loopOf(
     pauseMs: Number(read('pause') ?? 0) * 1000,
   };
   if (form === undefined) return loop;
-  const expand = expansionOf(
-    form.key,
-    searchPathOf(context, found?.step === undefined ? 'tasks' : subfolderOf(found.step)),
-    form.node.place,
-  );
+  const lookup = withoutCollection(form.key.slice('with_'.length));
+  const folders = searchPathOf(context, found?.step === undefined ? 'tasks' : subfolderOf(found.step));
+  // Ansible's fileglob searches files/ for every step.
+  const searched = lookup === 'fileglob' ? [...searchPathOf(context, 'files'), ...folders] : folders;
+  const expand = expansionOf(`with_${lookup}`, searched, form.node.place);
   if (expand === undefined) {
     return report(context, {
       code: 'PLAYBOOK_LOOP',
       message: `no loop is called '${form.key}'`,
-      fix:
-        form.key === 'with_lines' || form.key === 'with_pipe'
-          ? 'Use a command with register, and loop over its stdout_lines.'
-          : (insteadOfCallable('lookup', withoutCollection(form.key.slice('with_'.length))) ??
-            meant(
-              form.key,
-              Object.keys(loopForms),
-              "Write 'loop:' with a template, e.g. with query() or a filter.",
-            )),
+      fix: insteadOfLoop(lookup),
       where: form.keyPlace,
     });
   }
   // A loop without templates is checked at once, unless it depends on files that a step may create.
-  if (!hasTemplate(form.node.value) && !['with_fileglob', 'with_first_found'].includes(form.key)) {
+  if (!hasTemplate(form.node.value) && !['fileglob', 'first_found'].includes(lookup)) {
     attempt(context, form.node.place, () => expand(form.node.value));
   }
   return { ...loop, expand };
+}
+
+function insteadOfLoop(lookup: string): string {
+  if (lookup === 'lines' || lookup === 'pipe')
+    return 'Use a command with register, and loop over its stdout_lines.';
+  if (LOOKUP_NAMES.includes(lookup)) return `Write loop: "{{ query('${lookup}', …) }}".`;
+  const otherwise = "Write 'loop:' with a template, e.g. with query() or a filter.";
+  return insteadOfCallable('lookup', lookup) ?? meant(`with_${lookup}`, Object.keys(loopForms), otherwise);
 }

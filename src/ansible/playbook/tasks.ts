@@ -63,7 +63,9 @@ export function compileEntries(context: Context, node: Located | undefined): rea
 }
 
 export function compileFile(context: Context, path: string, namedAt: Place | undefined): readonly Entry[] {
-  const node = attempt(context, undefined, () => context.compilation.files.yaml(path, namedAt));
+  const node = attempt(context, undefined, () =>
+    context.compilation.files.yaml(path, namedAt, context.compilation.errors),
+  );
   if (node === undefined) return [];
   if (node.items?.some((item) => entryOf(item, 'hosts') !== undefined) === true) {
     return refuse(context, {

@@ -68,7 +68,7 @@ export function promptedVars(
           byDefault,
         });
       }
-      answers.push([name, byDefault ?? '']);
+      if (byDefault !== undefined) answers.push([name, byDefault]);
     } else if (byDefault !== undefined) answers.push([name, byDefault]);
     else {
       report(context, {

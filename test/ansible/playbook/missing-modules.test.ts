@@ -21,9 +21,32 @@ test.each([
   ['ansible.windows.win_copy: {}', 'Windows'],
   ['acme.tools.cop: {}', 'custom step'],
   ['frobnicate: [1]', 'custom step'],
+  ['community.general.swop2: {}', "'swap'.*custom step"],
 ])('%s is refused with an alternative', async (task, alternative) => {
   expect(await problemsOf(`- hosts: all\n  tasks:\n    - ${task}\n`, { steps })).toEqual([
     expect.stringMatching(new RegExp(`^PLAYBOOK_STEP_UNKNOWN .* \\| .*${alternative}`)),
+  ]);
+});
+
+test.each([
+  ['{ping: , with_file: [a]}', "query('file', …)"],
+  ['{ping: , with_community.general.filetree: [a]}', "List the files with 'find'"],
+])('%s has an alternative too', async (task, alternative) => {
+  expect(await problemsOf(`- hosts: all\n  tasks:\n    - ${task}\n`, { steps })).toEqual([
+    expect.stringContaining(alternative),
+  ]);
+});
+
+test('a key that is written twice hides no other error of its file', async () => {
+  const site = '- hosts: all\n  become: true\n  become: true\n  tasks: [{import_tasks: t.yml}]\n';
+  const problems = await problemsOf(
+    { 'site.yml': site, 't.yml': '- {ping: , when: a, when: b}\n- make:\n' },
+    { steps },
+  );
+  expect(problems.map((problem) => problem.split(' ', 2).join(' '))).toEqual([
+    'PLAYBOOK_DUPLICATE_KEY 3:3',
+    'PLAYBOOK_DUPLICATE_KEY 1:21',
+    'PLAYBOOK_STEP_UNKNOWN 2:3',
   ]);
 });
 

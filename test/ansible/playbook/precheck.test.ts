@@ -115,6 +115,7 @@ describe('behind a name with a template, a run refuses the files that a host can
       ['apt.yml:1'],
       ['main.yml:1'],
     ],
+    ['and by tags', '- {include_tasks: a.yml, tags: never}', each(broken, 'a.yml'), [], ['a.yml:1']],
     [
       'of a template',
       '- template: {src: "{{ ansible_os_family }}.j2", dest: /x}',
