@@ -170,7 +170,18 @@ function callProblems(
     return unknown('function', callee.name, [...Object.keys(FUNCTIONS), ...LOOKUP_FUNCTIONS], at);
   const name = lookupOf(call);
   if (name === undefined) return [];
+  if (name === 'password' && !leadingText(args.positional[1]?.value).startsWith('/dev/null')) {
+    const message = "lookup('password') is not supported for another file than /dev/null";
+    return [{ message, unknown: { kind: 'lookup', name, known: [] }, at }];
+  }
   if (LOOKUP_NAMES.includes(name)) return argumentProblems('lookup', name, args, at);
   const message = `lookup('${name}') is not supported`;
   return [{ message, unknown: { kind: 'lookup', name, known: LOOKUP_NAMES }, at }];
+}
+
+/** The constant that a text begins with: `a` in `'a' ~ b`. */
+function leadingText(node: Expression | undefined): string {
+  if (node?.kind === 'concat') return leadingText(node.parts[0]);
+  if (node?.kind === 'binary') return leadingText(node.left);
+  return constantText(node) ?? '';
 }
