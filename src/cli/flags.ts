@@ -22,7 +22,8 @@ export const flagGroups = {
   inventory: [
     {
       flags: '-i, --inventory <path>',
-      description: 'Inventory file, directory, executable or host list `a,b,`. Default: ./inventory.yml.',
+      description:
+        'Inventory file, directory, executable or host list `a,b,`. Default: ./inventory.yml, or else that of ansible.cfg.',
       repeatable: true,
       completes: 'file',
       env: 'FLEET_INVENTORY',

@@ -22,6 +22,12 @@ function config(text: string): SshConfigFile {
 const resolve = (settings: Partial<ConnectionSettings>, sshConfig = NONE) =>
   resolveTarget({ name: 'node1', ...settings }, { sshConfig, home: '/home/me', env: {} });
 
+test.each(['~/key', '$HOME/key'])('the key file %s is in the home directory', async (path) => {
+  const options = { sshConfig: NONE, home: '/home/me', env: { HOME: '/home/me' } };
+  const target = await resolveTarget({ name: 'node1', ansible_ssh_private_key_file: path }, options);
+  expect(target.identityFiles).toEqual(['/home/me/key']);
+});
+
 describe('parseSshArgs', () => {
   test.each([
     ['-J me@a:2,b', { proxyJump: 'me@a:2,b' }],

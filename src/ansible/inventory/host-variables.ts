@@ -82,6 +82,7 @@ export class HostVariables implements Variables {
     this.#scope = {
       get: (name) => this.#forTemplates(name),
       raw: (name) => this.#find(name)?.value,
+      names: () => this.names(),
       templates: {
         included: (names, from) => this.#included(names, from),
         render: (name, variables) => this.#renderNamed(name, variables),

@@ -6,14 +6,14 @@ import { TemplateError } from './error.ts';
 import type { EvaluationContext, NamedArguments, Vocabulary } from './evaluator.ts';
 import { FUNCTIONS } from './functions.ts';
 import { ITEM_LOOKUPS } from './item-lookups.ts';
+import { mergeVariables } from './merge-variables.ts';
 import { missingInterface } from './missing-interface.ts';
 import { toPlain } from './plain.ts';
 import { toText } from './python-text.ts';
-import { randomString } from './random-string.ts';
+import { randomString, unstoredPassword } from './random-string.ts';
 import { checkCall, whyNoLookup, withoutCollection } from './signatures.ts';
 import type { Block } from './syntax.ts';
 import type { TemplateFile, TemplateFiles } from './template-file.ts';
-import { unrepeatable } from './unrepeatable.ts';
 import { type Callable, defined, isMapping, isTrue, LazyMap, Undefined } from './value.ts';
 
 /** The variables of a template. */
@@ -25,6 +25,7 @@ export interface TemplateScope {
   get(name: string): unknown;
   /** The value of a variable before templating. */
   raw?(name: string): unknown;
+  names?(): readonly string[];
   readonly templates?: TemplateFiles;
   /** The lookups for files and environment variables. Templates have no other access to them. */
   readonly lookups?: ReadonlyMap<string, Lookup>;
@@ -165,7 +166,13 @@ export class ScopeContext implements EvaluationContext {
 
   #run(name: string, terms: readonly unknown[], options: NamedArguments): readonly unknown[] {
     if (name === 'vars') return terms.map((term) => this.#variable(toText(term), options));
-    if (name === 'random_string') return [unrepeatable(randomString(options))];
+    if (name === 'random_string') return [randomString(options)];
+    if (name === 'password') return terms.flat().map((term) => unstoredPassword(toText(term), options));
+    if (name === 'merge_variables')
+      return mergeVariables(terms.flat(), options, {
+        names: this.scope.names?.() ?? [],
+        get: (other) => this.name(other, 0),
+      });
     const lookupOptions = new Map(
       [...options].filter(([key]) => !['wantlist', 'errors', 'allow_unsafe'].includes(key)),
     );

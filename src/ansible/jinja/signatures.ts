@@ -131,6 +131,8 @@ const LOOKUPS: Signatures = {
   file: `${LOOKUP_OPTIONS} lstrip rstrip`,
   first_found: `${LOOKUP_OPTIONS} files paths skip`,
   ini: `${LOOKUP_OPTIONS} file section type re default encoding case_sensitive allow_no_value allow_none interpolation`,
+  merge_variables: `${LOOKUP_OPTIONS} pattern_type initial_value override groups`,
+  password: `${LOOKUP_OPTIONS} length chars seed`,
   random_string: `${LOOKUP_OPTIONS} length upper lower numbers special min_numeric min_upper min_lower min_special override_special override_all ignore_similar_chars similar_chars base64`,
   sequence: `${LOOKUP_OPTIONS} start end count stride format`,
   template: `${LOOKUP_OPTIONS} template_vars convert_data`,
@@ -199,7 +201,6 @@ export function checkCall(
 /** Ansible lookups with effects outside the inventory, and their alternatives. */
 const REFUSED_LOOKUPS: Readonly<Record<string, string>> = {
   pipe: 'templates run no programs; use a dynamic inventory or -e',
-  password: "keep the password in a vault, or use lookup('file', …)",
   url: 'templates make no network calls',
 };
 

@@ -115,6 +115,7 @@ export function compileRole(context: Context, request: RoleRequest): readonly En
   if (request.once && !allowDuplicates) {
     const { settings, tags, when } = context.inherited;
     const same = jsonText([
+      role.name,
       role.path,
       request.from.tasks,
       settings,

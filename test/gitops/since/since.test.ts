@@ -35,6 +35,7 @@ describe('--since chooses the clusters that use a changed file:', () => {
     ['clusters/group_vars/unknown.yml', []],
     ['clusters/host_vars/two-a.yml', ['two']],
     ['clusters/waves.yml', all],
+    ['ansible.cfg', all],
     ['manifests/app.yaml', ['one']],
     ['manifests/other.yaml', []],
     ['two-a.token', ['two']],

@@ -43,6 +43,7 @@ export const LOOKUPS: PlaybookCases = {
     ]),
   },
   'lookups: random_string': {
+    files: { 'random.j2': `{{ ${random('length=20')} }}\n` },
     playbook: `${play([
       "lookup('community.general.random_string') | length",
       `${random("length='40', special=false, upper=false")} is match('[a-z0-9]{40}$')`,
@@ -56,6 +57,36 @@ export const LOOKUPS: PlaybookCases = {
       random("length='many'"),
     ])}  post_tasks:
     - {name: copy, copy: {dest: "{{ playbook_dir }}/a", content: "{{ ${random('special=false')} }}"}}
+    - {name: template, template: {src: random.j2, dest: "{{ playbook_dir }}/b"}}
+`,
+  },
+  'lookups: password without a file': {
+    playbook: play([
+      "lookup('password', '/dev/null') is match('[A-Za-z0-9.,:_-]{20}$')",
+      "lookup('password', '/dev/null length=' ~ 3 ~ ' chars=x')",
+      "lookup('ansible.builtin.password', '/dev/null', seed=inventory_hostname)",
+      "lookup('password', '/dev/null', chars=['ascii_letters', 'punctuation'], length=30, seed='s')",
+      "lookup('password', '/dev/null chars=hexdigits,,ab seed=7')",
+      "lookup('password', '/dev/null colour=red')",
+    ]),
+  },
+  'lookups: merge_variables': {
+    inventory: `[web]\na peers__b='["a"]'\nb peers__z='["{{ inventory_hostname }}"]'\n[db]\nc peers__c='["c"]'\n`,
+    playbook: `${play(
+      [
+        "'^peers__.+$', initial_value=[0]",
+        "'^peers__', groups=['web']",
+        "'__c', pattern_type='suffix', groups=['all']",
+        "'none__'",
+        "'conf__', pattern_type='prefix'",
+        "'conf__', pattern_type='prefix', override='ignore'",
+        "'^conf__a|^peers__'",
+        "'^ansible_connection$'",
+      ].map((args) => `[lookup('community.general.merge_variables', ${args})]`),
+    )}  vars:
+    peers__a: ["{{ 1 + 1 }}"]
+    conf__a: {deep: {list: [1], same: 1}, other: 1}
+    conf__b: {deep: {list: [2], same: 1, more: 2}, other: 2}
 `,
   },
   'lookups: search the roles, the directory of the task file and the playbook': {
