@@ -13,6 +13,7 @@ function shown(expressions: readonly string[]): string {
 
 const play = (expressions: readonly string[]): string => `- hosts: a\n  tasks: ${shown(expressions)}\n`;
 const random = (options: string): string => `lookup('community.general.random_string', ${options})`;
+const role = 'collections/ansible_collections/ns/c/roles/r';
 const place = (name: string): string => `- {name: ${name}, debug: {msg: x}}\n`;
 
 /** Lookups, and the directories in which they, includes and templates find files. */
@@ -119,6 +120,29 @@ export const LOOKUPS: PlaybookCases = {
     playbook: `${play(['ansible_search_path', "'~root/a' | expanduser", "'~no-such-user/a' | expanduser"])}  roles: [outer]
   post_tasks: [{include_tasks: tasks/a.yml}]
 `,
+  },
+  'lookups: templates of a role in a collection include and import': {
+    files: {
+      'templates/shared.j2':
+        '{% set level = word | default("none") %}{% macro _hidden() %}h{% endmacro %}shared\n',
+      'outside.j2': 'outside',
+      [`${role}/templates/lib/macros.j2`]:
+        "{% macro row(a, b='-') %}{{ a }}{{ b }}{{ caller() if caller is defined }}{% endmacro %}{% macro nested() %}{% include 'shared.j2' %}{% endmacro %}",
+      [`${role}/templates/t0.j2`]:
+        "{% from 'lib/macros.j2' import row, nested as n %}{% call row(1, b=2) %}c{% endcall %} {{ n() }}",
+      [`${role}/templates/t1.j2`]:
+        "{% import 'shared.j2' as a %}{% import 'shared.j2' as b with context %}{{ a.level }} {{ b.level }}",
+      [`${role}/templates/t2.j2`]:
+        "{% set name = 'shared' %}{% filter upper %}{% include name ~ '.j2' %}{% endfilter %}{% include ['a', 'b'] ignore missing with context %}{{ level is defined }}",
+      [`${role}/templates/t3.j2`]: "{% from 'shared.j2' import none_such %}{{ none_such }}",
+      [`${role}/templates/t4.j2`]: "{% include playbook_dir ~ '/outside.j2' %}",
+      [`${role}/templates/t5.j2`]: "{% include 'lib/../t0.j2' %}",
+      [`${role}/templates/t6.j2`]: "{% include './templates/lib//macros.j2' %}{% include '/outside.j2' %}",
+      [`${role}/tasks/main.yml`]: shown(
+        [0, 1, 2, 3, 4, 5, 6].map((index) => `lookup('template', 't${index}.j2')`),
+      ),
+    },
+    playbook: '- hosts: a\n  vars: {word: w}\n  roles: [ns.c.r]\n',
   },
   'lookups: the order in which includes and imports find a file': {
     files: {
