@@ -11,6 +11,7 @@ import { missingInterface } from './missing-interface.ts';
 import { toPlain } from './plain.ts';
 import { toText } from './python-text.ts';
 import { randomString, unstoredPassword } from './random-string.ts';
+import { compileRegex, firstMatch } from './regex.ts';
 import { checkCall, whyNoLookup, withoutCollection } from './signatures.ts';
 import type { Block } from './syntax.ts';
 import type { TemplateFile, TemplateFiles } from './template-file.ts';
@@ -168,6 +169,7 @@ export class ScopeContext implements EvaluationContext {
     if (name === 'vars') return terms.map((term) => this.#variable(toText(term), options));
     if (name === 'random_string') return [randomString(options)];
     if (name === 'password') return terms.flat().map((term) => unstoredPassword(toText(term), options));
+    if (name === 'varnames') return terms.flat().flatMap((term) => this.#namesMatching(toText(term)));
     if (name === 'merge_variables')
       return mergeVariables(terms.flat(), options, {
         names: this.scope.names?.() ?? [],
@@ -195,6 +197,11 @@ export class ScopeContext implements EvaluationContext {
     if (isTrue(options.get('convert_data') ?? true)) return converted(text);
     this.texts.add(text instanceof Secret ? text.reveal() : text);
     return text;
+  }
+
+  #namesMatching(pattern: string): readonly string[] {
+    const regex = compileRegex(pattern);
+    return (this.scope.names?.() ?? []).filter((name) => firstMatch(regex, name) !== null);
   }
 
   /** `lookup('vars', name)`. */

@@ -26,7 +26,7 @@ const inventoryOnly =
   /hostvars\[(?:[^[\]]|\[(?:[^[\]]|\[[^[\]]*\])*\])*\](?:\.|\[['"])(?:ansible_(?:host|user|port|ssh_\w+|connection)|inventory_hostname)\b/g;
 const aboutOthers = /\b(?:hostvars|ansible_play_hosts|ansible_play_batch|play_hosts|merge_variables)\b/;
 const computedName =
-  /\bvars\s*\[|\b(?:lookup|query|q)\(\s*['"](?:\w+\.\w+\.)?(?:vars|template|merge_variables)['"]/;
+  /\bvars\s*\[|\b(?:lookup|query|q)\(\s*['"](?:\w+\.\w+\.)?(?:vars|varnames|template|merge_variables)['"]/;
 
 const aboutFiles =
   /\b(?:lookup|query|q)\s*\(|\b(?:fileglob|realpath)\b|(?:\bis\s+(?:not\s+)?|['"]|builtin\.)(?:is_)?(?:exists|file|dir|directory|link|link_exists|mount|same_file)\b/;

@@ -71,6 +71,13 @@ export const LOOKUPS: PlaybookCases = {
       "lookup('password', '/dev/null colour=red')",
     ]),
   },
+  'lookups: varnames': {
+    inventory: 'a my_host=1\n',
+    files: { 'roles/r/defaults/main.yml': 'my_default: 1\n' },
+    playbook: `${play(["query('varnames', '^my_') | sort", "lookup('varnames', '^my_fact$', 'my_hos')", "lookup('varnames', '^none$')", "lookup('varnames', '(')"])}  roles: [r]
+  pre_tasks: [{name: set, set_fact: {my_fact: 1}}]
+`,
+  },
   'lookups: merge_variables': {
     inventory: `[web]\na peers__b='["a"]'\nb peers__z='["{{ inventory_hostname }}"]'\n[db]\nc peers__c='["c"]'\n`,
     playbook: `${play(
