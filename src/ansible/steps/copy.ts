@@ -1,4 +1,5 @@
 import { basename } from 'node:path';
+import { expandPath } from '../../core/local-system.ts';
 import { Secret } from '../../core/secret.ts';
 import { ask, askControl, type Queries } from '../../engine/fact.ts';
 import { defineStep, type HostView, type Plan, refuse } from '../../engine/step.ts';
@@ -33,8 +34,13 @@ export const copyStep = defineStep<typeof copyArguments, ObservedCopy>({
   plan: planCopy,
 });
 
+function sourceOf({ src, remote_src }: CopyArgs): string | undefined {
+  return src === undefined || remote_src === true ? src : expandPath(src);
+}
+
 function queriesOf(args: CopyArgs, host: HostView): Queries<ObservedCopy> {
-  const { src, dest } = args;
+  const { dest } = args;
+  const src = sourceOf(args);
   const isSecret = args.content instanceof Secret && !args.content.isPartial;
   const isHidden = isSecret || isPrivateMode(args.mode);
   if (!src) return copyQueries(dest, undefined, isHidden);
@@ -51,7 +57,8 @@ function queriesOf(args: CopyArgs, host: HostView): Queries<ObservedCopy> {
 }
 
 function planCopy(observed: ObservedCopy, args: CopyArgs, host: HostView): Plan<ObservedCopy> {
-  const { content, src, dest } = args;
+  const { content, dest } = args;
+  const src = sourceOf(args);
   if (src && content !== undefined) return refuse('both src and content are given', 'Remove one of them.');
   if (content !== undefined) {
     if (dest.endsWith('/')) return refuse(`${dest} is a directory`, 'Give the path of a file in it.');

@@ -1,6 +1,6 @@
 import { posix, resolve } from 'node:path';
 import type { Static } from '@sinclair/typebox';
-import { expandHome } from '../../core/local-system.ts';
+import { expandPath } from '../../core/local-system.ts';
 import { ask, askControl } from '../../engine/fact.ts';
 import { change, defineStep, type HostView, refuse, unchanged } from '../../engine/step.ts';
 import { checksumOf } from '../facts/checksum.ts';
@@ -11,7 +11,7 @@ import { worldReadable } from './file-write.ts';
 
 const args = argumentsOf(['src', 'dest'], {
   src: path('The file, of any size.'),
-  dest: text('A directory on the control node. The file is saved as DEST/HOST/SRC, or as DEST with flat.'),
+  dest: text('A directory on the control node; a relative path starts at the playbook. The file is saved as DEST/HOST/SRC, or as DEST with flat.'),
   flat: flag('Does not append the host name and path to dest. With a trailing slash, dest is a directory.'),
   fail_on_missing: flag('Whether a missing file is a failure. Default true.'),
   validate_checksum: flag('No effect: fleet always verifies the copy.'),
@@ -83,7 +83,8 @@ export const fetchStep = defineStep({
 });
 
 function targetOf({ src, dest, flat }: Static<typeof args>, host: HostView): string {
-  const base = resolve(host.searchPath[0] ?? '.', expandHome(dest));
+  const playbookDirectory = host.vars.has('playbook_dir') ? String(host.vars.get('playbook_dir')) : '.';
+  const base = resolve(playbookDirectory, expandPath(dest));
   if (flat !== true) return posix.join(base, host.name, src);
   return dest.endsWith('/') ? posix.join(base, posix.basename(src)) : base;
 }

@@ -86,7 +86,8 @@ export function planHardLink(observed: ObservedFile, args: FileArgs): Plan<Obser
       : refuse('a hard link needs src', 'Add the existing file: src: /file.');
   }
   const source = observed.source ?? noFile;
-  if (source.followed === undefined) return refuse(`${src} does not exist`, 'Create it first.');
+  if (source.followed === undefined)
+    return { ...refuse(`${src} does not exist`, 'Create it first.'), details: common.names };
   const isSame = isSameFile(self, source.followed) || isSameFile(self, source.self);
   // Ansible keeps a symlink to src, and requires force for a file with one link before it compares inodes.
   if (linkTarget === src || (isSame && (state !== 'file' || force))) {

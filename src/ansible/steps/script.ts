@@ -1,3 +1,4 @@
+import { expandPath } from '../../core/local-system.ts';
 import { lines, raw, sh } from '../../core/shell.ts';
 import { runnableText } from '../../core/user-text.ts';
 import { splitLine, splitWords } from '../../core/words.ts';
@@ -24,7 +25,7 @@ export const scriptStep = defineStep({
   examples: [`- script: grow-disk.sh /dev/vda creates=/etc/disk-grown`],
   look: (args, host) => ({
     ...guardQueries({ creates: args.creates, removes: args.removes }),
-    source: askControl(controlFile(splitWords(args.cmd, 'python')?.[0] ?? '', host.searchPath, 'files')),
+    source: askControl(controlFile(expandPath(splitWords(args.cmd, 'python')?.[0] ?? ''), host.searchPath, 'files')),
   }),
   plan(observed, args) {
     const guard = matchingGuard(observed, args, true);

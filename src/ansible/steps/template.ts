@@ -1,4 +1,5 @@
 import { basename } from 'node:path';
+import { expandPath } from '../../core/local-system.ts';
 import { reveal, Secret } from '../../core/secret.ts';
 import { decodeWhole, NotText } from '../../core/user-text.ts';
 import { asData } from '../../engine/as-data.ts';
@@ -46,8 +47,8 @@ export const templateStep = defineStep({
   ],
   mayTouch: ({ dest }) => touchesOfPath(dest),
   look: (args, host) => ({
-    ...copyQueries(args.dest, basename(args.src), isPrivateMode(args.mode)),
-    source: askControl(controlFile(args.src, host.searchPath, 'templates')),
+    ...copyQueries(args.dest, basename(expandPath(args.src)), isPrivateMode(args.mode)),
+    source: askControl(controlFile(expandPath(args.src), host.searchPath, 'templates')),
   }),
   plan(observed, args, host) {
     const { source } = observed;
@@ -74,7 +75,7 @@ export const templateStep = defineStep({
     const content = encoded(withEnding(text, ending), args.output_encoding ?? 'utf-8');
     if (content instanceof TemplateError)
       return refuse(`${source.path}: ${content.message}`, 'Correct output_encoding.');
-    const plan = planCopiedFile(observed, args, { name: basename(args.src), content, mode: source.mode });
+    const plan = planCopiedFile(observed, args, { name: basename(expandPath(args.src)), content, mode: source.mode });
     // A file with the time or a random value would differ again when the result is checked.
     const canBeChecked = isRepeatable && !written.includes('template_run_date');
     return plan.verdict === 'change' && !canBeChecked ? { ...plan, imperative: true } : plan;

@@ -1,4 +1,5 @@
 import { basename, posix } from 'node:path';
+import { expandPath } from '../../core/local-system.ts';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, askControl } from '../../engine/fact.ts';
@@ -52,7 +53,7 @@ export const unarchiveStep = defineStep<typeof unarchiveArguments, Observed>({
         ? checksumFileQuery(args.checksum, src)
         : isOnHost(args)
           ? { remote: ask(digestOf(src)) }
-          : { source: askControl(controlFile(src, host.searchPath, 'files')) }),
+          : { source: askControl(controlFile(expandPath(src), host.searchPath, 'files')) }),
     };
   },
   plan(observed, args): Plan<Observed> {

@@ -34,3 +34,19 @@ it('plans a path below the home of a new user as known after apply', async () =>
   );
   expect(only(events, 'task-finished')[1]).toMatchObject({ status: 'would-change', knownAfterApply: true });
 });
+
+it('expands local paths, and fetches to a path that starts at the playbook', async () => {
+  const where = await here({ 'home/a': 'A', 'home/b.j2': '{{ 1 + 1 }}', 'home/c.sh': '#!/bin/sh\n', 'to/.keep': '' });
+  vi.stubEnv('HOME', join(where.folder, 'home'));
+  vi.stubEnv('FLEET_FILE', join(where.folder, 'home/a'));
+  const playbook = play(`
+- copy: {src: $FLEET_FILE, dest: "{{ playbook_dir }}/to"}
+- template: {src: $HOME/b.j2, dest: "{{ playbook_dir }}/to/b"}
+- fetch: {src: ~/a, dest: got/, flat: true}
+- fetch: {src: ~/a, dest: $HOME/by-host}
+- script: $HOME/c.sh`);
+  expect(statuses(await applied(where, playbook))).toEqual(Array(5).fill('changed'));
+  const files = ['to/a', 'to/b', 'got/a', `home/by-host/a/${where.folder}/home/a`];
+  expect(files.map((name) => readFileSync(join(where.folder, name), 'utf8'))).toEqual(['A', '2', 'A', 'A']);
+  expect(statuses(await applied(where, playbook))).toEqual([...Array(4).fill('unchanged'), 'changed']);
+});
