@@ -1,7 +1,10 @@
+import { Secret } from '../core/secret.ts';
+import { visible } from '../core/terminal-text.ts';
 import { oneLine } from '../core/wording.ts';
 import { type InventoryRequirements, loadCluster } from '../k3s/load/load-cluster.ts';
 import {
   type ConfirmRequest,
+  Interrupted,
   isNotice,
   type OperationContext,
   type OperationEvent,
@@ -24,7 +27,15 @@ import { type ExitCode, exitCodeOfRun } from './exit-codes.ts';
 import { listenForInterrupts } from './interrupts.ts';
 import { oneOrAll } from './one-or-all.ts';
 import { noticeContext, runOptions } from './options.ts';
-import { ask, canAsk, confirmChange, confirmContinue, promptVariable, stepByStep } from './prompt.ts';
+import {
+  ask,
+  askSecret,
+  canAsk,
+  confirmChange,
+  confirmContinue,
+  promptVariable,
+  stepByStep,
+} from './prompt.ts';
 import { rendererFactory } from './renderer-for.ts';
 
 interface Presentation {
@@ -89,6 +100,19 @@ export async function operate<Result>(
     console.note(question);
     return ask(`Type the name of the cluster (${oneLine(clusterName)}) to continue`);
   };
+  const promptInput = async (text: string, isPrivate: boolean): Promise<string> => {
+    const question = console.redactor.mask(visible(text));
+    try {
+      const answer = await aside(() => (isPrivate ? askSecret(question) : ask(question)));
+      if (isPrivate) console.redactor.add(new Secret(answer));
+      return answer;
+    } catch (thrown) {
+      // While a line is read, Ctrl-C sends no signal.
+      if (!(thrown instanceof Interrupted)) throw thrown;
+      onInterrupt();
+      return '';
+    }
+  };
   try {
     return await operation({
       emit: (event) => {
@@ -101,6 +125,7 @@ export async function operate<Result>(
           ? (question) => aside(() => confirmContinue(oneLine(question)))
           : undefined,
       confirmTask: flags.has('step') ? stepByStep(aside) : undefined,
+      promptInput: canAsk() ? promptInput : undefined,
       promptVariable: canAsk() ? promptVariable : undefined,
     });
   } finally {

@@ -185,6 +185,8 @@ export interface Collect {
 
 interface Pause {
   readonly kind: 'pause';
+  /** Waits for a line on the terminal instead. The line is the output of the action. */
+  readonly prompt?: { readonly text: string; readonly isPrivate: boolean };
   readonly durationMs: number;
 }
 

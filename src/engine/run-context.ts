@@ -42,7 +42,15 @@ export function newHostState(): HostState {
 export interface RunContext
   extends Pick<
     RunOptions,
-    'fleet' | 'checkArgs' | 'signal' | 'oneByOne' | 'digests' | 'decrypt' | 'confirmTask' | 'confirmPause'
+    | 'fleet'
+    | 'checkArgs'
+    | 'signal'
+    | 'oneByOne'
+    | 'digests'
+    | 'decrypt'
+    | 'confirmTask'
+    | 'confirmPause'
+    | 'promptInput'
   > {
   readonly runId: string;
   readonly mode: 'plan' | 'apply';

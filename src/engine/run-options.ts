@@ -40,6 +40,8 @@ export interface RunOptions {
   readonly confirmTask?: (name: string) => Promise<boolean>;
   /** Asks whether a paused rollout continues. Absent in a non-interactive run. */
   readonly confirmPause?: (query: string) => Promise<boolean>;
+  /** Reads the answer to the prompt of a `pause` task. Absent in a non-interactive run. */
+  readonly promptInput?: (text: string, isPrivate: boolean) => Promise<string>;
   /** Runs each task alone, on facts queried for that task. Slow: the reference that every optimization must agree with. */
   readonly oneByOne?: true;
 }

@@ -158,6 +158,7 @@ export class Run {
       digests,
       confirmTask,
       confirmPause,
+      promptInput,
     } = this.options;
     return {
       runId: this.id,
@@ -187,6 +188,7 @@ export class Run {
       digests: mode === 'plan' ? digests : undefined,
       confirmTask: mode === 'plan' ? undefined : confirmTask,
       confirmPause,
+      promptInput,
       // The events of the plan had their secrets masked.
       unapproved:
         approval &&

@@ -134,6 +134,7 @@ export interface Desired {
   readonly waves?: WaveSource;
   readonly mayBeDown?: readonly string[];
   readonly confirmPause?: (question: string) => Promise<boolean>;
+  readonly promptInput?: (text: string, isPrivate: boolean) => Promise<string>;
   /** The namespaces of hosts that are other machines than the rest, as `privateRun` makes them. */
   readonly machines?: Readonly<Record<string, number | undefined>>;
   /** Hosts that refuse to be connected to. */
@@ -207,6 +208,7 @@ export async function opened(
     waves: desired.waves,
     mayBeDown: desired.mayBeDown,
     confirmPause: desired.confirmPause,
+    promptInput: desired.promptInput,
     digests: desired.digests,
     forks: desired.forks,
   });

@@ -1,3 +1,4 @@
+import { isDict } from '../../core/dict.ts';
 import type {
   Entry,
   Loop,
@@ -8,6 +9,7 @@ import type {
   Until,
 } from '../../engine/play.ts';
 import type { AnyStep } from '../../engine/step.ts';
+import { pauseAsks } from '../steps/pause.ts';
 import { withRenderedNames } from '../steps/set-fact.ts';
 import { type Context, type Inherited, report, type Settings, searchPathOf, taskVars } from './context.ts';
 import { addHandler } from './handlers.ts';
@@ -55,7 +57,8 @@ export function finishTask(
     ignoreErrors: constants.ignoreErrors ?? false,
     notify,
     listen: namesOf(words, 'listen'),
-    runOnce: constants.runOnce ?? false,
+    runOnce:
+      (step.name === 'pause' && isDict(found.args) && pauseAsks(found.args)) || constants.runOnce === true,
     ignoreUnreachable: constants.ignoreUnreachable,
     delegateTo: found.local ? 'localhost' : constants.delegateTo,
     delegateFacts: constants.delegateFacts,

@@ -23,7 +23,7 @@ export function describeAction(action: Action): string {
     case 'collect':
       return `fetch ${action.source} to ${action.path} on the control node`;
     case 'pause':
-      return `pause ${action.durationMs / 1000} s`;
+      return action.prompt === undefined ? `pause ${action.durationMs / 1000} s` : 'wait for input';
   }
 }
 

@@ -1,5 +1,6 @@
 import { FleetError } from '../../core/errors.ts';
 import { scaled } from '../../core/timeout-factor.ts';
+import type { Answer } from '../../ssh/connection.ts';
 import type { Action, Run, Upload } from '../action.ts';
 import { controlNode } from '../facts/action-clock.ts';
 import type { Known } from '../facts/fact-store.ts';
@@ -17,7 +18,7 @@ import { commandFailed } from './action-text.ts';
 import { collectFile } from './collect.ts';
 import { rebootHost } from './reboot.ts';
 import { saveFile } from './save.ts';
-import { pause, storeWaitResult, waitUntilHolds } from './wait.ts';
+import { interrupted, pause, storeWaitResult, waitUntilHolds } from './wait.ts';
 
 export interface PerformContext {
   readonly context: RunContext;
@@ -31,6 +32,7 @@ export interface PerformContext {
 /**
  * Performs an action that needs a separate round trip: anything but a script on the step's host.
  * @param observed receives the facts that the action learns as a side effect
+ * @param onAnswer receives the answer to a prompt
  */
 export async function performAlone(
   action: Exclude<Action, ScriptedAction>,
@@ -38,6 +40,7 @@ export async function performAlone(
   deadlineMs: number,
   { context, session, report, hosts }: PerformContext,
   observed: Map<string, Known>,
+  onAnswer: (answer: Answer | undefined) => void,
 ): Promise<void> {
   const { signal } = context;
   const sessionOf = (host: string | undefined): HostSession =>
@@ -96,6 +99,8 @@ export async function performAlone(
         controlNode,
       );
     case 'pause':
+      if (action.prompt !== undefined)
+        return onAnswer(await acting(promptedAnswer(action.prompt, ready, { context, report })));
       report.waiting(ready, 'the pause to end', `it lasts ${action.durationMs / 1000} s`, action.durationMs);
       return acting(pause(action.durationMs, signal));
     case 'run': {
@@ -136,6 +141,25 @@ async function sourceFile(
     message: `${source.path} changed since the plan: expected sha256 ${source.sha256}, got ${file.sha256}`,
     fix: 'The file changed while fleet ran, or is damaged: run again.',
   });
+}
+
+/** The line that the user types; `undefined` without a terminal, where the run continues as in Ansible. */
+async function promptedAnswer(
+  { text, isPrivate }: NonNullable<Extract<Action, { kind: 'pause' }>['prompt']>,
+  ready: ReadyTask,
+  { context, report }: Pick<PerformContext, 'context' | 'report'>,
+): Promise<Answer | undefined> {
+  if (context.promptInput === undefined) {
+    report.warning(ready, {
+      code: 'PROMPT_SKIPPED',
+      message: 'pause does not wait for input, because there is no terminal',
+      fix: 'Run it on a terminal, or give the value with -e and skip the task with `when`.',
+    });
+    return undefined;
+  }
+  const stdout = await context.promptInput(text, isPrivate);
+  if (context.signal.aborted) throw interrupted();
+  return { stdout, stderr: '', code: 0 };
 }
 
 /** A script that runs longer is reported, so that a run never waits without output. */

@@ -153,9 +153,9 @@ class BatchExecution {
       await this.#send();
       if (this.#stop !== undefined) return;
       this.#start(one);
-      await performAlone(action, ready, deadlineOf(ready), this.performContext, one.observed).catch(
-        (thrown) => this.#fail(one, thrown),
-      );
+      await performAlone(action, ready, deadlineOf(ready), this.performContext, one.observed, (answer) => {
+        one.answers[index] = answer;
+      }).catch((thrown) => this.#fail(one, thrown));
       if (this.#stop !== undefined) return;
     }
   }

@@ -38,6 +38,8 @@ export interface OperationContext {
   readonly confirmPause?: (question: string) => Promise<boolean>;
   /** Whether the next task runs. */
   readonly confirmTask?: (name: string) => Promise<boolean>;
+  /** Answers the prompt of a `pause` task. */
+  readonly promptInput?: (text: string, isPrivate: boolean) => Promise<string>;
   /** Answers `vars_prompt`. */
   readonly promptVariable?: (question: PromptQuestion) => Promise<string | Secret>;
 }

@@ -110,6 +110,7 @@ export async function preparePlaybook(
     redactor: loaded.options.redactor,
     confirmPause: context.confirmPause,
     confirmTask: context.confirmTask,
+    promptInput: context.promptInput,
     forks: options.forks,
   };
 }
