@@ -29,6 +29,7 @@ interface ObjectSchema {
   readonly properties: Readonly<Record<string, ArgumentSchema>>;
   readonly required?: readonly string[];
   readonly additionalProperties?: boolean;
+  readonly description?: string;
 }
 
 /**
@@ -92,13 +93,14 @@ function readAll(step: AnyStep, written: unknown, where: Place | undefined, unte
         read[key] = value;
         continue;
       }
-      const near = nearestName(schema, key);
+      const instead = documentedAlternative(schema, key);
+      const near = instead === undefined ? nearestName(schema, key) : undefined;
       if (near !== undefined) reported.add(near);
       problem(
         'UNKNOWN_ARGUMENT',
         `has no argument ${key}`,
         near === undefined
-          ? `It takes ${Object.keys(schema.properties).join(', ') || 'none'}.`
+          ? (instead ?? `It takes ${Object.keys(schema.properties).join(', ') || 'none'}.`)
           : `Write ${near} instead of ${key}.`,
         key,
       );
@@ -154,6 +156,14 @@ function readAll(step: AnyStep, written: unknown, where: Place | undefined, unte
 export function canonicalName({ properties }: ObjectSchema, key: string): string | undefined {
   if (Object.hasOwn(properties, key)) return key;
   return Object.keys(properties).find((name) => properties[name]?.aliases?.includes(key));
+}
+
+/** The sentence of a step's description that lists an argument of Ansible's module as not supported. */
+function documentedAlternative({ description = '' }: ObjectSchema, key: string): string | undefined {
+  return description
+    .split(/(?=Not supported:)/)
+    .find((part) => part.startsWith('Not supported:') && part.split(/;|\(use /)[0]?.includes(`\`${key}\``))
+    ?.trim();
 }
 
 function nearestName({ properties }: ObjectSchema, key: string): string | undefined {
