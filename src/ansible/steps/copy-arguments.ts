@@ -23,9 +23,7 @@ export const copyArguments = argumentsOf(
     local_follow: flag(
       'Whether links in a copied directory are replaced by their targets. Default true, but false with remote_src.',
     ),
-    decrypt: flag(
-      'Whether to decrypt a src encrypted with ansible-vault. Default true. Files in a copied directory are never decrypted.',
-    ),
+    decrypt: flag('Whether to decrypt files encrypted with ansible-vault. Default true.'),
   },
   missingAttributes,
 );

@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { lines, sh } from '../../core/shell.ts';
-import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { change, type HostView, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import type { ControlEntry, ControlFile } from '../facts/control-file.ts';
 import { ancestorsOf, type FileStat, type FileState, touchesOfPath } from '../facts/file.ts';
 import { ChangeParts } from './change-parts.ts';
@@ -11,6 +11,7 @@ import { attributeChange, chown, defaultMode, planAttributeChange } from './file
 import { pathInfo, withResult } from './file-result.ts';
 import { pathIn } from './file-state.ts';
 import { type FileWritePlan, planFileWrite, writeOptionsOf } from './file-write.ts';
+import { decryptedVault } from './local-source.ts';
 import { run } from './run-action.ts';
 
 /** Copies a local directory to `root`. Only missing and changed files are transferred. */
@@ -19,6 +20,7 @@ export function planDirectoryCopy(
   args: CopyArgs,
   source: Extract<ControlFile, { kind: 'directory' }>,
   root: string,
+  host: HostView,
 ): Plan<ObservedCopy> {
   const { tree, me } = observed;
   const entries = args.local_follow === false ? withoutFollowing(source.entries) : source.entries;
@@ -30,7 +32,7 @@ export function planDirectoryCopy(
   for (const entry of entries) {
     const path = pathIn(root, entry.name);
     const now = tree?.get(entry.name);
-    if (entry.file !== undefined) parts.join(planFile(observed, args, root, entry.name, entry.file));
+    if (entry.file !== undefined) parts.join(planFile(observed, args, root, entry.name, entry.file, host));
     else if (entry.type === 'link') parts.join(planLink(observed, args, path, entry));
     else if (now === undefined) makeDirectory(path);
     else if (now.type === 'directory')
@@ -77,6 +79,7 @@ function planFile(
   root: string,
   name: string,
   { path, sha256, bytes, mode }: Extract<ControlFile, { kind: 'file' }>,
+  host: HostView,
 ): FileWritePlan {
   const now = tree?.get(name);
   if (now !== undefined && args.force === false) return unchanged('force is false');
@@ -91,7 +94,8 @@ function planFile(
         : { type: 'directory', mode: defaultMode(me, true), owner: me.user, group: me.group },
     ),
   };
-  const content = bytes ?? { upload: { from: 'file', path, sha256 } as const, sha256 };
+  const opened = args.decrypt === false ? undefined : decryptedVault(bytes, host);
+  const content = opened ?? bytes ?? { upload: { from: 'file', path, sha256 } as const, sha256 };
   const dest = pathIn(root, name);
   const plan = planFileWrite(site, {
     ...writeOptionsOf(args),

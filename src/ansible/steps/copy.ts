@@ -68,7 +68,8 @@ function planCopy(observed: ObservedCopy, args: CopyArgs, host: HostView): Plan<
   if (args.remote_src === true) return planCopyOnHost(observed, args, src, directoryRoot(src, dest));
   const { source } = observed;
   if (source === undefined || source.kind === 'missing') return missingSource(src, source);
-  if (source.kind === 'directory') return planDirectoryCopy(observed, args, source, directoryRoot(src, dest));
+  if (source.kind === 'directory')
+    return planDirectoryCopy(observed, args, source, directoryRoot(src, dest), host);
   const { path, sha256, bytes, mode } = source;
   const opened = args.decrypt === false ? undefined : decryptedVault(bytes, host);
   return planCopiedFile(observed, args, {

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { expansionScript } from '../../../src/ansible/facts/expanded-path.ts';
+import { copyStep } from '../../../src/ansible/steps/copy.ts';
 import { statStep } from '../../../src/ansible/steps/stat.ts';
 import { Secret } from '../../../src/core/secret.ts';
 import { raw, sh } from '../../../src/core/shell.ts';
@@ -236,4 +237,12 @@ describe.runIf(process.getuid?.() === 0).each(shells)('in %s', (shell) => {
       files: [{ path: at('tree/one') }, { path: at('tree/.sub/two'), xusr: true }],
     });
   });
+});
+
+test.runIf(process.getuid?.() === 0)('copy decrypts the files of a directory', async () => {
+  inDirectory(`echo '$ANSIBLE_VAULT;1.1;AES256' > tree/sub/two`);
+  const view = { ...hostView({}, [directory]), decrypt: () => new Secret('opened') };
+  await settle(copyStep, { src: 'tree/', dest: at('a') }, 'dash', view);
+  await settle(copyStep, { src: 'tree/', dest: at('b'), decrypt: false }, 'dash', view);
+  expect(['a/one', 'a/sub/two', 'b/sub/two'].map(text)).toEqual(['1\n', 'opened', text('tree/sub/two')]);
 });
