@@ -104,7 +104,7 @@ export function userKey(name: string, path: string): Fact<UserKey> {
 h=$(${passwdLine(name)} | cut -d : -f 6)
 case $f in /*) ;; *) if [ -n "$h" ]; then f=$h/$f; else f=; fi ;; esac
 echo "$f"
-if [ -n "$f" ] && [ -e "$f" ]; then
+if [ -n "$f" ] && { [ -e "$f" ] || [ -e "$f.pub" ]; }; then
   echo there; cat "$f.pub" 2>/dev/null | head -n 1; echo =
   ssh-keygen -l -f "$f.pub" 2>/dev/null
 fi; true`,

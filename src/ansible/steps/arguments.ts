@@ -63,8 +63,8 @@ export function path(
   );
 }
 
-/** The target of a link: expanded as a `path`, but a relative one stays relative. */
-export const linkTarget = kindOf<string>({ type: 'string', reading: 'link-target' });
+/** Expanded as a `path`, but a relative path stays relative, as the target of a link or the name of a program must. */
+export const linkTarget = kindOf<string>({ type: 'string', reading: 'relative-path' });
 
 /** A string from a fixed set. */
 export function choice<const Word extends string>(

@@ -12,7 +12,7 @@ export const keyArguments = {
   ssh_key_passphrase: secretText('The passphrase of the key. Default: none.'),
 };
 
-type KeyArgs = Given<typeof keyArguments> & { readonly name: string };
+type KeyArgs = Given<typeof keyArguments> & { readonly name: string; readonly force?: boolean };
 
 export function keyFileOf({ ssh_key_file, ssh_key_type = 'rsa' }: KeyArgs): string {
   return ssh_key_file ?? `.ssh/id_${ssh_key_type}`;
@@ -33,6 +33,8 @@ export function keyScript(args: KeyArgs): ShellScript {
     sh`set -e; umask 077`,
     sh`f=${keyFileOf(args)}; case $f in /*) ;; *) f=~/$f ;; esac`,
     sh`mkdir -p -- "$(dirname "$f")"`,
+    // A new user may get a home that has a key already.
+    args.force === true ? sh`rm -f -- "$f" "$f.pub"` : sh`if [ -e "$f" ] || [ -e "$f.pub" ]; then exit; fi`,
     ...(passphrase === ''
       ? [sh`ssh-keygen ${words} -N '' -f "$f" </dev/null`]
       : [

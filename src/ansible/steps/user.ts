@@ -2,12 +2,23 @@ import type { Static } from '@sinclair/typebox';
 import { reveal } from '../../core/secret.ts';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
-import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { change, defineStep, type Notice, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import { accountTouches, passwdLine, type User, type UserKey, user, userKey } from '../facts/account.ts';
 import { linesOf } from '../facts/answer-lines.ts';
 import { sha256Of } from '../facts/file.ts';
-import { anything, argumentsOf, choice, flag, list, path, secretText, text, whole } from './arguments.ts';
+import {
+  anything,
+  argumentsOf,
+  choice,
+  flag,
+  linkTarget,
+  list,
+  path,
+  secretText,
+  text,
+  whole,
+} from './arguments.ts';
 import { outputResult } from './command-outcome.ts';
 import type { Result } from './file-result.ts';
 import { ignoredArgument } from './ignored-argument.ts';
@@ -23,8 +34,8 @@ const args = argumentsOf(
     group: text('The primary group, which must exist.'),
     groups: list('Supplementary groups. An empty list removes the user from all of them.'),
     append: flag('Adds groups and removes none.'),
-    shell: text('The path of the login shell.'),
-    home: path('The home directory.'),
+    shell: linkTarget('The absolute path of the login shell.'),
+    home: linkTarget('The absolute path of the home directory.'),
     create_home: flag('Creates the home directory if it is missing. Default true.', {
       aliases: ['createhome'],
     }),
@@ -82,54 +93,74 @@ export const userStep = defineStep<typeof args, Observed>({
       : {}),
   }),
   plan(observed, args): Plan<Observed> {
-    const { name } = args;
-    const now = observed.user;
-    const password = args.password === undefined ? undefined : reveal(args.password);
-    if (password !== undefined && password !== '' && !/^[*!$_./0-9A-Za-z]/.test(password)) {
-      return refuse('password is not a hash', "Use openssl passwd -6, or Jinja's password_hash('sha512').");
-    }
-    if (password !== undefined && /[:\n]/.test(password))
-      return refuse('password has a colon or a line break', 'Use a hash as in crypt(3).');
-    if (args.expires !== undefined && !Number.isFinite(Number(args.expires)))
-      return refuse(`expires is ${args.expires}`, 'Write seconds since 1970, or -1.');
-    if (args.state === 'absent') {
-      if (now === undefined) return unchanged(`user ${name} does not exist`, { name, state: 'absent' });
-      const options = [...(args.remove === true ? ['-r'] : []), ...(args.force === true ? ['-f'] : [])];
-      const remove = sh`if command -v userdel >/dev/null 2>&1; then userdel ${options} ${name}; else deluser ${args.remove === true ? ['--remove-home'] : []} ${name}; fi`;
-      return change(`user ${name} exists`, [run(`remove user ${name}`, remove)], {
-        after: { user: undefined },
-        touches: touchesOf(now.home),
-        result: ([answer]) => ({
-          name,
-          state: 'absent',
-          force: args.force === true,
-          remove: args.remove === true,
-          ...warningsOf(answer),
-        }),
-      });
-    }
-    if (now === undefined) {
-      return change(`user ${name} does not exist`, [run(`add user ${name}`, addScript(args, password))], {
-        touches: touchesOf(args.home ?? `/home/${name}`),
-        warning: ignoresExpiry(args)
-          ? ignoredArgument(
-              'expires',
-              'as with useradd, a new system account does not expire; the next run sets it',
-            )
-          : undefined,
-        // An account without a password stays locked.
-        imperative: args.password_lock === false || ignoresExpiry(args) || undefined,
-        result: ([answer]) => ({
-          ...argumentsResult(args),
-          system: args.system === true,
-          create_home: args.create_home !== false,
-          ...scriptResult(answer),
-        }),
-      });
-    }
-    return planExisting(now, observed.key, args, password);
+    const plan = planUser(observed, args);
+    return plan.verdict === 'refuse' ? plan : { ...plan, warning: plan.warning ?? passwordWarning(args) };
   },
 });
+
+function planUser(observed: Observed, args: UserArgs): Plan<Observed> {
+  const { name } = args;
+  const now = observed.user;
+  const password = args.password === undefined ? undefined : reveal(args.password);
+  if (password !== undefined && password !== '' && !/^[*!$_./0-9A-Za-z]/.test(password)) {
+    return refuse('password is not a hash', "Use openssl passwd -6, or Jinja's password_hash('sha512').");
+  }
+  if (password !== undefined && /[:\n]/.test(password))
+    return refuse('password has a colon or a line break', 'Use a hash as in crypt(3).');
+  if (args.expires !== undefined && !Number.isFinite(Number(args.expires)))
+    return refuse(`expires is ${args.expires}`, 'Write seconds since 1970, or -1.');
+  if (args.state === 'absent') {
+    if (now === undefined) return unchanged(`user ${name} does not exist`, { name, state: 'absent' });
+    const options = [...(args.remove === true ? ['-r'] : []), ...(args.force === true ? ['-f'] : [])];
+    const remove = sh`if command -v userdel >/dev/null 2>&1; then userdel ${options} ${name}; else deluser ${args.remove === true ? ['--remove-home'] : []} ${name}; fi`;
+    return change(`user ${name} exists`, [run(`remove user ${name}`, remove)], {
+      after: { user: undefined },
+      touches: touchesOf(now.home),
+      result: ([answer]) => ({
+        name,
+        state: 'absent',
+        force: args.force === true,
+        remove: args.remove === true,
+        ...warningsOf(answer),
+      }),
+    });
+  }
+  if (now === undefined) {
+    return change(`user ${name} does not exist`, [run(`add user ${name}`, addScript(args, password))], {
+      touches: touchesOf(args.home ?? `/home/${name}`),
+      warning: ignoresExpiry(args)
+        ? ignoredArgument(
+            'expires',
+            'as with useradd, a new system account does not expire; the next run sets it',
+          )
+        : undefined,
+      // An account without a password stays locked.
+      imperative: args.password_lock === false || ignoresExpiry(args) || replacesKeys(args) || undefined,
+      result: ([answer]) => ({
+        ...argumentsResult(args),
+        system: args.system === true,
+        create_home: args.create_home !== false,
+        ...scriptResult(answer),
+      }),
+    });
+  }
+  return planExisting(now, observed.key, args, password);
+}
+
+/** The length of the hash itself, by the method of crypt(5). */
+const HASH_LENGTHS: Readonly<Record<string, number>> = { 1: 22, 5: 43, 6: 86, y: 43 };
+
+function passwordWarning({ name, password, state }: UserArgs): Notice | undefined {
+  const hash = reveal(password ?? '').replace(/^[!*]+/, '');
+  const [, method = '', digest = ''] = /^\$(\w+)\$(?:\S*\$)?([./\w]+)$/.exec(hash) ?? [];
+  const isHash = method !== '' && digest.length === (HASH_LENGTHS[method] ?? digest.length);
+  if (hash === '' || isHash || state === 'absent') return undefined;
+  return {
+    code: 'PASSWORD_NOT_HASHED',
+    message: `the password of ${name} does not look like a hash, and is stored as it is`,
+    fix: "Use openssl passwd -6, or Jinja's password_hash('sha512').",
+  };
+}
 
 function planExisting(
   now: User,
@@ -191,7 +222,7 @@ function planExisting(
     {
       touches: touchesOf(now.home, home),
       // An account without a password stays locked, and usermod still succeeds.
-      imperative: replacesKey || ((setsLock || setsPassword) && password_lock === false) || undefined,
+      imperative: replacesKeys(args) || ((setsLock || setsPassword) && password_lock === false) || undefined,
       result: ([answer]) => ({ ...result, ...scriptResult(answer) }),
     },
   );
@@ -282,6 +313,10 @@ function hasPassword(now: User, password: string): boolean {
 // printf is a builtin and chpasswd reads stdin, so the hash never appears in process arguments.
 function passwordScript({ name, password_lock }: UserArgs, hash: string): ShellScript {
   return sh`printf '%s:%s\\n' ${name} ${password_lock === true ? `!${hash}` : hash} | chpasswd -e`;
+}
+
+function replacesKeys({ generate_ssh_key, force }: UserArgs): boolean {
+  return generate_ssh_key === true && force === true;
 }
 
 function ignoresExpiry({ system, expires }: UserArgs): boolean {

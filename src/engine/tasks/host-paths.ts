@@ -9,8 +9,8 @@ import type { AnyStep } from '../step.ts';
  * that every step sees absolute paths.
  */
 
-/** The `reading` of an argument's schema. A link target stays relative. */
-export type PathReading = 'path' | 'link-target';
+/** The `reading` of an argument's schema. A `relative-path` is expanded, but stays relative. */
+export type PathReading = 'path' | 'relative-path';
 
 /** A value that a path needs; `undefined` for an unset variable. */
 export type PathFact = Fact<string | undefined>;
@@ -62,7 +62,7 @@ function variableOf({ kind, name }: Exclude<PathPart, { kind: 'text' }>): string
 
 const declaredPaths = oncePer((step: AnyStep): readonly (readonly [string, PathReading])[] =>
   Object.entries<{ reading?: string }>(step.args.properties ?? {}).flatMap(([name, { reading }]) =>
-    reading === 'path' || reading === 'link-target' ? [[name, reading] as const] : [],
+    reading === 'path' || reading === 'relative-path' ? [[name, reading] as const] : [],
   ),
 );
 

@@ -415,6 +415,8 @@ describe('user', () => {
       'unchanged',
     ],
     ['has another password age', known('0:99999:'), { password_expire_max: 90 }, 'chage -M 90 ops'],
+    ['has another warning period', known('0:99999::7'), { password_expire_warn: 3 }, 'chage -W 3 ops'],
+    ['already has the warning period', known('0:99999::7'), { password_expire_warn: 7 }, 'unchanged'],
     ['gets an expiry date', known('0:99999:'), { expires: 1_735_689_600 }, 'chage -E 20089 ops'],
     ['already has the expiry date', known('0:99999:20089'), { expires: 1_735_689_600.5 }, 'unchanged'],
     ['loses its expiry date', known('0:99999:20089'), { expires: -1 }, 'chage -E -1 ops'],
@@ -441,6 +443,24 @@ describe('user', () => {
   ];
   test.each(rows)('that %s', (_what, observed, args, expected) => {
     expect(does(decide('user', observed, { name: 'ops', ...args }))).toContain(expected);
+  });
+
+  test.each([
+    ['hunter2', true],
+    ['$6$salt$short', true],
+    [`$6$rounds=9000$salt$${'a'.repeat(86)}`, false],
+    [`!$y$j9T$salt$${'a'.repeat(43)}`, false],
+    ['*', false],
+  ])('the password %s gets a warning: %s', (password, warns) => {
+    const plan = decide('user', known(''), { name: 'ops', password });
+    expect(plan.verdict === 'change' && plan.warning?.code === 'PASSWORD_NOT_HASHED').toBe(warns);
+  });
+
+  test('a new user keeps a key that is in the home, and a forced key is not verified', () => {
+    const observed = { user: undefined, ...key(false) };
+    const args = { name: 'ops', generate_ssh_key: true };
+    expect(does(decide('user', observed, args))).toContain('[ -e "$f.pub" ]; then exit');
+    expect(decide('user', observed, { ...args, force: true })).toMatchObject({ imperative: true });
   });
 
   test('the result has the SSH key, and the passphrase is in no argument', () => {
