@@ -51,7 +51,7 @@ export function fileDetails(path: string, query: DetailsQuery): Fact<FileDetails
   const each = lines(
     sh`if [ -e "$p" ] || [ -L "$p" ]; then`,
     sh`for right in r w x; do if test "-$right" "$p"; then echo "may $right"; fi; done`,
-    sh`stat ${follow ? ['-L'] : []} -c 'blocks %b %o %t %T' -- "$p"`,
+    sh`stat ${follow ? ['-L'] : []} -c ${'blocks %b %o %t %T\natime %X %x\nmtime %Y %y\nctime %Z %z'} -- "$p"`,
     ...(mime ? [sh`echo "mime $(file -b --mime-type --mime-encoding -- "$p")"`] : []),
     ...(attributes ? [sh`echo "attributes $(lsattr -vd -- "$p")"`] : []),
     sh`else`,
@@ -77,12 +77,19 @@ function valuesOf(stdout: string, { mime, attributes }: DetailsQuery): FileDetai
     readable: rights.includes('r'),
     writeable: rights.includes('w'),
     executable: rights.includes('x'),
+    ...Object.fromEntries(['atime', 'mtime', 'ctime'].flatMap((name) => timeEntry(name, line(name)))),
     blocks: Number(blocks),
     block_size: Number(blockSize),
     device_type: deviceNumber(Number.parseInt(major, 16), Number.parseInt(minor, 16)),
     ...(mime ? { mimetype, charset } : {}),
     ...(attributes ? { version, attr_flags: flags, attributes: named } : {}),
   };
+}
+
+/** Seconds with their fraction, from `1700000000 2023-11-14 22:13:20.500000000 +0000`. BusyBox prints zeros for it. */
+function timeEntry(name: string, printed: string): readonly (readonly [string, number])[] {
+  const [, seconds, fraction] = /^(-?\d+) [^.]*(\.\d+)/.exec(printed) ?? [];
+  return seconds === undefined ? [] : [[name, Number(seconds) + Number(fraction)]];
 }
 
 /** makedev(3), for the range of device numbers that Linux assigns. */

@@ -51,12 +51,17 @@ export function runAlways<Observed>(
   what: string,
   script: ShellScript,
   command: Command,
-  stripEnds = true,
+  args: GuardArgs & { readonly strip_empty_ends?: boolean } = {},
 ): Change<Observed> {
   return change('commands run every time', [run(`run ${what}`, script)], {
     imperative: true,
+    // With a guard it is known that the command would run, so `check_mode: true` does not skip it.
+    ...(args.creates || args.removes ? { after: {} } : {}),
     touches: 'everything',
-    result: ([answer], times) => ({ cmd: command, ...commandResult(answer, stripEnds, times) }),
+    result: ([answer], times) => ({
+      cmd: command,
+      ...commandResult(answer, args.strip_empty_ends !== false, times),
+    }),
   });
 }
 

@@ -10,6 +10,7 @@ import {
   runAlways,
   withChdirAndStdin,
 } from './command-outcome.ts';
+import { ignoredArgument } from './ignored-argument.ts';
 
 const args = argumentsOf([], {
   cmd: secretText('The command with its arguments. It is not run through a shell.', {
@@ -40,7 +41,11 @@ export const commandStep = defineStep({
   plan(observed, args) {
     const line = args.cmd === undefined ? undefined : reveal(args.cmd);
     if ((line === undefined) === (args.argv === undefined)) {
-      return refuse('exactly one of cmd and argv must be given', 'Write `command: PROGRAM ARGUMENT …`.');
+      const refusal = refuse(
+        'exactly one of cmd and argv must be given',
+        'Write `command: PROGRAM ARGUMENT …`.',
+      );
+      return { ...refusal, details: { rc: 256 } };
     }
     const words = args.argv ?? splitWords(line ?? '', 'python');
     if (words === undefined)
@@ -49,8 +54,8 @@ export const commandStep = defineStep({
     const shown = args.argv === undefined ? String(args.cmd) : words.join(' ');
     const command = args.cmd instanceof Secret ? shown : words;
     const script = withChdirAndStdin(execScript(words, args.expand_argument_vars !== false), args);
-    return (
-      planSkippedCommand(observed, args, command) ?? runAlways(shown, script, command, args.strip_empty_ends)
-    );
+    const plan = planSkippedCommand(observed, args, command) ?? runAlways(shown, script, command, args);
+    if (args.executable === undefined || plan.verdict === 'refuse') return plan;
+    return { ...plan, warning: ignoredArgument('executable', 'command uses no shell; the step shell does') };
   },
 });

@@ -11,7 +11,9 @@ import { worldReadable } from './file-write.ts';
 
 const args = argumentsOf(['src', 'dest'], {
   src: path('The file, of any size.'),
-  dest: text('A directory on the control node; a relative path starts at the playbook. The file is saved as DEST/HOST/SRC, or as DEST with flat.'),
+  dest: text(
+    'A directory on the control node; a relative path starts at the playbook. The file is saved as DEST/HOST/SRC, or as DEST with flat.',
+  ),
   flat: flag('Does not append the host name and path to dest. With a trailing slash, dest is a directory.'),
   fail_on_missing: flag('Whether a missing file is a failure. Default true.'),
   validate_checksum: flag('No effect: fleet always verifies the copy.'),

@@ -1,5 +1,5 @@
 import type { Static } from '@sinclair/typebox';
-import { defineStep, refuse, unchanged } from '../../engine/step.ts';
+import { defineStep, type Notice, refuse, unchanged } from '../../engine/step.ts';
 import { expandReplacement, pythonPattern } from '../jinja/regex.ts';
 import { argumentsOf, choice, flag, text } from './arguments.ts';
 import { type Edit, editArguments, editedPath, planEdit } from './edited-file.ts';
@@ -69,9 +69,17 @@ export const lineinfileStep = defineStep({
     if (args.backrefs === true && args.regexp === undefined)
       return refuse('backrefs needs regexp', 'Add regexp.');
     const edit = (text: string): Edit => withLine(text, line, args, matches, place);
-    return planEdit(observed, args, { create: args.create === true, edit, result });
+    const plan = planEdit(observed, args, { create: args.create === true, edit, result });
+    const matchesAll = (args.regexp ?? args.search_string) === '';
+    return matchesAll && plan.verdict !== 'refuse' ? { ...plan, warning: emptyPattern } : plan;
   },
 });
+
+const emptyPattern: Notice = {
+  code: 'PATTERN_EMPTY',
+  message: 'regexp or search_string is empty, so it matches every line, and one of them is replaced',
+  fix: "Check the variable in it. To match every line on purpose, write regexp: '^'.",
+};
 
 type Matches = (line: string) => RegExpExecArray | boolean | null;
 

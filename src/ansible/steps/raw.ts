@@ -17,5 +17,5 @@ export const rawStep = defineStep({
   examples: [`- raw: uptime`],
   look: () => ({}),
   plan: (_observed, { cmd, executable }) =>
-    runAlways(String(cmd), shellScript(reveal(cmd), executable), String(cmd), false),
+    runAlways(String(cmd), shellScript(reveal(cmd), executable), String(cmd), { strip_empty_ends: false }),
 });

@@ -289,6 +289,6 @@ export function readFreeForm(step: AnyStep, written: string): FreeForm {
   const first = /^\s*([\w-]+)=/.exec(written)?.[1];
   const isText = first === undefined || canonicalName(schema, first) === undefined;
   return freeForm !== undefined && isText
-    ? { pairs: { [freeForm]: written }, rest: '' }
+    ? { pairs: { [freeForm]: written.trim() }, rest: '' }
     : parseFreeForm(written);
 }

@@ -25,7 +25,9 @@ export const scriptStep = defineStep({
   examples: [`- script: grow-disk.sh /dev/vda creates=/etc/disk-grown`],
   look: (args, host) => ({
     ...guardQueries({ creates: args.creates, removes: args.removes }),
-    source: askControl(controlFile(expandPath(splitWords(args.cmd, 'python')?.[0] ?? ''), host.searchPath, 'files')),
+    source: askControl(
+      controlFile(expandPath(splitWords(args.cmd, 'python')?.[0] ?? ''), host.searchPath, 'files'),
+    ),
   }),
   plan(observed, args) {
     const guard = matchingGuard(observed, args, true);
@@ -56,6 +58,6 @@ export const scriptStep = defineStep({
       sh`printf %s ${content} >"$t" && chmod 700 "$t" || exit 1`,
       withChdirAndStdin(sh`${program} "$t" ${words}`, { chdir: args.chdir }),
     );
-    return runAlways(args.cmd, script, args.cmd);
+    return runAlways(args.cmd, script, args.cmd, args);
   },
 });

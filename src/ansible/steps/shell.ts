@@ -35,7 +35,7 @@ export const shellStep = defineStep({
       firstLine(shown),
       withChdirAndStdin(shellScript(reveal(args.cmd), args.executable), args),
       shown,
-      args.strip_empty_ends,
+      args,
     );
     return planSkippedCommand(observed, args, shown) ?? withDangers(always, shown);
   },

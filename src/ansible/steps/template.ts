@@ -72,10 +72,14 @@ export const templateStep = defineStep({
       () => scope.template(file, { file: source.path }) as string | Secret,
     );
     const text = opened === undefined ? rendered : new Secret(reveal(rendered));
-    const content = encoded(withEnding(text, ending), args.output_encoding ?? 'utf-8');
+    const content = encoded(withEnding(text, ending), args.output_encoding || 'utf-8');
     if (content instanceof TemplateError)
       return refuse(`${source.path}: ${content.message}`, 'Correct output_encoding.');
-    const plan = planCopiedFile(observed, args, { name: basename(expandPath(args.src)), content, mode: source.mode });
+    const plan = planCopiedFile(observed, args, {
+      name: basename(expandPath(args.src)),
+      content,
+      mode: source.mode,
+    });
     // A file with the time or a random value would differ again when the result is checked.
     const canBeChecked = isRepeatable && !written.includes('template_run_date');
     return plan.verdict === 'change' && !canBeChecked ? { ...plan, imperative: true } : plan;

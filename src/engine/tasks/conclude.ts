@@ -1,5 +1,6 @@
 import { FleetError } from '../../core/errors.ts';
 import { withSecretArgumentsMasked } from '../../core/given-secrets.ts';
+import { orElse } from '../../core/or-else.ts';
 import { isSecretName, MASK } from '../../core/secret-places.ts';
 import type { Outcome, PendingChange } from '../actions/perform.ts';
 import { asData } from '../as-data.ts';
@@ -8,11 +9,12 @@ import type { Variables } from '../fleet.ts';
 import { asHostError, isUnreachable } from '../hosts/host-error.ts';
 import type { Task } from '../play.ts';
 import type { RunContext, TaskResult } from '../run-context.ts';
-import type { AnyChange } from '../step.ts';
+import type { AnyChange, Notice } from '../step.ts';
 import { TaskFailed } from './failed-task.ts';
 import type { NamedTask, ReadyTask } from './prepare.ts';
 import type { Registered } from './register.ts';
 import { type Ending, hiddenText, type TaskReport } from './report.ts';
+import { withShownDiff } from './result-diff.ts';
 import { firstUnmet } from './task-keywords.ts';
 
 /** Returned instead of a result when `until` requires another attempt. */
@@ -87,7 +89,10 @@ export class Conclusions {
       this.report.finished(ready, 'skipped', 'check_mode is true, and the result cannot be predicted');
       return { changed: false, skipped: true, msg: 'Command would have run if not in check mode' };
     }
-    const result = withConditionsApplied(ready, { changed: change.changesNothing !== true });
+    // Without the output of its actions a step reports what it can predict. Some steps cannot do without it.
+    const { failed: _, ansible_facts: __, ...predicted } = orElse(() => change.result?.([]), undefined) ?? {};
+    const changed = change.changesNothing !== true;
+    const result = withConditionsApplied(ready, resultOf(ready, change, { ...predicted, changed }));
     const status = result.changed === true ? 'would-change' : 'unchanged';
     this.#finished(ready, ready.scope, status, change.because, { change });
     return result;
@@ -99,7 +104,7 @@ export class Conclusions {
     const times = { start: new Date(ready.startedAt ?? endedAt), end: new Date(endedAt) };
     // A command that fails has run, and Ansible counts it as a change.
     const changed = change.changesNothing !== true && (error === undefined || change.imperative === true);
-    const result = { changed, ...change.result?.(answers, times) };
+    const result = resultOf(ready, change, { changed, ...change.result?.(answers, times) });
     if (error === undefined) return this.settled(ready, result, change.because, { change });
     return this.stepFailed(ready, error, result, { change });
   }
@@ -197,6 +202,14 @@ export class Conclusions {
     }
     throw new TaskFailed(placed, task, failed);
   }
+}
+
+function resultOf(ready: ReadyTask, change: AnyChange, fields: TaskResult): TaskResult {
+  return withShownDiff(withWarning(fields, change.warning), ready, change);
+}
+
+export function withWarning(result: TaskResult, warning: Notice | undefined): TaskResult {
+  return warning === undefined ? result : { warnings: [warning.message], ...result };
 }
 
 /** A result with `changed_when` and `failed_when` applied. Both may read the registered variable or the result's own fields. */

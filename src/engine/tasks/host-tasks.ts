@@ -8,7 +8,7 @@ import { asHostError } from '../hosts/host-error.ts';
 import type { Loop, Play, Task } from '../play.ts';
 import type { RunContext, TaskResult } from '../run-context.ts';
 import type { AnyChange } from '../step.ts';
-import { again, Conclusions, type PlayCallbacks } from './conclude.ts';
+import { again, Conclusions, type PlayCallbacks, withWarning } from './conclude.ts';
 import { Decider, isOnlyPlanned } from './decide.ts';
 import { TaskFailed } from './failed-task.ts';
 import { lastsForLogin, type PathFact, withAbsolutePaths } from './host-paths.ts';
@@ -285,7 +285,11 @@ export class HostTasks {
       }
       case 'unchanged':
         if (how.warning !== undefined) this.report.warning(ready, how.warning);
-        return this.#conclusions.settled(ready, { changed: false, ...how.result }, how.because);
+        return this.#conclusions.settled(
+          ready,
+          withWarning({ changed: false, ...how.result }, how.warning),
+          how.because,
+        );
     }
   }
 

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { checkArguments, readArguments, readFreeForm } from '../../../src/ansible/steps/read-arguments.ts';
+import { statStep } from '../../../src/ansible/steps/stat.ts';
 import { FleetError, FleetErrors } from '../../../src/core/errors.ts';
 import { Secret } from '../../../src/core/secret.ts';
 import type { AnyStep } from '../../../src/engine/step.ts';
@@ -151,4 +152,8 @@ test('free-form text is split as Ansible splits it', () => {
     pairs: { name: 'k3s', state: 'restarted', x: '{{ a b }}' },
     rest: 'lost',
   });
+});
+
+test('a name in a folded scalar loses its line break', () => {
+  expect(readArguments(statStep, '/etc/motd\n')).toEqual({ path: '/etc/motd' });
 });

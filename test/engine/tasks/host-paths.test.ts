@@ -36,7 +36,12 @@ it('plans a path below the home of a new user as known after apply', async () =>
 });
 
 it('expands local paths, and fetches to a path that starts at the playbook', async () => {
-  const where = await here({ 'home/a': 'A', 'home/b.j2': '{{ 1 + 1 }}', 'home/c.sh': '#!/bin/sh\n', 'to/.keep': '' });
+  const where = await here({
+    'home/a': 'A',
+    'home/b.j2': '{{ 1 + 1 }}',
+    'home/c.sh': '#!/bin/sh\n',
+    'to/.keep': '',
+  });
   vi.stubEnv('HOME', join(where.folder, 'home'));
   vi.stubEnv('FLEET_FILE', join(where.folder, 'home/a'));
   const playbook = play(`
