@@ -26,7 +26,8 @@ interface Unit {
 
 interface Checked extends Unit {
   readonly repository: string;
-  readonly isComplete: boolean;
+  /** The errors about something that the repository does not contain. */
+  readonly absent: readonly Problem[];
   readonly lacks: readonly Problem[];
 }
 
@@ -116,13 +117,17 @@ function checkRepository(repository: string, scratch: string): readonly Checked[
       const { errors: reported = [], warnings = [] } = reports[index] ?? {};
       const errors = [...reported, ...warnings.filter(({ code }) => code === 'PLAYBOOK_FACT_MISSING')];
       const lacks = errors.filter((error) => !isAbsent(error, unit));
-      return { ...unit, repository, lacks, isComplete: lacks.length === errors.length };
+      return { ...unit, repository, lacks, absent: errors.filter((error) => isAbsent(error, unit)) };
     });
   });
 }
 
+function isLeftOut({ absent, lacks }: Checked): boolean {
+  return absent.length > 0 && lacks.length === 0;
+}
+
 function shareOf(units: readonly Checked[]): string {
-  const counted = units.filter(({ isComplete, lacks }) => isComplete || lacks.length > 0);
+  const counted = units.filter((unit) => !isLeftOut(unit));
   const compatible = counted.filter(({ lacks }) => lacks.length === 0).length;
   const percent = counted.length === 0 ? 0 : Math.round((100 * compatible) / counted.length);
   return `${compatible} of ${counted.length} (${percent} %), ${units.length - counted.length} left out`;
@@ -152,6 +157,13 @@ try {
       `${String(cause.repositories).padStart(12)} ${String(cause.units).padStart(6)}  ${causeOf(problem)}${example}`,
     );
   }
+  for (const { path, absent, lacks } of values.list ? units : [])
+    if (absent.length + lacks.length > 0) {
+      const verdict = lacks.length === 0 ? 'left out' : 'lacks';
+      console.log(
+        `${verdict} ${path}: ${[...new Set((lacks.length === 0 ? absent : lacks).map(causeOf))].join('; ')}`,
+      );
+    }
   const repositories = groupBy(units, ({ repository }) => repository);
   if (values.list)
     for (const same of repositories) console.log(`${basename(same[0].repository)}: ${shareOf(same)}`);

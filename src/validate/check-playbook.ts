@@ -77,7 +77,15 @@ export async function checkPlaybook(playbook: string, options: CheckOptions): Pr
     });
     await collecting(errors, compiling);
   }
-  return { playbook, valid: errors.length === 0, errors, warnings };
+  // One include may select a file that another one only matches.
+  const keyOf = ({ message, where }: Problem): string => JSON.stringify([message, where]);
+  const reported = new Set(errors.map(keyOf));
+  return {
+    playbook,
+    valid: errors.length === 0,
+    errors,
+    warnings: warnings.filter((warning) => !reported.has(keyOf(warning))),
+  };
 }
 
 /** Without a vault password, encrypted values and files count as empty, with one warning for each file. */

@@ -1,5 +1,5 @@
 import { portablePath } from '../../core/local-system.ts';
-import type { Fleet, Variables } from '../../engine/fleet.ts';
+import type { Fleet, Host, Variables } from '../../engine/fleet.ts';
 import type { Play, Task } from '../../engine/play.ts';
 import { allEntries } from '../../engine/tasks/entries.ts';
 import { CONNECTION_KEYWORDS } from '../inventory/implied-connection.ts';
@@ -47,8 +47,8 @@ export interface CompiledPlay extends Play {
   /** The `hosts` of the play as written. */
   readonly pattern: string;
   readonly tags: readonly string[];
-  /** The login user for hosts whose variables name none. */
-  readonly remoteUser?: string;
+  /** `remote_user` by host: the login user if the host's variables name none. */
+  readonly remoteUsers: ReadonlyMap<string, string>;
 }
 
 /** Compiles one play, with its own handlers and the variables of its own roles. */
@@ -100,7 +100,6 @@ export function compilePlay(outer: Context, node: Located, given: Given): Compil
     (playFlag(at, words, 'gather_facts') ?? true) &&
     isSelected(['always', ...inherited.tags], outer.compilation.selection);
   const gathering = gathers ? gatheringTask(context, textOf(words, 'fact_path')) : undefined;
-  const remoteUser = (words.get('remote_user') ?? words.get('user'))?.node;
   return {
     name,
     where: node.place,
@@ -121,12 +120,24 @@ export function compilePlay(outer: Context, node: Located, given: Given): Compil
       undefined,
     defaults: context.play.roleDefaults,
     strategy: strategyOf(context, words),
-    remoteUser:
-      remoteUser === undefined
-        ? undefined
-        : String(templateNow(at, remoteUser.value, remoteUser.place) ?? '') || undefined,
+    remoteUsers: remoteUsersOf(context, words, hosts),
     forceHandlers: playFlag(at, words, 'force_handlers') ?? given.forceHandlers,
   };
+}
+
+function remoteUsersOf(context: Context, words: Words, hosts: readonly Host[]): ReadonlyMap<string, string> {
+  const node = (words.get('remote_user') ?? words.get('user'))?.node;
+  if (node === undefined) return new Map();
+  const { play } = context;
+  const inherited = { ...context.inherited, defaults: play.roleDefaults, roleVars: play.roleVars };
+  const users = hosts.map(({ name }, index) => {
+    const scope = play.hostScopes[index] ?? context.scope;
+    return [
+      name,
+      String(templateNow({ ...context, scope, inherited }, node.value, node.place) ?? ''),
+    ] as const;
+  });
+  return new Map(users.filter(([, user]) => user !== ''));
 }
 
 /** Connection settings from the play and the flags, for hosts whose variables do not set them. */

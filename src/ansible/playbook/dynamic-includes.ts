@@ -1,4 +1,5 @@
 import { isAbsolute, relative } from 'node:path';
+import { isDict } from '../../core/dict.ts';
 import { type FleetError, FleetErrors, type Place } from '../../core/errors.ts';
 import { ifReadable } from '../../core/or-else.ts';
 import { truthOf } from '../../core/truth.ts';
@@ -29,7 +30,7 @@ import { compileRole, roleHandlersOf } from './roles.ts';
 import { inherit, namesOf, readKeywords, textOf, varsOf, type Words } from './settings.ts';
 import { shown } from './shown.ts';
 import type { FoundStep } from './step-of.ts';
-import { isSelected } from './tags.ts';
+import { isSelected, tagList } from './tags.ts';
 
 /** An include or import of a file or role, as it is written. */
 export interface Inclusion {
@@ -150,10 +151,14 @@ function loader(context: Context, inclusion: Inclusion): (scope: Variables) => L
   return (scope) => {
     const target = String(scope.template(name, where)).trim();
     const files = isRole ? roleFilesIn(args, (value) => scope.template(value)) : undefined;
-    const key = jsonText([target, files ?? locate(target, taskFolders(context, 'include'), where)]);
+    const tags = tagList(scope.template(templatedTags(inclusion) ?? [], where));
+    const key = jsonText([target, tags, files ?? locate(target, taskFolders(context, 'include'), where)]);
     const known = loaded.get(key);
     if (known?.isCurrent() === true) return known.value;
-    const made = context.compilation.files.watching(() => compiled(context, inclusion, target, scope));
+    const inherited = { ...context.inherited, tags: [...new Set([...context.inherited.tags, ...tags])] };
+    const made = context.compilation.files.watching(() =>
+      compiled({ ...context, inherited }, inclusion, target, scope),
+    );
     loaded.set(key, made);
     return made.value;
   };
@@ -178,13 +183,22 @@ function compiled(context: Context, inclusion: Inclusion, target: string, scope:
   };
 }
 
+/** The tags of `apply:` if they have a template, which is rendered for each host and item. */
+function templatedTags({ args: { apply } }: Inclusion): unknown {
+  return isDict(apply) && hasTemplate(apply.tags) ? apply.tags : undefined;
+}
+
 /** The settings that `apply:` gives to every task of an include. */
-function appliedBy(context: Context, { args, found }: Inclusion): Inherited {
+function appliedBy(context: Context, inclusion: Inclusion): Inherited {
+  const { args, found } = inclusion;
   const { apply } = args;
   if (apply === undefined || apply === null) return context.inherited;
   const node = found.nodeOf?.('apply');
-  if (node?.entries !== undefined)
-    return inherit(context, readKeywords(context, node, inheritedKeywords, 'block'));
+  if (node?.entries !== undefined) {
+    const words = new Map(readKeywords(context, node, inheritedKeywords, 'block'));
+    if (templatedTags(inclusion) !== undefined) words.delete('tags');
+    return inherit(context, words);
+  }
   report(context, {
     code: 'PLAYBOOK_VALUE',
     message: `'apply' must be a mapping of task keywords, not ${shown(apply)}`,

@@ -136,9 +136,10 @@ export function checkUnselected(
   }
 }
 
-/** A pattern also matches playbooks, variable files and manifests. */
+/** A pattern also matches playbooks, handlers, variable files and manifests. */
 function isTaskFile(context: Context, path: string): boolean {
-  if (!isFile(path) || !/\.(?:ya?ml|json)$/.test(path)) return false;
+  const isOfHandlers = basename(dirname(path)) === 'handlers' && !context.handlers;
+  if (!isFile(path) || !/\.(?:ya?ml|json)$/.test(path) || isOfHandlers) return false;
   const node = ifReadable(() => context.compilation.files.yaml(path, undefined, []));
   const isInTasks = basename(dirname(path)) === 'tasks';
   if (node?.items === undefined) return isInTasks && node === undefined;

@@ -1,10 +1,13 @@
+import { textOf } from '../../engine/event-parts.ts';
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
-import { anything, argumentsOf, flag, text } from './arguments.ts';
+import { anything, argumentsOf, flag } from './arguments.ts';
 
 const args = argumentsOf(['that'], {
   that: anything('A Jinja expression, or a list of them. All must be true.'),
-  fail_msg: text('The error message if an expression is false.', { aliases: ['msg'] }),
-  success_msg: text('The message if all expressions are true.'),
+  fail_msg: anything('The error message if an expression is false, or a list of lines.', {
+    aliases: ['msg'],
+  }),
+  success_msg: anything('The message if all expressions are true, or a list of lines.'),
   quiet: flag('No effect: the output is always short.'),
 });
 
@@ -23,17 +26,25 @@ export const assertStep = defineStep({
   look: () => ({}),
   plan(_observed, args, host) {
     const expressions = Array.isArray(args.that) ? args.that : [args.that];
-    for (const expression of expressions) {
+    // As in Ansible, an empty condition is true.
+    for (const expression of expressions.filter((one) => one !== null && one !== '')) {
       const condition = typeof expression === 'boolean' ? expression : String(expression);
       if (!host.vars.test(condition)) {
         const untrue = `assertion failed: ${String(expression)}`;
-        const refusal = refuse(args.fail_msg ?? untrue, `Check the variables in ${String(expression)}.`);
+        const refusal = refuse(
+          linesOf(args.fail_msg ?? untrue),
+          `Check the variables in ${String(expression)}.`,
+        );
         const msg = args.fail_msg ?? 'Assertion failed';
         return { ...refusal, details: { assertion: expression, evaluated_to: false, msg } };
       }
     }
-    return unchanged(args.success_msg ?? 'all expressions are true', {
+    return unchanged(linesOf(args.success_msg ?? 'all expressions are true'), {
       msg: args.success_msg ?? 'All assertions passed',
     });
   },
 });
+
+function linesOf(message: unknown): string {
+  return [message].flat().map(textOf).join('\n');
+}

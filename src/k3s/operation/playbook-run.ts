@@ -155,10 +155,5 @@ export function magicVariables(
 
 /** The login user of each host for the whole run: the first play of a host with a `remote_user` decides. */
 function remoteUsersOf(plays: readonly CompiledPlay[]): ReadonlyMap<string, string> {
-  const users = new Map<string, string>();
-  for (const { hosts, remoteUser } of plays) {
-    if (remoteUser === undefined) continue;
-    for (const { name } of hosts) if (!users.has(name)) users.set(name, remoteUser);
-  }
-  return users;
+  return new Map(plays.toReversed().flatMap(({ remoteUsers }) => [...remoteUsers]));
 }

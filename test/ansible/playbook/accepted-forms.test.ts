@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
-import { compiled, firstTask, namesIn } from './project.ts';
+import { assertStep } from '../../../src/ansible/steps/assert.ts';
+import type { HostView } from '../../../src/engine/step.ts';
+import { compiled, fakeVariables, firstTask, namesIn } from './project.ts';
 
 test('the defaults and variables of a role name its imports and tags', async () => {
   const [play] = await compiled({
@@ -14,8 +16,30 @@ test('the defaults and variables of a role name its imports and tags', async () 
   expect(play?.tasks[0]).toMatchObject({ tags: ['a'] });
 });
 
-test('user is the remote_user of a play', async () => {
-  expect(await compiled('- {hosts: all, user: ops}')).toMatchObject([{ remoteUser: 'ops' }]);
+test.each(['user', 'remote_user'])('%s of a play may use the variables of each host', async (keyword) => {
+  const [play] = await compiled(`- {hosts: server, ${keyword}: "ops-{{ inventory_hostname }}"}`);
+  expect(Object.fromEntries(play?.remoteUsers ?? [])).toEqual({ s1: 'ops-s1', s2: 'ops-s2' });
+});
+
+test('the tags that an include applies may use its loop item', async () => {
+  const files = {
+    'site.yml':
+      '- hosts: all\n  tasks: [{include_tasks: {file: t.yml, apply: {tags: "{{ item }}"}}, loop: [a, b], tags: always}]',
+    't.yml': '- ping:',
+  };
+  const include = (await compiled(files, { tags: ['b'] }))[0]?.tasks.at(-1);
+  const loaded = ['a', 'b'].map(
+    (item) => include?.kind === 'include' && namesIn(include.load(fakeVariables({ item }))),
+  );
+  expect(loaded).toEqual([[], ['ping']]);
+});
+
+test('assert takes empty conditions and a list as its message', () => {
+  const host = { vars: fakeVariables({}) } as HostView;
+  expect(assertStep.plan({}, { that: [null, '', false], fail_msg: ['a', 'b'] }, host)).toMatchObject({
+    because: 'a\nb',
+    details: { assertion: false, msg: ['a', 'b'] },
+  });
 });
 
 test('the answer of vars_prompt names the hosts', async () => {
