@@ -25,10 +25,6 @@ const alternatives: Readonly<Record<string, string>> = {
   xml: "Use 'template' or 'replace'.",
   make: "Use 'command: make …' with `chdir` and `creates`.",
 
-  yum_repository: "Write /etc/yum.repos.d/NAME.repo with 'copy'.",
-  deb822_repository: "Write /etc/apt/sources.list.d/NAME.sources with 'copy', then apt: update_cache=true.",
-  debconf: "Use 'shell' with debconf-set-selections.",
-  dpkg_selections: "Use 'command: apt-mark hold …'.",
   snap: "Use 'command: snap install …' with `creates`.",
   'cargo flatpak gem homebrew homebrew_cask npm pipx':
     "Run the package manager with 'command' and `creates`.",
