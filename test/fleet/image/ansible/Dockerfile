@@ -16,5 +16,8 @@ RUN echo 'Dir::Cache { pkgcache ""; srcpkgcache ""; };' > /etc/apt/apt.conf.d/no
 # Debian's rpm keeps its database in HOME, which the tests compare.
 RUN mkdir -p /etc/rpm && echo '%_dbpath /var/lib/rpm' > /etc/rpm/macros && rpm --initdb
 
+# The package locales has deleted the archive with which programs start faster (../debian/Dockerfile).
+RUN localedef --add-to-archive /usr/lib/locale/C.utf8
+
 COPY ansible/repositories.sh /tmp/
 RUN sh /tmp/repositories.sh && rm /tmp/repositories.sh
