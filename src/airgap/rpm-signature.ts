@@ -1,6 +1,7 @@
 import { createHash, createPublicKey, type KeyObject, verify } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { open } from 'node:fs/promises';
+import { dearmored, isKeyPacket, issuerIn, keyIdentity, packetsOf } from '../core/openpgp.ts';
 
 /**
  * The result of checking the signature of an RPM package. The formats of RPM and OpenPGP are read here, and Node does the cryptography:
@@ -43,16 +44,9 @@ const payloadDigestTags = { digest: 5092, algorithm: 5093 };
 
 /** The keys in an armored text, including subkeys. Unknown kinds are left out. */
 export function signingKeys(armored: string): readonly SigningKey[] {
-  const blocks = armored.matchAll(/-----BEGIN PGP PUBLIC KEY BLOCK-----([\s\S]*?)-----END PGP/g);
-  return [...blocks].flatMap(([, block = '']) => {
-    const body = block
-      .replace(/\r/g, '')
-      .replace(/^[\s\S]*?\n\n/, '')
-      .replace(/^=.{4}$/m, '');
-    return packetsOf(Buffer.from(body, 'base64'))
-      .filter(({ tag }) => tag === 6 || tag === 14)
-      .flatMap(({ bytes }) => keyOf(bytes));
-  });
+  return packetsOf(dearmored(armored))
+    .filter(isKeyPacket)
+    .flatMap(({ bytes }) => keyOf(bytes));
 }
 
 /** Checks the header and payload of a package. @throws if the file cannot be read */
@@ -100,48 +94,6 @@ function padded(number: Buffer | undefined, size: number): Buffer {
   return bytes.length >= size ? bytes : Buffer.concat([Buffer.alloc(size - bytes.length), bytes]);
 }
 
-interface Packet {
-  readonly tag: number;
-  readonly bytes: Buffer;
-}
-
-function packetsOf(bytes: Buffer): readonly Packet[] {
-  const packets: Packet[] = [];
-  for (let at = 0; at + 1 < bytes.length; ) {
-    const head = bytes.readUInt8(at);
-    const isNew = (head & 0x40) !== 0;
-    const sized = isNew ? newLength(bytes, at + 1) : oldLength(bytes, at + 1, head & 3);
-    if ((head & 0x80) === 0 || sized === undefined || sized.at + sized.length > bytes.length) break;
-    packets.push({
-      tag: isNew ? head & 0x3f : (head >> 2) & 0xf,
-      bytes: bytes.subarray(sized.at, sized.at + sized.length),
-    });
-    at = sized.at + sized.length;
-  }
-  return packets;
-}
-
-interface Sized {
-  readonly at: number;
-  readonly length: number;
-}
-
-function newLength(bytes: Buffer, at: number): Sized | undefined {
-  const first = bytes.readUInt8(at);
-  if (first < 192) return { at: at + 1, length: first };
-  if (first < 224 && at + 2 <= bytes.length)
-    return { at: at + 2, length: ((first - 192) << 8) + bytes.readUInt8(at + 1) + 192 };
-  return first === 255 && at + 5 <= bytes.length
-    ? { at: at + 5, length: bytes.readUInt32BE(at + 1) }
-    : undefined;
-}
-
-function oldLength(bytes: Buffer, at: number, kind: number): Sized | undefined {
-  const size = 1 << kind;
-  if (kind === 3) return { at, length: bytes.length - at };
-  return at + size <= bytes.length ? { at: at + size, length: bytes.readUIntBE(at, size) } : undefined;
-}
-
 /** Reads OpenPGP multiprecision integers, each prefixed with its length in bits. */
 function numbersOf(bytes: Buffer): readonly Buffer[] {
   const numbers: Buffer[] = [];
@@ -157,18 +109,11 @@ const ed25519Curve = Buffer.from('092b06010401da470f01', 'hex');
 
 function keyOf(bytes: Buffer): SigningKey | [] {
   if (bytes.length < 6 || bytes[0] !== 4) return [];
-  const length = Buffer.alloc(2);
-  length.writeUInt16BE(bytes.length);
-  const fingerprint = createHash('sha1')
-    .update(Buffer.from([0x99]))
-    .update(length)
-    .update(bytes)
-    .digest('hex');
   const body = bytes.subarray(6);
   const jwk = jwkOf(bytes[5] ?? 0, body);
   return jwk === undefined
     ? []
-    : { id: fingerprint.slice(-16), key: createPublicKey({ key: jwk, format: 'jwk' }) };
+    : { id: keyIdentity(bytes).id.toLowerCase(), key: createPublicKey({ key: jwk, format: 'jwk' }) };
 }
 
 function jwkOf(algorithm: number, body: Buffer) {
@@ -210,19 +155,6 @@ function signatureOf(bytes: Buffer): Signature | undefined {
     trailer: Buffer.concat([bytes.subarray(0, hashedEnd), Buffer.from([4, 0xff]), length]),
     numbers: numbersOf(bytes.subarray(end + 2)),
   };
-}
-
-/** The id of the key, from the subpacket with the id or the fingerprint. */
-function issuerIn(subpackets: Buffer): string | undefined {
-  for (let at = 0; at < subpackets.length; ) {
-    const sized = newLength(subpackets, at);
-    if (sized === undefined) return undefined;
-    const kind = (subpackets[sized.at] ?? 0) & 0x7f;
-    const end = sized.at + sized.length;
-    if (kind === 16 || kind === 33) return subpackets.toString('hex', end - 8, end);
-    at = end;
-  }
-  return undefined;
 }
 
 interface Parts {
