@@ -6,7 +6,7 @@ import type { Run } from '../../engine/action.ts';
 import { ask, type Fact, type HostQuery, ofMany } from '../../engine/fact.ts';
 import { type Notice, type Refuse, refuse } from '../../engine/step.ts';
 import type { ChecksumAlgorithm } from '../facts/checksum.ts';
-import { publishedSum } from '../facts/download.ts';
+import { modifiedSince, publishedSum } from '../facts/download.ts';
 import { sha256Of } from '../facts/file.ts';
 import type { Identity } from '../facts/identity.ts';
 import { ignoredArgument } from './ignored-argument.ts';
@@ -87,10 +87,9 @@ function curlScript(request: Request): ShellScript {
  * the host.
  */
 export function isNotModified(request: Request, path: string): Fact<boolean> {
-  const since = sh`"If-Modified-Since: $(LC_ALL=C date -u -r "$p" '+%a, %d %b %Y %H:%M:%S GMT')"`;
   const each = sh`if [ -f "$p" ] && command -v curl >/dev/null 2>&1; then (
 ${request.proxied === false ? withoutProxies : sh``}
-${curlScript(request)} -s -H ${since} --max-time ${scaled(20)} --max-filesize 1 -o /dev/null -w '%{http_code}' -- ${request.url}; true
+${curlScript(request)} -s -H ${modifiedSince(sh`"$p"`)} --max-time ${scaled(20)} --max-filesize 1 -o /dev/null -w '%{http_code}' -- ${request.url}; true
 ); else printf 304; fi`;
   return ofMany({
     // The request may hold secrets.
