@@ -2,13 +2,16 @@ import { posix } from 'node:path';
 import type { Static } from '@sinclair/typebox';
 import { sh } from '../../core/shell.ts';
 import { commaParts } from '../../core/words.ts';
+import type { Run } from '../../engine/action.ts';
 import { ask, type Fact } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { inEnglish } from '../facts/english.ts';
+import { sha256Of } from '../facts/file.ts';
 import { type DebFile, debFile } from '../facts/package.ts';
 import { parseUpgrades, throwIfFailed, upgradesOf } from '../facts/package-upgrades.ts';
 import { marksQuery, type ObservedMarks, withManualMarks } from './apt-marks.ts';
 import { anything, argumentsOf, choice, flag, list, path, text, whole } from './arguments.ts';
+import { downloadScript, fileNameInUrl } from './download.ts';
 import { ignoredArgument } from './ignored-argument.ts';
 import { transactionResult } from './package-change.ts';
 import { needsRefresh, withRefresh } from './package-refresh.ts';
@@ -25,6 +28,7 @@ import {
 import { planUnpredictable } from './package-unpredictable.ts';
 import { waitForPackages } from './package-wait.ts';
 import { run, runToEnd } from './run-action.ts';
+import { isUrl } from './small-file.ts';
 import { allUpToDate, upgradeAction, upgradeChange } from './upgrade-all.ts';
 
 const args = argumentsOf(
@@ -38,7 +42,7 @@ const args = argumentsOf(
       [...packageStates, 'fixed'],
       'Installed (`present`, the default, and `fixed`), the latest version, or removed.',
     ),
-    deb: path('A package file on the host to install, instead of name.'),
+    deb: path('A package file to install instead of name, or its URL.'),
     update_cache: flag('Downloads the package lists first.', {
       aliases: ['update-cache'],
     }),
@@ -55,9 +59,12 @@ const args = argumentsOf(
     default_release: text('The release to prefer, for instance bookworm-backports.', {
       aliases: ['default-release'],
     }),
-    install_recommends: flag('Whether to also install recommended packages. Default: see apt.conf.', {
-      aliases: ['install-recommends'],
-    }),
+    install_recommends: flag(
+      'Whether to also install recommended packages. Default: see apt.conf; false with deb.',
+      {
+        aliases: ['install-recommends'],
+      },
+    ),
     allow_downgrade: flag('Lets an older version replace a newer one.', {
       aliases: ['allow-downgrade', 'allow_downgrades', 'allow-downgrades'],
     }),
@@ -102,7 +109,7 @@ export const aptStep = defineStep<typeof args, Observed>({
   ],
   look: (args) => ({
     packages: packagesQuery({ name: args.name, state: args.state }, 'apt'),
-    ...(args.deb === undefined ? {} : { deb: ask(debFile(args.deb)) }),
+    ...(args.deb === undefined || isUrl(args.deb) ? {} : { deb: ask(debFile(args.deb)) }),
     ...(upgradesAll(args) ? { pending: ask(pendingUpgrades(upgradeWords(args))) } : marksQuery(args)),
     ...(args.autoremove === true && (args.name ?? []).length === 0
       ? { unneeded: ask(unneededPackages) }
@@ -152,7 +159,9 @@ function planTarget(observed: Observed, args: AptArgs): Plan<Observed> {
   if (args.deb !== undefined && !['present', 'installed'].includes(args.state ?? 'present'))
     return refuse(`deb needs state: present, not ${args.state}`, 'Use name for other states.');
   const plan =
-    args.deb === undefined ? planUpgrade(observed, args, options) : planDeb(observed, args.deb, options);
+    args.deb === undefined
+      ? planUpgrade(observed, args, options)
+      : planDeb(observed, args.deb, { ...options, installRecommends: args.install_recommends === true });
   return withRefresh(plan, observed.packages, args, options);
 }
 
@@ -271,6 +280,13 @@ function planUpgrade(observed: Observed, args: AptArgs, options: PackageOptions)
 }
 
 function planDeb({ deb, packages }: Observed, file: string, options: PackageOptions): Plan<Observed> {
+  if (isUrl(file))
+    return planUnpredictable(
+      packages,
+      options,
+      'only the download shows the version',
+      installFromUrl(file, options),
+    );
   if (deb === undefined)
     return refuse(`${file} is not a Debian package`, 'Put a .deb file on the host with copy or get_url.');
   const { name, version, installedVersion } = deb;
@@ -290,4 +306,16 @@ function planDeb({ deb, packages }: Observed, file: string, options: PackageOpti
       diff: [{ subject: `package ${name}`, before: installedVersion, after: version }],
     },
   );
+}
+
+function installFromUrl(url: string, options: PackageOptions): Run {
+  const target = `/var/cache/apt/archives/fleet-${sha256Of(url).slice(0, 16)}.deb`;
+  const script = sh`file=${target}; trap 'rm -f "$file"' EXIT
+(
+${downloadScript({ url, target, insecure: false, mode: '0644', owner: 'root', group: 'root' })}
+)
+[ -f "$file" ] && name=$(dpkg-deb -f "$file" Package) || exit
+[ "$(dpkg-query -W -f '\${db:Status-Status} \${Version}' "$name" 2>/dev/null)" != "installed $(dpkg-deb -f "$file" Version)" ] || exit 0
+${aptGet(options, 'install', target)}`;
+  return runToEnd(`install ${fileNameInUrl(url)}`, script, transactionMinutes(options));
 }

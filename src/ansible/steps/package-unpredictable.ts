@@ -26,10 +26,12 @@ export function planUnpredictable<Observed>(
   transaction: Run,
 ): Change<Observed> {
   const digest = sh`"$(${listings[manager]} | sort | sha256sum)"`;
+  // `( … ) || exit` would switch off `set -e` in the transaction.
   const script = sh`before=${digest}
 (
 ${transaction.script}
-) || exit
+)
+code=$?; [ "$code" = 0 ] || exit "$code"
 [ "$before" != ${digest} ] || printf %s ${noChange}`;
   return change(because, [...waitForPackages(lock, options), { ...transaction, script }], {
     imperative: true,

@@ -1,8 +1,11 @@
+import { tmpdir } from 'node:os';
 import { describe, expect, test } from 'vitest';
 import type { PackageManager } from '../../../src/ansible/facts/package.ts';
 import { harnessOf } from '../../../src/ansible/kit/step-harness.ts';
 import { packageStep } from '../../../src/ansible/steps/package.ts';
 import { packageFactsStep } from '../../../src/ansible/steps/package-facts.ts';
+import { raw } from '../../../src/core/shell.ts';
+import { runIn } from './here.ts';
 import { scriptsOf } from './planned.ts';
 
 describe('package', () => {
@@ -34,6 +37,15 @@ describe('package', () => {
     const stdout = 'pacman\n-\ninstalled\tiptables\t1.8\nprovided iptables\n=\n';
     const packages = step.questions(args).packages?.parse({ stdout });
     expect(step.plan(args, { packages }).verdict).toBe('unchanged');
+  });
+
+  test('a failed download of a package file ends the transaction', () => {
+    const plan = planOn('apt', { deb: 'file:///no/such.deb' });
+    const { code, stderr } = runIn(
+      'dash',
+      raw(scriptsOf(plan).replaceAll('/var/cache/apt/archives', tmpdir())),
+    );
+    expect({ code, stderr }).toEqual({ code: 1, stderr: expect.stringMatching(/^curl: .*\n$/) });
   });
 
   test('refuses the argument of another package manager', () => {
