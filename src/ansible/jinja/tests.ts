@@ -78,7 +78,7 @@ const PEP_440 =
   /^v?(?:(\d+)!)?(\d+(?:\.\d+)*)(?:[-_.]?(a|b|c|rc|alpha|beta|pre|preview)[-_.]?(\d*))?(?:-(\d+)|[-_.]?(?:post|rev|r)[-_.]?(\d*))?(?:[-_.]?dev[-_.]?(\d*))?(?:\+([a-z\d._-]+))?$/;
 
 /** @see https://peps.python.org/pep-0440/#summary-of-permitted-suffixes-and-relative-ordering */
-function comparePep440(a: string, b: string): number {
+export function comparePep440(a: string, b: string): number {
   const [left, right] = [a, b].map((text) => {
     const match = PEP_440.exec(text.trim().toLowerCase());
     if (match === null) throw new TemplateError('failed', `"${text}" is not a version of PEP 440`);

@@ -13,3 +13,17 @@ export function actionsOf(plan: Plan<Record<string, unknown>>): readonly string[
     'what' in action ? action.what : `${action.kind}${'path' in action ? ` ${action.path}` : ''}`,
   );
 }
+
+/** The files that a plan writes, in Latin-1, and as `undefined` those that it removes. @throws if the plan refuses */
+export function writtenBy(plan: Plan<Record<string, unknown>>): Readonly<Record<string, string | undefined>> {
+  if (plan.verdict === 'refuse') throw new Error(plan.because);
+  const entries = (plan.verdict === 'change' ? plan.actions : []).flatMap((action) => {
+    if (action.kind === 'remove') return [[action.path, undefined]];
+    if (action.kind !== 'write') return [];
+    const { path, content } = action;
+    return [
+      [path, content instanceof Uint8Array ? Buffer.from(content).toString('latin1') : String(content)],
+    ];
+  });
+  return Object.fromEntries(entries);
+}
