@@ -43,15 +43,17 @@ if [ -d /run/systemd/system ]; then
   units=$(list list-units) && files=$(list list-unit-files) || exit
   printf '%s\\n' "$units" | sed 's/^[ *]*/unit /'
   printf '%s\\n' "$files" | sed 's/^/file /'
-  # Such a name may be an alias of a unit that runs. A template has no state.
-  unlisted=$(printf '%s\\n--\\n%s\\n' "$units" "$files" | awk '
-    $0 == "--" { isFile = 1; next }
-    !isFile { listed[$1 == "*" ? $2 : $1] = 1; next }
-    $1 != "" && !($1 in listed) && $1 !~ /@\\./ { print $1 }')
-  if [ -n "$unlisted" ]; then
-    printf '%s\\n' "$unlisted" | sed 's/^/unlisted /'
-    # shellcheck disable=SC2086
-    systemctl is-active -- $unlisted 2>/dev/null | sed 's/^/active /'
+  # A unit that is not loaded is inactive, unless it is an alias. Asking loads a unit, which is slow.
+  set --
+  for name in $files; do
+    case $name in *@.service) continue ;; *.service) ;; *) continue ;; esac
+    for folder in /etc /run /usr/local/lib /usr/lib /lib; do
+      if [ -L "$folder/systemd/system/$name" ]; then set -- "$@" "$name"; break; fi
+    done
+  done
+  if [ $# -gt 0 ]; then
+    printf 'link %s\\n' "$@"
+    systemctl is-active -- "$@" 2>/dev/null | sed 's/^/active /'
   fi
 fi`,
   parse({ stdout, stderr, code }) {
@@ -108,12 +110,12 @@ function systemdServices(stdout: string): readonly ListedService[] {
     services.set(name, { name, state: sub === 'running' ? 'running' : 'stopped', status, source: 'systemd' });
   }
   const states = linesOf(stdout, 'active');
-  const stateOf = new Map(linesOf(stdout, 'unlisted').map((name, index) => [name, states[index]]));
+  const stateOf = new Map(linesOf(stdout, 'link').map((name, index) => [name, states[index]]));
   // `ssh.service enabled enabled`
   for (const [name = '', status] of rowsOf(stdout, 'file')) {
     const loaded = services.get(name);
     if (PROBLEMS.includes(loaded?.status ?? '')) continue;
-    const state = loaded?.state ?? stateOf.get(name) ?? 'unknown';
+    const state = loaded?.state ?? stateOf.get(name) ?? (name.includes('@.') ? 'unknown' : 'inactive');
     services.set(name, { name, state, status, source: 'systemd' });
   }
   return [...services.values()];

@@ -37,11 +37,12 @@ describe('service_facts', () => {
       'systemd',
       `unit a.service loaded failed failed A\nunit b.service loaded active running A masked ball
 file a.service enabled enabled\nfile b.service disabled\nfile c.service alias -\nfile d@.service static -
-unlisted c.service\nactive active\n`,
+file e.service disabled\nlink c.service\nactive active\n`,
       {
         'a.service': { state: 'stopped', status: 'failed', source: 'systemd' },
         'b.service': { state: 'running', status: 'disabled', source: 'systemd' },
         'c.service': { state: 'active', status: 'alias', source: 'systemd' },
+        'e.service': { state: 'inactive', status: 'disabled', source: 'systemd' },
         'd@.service': { state: 'unknown', status: 'static', source: 'systemd' },
       },
     ],
