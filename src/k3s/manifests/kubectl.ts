@@ -1,8 +1,10 @@
 import type { Static } from '@sinclair/typebox';
 import { anything, argumentsOf, choice, flag, list, text } from '../../ansible/steps/arguments.ts';
-import { jsonOf, reveal, Secret } from '../../core/secret.ts';
+import { maskSecretArguments, withSecretArgumentsMasked } from '../../core/given-secrets.ts';
+import { jsonOf, reveal, Secret, secretsIn } from '../../core/secret.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Action } from '../../engine/action.ts';
+import { asData } from '../../engine/as-data.ts';
 import { askOn } from '../../engine/fact.ts';
 import {
   change,
@@ -26,25 +28,30 @@ import {
 import { compareLocally, diffOf } from './objects-diff.ts';
 import { defaultWaitSeconds, type KnownObjects, notReadyYet, objectsWait, waiting } from './objects-wait.ts';
 
-const args = argumentsOf([], {
-  definition: anything('The objects: YAML text, a map, or a list of maps.', {
-    aliases: ['resource_definition', 'inline'],
-  }),
-  src: text(
-    "A file or directory on the server instead, or a URL. For a file of the control node use definition: \"{{ lookup('file', 'app.yaml') }}\".",
-  ),
-  kind: text('With name, instead of a definition: a Namespace to create, or any object to remove.'),
-  name: text('The name of that object.'),
-  api_version: text('Its apiVersion. Default v1.', { aliases: ['api', 'version'] }),
-  namespace: text('The namespace of objects that do not name one.'),
-  state: choice(
-    ['present', 'absent', 'patched'],
-    'Whether the objects exist. Default present (kubectl apply).',
-  ),
-  ...waiting,
-  apply: anything('Ignored: objects are always applied.'),
-  force: flag('Replaces objects that cannot be changed in place.'),
-});
+const args = argumentsOf(
+  [],
+  {
+    definition: anything('The objects: YAML text, a map, or a list of maps.', {
+      aliases: ['resource_definition', 'inline'],
+    }),
+    src: text(
+      "A file or directory on the server instead, or a URL. For a file of the control node use definition: \"{{ lookup('file', 'app.yaml') }}\".",
+    ),
+    template: list('Jinja templates on the control node instead, looked up as by the step `template`.'),
+    kind: text('With name, instead of a definition: a Namespace to create, or any object to remove.'),
+    name: text('The name of that object.'),
+    api_version: text('Its apiVersion. Default v1.', { aliases: ['api', 'version'] }),
+    namespace: text('The namespace of objects that do not name one.'),
+    state: choice(
+      ['present', 'absent', 'patched'],
+      'Whether the objects exist. Default present (kubectl apply).',
+    ),
+    ...waiting,
+    apply: anything('Ignored: objects are always applied.'),
+    force: flag('Replaces objects that cannot be changed in place.'),
+  },
+  'Not supported: `server_side_apply`, `generate_name`, `delete_options`, `label_selectors`, `merge_type`, `validate`, `append_hash`, `continue_on_error`; use `command: k3s kubectl …`.',
+);
 
 interface Observed {
   readonly diff: ObjectsDiff;
@@ -71,12 +78,14 @@ export const kubectlStep = defineStep<typeof args, Observed>({
     `- k8s: {kind: Namespace, name: web, state: present}`,
   ],
   look(args, host) {
-    const query = queryOf(args);
+    const query = queryOf(args, host);
     const server = serverFor(args, host);
     return { diff: askOn(server, objectsDiff(query)), now: askOn(server, objectsNow(query)) };
   },
   plan(observed, args, host): Plan<Observed> {
-    const given = [args.definition, args.src, args.kind].filter((one) => one !== undefined).length;
+    const given = [args.definition ?? args.template, args.src, args.kind].filter(
+      (one) => one !== undefined,
+    ).length;
     if (given !== 1)
       return refuse('exactly one of definition, src and kind must be given', 'Remove the others.');
     if (args.kind !== undefined && args.name === undefined)
@@ -84,7 +93,7 @@ export const kubectlStep = defineStep<typeof args, Observed>({
     const { now } = observed;
     if ('unavailable' in now) return apiUnavailable(now.unavailable, host);
     const server = serverFor(args, host);
-    const query = queryOf(args);
+    const query = queryOf(args, host);
     return args.state === 'absent'
       ? planAbsent(now, query, server, args)
       : planPresent(observed, now, query, server, args, host);
@@ -128,9 +137,15 @@ function planPresent(
   host: HostView,
 ): Plan<Observed> {
   const diff = compareLocally(observed.diff, now, query);
+  // The engine masks the secrets in arguments, but does not see those in templates.
+  const secrets = secretsIn(renderedTemplates(args, host));
+  const masked = (text: string): string => maskSecretArguments(text, secrets, 'outside');
   if (diff.kind === 'error')
-    return refuse(`the server rejects the objects: ${diff.message}`, statusHint(host));
-  const result = { result: now.objects.length === 1 ? now.objects[0] : { results: now.objects } };
+    return refuse(`the server rejects the objects: ${masked(diff.message)}`, statusHint(host));
+  const result = withSecretArgumentsMasked(
+    { result: now.objects.length === 1 ? now.objects[0] : { results: now.objects } },
+    secrets,
+  );
   const notReady = notReadyYet(now, args);
   if (diff.kind === 'same' && notReady === undefined) return unchanged('the objects are as defined', result);
   const actions: Action[] = [];
@@ -156,7 +171,11 @@ function planPresent(
   return change(
     now.objects.length === 0 ? 'the objects do not exist' : 'the objects differ',
     [first, ...rest],
-    { ...diffOf(diff.diff), touches: ['kubernetes:*'], result: () => result },
+    {
+      ...diffOf(secrets.every(({ isPartial }) => isPartial) ? masked(diff.diff) : ''),
+      touches: ['kubernetes:*'],
+      result: () => result,
+    },
   );
 }
 
@@ -240,8 +259,10 @@ function serverFor(args: { readonly server?: string }, host: HostView): string {
   return servers.includes(host.name) ? host.name : (servers[0] ?? host.name);
 }
 
-function queryOf(args: KubectlArgs): ObjectsQuery {
+function queryOf(args: KubectlArgs, host: HostView): ObjectsQuery {
   const { namespace } = args;
+  if (args.template !== undefined)
+    return { objects: { text: textOf(renderedTemplates(args, host).map(reveal)) }, namespace };
   if (args.src !== undefined) return { objects: { path: args.src }, namespace };
   if (args.definition !== undefined) return { objects: { text: textOf(args.definition) }, namespace };
   const object = {
@@ -250,6 +271,13 @@ function queryOf(args: KubectlArgs): ObjectsQuery {
     metadata: { name: args.name ?? '', namespace },
   };
   return { objects: { text: JSON.stringify(object) }, namespace };
+}
+
+function renderedTemplates({ template = [] }: KubectlArgs, host: HostView): readonly (string | Secret)[] {
+  const lookup = "{{ lookup('template', k8s_template, convert_data=false) | string }}";
+  return template.map(
+    (name) => host.vars.with({ k8s_template: asData(name) }).template(lookup) as string | Secret,
+  );
 }
 
 /** JSON is YAML, so that several objects become several documents. */
