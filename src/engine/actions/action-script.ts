@@ -53,7 +53,7 @@ export function scriptOf(
   }
 }
 
-function exportsOf(environment: Readonly<Record<string, string>>): ShellScript[] {
+export function exportsOf(environment: Readonly<Record<string, string>>): ShellScript[] {
   return Object.entries(environment).map(([name, value]) => sh`export ${raw(variableName(name))}=${value}`);
 }
 

@@ -24,3 +24,6 @@ export { timezoneStep } from '../../ansible/steps/timezone.ts';
 export { ufwStep } from '../../ansible/steps/ufw.ts';
 export { unitStep } from '../../ansible/steps/unit.ts';
 export { userStep } from '../../ansible/steps/user.ts';
+export { helmStep } from '../charts/host-helm/helm.ts';
+export { helmPluginStep } from '../charts/host-helm/helm-plugin.ts';
+export { helmRepositoryStep } from '../charts/host-helm/helm-repository.ts';
