@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Write } from '../../engine/action.ts';
-import { backupScript, replaceScript } from '../../engine/actions/action-script.ts';
+import { backupScript, keepAccessScript, replaceScript } from '../../engine/actions/action-script.ts';
 
 /** A file whose content is produced on the host, by a copy or a download. */
 export interface StagedFile extends Omit<Write, 'kind' | 'content' | 'validate'> {
@@ -24,6 +24,7 @@ export function stagedScript(file: StagedFile, ...fill: readonly ShellScript[]):
     sh`chown ${file.inheritsGroup === true ? owner : `${owner}:${group}`} "$t"`,
     sh`chmod ${mode} "$t"`,
     ...(validate === undefined ? [] : [sh`( ${validate}\n)`]),
+    keepAccessScript(sh`"$t"`, file),
     sh`sync "$t" 2>/dev/null || sync`,
     ...(file.backup === true ? [backupScript(path)] : []),
     replaceScript(sh`"$t"`, path, file.unsafeWrites),

@@ -83,11 +83,26 @@ function writeScript(action: Write): ShellScript {
 )`,
         ]),
     ...(action.backup === true ? [backupScript(action.path)] : []),
+    keepAccessScript(sh`${temporary}`, action),
     // In old versions BusyBox's sync takes no operand: then everything is flushed.
     sh`sync ${temporary} 2>/dev/null || sync`,
     replaceScript(sh`${temporary}`, action.path, action.unsafeWrites),
     sh`trap - EXIT`,
   );
+}
+
+/**
+ * Gives a temporary file the SELinux label of the file that it replaces and, if their modes are equal, its ACL. GNU ls marks a file
+ * that has either with `.` or `+`.
+ */
+export function keepAccessScript(
+  temporary: ShellScript,
+  { path, mode }: Pick<Write, 'path' | 'mode'>,
+): ShellScript {
+  return sh`if [ -f ${path} ]; then case $(ls -ld -- ${path}) in -?????????[.+]*)
+  chcon --reference=${path} ${temporary} 2>/dev/null || :
+  [ "$(stat -c %a -- ${path})" -ne ${mode} ] || cp --attributes-only --preserve=mode -- ${path} ${temporary} || : ;;
+esac; fi`;
 }
 
 /** Renames a temporary file to `path`. With `unsafeWrites`, its content is copied if that fails. */
