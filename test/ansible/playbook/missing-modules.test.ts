@@ -29,7 +29,7 @@ test.each([
 });
 
 test.each([
-  ['copy: {dest: /x, content: x, setype: etc_t}', 'restorecon'],
+  ['lineinfile: {path: /x, line: x, setype: etc_t}', 'restorecon'],
   ['{ping: , with_file: [a]}', "query('file', …)"],
   ['{ping: , with_community.general.filetree: [a]}', "List the files with 'find'"],
 ])('%s has an alternative too', async (task, alternative) => {
