@@ -1,6 +1,6 @@
 import { parseNetwork } from '../../core/ip.ts';
 import { truthOf } from '../../core/truth.ts';
-import { onValue } from './arguments.ts';
+import { type FilterArguments, onValue } from './arguments.ts';
 import { compare } from './compare.ts';
 import { TemplateError } from './error.ts';
 import type { Test } from './evaluator.ts';
@@ -163,24 +163,35 @@ function uriTest(form: RegExp): Test {
   });
 }
 
+/** A test of identity or type. In Ansible 2.18 it is false for an undefined value, not an error. */
+function onAnything(is: (value: unknown, args: FilterArguments) => boolean): Test {
+  return {
+    ...onValue((value, args) => !(value instanceof Undefined) && is(value, args)),
+    seesUndefined: true,
+  };
+}
+
+function isSequence(value: unknown): boolean {
+  return Array.isArray(value) || typeof value === 'string' || isMapping(value);
+}
+
 /** Jinja's and Ansible's tests of values. A key lists all names of a test. */
 export const VALUE_TESTS: Readonly<Record<string, Test>> = {
   defined: { seesUndefined: true, apply: (value) => !(value instanceof Undefined) },
   undefined: { seesUndefined: true, apply: (value) => value instanceof Undefined },
-  none: onValue((value) => value === null),
-  true: onValue((value) => value === true),
-  false: onValue((value) => value === false),
-  boolean: onValue((value) => typeof value === 'boolean'),
-  string: onValue((value) => typeof value === 'string'),
-  number: onValue((value) => isNumber(value) || typeof value === 'boolean'),
-  integer: onValue((value) => isNumber(value) && !isFloat(value)),
-  float: onValue(isFloat),
-  mapping: onValue(isMapping),
-  'sequence iterable': onValue(
-    (value) => Array.isArray(value) || typeof value === 'string' || isMapping(value),
-  ),
+  none: onAnything((value) => value === null),
+  true: onAnything((value) => value === true),
+  false: onAnything((value) => value === false),
+  boolean: onAnything((value) => typeof value === 'boolean'),
+  string: onAnything((value) => typeof value === 'string'),
+  number: onAnything((value) => isNumber(value) || typeof value === 'boolean'),
+  integer: onAnything((value) => isNumber(value) && !isFloat(value)),
+  float: onAnything(isFloat),
+  mapping: onAnything(isMapping),
+  sequence: onAnything(isSequence),
+  iterable: onValue(isSequence),
   callable: onValue(isCallable),
-  sameas: onValue((value, args) => value === args.get(0, 'other')),
+  sameas: onAnything((value, args) => value === args.get(0, 'other')),
   escaped: onValue(() => false),
   odd: onValue((value) => isMultiple(value, 2, 1)),
   even: onValue((value) => isMultiple(value, 2)),
