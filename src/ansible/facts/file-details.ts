@@ -45,6 +45,15 @@ const obstacleScript = sh`d=$p
 while d=\${d%/*}; [ -n "$d" ] && [ ! -e "$d" ]; do :; done
 if [ ! -d "$d/" ]; then echo obstacle Not a directory; elif [ ! -x "$d/" ]; then echo obstacle Permission denied; fi`;
 
+/** Whether a path seems to be missing because the user may not enter a directory above it. Source: `test`. */
+export function isOutOfReach(path: string): Fact<boolean> {
+  return ofMany({
+    key: `content:${path}#reach`,
+    ofMany: { about: path, each: sh`if [ ! -e "$p" ]; then\n${obstacleScript}\nfi` },
+    parse: ({ stdout }) => linesOf(stdout, 'obstacle')[0] === 'Permission denied',
+  });
+}
+
 /** Source: `test`, `stat -c`, `file`, `lsattr`. */
 export function fileDetails(path: string, query: DetailsQuery): Fact<FileDetails> {
   const { follow, mime, attributes } = query;

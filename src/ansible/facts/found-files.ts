@@ -27,6 +27,8 @@ export interface FoundFiles {
   readonly files: readonly FoundFile[];
   /** The names of the files that match `contains`. */
   readonly containing: ReadonlySet<string>;
+  /** The directories that the user may not list, relative like `name`. */
+  readonly denied: readonly string[];
 }
 
 /** Everything below a directory; `undefined` if there is none. Source: `find`, `stat -c`, `grep`. */
@@ -36,6 +38,7 @@ export function foundFiles(path: string, query: FindQuery): Fact<FoundFiles | un
   const search = lines(
     withClock ? sh`date '+clock %s'` : sh`echo clock 0`,
     sh`${find} -exec stat -c ${`entry ${STAT_FORMAT} %n`} {} +`,
+    sh`find ${follow ? ['-L'] : []} . ${depth === undefined ? [] : ['-maxdepth', depth - 1]} -type d -exec sh -c ${'for d; do [ -r "$d" ] || echo "denied $d"; done'} sh {} + 2>/dev/null`,
     ...(contains === undefined
       ? []
       : [sh`${find} -type f -exec grep -laE -e ${`^(${contains})`} {} + | sed 's/^/match /'`]),
@@ -53,7 +56,12 @@ export function foundFiles(path: string, query: FindQuery): Fact<FoundFiles | un
         return { name, ...parseStat(words.join(' '), answer) };
       });
       const containing = new Set(linesOf(answer.stdout, 'match').map((name) => posix.normalize(name)));
-      return { clockS: Number(clock), files: inWalkOrder(files), containing };
+      return {
+        clockS: Number(clock),
+        files: inWalkOrder(files),
+        containing,
+        denied: linesOf(answer.stdout, 'denied'),
+      };
     },
   });
 }

@@ -6,6 +6,7 @@ import { change, defineStep, type HostView, refuse, unchanged } from '../../engi
 import { checksumOf } from '../facts/checksum.ts';
 import { controlFile } from '../facts/control-file.ts';
 import { digestOf, fileAt } from '../facts/file.ts';
+import { isOutOfReach } from '../facts/file-details.ts';
 import { argumentsOf, flag, path, text } from './arguments.ts';
 import { worldReadable } from './file-write.ts';
 
@@ -28,6 +29,7 @@ export const fetchStep = defineStep({
   alters: [],
   look: (args, host) => ({
     source: ask(fileAt(args.src)),
+    isOutOfReach: ask(isOutOfReach(args.src)),
     digest: ask(digestOf(args.src)),
     sha1: ask(checksumOf(args.src, 'sha1')),
     md5: ask(checksumOf(args.src, 'md5')),
@@ -39,6 +41,8 @@ export const fetchStep = defineStep({
     const target = targetOf(args, host);
     const missing = `${args.src} does not exist on the host`;
     const isOptional = args.fail_on_missing === false;
+    if (observed.isOutOfReach && !isOptional)
+      return refuse(`file is not readable: ${args.src}`, 'Use become, or change the mode of its directory.');
     if (source === undefined) {
       const msg = 'the remote file does not exist, not transferring, ignored';
       return isOptional

@@ -98,23 +98,26 @@ export const findStep = defineStep<typeof args, Readonly<Record<string, FoundFil
       )
       .slice(0, args.limit);
     const examined = searches.reduce((sum, { found }) => sum + (found?.files.length ?? 0), 0);
-    const skipped = searches.flatMap(({ path, found }) => (found === undefined ? [path] : []));
+    const skipped = searches.flatMap(({ path, found }): (readonly [path: string, reason: string])[] =>
+      found === undefined
+        ? [[path, 'is not a directory']]
+        : found.denied.map((name) => [posix.join(path, name), 'cannot be read: Permission denied']),
+    );
     const complete = files.length === args.limit ? 'Limit of matches reached' : 'All paths examined';
     const plan = unchanged(`${files.length} of ${examined} match`, {
       matched: files.length,
       examined,
       files,
       msg: skipped.length === 0 ? complete : 'Not all paths examined, check warnings for details',
-      skipped_paths: Object.fromEntries(skipped.map((path) => [path, `'${path}' is not a directory`])),
+      skipped_paths: Object.fromEntries(skipped.map(([path, reason]) => [path, `'${path}' ${reason}`])),
     });
     if (skipped.length === 0) return plan;
-    const paths = skipped.join(', ');
     return {
       ...plan,
       warning: {
         code: 'PATH_SKIPPED',
-        message: `find skipped ${paths}: not a directory`,
-        fix: 'Correct paths.',
+        message: `find skipped paths: ${skipped.map((one) => one.join(' ')).join('; ')}`,
+        fix: 'Correct paths, or use become.',
       },
     };
   },

@@ -1,6 +1,7 @@
 import { ask } from '../../engine/fact.ts';
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { fetchedFile } from '../facts/fetched-file.ts';
+import { isOutOfReach } from '../facts/file-details.ts';
 import { argumentsOf, path } from './arguments.ts';
 
 const args = argumentsOf(['src'], {
@@ -16,13 +17,16 @@ export const slurpStep = defineStep({
   ],
   alters: [],
   readsOnly: true,
-  look: (args) => ({ source: ask(fetchedFile(args.src)) }),
-  plan({ source }, args) {
+  look: (args) => ({ source: ask(fetchedFile(args.src)), isOutOfReach: ask(isOutOfReach(args.src)) }),
+  plan({ source, isOutOfReach }, args) {
+    if (source.kind === 'unreadable' || isOutOfReach)
+      return refuse(
+        `file is not readable: ${args.src}`,
+        'Use become, or change the mode of the file or its directory.',
+      );
     if (source.kind === 'missing')
       return refuse(`file not found: ${args.src} does not exist on the host`, 'Correct src.');
     if (source.kind === 'not-a-file') return refuse(`${args.src} is not a regular file`, 'Correct src.');
-    if (source.kind === 'unreadable')
-      return refuse(`file is not readable: ${args.src}`, 'Use become, or change its mode.');
     if (source.kind === 'too-large')
       return refuse(
         `${args.src} is larger than 10 MiB, the limit for a variable`,

@@ -4,10 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { expansionScript } from '../../../src/ansible/facts/expanded-path.ts';
+import { isOutOfReach } from '../../../src/ansible/facts/file-details.ts';
+import { foundFiles } from '../../../src/ansible/facts/found-files.ts';
 import { copyStep } from '../../../src/ansible/steps/copy.ts';
 import { statStep } from '../../../src/ansible/steps/stat.ts';
 import { Secret } from '../../../src/core/secret.ts';
 import { raw, sh } from '../../../src/core/shell.ts';
+import type { Fact } from '../../../src/engine/fact.ts';
 import { withAbsolutePaths } from '../../../src/engine/tasks/host-paths.ts';
 import { stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import { hostView, runIn, settle } from './here.ts';
@@ -245,4 +248,16 @@ test.runIf(process.getuid?.() === 0)('copy decrypts the files of a directory', a
   await settle(copyStep, { src: 'tree/', dest: at('a') }, 'dash', view);
   await settle(copyStep, { src: 'tree/', dest: at('b'), decrypt: false }, 'dash', view);
   expect(['a/one', 'a/sub/two', 'b/sub/two'].map(text)).toEqual(['1\n', 'opened', text('tree/sub/two')]);
+});
+
+test.runIf(process.getuid?.() === 0)('a directory that the user may not enter is reported as such', () => {
+  inDirectory(`chmod 711 ${root}`);
+  const asNobody = <Value>({ sh: script, parse }: Fact<Value>): Value =>
+    parse(runIn('dash', sh`setpriv --reuid 65534 --regid 65534 --clear-groups dash -c ${script.text}`));
+  expect(['tree/sub/two', 'tree/gone'].map((name) => asNobody(isOutOfReach(at(name))))).toEqual([
+    true,
+    false,
+  ]);
+  expect(asNobody(foundFiles(at('tree'), {}))?.denied).toEqual(['./sub']);
+  expect(asNobody(foundFiles(at('tree'), { depth: 1 }))?.denied).toEqual([]);
 });
