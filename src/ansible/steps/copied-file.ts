@@ -1,8 +1,10 @@
 import { createHash, getFips } from 'node:crypto';
+import { basename } from 'node:path';
 import { reveal } from '../../core/secret.ts';
 import { ask, type Queries } from '../../engine/fact.ts';
 import { type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type Content, contentOf, digestOf, type FileState, fileAt, noContent } from '../facts/file.ts';
+import type { StepTarget } from './extended-attributes.ts';
 import { defaultMode } from './file-attributes.ts';
 import { attributePairs, pathInfo, type Result, resultDiff, withResult } from './file-result.ts';
 import { followedPath, pathIn, stateOf } from './file-state.ts';
@@ -53,6 +55,17 @@ export function copyQueries(dest: string, name: string | undefined, hidden: bool
     ...fileTargetQueries(dest, hidden),
     inner: ask(fileAt(inner)),
     innerContent: ask((hidden ? digestOf : contentOf)(inner)),
+  };
+}
+
+/** The copy of `src`, for `withExtendedAttributes`. */
+export function copiedTarget({ dest, force }: CopiedArgs, src: string | undefined): StepTarget {
+  return {
+    path: dest,
+    name: src && basename(src),
+    follow: true,
+    recurse: false,
+    onlyWhenWritten: force === false,
   };
 }
 

@@ -4,7 +4,8 @@ import type { Content, FileState } from '../facts/file.ts';
 import type { Tree } from '../facts/file-tree.ts';
 import { argumentsOf, flag, mode, path, secretText, text } from './arguments.ts';
 import type { CopyTarget } from './copied-file.ts';
-import { attributeArguments, missingAttributes } from './file-attributes.ts';
+import { extendedArguments } from './extended-attributes.ts';
+import { attributeArguments } from './file-attributes.ts';
 import { writeArguments } from './file-write.ts';
 
 export const copyArguments = argumentsOf(
@@ -16,6 +17,7 @@ export const copyArguments = argumentsOf(
     ),
     content: secretText('The content itself, instead of src. A map or list is written as JSON.'),
     ...attributeArguments,
+    ...extendedArguments,
     directory_mode: mode('Permission bits of created directories and of subdirectories in a recursive copy.'),
     ...writeArguments,
     remote_src: flag('src is a file on the host itself.'),
@@ -25,7 +27,7 @@ export const copyArguments = argumentsOf(
     ),
     decrypt: flag('Whether to decrypt files encrypted with ansible-vault. Default true.'),
   },
-  missingAttributes,
+  '`attributes` and the SELinux arguments apply to a file, not to a copied directory.',
 );
 
 export type CopyArgs = Static<typeof copyArguments>;

@@ -6,15 +6,16 @@ import { defineStep, type HostView, type Plan, refuse } from '../../engine/step.
 import { controlFile, largeFileSha1 } from '../facts/control-file.ts';
 import { touchesOfPath } from '../facts/file.ts';
 import { treeOf } from '../facts/file-tree.ts';
-import { copyQueries, planCopiedFile } from './copied-file.ts';
+import { copiedTarget, copyQueries, planCopiedFile } from './copied-file.ts';
 import { type CopyArgs, copyArguments, type ObservedCopy } from './copy-arguments.ts';
 import { planDirectoryCopy } from './copy-directory.ts';
 import { planCopyOnHost, remoteSourceQueries } from './copy-on-host.ts';
+import { hasExtendedArguments, withExtendedAttributes } from './extended-attributes.ts';
 import { pathIn } from './file-state.ts';
 import { isPrivateMode } from './file-write.ts';
 import { decryptedVault, missingSource } from './local-source.ts';
 
-export const copyStep = defineStep<typeof copyArguments, ObservedCopy>({
+const plainCopyStep = defineStep<typeof copyArguments, ObservedCopy>({
   name: 'copy',
   summary:
     'Copies a file or directory from the control node to the host, or writes the given text to a file.',
@@ -33,6 +34,8 @@ export const copyStep = defineStep<typeof copyArguments, ObservedCopy>({
   look: queriesOf,
   plan: planCopy,
 });
+
+export const copyStep = withExtendedAttributes(plainCopyStep, (args) => copiedTarget(args, sourceOf(args)));
 
 function sourceOf({ src, remote_src }: CopyArgs): string | undefined {
   return src === undefined || remote_src === true ? src : expandPath(src);
@@ -65,6 +68,14 @@ function planCopy(observed: ObservedCopy, args: CopyArgs, host: HostView): Plan<
     return planCopiedFile(observed, args, { content, mode: '0600' });
   }
   if (!src) return refuse('neither src nor content is given', 'Add one of them.');
+  if (
+    (observed.source?.kind === 'directory' || observed.remoteTree !== undefined) &&
+    hasExtendedArguments(args)
+  )
+    return refuse(
+      `${src} is a directory, and attributes and the SELinux context are set only for a file`,
+      'Move them to a file step after this one.',
+    );
   if (args.remote_src === true) return planCopyOnHost(observed, args, src, directoryRoot(src, dest));
   const { source } = observed;
   if (source === undefined || source.kind === 'missing') return missingSource(src, source);

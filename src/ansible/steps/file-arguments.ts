@@ -3,7 +3,8 @@ import type { FileState } from '../facts/file.ts';
 import type { Tree } from '../facts/file-tree.ts';
 import type { Identity } from '../facts/identity.ts';
 import { argumentsOf, choice, flag, linkTarget, path } from './arguments.ts';
-import { attributeArguments, missingAttributes } from './file-attributes.ts';
+import { extendedArguments } from './extended-attributes.ts';
+import { attributeArguments } from './file-attributes.ts';
 
 const time = (which: string) =>
   choice(['preserve', 'now'], `The new ${which} time. Default now with state: touch, else preserve.`);
@@ -31,10 +32,11 @@ export const fileArguments = argumentsOf(
     ),
     src: linkTarget('The target of a link. A symbolic link stores a relative path as it is written.'),
     ...directoryArguments,
+    ...extendedArguments,
     access_time: time('access'),
     modification_time: time('modification'),
   },
-  `Not supported: times other than \`now\` and \`preserve\`; use \`command: touch -d …\`. ${missingAttributes}`,
+  'Not supported: times other than `now` and `preserve`; use `command: touch -d …`.',
 );
 
 export type FileArgs = Static<typeof fileArguments>;

@@ -18,7 +18,7 @@ export const attributeArguments = {
 };
 
 export const missingAttributes =
-  'Not supported: `attributes`, `seuser`, `serole`, `setype` and `selevel`; use `command: chattr …` or `command: restorecon …`.';
+  'Not supported: `attributes`, `seuser`, `serole`, `setype` and `selevel`; use a `file` step, or `command: restorecon …`.';
 
 /** Attributes that are not set are left unchanged. */
 export interface DesiredAttributes {

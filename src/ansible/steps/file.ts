@@ -6,6 +6,7 @@ import { fileAt, noFile, touchesOfPath } from '../facts/file.ts';
 import { attributesBelow } from '../facts/file-tree.ts';
 import { identity } from '../facts/identity.ts';
 import { argumentsOf, linkTarget } from './arguments.ts';
+import { withExtendedAttributes } from './extended-attributes.ts';
 import {
   directoryArguments,
   type FileArgs,
@@ -23,7 +24,7 @@ import { followedPath, pathIn, stateOf } from './file-state.ts';
 
 const ALTERED = ['file', 'inner', 'source', 'tree', 'followedTree'] as const;
 
-export const fileStep = defineStep<typeof fileArguments, ObservedFile>({
+const plainFileStep = defineStep<typeof fileArguments, ObservedFile>({
   name: 'file',
   summary: 'Creates or removes a file, directory or link, and sets its attributes.',
   args: fileArguments,
@@ -44,6 +45,12 @@ export const fileStep = defineStep<typeof fileArguments, ObservedFile>({
   look: queriesOf,
   plan: planFile,
 });
+
+export const fileStep = withExtendedAttributes(
+  plainFileStep,
+  ({ path, state, follow = true, recurse = false }) =>
+    state === 'absent' ? undefined : { path, follow, recurse },
+);
 
 const directoryArgs = argumentsOf(['path'], { path: pathArgument, ...directoryArguments }, missingAttributes);
 

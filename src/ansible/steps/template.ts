@@ -13,8 +13,9 @@ import { TemplateError } from '../jinja/error.ts';
 import { TemplateFile } from '../jinja/template-file.ts';
 import { withRepeatability } from '../jinja/unrepeatable.ts';
 import { argumentsOf, flag, path, text } from './arguments.ts';
-import { copyQueries, planCopiedFile } from './copied-file.ts';
-import { attributeArguments, missingAttributes } from './file-attributes.ts';
+import { copiedTarget, copyQueries, planCopiedFile } from './copied-file.ts';
+import { extendedArguments, withExtendedAttributes } from './extended-attributes.ts';
+import { attributeArguments } from './file-attributes.ts';
 import { isPrivateMode, writeArguments } from './file-write.ts';
 import { decryptedVault, missingSource } from './local-source.ts';
 
@@ -24,17 +25,18 @@ const args = argumentsOf(
     src: text('A Jinja template on the control node, looked up next to the playbook and in templates/.'),
     dest: path('The path of the rendered file. In a directory, the file gets the name of src.'),
     ...attributeArguments,
+    ...extendedArguments,
     ...writeArguments,
     trim_blocks: flag('Removes the newline after {% … %}. Default true.'),
     lstrip_blocks: flag('Removes spaces before {% … %} at the start of a line. Default false.'),
     output_encoding: text(`The encoding of the written file: ${ENCODING_NAMES}. Default utf-8.`),
     newline_sequence: text('The line ending: "\\n" (the default), "\\r\\n" or "\\r".'),
   },
-  `Not supported: \`variable_start_string\` and the other delimiters; \`{% raw %}\` keeps braces as they are. ${missingAttributes}`,
+  'Not supported: `variable_start_string` and the other delimiters; `{% raw %}` keeps braces as they are.',
 );
 
 /** The template is rendered on the control node. */
-export const templateStep = defineStep({
+const plainTemplateStep = defineStep({
   name: 'template',
   summary: 'Renders a Jinja template to a file on the host.',
   args,
@@ -85,6 +87,10 @@ export const templateStep = defineStep({
     return plan.verdict === 'change' && !canBeChecked ? { ...plan, imperative: true } : plan;
   },
 });
+
+export const templateStep = withExtendedAttributes(plainTemplateStep, (args) =>
+  copiedTarget(args, expandPath(args.src)),
+);
 
 function withEnding(text: string | Secret, ending: string): string | Secret {
   if (ending === '\n') return text;
