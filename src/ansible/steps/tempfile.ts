@@ -39,7 +39,7 @@ export const tempfileStep = defineStep({
       // BusyBox's mktemp takes no suffix. With `set -C` the shell creates a file only if the name is free, as mkdir does.
       sh`umask 077; set -C`,
       sh`random=$(od -An -N4 -tx1 /dev/urandom | tr -d ' \\n'); [ -n "$random" ] || exit 1`,
-      sh`t=\${d%/}/${prefix}$random${suffix}`,
+      sh`prefix=${prefix}; suffix=${suffix}; t=\${d%/}/$prefix$random$suffix`,
       state === 'file' ? sh`true >"$t" || exit 1` : sh`mkdir -- "$t" || exit 1`,
       sh`printf 'path %s\\n' "$t"`,
       sh`stat -c ${`stat ${STAT_FORMAT}`} -- "$t"`,

@@ -91,7 +91,7 @@ export const uriStep = defineStep<typeof args, Observed>({
     if (!/^[A-Z]+$/.test(method))
       return refuse(`${method} is not an HTTP method`, 'Write GET, POST, PUT, PATCH, DELETE or HEAD.');
     if (args.dest !== undefined) return planSaved(observed as ObservedDest, args, args.dest);
-    const script = lines(requestScript(args, sh`-i`), sh`printf '%s' "$o"`, statusCheck(args));
+    const script = lines(sh`set -- -i`, requestScript(args), sh`printf '%s' "$o"`, statusCheck(args));
     return planRequest(args, run(`${method} ${args.url}`, script));
   },
 });
@@ -108,13 +108,13 @@ function codesOf({ status_code = ['200'] }: UriArgs): readonly string[] {
   return status_code.map(String);
 }
 
-/** Sends the request, and sets `$o` to the output that `responseOf` parses and `$code` to the status code. */
-function requestScript(args: UriArgs, options: ShellScript): ShellScript {
+/** Sends the request with the options of curl in `$@`, and sets `$o` to the output that `responseOf` parses and `$code` to the status code. */
+function requestScript(args: UriArgs): ShellScript {
   return lines(
     ...(args.use_proxy === false ? [withoutProxies] : []),
     sh`command -v curl >/dev/null 2>&1 || { echo 'the host has no curl' >&2; exit 127; }`,
     // Headers and bodies can contain tokens, and any user can see arguments, so curl reads the request from stdin.
-    sh`o=$(printf '%s\\n' ${curlConfig(args)} | curl -sS ${options} --max-time ${scaled(args.timeout ?? DEFAULT_TIMEOUT_S)} -K - -w '\\n%{time_total}\\n%{http_code}') || { c=$?; printf '%s' "$o"; exit "$c"; }`,
+    sh`o=$(printf '%s\\n' ${curlConfig(args)} | curl -sS "$@" --max-time ${scaled(args.timeout ?? DEFAULT_TIMEOUT_S)} -K - -w '\\n%{time_total}\\n%{http_code}') || { c=$?; printf '%s' "$o"; exit "$c"; }`,
     sh`code=$(printf '%s' "$o" | tail -n 1)`,
   );
 }
@@ -158,8 +158,7 @@ function planSaved(observed: ObservedDest, args: UriArgs, dest: string): Plan<Ob
       `the directory of ${path} does not exist`,
       'Create it first, with file and state: directory.',
     );
-  const since =
-    file.followed === undefined || target.isInDirectory ? [] : [sh`-H ${modifiedSince(sh`${path}`)}`];
+  const isConditional = file.followed !== undefined && !target.isInDirectory;
   const isJson = sh`printf %s "$head" | grep -qi '^content-type:.*json'`;
   const save = stagedScript(
     {
@@ -169,7 +168,9 @@ function planSaved(observed: ObservedDest, args: UriArgs, dest: string): Plan<Ob
       unless: { test: sh`[ "$code" = 304 ]`, instead: [] },
     },
     sh`: >"$t"`,
-    requestScript(args, sh`-D - -o "$t" ${since}`),
+    sh`set -- -D - -o "$t"`,
+    ...(isConditional ? [sh`set -- "$@" -H ${modifiedSince(sh`${path}`)}`] : []),
+    requestScript(args),
     // The body belongs between the headers and the two last lines. It may be large, so it is printed only if it is needed.
     sh`nl='\n'; head=\${o%"$nl"*"$nl"*}; printf %s "$head"`,
     args.return_content === true
