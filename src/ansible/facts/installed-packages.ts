@@ -99,7 +99,8 @@ ${readers[database].script} ;;
 `,
   );
   return {
-    key: `package:installed ${onlyFirst ? 'first' : 'all'} ${databases.join(' ')}`,
+    // Not in the family `package`: after a planned installation, check mode still needs the variable, with the present packages.
+    key: `installed-packages:${onlyFirst ? 'first' : 'all'} ${databases.join(' ')}`,
     sh: sh`${inEnglish}
 ${detectPackageManager}
 case $m in apt-get) own=apt ;; dnf|yum|zypper) own=rpm ;; *) own=$m ;; esac

@@ -8,6 +8,7 @@ import { listed } from '../../core/words.ts';
 import type { Run } from '../../engine/action.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, type Refuse, refuse, unchanged } from '../../engine/step.ts';
+import type { Answer } from '../../ssh/connection.ts';
 import { touchesOfPath } from '../facts/file.ts';
 import {
   type ZypperRepositories,
@@ -95,7 +96,9 @@ export const zypperRepositoryStep = defineStep<typeof args, Observed>({
     const more = (repositories: readonly ZypperRepository[]) => ({
       after: { zypper: { ...observed, repositories } },
       touches: [...touchesOfPath(directory, 'below'), 'package:*'],
-      result: () => result,
+      // zypper rewrites some URLs in ways that `comparableUrl` does not know. That must not fail the task.
+      imperative: true as const,
+      result: (answers: readonly (Answer | undefined)[]) => ({ ...result, changed: answers[0]?.code === 0 }),
     });
     const aliases = old.map((one) => String(one.alias));
     if (state === 'absent') {

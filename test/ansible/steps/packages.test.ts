@@ -1,10 +1,11 @@
 import { tmpdir } from 'node:os';
 import { describe, expect, test } from 'vitest';
-import type { PackageManager } from '../../../src/ansible/facts/package.ts';
+import { type PackageManager, packageEffects } from '../../../src/ansible/facts/package.ts';
 import { harnessOf } from '../../../src/ansible/kit/step-harness.ts';
 import { packageStep } from '../../../src/ansible/steps/package.ts';
 import { packageFactsStep } from '../../../src/ansible/steps/package-facts.ts';
 import { raw } from '../../../src/core/shell.ts';
+import { touches } from '../../../src/engine/fact.ts';
 import { runIn } from './here.ts';
 import { scriptsOf } from './planned.ts';
 
@@ -120,8 +121,8 @@ from libc6:i386\t/var/lib/dpkg/status
   });
 
   test.each([
-    [{}, 'package:installed first own apt rpm pacman apk'],
-    [{ manager: 'DNF,portage', strategy: 'all' }, 'package:installed all rpm'],
+    [{}, 'installed-packages:first own apt rpm pacman apk'],
+    [{ manager: 'DNF,portage', strategy: 'all' }, 'installed-packages:all rpm'],
   ])('%j selects its databases', (args, key) => {
     expect(step.questions(args).listings?.key).toBe(key);
   });
@@ -131,6 +132,10 @@ from libc6:i386\t/var/lib/dpkg/status
     ['apk', 'the host has none of these package managers: apk'],
   ])('refuses manager: %s', (manager, because) => {
     expect(planFor('', { manager })).toMatchObject({ verdict: 'refuse', because });
+  });
+
+  test('check mode has the facts after a planned installation too', () => {
+    expect(touches(packageEffects, step.questions({}).listings?.key ?? '')).toBe(false);
   });
 
   test('a broken database is an error, not an empty list', () => {
