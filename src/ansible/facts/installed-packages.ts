@@ -1,4 +1,4 @@
-import { type ShellScript, sh } from '../../core/shell.ts';
+import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 import { linesOf } from './answer-lines.ts';
 import { inEnglish } from './english.ts';
@@ -92,11 +92,11 @@ export function installedPackages(
   databases: readonly (PackageDatabase | 'own')[],
   onlyFirst: boolean,
 ): Fact<readonly DatabaseListing[]> {
-  const cases = packageDatabases.map(
-    (database) => sh`  ${database}) command -v ${readers[database].program} >/dev/null || continue
-echo "=== $d"
-${readers[database].script} ;;
-`,
+  const listings = packageDatabases.map(
+    (database) => sh`if [ "$d" = ${database} ] && command -v ${readers[database].program} >/dev/null; then
+echo "=== $d"; listed="$listed $d"
+${readers[database].script}
+fi`,
   );
   return {
     // Not in the family `package`: after a planned installation, check mode still needs the variable, with the present packages.
@@ -110,11 +110,8 @@ set -- ${databases}
 for d; do
   [ "$d" != own ] || d=$own
   case "$listed " in *" $d "*) continue ;; esac
-  case $d in
-${cases}  *) continue ;;
-  esac
-  listed="$listed $d"
-  ${onlyFirst ? sh`break` : sh``}
+  [ -z "$listed" ] || ${onlyFirst ? 'false' : 'true'} || break
+${lines(...listings)}
 done
 true`,
     parse: ({ stdout }) =>

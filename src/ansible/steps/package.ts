@@ -42,16 +42,19 @@ function managersWith(argument: string): readonly PackageManager[] {
   return packageManagers.filter((manager) => Object.hasOwn(propertiesOf(manager), argument));
 }
 
-/** The other arguments of all package managers. If several have one, the first defines its type and description. */
+function descriptionOf(argument: string): string {
+  const managers = managersWith(argument);
+  const [first, ...others] = new Set(managers.map((manager) => propertiesOf(manager)[argument]?.description));
+  return others.length === 0 ? `${first} For ${listed(managers)}.` : `As in the steps ${listed(managers)}.`;
+}
+
+/** The other arguments of all package managers. If several have one, the first defines its type. */
 function managerArguments(): TProperties {
   const properties: TProperties = {};
   for (const manager of packageManagers)
     for (const [name, schema] of Object.entries(propertiesOf(manager)))
       if (!Object.hasOwn(commonArguments, name))
-        properties[name] ??= {
-          ...schema,
-          description: `${schema.description} For ${listed(managersWith(name))}.`,
-        };
+        properties[name] ??= { ...schema, description: descriptionOf(name) };
   return properties;
 }
 
