@@ -152,7 +152,8 @@ function compileTask(context: Context, node: Located): readonly Entry[] {
   }
   const step = found.step;
   if (step === undefined) return [];
-  for (const error of checkArguments(step, found.args))
+  // Errors name the step as the playbook does: `k8s`, not `kubectl`.
+  for (const error of checkArguments({ ...step, name: found.name }, found.args))
     context.compilation.errors.push(error.within({ where: found.placeOf(error.argument) }));
   const inner: Context = { ...context, inherited };
   const sources = [

@@ -30,6 +30,7 @@ test.each([
 
 test.each([
   ['lineinfile: {path: /x, line: x, setype: etc_t}', 'restorecon'],
+  ['kubernetes.core.k8s: {src: a, merge_type: merge}', 'k8s: has no argument merge_type | Not supported'],
   ['{ping: , with_file: [a]}', "query('file', …)"],
   ['{ping: , with_community.general.filetree: [a]}', "List the files with 'find'"],
 ])('%s has an alternative too', async (task, alternative) => {
