@@ -169,7 +169,7 @@ try {
     for (const same of repositories) console.log(`${basename(same[0].repository)}: ${shareOf(same)}`);
   console.log(`\nplaybooks: ${shareOf(units.filter(({ kind }) => kind === 'playbook'))}`);
   console.log(`roles: ${shareOf(units.filter(({ kind }) => kind === 'role'))}`);
-  console.log(`all, in ${repositories.length} repositories: ${shareOf(units)}`);
+  console.log(`all: ${shareOf(units)}`);
 } finally {
   rmSync(scratch, { recursive: true, force: true });
 }

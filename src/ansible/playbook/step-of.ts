@@ -183,7 +183,11 @@ function fromAction(context: Context, node: Located, entry: LocatedEntry): Found
   const local = entry.key === 'local_action';
   const { value } = entry.node;
   const isMapping = entry.node.entries !== undefined;
-  const { module, ...others } = (isMapping ? value : {}) as Readonly<Record<string, unknown>>;
+  const { module, args, ...beside } = (isMapping ? value : {}) as Readonly<Record<string, unknown>>;
+  // In this form, Ansible also takes the arguments below a key `args`.
+  const nested =
+    typeof args === 'string' ? parseFreeForm(args).pairs : ((args ?? undefined) as object | undefined);
+  const others = joinedDicts(beside, nested);
   // `local_action: {module: command uptime}` is an old form that Ansible still accepts.
   const written = String((typeof value === 'string' ? value : module) ?? '');
   const [, name = '', text = ''] = /^\s*(\S+)\s*([\s\S]*)$/.exec(written) ?? [];
@@ -312,5 +316,5 @@ function merged(
       where: entry.keyPlace,
     });
   }
-  return joinedDicts(byDefault, extra?.value as object | undefined, own as object);
+  return joinedDicts(byDefault, (extra?.value ?? undefined) as object | undefined, own as object);
 }

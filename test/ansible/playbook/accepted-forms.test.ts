@@ -42,6 +42,11 @@ test('assert takes empty conditions and a list as its message', () => {
   });
 });
 
+test('local_action takes arguments below args', async () => {
+  const { args } = await firstTask('- local_action: {module: shell, cmd: id, args: {creates: /x}}');
+  expect(args).toEqual({ cmd: 'id', creates: '/x' });
+});
+
 test('the answer of vars_prompt names the hosts', async () => {
   const site = '- {hosts: "{{ target }}", vars_prompt: [{name: target}]}';
   expect(await compiled(site, { prompt: async () => 'agent' })).toMatchObject([{ pattern: 'agent' }]);
