@@ -71,7 +71,9 @@ export function systemctlIn(scope: UnitScope = 'system'): ShellScript {
 export function serviceInDetail(name: string, scope: UnitScope = 'system'): Fact<ServiceState> {
   const systemctl = systemctlIn(scope);
   const show = sh`${systemctl} show --no-pager -p ${[...PROPERTIES, ...STATUS_PROPERTIES].join(',')} -- "$n"`;
-  const enablement = sh`printf Enablement=; ${systemctl} is-enabled -- "$n" 2>/dev/null || echo`;
+  const enablement = sh`e=$(${systemctl} is-enabled -- "$n" 2>/dev/null)
+    printf 'Enablement=%s\\n' "$e"
+    case $e in alias | indirect) ${systemctl} is-enabled --full -- "$n" 2>/dev/null | sed -n 's/^  */Link=/p' ;; esac`;
   if (scope === 'system')
     return { ...serviceFact(name, lines(show, enablement)), key: `service:${name} in detail` };
   // No process manages the global scope: it consists of files.
@@ -141,12 +143,14 @@ export function parseService(answer: Answer) {
     masked: enablement.startsWith('masked') || (load === 'masked' && !values.has('Enablement')),
     /** The unit file changed after systemd loaded it. */
     needsDaemonReload: read('NeedDaemonReload') === 'yes',
+    /** For an `alias` or `indirect` unit: it, or a unit in its `Also=`, has symlinks that `systemctl disable` would remove. */
+    ...(values.has('Link') ? { hasLinks: true } : {}),
     /** Why the systemd of a user does not respond. */
     ...(values.has('Error') ? { error: read('Error') } : {}),
     /** The properties from `systemctl show`, under systemd's names. */
     properties: Object.fromEntries(
       [...values]
-        .filter(([name]) => name !== 'Enablement')
+        .filter(([name]) => name !== 'Enablement' && name !== 'Link')
         // systemd keeps UnitFileState from the first query until the next reload.
         .map(([name, value]) => [name, name === 'UnitFileState' && value !== '' ? enablement : value]),
     ),

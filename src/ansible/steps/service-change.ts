@@ -100,6 +100,7 @@ export function planService({ service }: Readonly<Observed>, desired: DesiredSer
     touches: changes ? ['service:*', 'port:*'] : undefined,
     result: (answers) => {
       const lookedUp = answers[preparations - 1];
+      if (lookedUp?.stderr.includes(missingText(name))) return { ...missingResult(name), changed: false };
       const before = lookedUp?.code === 0 ? parseService(lookedUp) : service;
       return {
         ...resultOf(desired, before),
@@ -129,7 +130,10 @@ function refusalOf(service: ServiceState, desired: DesiredService): Refuse | und
     );
   if (reloads.length > 0) return undefined;
   if (!service.exists && needsUnit(desired))
-    return refuse(missingText(name), 'Check its name, or install its package first.');
+    return {
+      ...refuse(missingText(name), 'Check its name, or install its package first.'),
+      details: missingResult(name),
+    };
   const starts = (controlVerb(service, state) ?? 'stop') !== 'stop';
   if (service.masked && masked !== false && (starts || enabled === true))
     return refuse(`${name} is masked`, 'Unmask it: systemd: name=… masked=false.');
@@ -143,6 +147,11 @@ function needsUnit({ state, enabled }: DesiredService): boolean {
 
 function missingText(name: string): string {
   return `there is no service ${name} on the host`;
+}
+
+/** Playbooks search `msg` for these words of Ansible, to stop a service that may not be installed. */
+function missingResult(name: string): Readonly<Record<string, unknown>> {
+  return { msg: `Could not find the requested service ${name}: host` };
 }
 
 function lookUpScript(desired: DesiredService): ShellScript {
@@ -166,7 +175,8 @@ function controlVerb(
 }
 
 /** Interprets the output of `systemctl is-enabled` as Ansible does. */
-function isEnabled({ enablement }: ServiceState): boolean {
+function isEnabled({ enablement, hasLinks = false }: ServiceState): boolean {
+  if (['alias', 'indirect'].includes(enablement)) return hasLinks;
   return ['enabled', 'static', 'generated', 'transient'].includes(enablement);
 }
 

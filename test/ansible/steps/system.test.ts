@@ -150,6 +150,23 @@ describe('service and systemd', () => {
     expect(outcomeOf(planFor('service', { name: 'x', ...args }, answer(stdout)))).toContain(outcome);
   });
 
+  test.each([
+    ['Enablement=indirect\n', 'enable x'],
+    ['Enablement=indirect\nLink=/etc/systemd/system/sockets.target.wants/x.socket\n', 'unchanged'],
+    ['Enablement=alias\nLink=/etc/systemd/system/x.service\n', 'unchanged'],
+  ])('enabled: true with %j', (enablement, outcome) => {
+    const given = answer(`systemd\nLoadState=loaded\n${enablement}`);
+    expect(outcomeOf(planFor('service', { name: 'x', enabled: true }, given))).toContain(outcome);
+  });
+
+  test('the result for a missing service has the words that playbooks search for', () => {
+    expect(
+      planFor('service', { name: 'x', state: 'stopped' }, answer('systemd\nLoadState=not-found\n')),
+    ).toMatchObject({
+      details: { msg: expect.stringContaining('Could not find the requested service x') },
+    });
+  });
+
   test('every command of a task gets its scope', () => {
     const args = { name: 'x', state: 'restarted', enabled: true, daemon_reload: true, scope: 'user' };
     const scripts = scriptsOf(planFor('systemd', args, answer(`systemd\n${loaded}`)));
