@@ -37,7 +37,8 @@ export const debugStep = defineStep({
         (text) => (withFloats(host.vars.template([text])) as readonly unknown[])[0],
       );
       return unchanged(`${args.var} = ${shown(value)}`, {
-        [args.var]: value,
+        // The engine would set the entries of this key as variables.
+        ...(args.var === 'ansible_facts' ? {} : { [args.var]: value }),
         msg: `${args.var} = ${shown(value)}`,
       });
     }

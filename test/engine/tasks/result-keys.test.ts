@@ -68,3 +68,8 @@ it.each<[string, string, string, unknown]>([
 it('a result has the text with --diff', async () => {
   expect(await valueAfter(line, 'r.diff[0].after', { ansible_diff_mode: true })).toBe('one\ntwo\n');
 });
+
+it('showing ansible_facts sets no variable', async () => {
+  const tasks = '- set_fact: {ansible_facts: {inner: 1}}\n- debug: var=ansible_facts';
+  expect(await valueAfter(tasks, 'inner is defined')).toBe(false);
+});
