@@ -193,6 +193,22 @@ export function contentOf(path: string): Fact<Content> {
   });
 }
 
+export type FileEnd = Pick<Content, 'text'>;
+
+const SEARCHED_BYTES = 4 * 1024 * 1024;
+
+/** The end of a file of any size and content, such as a log. NUL becomes U+0001. Source: `tail -c`. */
+export function endOf(path: string): Fact<FileEnd> {
+  return {
+    key: `content:${path}#end`,
+    // Files in /proc and /sys report a wrong size, by which tail would seek.
+    sh: sh`if [ -f ${path} ]; then
+  if [ "$(stat -L -c %s -- ${path})" -gt ${SEARCHED_BYTES} ]; then tail -c ${SEARCHED_BYTES}; else cat; fi <${path} | tr '\\000' '\\001'
+fi 2>/dev/null`,
+    parse: ({ stdout }) => ({ text: stdout }),
+  };
+}
+
 /** Hash of a regular file, following links. The text never leaves the host. Source: `sha256sum`. */
 export function digestOf(path: string): Fact<Content> {
   return ofMany({

@@ -2,7 +2,7 @@ import type { Static } from '@sinclair/typebox';
 import { type Action, waitUntil } from '../../engine/action.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
-import { type Content, contentOf, type FileState, fileAt } from '../facts/file.ts';
+import { endOf, type FileEnd, type FileState, fileAt } from '../facts/file.ts';
 import { bannerOf, connectionsOn, type PortState, tcpPort } from '../facts/port.ts';
 import { pythonPattern } from '../jinja/regex.ts';
 import { anything, argumentsOf, choice, path, text, whole } from './arguments.ts';
@@ -15,7 +15,7 @@ const args = argumentsOf([], {
   host: text('The address to connect to, from the host. Default 127.0.0.1.'),
   path: path('A file or directory.'),
   search_regex: text(
-    'A regular expression that the file must match, or the first bytes that the port sends. ^ and $ match at each line.',
+    'A regular expression that the last 4 MiB of the file must match, or the first bytes that the port sends. ^ and $ match at each line.',
   ),
   state: choice(
     ['started', 'present', 'stopped', 'absent', 'drained'],
@@ -39,7 +39,7 @@ interface Observed {
   readonly greeting?: string | undefined;
   readonly connections?: number;
   readonly file?: FileState;
-  readonly content?: Content;
+  readonly content?: FileEnd;
 }
 
 export const waitForStep = defineStep<typeof args, Observed>({
@@ -60,7 +60,7 @@ export const waitForStep = defineStep<typeof args, Observed>({
     if (args.path === undefined) return {};
     return {
       file: ask(fileAt(args.path)),
-      ...(args.search_regex === undefined ? {} : { content: ask(contentOf(args.path)) }),
+      ...(args.search_regex === undefined ? {} : { content: ask(endOf(args.path)) }),
     };
   },
   plan(observed, args): Plan<Observed> {
@@ -107,7 +107,7 @@ export const waitForStep = defineStep<typeof args, Observed>({
     const because = holds === true ? `waits ${delay} s first` : `waits for ${wait.what}: ${holds}`;
     const plan = waits<Observed>(because, delay === 0 ? [wait] : [pause, wait], result);
     if (path === undefined || waitsForAbsence(args) || args.search_regex?.includes('(') !== true) return plan;
-    const content = contentOf(path);
+    const content = endOf(path);
     return {
       ...plan,
       actions: [...plan.actions, run(`read ${path}`, content.sh)],
@@ -200,7 +200,7 @@ function fileWait(args: WaitArgs, path: string) {
   return waitUntil({
     ...times(args),
     what: args.msg ?? `${path} to ${gone ? 'no longer match' : 'match'} ${source}`,
-    fact: contentOf(path),
+    fact: endOf(path),
     holds: (content) =>
       pattern.test(content.text ?? '') !== gone || (gone ? 'the file matches' : 'the file does not match'),
   });

@@ -200,6 +200,12 @@ describe.runIf(process.getuid?.() === 0).each(shells)('in %s', (shell) => {
     await expect(task('tempfile', { state, path: at('gone') })).rejects.toThrow(at('gone'));
   });
 
+  test('wait_for finds a line in a large log with a NUL', async () => {
+    inDirectory('{ head -c 300000 /dev/zero; echo; echo ready in 3 s; } > log');
+    const result = await task('wait_for', { path: at('log'), search_regex: '^ready in (\\d)' });
+    expect(result).toMatchObject({ changed: false, match_groups: ['3'] });
+  });
+
   test('paths with ~ and variables', async () => {
     vi.stubEnv('HOME', directory);
     expect(await task('file', { path: '~/a/b', state: 'directory' })).toMatchObject({ path: at('a/b') });
