@@ -251,7 +251,7 @@ function resultOf(
   const done = answers.filter((answer) => answer !== undefined);
   if (done.some(({ code }) => code !== 0)) return { changed: false };
   const output = done.map(({ stdout }) => stdout).join('');
-  const [line = '', command = ''] = /^(.*)\t\n/m.exec(output) ?? [];
+  const [line = '', command = 'pip'] = /^(.*)\t\n/m.exec(output) ?? [];
   const { rc: _, ...streams } = outputResult({
     code: 0,
     stdout: output.replace(line, '').replace(SAME_PACKAGES, ''),
