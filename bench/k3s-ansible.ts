@@ -23,8 +23,9 @@ export async function k3sAnsible(
   const { first, patch } = testedReleases;
   const artifacts = await k3sArtifacts([first, patch]);
   const runs: PlaybookRun[] = [];
-  for (const name of ['site.yml', 'upgrade.yml', 'reboot.yml', 'reset.yml']) {
-    const version = name === 'site.yml' ? first : patch;
+  // Reboots come before upgrades: an upgrade from an airgap folder to the installed version leaves the service disabled.
+  for (const name of ['site.yml', 'reboot.yml', 'upgrade.yml', 'reset.yml']) {
+    const version = name === 'upgrade.yml' ? patch : first;
     const vars = {
       k3s_version: version,
       airgap_dir: await airgapFolder(artifacts, version),
