@@ -25,6 +25,11 @@ const includeVarsArgs = argumentsOf([], {
 });
 type IncludeVarsArgs = Static<typeof includeVarsArgs>;
 
+interface VariablesFile {
+  readonly path: string;
+  readonly variables: Dict;
+}
+
 /** Reads variables from files of the control node. Templates in them are rendered when they are used. */
 export function includeVarsStep(options: ReadYamlOptions = {}): AnyStep {
   return defineStep({
@@ -39,29 +44,37 @@ export function includeVarsStep(options: ReadYamlOptions = {}): AnyStep {
     ],
     readsOnly: true,
     look: (args, host: HostView) => ({
-      values: askControl<Dict>({
+      values: askControl<readonly VariablesFile[]>({
         key: `vars:${jsonText([args, host.searchPath])}`,
-        read: async () => readVariables(args, host.searchPath, new PlaybookFiles(options)),
+        read: async () => {
+          const files = new PlaybookFiles(options);
+          return pathsOf(args, host.searchPath).map((path) => ({
+            path,
+            variables: variablesOfFile(path, files),
+          }));
+        },
       }),
     }),
-    plan: ({ values }, args) =>
-      unchanged('variables are read', {
-        ansible_facts: args.name === undefined ? values : { [args.name]: values },
-      }),
+    plan({ values }, args) {
+      const variables: Dict = Object.assign({}, ...values.map((file) => file.variables));
+      return unchanged('variables are read', {
+        ansible_facts: args.name === undefined ? variables : { [args.name]: variables },
+        ansible_included_var_files: values.map(({ path }) => path),
+      });
+    },
   }) as AnyStep;
 }
 
-/** @throws FleetError for a missing file, or one without a mapping of variables */
-function readVariables(args: IncludeVarsArgs, folders: readonly string[], files: PlaybookFiles): Dict {
+/** @throws FleetError for a missing file */
+function pathsOf(args: IncludeVarsArgs, folders: readonly string[]): readonly string[] {
   if (args.dir !== undefined) {
     const { dir } = args;
     const folder = placesOf(dir, folders).find(isFolder);
     if (folder === undefined) throw invalidArguments('PLAYBOOK_FILE_MISSING', `no folder '${dir}'`);
-    const parts = filesUnder(folder, args, 1).map((path) => variablesOfFile(path, files));
-    return Object.assign({}, ...parts) as Dict;
+    return filesUnder(folder, args, 1);
   }
   if (args.file === undefined) throw invalidArguments('PLAYBOOK_ARGS', "include_vars needs 'file' or 'dir'");
-  return variablesOfFile(locate(args.file, folders, undefined), files);
+  return [locate(args.file, folders, undefined)];
 }
 
 /** The variables of a file; an empty file has none. */

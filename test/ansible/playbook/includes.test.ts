@@ -191,7 +191,7 @@ describe('include_vars', () => {
       results.push(entry.step.plan({ values: await values.fact.read() }, entry.args, host));
     }
     expect(results).toMatchObject([
-      { verdict: 'unchanged', result: { ansible_facts: { x: '{{ y }}' } } },
+      { result: { ansible_facts: { x: '{{ y }}' }, ansible_included_var_files: [expect.any(String)] } },
       { verdict: 'unchanged', result: { ansible_facts: { all: { a: 1, b: 2 } } } },
     ]);
     expect((await problemsOf(play('- include_vars: none.yml')))[0]).toContain(
