@@ -1,7 +1,11 @@
 /** Playbooks of somebody's checkout, run unchanged by `fleet play` and by ansible-core 2.18 on equal nodes. */
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
-import { ansibleDirectory, installAnsible } from '../test/ansible/oracle/install-ansible.ts';
+import {
+  ansibleDirectory,
+  installAnsible,
+  installPythonPackage,
+} from '../test/ansible/oracle/install-ansible.ts';
 import { type FakeFleet, type NodesWanted, startNodes } from '../test/fleet/nodes.ts';
 import { median, seconds, table, times } from './figures.ts';
 import { type Command, measure, untilQuiet } from './measure.ts';
@@ -42,6 +46,8 @@ interface Result {
 /** Returns Markdown: the times of each run, and the tasks whose statuses differ in any round. */
 export async function comparePlaybooks(workbench: Workbench, comparison: Comparison): Promise<string> {
   await installAnsible('2.18');
+  // For the filters of ansible.utils.
+  await installPythonPackage('netaddr', 'netaddr==1.3.0');
   const rounds: Record<Runner, (readonly Result[])[]> = { fleet: [], Ansible: [] };
   for (let round = 0; round < comparison.rounds; round += 1) {
     for (const runner of turned(runners, round))
@@ -114,7 +120,7 @@ async function commandOf(
     argv: ['python3', path.join(packages, 'bin', 'ansible-playbook'), ...args],
     env: {
       HOME: home,
-      PYTHONPATH: packages,
+      PYTHONPATH: `${packages}:${path.join(ansibleDirectory, 'netaddr')}`,
       LC_ALL: 'C.UTF-8',
       ANSIBLE_COLLECTIONS_PATH: path.join(ansibleDirectory, 'collections'),
       ANSIBLE_STDOUT_CALLBACK: 'ansible.posix.json',

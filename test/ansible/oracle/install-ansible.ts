@@ -14,12 +14,16 @@ const collections = ['ansible/posix', 'ansible/utils', 'community/general', 'kub
 
 /** Installs a version of ansible-core with pip, for the Python of the nodes, and the collections, unless they are installed. */
 export async function installAnsible(version: AnsibleVersion): Promise<void> {
-  const requirement = `ansible-core==${ansibleVersions[version]}`;
-  await installOnce(version, requirement, async (target) => {
+  await installPythonPackage(version, `ansible-core==${ansibleVersions[version]}`);
+  await installOnce('collections', `${communityPackage} ${collections.join(' ')}`, unpackCollections);
+}
+
+/** Installs a package into a directory of `ansibleDirectory`, unless it is installed. */
+export async function installPythonPackage(directory: string, requirement: string): Promise<void> {
+  await installOnce(directory, requirement, async (target) => {
     const wheels = ['--python-version', '3.11', '--only-binary', ':all:'];
     await succeed(await providePip(), ['install', '--quiet', ...wheels, '--target', target, requirement]);
   });
-  await installOnce('collections', `${communityPackage} ${collections.join(' ')}`, unpackCollections);
 }
 
 async function installOnce(
