@@ -142,6 +142,8 @@ export interface Loop {
   readonly pauseMs: number;
   /** For the `with_…` forms: makes the items from `over`. @throws FleetError for a value of the wrong form */
   readonly expand?: (templated: unknown) => readonly unknown[];
+  /** For `with_first_found`: a name with an undefined variable is left out. */
+  readonly skipsUndefined?: boolean;
   /** Sets `ansible_loop`. */
   readonly extended?: boolean;
   /** Leaves `allitems` out of `ansible_loop`. */

@@ -87,7 +87,10 @@ function renderedNames(
     const passes = scopes.flatMap((scope) =>
       loop === undefined
         ? [scope]
-        : itemsOf(loop, scope).map((item) => scope.with({ [loop.variable]: item })),
+        : // A variable that is undefined now may be a fact.
+          itemsOf({ ...loop, skipsUndefined: false }, scope).map((item) =>
+            scope.with({ [loop.variable]: item }),
+          ),
     );
     return [...new Set(passes.map((pass) => String(pass.template(written)).trim()))];
   });

@@ -73,7 +73,7 @@ export function loopOf(
   if (!hasTemplate(form.node.value) && !['fileglob', 'first_found'].includes(lookup)) {
     attempt(context, form.node.place, () => expand(form.node.value));
   }
-  return { ...loop, expand };
+  return { ...loop, expand, ...(lookup === 'first_found' ? { skipsUndefined: true } : {}) };
 }
 
 function insteadOfLoop(lookup: string): string {

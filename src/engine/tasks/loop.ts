@@ -1,4 +1,5 @@
-import { usageError } from '../../core/errors.ts';
+import { isDict } from '../../core/dict.ts';
+import { FleetError, usageError } from '../../core/errors.ts';
 import { orElse } from '../../core/or-else.ts';
 import { withFloats } from '../../core/whole-float.ts';
 import { jsonText } from '../../core/whole-number.ts';
@@ -14,7 +15,7 @@ import { conditionReads, readsAny } from './task-reads.ts';
 
 /** The items of a loop, templated. @throws FleetError LOOP_NOT_A_LIST, or the error of its `with_…` form */
 export function itemsOf(loop: Loop, scope: Variables): readonly unknown[] {
-  const items = scope.template(loop.over);
+  const items = scope.template(loop.skipsUndefined ? withoutUndefined(loop.over, scope) : loop.over);
   if (loop.expand !== undefined) return loop.expand(withFloats(items));
   if (Array.isArray(items)) return withFloats(items) as readonly unknown[];
   throw usageError({
@@ -22,6 +23,25 @@ export function itemsOf(loop: Loop, scope: Variables): readonly unknown[] {
     message: `loop needs a list, not ${jsonText(items) ?? 'undefined'}`,
     fix: 'Give a list; for a mapping use "{{ name | dict2items }}".',
   });
+}
+
+function withoutUndefined(terms: unknown, scope: Variables): unknown {
+  if (isDict(terms))
+    return Object.fromEntries(
+      Object.entries(terms).map(([key, value]) => [key, withoutUndefined(value, scope)]),
+    );
+  if (!Array.isArray(terms)) return terms;
+  return terms.map((term) => withoutUndefined(term, scope)).filter((term) => isDefined(term, scope));
+}
+
+function isDefined(term: unknown, scope: Variables): boolean {
+  try {
+    scope.template(term);
+    return true;
+  } catch (thrown) {
+    if (thrown instanceof FleetError && thrown.code === 'TEMPLATE_UNDEFINED') return false;
+    throw thrown;
+  }
 }
 
 /** The scopes in which a task or include takes effect: one, or one for each item of its loop. */

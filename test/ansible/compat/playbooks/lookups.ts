@@ -18,6 +18,17 @@ const place = (name: string): string => `- {name: ${name}, debug: {msg: x}}\n`;
 
 /** Lookups, and the directories in which they, includes and templates find files. */
 export const LOOKUPS: PlaybookCases = {
+  'with_first_found: names with an undefined variable are left out': {
+    files: { 'vars/else.yml': 'word: found\n', 'a.yml': place('of a') },
+    playbook: `- hosts: a
+  tasks:
+    - {name: list, include_vars: "{{ item }}", with_first_found: ["{{ nope.id }}.yml", else.yml]}
+    - {name: word, debug: {msg: "{{ word }}"}}
+    - include_tasks: "{{ item }}"
+      with_first_found: [{files: ["{{ nope }}.yml", "{{ inventory_hostname }}.yml"], skip: true}]
+    - {name: none, debug: {msg: x}, with_first_found: [{files: ["{{ nope }}.yml"], skip: true}]}
+`,
+  },
   'lookups: ini': {
     files: {
       'ansible.ini': '[global]\nplain = 1\n',
