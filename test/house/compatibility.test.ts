@@ -61,6 +61,7 @@ const differences: Readonly<Record<string, string>> = {
   'any_errors_fatal: the play after a rescue': 'with `any_errors_fatal`',
   'failures: any_errors_fatal after a failure in an earlier play': 'a host that failed in an earlier play',
   'loops: with_flattened': '`with_flattened`',
+  'handlers: a task that a handler includes is notified': 'the tasks that a handler includes',
   'plays: add_host': '`add_host`, `group_by`',
   'plays: group_by': '`add_host`, `group_by`',
   'check mode: of commands': 'check mode skips commands',

@@ -4,7 +4,7 @@ import type { Play, Task } from '../../engine/play.ts';
 import { allEntries } from '../../engine/tasks/entries.ts';
 import { CONNECTION_KEYWORDS } from '../inventory/implied-connection.ts';
 import { type Context, newPlay, report, type Settings } from './context.ts';
-import { checkNotified, handlersOf } from './handlers.ts';
+import { adoptIncludedHandlers, checkNotified, handlersOf } from './handlers.ts';
 import { playKeywords } from './keywords.ts';
 import type { Located } from './located.ts';
 import { hostsOf, hostVariablesOf } from './play-hosts.ts';
@@ -21,12 +21,17 @@ import { type PromptSources, promptedVars } from './vars-prompt.ts';
 /** The value of `ansible_version`: many playbooks check it first. */
 const ansibleVersion = { string: '2.18.19', full: '2.18.19', major: 2, minor: 18, revision: 19 };
 
+/** The variables that `gather_facts` sets, by the name of the host. */
+export type FactsByHost = ReadonlyMap<string, Readonly<Record<string, unknown>>>;
+
 /** The command-line options that affect the plays of a playbook. */
 export interface PlayOptions {
   readonly fleet: Fleet;
   readonly extraVars?: Readonly<Record<string, unknown>>;
   /** The plays will not run: those without hosts and the files that no host selects are checked too. */
   readonly isSyntaxCheck?: boolean;
+  /** They decide which file a name with a template stands for. */
+  readonly facts?: FactsByHost;
   readonly tags?: readonly string[];
   readonly skipTags?: readonly string[];
   /** `--limit`: the only hosts that plays may select. */
@@ -83,7 +88,9 @@ export function compilePlay(outer: Context, node: Located, given: Given): Compil
   play.hasLocalHost =
     defaultConnection === 'local' || hosts.some((host) => host.vars.raw('ansible_connection') === 'local');
   const hostVars = hostVariablesOf(hosts, given);
-  play.hostScopes = hostVars.map((host) => host.with({ ...vars, ...files.guessed }));
+  play.hostScopes = hostVars.map((host, index) =>
+    host.with({ ...given.facts?.get(hosts[index]?.name ?? ''), ...vars, ...files.guessed }),
+  );
   const inherited = inherit({ ...at, play }, words);
   // Variables of roles override the play's, so tasks do not inherit the play's variables.
   const context: Context = {
@@ -93,6 +100,7 @@ export function compilePlay(outer: Context, node: Located, given: Given): Compil
     scope,
   };
   const tasks = sectionsOf(context, words);
+  adoptIncludedHandlers(play);
   const handlers = handlersOf(play);
   checkNotified(context);
   checkVariables(context, hostVars, { vars: { ...vars, ...files.guessed }, extraVars });

@@ -1,13 +1,13 @@
 import { dirname, resolve } from 'node:path';
 import type { Dict } from '../../core/dict.ts';
-import { FleetErrors, type Place, type Problem } from '../../core/errors.ts';
+import { type FleetError, FleetErrors, type Place, type Problem } from '../../core/errors.ts';
 import { meant } from '../../core/nearest.ts';
 import type { Secret } from '../../core/secret.ts';
 import type { Fleet, Variables } from '../../engine/fleet.ts';
 import type { TaskBecome } from '../../engine/play.ts';
 import { noSearchPaths, type SearchPaths } from '../config/search-paths.ts';
 import { collectionPlaybook, playbookCollection } from './collections.ts';
-import { type CompiledPlay, compilePlay, type PlayOptions } from './compile-play.ts';
+import { type CompiledPlay, compilePlay, type FactsByHost, type PlayOptions } from './compile-play.ts';
 import {
   attempt,
   type Compilation,
@@ -46,6 +46,11 @@ export interface CompileOptions extends PlayOptions {
   readonly searchPaths?: SearchPaths;
   /** The inventory with the variables beside a playbook that is imported from another directory. Default: the same for all. */
   readonly fleetBeside?: (folder: string) => Promise<Fleet>;
+  /**
+   * Gathers the facts of the hosts of these plays. Called only if a file that facts may select has an error. Without it, and for
+   * names that facts do not decide, such an error is a warning.
+   */
+  readonly gatherFacts?: (plays: readonly CompiledPlay[]) => Promise<FactsByHost>;
   /** Prompts on the terminal. Without it, a prompted variable that -e does not set is an error. */
   readonly prompt?: (query: PromptQuestion) => Promise<string | Secret>;
   /** Decrypts vault text. */
@@ -64,16 +69,19 @@ export async function compilePlaybook(path: string, given: CompileOptions): Prom
   const onWarning = (warning: Problem): void => {
     if (isNew(warning)) given.onWarning?.(warning);
   };
-  const options = { ...given, onWarning };
+  let facts: FactsByHost | undefined;
   const file = resolve(path);
   const fleets = new Map([[dirname(file), given.fleet]]);
   const compiled = async (answers: Dict, willAsk: boolean): Promise<Compiler> => {
     for (;;) {
-      const compiler = new Compiler(options, fleets, answers, willAsk);
+      const compiler = new Compiler({ ...given, onWarning, facts }, fleets, answers, willAsk);
       compiler.compile(file);
-      if (compiler.missingFleets.size === 0 || given.fleetBeside === undefined) return compiler.checked();
-      // Names of hosts and files may depend on the variables that are missing, so the playbook is compiled again.
-      for (const folder of compiler.missingFleets) fleets.set(folder, await given.fleetBeside(folder));
+      // Names of hosts and files may depend on the variables or facts that are missing, so the playbook is compiled again.
+      if (compiler.missingFleets.size > 0 && given.fleetBeside !== undefined)
+        for (const folder of compiler.missingFleets) fleets.set(folder, await given.fleetBeside(folder));
+      else if (compiler.needsFacts && facts === undefined && given.gatherFacts !== undefined)
+        facts = await given.gatherFacts(compiler.plays);
+      else return compiler.checked();
     }
   };
   if (given.isSyntaxCheck === true) return (await compiled({}, true)).plays;
@@ -85,6 +93,10 @@ export async function compilePlaybook(path: string, given: CompileOptions): Prom
     if (prechecked.questions.length === 0) return prechecked.plays;
   }
   return (await compiled(answers, false)).plays;
+}
+
+function asPossibleError(error: FleetError): Problem {
+  return { ...error.toFault(), fix: `${error.fix ?? ''}\nA host fails if it selects this file.`.trim() };
 }
 
 class Compiler {
@@ -111,6 +123,7 @@ class Compiler {
       searchPaths: options.searchPaths ?? noSearchPaths,
       isSyntaxCheck: options.isSyntaxCheck === true,
       errors: [],
+      possibleErrors: [],
       warn: (warning) => this.#warnings.push(warning),
       budget: { left: maxTasks },
       earlier: { writesControlNode: false, variables: new Set() },
@@ -125,9 +138,16 @@ class Compiler {
     });
   }
 
+  /** Whether only the facts of the hosts can decide if the playbook has an error. */
+  get needsFacts(): boolean {
+    const { errors, possibleErrors } = this.#compilation;
+    return errors.length === 0 && possibleErrors.length > 0;
+  }
+
   /** Passes on the warnings. @throws FleetErrors with all errors of the playbook */
   checked(): this {
-    for (const warning of this.#warnings) this.options.onWarning?.(warning);
+    const possible = this.#compilation.possibleErrors.map(asPossibleError);
+    for (const warning of [...this.#warnings, ...possible]) this.options.onWarning?.(warning);
     // Hosts, roles and files may be named by the answers that are still to come.
     const isFinal = ({ code }: Problem): boolean =>
       this.questions.length === 0 || code !== 'PLAYBOOK_NOT_KNOWN_YET';

@@ -100,6 +100,8 @@ export interface PlayState {
   /** The playbook directory, which is searched last. */
   readonly folder: string;
   readonly handlers: HandlerDraft[];
+  /** The tasks that handlers include. */
+  readonly includedHandlers: HandlerDraft[];
   readonly roleDefaults: Record<string, unknown>;
   readonly roleVars: Record<string, unknown>;
   /** Keys of the roles that the play has already, with their parameters. */
@@ -139,6 +141,7 @@ export function emptyPlay(): Omit<
 > {
   return {
     handlers: [],
+    includedHandlers: [],
     roleDefaults: {},
     roleVars: {},
     rolesDone: new Set(),
@@ -175,6 +178,8 @@ export interface Compilation {
   /** Whether such a file is being checked. */
   readonly isUnselected?: boolean;
   readonly errors: FleetError[];
+  /** Errors in files that a host may select by its facts or results. Only a syntax check counts them as `errors`. */
+  readonly possibleErrors: FleetError[];
   readonly warn: (warning: Problem) => void;
   /** Limits the number of tasks, so that nested includes cannot fill the memory. */
   readonly budget: { left: number };

@@ -5,7 +5,7 @@ import { ifReadable } from '../../core/or-else.ts';
 import { truthOf } from '../../core/truth.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import type { Variables } from '../../engine/fleet.ts';
-import type { DynamicInclude, Entry, Handler, Loop, RoleVariables } from '../../engine/play.ts';
+import type { Condition, DynamicInclude, Entry, Handler, Loop, RoleVariables } from '../../engine/play.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
 import {
   attempt,
@@ -77,9 +77,9 @@ export function compileDynamic(
 
   const isChosen = context.handlers || isSelected(inherited.tags, context.compilation.selection);
   const isTemplated = hasTemplate(name) || (isRole && hasTemplate(args.handlers_from));
-  if (isChosen) precheck(inner, inclusion, loop);
+  if (isChosen) precheck(inner, inclusion, loop, inherited.when);
   else if (context.compilation.isSyntaxCheck)
-    checkUnselected(inner, inclusion, (apart) => precheck(apart, inclusion, loop));
+    checkUnselected(inner, inclusion, (apart) => precheck(apart, inclusion, loop, inherited.when));
   if (isTemplated) context.play.handlersOpen ||= !context.handlers;
   else if (isRole) roleHandlersOf(inner, name, roleFilesIn(args), found.where);
   if (!isChosen) return [];
@@ -209,11 +209,25 @@ function appliedBy(context: Context, inclusion: Inclusion): Inherited {
 }
 
 /** Compiles an include only to find its errors before the run. */
-function precheck(context: Context, inclusion: Inclusion, loop: Loop | undefined): void {
+function precheck(
+  context: Context,
+  inclusion: Inclusion,
+  loop: Loop | undefined,
+  when: readonly Condition[],
+): void {
   const { isRole, name: written, args, where } = inclusion;
   const named = { written, loop, where };
+  const compile = (inner: Context, name: string): void => {
+    entriesOf(inner, inclusion, name);
+    if (!context.handlers || hasTemplate(written)) return;
+    for (const { handler, bareName } of [...inner.play.handlers, ...inner.play.includedHandlers])
+      context.play.includedHandlers.push({
+        handler: { ...handler, when: [...when, ...handler.when] },
+        bareName,
+      });
+  };
   if (!isRole) {
-    precheckTasks(context, named, (inner, name) => entriesOf(inner, inclusion, name));
+    precheckTasks(context, named, compile);
     return;
   }
   precheckRoles(context, named, (inRole, name) => {

@@ -11,6 +11,24 @@ export function addHandler({ play, role }: Context, written: Handler, bareName: 
   for (const name of [bareName, handler.name, ...handler.listen]) play.handlerNames.add(name);
 }
 
+/** Unlike in Ansible, a task that a handler includes can be notified itself, if no handler has that name or topic. */
+export function adoptIncludedHandlers(play: PlayState): void {
+  const unknown = new Set(
+    play.notified.map(({ name }) => name).filter((name) => !play.handlerNames.has(name)),
+  );
+  for (const { handler, bareName } of play.includedHandlers) {
+    const names = [bareName, handler.name, ...handler.listen].filter((name) => unknown.has(name));
+    if (names.length === 0) continue;
+    const isNameFree = !play.handlerNames.has(bareName);
+    const name = isNameFree ? bareName : `${bareName} (included)`;
+    play.handlers.push({
+      handler: { ...handler, name: isNameFree ? handler.name : name, listen: names },
+      bareName: name,
+    });
+    for (const one of names) play.handlerNames.add(one);
+  }
+}
+
 /** The handlers of a play, those of its roles first. Of two with one name, Ansible notifies the first one of the last file. */
 export function handlersOf({ handlers: drafts }: PlayState): readonly Handler[] {
   const notified = new Map<string, Handler>();

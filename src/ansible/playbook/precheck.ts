@@ -15,7 +15,8 @@ import { checkTemplateFile } from './syntax.ts';
 
 /*
  * Checks, before the run, the files that a task reads only during the run. If their name is a template, an error in a file that
- * a host can select prevents the run. A syntax check also shows those in the other files that the name matches, as warnings.
+ * a host selects prevents the run. A syntax check also counts the files that a host may select, and shows the errors of the other
+ * files that the name matches as warnings.
  */
 
 /** A name of a file or role as it is written in a task. */
@@ -76,7 +77,7 @@ function precheck(
     ...outer.play,
     ...emptyPlay(),
     rolesDone: new Set(outer.play.rolesDone),
-    // The tasks that a handler includes cannot be notified.
+    // See `adoptIncludedHandlers` for the names of the tasks that a handler includes.
     ...(outer.handlers ? { handlerNames: new Set<string>() } : {}),
   };
   const context = { ...outer, isPrecheck: true, play };
@@ -91,17 +92,26 @@ function precheck(
     if (!context.chain.includes(path) && isCandidate(path) && isNewMatch(context, kind, path)) check();
   };
   const errors: FleetError[] = [];
-  const selected = { ...context, compilation: { ...compilation, errors } };
+  const selected = withErrors(context, errors);
   for (const name of names) compile(selected, name);
   for (const path of matches)
     once(compilation.isUnselected ? 'other' : 'match', path, () => compile(selected, path));
   for (const error of errors) {
-    if (!UNCERTAIN.test(error.code)) compilation.errors.push(error);
+    if (!UNCERTAIN.test(error.code))
+      (matches.length > 0 ? errorsOfMatches(context) : compilation.errors).push(error);
     else if (compilation.isSyntaxCheck && error.code.endsWith('_MISSING')) compilation.warn(error.toFault());
   }
   for (const path of others)
     once('other', path, () => checkUnselected(context, named, (inner) => compile(inner, path)));
   if (names.length === 0) compilation.earlier.writesControlNode = true;
+}
+
+function withErrors(context: Context, errors: FleetError[]): Context {
+  return { ...context, compilation: { ...context.compilation, errors } };
+}
+
+function errorsOfMatches({ compilation }: Context): FleetError[] {
+  return compilation.isSyntaxCheck ? compilation.errors : compilation.possibleErrors;
 }
 
 /** Checks a file without any effect on the playbook, and reports its errors as warnings. */
@@ -159,10 +169,11 @@ export function precheckTemplates(context: Context, named: Named): readonly stri
   // Beside a playbook or in a role's own directory, a pattern also matches files that are no templates.
   const isTemplate = (path: string): boolean => isFile(path) && /\.j2$|\/templates\//.test(path);
   const visited = new Set<string>();
+  const checked = matches.length > 0 ? withErrors(context, errorsOfMatches(context)) : context;
   const texts = [
     ...names.flatMap((name) => candidatesFor(name, folders, 'templates').find(isFile) ?? []),
     ...matches.filter(isTemplate),
-  ].flatMap((path) => checkTemplateFile(context, path, visited));
+  ].flatMap((path) => checkTemplateFile(checked, path, visited));
   for (const path of others.filter(isTemplate))
     if (isNewMatch(context, 'template', path))
       checkUnselected(context, named, (inner) => checkTemplateFile(inner, path, visited));

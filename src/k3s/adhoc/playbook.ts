@@ -9,6 +9,11 @@ export async function runPlaybook(
   options: PlaybookOptions & { readonly path: string },
   context: OperationContext,
 ): Promise<RunOutcome> {
-  const run = await preparePlaybook(loaded, { command: 'play', path: options.path }, options, context);
+  const run = await preparePlaybook(
+    loaded,
+    { command: 'play', path: options.path, mayConnect: true },
+    options,
+    context,
+  );
   return applyRun(run, options, context);
 }

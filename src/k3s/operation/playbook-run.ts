@@ -2,7 +2,7 @@ import { dirname, resolve } from 'node:path';
 import { CONNECTION_KEYWORDS } from '../../ansible/inventory/implied-connection.ts';
 import { isBundledFolder } from '../../ansible/playbook/bundled.ts';
 import { compilePlaybook } from '../../ansible/playbook/compile.ts';
-import type { CompiledPlay } from '../../ansible/playbook/compile-play.ts';
+import type { CompiledPlay, FactsByHost } from '../../ansible/playbook/compile-play.ts';
 import { listingOf } from '../../ansible/playbook/listing.ts';
 import { readArguments } from '../../ansible/steps/read-arguments.ts';
 import { usageError } from '../../core/errors.ts';
@@ -43,14 +43,21 @@ export interface PlaybookRun extends PreparedRun {
   readonly plays: readonly CompiledPlay[];
 }
 
-/** Compiles a playbook, and reports all its errors before any connection. */
+/** Compiles a playbook, and reports all its errors before any change. */
 export async function preparePlaybook(
   loaded: LoadedCluster,
   {
     command,
     path,
     isForCluster = false,
-  }: { readonly command: string; readonly path: string; readonly isForCluster?: boolean },
+    mayConnect = false,
+  }: {
+    readonly command: string;
+    readonly path: string;
+    readonly isForCluster?: boolean;
+    /** To gather facts, if they decide whether a host selects a file with an error. */
+    readonly mayConnect?: boolean;
+  },
   options: PlaybookOptions,
   context: OperationContext,
 ): Promise<PlaybookRun> {
@@ -82,6 +89,7 @@ export async function preparePlaybook(
     limit: isForCluster || isLimited ? new Set(hostNames()) : undefined,
     decrypt: loaded.decrypt,
     prompt: context.promptVariable,
+    gatherFacts: mayConnect ? (compiled) => factsOfPlays(loaded, compiled, context) : undefined,
   });
   requireTagged(plays, tags);
   const waves = plays.some(({ strategy }) => strategy === 'rolling')
@@ -113,6 +121,17 @@ export async function preparePlaybook(
     promptInput: context.promptInput,
     forks: options.forks,
   };
+}
+
+/** The run reports the hosts that are unreachable. */
+async function factsOfPlays(
+  loaded: LoadedCluster,
+  plays: readonly CompiledPlay[],
+  context: OperationContext,
+): Promise<FactsByHost> {
+  const { gatherFacts } = await import('./gather-facts.ts');
+  const hosts = new Map(plays.flatMap(({ hosts }) => hosts.map((host) => [host.name, host] as const)));
+  return (await gatherFacts(loaded, context, [...hosts.values()], remoteUsersOf(plays))).facts;
 }
 
 /** @throws FleetError if --tags selects no step: a typo would look like a cluster without changes */

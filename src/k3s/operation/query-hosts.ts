@@ -46,20 +46,26 @@ export interface QueriedHost<Facts> {
   readonly result: QueryResult;
 }
 
+interface QueryLogin {
+  readonly asRoot: boolean;
+  /** The `remote_user` of a playbook, by host. */
+  readonly remoteUsers?: ReadonlyMap<string, string>;
+}
+
 /** Queries all hosts at once, in one round trip each, and disconnects. Changes nothing. @throws Interrupted */
 export async function queryHosts<Facts extends { readonly [Name in keyof Facts]: Fact<unknown> | undefined }>(
   loaded: Pick<LoadedCluster, 'fleet' | 'options'>,
   context: OperationContext,
   hosts: readonly Host[],
   factsOf: (host: Host) => Facts,
-  { asRoot = true } = {},
+  { asRoot = true, remoteUsers }: Partial<QueryLogin> = {},
 ): Promise<readonly QueriedHost<Facts>[]> {
   if (hosts.length === 0) return [];
   const queries = hosts.map((host) => ({
     host,
     named: Object.entries<Fact<unknown> | undefined>(factsOf(host)),
   }));
-  return withHostQueries(loaded, context, asRoot, (query) =>
+  return withHostQueries(loaded, context, { asRoot, remoteUsers }, (query) =>
     Promise.all(
       queries.map(async ({ host, named }) => {
         const result = await query.host(
@@ -77,13 +83,16 @@ export async function queryHosts<Facts extends { readonly [Name in keyof Facts]:
 export async function withHostQueries<Result>(
   loaded: Pick<LoadedCluster, 'fleet' | 'options'>,
   context: OperationContext,
-  asRoot: boolean,
+  { asRoot, remoteUsers }: QueryLogin,
   use: (query: HostQueries) => Promise<Result>,
 ): Promise<Result> {
   // Also ends logins that are still pending when the queries are over.
   const logins = new AbortController();
   setMaxListeners(0, logins.signal);
-  const sessions = new Sessions(await connectionsTo(loaded, context, { signal: logins.signal }), () => {});
+  const sessions = new Sessions(
+    await connectionsTo(loaded, context, { remoteUsers, signal: logins.signal }),
+    () => {},
+  );
   try {
     return await unlessAborted(context.signal, () =>
       use(new HostQueries(sessions, asRoot ? { enabled: true } : undefined)),

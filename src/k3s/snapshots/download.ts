@@ -42,7 +42,7 @@ export async function downloadSnapshot(
   // Ask for the passphrase before the long transfer.
   const seal = options.withoutToken || token === undefined ? undefined : await sealFrom(options);
   makeFolder(directory, 0o700);
-  await withHostQueries(loaded, context, true, (query) =>
+  await withHostQueries(loaded, context, { asRoot: true }, (query) =>
     fetchFile(query.session(holder.host.name), from, path),
   );
   if (token === undefined || seal === undefined) return { path, tokenFile: undefined };

@@ -69,7 +69,7 @@ export async function clusterStatus(
   const dialTimeoutMs = connection.dialTimeoutMs ?? connection.timeoutMs ?? statusDialTimeoutMs;
   const loaded = { ...given, options: withConnection(given.options, { dialTimeoutMs }) };
   const { waitMs } = options;
-  const observing = withHostQueries(loaded, context, true, (queries) => {
+  const observing = withHostQueries(loaded, context, { asRoot: true }, (queries) => {
     const observer = new ClusterObserver(loaded, queries);
     if (waitMs === undefined) return observer.observe();
     if (!observer.reachesApi)

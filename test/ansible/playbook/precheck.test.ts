@@ -1,7 +1,7 @@
 import { basename, join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { loadFleet } from '../../../src/ansible/inventory/load-fleet.ts';
-import { compilePlaybook } from '../../../src/ansible/playbook/compile.ts';
+import { type CompileOptions, compilePlaybook } from '../../../src/ansible/playbook/compile.ts';
 import { asFleetErrors, type Problem } from '../../../src/core/errors.ts';
 import { allSteps, stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import { type ProjectFiles, writeProject } from './project.ts';
@@ -15,6 +15,7 @@ async function placesOf(
   tasks: string,
   files: ProjectFiles,
   isSyntaxCheck: boolean,
+  gatherFacts?: CompileOptions['gatherFacts'],
 ): Promise<{ readonly errors: readonly string[]; readonly warnings: readonly string[] }> {
   const site = `- hosts: web\n  tasks:\n${tasks.replace(/^/gm, '    ')}\n`;
   const folder = writeProject({ 'site.yml': site, 'hosts.ini': inventory, ...files });
@@ -23,6 +24,7 @@ async function placesOf(
     fleet: await loadFleet({ sources: [join(folder, 'hosts.ini')], playbookFolder: folder }),
     steps: { allSteps, stepNamed },
     isSyntaxCheck,
+    gatherFacts,
     onWarning: (warning) => warnings.push(warning),
   }).then((): readonly Problem[] => [], asFleetErrors);
   const places = (problems: readonly Problem[]): readonly string[] =>
@@ -33,8 +35,8 @@ async function placesOf(
 const each = (text: string, ...names: readonly string[]): ProjectFiles =>
   Object.fromEntries(names.map((name) => [name, text]));
 
-describe('behind a name with a template, a run refuses the files that a host can select', () => {
-  // The task, the files, the errors of a run, and the warnings that a syntax check adds.
+describe('behind a name with a template, the files that a host can select are checked', () => {
+  // The task, the files, and the errors and warnings of a syntax check.
   test.each<[string, string, ProjectFiles, readonly string[], readonly string[]]>([
     [
       'by a fact',
@@ -130,9 +132,42 @@ describe('behind a name with a template, a run refuses the files that a host can
       ['Debian.yml:2'],
       [],
     ],
-  ])('%s', async (_how, tasks, files, errors, warnings) => {
-    expect(await placesOf(tasks, files, false)).toEqual({ errors, warnings: [] });
+  ])('%s', async (how, tasks, files, errors, warnings) => {
+    const isCertain = ['by the inventory or else a default', 'of variables'].includes(how);
+    const inRun = isCertain ? { errors, warnings: [] } : { errors: [], warnings: errors };
+    expect(await placesOf(tasks, files, false)).toEqual(inRun);
     expect(await placesOf(tasks, files, true)).toEqual({ errors, warnings });
+  });
+});
+
+describe('facts decide whether a run is refused', () => {
+  const files = { 'Debian.yml': '- ping:\n', 'RedHat.yml': broken, 'templates/Suse.j2': pipe };
+  const include = '- include_tasks: "{{ ansible_os_family }}.yml"';
+  const firstFound =
+    '- {include_tasks: "{{ item }}", with_first_found: ["{{ ansible_os_family }}.yml", Debian.yml]}';
+  const template = '- template: {src: "{{ ansible_os_family }}.j2", dest: /x}';
+
+  test.each<[string, readonly string[], readonly string[], readonly string[]]>([
+    [include, ['Debian', 'Debian'], [], []],
+    [include, ['Debian', 'RedHat'], ['RedHat.yml:1'], []],
+    // The second host is unreachable.
+    [include, ['Debian'], [], ['RedHat.yml:1']],
+    [firstFound, ['Suse', 'Debian'], [], []],
+    [firstFound, ['Suse', 'RedHat'], ['RedHat.yml:1'], []],
+    [template, ['Debian', 'Debian'], [], []],
+    [template, ['Suse', 'Debian'], ['Suse.j2:1'], []],
+  ])('%s on %j', async (tasks, families, errors, warnings) => {
+    const facts = new Map(families.map((family, index) => [`w${index + 1}`, { ansible_os_family: family }]));
+    expect(await placesOf(tasks, files, false, async () => facts)).toEqual({ errors, warnings });
+  });
+
+  test.each([
+    ['no file has an error', { 'Debian.yml': '- ping:\n' }, include],
+    ['the playbook has another error', files, `${include}\n${broken}`],
+  ])('no host is asked if %s', async (_why, files, tasks) => {
+    const gatherFacts = vi.fn(async () => new Map());
+    await placesOf(tasks, files, false, gatherFacts);
+    expect(gatherFacts).not.toHaveBeenCalled();
   });
 });
 

@@ -39,6 +39,18 @@ export const HANDLERS: PlaybookCases = {
     - {import_tasks: imported.yml, vars: {word: passed}}
 `,
   },
+  'handlers: a task that a handler includes is notified': {
+    differs: 'Ansible knows only the name of the include',
+    files: { 'both.yml': `- ${say('first')}\n- ${say('second', ', listen: topic')}\n- ${say('third')}\n` },
+    playbook: `- hosts: web
+  tasks: [${notify('[first, topic]')}]
+  handlers: [{name: both, include_tasks: both.yml, when: inventory_hostname == 'a'}]
+`,
+  },
+  'handlers: include_role is refused': {
+    files: { 'roles/r/tasks/main.yml': `- ${say('first')}\n- ${say('second')}\n` },
+    playbook: `- hosts: a\n  tasks: [${notify('role')}]\n  handlers: [{name: role, include_role: {name: r}}]\n`,
+  },
   'handlers: of roles that includes include': {
     files: {
       'inner.yml': '- include_role: {name: r}\n',
