@@ -153,7 +153,8 @@ function compileTask(context: Context, node: Located): readonly Entry[] {
   const step = found.step;
   if (step === undefined) return [];
   // Errors name the step as the playbook does: `k8s`, not `kubectl`.
-  for (const error of checkArguments({ ...step, name: found.name }, found.args))
+  const asWritten = Object.create(step, { name: { value: found.name } }) as AnyStep;
+  for (const error of checkArguments(asWritten, found.args))
     context.compilation.errors.push(error.within({ where: found.placeOf(error.argument) }));
   const inner: Context = { ...context, inherited };
   const sources = [

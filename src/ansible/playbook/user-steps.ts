@@ -8,6 +8,13 @@ import { entriesOf } from '../inventory/control-machine.ts';
 import type { StepLibrary } from './step-library.ts';
 import { directives } from './step-of.ts';
 
+/** Built-in steps that are newer than custom steps. Users may have written their own, which must keep working. */
+const replaceable: ReadonlySet<string> = new Set(
+  `alternatives apt_key apt_repository deb822_repository debconf dpkg_selections filesystem getent helm helm_plugin
+  helm_repository ini_file iptables known_hosts locale_gen package_facts pam_limits pip rpm_key seport service_facts tempfile
+  yum_repository zypper_repository`.split(/\s+/),
+);
+
 /**
  * The steps in `steps/*.mjs` beside a playbook. Each file exports a function `steps` that takes the kit and returns a list.
  * @throws FleetErrors with file and line for unreadable files and invalid steps
@@ -42,7 +49,7 @@ export function withCustomSteps(library: StepLibrary, own: readonly CustomStep[]
   const errors: FleetError[] = [];
   for (const { step, where } of own) {
     for (const name of [step.name, ...(step.aliases ?? [])]) {
-      const isTaken = byName.has(name) || library.stepNamed(name) !== undefined;
+      const isTaken = byName.has(name) || (library.stepNamed(name) !== undefined && !replaceable.has(name));
       if (isTaken || (directives as readonly string[]).includes(name))
         errors.push(wrong(where, `there is already a step called ${name}`, 'Give yours another name.'));
       byName.set(name, step);
@@ -51,7 +58,7 @@ export function withCustomSteps(library: StepLibrary, own: readonly CustomStep[]
   FleetErrors.throwIfAny(errors);
   return {
     stepNamed: (name) => byName.get(name) ?? library.stepNamed(name),
-    allSteps: [...library.allSteps, ...own.map(({ step }) => step)],
+    allSteps: [...library.allSteps.filter(({ name }) => !byName.has(name)), ...own.map(({ step }) => step)],
   };
 }
 

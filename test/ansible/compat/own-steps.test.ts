@@ -37,6 +37,16 @@ describe('a step of a user', () => {
     expect(fleet([...where, '--check'], { cwd }).code).toBe(0);
   });
 
+  test('replaces a built-in step that is newer than custom steps', () => {
+    const cwd = emptyFolder();
+    mkdirSync(join(cwd, 'steps'));
+    const source = readFileSync(join(example, 'steps', 'motd.mjs'), 'utf8');
+    writeFileSync(join(cwd, 'steps', 'pip.mjs'), source.replace(/name: '\w+'/, "name: 'pip'"));
+    writeFileSync(join(cwd, 'site.yml'), '- hosts: all\n  tasks:\n    - pip: {lines: a}\n');
+    const { err } = fleet(['play', 'site.yml', '-i', 'a,', '--list-steps'], { cwd });
+    expect(err).toContain('Write line instead of lines.');
+  });
+
   test.skipIf(!isRoot)('has its arguments checked before the run', () => {
     const cwd = emptyFolder();
     cpSync(example, cwd, { recursive: true });
