@@ -21,6 +21,8 @@ const compared = [
 /** Steps need machines, packages or a cluster more often than Ansible: most have tests of their own. */
 const stepTests = [
   compared,
+  read('test/k3s/charts/host-helm.test.ts'),
+  read('test/ansible/oracle/cases/apt-sources.yml'),
   ...['test/ansible/compat', 'test/ansible/steps'].flatMap((folder) =>
     readdirSync(join(root, folder))
       .filter((name) => name.endsWith('.test.ts'))

@@ -20,7 +20,7 @@ const server = createServer((request, response) => {
 });
 let origin: string;
 
-const tools = ['chmod', 'chown', 'cut', 'mv', 'printf', 'rm', 'sh', 'sync', 'tail'];
+const tools = ['chmod', 'chown', 'cut', 'ls', 'mv', 'printf', 'rm', 'sh', 'sync', 'tail'];
 
 beforeAll(async () => {
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));

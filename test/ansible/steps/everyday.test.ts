@@ -354,6 +354,7 @@ describe('find', () => {
   const observed = {
     0: {
       clockS: 1_000_000,
+      denied: [],
       files: [file('a.log', 90_000, 10), file('b.gz', 10, 2000), file('.c.log', 10, 10)],
     },
   };
