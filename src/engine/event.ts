@@ -1,6 +1,7 @@
 import { type Static, type TObject, type TProperties, Type } from '@sinclair/typebox';
 import type { Origin } from '../core/secret.ts';
 import { dangerKinds } from './approval/danger.ts';
+import { changeSummarySchema } from './change-summary.ts';
 import { clustersEventSchemas } from './clusters-event.ts';
 import { durationMs, errorSchema, event, host, names, position } from './event-parts.ts';
 
@@ -24,6 +25,8 @@ const task = {
   step: Type.String({ description: 'Name of the step it uses.' }),
   item: Type.Optional(Type.String({ description: 'Label of the loop item.' })),
 };
+
+const summary = Type.Optional(changeSummarySchema);
 
 const dangers = Type.Optional(
   Type.Array(
@@ -145,6 +148,7 @@ export const eventSchemas = [
   event('task-started', 'A task that changes something begins on a host.', {
     ...task,
     because: Type.String({ description: 'Why there is something to change.' }),
+    summary,
     dangers,
   }),
   event('task-waiting', 'A task waits for something.', {
@@ -164,6 +168,7 @@ export const eventSchemas = [
     ...task,
     status: Type.Union(taskStatuses.map((status) => Type.Literal(status))),
     because: Type.String(),
+    summary,
     diff: Type.Optional(Type.Array(diff)),
     actions: Type.Optional(Type.Array(Type.String(), { description: 'The actions, in order.' })),
     dangers,
@@ -228,7 +233,7 @@ const stamp = {
 const origins: Readonly<Record<Exclude<Origin, 'name'>, readonly string[]>> = {
   outside: ['output', 'before', 'after'],
   error: ['because', 'message', 'reason'],
-  own: ['fix', 'text', 'what', 'item', 'actions', 'awaits', 'running'],
+  own: ['fix', 'text', 'what', 'item', 'actions', 'awaits', 'running', 'imperative', 'past'],
 };
 
 /** The origin of a field's text, which decides how secrets are detected in it. Fields that are not listed hold names. */

@@ -47,6 +47,7 @@ export interface RunContext
     | 'signal'
     | 'oneByOne'
     | 'digests'
+    | 'summarize'
     | 'decrypt'
     | 'confirmTask'
     | 'confirmPause'

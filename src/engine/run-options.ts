@@ -1,5 +1,6 @@
 import type { KeyedDigests } from '../core/keyed-digest.ts';
 import type { Redactor, Secret } from '../core/secret.ts';
+import type { SummarizeChange } from './change-summary.ts';
 import type { StampedEvent } from './event.ts';
 import type { Fleet } from './fleet.ts';
 import type { OpenConnection } from './hosts/sessions.ts';
@@ -30,6 +31,8 @@ export interface RunOptions {
   readonly leaders?: readonly string[];
   /** Marks each planned change with a digest, so that plans can be compared. */
   readonly digests?: KeyedDigests;
+  /** Describes changes for plans and logs. Without it, they show the names of the tasks. */
+  readonly summarize?: SummarizeChange;
   /** Decrypts vault text that a step finds on the control node. */
   readonly decrypt?: (ciphertext: string) => Secret;
   /** Decides which hosts are next in plays with `strategy: rolling`. */

@@ -181,6 +181,7 @@ export class Run {
       predictionsOf: (host) => this.#sessions.predictionsOf(host),
       isControlNode: (host) => this.#initialFacts.isControlNode(host),
       oneByOne: this.options.oneByOne,
+      summarize: this.options.summarize,
       afterReboot: (host) => this.#locks.takeAgain(host),
       running: this.#running,
       extraVars,

@@ -5,6 +5,7 @@ import { describeAction } from '../actions/action-text.ts';
 import { changeDigest } from '../approval/change-digest.ts';
 import type { Danger } from '../approval/danger.ts';
 import { dangersOf, possibleDangers } from '../approval/detect-dangers.ts';
+import type { ChangeSummary } from '../change-summary.ts';
 import type { TaskStatus } from '../event.ts';
 import { textOf } from '../event-parts.ts';
 import type { DynamicInclude, Play } from '../play.ts';
@@ -58,6 +59,13 @@ export class TaskReport {
     return `${this.host}: ${name}${item === undefined || task.noLog ? '' : ` (${item})`}`;
   }
 
+  #summary(
+    { task, args }: NamedTask & { readonly args?: unknown },
+    change: AnyChange | undefined,
+  ): ChangeSummary | undefined {
+    return task.noLog ? undefined : this.context.summarize?.({ task, args, change });
+  }
+
   started(named: NamedTask, change: AnyChange): void {
     this.context.running.add(this.#runningName(named));
     this.context.emit({
@@ -66,6 +74,7 @@ export class TaskReport {
       because: named.task.noLog
         ? hiddenText
         : maskSecretArguments(change.because, named.secrets ?? [], 'own'),
+      summary: this.#summary(named, change),
       dangers: shownDangers({ change }, named),
     });
   }
@@ -129,6 +138,7 @@ export class TaskReport {
       kind: 'task-finished',
       ...this.#names(named),
       ...shown,
+      summary: change || knownAfterApply ? this.#summary(named, change ?? ending.presumed) : undefined,
       status,
       durationMs: startedAt === undefined ? 0 : Date.now() - startedAt,
       knownAfterApply,

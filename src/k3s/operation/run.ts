@@ -16,6 +16,7 @@ import {
   warn,
 } from './context.ts';
 import { journalFolder } from './journals.ts';
+import { summarizeChange } from './summarize-change.ts';
 
 /** Plays that are ready to run. */
 export type PreparedRun = Omit<RunOptions, 'emit' | 'signal'>;
@@ -181,6 +182,7 @@ async function withRun(
   let journal: Journal | undefined;
   const run = openRun({
     ...prepared,
+    summarize: summarizeChange,
     signal: stop.signal,
     emit: (event) => {
       record(event);

@@ -1,0 +1,18 @@
+const irregular: ReadonlyMap<string, string> = new Map([
+  ['begin', 'began'],
+  ['keep', 'kept'],
+  ['let', 'let'],
+  ['put', 'put'],
+  ['reset', 'reset'],
+  ['set', 'set'],
+  ['stop', 'stopped'],
+  ['write', 'wrote'],
+]);
+
+/** `enable IP forwarding` → `enabled IP forwarding`. Only for fleet's own phrases, which begin with a verb. */
+export function pastTense(phrase: string): string {
+  return phrase.replace(
+    /^[a-z-]+/,
+    (verb) => irregular.get(verb) ?? `${verb.replace(/e$/, '').replace(/(?<=[^aeiou])y$/, 'i')}ed`,
+  );
+}
