@@ -7,6 +7,7 @@ import { createPalette, type Palette, wantsColor } from '../ui/color.ts';
 import { safeJson } from '../ui/json.ts';
 import { problemsView, problemView } from '../ui/problem-view.ts';
 import type { Renderer, Sink } from '../ui/renderer.ts';
+import { wrapProse } from '../ui/wrap.ts';
 import { askSecret } from './prompt.ts';
 import type { Settings } from './settings.ts';
 
@@ -122,8 +123,9 @@ export class Console {
 
   #print(text: string): void {
     const masked = `${[this.redactor, ...this.redactorsInWork].reduce((rest, redactor) => redactor.mask(rest, 'own'), text)}\n`;
-    if (this.#renderer?.print === undefined) this.err.write(masked);
-    else this.#renderer.print(masked);
+    const shown = this.err.isTTY === true ? wrapProse(masked, this.err.columns) : masked;
+    if (this.#renderer?.print === undefined) this.err.write(shown);
+    else this.#renderer.print(shown);
   }
 
   warn(warning: Problem): void {
