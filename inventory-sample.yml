@@ -37,11 +37,11 @@ k3s_cluster:
     # host_key_checking: accept-new
 
     # --- The cluster ---------------------------------------------------------------------------
-    # What to run: a release, the newest of a minor (v1.33), or a channel (stable, latest).
-    k3s_version: v1.33.4+k3s1
+    # What to run: a release, the newest of a minor (v1.36), or a channel (stable, latest).
+    k3s_version: v1.36.3+k3s1
     # The secret that nodes join with. Without it, the first server generates one. Keep it out of this file:
     # token: "{{ lookup('env', 'K3S_TOKEN') }}"
-    # The address of the API for new nodes and kubectl: a load balancer, a virtual address, or, as here, the first server.
+    # The address of the API for new nodes and kubectl: a load balancer, a virtual IP, or, as here, the first server.
     api_endpoint: "{{ hostvars[groups['server'][0]]['ansible_host'] | default(groups['server'][0]) }}"
     # The port of api_endpoint.
     # api_port: 6443
@@ -82,12 +82,12 @@ k3s_cluster:
     # Networks of pods and services.
     # cluster_cidr: 10.42.0.0/16
     # service_cidr: 10.43.0.0/16
-    # The data folder of k3s, and where units go.
+    # The data directory of k3s, and where units go.
     # k3s_server_location: /var/lib/rancher/k3s
     # systemd_dir: /etc/systemd/system
 
     # --- Where k3s comes from ------------------------------------------------------------------
-    # A folder with everything, for nodes without internet: docs/airgap.md.
+    # A bundle with everything, for nodes without internet: docs/airgap.md.
     # airgap_dir: ./airgap
     # A mirror of the release page.
     # artifact_url: https://mirror.example.org/k3s

@@ -7,6 +7,7 @@ import { filesOf } from '../ansible/compat/playbooks/playbook-case.ts';
 const root = join(import.meta.dirname, '..', '..');
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 const page = read('docs/compatibility.md');
+const differencesPage = read('docs/reference/ansible-differences.md');
 
 /** Playbooks that Ansible runs too, so that both can be compared. */
 const compared = [
@@ -38,11 +39,11 @@ const withoutCase: ReadonlySet<string> = new Set([
   'with_random_choice',
 ]);
 
-/** The names in the list of what works, which ends where the section's first table begins. */
+/** The names in the list of what works, which ends with its section. */
 function working(section: string): readonly string[] {
   const [, text = ''] = page.split(`\n## ${section}\n`);
-  const [beforeTable = ''] = text.split('\n|');
-  const items = beforeTable.split(/\n(?=- )|\n\n/).filter((part) => part.startsWith('- **'));
+  const [body = ''] = text.split('\n## ');
+  const items = body.split(/\n(?=- )|\n\n/).filter((part) => part.startsWith('- **'));
   const names = items.flatMap((item) => [...item.matchAll(/`([a-z0-9_]+)`/g)].map(([, name = '']) => name));
   return names.filter((name) => !withoutCase.has(name));
 }
@@ -52,7 +53,7 @@ function isUsedIn(text: string, name: string): boolean {
   return new RegExp(`(?<![\\w-])${name}(?:['"]?\\s*[:=]|['"\`])|meta: ${name}\\b`).test(text);
 }
 
-/** What the page says of each case in which fleet does otherwise than Ansible. */
+/** What the two pages say of each case in which fleet does otherwise than Ansible. */
 const differences: Readonly<Record<string, string>> = {
   'includes: a file that is missing, though its condition does not hold': 'a missing include matters only if',
   'vars_prompt: without a default where nobody can be asked': '`vars_prompt` without a default',
@@ -94,6 +95,6 @@ describe('docs/compatibility.md', () => {
   });
 
   test.each(Object.entries(differences))('the page names the difference: %s', (_name, words) => {
-    expect(page).toContain(words);
+    expect(page + differencesPage).toContain(words);
   });
 });

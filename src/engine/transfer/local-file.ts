@@ -8,7 +8,7 @@ import { makeFolder } from '../../core/make-folder.ts';
 import { kept } from '../../core/once-per.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 
-/** Reads of this size reach 306 MB/s over one channel where 64 KiB reads reach 235 (bench/README.md). */
+/** Reads of this size reach 306 MB/s over one channel where 64 KiB reads reach 235. */
 export const readSize = 1024 * 1024;
 
 /** From this size on the checksum of a file is cached between runs: reading 250 MB takes half a second. */

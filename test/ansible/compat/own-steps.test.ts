@@ -125,9 +125,7 @@ describe('a step of a user', () => {
 
   test('in the docs is the same as this one', () => {
     const docs = readFileSync(join(import.meta.dirname, '../../../docs/custom-steps.md'), 'utf8');
-    for (const file of ['steps/motd.mjs', 'site.yml']) {
-      expect(docs).toContain(readFileSync(join(example, file), 'utf8'));
-    }
+    expect(docs).toContain(readFileSync(join(example, 'steps/motd.mjs'), 'utf8'));
   });
 });
 

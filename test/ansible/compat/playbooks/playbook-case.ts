@@ -16,7 +16,7 @@ export interface PlaybookCase {
   readonly limit?: string;
   readonly check?: true;
   readonly gathers?: true;
-  /** Why fleet differs from Ansible on purpose. The outcomes must then differ. docs/compatibility.md lists these cases too. */
+  /** Why fleet differs from Ansible on purpose. The outcomes must then differ. The docs list these cases too. */
   readonly differs?: string;
   /** A secret that must not be in any event or file of either tool. */
   readonly secret?: string;

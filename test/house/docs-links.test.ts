@@ -1,0 +1,58 @@
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import { expect, test } from 'vitest';
+
+const root = path.resolve(import.meta.dirname, '../..');
+const read = (file: string): string => readFileSync(path.join(root, file), 'utf8');
+
+function filesIn(directory: string, name: RegExp): readonly string[] {
+  const names = readdirSync(path.join(root, directory), { recursive: true, encoding: 'utf8' });
+  return names.filter((each) => name.test(each)).map((each) => path.join(directory, each));
+}
+
+const proseOf = (page: string): string => read(page).replace(/^```.*?^```/gms, '');
+
+/** GitHub makes the anchor of a heading in lower case, without punctuation, and with hyphens for blanks. */
+function anchorsOf(page: string): readonly string[] {
+  const prose = proseOf(page);
+  const headings = [...prose.matchAll(/^#+ (.*)/gm)].map(([, heading = '']) =>
+    heading
+      .toLowerCase()
+      .replace(/[^\w -]/g, '')
+      .replaceAll(' ', '-'),
+  );
+  return [...headings, ...[...prose.matchAll(/<a id="(.*?)"/g)].map(([, id = '']) => id)];
+}
+
+/** @param target a path from the root of the project, with an optional `#anchor` */
+function exists(target: string): boolean {
+  const [file = '', anchor] = target.split('#');
+  return existsSync(path.join(root, file)) && (anchor === undefined || anchorsOf(file).includes(anchor));
+}
+
+test('every link between pages leads to a file and its heading', () => {
+  const pages = [
+    'README.md',
+    'CHANGELOG.md',
+    'CONTRIBUTING.md',
+    'bench/README.md',
+    ...filesIn('docs', /\.md$/),
+  ];
+  const links = pages.flatMap((page) =>
+    [...proseOf(page).matchAll(/\]\((?!https?:)([^)\s]+)\)/g)].map(([, link = '']) => ({
+      page,
+      target: link.startsWith('#') ? page + link : path.join(path.dirname(page), link),
+    })),
+  );
+  expect(links.length).toBeGreaterThan(100);
+  expect(links.filter(({ target }) => !exists(target))).toEqual([]);
+});
+
+test('every page that a message or comment names exists, with its heading', () => {
+  const sources = ['src', 'pipelines', 'playbooks'].flatMap((each) => filesIn(each, /\.(ts|yml|sh)$/));
+  const named = ['inventory-sample.yml', ...sources].flatMap(
+    (file) => read(file).match(/(?<![\w/])docs\/[\w/-]+\.md(?:#[\w-]+)?/g) ?? [],
+  );
+  expect(named.length).toBeGreaterThan(20);
+  expect(named.filter((target) => !exists(target))).toEqual([]);
+});
