@@ -37,7 +37,8 @@ export function clustersContext(invocation: Invocation, comparison?: Comparison)
     const onFirstInterrupt = (): void => {
       stopStarting.abort();
       view?.stopping();
-      if (running.size > 0)
+      // The live view has a line of its own for this.
+      if (running.size > 0 && view?.aside === undefined)
         console.note(
           'Press Ctrl-C again to stop after the running actions, and a third time to stop at once.',
         );
@@ -134,7 +135,9 @@ function planPrinter(
       ended.set(row.name, { row, events });
       if (isComment || plan.length === 0) return;
       const text = settings.diff ? planText(plan, settings, palette) : briefPlanText(plan, palette);
-      if (text !== '') console.asIs(`${palette.bold(`${oneLine(row.name)}:`)}\n${text}\n`);
+      if (text === '') return;
+      // stdout shares the screen with the live view.
+      void console.aside(async () => console.asIs(`${palette.bold(`${oneLine(row.name)}:`)}\n${text}\n`));
     },
     end: async () => {
       const all = membersOf(pass).flatMap(({ name }) => ended.get(name) ?? []);

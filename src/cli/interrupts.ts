@@ -17,7 +17,7 @@ export function listenForInterrupts(...steps: readonly (() => void)[]): () => vo
       step();
       return;
     }
-    // The live list hides the cursor, and no cleanup runs after this.
+    // The live view hides the cursor, and no cleanup runs after this.
     if (process.stderr.isTTY === true) process.stderr.write(`${SHOW_CURSOR}\n`);
     process.exit(exit.interrupted);
   };

@@ -1,7 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
-import type { PullProgress } from '../airgap/pull-context.ts';
-import { formatDuration } from '../core/duration-text.ts';
+import type { StageView } from '../airgap/stage-view.ts';
 import { usageError } from '../core/errors.ts';
 import { readNamedFile } from '../core/readable.ts';
 import { sh } from '../core/shell.ts';
@@ -47,7 +46,7 @@ export interface TryOptions {
   readonly image?: string;
   /** For the inventory that is written. Its connection timeout also limits the boot of a machine. */
   readonly inventory: Omit<InventoryOptions, 'sources'>;
-  readonly onDownload: (progress: PullProgress) => void;
+  readonly view: StageView;
 }
 
 export interface TryOutcome extends RunOutcome {
@@ -89,24 +88,19 @@ export async function startTryCluster(options: TryOptions, context: OperationCon
 
   const missing = machines.filter(({ name }) => !existing.some((machine) => machine.name === name));
   const stopped = existing.filter(({ isRunning }) => !isRunning);
-  const image =
-    missing.length === 0 ? '' : (options.image ?? (await machineImage((text) => note(context, text))));
-  const begun = performance.now();
+  const start = async (): Promise<readonly string[]> => {
+    const image =
+      missing.length === 0 ? '' : (options.image ?? (await machineImage((text) => note(context, text))));
+    await makeMachines(missing, { cluster, image, folder, releases: release?.folder });
+    await startMachines(cluster, stopped);
+    const supply = release === undefined ? sh`` : await supplyScript(release, arch);
+    return openMachines(cluster, machines, publicKey, supply, options.inventory.connection?.timeoutMs);
+  };
   const starting = count(missing.length + stopped.length, 'machine');
-  if (missing.length + stopped.length > 0) note(context, `Starting ${starting}`);
-  await makeMachines(missing, { cluster, image, folder, releases: release?.folder });
-  await startMachines(cluster, stopped);
-  const supply = release === undefined ? sh`` : await supplyScript(release, arch);
-  const hostKeys = await openMachines(
-    cluster,
-    machines,
-    publicKey,
-    supply,
-    options.inventory.connection?.timeoutMs,
-  );
+  const hostKeys = await (missing.length + stopped.length === 0
+    ? start()
+    : options.view.stage({ running: `Starting ${starting}`, done: `Started ${starting}` }, start));
   await ensureInotifyLimit(cluster, machines, context);
-  if (missing.length + stopped.length > 0)
-    note(context, `${starting} started in ${formatDuration(performance.now() - begun)}`);
   await saveFile({
     kind: 'save',
     path: join(folder, clusterFiles.knownHosts),
@@ -158,7 +152,7 @@ function machineCounts(
 
 /** The version in the options, or else the one in the inventory. */
 async function releaseFor(
-  { from, k3sVersion: version, onDownload }: TryOptions,
+  { from, k3sVersion: version, view }: TryOptions,
   arch: K3sArch,
   inventory: string | undefined,
   context: OperationContext,
@@ -166,8 +160,7 @@ async function releaseFor(
   if (from !== undefined) return releaseFrom(from, version);
   if (inventory !== undefined && version === undefined) return releaseIn(inventory);
 
-  return cachedRelease(version ?? 'stable', arch, {
-    onProgress: onDownload,
-    onNote: (text) => note(context, text),
-  });
+  return view.downloads((onProgress) =>
+    cachedRelease(version ?? 'stable', arch, { onProgress, onNote: (text) => note(context, text) }),
+  );
 }

@@ -1,21 +1,17 @@
-import cliTruncate from 'cli-truncate';
 import { formatDuration } from '../core/duration-text.ts';
 import { kept } from '../core/once-per.ts';
 import { count, oneLine } from '../core/wording.ts';
 import type { ClustersTally } from './clusters-tally.ts';
 import { type ClustersOptions, pauseLine } from './clusters-text.ts';
 import { ClusterWork } from './clusters-work.ts';
-import { alignRows, type LiveContent, type NamedRow, type Row } from './live-list.ts';
+import type { Frame, LiveContent, Row } from './live-content.ts';
 
-const WIDEST_NAME = 32;
-
-/** The content of a live list: a line for each running cluster, and counts of all others. */
+/** Several clusters on a terminal: a row for each running cluster, and counts of all others. */
 export class ClustersBoard implements LiveContent {
   readonly work = new Map<string, ClusterWork>();
   readonly #now: () => number;
   readonly #since: number;
   #pause: (() => string) | undefined;
-  #endedAt: number | undefined;
 
   constructor(
     private readonly tally: ClustersTally,
@@ -34,67 +30,32 @@ export class ClustersBoard implements LiveContent {
     this.#pause = () => this.options.palette.yellow(pauseLine(after, until, this.#now()));
   }
 
-  close(): void {
-    this.#pause = undefined;
-    this.#endedAt = this.#now();
-  }
-
-  hasFailed(): boolean {
-    return this.tally.count('failed') > 0 || this.tally.rule !== undefined;
-  }
-
-  title(): string {
-    const { bold, dim, red, yellow } = this.options.palette;
+  frame(): Frame {
+    const { dim, red, yellow } = this.options.palette;
     const { tally } = this;
-    const done = tally.count('well') + tally.count('changed');
     const toGo = tally.left - this.work.size;
-    const isOver = this.#endedAt !== undefined;
-    const parts = [
-      count(tally.all, 'cluster'),
-      `${done} done`,
-      ...(tally.count('failed') > 0 ? [red(`${tally.count('failed')} failed`)] : []),
-      ...(tally.count('postponed') > 0 ? [yellow(`${tally.count('postponed')} postponed`)] : []),
-      ...(toGo > 0 ? [isOver ? `${toGo} not started` : `${toGo} to go`] : []),
-      dim(formatDuration((this.#endedAt ?? this.#now()) - this.#since)),
-      ...(isOver ? [] : this.#stopping()),
-    ];
-    return `${bold(`fleet ${oneLine(this.options.command)}`)}  ${parts.join(dim(' · '))}`;
-  }
-
-  rows(most: number): readonly Row[] {
-    const all = [...this.work];
-    const shown = all.length <= most ? all : all.slice(0, most - 1);
-    const more = all.length - shown.length;
-    return [
-      ...alignRows(
-        shown.map(([name, work]) => this.#row(name, work)),
-        this.options.palette,
-      ),
-      ...(more > 0
-        ? [
-            {
-              state: 'working',
-              text: this.options.palette.dim(`and ${count(more, 'more cluster')} in progress`),
-            } as const,
-          ]
-        : []),
-      ...(this.#pause === undefined ? [] : [{ state: 'waiting', text: this.#pause() } as const]),
-    ];
-  }
-
-  #stopping(): readonly string[] {
-    const { yellow } = this.options.palette;
-    if (this.tally.isInterrupted) return [yellow('finishing running clusters, Ctrl-C again stops them too')];
-    return this.tally.rule === undefined ? [] : [yellow(`stopping because ${oneLine(this.tally.rule)}`)];
-  }
-
-  #row(name: string, work: ClusterWork): NamedRow {
-    const { dim } = this.options.palette;
-    const clock = dim(formatDuration(this.#now() - work.since).padStart(6));
+    const pause: readonly Row[] =
+      this.#pause === undefined ? [] : [{ state: 'waiting', text: this.#pause() }];
     return {
-      state: 'working',
-      // Cluster names often differ only at the end.
-      name: cliTruncate(oneLine(name), WIDEST_NAME, { position: 'middle' }),
+      title: `fleet ${oneLine(this.options.command)}`,
+      details: [
+        `${tally.count('well') + tally.count('changed')} of ${count(tally.all, 'cluster')} done`,
+        ...(tally.count('failed') > 0 ? [red(`${tally.count('failed')} failed`)] : []),
+        ...(tally.count('postponed') > 0 ? [yellow(`${tally.count('postponed')} postponed`)] : []),
+        ...(toGo > 0 ? [`${toGo} to go`] : []),
+        dim(formatDuration(this.#now() - this.#since)),
+      ],
+      rows: [...[...this.work].map(([name, work]) => this.#row(name, work)), ...pause],
+      noun: 'cluster',
+    };
+  }
+
+  #row(name: string, work: ClusterWork): Row {
+    const { dim } = this.options.palette;
+    const clock = dim(formatDuration(this.#now() - work.since).padEnd(4));
+    return {
+      state: 'running',
+      name: oneLine(name),
       text: `${clock}  ${work.now().join(dim(' · ')) || 'starting'}`,
     };
   }

@@ -1,14 +1,17 @@
 import type { ClusterRow } from '../clusters/cluster-row.ts';
+import { oneLine } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import { ClustersBoard } from './clusters-board.ts';
 import { ClustersTally } from './clusters-tally.ts';
 import { type ClustersOptions, clusterEndView, clustersRecap } from './clusters-text.ts';
 import type { ClustersView } from './clusters-view.ts';
+import { STOPPING } from './live-content.ts';
 import { LiveScreen } from './live-screen.ts';
+import type { LiveTerminal } from './live-task.ts';
 
 /**
- * Several clusters on a terminal: a live list of the running ones. A cluster that failed or started a dangerous change is printed
- * above the list when it ends; the summary comes last.
+ * Several clusters on a terminal: a live task with the running ones. A cluster that failed or started a dangerous change is printed
+ * above the task when it ends; the summary comes last.
  */
 export class ClustersTerminal implements ClustersView {
   readonly #tally = new ClustersTally();
@@ -17,9 +20,9 @@ export class ClustersTerminal implements ClustersView {
   #since = 0;
   readonly #screen: LiveScreen;
 
-  constructor(private readonly options: ClustersOptions & { readonly screen: NodeJS.WriteStream }) {
+  constructor(private readonly options: ClustersOptions & LiveTerminal) {
     this.#now = options.now ?? Date.now;
-    this.#screen = new LiveScreen(options.screen, options.palette);
+    this.#screen = new LiveScreen(options);
   }
 
   begin(names: readonly string[]): void {
@@ -35,6 +38,8 @@ export class ClustersTerminal implements ClustersView {
 
   event(name: string, event: StampedEvent): void {
     this.#board?.work.get(name)?.handle(event);
+    // The second Ctrl-C interrupts the running clusters.
+    if (event.kind === 'interrupted') this.#screen.notice = STOPPING;
   }
 
   ended(row: ClusterRow): void {
@@ -54,24 +59,25 @@ export class ClustersTerminal implements ClustersView {
 
   stopping(): void {
     this.#tally.isInterrupted = true;
+    this.#screen.notice = 'Stopping after the running clusters. Press Ctrl-C again to stop them too.';
   }
 
   stopped(rule: string): void {
     this.#tally.rule = rule;
+    this.#screen.notice ||= `Stopping after the running clusters, because ${oneLine(rule)}.`;
   }
 
   async end(): Promise<void> {
-    await this.#screen.answered();
-    this.#board?.close();
-    this.#screen.close('remove');
+    this.#screen.close();
     this.print(`${clustersRecap(this.#tally, this.#now() - this.#since, this.options)}\n`);
+    await this.#screen.flushed();
   }
 
   print(text: string): void {
-    if (!this.#screen.delay(() => this.print(text))) this.#screen.print(text);
+    this.#screen.print(text);
   }
 
   aside<Answer>(ask: () => Promise<Answer>): Promise<Answer> {
-    return this.#screen.ask(ask);
+    return this.#screen.aside(ask);
   }
 }

@@ -1,70 +1,59 @@
 import { formatDuration } from '../core/duration-text.ts';
-import { count, nameList, oneLine } from '../core/wording.ts';
+import { count, oneLine } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import type { Palette } from './color.ts';
-import { type LiveContent, type Row, STOPPING } from './live-list.ts';
+import type { Frame, LiveContent, Row, Summary } from './live-content.ts';
 import type { StampedEventOf } from './renderer.ts';
 
-/** Shown before the first play: how many hosts are connected and, for a plan, how many steps are decided. */
+/** Shown before the first play, and during a plan: how many hosts are connected, and which have failed. */
 export class ConnectBoard implements LiveContent {
-  readonly #now: () => number;
-  readonly #startedAt: number;
-  readonly #hosts: number;
-  readonly #failed: string[] = [];
-  #connected = 0;
-  #stopping = false;
-  #facts = 0;
-  #decided = 0;
-  #play: string | undefined;
-  #endedAt: number | undefined;
+  readonly #connected = new Set<string>();
+  /** Error codes, by host. The plan or the recap gives the reasons. */
+  readonly #failed = new Map<string, string>();
 
   constructor(
-    start: StampedEventOf<'run-started'>,
+    private readonly start: StampedEventOf<'run-started'>,
     private readonly palette: Palette,
-    now: () => number,
-  ) {
-    this.#now = now;
-    this.#hosts = start.hosts;
-    this.#startedAt = Date.parse(start.at);
-  }
+    private readonly now: () => number,
+  ) {}
 
   handle(event: StampedEvent): void {
-    if (event.kind === 'host-connected') this.#connected += 1;
-    else if (event.kind === 'look-finished') this.#facts += event.facts;
-    else if (event.kind === 'task-finished') this.#decided += 1;
-    else if (event.kind === 'play-started') this.#play = event.play;
-    else if (event.kind === 'host-failed') this.#failed.push(oneLine(event.host));
+    if (event.kind === 'host-connected') this.#connected.add(event.host);
+    else if (event.kind === 'host-failed') this.#failed.set(event.host, event.error.code);
   }
 
-  close(at: number): void {
-    this.#endedAt = at;
+  frame(): Frame {
+    return this.#frame('Checking', [`${this.#connected.size} connected`], this.now());
   }
 
-  stopping(): void {
-    this.#stopping = true;
+  /** `undefined` if the plays of the run follow and every host was reached. */
+  summary(at: number, isInterrupted = false): Summary | undefined {
+    const hasFailed = this.#failed.size > 0;
+    if (this.start.mode === 'apply' && !hasFailed) return undefined;
+    return {
+      ...this.#frame('Checked', isInterrupted ? [this.palette.yellow('interrupted')] : [], at),
+      outcome: hasFailed ? 'failed' : isInterrupted ? 'interrupted' : 'done',
+    };
   }
 
-  hasFailed(): boolean {
-    return this.#failed.length > 0;
-  }
-
-  title(): string {
-    const { bold, dim, red, yellow } = this.palette;
-    const isOver = this.#endedAt !== undefined;
-    const parts = [
-      ...(isOver ? [] : [`${this.#connected} reached`]),
-      ...(this.#failed.length === 0 ? [] : [red(`${nameList(this.#failed, 3)} failed`)]),
-      ...(this.#facts === 0 ? [] : [count(this.#facts, 'fact')]),
-      ...(this.#decided === 0 ? [] : [`${count(this.#decided, 'step')} decided`]),
-      ...(this.#play === undefined || isOver ? [] : [oneLine(this.#play)]),
-      ...(this.#stopping && !isOver ? [yellow(STOPPING)] : []),
-      dim(formatDuration((this.#endedAt ?? this.#now()) - this.#startedAt)),
-    ];
-    const title = `${isOver ? 'Checked' : 'Checking'} ${count(this.#hosts, 'host')}`;
-    return `${bold(title)}  ${parts.join(dim(' · '))}`;
-  }
-
-  rows(): readonly Row[] {
-    return [];
+  #frame(verb: string, details: readonly string[], at: number): Frame {
+    const { dim, red } = this.palette;
+    const rows = [...this.#failed].map(
+      ([host, code]): Row => ({
+        name: oneLine(host),
+        state: 'failed',
+        text: red(`failed (${oneLine(code)})`),
+      }),
+    );
+    return {
+      title: `${verb} ${count(this.start.hosts, 'host')}`,
+      details: [
+        ...details,
+        ...(rows.length === 0 ? [] : [red(`${rows.length} failed`)]),
+        dim(formatDuration(at - Date.parse(this.start.at))),
+      ],
+      rows,
+      noun: 'host',
+    };
   }
 }

@@ -1,59 +1,73 @@
-import type { Palette } from './color.ts';
-import { type LiveContent, LiveList } from './live-list.ts';
+import type { LiveContent, Summary } from './live-content.ts';
+import { LiveTask, type LiveTerminal } from './live-task.ts';
+import { wrapProse } from './wrap.ts';
 
-/** A terminal with at most one live list, which is hidden during a prompt. Prompts run one after the other. */
+/**
+ * A terminal with at most one live task, which makes way for text and prompts. listr2 starts and ends asynchronously, so all output
+ * goes through one queue and keeps its order.
+ */
 export class LiveScreen {
+  /** A line of its own below the live task. */
+  notice = '';
   #content: LiveContent | undefined;
-  #list: LiveList | undefined;
-  #delayed: (() => void)[] | undefined;
-  #lastPrompt: Promise<unknown> = Promise.resolve();
+  #task: LiveTask | undefined;
+  #queue: Promise<unknown> = Promise.resolve();
+  #queued = 0;
 
-  constructor(
-    private readonly stream: NodeJS.WriteStream,
-    private readonly palette: Palette,
-  ) {}
+  constructor(private readonly terminal: LiveTerminal) {}
 
-  open(content: LiveContent | undefined): void {
-    this.#content = content;
-    this.#list = content && new LiveList(content, this.stream, this.palette);
-  }
-
-  close(how: 'finish' | 'remove'): void {
-    this.#list?.[how]();
-    this.open(undefined);
-  }
-
-  print(text: string): void {
-    if (this.#list === undefined) this.stream.write(text);
-    else this.#list.above(text);
-  }
-
-  /** Postpones output until the open prompt is answered. @returns false if no prompt is open */
-  delay(show: () => void): boolean {
-    this.#delayed?.push(show);
-    return this.#delayed !== undefined;
-  }
-
-  ask<Answer>(ask: () => Promise<Answer>): Promise<Answer> {
-    const asked = this.#lastPrompt.then(async () => {
-      const delayed: (() => void)[] = [];
-      this.#delayed = delayed;
-      this.#list?.remove();
-      this.#list = undefined;
-      try {
-        return await ask();
-      } finally {
-        this.#delayed = undefined;
-        this.open(this.#content);
-        for (const show of delayed) show();
-      }
+  open(content: LiveContent): void {
+    void this.#enqueue(async () => {
+      await this.#hide();
+      this.#content = content;
     });
-    this.#lastPrompt = asked.catch(() => {});
-    return asked;
   }
 
-  /** Resolves when the last prompt is answered. */
-  async answered(): Promise<void> {
-    await this.#lastPrompt;
+  /** Ends the live task. Its summary stays on the screen; without one, nothing does. */
+  close(summary?: Summary): void {
+    void this.#enqueue(async () => {
+      if (summary !== undefined) this.#draw();
+      this.#content = undefined;
+      await this.#hide(summary);
+    });
+  }
+
+  /** Prints text above the live task. */
+  print(text: string): void {
+    const { screen } = this.terminal;
+    void this.aside(async () => screen.write(wrapProse(text, screen.columns)));
+  }
+
+  /** Draws nothing until the prompt is answered. Prompts run one after the other. */
+  aside<Answer>(ask: () => Promise<Answer>): Promise<Answer> {
+    return this.#enqueue(async () => {
+      await this.#hide();
+      return ask();
+    });
+  }
+
+  /** Resolves when all prompts are answered and all text is written. */
+  async flushed(): Promise<void> {
+    while (this.#queued > 0) await this.#queue;
+  }
+
+  #enqueue<Result>(work: () => Promise<Result>): Promise<Result> {
+    this.#queued += 1;
+    const done = this.#queue.then(work).finally(() => {
+      this.#queued -= 1;
+      if (this.#queued === 0) this.#draw();
+    });
+    this.#queue = done.catch(() => {});
+    return done;
+  }
+
+  #draw(): void {
+    if (this.#content !== undefined)
+      this.#task ??= new LiveTask(this.#content, () => this.notice, this.terminal);
+  }
+
+  async #hide(summary?: Summary): Promise<void> {
+    await this.#task?.end(summary);
+    this.#task = undefined;
   }
 }

@@ -1,51 +1,60 @@
 import { formatDeadline, formatDuration } from '../core/duration-text.ts';
 import { kept } from '../core/once-per.ts';
-import { count, formatBytes, oneLine, taskTitle } from '../core/wording.ts';
+import { count, nameList, oneLine, taskTitle } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import type { Palette } from './color.ts';
-import { alignRows, type LiveContent, type Row, STOPPING } from './live-list.ts';
+import type { Frame, LiveContent, Row, Summary } from './live-content.ts';
 import { dispatch, type EventHandlers, ignoredProgress, type StampedEventOf, taskKey } from './renderer.ts';
+import { imperativeOf } from './task-words.ts';
+import { progressText, TransferRate } from './transfer-text.ts';
+
+export { progressText };
 
 type Finished = StampedEventOf<'task-finished'>;
 type TaskActivity = StampedEventOf<'task-started' | 'task-waiting' | 'task-progress'>;
 
-interface HostState {
-  readonly name: string;
-  /** The running tasks. */
-  readonly atWork: Map<string, { title: string; detail?: string; deadlineMs?: number; since: number }>;
-  readonly changes: string[];
-  unchanged: number;
-  ended: number;
-  startedAt: number | undefined;
-  lastAt: number;
-  failure: string | undefined;
+/** The event that begins a stage: a play, or one wave of a rolling play. */
+export type StageStart = StampedEventOf<'play-started' | 'wave-started'>;
+
+/** A running task, or a condition for the next wave. */
+interface Activity {
+  readonly title: string;
+  readonly rate: TransferRate;
+  since: number;
+  wait?: { readonly what: string; readonly reason: string; readonly deadlineMs: number } | undefined;
+  progress?: StampedEventOf<'task-progress'> | undefined;
 }
 
-/** With more changes than this, the row of a finished host only counts them. */
-const MOST_CHANGES = 6;
+interface HostState {
+  readonly name: string;
+  readonly activities: Map<string, Activity>;
+  changed: number;
+  hasBegun: boolean;
+  /** Why the connection broke, until the host reports again. */
+  lost?: string | undefined;
+  failure?: { readonly task: string | undefined; readonly code: string | undefined; readonly reason: string };
+  /** The first failed task whose `rescue` ran. */
+  rescued?: Finished;
+}
 
 const nothing = (): void => {};
 
-/** The content of a live list for a running play: each host with its task, wait condition and elapsed time. */
+/**
+ * One stage of a run on a terminal: each host with its task, or with what it waits for. A play becomes a stage when a host acts, waits
+ * or fails in it. Until then it may be the play of an unused feature, so its name is not shown.
+ */
 export class PlayBoard implements LiveContent {
-  readonly #play: string;
   readonly #hosts = new Map<string, HostState>();
-  readonly #now: () => number;
-  readonly #startedAt: number;
+  readonly #changes: Finished[] = [];
+  #isStage: boolean;
   #batch: string | undefined;
-  /** The conditions for the next wave that do not hold yet, by host. */
-  readonly #awaited = new Map<string, string>();
-  #stopping = false;
-  #endedAt: number | undefined;
 
   constructor(
-    start: StampedEventOf<'play-started'>,
+    private readonly start: StageStart,
     private readonly palette: Palette,
-    now: () => number,
+    private readonly now: () => number,
   ) {
-    this.#play = start.play;
-    this.#now = now;
-    this.#startedAt = Date.parse(start.at);
+    this.#isStage = start.kind === 'wave-started';
     for (const name of start.hosts) this.#host(name);
   }
 
@@ -53,187 +62,206 @@ export class PlayBoard implements LiveContent {
     dispatch(this.#handlers, event);
   }
 
-  close(at: number): void {
-    this.#endedAt = at;
+  includes(host: string): boolean {
+    return this.start.hosts.includes(host);
   }
 
-  /** Shows in the title that Ctrl-C was pressed. */
-  stopping(): void {
-    this.#stopping = true;
+  frame(): Frame {
+    const clock = this.#clock(this.now());
+    if (!this.#isStage) {
+      const rows = this.#rows().filter(({ state }) => state === 'waiting');
+      return { title: `Checking ${this.#hostCount()}`, details: [clock], rows, noun: 'host' };
+    }
+    const batch = this.#batch === undefined ? [] : [this.#batch];
+    return { ...this.#heading([...batch, ...this.#failedCount(), clock]), rows: this.#rows(), noun: 'host' };
   }
 
-  hasFailed(): boolean {
-    return [...this.#hosts.values()].some((host) => host.failure !== undefined);
-  }
-
-  title(): string {
-    const { bold, dim, yellow, red } = this.palette;
-    const hosts = [...this.#hosts.values()];
-    const changed = hosts.filter((host) => host.changes.length > 0 && host.failure === undefined).length;
-    const failed = hosts.filter((host) => host.failure !== undefined).length;
-    const isOver = this.#endedAt !== undefined;
-    const parts = [
-      count(hosts.length, 'host'),
-      ...(this.#batch === undefined || isOver ? [] : [this.#batch]),
-      ...(isOver ? [] : [...this.#awaited.values()].slice(-1)),
-      ...(changed > 0 ? [yellow(`${changed} changed`)] : isOver && failed === 0 ? ['nothing to change'] : []),
-      ...(failed > 0 ? [red(`${failed} failed`)] : []),
-      dim(formatDuration((this.#endedAt ?? this.#now()) - this.#startedAt)),
-      ...(this.#stopping && !isOver ? [yellow(STOPPING)] : []),
-    ];
-    return `${bold(oneLine(this.#play))}  ${parts.join(dim(' · '))}`;
-  }
-
-  rows(most: number): readonly Row[] {
-    const all = [...this.#hosts.values()];
-    const notable = this.#endedAt === undefined ? all : all.filter((host) => isNotable(host));
-    const aligned = (hosts: readonly HostState[]): readonly Row[] =>
-      alignRows(
-        hosts.map((host) => ({ name: oneLine(host.name), ...this.#row(host) })),
-        this.palette,
-      );
-    if (notable.length <= most) return aligned(notable);
-    // Failed hosts first, then those that have worked longest, then finished ones, then waiting ones.
-    const chosen = new Set([...notable].sort((a, b) => this.#rank(a) - this.#rank(b)).slice(0, most - 1));
-    const rest = notable.filter((host) => !chosen.has(host));
-    return [...aligned(notable.filter((host) => chosen.has(host))), this.#restRow(rest)];
+  /** What stays on the screen: the failures and the changes. `undefined` if the play was no stage. */
+  summary(at: number, isInterrupted = false): Summary | undefined {
+    if (!this.#isStage) return undefined;
+    const failed = this.#failedCount();
+    const interrupted = isInterrupted ? [this.palette.yellow('interrupted')] : [];
+    return {
+      ...this.#heading([...failed, ...interrupted, this.#clock(at)]),
+      rows: [...this.#failureRows(), ...this.#changeRows()],
+      noun: 'line',
+      outcome: failed.length > 0 ? 'failed' : isInterrupted ? 'interrupted' : 'done',
+    };
   }
 
   readonly #handlers: EventHandlers = {
     ...ignoredProgress,
+    'host-connected': (event) => {
+      const host = this.#hosts.get(event.host);
+      if (host !== undefined) host.lost = undefined;
+    },
     'host-lost': (event) => {
       const host = this.#hosts.get(event.host);
-      for (const work of host?.atWork.values() ?? [])
-        work.detail = `connection lost: ${oneLine(event.reason)}`;
+      if (host !== undefined) host.lost = oneLine(event.reason);
     },
     'batch-started': (event) => {
       this.#batch = event.of === 1 ? undefined : `batch ${event.number} of ${event.of}`;
     },
-    'wave-started': (event) => {
-      this.#batch = `wave ${event.number} of ${event.of}: ${oneLine(event.wave)}`;
-      this.#awaited.clear();
-    },
-    'wave-waiting': (event) => {
-      this.#awaited.set(event.host, `waiting for ${oneLine(event.what)}: ${oneLine(event.reason)}`);
-    },
+    'wave-waiting': (event) => this.#waits(this.#activity(event, 'next wave', ''), event),
     'task-started': (event) => {
-      this.#atWork(event);
+      if (event.summary?.minor !== true) this.#taskActivity(event);
     },
-    'task-waiting': (event) => {
-      const work = this.#atWork(event);
-      work.detail = `waiting for ${oneLine(event.what)}: ${oneLine(event.reason)}`;
-      work.deadlineMs = event.deadlineMs;
-    },
+    'task-waiting': (event) => this.#waits(this.#taskActivity(event), event),
     'task-progress': (event) => {
-      this.#atWork(event).detail = progressText(event);
+      const activity = this.#taskActivity(event);
+      activity.wait = undefined;
+      activity.progress = event;
+      activity.rate.report(event.done ?? 0, Date.parse(event.at));
     },
     'task-finished': (event) => this.#finished(event),
     message: nothing,
     warning: nothing,
-    'host-failed': (event) => {
-      const host = this.#hosts.get(event.host);
-      if (host === undefined) return;
-      host.failure ??= oneLine(event.error.message);
-      host.atWork.clear();
-    },
-    interrupted: () => this.stopping(),
+    'host-failed': ({ host, error }) => this.#failed(host, undefined, error.code, error.message),
     'run-finished': nothing,
   };
 
   #finished(event: Finished): void {
     const host = this.#host(event.host);
-    host.atWork.delete(taskKey(event));
-    host.lastAt = Date.parse(event.at);
-    host.startedAt ??= host.lastAt - event.durationMs;
-    host.ended += 1;
-    if (event.status === 'unchanged') host.unchanged += 1;
-    if (event.status === 'changed' || event.status === 'would-change') host.changes.push(taskTitle(event));
-    if (event.status === 'failed' && event.rescued !== true) {
-      host.failure ??= `${taskTitle(event)}: ${oneLine(event.error?.message ?? event.because)}`;
+    host.activities.delete(taskKey(event));
+    host.hasBegun = true;
+    host.lost = undefined;
+    if (event.error?.code === 'INTERRUPTED') return;
+    if (event.status === 'changed' || event.status === 'would-change') {
+      if (event.summary?.minor === true) return;
+      this.#isStage = true;
+      host.changed += 1;
+      this.#changes.push(event);
+    } else if (event.status === 'failed' && event.rescued === true) {
+      this.#isStage = true;
+      host.rescued ??= event;
+    } else if (event.status === 'failed') {
+      const cause = host.rescued ?? event;
+      this.#failed(event.host, taskTitle(cause), event.error?.code, reasonOf(cause));
     }
   }
 
-  #atWork(event: TaskActivity) {
+  #failed(name: string, task: string | undefined, code: string | undefined, reason: string): void {
+    const host = this.#host(name);
+    host.activities.clear();
+    if (code === 'INTERRUPTED') return;
+    this.#isStage = true;
+    host.failure ??= { task, code, reason: firstLine(reason) };
+  }
+
+  #waits(activity: Activity, event: StampedEventOf<'task-waiting' | 'wave-waiting'>): void {
+    // A deadline counts from the start of its wait, not of the task.
+    if (activity.wait?.what !== event.what) activity.since = Date.parse(event.at);
+    activity.wait = event;
+  }
+
+  #taskActivity(event: TaskActivity): Activity {
+    return this.#activity(event, taskKey(event), imperativeOf(event));
+  }
+
+  #activity(event: { readonly host: string; readonly at: string }, key: string, title: string): Activity {
     const host = this.#host(event.host);
-    const since = Date.parse(event.at);
-    host.startedAt ??= since;
-    return kept(host.atWork, taskKey(event), () => ({ title: taskTitle(event), since }));
+    this.#isStage = true;
+    host.lost = undefined;
+    return kept(host.activities, key, () => ({
+      title,
+      since: Date.parse(event.at),
+      rate: new TransferRate(),
+    }));
   }
 
   #host(name: string): HostState {
     return kept(this.#hosts, name, () => ({
-      name,
-      atWork: new Map(),
-      changes: [],
-      unchanged: 0,
-      ended: 0,
-      startedAt: undefined,
-      lastAt: 0,
-      failure: undefined,
+      name: oneLine(name),
+      activities: new Map(),
+      changed: 0,
+      hasBegun: false,
     }));
   }
 
-  #row(host: HostState): Row {
-    const { dim, red, yellow } = this.palette;
-    if (host.failure !== undefined) return { state: 'failed', text: red(host.failure) };
-    const [work] = [...host.atWork.values()].slice(-1);
-    if (work !== undefined && this.#endedAt === undefined) {
-      const clock = formatDuration(this.#now() - work.since);
-      const until = work.deadlineMs === undefined ? clock : `${clock} of ${formatDeadline(work.deadlineMs)}`;
-      const detail = work.detail === undefined ? '' : ` ${dim('·')} ${work.detail}`;
-      return { state: 'working', text: `${dim(until.padStart(5))}  ${work.title}${detail}` };
+  #heading(details: readonly string[]): Pick<Frame, 'title' | 'details'> {
+    const { start } = this;
+    const wave =
+      start.kind === 'wave-started' ? [`wave ${start.number} of ${start.of}: ${oneLine(start.wave)}`] : [];
+    return { title: oneLine(start.play), details: [...wave, this.#hostCount(), ...details] };
+  }
+
+  #hostCount(): string {
+    return count(this.start.hosts.length, 'host');
+  }
+
+  #failedCount(): readonly string[] {
+    const { length } = [...this.#hosts.values()].filter(({ failure }) => failure !== undefined);
+    return length === 0 ? [] : [this.palette.red(`${length} failed`)];
+  }
+
+  #clock(at: number): string {
+    return this.palette.dim(formatDuration(at - Date.parse(this.start.at)));
+  }
+
+  #rows(): readonly Row[] {
+    return [...this.#hosts.values()].map((host) => ({ name: host.name, ...this.#row(host) }));
+  }
+
+  #row({ failure, lost, activities, hasBegun, changed }: HostState): Row {
+    const { dim, red } = this.palette;
+    if (failure !== undefined) {
+      const task = failure.task === undefined ? '' : `${failure.task} `;
+      return { state: 'failed', text: red(`${task}failed: ${failure.reason}`) };
     }
-    const done = [
-      ...(host.changes.length > 0 ? [yellow(`${host.changes.length} changed`)] : []),
-      ...(host.unchanged > 0 ? [`${host.unchanged} unchanged`] : []),
-    ].join(dim(', '));
-    if (this.#endedAt === undefined) {
-      return host.ended === 0 ? { state: 'waiting', text: dim('waiting') } : { state: 'done', text: done };
+    if (lost !== undefined)
+      return { state: 'waiting', text: `reconnecting after a lost connection: ${lost}` };
+    const activity = [...activities.values()].at(-1);
+    if (activity !== undefined) return this.#activityRow(activity);
+    if (!hasBegun) return { state: 'queued', text: dim('queued') };
+    return { state: 'done', text: dim(changed === 0 ? 'no changes' : count(changed, 'change')) };
+  }
+
+  #activityRow({ title, since, wait, progress, rate }: Activity): Row {
+    const { dim } = this.palette;
+    const clock = formatDuration(this.now() - since);
+    if (wait !== undefined) {
+      const until = dim(`${clock} of ${formatDeadline(wait.deadlineMs)}`);
+      return {
+        state: 'waiting',
+        text: `${until}  waiting for ${oneLine(wait.what)}: ${oneLine(wait.reason)}`,
+      };
     }
-    const took = dim(formatDuration(host.lastAt - (host.startedAt ?? host.lastAt)).padStart(5));
-    const changes = host.changes.length > MOST_CHANGES ? '' : `${dim(':')} ${host.changes.join(dim(', '))}`;
-    return { state: 'done', text: `${took}  ${yellow(`${host.changes.length} changed`)}${changes}` };
+    const doing = progress === undefined ? title : progressText(progress, rate.bytesPerSecond(this.now()));
+    return { state: 'running', text: `${dim(clock.padEnd(4))}  ${doing}` };
   }
 
-  #restRow(rest: readonly HostState[]): Row {
-    const atWork = rest.filter((host) => host.atWork.size > 0).length;
-    const over = rest.filter((host) => host.atWork.size === 0 && host.ended > 0).length;
-    const parts = [
-      ...(atWork > 0 ? [`${atWork} running`] : []),
-      ...(over > 0 ? [`${over} ${this.#endedAt === undefined ? 'done' : 'changed'}`] : []),
-      ...(rest.length - atWork - over > 0 ? [`${rest.length - atWork - over} waiting`] : []),
-    ];
-    return {
-      state: this.#endedAt === undefined && atWork > 0 ? 'working' : 'done',
-      text: this.palette.dim(`and ${count(rest.length, 'more host')}: ${parts.join(', ')}`),
-    };
+  /** The recap gives the reason of a failed host, but not of a rescued one. */
+  #failureRows(): readonly Row[] {
+    const { red, yellow } = this.palette;
+    const hostsByText = new Map<string, string[]>();
+    for (const { name, failure, rescued } of this.#hosts.values()) {
+      if (failure !== undefined) {
+        const text = [failure.task, 'failed', failure.code && `(${oneLine(failure.code)})`];
+        kept(hostsByText, red(text.filter(Boolean).join(' ')), () => []).push(name);
+      } else if (rescued !== undefined) {
+        const text = `${taskTitle(rescued)} failed and was rescued: ${firstLine(reasonOf(rescued))}`;
+        kept(hostsByText, yellow(text), () => []).push(name);
+      }
+    }
+    return [...hostsByText].map(([text, hosts]) => this.#hostsRow('failed', hosts, text));
   }
 
-  #rank(host: HostState): number {
-    if (host.failure !== undefined) return 0;
-    const [work] = host.atWork.values();
-    if (work !== undefined) return work.since;
-    return host.ended > 0 ? Number.MAX_SAFE_INTEGER - 1 : Number.MAX_SAFE_INTEGER;
+  #changeRows(): readonly Row[] {
+    const hostsByText = new Map<string, string[]>();
+    for (const event of this.#changes)
+      kept(hostsByText, oneLine(event.summary?.past ?? taskTitle(event)), () => []).push(oneLine(event.host));
+    return [...hostsByText].map(([text, hosts]) => this.#hostsRow('done', hosts, text));
+  }
+
+  #hostsRow(state: Row['state'], hosts: readonly string[], text: string): Row {
+    return { state, text: `${this.palette.bold(`${nameList(hosts, 3)}:`)} ${text}` };
   }
 }
 
-/** Whether the row of a host stays after the play. */
-function isNotable(host: HostState): boolean {
-  return host.changes.length > 0 || host.failure !== undefined;
+function reasonOf(event: Finished): string {
+  return event.error?.message ?? event.because;
 }
 
-/** `uploading █████░░░░░ 34.0 MB of 68.0 MB` */
-export function progressText(event: StampedEventOf<'task-progress'>): string {
-  const { done, total, unit } = event;
-  const text = oneLine(event.text);
-  if (done === undefined) return text;
-  const format = unit === 'bytes' ? formatBytes : String;
-  return total === undefined || total === 0
-    ? `${text} ${format(done)}`
-    : `${text} ${progressBar(done / total)} ${format(done)} of ${format(total)}`;
-}
-
-function progressBar(share: number): string {
-  const filled = Math.round(Math.min(1, Math.max(0, share)) * 10);
-  return '█'.repeat(filled) + '░'.repeat(10 - filled);
+function firstLine(text: string): string {
+  return oneLine(text.trim().split('\n', 1)[0] ?? '');
 }

@@ -1,70 +1,86 @@
 import type { PullProgress } from '../airgap/pull-context.ts';
 import { formatDuration } from '../core/duration-text.ts';
-import { formatBytes } from '../core/wording.ts';
-import type { Sink } from './renderer.ts';
+import { kept } from '../core/once-per.ts';
+import { count, formatBytes, oneLine } from '../core/wording.ts';
+import type { Palette } from './color.ts';
+import type { Frame, LiveContent, Row, Summary } from './live-content.ts';
+import { completeFileLine, isComplete } from './stage-lines.ts';
+import { TransferRate, transferText } from './transfer-text.ts';
 
-const redrawnEveryMs = 200;
-
-/** Shows the progress of downloads: one line that is redrawn on a terminal, otherwise a line per finished file. */
-export class PullBoard {
-  readonly #isInteractive: boolean;
+/** Downloads on a terminal: the bytes, rate and remaining time of all files, and a row for each file that is not complete. */
+export class PullBoard implements LiveContent {
   readonly #files = new Map<string, PullProgress>();
-  readonly #begunAt = performance.now();
-  /** Bytes of a file that an earlier run had fetched; they do not count for the speed. */
-  readonly #before = new Map<string, number>();
-  #drawnAt = 0;
-  #isDrawn = false;
+  readonly #rates = new Map<string, TransferRate>();
+  readonly #begunAt: number;
 
   constructor(
-    private readonly console: {
-      readonly err: Sink & { readonly isTTY?: boolean; readonly columns?: number };
-      note(text: string): void;
-    },
-    private readonly isQuiet: boolean,
+    private readonly palette: Palette,
+    private readonly now: () => number,
   ) {
-    this.#isInteractive = console.err.isTTY === true && process.env.TERM !== 'dumb' && !process.env.CI;
+    this.#begunAt = now();
   }
 
-  show(progress: PullProgress): void {
-    if (this.isQuiet) return;
+  report(progress: PullProgress): void {
     this.#files.set(progress.path, progress);
-    if (progress.state === 'waiting') return;
-    if (!this.#before.has(progress.path)) this.#before.set(progress.path, progress.doneBytes);
-    if (progress.state !== 'loading') {
-      this.#clear();
-      const size = formatBytes(progress.doneBytes);
-      this.console.note(
-        `${progress.path}  ${size}${progress.state === 'done' ? '' : ', already downloaded'}`,
-      );
-    } else if (this.#isInteractive && performance.now() - this.#drawnAt > redrawnEveryMs) this.#draw();
+    if (progress.state !== 'loading') this.#rates.delete(progress.path);
+    else kept(this.#rates, progress.path, () => new TransferRate()).report(progress.doneBytes, this.now());
   }
 
-  end(): void {
-    this.#clear();
+  frame(): Frame {
+    const files = [...this.#files.values()];
+    if (files.length === 0)
+      return { title: 'Looking up the files to download', details: [this.#clock()], rows: [], noun: 'file' };
+    return {
+      title: `Downloading ${count(files.length, 'file')}`,
+      details: this.#totals(files),
+      rows: files.filter((file) => !isComplete(file)).map((file) => this.#row(file)),
+      noun: 'file',
+    };
   }
 
-  #draw(): void {
-    this.#clear();
-    this.#drawnAt = performance.now();
-    const all = [...this.#files.values()];
-    const loading = all.filter(({ state }) => state === 'loading');
-    const done = all.reduce((sum, { doneBytes }) => sum + doneBytes, 0);
+  /** `undefined` if no file was asked for. */
+  summary(outcome: 'done' | 'failed'): Summary | undefined {
+    const files = [...this.#files.values()];
+    if (files.length === 0) return undefined;
+    const complete = files.filter(isComplete);
+    const verb = files.some(({ state }) => state !== 'there already') ? 'Downloaded' : 'Found';
+    const part = complete.length === files.length ? '' : `${complete.length} of `;
+    return {
+      title: `${verb} ${part}${count(files.length, 'file')}`,
+      details: [formatBytes(sum(complete.map(({ doneBytes }) => doneBytes))), this.#clock()],
+      rows: complete.map((file) => ({ state: 'done', text: completeFileLine(file) })),
+      noun: 'file',
+      outcome,
+    };
+  }
+
+  #totals(files: readonly PullProgress[]): readonly string[] {
+    const done = sum(files.map(({ doneBytes }) => doneBytes));
     // Files of unknown size are estimated at the average of the others.
-    const sizes = all.flatMap(({ totalBytes }) => (totalBytes === undefined ? [] : [totalBytes]));
-    const knownBytes = sizes.reduce((sum, size) => sum + size, 0);
-    const total = Math.max(done, (knownBytes / Math.max(1, sizes.length)) * all.length);
-    const about = sizes.length < all.length ? 'about ' : '';
-    const before = [...this.#before.values()].reduce((sum, bytes) => sum + bytes, 0);
-    const perMs = (done - before) / (this.#drawnAt - this.#begunAt);
-    const left = perMs > 0 && total > done ? `, ${formatDuration((total - done) / perMs)} left` : '';
-    const names = loading.map(({ path }) => path.slice(path.lastIndexOf('/') + 1)).join(' ');
-    const text = `${formatBytes(done)} of ${about}${formatBytes(total)}, ${formatBytes(perMs * 1000)}/s${left}  ${names}`;
-    this.console.err.write(text.slice(0, (this.console.err.columns ?? 80) - 1));
-    this.#isDrawn = true;
+    const sizes = files.flatMap(({ totalBytes }) => totalBytes ?? []);
+    const total = Math.max(done, (sum(sizes) / Math.max(1, sizes.length)) * files.length);
+    const of =
+      sizes.length === 0 ? '' : ` of ${sizes.length < files.length ? 'about ' : ''}${formatBytes(total)}`;
+    const rate = sum([...this.#rates.values()].map((one) => one.bytesPerSecond(this.now()) ?? 0));
+    return [
+      `${formatBytes(done)}${of}`,
+      ...(rate > 0 ? [`${formatBytes(rate)}/s`] : []),
+      ...(rate > 0 && total > done ? [`${formatDuration(((total - done) / rate) * 1000)} left`] : []),
+    ];
   }
 
-  #clear(): void {
-    if (this.#isDrawn) this.console.err.write('\r\u001b[K');
-    this.#isDrawn = false;
+  #row({ path, state, doneBytes, totalBytes }: PullProgress): Row {
+    const name = oneLine(path.slice(path.lastIndexOf('/') + 1));
+    if (state === 'waiting') return { name, state: 'queued', text: this.palette.dim('queued') };
+    const rate = this.#rates.get(path)?.bytesPerSecond(this.now());
+    return { name, state: 'running', text: transferText(doneBytes, totalBytes, rate) };
   }
+
+  #clock(): string {
+    return this.palette.dim(formatDuration(this.now() - this.#begunAt));
+  }
+}
+
+function sum(amounts: readonly number[]): number {
+  return amounts.reduce((total, amount) => total + amount, 0);
 }

@@ -1,46 +1,52 @@
+import { formatDuration } from '../core/duration-text.ts';
 import { visible } from '../core/terminal-text.ts';
-import { indent, oneLine, taskTitle } from '../core/wording.ts';
+import { indent, oneLine } from '../core/wording.ts';
 import type { HostDanger } from '../engine/approval/danger-groups.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import { problemIn, type ShownProblem } from '../engine/event-error.ts';
-import type { Palette } from './color.ts';
 import { ConnectBoard } from './connect-board.ts';
 import { dangersStarted, dangersView } from './dangers.ts';
+import { STOPPING } from './live-content.ts';
 import { LiveScreen } from './live-screen.ts';
-import { PlayBoard } from './play-board.ts';
+import type { LiveTerminal } from './live-task.ts';
+import { PlayBoard, type StageStart } from './play-board.ts';
 import { problemView } from './problem-view.ts';
 import { recapView } from './recap.ts';
-import { dispatch, type EventHandlers, ignoredProgress, type Renderer, type RunDisplay } from './renderer.ts';
+import {
+  dispatch,
+  type EventHandlers,
+  ignoredProgress,
+  type Renderer,
+  type RunDisplay,
+  type StampedEventOf,
+} from './renderer.ts';
 import { pausedLine } from './waves-view.ts';
 
-export interface TerminalOptions extends RunDisplay {
-  /** The terminal to draw on, which is stderr. */
-  readonly screen: NodeJS.WriteStream;
-  readonly palette: Palette;
+export interface TerminalOptions extends RunDisplay, LiveTerminal {
   readonly now?: () => number;
 }
 
 /**
- * A run on a terminal: one live list at a time, first for connecting and gathering facts, then for each play. The list of a play
- * stays on the screen when the play has ended. Messages and warnings appear at once, above the list; errors and the recap come last.
+ * A run on a terminal: one live task at a time, first for connecting and gathering facts, then for each stage and wave, whose summary
+ * stays on the screen. Messages and warnings appear at once, above the task; errors and the recap come last.
  */
 export class TerminalRenderer implements Renderer {
   readonly #now: () => number;
   readonly #errors: ShownProblem[] = [];
   readonly #dangers: HostDanger[] = [];
-  #board: PlayBoard | ConnectBoard | undefined;
-  #isStopping = false;
   readonly #screen: LiveScreen;
+  #board: PlayBoard | ConnectBoard | undefined;
+  #play: StampedEventOf<'play-started'> | undefined;
 
   constructor(private readonly options: TerminalOptions) {
     this.#now = options.now ?? Date.now;
-    this.#screen = new LiveScreen(options.screen, options.palette);
+    this.#screen = new LiveScreen(options);
   }
 
   handle(event: StampedEvent): void {
-    if (this.#screen.delay(() => this.handle(event))) return;
     const problem = problemIn(event);
     if (problem !== undefined) this.#errors.push(problem);
+    this.#followStages(event);
     const begun = dangersStarted(event);
     this.#dangers.push(...begun);
     if (this.options.announces === true && begun.length > 0)
@@ -50,13 +56,12 @@ export class TerminalRenderer implements Renderer {
   }
 
   async end(): Promise<void> {
-    await this.#screen.answered();
     this.#closeBoard(this.#now());
+    await this.#screen.flushed();
   }
 
   stopping(): void {
-    this.#isStopping = true;
-    this.#board?.stopping();
+    this.#screen.notice = STOPPING;
   }
 
   print(text: string): void {
@@ -64,26 +69,15 @@ export class TerminalRenderer implements Renderer {
   }
 
   aside<Answer>(ask: () => Promise<Answer>): Promise<Answer> {
-    return this.#screen.ask(ask);
+    return this.#screen.aside(ask);
   }
 
   readonly #handlers: EventHandlers = {
     ...ignoredProgress,
     'run-started': (event) => this.#openBoard(new ConnectBoard(event, this.options.palette, this.#now)),
-    'play-started': (event) => {
-      if (this.options.planOnly === true) return;
-      this.#closeBoard(Date.parse(event.at));
-      // A play without hosts: all of them have failed before.
-      if (event.hosts.length > 0) this.#openBoard(new PlayBoard(event, this.options.palette, this.#now));
-    },
-    'wave-paused': (event) => this.#line(pausedLine(event)),
+    'wave-paused': (event) => this.#pause(event),
     'task-finished': (event) => {
-      if (event.status !== 'failed') return;
-      if (event.rescued === true) {
-        const { bold } = this.options.palette;
-        const why = oneLine(event.error?.message ?? event.because);
-        this.#line(`${bold(`${oneLine(event.host)}:`)} ${taskTitle(event)} failed and is rescued: ${why}`);
-      }
+      if (event.status !== 'failed' || event.rescued === true) return;
       if (event.output !== undefined && event.output.trim() !== '') {
         const { dim, bold } = this.options.palette;
         const head = `${bold(`${oneLine(event.host)}:`)} ${dim('output')}`;
@@ -100,25 +94,55 @@ export class TerminalRenderer implements Renderer {
     warning: (event) => {
       this.#line(problemView(event, this.options.palette, 'warning'));
     },
+    interrupted: () => this.stopping(),
     'run-finished': (event) => {
-      this.#closeBoard(Date.parse(event.at));
+      this.#closeBoard(Date.parse(event.at), event.status === 'interrupted');
       if (this.options.planOnly === true) return;
       this.#line(`\n${recapView(event, this.#errors, this.options.palette, this.#dangers)}`);
     },
   };
 
+  #followStages(event: StampedEvent): void {
+    if (this.options.planOnly === true) return;
+    if (event.kind === 'play-started') this.#play = event;
+    if (event.kind === 'play-started' || event.kind === 'wave-started') this.#openStage(event);
+    else if (this.#play !== undefined && 'task' in event && !this.#isInStage(event.host))
+      // The hosts of a rolling play that are in no wave.
+      this.#openStage({ ...this.#play, at: event.at });
+  }
+
+  #isInStage(host: string): boolean {
+    return this.#board instanceof PlayBoard && this.#board.includes(host);
+  }
+
+  #openStage(start: StageStart): void {
+    this.#closeBoard(Date.parse(start.at));
+    // A play without hosts: all of them have failed before.
+    if (start.hosts.length > 0) this.#openBoard(new PlayBoard(start, this.options.palette, this.#now));
+  }
+
+  /** The wave is over, and the next one opens its own task. */
+  #pause(event: StampedEventOf<'wave-paused'>): void {
+    const { durationMs } = event;
+    const at = Date.parse(event.at);
+    this.#closeBoard(at);
+    this.#line(pausedLine(event));
+    const left = (): readonly string[] =>
+      durationMs === undefined || at + durationMs <= this.#now()
+        ? []
+        : [`${formatDuration(at + durationMs - this.#now())} left`];
+    this.#screen.open({
+      frame: () => ({ title: 'Waiting for the next wave', details: left(), rows: [], noun: 'host' }),
+    });
+  }
+
   #openBoard(board: PlayBoard | ConnectBoard): void {
-    if (this.#isStopping) board.stopping();
     this.#board = board;
     this.#screen.open(board);
   }
 
-  #closeBoard(at: number): void {
-    this.#board?.close(at);
-    // The line about gathering facts stays only if the run just plans.
-    this.#screen.close(
-      this.#board instanceof ConnectBoard && this.options.planOnly !== true ? 'remove' : 'finish',
-    );
+  #closeBoard(at: number, isInterrupted = false): void {
+    this.#screen.close(this.#board?.summary(at, isInterrupted));
     this.#board = undefined;
   }
 

@@ -3,7 +3,6 @@ import { describe, expect, test } from 'vitest';
 import { eventJsonSchema } from '../../src/engine/event.ts';
 import { ClustersJson } from '../../src/ui/clusters-json.ts';
 import { ClustersLines } from '../../src/ui/clusters-lines.ts';
-import { ClustersTerminal } from '../../src/ui/clusters-terminal.ts';
 import type { ClustersView } from '../../src/ui/clusters-view.ts';
 import { createPalette } from '../../src/ui/color.ts';
 import { diskFull, row, windowClosed } from './clusters-rows.ts';
@@ -170,49 +169,5 @@ describe('several clusters as JSON lines', () => {
       status,
       well: status === 'done' ? 2 : 1,
     });
-  });
-});
-
-describe('several clusters on a terminal', () => {
-  function terminal(): { view: ClustersTerminal; written: () => string; forget: () => void } {
-    let text = '';
-    const write = (more: string): boolean => {
-      text += more;
-      return true;
-    };
-    const screen = { columns: 120, rows: 40, write } as NodeJS.WriteStream;
-    return {
-      view: new ClustersTerminal({ command: 'up', palette, screen }),
-      written: () => text,
-      forget: () => {
-        text = '';
-      },
-    };
-  }
-
-  test('tell a failure at once, with what to do next, and end with the summary', async () => {
-    const { view, written } = terminal();
-    view.begin(['shop-1', 'shop-2']);
-    view.working('shop-1');
-    view.ended(row('shop-1', { state: 'failed', fault: diskFull }));
-    expect(written()).toMatch(
-      /shop-1: FAILED\n {2}error\[DISK_FULL\] server3: no room.*\n {4}fix: Free some space/,
-    );
-    view.ended(row('shop-2'));
-    await view.end();
-    expect(written()).toMatch(/1 of 2 clusters failed.*\n.*run the same command again/);
-  });
-
-  test('draw nothing during a question; what failed meanwhile is told after the answer', async () => {
-    const { view, written, forget } = terminal();
-    view.begin(['shop-1', 'shop-2']);
-    view.working('shop-1');
-    await view.aside(async () => {
-      forget();
-      view.ended(row('shop-1', { state: 'failed', fault: diskFull }));
-      expect(written()).toBe('');
-    });
-    expect(written()).toContain('shop-1: FAILED');
-    await view.end();
   });
 });

@@ -12,12 +12,12 @@ import { bundleOf } from '../../k3s/facts/airgap-inspection.ts';
 import { loadCluster } from '../../k3s/load/load-cluster.ts';
 import { withConnection } from '../../k3s/operation/loaded-cluster.ts';
 import { safeJson } from '../../ui/json.ts';
-import { PullBoard } from '../../ui/pull-board.ts';
 import { type Cell, columnText } from '../../ui/table.ts';
 import type { Invocation, RunCommand } from '../command.ts';
 import { type ExitCode, exit } from '../exit-codes.ts';
 import { flagGroups, flagKey, flagName } from '../flags.ts';
 import { inventoryOptions, noticeContext } from '../options.ts';
+import { stageViewFor } from '../renderer-for.ts';
 import { actionNamed } from '../unknown-command.ts';
 
 const actions: Readonly<Record<string, RunCommand>> = { pull, verify, ls, prune, pack, unpack };
@@ -55,7 +55,6 @@ async function pull(invocation: Invocation): Promise<ExitCode> {
       : await loadCluster(withConnection(inventoryOptions(invocation), connection), context, {
           tolerates: toleratedByPull,
         });
-  const board = new PullBoard(console, settings.quiet || settings.output === 'json');
   const options: PullOptions = {
     folder: flags.text('out') ?? invocation.arguments[1],
     versions: flags.list('version').flatMap(commaParts),
@@ -76,9 +75,11 @@ async function pull(invocation: Invocation): Promise<ExitCode> {
     fleetFiles: flags.list('fleet'),
     concurrency,
     signKeyFile: flags.text('signKey'),
-    onProgress: (progress) => board.show(progress),
   };
-  const { folder, bundle, notices } = await pullAirgap(loaded, options, context).finally(() => board.end());
+  const view = await stageViewFor(settings, console);
+  const { folder, bundle, notices } = await view.downloads((onProgress) =>
+    pullAirgap(loaded, { ...options, onProgress }, context),
+  );
   const bytes = bundle.files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   console.result(
     settings.output === 'json'

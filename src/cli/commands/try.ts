@@ -4,13 +4,13 @@ import { succeeded } from '../../k3s/operation/run.ts';
 import { removeTryCluster } from '../../try/remove-cluster.ts';
 import { startTryCluster, type TryOptions } from '../../try/start-cluster.ts';
 import type { Palette } from '../../ui/color.ts';
-import { PullBoard } from '../../ui/pull-board.ts';
 import { alignColumns } from '../../ui/table.ts';
 import type { Invocation, RunCommand } from '../command.ts';
 import { type ExitCode, exit, exitCodeOfRun } from '../exit-codes.ts';
 import type { OwnFlags } from '../flags.ts';
 import { operate } from '../operate.ts';
 import { inventoryOptions, noticeContext } from '../options.ts';
+import { stageViewFor } from '../renderer-for.ts';
 
 const defaultName = 'fleet-try';
 
@@ -31,7 +31,6 @@ export const tryOut: RunCommand = async (invocation) => {
 
 async function bringUp(invocation: Invocation, name: string): Promise<ExitCode> {
   const { flags, settings, console } = invocation;
-  const board = new PullBoard(console, settings.quiet || settings.output === 'json');
   const options: TryOptions = {
     name,
     servers: machineCount(flags, 'servers'),
@@ -40,12 +39,10 @@ async function bringUp(invocation: Invocation, name: string): Promise<ExitCode> 
     from: flags.text('from'),
     image: flags.text('image'),
     inventory: inventoryOptions(invocation, []),
-    onDownload: (progress) => board.show(progress),
+    view: await stageViewFor(settings, console),
   };
   const approved = { ...invocation, settings: { ...settings, yes: true } };
-  const outcome = await operate(approved, (context) => startTryCluster(options, context)).finally(() =>
-    board.end(),
-  );
+  const outcome = await operate(approved, (context) => startTryCluster(options, context));
   if (succeeded(outcome))
     console.note(nextSteps(name, outcome.inventoryPath, outcome.lastMachine, console.errPalette));
   return exitCodeOfRun(outcome.status);
