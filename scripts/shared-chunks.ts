@@ -29,7 +29,8 @@ const tiers: readonly Tier[] = [
     members: [
       ...commands('airgap', 'certs', 'facts', 'ping', 'run', 'show'),
       ...['cli/all-clusters.ts', 'cli/clusters-context.ts'],
-      ...['ui/clusters-page.ts', 'ui/clusters-terminal.ts', 'ui/plan-comment.ts', 'ui/terminal.ts'],
+      ...['ui/clusters-page.ts', 'ui/plan-comment.ts'],
+      ...['ui/clusters-terminal.ts', 'ui/live-stages.ts', 'ui/terminal.ts'],
     ],
   },
   {

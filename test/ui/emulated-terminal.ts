@@ -34,14 +34,14 @@ export class EmulatedTerminal {
   }
 
   /** The lines, as soon as one of them matches. Each frame of the spinner is replaced by `*`. */
-  showing(pattern: RegExp): Promise<readonly string[]> {
+  showing(pattern: RegExp, timeout = 10_000): Promise<readonly string[]> {
     return vi.waitFor(
       async () => {
         const lines = (await this.lines()).map((line) => line.replace(/^[⠀-⣿]/, '*'));
         expect(lines.join('\n')).toMatch(pattern);
         return lines;
       },
-      { timeout: 10_000 },
+      { timeout },
     );
   }
 
