@@ -226,8 +226,9 @@ export class PlayBoard implements LiveContent {
         text: `${until}  waiting for ${oneLine(wait.what)}: ${oneLine(wait.reason)}`,
       };
     }
-    const doing = progress === undefined ? title : progressText(progress, rate.bytesPerSecond(this.now()));
-    return { state: 'running', text: `${dim(clock.padEnd(4))}  ${doing}` };
+    // The amounts come first, because a long title is cut.
+    const amounts = progress === undefined ? [] : [progressText(progress, rate.bytesPerSecond(this.now()))];
+    return { state: 'running', text: `${dim(clock.padEnd(4))}  ${[...amounts, title].join(dim(' · '))}` };
   }
 
   /** The recap gives the reason of a failed host, but not of a rescued one. */
@@ -254,7 +255,7 @@ export class PlayBoard implements LiveContent {
   }
 
   #hostsRow(state: Row['state'], hosts: readonly string[], text: string): Row {
-    return { state, text: `${this.palette.bold(`${nameList(hosts, 3)}:`)} ${text}` };
+    return { state, text: `${this.palette.bold(`${nameList([...new Set(hosts)], 3)}:`)} ${text}` };
   }
 }
 

@@ -32,11 +32,10 @@ export function transferText(done: number, total: number | undefined, bytesPerSe
   return `${formatBytes(done)}${of}${bytesPerSecond === undefined ? '' : `, ${formatBytes(bytesPerSecond)}/s`}`;
 }
 
-/** `34.0 MB of 68.0 MB, 12.0 MB/s · sending /usr/local/bin/k3s`. The numbers come first, because a long path is cut. */
+/** The amounts of a transfer, or the text of any other progress. */
 export function progressText(event: StampedEventOf<'task-progress'>, bytesPerSecond?: number): string {
   const { done, total, unit } = event;
-  const text = oneLine(event.text);
-  if (done === undefined) return text;
-  if (unit === 'bytes') return `${transferText(done, total, bytesPerSecond)} · ${text}`;
-  return total === undefined ? `${text} ${done}` : `${text} ${done} of ${total}`;
+  if (done !== undefined && unit === 'bytes') return transferText(done, total, bytesPerSecond);
+  const amounts = [done, total].filter((amount) => amount !== undefined).join(' of ');
+  return `${oneLine(event.text)} ${amounts}`.trimEnd();
 }

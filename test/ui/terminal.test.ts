@@ -61,7 +61,7 @@ describe('a running stage', () => {
     const { terminal, at } = view();
     const sent = (done: number): Event => ({
       kind: 'task-progress',
-      ...taskOn('agent-1'),
+      ...taskOn('agent-1', 'download k3s'),
       text: 'sending /usr/local/bin/k3s',
       done,
       total: 68e6,
@@ -69,9 +69,7 @@ describe('a running stage', () => {
     });
     at(0, ...startOn(['agent-1']), sent(10e6));
     at(2, sent(34e6));
-    await terminal.showing(
-      /agent-1 {2}2.0s {2}34.0 MB of 68.0 MB, 12.0 MB\/s · sending \/usr\/local\/bin\/k3s$/,
-    );
+    await terminal.showing(/agent-1 {2}2.0s {2}34.0 MB of 68.0 MB, 12.0 MB\/s · download k3s$/);
     at(24);
     await terminal.showing(/34.0 MB of 68.0 MB, 1.0 MB\/s/);
   });
